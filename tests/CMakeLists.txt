@@ -60,6 +60,9 @@ mendfs_test(unit_http unit/gateway/http mendfs_http)
 mendfs_test(unit_files unit/gateway/files mendfs_files mendfs_simworld)
 mendfs_test(unit_gateway unit/gateway/service mendfs_gateway mendfs_simworld)
 mendfs_test(sim sim mendfs_simworld mendfs_client mendfs_metaservice mendfs_dataservice)
+if(NOT MENDFS_SANITIZE)  # which have their own malloc
+  target_link_libraries(sim PRIVATE ${JEMALLOC_LIBRARY})
+endif()
 
 # Fuzz targets need clang and libraries built for it: tests/fuzz/run makes that build beside this one.
 if(MENDFS_FUZZ)

@@ -1,7 +1,10 @@
 #include "tests/sim/protocol_watch.h"
 
+#include <cstdlib>
+
 #include "dataserver/replication/replica.h"
 #include "protocol/fields.h"
+#include "tests/sim/message_log.h"
 
 namespace mendfs::sim {
 
@@ -31,9 +34,12 @@ ProtocolWatch::ProtocolWatch(Cluster& cluster, Journal& journal)
       journal_(journal),
       invariants_([this](Slot slot, InodeNumber inode, const BlockRun& blocks) { return look(slot, inode, blocks); }) {
   cluster.world().scheduler().set_step_hook([this](const SimLoop* owner) { after_event(owner); });
-  cluster.world().network().set_frame_hook([this](std::uint64_t connection, ProcessId from, const Frame& frame) {
-    if (is_of_interest(frame)) sent_.push_back({connection, from, frame});
-  });
+  const bool logs_messages = std::getenv("MENDFS_SIM_MESSAGES") != nullptr;
+  cluster.world().network().set_frame_hook(
+      [this, logs_messages](std::uint64_t connection, ProcessId from, ProcessId to, const Frame& frame) {
+        if (logs_messages) log_message(cluster_.world(), from, to, frame);
+        if (is_of_interest(frame)) sent_.push_back({connection, from, frame});
+      });
 }
 
 ProtocolWatch::~ProtocolWatch() {

@@ -3,12 +3,21 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 namespace mendfs::sim {
 
 SharedModel::SharedModel(std::string content, std::uint32_t block_size) : block_size_(block_size) {
   of_block_.resize((content.size() + block_size - 1) / block_size, {0});
+  seen_.resize(of_block_.size());
   writes_.push_back({0, 0, std::move(content), 0, 0, 0, 0, true});
+}
+
+void SharedModel::Order::add(Write earlier, Write later) {
+  if (before_.size() <= later) before_.resize(later + 1);
+  if (before_[later].size() <= earlier) before_[later].resize(earlier + 1);
+  before_[later][earlier] = true;
 }
 
 SharedModel::Write SharedModel::begin(Mount mount, std::uint64_t offset, std::string bytes) {
@@ -85,18 +94,19 @@ std::optional<std::string> SharedModel::check_block(std::uint64_t begin, std::st
   // Of this reading only: the order of writes that are not acknowledged yet is open, and may change with a server's
   // fate.
   Order here;
+  std::set<std::pair<Write, Write>> news;
   for (const Stretch& stretch : stretches) {
     if (!stretch.shown || is_own_news(*stretch.shown)) continue;
-    for (const Write earlier : applied)
-      if (earlier != *stretch.shown && writes_[earlier].covers(stretch.from, stretch.to))
-        here.insert({block, {earlier, *stretch.shown}});
+    for (const Write earlier : applied) {
+      if (earlier == *stretch.shown || !writes_[earlier].covers(stretch.from, stretch.to)) continue;
+      here.add(earlier, *stretch.shown);
+      if (!seen_[block].has(earlier, *stretch.shown)) news.emplace(earlier, *stretch.shown);
+    }
   }
-  for (const auto& [where, pair] : here) {
-    const auto [earlier, later] = pair;
-    if (seen_.contains({block, pair})) continue;
+  for (const auto& [earlier, later] : news) {
     if (is_before(block, later, earlier, here, since))
       return fmt::format("block {}: bytes of {}, though {} came after it", block, describe(later), describe(earlier));
-    if (writes_[earlier].settled <= since && writes_[later].settled <= since) seen_.insert({block, pair});
+    if (writes_[earlier].settled <= since && writes_[later].settled <= since) seen_[block].add(earlier, later);
   }
   return std::nullopt;
 }
@@ -116,8 +126,7 @@ bool SharedModel::is_before(std::uint64_t block, Write a, Write b, const Order& 
       const bool is_same_mount = written.mount == other.mount && written.taken < other.begun && written.overlaps(other);
       // Who began to read before both were acknowledged may have been answered while their order was open.
       const bool was_closed = written.settled <= since && other.settled <= since;
-      const bool is_seen =
-          (was_closed && seen_.contains({block, {write, later}})) || here.contains({block, {write, later}});
+      const bool is_seen = (was_closed && seen_[block].has(write, later)) || here.has(write, later);
       const bool follows = written.settled < other.begun || is_same_mount || is_seen;
       if (follows && reached.insert(later).second) next.push_back(later);
     }

@@ -12,10 +12,8 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace mendfs::sim {
@@ -76,8 +74,17 @@ class SharedModel {
   };
   std::vector<std::uint64_t> ends_in(std::uint64_t begin, std::uint64_t end) const;
   std::optional<std::string> check_block(std::uint64_t begin, std::string_view bytes, Moment since, Mount own);
-  /// By block: which write came before which.
-  using Order = std::set<std::pair<std::uint64_t, std::pair<Write, Write>>>;
+  /// Of one block: which write came before which.
+  class Order {
+   public:
+    bool has(Write earlier, Write later) const {
+      return later < before_.size() && earlier < before_[later].size() && before_[later][earlier];
+    }
+    void add(Write earlier, Write later);
+
+   private:
+    std::vector<std::vector<bool>> before_;  // by the later write
+  };
   bool is_before(std::uint64_t block, Write a, Write b, const Order& here, Moment since) const;
   std::string describe(Write write) const;
 
@@ -86,7 +93,7 @@ class SharedModel {
   std::uint64_t losses_ = 0;
   std::vector<Written> writes_;
   std::vector<std::vector<Write>> of_block_;  // those that touch it
-  Order seen_;                                // of writes that were settled when they were seen
+  std::vector<Order> seen_;                   // by block: of writes that were settled when they were seen
 };
 
 }  // namespace mendfs::sim

@@ -56,7 +56,7 @@ class SimNetwork {
   using DeliveryHook = std::function<void(ProcessId from, ProcessId to)>;
   void set_delivery_hook(DeliveryHook hook) { hook_ = std::move(hook); }
   /// Called with each frame that leaves a process over one of its kept connections, which are numbered.
-  using FrameHook = std::function<void(std::uint64_t connection, ProcessId from, const Frame& frame)>;
+  using FrameHook = std::function<void(std::uint64_t connection, ProcessId from, ProcessId to, const Frame& frame)>;
   void set_frame_hook(FrameHook hook) { frame_hook_ = std::move(hook); }
   std::uint64_t delivered_count() const { return delivered_; }
 

@@ -109,7 +109,7 @@ void SimNetwork::send_frame(const std::shared_ptr<Link>& link, int side, Frame f
     break_link(link);
     return;
   }
-  if (frame_hook_) frame_hook_(link->number, from.process, *received);
+  if (frame_hook_) frame_hook_(link->number, from.process, link->ends[1 - side].process, *received);
   from.unsent_size += frame.header.size() + frame.data_size();
   transmit(link, side, std::move(*received));
 }
