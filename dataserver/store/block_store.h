@@ -221,7 +221,8 @@ class BlockStore {
 
   /// Current runs of a range with a version above `above`, and the cuts recorded on the way (all there are with
   /// `all_cuts` or when `above` is zero), from `cursor` (0: the start) on, in the order of the segments. May return few
-  /// or none before the end.
+  /// or none before the end. A block that is overwritten meanwhile is listed all the same, in one version or more; then
+  /// its writer and digests may be missing.
   Task<Result<Listed>> list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
                             bool all_cuts = false);
   /// Blocks of data of the range, roughly: for progress.

@@ -69,6 +69,7 @@ Task<Result<void>> IndexFlusher::flush_once() {
 Result<void> IndexFlusher::apply_checkpoint(const std::set<SegmentNumber>& retired) {
   MENDFS_TRY_VOID(parts_.complete_index());
   for (const SegmentNumber number : retired) parts_.segments.erase(number);
+  if (!retired.empty()) parts_.moved_end = parts_.log.end();
   KvBatch batch;
   for (const SegmentNumber number : retired) batch.remove(keys::numbered(keys::kSegment, number));
   for (const auto& [number, summary] : parts_.segments)

@@ -32,9 +32,10 @@ Layout layout_of(const Superblock& superblock, const ClassKey& key, const Stored
 }
 
 /// The header of a run of which only the index knows: the writer is not known.
-RunHeader lost_header(const StoreParts& parts, const ClassKey& key, const StoredRun& run) {
+RunHeader indexed_header(const StoreParts& parts, const ClassKey& key, const StoredRun& run, RunKind kind) {
   RunHeader header;
-  header.kind = RunKind::Lost;
+  header.kind = kind;
+  if (kind == RunKind::Data) header.last_size = run.own_last_size();
   header.inode = key.inode;
   header.layout = layout_of(parts.superblock, key, run);
   header.blocks = blocks_of(key, run);
@@ -74,7 +75,7 @@ Task<Result<Listed>> RunLister::list(Range range, Version above, std::uint64_t c
   request.run_count_max = std::max(run_count_max, 1u);
   // A store that is filled anew needs them too. One that is only behind is told those it lacks by the metaserver.
   request.all_cuts = all_cuts || above.is_zero();
-  const Position end = parts_.log.end();
+  const Position end = request.end = parts_.log.end();
   std::size_t records = 0;
   const auto is_enough = [&] {
     const Listed& listed = request.listed;
@@ -112,7 +113,7 @@ Task<Result<Listed>> RunLister::list(Range range, Version above, std::uint64_t c
     cursor = number == segment_of(end) ? end : position_of(number + 1, 0);
   }
   request.listed.cursor = cursor;
-  // What compaction moved meanwhile, from before it was reached here, lies behind the end.
+  // What compaction took away meanwhile, before it was reached here, has its successors behind the end.
   request.listed.end = cursor >= end && cursor >= parts_.moved_end;
   co_return std::move(request.listed);
 }
@@ -125,6 +126,8 @@ Task<Result<void>> RunLister::list_record(Request* request, SegmentReader* reade
   if (!header) co_return co_await list_unreadable(request, std::move(record));
   if (header->version <= request->above || range_of(header->blocks.first, header->layout) != request->range)
     co_return Result<void>{};
+  MENDFS_CO_TRY_VOID(
+      list_successors(*request, class_of(header->inode, header->blocks), stored_run(*header, record.position)));
   MENDFS_CO_TRY(const std::vector<StoredRun> live, live_parts(parts_, *header, record.position));
   if (live.empty()) co_return Result<void>{};
   // Damaged digests are passed on as they are: fetch() finds that their blocks do not fit.
@@ -137,6 +140,21 @@ Task<Result<void>> RunLister::list_record(Request* request, SegmentReader* reade
       summary.digests.assign(digests.begin() + part.skip, digests.begin() + part.skip + part.count);
   }
   co_return Result<void>{};
+}
+
+/// What has replaced `run` during this call lies behind the end. To wait for a call in which nothing is replaced could
+/// take for ever.
+Result<void> RunLister::list_successors(Request& request, const ClassKey& key, const StoredRun& run) {
+  if (parts_.log.end() == request.end) return {};
+  MENDFS_TRY(const std::vector<StoredRun> current,
+             parts_.checked(parts_.index->overlapping(key, run.first, run.end())));
+  for (const StoredRun& successor : current) {
+    if (successor.position < request.end) continue;
+    const StoredRun part =
+        part_of(successor, std::max(successor.first, run.first), std::min(successor.end(), run.end()));
+    request.listed.runs.push_back({indexed_header(parts_, key, part, part.kind), {}});
+  }
+  return {};
 }
 
 Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord damage) {
@@ -152,7 +170,8 @@ Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord dama
                   parts_.checked(parts_.index->overlapping(indexed.key, indexed.run.first, indexed.run.end())));
     for (const StoredRun& run : current)
       if (run.position == indexed.run.position)
-        request->listed.runs.push_back({lost_header(parts_, indexed.key, run), {}});
+        request->listed.runs.push_back({indexed_header(parts_, indexed.key, run, RunKind::Lost), {}});
+    MENDFS_CO_TRY_VOID(list_successors(*request, indexed.key, indexed.run));
   }
   co_return Result<void>{};
 }

@@ -34,10 +34,12 @@ class RunLister {
     Version above;
     std::uint32_t run_count_max = 0;
     bool all_cuts = false;
+    Position end = 0;  // of the log, when the call began
     Listed listed;
   };
   bool worth_reading(const SegmentSummary& summary, const Request& request) const;
   Task<Result<void>> list_record(Request* request, SegmentReader* reader, FoundRecord record);
+  Result<void> list_successors(Request& request, const ClassKey& key, const StoredRun& run);
   Result<void> list_cuts(Request& request, const FoundRecord& record);
   Result<void> list_deletions(Request& request, const FoundRecord& record);
   Task<Result<void>> list_unreadable(Request* request, FoundRecord damage);

@@ -1,5 +1,7 @@
 #include "dataserver/store/run_lister.h"
 
+#include <set>
+
 #include "tests/unit/dataserver/store/store_fixture.h"
 
 namespace mendfs::store::test {
@@ -44,6 +46,33 @@ TEST_CASE("data is listed without what is zeros or cut off", "[store]") {
     next = some.known_until;
   }
   CHECK(count == 1000);
+}
+
+TEST_CASE("blocks that are overwritten while their range is listed are not left out", "[store]") {
+  int overtaken = 0;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    StoreFixture fixture(seed);
+    for (std::uint32_t i = 0; i < 20; ++i) fixture.append({.first = i * 6, .count = 2, .version = {1, i + 1}});
+    // So that the listing waits for the disk.
+    fixture.sync();
+    fixture.restart(true);
+    fixture.store->superblock().ring = 1;
+    std::optional<Result<Listed>> page;
+    Scope scope;
+    scope.spawn(sim::detail::keep_result(fixture.store->list(Range{0}, {}, 0, 1000), &page));
+    fixture.world.run_for(Duration(fixture.world.random().below(20'000)));
+    if (!page) ++overtaken;
+    fixture.append({.first = 111, .count = 3, .version = {2, 1}, .last_size = 100});
+    REQUIRE(fixture.world.run_until([&] { return page.has_value(); }));
+    REQUIRE((page->ok() && (*page)->end));
+    std::set<BlockIndex> blocks;
+    for (const RunSummary& run : (*page)->runs) {
+      CHECK(check_run(run.header, run.header.blocks.count).ok());
+      for (std::uint32_t i = 0; i < run.header.blocks.count; ++i) blocks.insert(run.header.blocks.at(i));
+    }
+    CHECK(blocks.size() == 40);
+  }
+  CHECK(overtaken > 0);
 }
 
 }  // namespace mendfs::store::test
