@@ -64,7 +64,6 @@ Result<WritePlan> Primary::plan_anew(const std::vector<RunSummary>& newer) const
       if (here.cut != theirs.cut ? here.cut > theirs.cut : here.version >= theirs.version) continue;
       for (std::uint32_t i = 0; i < here.blocks.count; ++i) {
         PlannedRun& planned = plan.runs.emplace_back();
-        planned.kind = RunKind::Hole;
         planned.blocks = {here.blocks.at(i), here.blocks.step, 1};
         planned.partial = true;
       }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "block/checksum.h"
 #include "dataserver/replication/order_queue.h"
@@ -24,11 +25,10 @@ Result<void> check_part(const WritePart& part, std::uint32_t block_size) {
   return {};
 }
 
-Result<void> check_disjoint(std::vector<WritePart> parts) {
-  std::sort(parts.begin(), parts.end(),
-            [](const WritePart& a, const WritePart& b) { return a.blocks.first < b.blocks.first; });
-  for (std::size_t i = 1; i < parts.size(); ++i)
-    if (share_blocks(parts[i - 1].blocks, parts[i].blocks)) return malformed("a block twice");
+Result<void> check_disjoint(std::vector<BlockRun> runs) {
+  std::sort(runs.begin(), runs.end(), [](const BlockRun& a, const BlockRun& b) { return a.first < b.first; });
+  for (std::size_t i = 1; i < runs.size(); ++i)
+    if (share_blocks(runs[i - 1], runs[i])) return malformed("a block twice");
   return {};
 }
 
@@ -42,19 +42,19 @@ void split_part(const WritePart& part, std::uint32_t block_size, std::size_t off
   const std::uint32_t count = part.blocks.count;
   const bool is_data = part.kind == RunKind::Data;
   auto add = [&](std::uint32_t begin_block, std::uint32_t end_block, std::uint32_t begin, std::uint32_t end) {
-    PlannedRun run;
-    run.kind = part.kind;
-    run.blocks = sub_run(part.blocks, begin_block, end_block);
-    run.partial = end_block - begin_block == 1 && (begin > 0 || end < block_size);
-    run.begin = begin;
-    run.end = end;
-    run.offset = offset;
-    if (is_data) {
-      run.size = run.partial ? end - begin : std::size_t{run.blocks.count} * block_size;
+    const BlockRun blocks = sub_run(part.blocks, begin_block, end_block);
+    const bool is_partial = begin > 0 || end < block_size;
+    const bool goes_on = is_partial && !runs.empty() && runs.back().partial && runs.back().blocks == blocks &&
+                         runs.back().patches.back().end <= begin;
+    if (!goes_on) runs.push_back({part.kind, blocks, is_partial, {}, {}, offset, 0});
+    PlannedRun& run = runs.back();
+    if (is_partial)
+      run.patches.push_back({part.kind, begin, end});
+    else if (is_data)
       run.digests.assign(part.digests.begin() + begin_block, part.digests.begin() + end_block);
-    }
-    offset += run.size;
-    runs.push_back(std::move(run));
+    const std::size_t size = is_data ? std::size_t{blocks.count} * (end - begin) : 0;
+    run.size += size;
+    offset += size;
   };
   if (count == 1) {
     add(0, 1, part.first_begin, part.last_end);
@@ -67,32 +67,38 @@ void split_part(const WritePart& part, std::uint32_t block_size, std::size_t off
   if (whole_end < count) add(whole_end, count, 0, part.last_end);
 }
 
-Run merged_block(const PlannedRun& planned, const Buffer& written, RunHeader header, const Buffer& old_bytes) {
-  const std::uint32_t block_size = header.layout.block_size;
-  const std::size_t old_size = old_bytes.size();
-  std::size_t size = std::max<std::size_t>(old_size, planned.end);
-  // Zeros at the end of a block are not stored.
-  if (planned.kind == RunKind::Hole && old_size <= planned.end) size = std::min<std::size_t>(old_size, planned.begin);
+/// The bytes that count of a block afterwards. Zeros at its end are not stored.
+Buffer patched(const Buffer& old_bytes, const std::vector<Patch>& patches, const Buffer& written) {
+  std::size_t size = old_bytes.size();
+  for (const Patch& patch : patches) {
+    if (size > patch.end) continue;
+    size = patch.kind == RunKind::Data ? patch.end : std::min<std::size_t>(size, patch.begin);
+  }
+  if (size == written.size()) return written;
+  Buffer bytes = Buffer::allocate(size);
+  std::byte* target = bytes.writable().data();
+  std::memset(target, 0, size);
+  if (!old_bytes.empty()) std::memcpy(target, old_bytes.data(), std::min(old_bytes.size(), size));
+  const std::byte* source = written.data();
+  for (const Patch& patch : patches) {
+    if (patch.begin >= size) break;
+    const std::size_t count = std::min<std::size_t>(patch.end, size) - patch.begin;
+    if (patch.kind == RunKind::Data)
+      std::memcpy(target + patch.begin, std::exchange(source, source + count), count);
+    else
+      std::memset(target + patch.begin, 0, count);
+  }
+  return bytes;
+}
+
+Run merged_block(const PlannedRun& planned, const Buffer& written, const RunHeader& header, const Buffer& old_bytes) {
   Run run;
+  run.data = patched(old_bytes, planned.patches, written);
   run.header = header;
   run.header.blocks = planned.blocks;
-  run.header.kind = size == 0 ? RunKind::Hole : RunKind::Data;
-  run.header.last_size = static_cast<std::uint32_t>(size);
-  if (size == 0) return run;
-  if (planned.kind == RunKind::Data && planned.begin == 0 && old_size <= planned.end) {
-    run.data = written;
-  } else {
-    run.data = Buffer::allocate(size);
-    std::byte* target = run.data.writable().data();
-    std::memset(target, 0, size);
-    if (old_size > 0) std::memcpy(target, old_bytes.data(), std::min(old_size, size));
-    if (planned.kind == RunKind::Data) {
-      std::memcpy(target + planned.begin, written.data(), written.size());
-    } else if (planned.begin < size) {
-      std::memset(target + planned.begin, 0, std::min<std::size_t>(planned.end, size) - planned.begin);
-    }
-  }
-  run.digests = digests_of(run.data, block_size);
+  run.header.kind = run.data.empty() ? RunKind::Hole : RunKind::Data;
+  run.header.last_size = static_cast<std::uint32_t>(run.data.size());
+  if (!run.data.empty()) run.digests = digests_of(run.data, header.layout.block_size);
   return run;
 }
 
@@ -121,7 +127,7 @@ Result<WritePlan> plan_write(const protocol::WriteRequest& request, Buffer data)
     offset += size;
   }
   if (offset != data.size()) return malformed("more bytes than it names");
-  MENDFS_TRY_VOID(check_disjoint(request.parts));
+  MENDFS_TRY_VOID(check_disjoint(plan.blocks()));
   plan.data = std::move(data);
   return plan;
 }

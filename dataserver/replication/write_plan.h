@@ -12,13 +12,19 @@
 
 namespace mendfs::replication {
 
-/// Some blocks of one part of a request.
-struct PlannedRun {
+/// Bytes [begin, end) of a block are written, or become zeros.
+struct Patch {
   RunKind kind = RunKind::Data;
-  BlockRun blocks;
-  bool partial = false;  // one block, of which only bytes [begin, end) are written
   std::uint32_t begin = 0;
   std::uint32_t end = 0;
+};
+
+/// Whole blocks of one part of a request, or all that the request has for a part of one block.
+struct PlannedRun {
+  RunKind kind = RunKind::Data;  // of whole blocks
+  BlockRun blocks;
+  bool partial = false;         // one block, which stays as it is but for the patches
+  std::vector<Patch> patches;   // ascending
   std::vector<Digest> digests;  // of whole blocks of data
   std::size_t offset = 0;       // of its bytes within the request's
   std::size_t size = 0;
@@ -33,8 +39,9 @@ struct WritePlan {
   bool has_whole_blocks_only() const;
 };
 
-/// Checks sizes, limits and that the parts are disjoint (Malformed). The caller has checked the layout and that the
-/// blocks are its own, the connection that the bytes are those which were sent.
+/// Checks sizes, limits and that the parts are disjoint (Malformed). Parts that share a block follow each other in the
+/// order of their bytes. The caller has checked the layout and that the blocks are its own, the connection that the
+/// bytes are those which were sent.
 Result<WritePlan> plan_write(const protocol::WriteRequest& request, Buffer data);
 
 /// What to store. `old_bytes` has, for each partial run in order, the bytes that count of the block as it is (at most B

@@ -10,8 +10,10 @@ namespace {
 
 /// What a piece costs beyond its bytes: keeps a queue of single bytes from taking a hundred times its bound.
 constexpr std::size_t kPieceCost = 256;
-/// A header names each part; this many fit well below kFrameHeaderSizeMax.
-constexpr std::size_t kPartCountMax = 4096;
+/// A header names each part. With so many a message ends at the next block, and with the most that fit well below
+/// kFrameHeaderSizeMax even within a block.
+constexpr std::size_t kPartCountFull = 4096;
+constexpr std::size_t kPartCountMax = 8 * kPartCountFull;
 /// Zeros take no room in a message, but a server applies them block by block.
 constexpr std::uint64_t kHoleBlocksMax = 1u << 20;
 
@@ -21,24 +23,22 @@ std::size_t cost_of(const Piece& piece) { return kPieceCost + piece.data.size();
 
 /// A message being put together.
 struct WriteQueue::Selection {
-  std::vector<Rows> busy;  // in flight, or taken by a part that is closed
+  std::vector<Rows> busy;  // in flight
   std::size_t size_left = 0;
   std::uint64_t zeros_left = 0;
   std::vector<Piece> pieces;
-  // The part that the next piece may continue.
-  bool is_open = false;
-  std::uint64_t begin = 0;
-  std::uint64_t end = 0;
-  RunKind kind = RunKind::Data;
   std::size_t part_count = 0;
 
-  /// Whether a piece from `place` on goes on in a block of which the message has the beginning.
+  /// Whether a piece from `place` on goes on in a block of which the message has something.
   bool goes_on_at(std::uint64_t place, std::uint32_t block_size) const {
-    return is_open && place == end && place % block_size != 0;
+    return !pieces.empty() && (pieces.back().end - 1) / block_size == place / block_size;
   }
-  void close(std::uint32_t block_size) {
-    if (is_open) busy.push_back({begin / block_size, (end - 1) / block_size});
-    is_open = false;
+  bool is_full() const { return size_left == 0 || zeros_left == 0 || part_count >= kPartCountFull; }
+  void add(Piece piece) {
+    if (pieces.empty() || pieces.back().end != piece.begin || pieces.back().kind != piece.kind) ++part_count;
+    size_left -= std::min(size_left, piece.data.size());
+    if (piece.kind == RunKind::Hole) zeros_left -= std::min(zeros_left, piece.size());
+    pieces.push_back(std::move(piece));
   }
 };
 
@@ -85,7 +85,6 @@ std::optional<WriteMessage> WriteQueue::take(std::size_t size_max, Ticket end) {
   const std::uint64_t start = oldest_waiting() / layout_.block_size * layout_.block_size;
   split_at(start);
   select(selection, start, UINT64_MAX, end);
-  selection.close(layout_.block_size);
   select(selection, 0, start, end);
   if (selection.pieces.empty()) return std::nullopt;
 
@@ -224,7 +223,8 @@ std::optional<ShareBytes> WriteQueue::free_part(const Piece& piece, Selection& s
 
   ShareBytes part{range_, std::max(piece.begin, row * block), piece.end};
   if (row_limit <= (piece.end - 1) / block) part.end = row_limit * block;
-  const std::uint64_t size_max = piece.kind == RunKind::Hole ? selection.zeros_left : selection.size_left;
+  std::uint64_t size_max = piece.kind == RunKind::Hole ? selection.zeros_left : selection.size_left;
+  if (selection.is_full()) size_max = 0;
   if (part.end - part.begin > size_max) {
     part.end = (part.begin + size_max) / block * block;
     // A message has at least one block, however small the bound, and the whole of its last one.
@@ -242,10 +242,8 @@ void WriteQueue::select(Selection& selection, std::uint64_t from, std::uint64_t 
   auto place = waiting_.lower_bound(from);
   while (place != waiting_.end() && place->first < to) {
     const Piece& next = place->second;
-    const bool is_full = selection.size_left == 0 || selection.zeros_left == 0 || selection.part_count >= kPartCountMax;
-    if (is_full && !selection.goes_on_at(next.begin, layout_.block_size)) return;
-    if (!selection.is_open || next.begin != selection.end || next.kind != selection.kind)
-      selection.close(layout_.block_size);
+    if (selection.is_full() && !selection.goes_on_at(next.begin, layout_.block_size)) return;
+    if (selection.part_count >= kPartCountMax) return;
     const std::optional<ShareBytes> part = next.ticket < end ? free_part(next, selection) : std::nullopt;
     if (!part) {
       ++place;
@@ -254,18 +252,7 @@ void WriteQueue::select(Selection& selection, std::uint64_t from, std::uint64_t 
     const Piece piece = pull(place);
     if (piece.begin < part->begin) put(cut_out(piece, piece.begin, part->begin));
     if (part->end < piece.end) put(cut_out(piece, part->end, piece.end));
-    if (selection.is_open && part->begin != selection.end) selection.close(layout_.block_size);
-    if (!selection.is_open) {
-      selection.is_open = true;
-      selection.begin = part->begin;
-      selection.kind = piece.kind;
-      ++selection.part_count;
-    }
-    selection.end = part->end;
-    selection.pieces.push_back(cut_out(piece, part->begin, part->end));
-    const Piece& taken = selection.pieces.back();
-    selection.size_left -= std::min(selection.size_left, taken.data.size());
-    if (taken.kind == RunKind::Hole) selection.zeros_left -= std::min(selection.zeros_left, taken.size());
+    selection.add(cut_out(piece, part->begin, part->end));
     place = waiting_.lower_bound(part->end);
   }
 }

@@ -3,9 +3,9 @@
 //
 // Bytes wait as pieces, later ones replacing earlier ones, until take() freezes some into a message. From then on that
 // message never changes: it is sent again, identical, until it is finished or taken back. No two messages in flight
-// touch the same block, so a block's writes reach its primary in the order in which they were made; and what waits of a
-// block side by side goes in one message, so that others never see half of a write within a block, whatever has
-// replaced parts of it.
+// touch the same block, so a block's writes reach its primary in the order in which they were made; and all that waits
+// of a block goes in one message, so that others never see half of a write within a block, nor a write without those
+// before it.
 #pragma once
 
 #include <cstdint>

@@ -74,7 +74,7 @@ struct WriteRequest {
   bool durable = false;              // answered only when it also survives a power cut on all copies
   bool is_first = false;             // to a file that this session has made; it will make more, and wants a promise
   FileRef file;
-  std::vector<WritePart> parts;  // disjoint
+  std::vector<WritePart> parts;  // disjoint; those with bytes of the same block follow each other, ascending
   template <class V>
   void fields(V& v) {
     v("id", id);

@@ -46,6 +46,25 @@ std::string random_bytes(sim::SimRandom& random, std::size_t size) {
   return bytes;
 }
 
+/// One to four parts in their order, which often share a block. They are applied to `model`.
+std::pair<protocol::WriteRequest, std::string> random_write(sim::SimRandom& random, std::string* model) {
+  protocol::WriteRequest request = request_of({});
+  request.parts.clear();
+  std::string data;
+  std::uint64_t at = random.below(model->size());
+  for (std::uint64_t left = random.between(1, 4); left > 0 && at < model->size(); --left) {
+    const std::uint64_t most = random.one_in(2) ? 100 : model->size();
+    const auto size = static_cast<std::uint32_t>(random.between(1, std::min(most, model->size() - at)));
+    const RunKind kind = random.one_in(3) ? RunKind::Hole : RunKind::Data;
+    const std::string bytes = random_bytes(random, kind == RunKind::Data ? size : 0);
+    model->replace(at, size, kind == RunKind::Data ? bytes : std::string(size, '\0'));
+    request.parts.push_back(part_of_bytes(kind, at / kBlock * kSlots, at % kBlock, bytes, size));
+    data += bytes;
+    at += size + (random.one_in(2) ? 0 : random.below(100));
+  }
+  return {std::move(request), std::move(data)};
+}
+
 }  // namespace
 
 TEST_CASE("merging partial blocks gives what a file would have", "[write_plan]") {
@@ -55,13 +74,7 @@ TEST_CASE("merging partial blocks gives what a file would have", "[write_plan]")
     std::map<BlockIndex, std::string> stored;  // the bytes that count
     std::string model(4 * kBlock, '\0');
     for (int step = 0; step < 12; ++step) {
-      const auto begin = static_cast<std::uint32_t>(random.below(4 * kBlock));
-      const auto size = static_cast<std::uint32_t>(1 + random.below(4 * kBlock - begin));
-      const RunKind kind = random.below(3) == 0 ? RunKind::Hole : RunKind::Data;
-      const std::string bytes = random_bytes(random, kind == RunKind::Data ? size : 0);
-      model.replace(begin, size, kind == RunKind::Data ? bytes : std::string(size, '\0'));
-      const BlockIndex first = begin / kBlock * kSlots;
-      const protocol::WriteRequest request = request_of(part_of_bytes(kind, first, begin % kBlock, bytes, size));
+      const auto [request, bytes] = random_write(random, &model);
       Result<WritePlan> plan = plan_write(request, Buffer::copy_of(bytes_of(bytes)));
       REQUIRE(plan.ok());
       std::vector<Buffer> old_bytes;
@@ -133,6 +146,18 @@ TEST_CASE("impossible writes are refused", "[write_plan]") {
   CHECK(refused([](auto& request) { request.parts[0].kind = RunKind::Lost; }));
   CHECK(refused([](auto& request) { request.parts[0].kind = RunKind::Hole; }));
   CHECK(refused([](auto& request) { request.parts.push_back(request.parts[0]); }));
+}
+
+TEST_CASE("parts of one block must not overlap, and come in their order", "[write_plan]") {
+  const std::string bytes(10, 'x');
+  const auto code_of = [&](std::uint32_t first, std::uint32_t second) {
+    protocol::WriteRequest request = request_of(part_of_bytes(RunKind::Data, 0, first, bytes, 10));
+    request.parts.push_back(part_of_bytes(RunKind::Hole, 0, second, "", 10));
+    return plan_write(request, Buffer::copy_of(bytes_of(bytes))).code();
+  };
+  CHECK(code_of(20, 30) == ErrorCode::Ok);
+  CHECK(code_of(20, 29) == ErrorCode::Malformed);
+  CHECK(code_of(20, 0) == ErrorCode::Malformed);
 }
 
 }  // namespace mendfs::replication

@@ -5,6 +5,7 @@
 #include <random>
 
 #include "block/checksum.h"
+#include "env/network.h"
 
 namespace mendfs::client {
 namespace {
@@ -62,6 +63,13 @@ struct Primary {
   }
 };
 
+/// That have bytes in this block of the share.
+std::size_t count_pieces(const WriteMessage& message, std::uint64_t row) {
+  return std::count_if(message.pieces.begin(), message.pieces.end(), [row](const Piece& piece) {
+    return piece.begin / kBlock <= row && row <= (piece.end - 1) / kBlock;
+  });
+}
+
 std::vector<std::uint64_t> blocks_of(const WriteMessage& message) {
   std::vector<std::uint64_t> blocks;
   for (const protocol::WritePart& part : message.parts)
@@ -106,16 +114,31 @@ TEST_CASE("a block in flight holds back only its own later bytes", "[client]") {
   CHECK(third->parts[0].first_begin == 88);
 }
 
-TEST_CASE("two stretches of one block that do not touch leave one after the other", "[client]") {
+TEST_CASE("all that waits of a block leaves in one message, however small that is to be", "[client]") {
   WriteQueue queue(kRange, kLayout);
-  queue.add(piece_at(0, filled(10, 1), 1));
-  queue.add(piece_at(100, filled(10, 2), 2));
-  const auto first = queue.take(1u << 20);
+  queue.add(piece_at(367, filled(600, 1), 1));
+  queue.add(piece_at(0, filled(46, 2), 2));
+  queue.add({100, 200, RunKind::Hole, {}, {}, 3});
+  const auto first = queue.take(1);
   REQUIRE(first);
-  CHECK(first->parts.size() == 1);
-  CHECK_FALSE(queue.take(1u << 20));
-  queue.finish(first->number);
-  CHECK(queue.take(1u << 20));
+  REQUIRE(first->parts.size() == 3);
+  CHECK(first->pieces.back().end == kBlock);
+  const auto second = queue.take(1);
+  REQUIRE(second);
+  CHECK(second->pieces.front().begin == kBlock);
+  CHECK_FALSE(queue.has_waiting());
+}
+
+TEST_CASE("a message has no more parts than its header takes", "[client]") {
+  WriteQueue queue(kRange, Layout{1, 3, 0, kBlockSizeMax, 2});
+  for (Ticket i = 0; i < 50'000; ++i) queue.add({2 * i, 2 * i + 1, RunKind::Data, filled(1, 1), {}, i + 1});
+  std::size_t part_count = 0;
+  while (const auto message = queue.take(1u << 20)) {
+    CHECK(pack(message->parts).size() < kFrameHeaderSizeMax * 3 / 4);
+    part_count += message->parts.size();
+    queue.finish(message->number);
+  }
+  CHECK(part_count == 50'000);
 }
 
 TEST_CASE("what replaces queued bytes keeps their ticket, so a flush waits for it", "[client]") {
@@ -287,6 +310,9 @@ TEST_CASE("random writes, holes, cuts and refusals end as if applied in order", 
               std::set_intersection(mine.begin(), mine.end(), theirs.begin(), theirs.end(), std::back_inserter(both));
               REQUIRE(both.empty());
             }
+            for (const BlockIndex block : mine)
+              REQUIRE(queue.pieces_of(block / 3 * kBlock, (block / 3 + 1) * kBlock).size() ==
+                      count_pieces(*message, block / 3));
             in_flight.push_back(std::move(*message));
           }
           break;
