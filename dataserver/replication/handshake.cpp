@@ -19,8 +19,9 @@ constexpr std::size_t kMessageSizeMax = 1u << 20;
 
 }  // namespace
 
-Handshake::Handshake(Node& node, Range range, Slot holder, std::function<void()> on_change)
-    : node_(node), range_(range), holder_(holder), on_change_(std::move(on_change)) {}
+Handshake::Handshake(Node& node, Range range, Slot holder, std::function<void()> on_change,
+                     std::function<void(const Run&)> on_pulled)
+    : node_(node), range_(range), holder_(holder), on_change_(std::move(on_change)), on_pulled_(std::move(on_pulled)) {}
 
 void Handshake::begin(std::uint64_t term) { scope_.spawn(run(term)); }
 
@@ -86,6 +87,7 @@ Task<Result<void>> Handshake::pull(Version above) {
   if (!node_.is_complete(range_)) co_return Result<void>();
   RangePull pull(node_, range_, holder_, above, RangePull::Unverifiable::KeepOlder);
   pull.on_listed([this](const RunSummary& run) { theirs_.insert(same(run.header)); });
+  pull.on_pulled(on_pulled_);
   for (;;) {
     Result<bool> at_end = co_await pull.step();
     if (!at_end) co_return at_end.error();

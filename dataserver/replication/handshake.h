@@ -19,8 +19,10 @@ namespace mendfs::replication {
 
 class Handshake {
  public:
-  /// `on_change` is called whenever one of the answers below may have changed.
-  Handshake(Node& node, Range range, Slot holder, std::function<void()> on_change);
+  /// `on_change` is called whenever one of the answers below may have changed, `on_pulled` with each run that the
+  /// holder had and this server lacked.
+  Handshake(Node& node, Range range, Slot holder, std::function<void()> on_change,
+            std::function<void(const Run&)> on_pulled);
 
   /// Once.
   void begin(std::uint64_t term);
@@ -48,6 +50,7 @@ class Handshake {
   Range range_;
   Slot holder_;
   std::function<void()> on_change_;
+  std::function<void(const Run&)> on_pulled_;
   bool done_ = false;
   protocol::HandshakeReply reply_;
   std::set<Same> theirs_;  // what the holder has, during a handshake

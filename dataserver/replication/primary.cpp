@@ -18,10 +18,13 @@ struct Primary::Holder {
       : forwarder(
             node, primary.range_, slot, primary.versions_, [this] { return handshake.is_current(); },
             [&primary](std::uint64_t id, const HolderPosition& position) { primary.on_delivered(id, position); }),
-        handshake(node, primary.range_, slot, [this, &primary] {
-          forwarder.resume();
-          primary.node_.changed.notify_all();
-        }) {}
+        handshake(
+            node, primary.range_, slot,
+            [this, &primary] {
+              forwarder.resume();
+              primary.node_.changed.notify_all();
+            },
+            [&primary, slot](const Run& run) { primary.pass_on(run, slot); }) {}
   Forwarder forwarder;
   Handshake handshake;
 };
@@ -333,6 +336,16 @@ void Primary::forward(const WriteRequest& request, const std::vector<Run>& runs)
     entry.runs = runs;
     holder->forwarder.add(std::move(entry));
   }
+}
+
+/// A write that was never acknowledged had reached `source`, and is here now. The others would not ask for it.
+void Primary::pass_on(const Run& run, Slot source) {
+  const Result<store::FileCuts> known = node_.store.cuts(run.header.inode);
+  if (!known || run.header.kind == RunKind::Lost) return;
+  const ForwardQueue::Entry entry{
+      .id = next_entry_id_++, .writer = run.header.writer, .cuts = known->cuts, .runs = {run}};
+  for (const auto& holder : holders_)
+    if (holder->forwarder.holder() != source) holder->forwarder.add(entry);
 }
 
 Result<void> Primary::check_space() {

@@ -97,6 +97,7 @@ class Primary {
   Task<Result<void>> apply_anew(WriteOperation* operation, protocol::WriteAnewRequest request);
   Result<WritePlan> plan_anew(const std::vector<RunSummary>& newer) const;
   void forward(const protocol::WriteRequest& request, const std::vector<Run>& runs);
+  void pass_on(const Run& run, Slot source);
   protocol::PromisedVersion promise(const protocol::WriteRequest& request);
   Result<bool> is_untouched(InodeNumber inode, const WritePlan& plan) const;
   Task<void> close_promises();

@@ -45,6 +45,7 @@ Task<Result<void>> Primary::fetch_promised(Version up_to) {
   for (const Slot holder : node_.other_holders(range_)) {
     RangePull pull(node_, range_, holder, versions_.committed(), RangePull::Unverifiable::KeepOlder);
     pull.withdraw_promises(up_to);
+    pull.on_pulled([this, holder](const Run& run) { pass_on(run, holder); });
     for (bool at_end = false; !at_end;) {
       MENDFS_CO_TRY(at_end, co_await pull.step());
     }

@@ -140,7 +140,10 @@ Task<Result<void>> RangePull::pull_batch(Batch batch) {
   MENDFS_CO_TRY_VOID(verify_runs(*runs));
   Result<void> stored = store_runs(*runs);
   if (!stored) co_return stored;
-  for (const Run& run : *runs) blocks_pulled_ += run.header.blocks.count;
+  for (const Run& run : *runs) {
+    blocks_pulled_ += run.header.blocks.count;
+    on_pulled_(run);
+  }
   for (const protocol::FetchMiss& miss : answer->reply.misses) {
     // Absent now: cut or overwritten since the listing; what is current comes later in it.
     if (miss.state != protocol::BlockState::Bad) continue;

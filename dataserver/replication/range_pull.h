@@ -37,6 +37,9 @@ class RangePull {
   /// `hear` is called with each run that the source has.
   void on_listed(std::function<void(const RunSummary&)> hear) { on_listed_ = std::move(hear); }
 
+  /// `hear` is called with each run that was fetched, once it is stored.
+  void on_pulled(std::function<void(const Run&)> hear) { on_pulled_ = std::move(hear); }
+
   /// One page. True when the end has been reached. After Unavailable or OutcomeUnknown it may be called again and
   /// goes on where it was, or from the start when the source has become another store.
   Task<Result<bool>> step();
@@ -82,6 +85,7 @@ class RangePull {
   Version withdrawn_;
   bool all_cuts_ = false;
   std::function<void(const RunSummary&)> on_listed_ = [](const RunSummary&) {};
+  std::function<void(const Run&)> on_pulled_ = [](const Run&) {};
   std::uint64_t cursor_ = 0;
   Generation generation_;
   std::uint64_t pages_ = 0;

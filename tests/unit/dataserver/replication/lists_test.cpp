@@ -251,6 +251,23 @@ TEST_CASE("what a holder has that was away, and nobody was told of, is never see
   CHECK(ring.read(0, kFile, 0)->version > stray.header.version);
 }
 
+TEST_CASE("what a new primary finds at one holder, and nobody was told of, comes to all", "[lists]") {
+  const Slot has_it = GENERATE(1u, 2u);
+  Ring ring(3, 1, 3);
+  REQUIRE(ring.become_ready());
+  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  const Run stray = unacknowledged(ring.file(kFile).layout, {ring.server(0).store->superblock().term_confirmed, 99});
+  REQUIRE(ring.server(has_it).store->append(std::span(&stray, 1), store::SpaceUse::Copies).ok());
+  // It hears of the list last: the primary is done with the other one by then.
+  ring.change(kRange, {0, 1, 2});
+  for (const Slot slot : {0u, 3 - has_it}) ring.tell(slot);
+  ring.world.run_for(100ms);
+  ring.tell(has_it);
+  REQUIRE(ring.become_ready());
+  ring.world.run_for(100ms);
+  for (const Slot slot : {0u, 1u, 2u}) CHECK(ring.read(slot, kFile, 0)->version == stray.header.version);
+}
+
 TEST_CASE("a block that is lost stays so when it is written anew", "[lists]") {
   Ring ring(3, 1, 3);
   REQUIRE(ring.become_ready());
