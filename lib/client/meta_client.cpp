@@ -128,9 +128,11 @@ void MetaClient::learn(protocol::MetaReply& reply) {
     epoch_ = reply.epoch;
     durable_ = 0;
     view_ = 0;
+    newest_list_ = 0;
     if (!is_first && hooks_.on_new_epoch) hooks_.on_new_epoch();
   }
   durable_ = std::max(durable_, reply.durable);
+  newest_list_ = std::max(newest_list_, reply.lists);
   learn_view(reply);
   if (reply.index != 0 && hooks_.on_changed) hooks_.on_changed(reply);
 }

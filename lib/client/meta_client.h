@@ -107,6 +107,8 @@ class MetaClient {
   std::uint64_t epoch() const { return epoch_; }
   /// protocol::MetaReply::view, as it was last heard.
   std::uint64_t view() const { return view_; }
+  /// The same of protocol::MetaReply::lists.
+  std::uint64_t newest_list() const { return newest_list_; }
   /// It has not said anything for a moment, and may have restarted.
   bool is_silent() const;
   /// What the metaserver's clock says: the one that all times come from.
@@ -156,6 +158,7 @@ class MetaClient {
   Signal change_answered_;
   std::uint64_t epoch_ = 0;
   std::uint64_t view_ = 0;
+  std::uint64_t newest_list_ = 0;
   MetaserverClock clock_;
   Time heard_{};
   std::uint64_t durable_ = 0;

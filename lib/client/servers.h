@@ -2,6 +2,7 @@
 // how far each has made its log durable. Loop thread only.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -50,7 +51,8 @@ class Servers {
     return await(list == nullptr ? count() : list->primary());
   }
 
-  /// Channel::call(), with the number of the lists that this mount knows.
+  /// Channel::call(). A write names the lists that this mount knows. A read names those that any mount may know, so a
+  /// server that has not heard that it is no holder any more answers nothing old.
   template <class Request>
   Task<Result<protocol::Answer<Request>>> call(Slot slot, Request request, std::vector<Buffer> data, Time deadline);
 
@@ -85,9 +87,11 @@ class Servers {
 template <class Request>
 Task<Result<protocol::Answer<Request>>> Servers::call(Slot slot, Request request, std::vector<Buffer> data,
                                                       Time deadline) {
-  if constexpr (requires { request.file.lists; }) request.file.lists = lists_->newest();
+  constexpr bool kIsWrite = requires { request.id; };
+  const std::uint64_t lists = std::max(lists_->newest(), kIsWrite ? 0 : mount_.meta.newest_list());
+  if constexpr (requires { request.file.lists; }) request.file.lists = lists;
   if constexpr (requires { request.files.front().file.lists; })
-    for (auto& asked : request.files) asked.file.lists = lists_->newest();
+    for (auto& asked : request.files) asked.file.lists = lists;
   auto answer = co_await channel(slot).call(std::move(request), std::move(data), deadline);
   if (answer.code() == ErrorCode::Unavailable || answer.code() == ErrorCode::OutcomeUnknown) expect_new_lists();
   co_return answer;

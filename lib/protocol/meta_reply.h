@@ -12,7 +12,7 @@
 namespace mendfs::protocol {
 
 /// Raised with every change of what travels; a peer that says another one is refused with a sentence.
-constexpr std::uint32_t kProtocolVersion = 15;
+constexpr std::uint32_t kProtocolVersion = 16;
 
 /// From the oldest change of a session that is not answered to its newest: those beyond are Malformed.
 constexpr std::uint64_t kChangesUnderWayMax = 1024;
@@ -126,6 +126,8 @@ struct MetaReply {
   std::int64_t time = 0;      // by the metaserver's clock, when it answered
   /// When it rises, the session keeps nothing of what it was answered under a lower one.
   std::uint64_t view = 0;
+  /// The newest list of holders that any mount may know. What it has written since, those who left a list lack.
+  std::uint64_t lists = 0;
   /// No other session has cached anything of the directories in which this names something.
   bool is_alone = false;
   bool repeated = false;  // this change was made before, and what it touched was told then
@@ -141,6 +143,7 @@ struct MetaReply {
     v("as_of", as_of);
     v("time", time);
     v("view", view);
+    v("lists", lists);
     v("is_alone", is_alone);
     v("repeated", repeated);
     v("touched", touched);

@@ -157,6 +157,7 @@ Task<std::string> FsMethods::serve(std::string packed) {
     reply.message = outcome.error().message;
   }
   reply.durable = core_.member.durable();
+  reply.lists = ring_.newest_list_told();
   reply.time = core_.env.loop.wall_now();
   if (sessions_.is_open(session)) {
     Audience& audience = core_.feed.audience();

@@ -70,6 +70,7 @@ Result<protocol::RingInfo> RingKeeper::info(std::optional<std::uint64_t> lists_k
   const std::uint64_t newest = lists_for_mounts(*ring);
   for (const auto& [range, list] : ring->lists->lists())
     if (!lists_known || (list.number > *lists_known && list.number <= newest)) info.lists.push_back(list);
+  for (const HolderList& list : info.lists) newest_list_told_ = std::max(newest_list_told_, list.number);
   return info;
 }
 
@@ -94,7 +95,9 @@ Result<void> RingKeeper::load() {
 
 Result<void> RingKeeper::start() {
   MENDFS_TRY(const std::optional<RingState> ring, state());
-  return ring ? begin_calling() : Result<void>();
+  if (!ring) return {};
+  newest_list_told_ = ring->lists->newest();
+  return begin_calling();
 }
 
 Result<void> RingKeeper::begin_calling() {

@@ -44,6 +44,8 @@ class RingKeeper {
   Result<std::optional<RingState>> state();
   /// For a mount that knows the lists of holders up to this number; nothing: a new one.
   Result<protocol::RingInfo> info(std::optional<std::uint64_t> lists_known = {});
+  /// No mount knows a newer list of holders, from this start of the metaserver or an earlier one.
+  std::uint64_t newest_list_told() const { return newest_list_told_; }
   /// Null before the ring is made.
   const RingWatch* watch() const { return watch_.get(); }
   /// Nothing before the first reports of dataservers.
@@ -100,6 +102,7 @@ class RingKeeper {
   Time looked_at_{};
   std::uint64_t newest_list_ = 0;
   Time newest_list_since_{};
+  std::uint64_t newest_list_told_ = 0;
   Slot called_count_ = 0;  // dataservers for which keep_calling() runs
   /// Of the ring to be made: the same for every attempt, since dataservers keep themselves for it.
   ClusterId proposed_cluster_;
