@@ -48,11 +48,15 @@ void FileModel::settle(Mark mark) {
 
 void FileModel::lose_told_size(Mark known) { size_settled_ = std::max(durable_, std::min(size_settled_, known)); }
 
-void FileModel::lose_writer() {
+void FileModel::change_writer() {
   report_loss();
+  others_until_ = last_;
+}
+
+void FileModel::lose_writer() {
+  change_writer();
   lost_.push_back({settled_, last_, false, true});
   lost_.push_back({size_settled_, last_, true, true});
-  others_until_ = last_;
 }
 
 void FileModel::lose_power() {

@@ -60,7 +60,9 @@ class FileModel {
   void report_loss();
   /// The metaserver's machine lost power: of the sizes that were told, it knows those up to `known`, and durable ones.
   void lose_told_size(Mark known);
-  /// The writer has died: changes that are not settled have happened or never will.
+  /// The writer has died: no fsync tells any more whether its changes were lost.
+  void change_writer();
+  /// The same, and changes that are not settled have happened or never will.
   void lose_writer();
   /// After lose_writer(): the size was found to be this. Otherwise a sentence.
   std::optional<std::string> adopt_size(std::uint64_t size);

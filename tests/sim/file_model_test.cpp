@@ -79,6 +79,18 @@ TEST_CASE("the oracle leaves open what a dead writer had in hand, and takes the 
   CHECK_FALSE(allows(model, std::string("\0\0\0\0bbbbcccc", 12), all));
 }
 
+TEST_CASE("the oracle takes an fsync to speak only of what its own writer wrote", "[oracle]") {
+  const bool has_died = GENERATE(false, true);
+  FileModel model(4);
+  model.write(0, "aaaa");
+  model.settle(model.mark());
+  model.lose_power();
+  if (has_died) model.change_writer();
+  model.make_durable(model.mark());
+  CHECK(allows(model, "aaaa", model.mark()));
+  CHECK(allows(model, std::string(4, '\0'), model.mark()) == has_died);
+}
+
 TEST_CASE("the oracle lets a size lag behind its bytes until it was told", "[oracle]") {
   FileModel model(4);
   model.write(0, "aaaa");

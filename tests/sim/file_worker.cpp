@@ -37,6 +37,7 @@ std::vector<Journal::File*> FileWorker::die(bool all_delivered) {
     // What a full disk refused may not have been told yet.
     if (all_delivered && !file.changing && !options_.disks_fill) {
       file.model.settle_bytes(file.model.mark());
+      file.model.change_writer();
       // A power cut of the metaserver may have taken a truncate that made it longer: no data tells of that.
       file.size_untold = !file.size_in_doubt && !file.growth_in_doubt;
     } else {

@@ -97,13 +97,16 @@ Task<bool> FileWorker::sync(Mine& mine) {
   const bool data_only = random_.one_in(2);
   Result<void> synced = co_await filesystem_.fsync(mine.handle, data_only);
   const bool mode_may_be_lost = mine.mode_set && *mine.mode_set != journal_.meta_losses;
-  if (synced.code() == ErrorCode::Io && (mode_may_be_lost || mine.file->loss_untold)) {
-    mine.mode_set.reset();
-    mine.file->loss_untold = false;
+  const bool metadata_may_be_lost = mode_may_be_lost || mine.file->loss_untold;
+  const bool bytes_may_be_lost = synced.code() == ErrorCode::Io && journal_.hold_a_block(mine.file->reset);
+  // One error may stand for both losses, or leave one of them to the next.
+  if (bytes_may_be_lost) {
+    mine.file->model.report_loss();
     co_return true;
   }
-  if (synced.code() == ErrorCode::Io && journal_.hold_a_block(mine.file->reset)) {
-    mine.file->model.report_loss();
+  if (synced.code() == ErrorCode::Io && metadata_may_be_lost) {
+    mine.mode_set.reset();
+    mine.file->loss_untold = false;
     co_return true;
   }
   if (!synced.ok()) co_return failed(mine, "fsync", synced.error());
@@ -185,7 +188,8 @@ Task<bool> FileWorker::change_mode(Mine& mine) {
   const auto mode = static_cast<std::uint32_t>(random_.below(01000));
   request.mode = mode;
   begin("changing the mode of " + mine.file->name);
-  mine.mode_set = journal_.meta_losses;
+  // An earlier change that was lost is still to be reported.
+  if (!mine.mode_set) mine.mode_set = journal_.meta_losses;
   const Result<protocol::Attributes> attributes = co_await filesystem_.set_attributes(std::move(request));
   if (!attributes.ok()) co_return failed(mine, "chmod", attributes.error());
   if ((attributes->mode & protocol::kStatBits) != (S_IFREG | mode))
