@@ -157,7 +157,8 @@ Result<void> Node::check_ring(const Layout& layout) const {
   if (known == nullptr || column_count(first) != layout.slot_count)
     return Error{ErrorCode::Refused,
                  fmt::format("this filesystem has no ring {} of {} columns", layout.ring, layout.slot_count)};
-  if (known->copy_count != layout.copy_count)
+  // A ring whose files have all gone may keep fewer. Whoever still asks for one is to hear where it is now.
+  if (known->copy_count > layout.copy_count)
     return Error{ErrorCode::Refused,
                  fmt::format("ring {} keeps {} copies, not {}", layout.ring, known->copy_count, layout.copy_count)};
   return {};

@@ -39,8 +39,8 @@ bool RingLook::has_failed(Slot slot) const {
 
 bool RingLook::stays_away(Slot slot, Duration longer) const {
   const auto leaving = ring.leaving.find(slot);
-  const bool is_replaced = leaving != ring.leaving.end() && leaving->second.heir != LeavingRecord::kAnybody;
-  const Duration patience = is_replaced ? Duration{} : options_.replace_after;
+  const bool is_awaited = leaving == ring.leaving.end() || leaving->second.heir == LeavingRecord::kAnybody;
+  const Duration patience = is_awaited ? options_.replace_after : Duration{};
   return has_failed(slot) && now >= watch.view(slot).since + patience + longer;
 }
 

@@ -19,8 +19,8 @@ class RingLook {
   bool is_silent(Slot slot) const { return now >= watch.view(slot).answered + options_.silent_max; }
   /// It serves nobody any more.
   bool has_failed(Slot slot) const;
-  /// Others may take its place. Of one that is replaced a person has said that it may be dead. One that is to be
-  /// emptied may just be starting again: its copies are not given up sooner than those of others.
+  /// Others may take its place. A person gives a server up by replacing it, or by having it emptied while it is away.
+  /// One that stops answering while it is emptied may just be starting again, and is waited for like any other.
   bool stays_away(Slot slot, Duration longer = {}) const;
   /// A person has said that it will not come back, or has it emptied and it stays away.
   bool is_given_up(Slot slot) const;

@@ -256,7 +256,7 @@ struct Command {
       protocol::ClaimLocksRequest, EndLocks, protocol::ReportRequest, protocol::RecordReadsRequest, MoveSlot,
       UpdateVersion, KeepBytes, SetAttributes, FenceSession, protocol::KnownRenameRequest, protocol::ReportManyRequest,
       AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer, SetLeaving, RemoveServer, RenewRings,
-      SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing>;
+      SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies>;
   Body body;
 };
 

@@ -115,6 +115,8 @@ class Namespace {
   /// Of a directory, without a slash at its end.
   Result<std::string> path_of(InodeNumber directory) { return paths_.path_of(state_, directory); }
   Result<std::uint64_t> inode_count();
+  /// Up to `count_max` inodes above `after`, in their order, but for deleted ones. Empty: there are no more.
+  Result<std::vector<protocol::Attributes>> inodes(InodeNumber after, std::size_t count_max);
   /// The greatest inode ever made.
   Result<InodeNumber> inode_high();
   Result<std::uint64_t> epoch();

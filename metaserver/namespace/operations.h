@@ -72,6 +72,7 @@ Body apply_body(Context& context, const SetHolders& command);
 Body apply_body(Context& context, const RenewRings& command);
 Body apply_body(Context& context, const SetRedundancy& command);
 Body apply_body(Context& context, const TakeRing& command);
+Body apply_body(Context& context, const LimitCopies& command);
 // moved_data.cpp
 Body apply_body(Context& context, const MakeCopy& command);
 Body apply_body(Context& context, const MoveData& command);

@@ -150,6 +150,20 @@ Result<FormerAddresses> Namespace::former_addresses(Slot slot) {
 
 Result<std::optional<ClusterRecord>> Namespace::cluster() { return state_.get_record<ClusterRecord>(keys::cluster()); }
 
+Result<std::vector<protocol::Attributes>> Namespace::inodes(InodeNumber after, std::size_t count_max) {
+  std::vector<protocol::Attributes> found;
+  bool readable = true;
+  const std::string end = keys::after_prefix(std::string(1, keys::kInodeTag));
+  MENDFS_TRY_VOID(state_.scan(keys::inode(after + 1), end, [&](std::string_view, std::string_view value) {
+    Result<InodeRecord> record = unpack<InodeRecord>(value);
+    readable = record.ok();
+    if (readable && !record->deleting) found.push_back(std::move(record->attributes));
+    return readable && found.size() < count_max;
+  }));
+  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds an inode that cannot be read"};
+  return found;
+}
+
 Result<std::vector<RingRecord>> Namespace::rings() { return load_rings(state_); }
 
 Result<std::shared_ptr<const HolderTable>> Namespace::lists() {

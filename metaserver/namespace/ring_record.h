@@ -84,6 +84,8 @@ struct RingRecord {
 /// A dataserver whose ranges are given to others. Once it holds none, it leaves for good.
 struct LeavingRecord {
   static constexpr Slot kAnybody = UINT32_MAX;
+  /// The same, and nobody waits for this dataserver to come back.
+  static constexpr Slot kAnybodyAtOnce = kAnybody - 1;
   Slot heir = kAnybody;  // gets all of them
   template <class V>
   void fields(V& v) {

@@ -246,6 +246,30 @@ Body apply_body(Context& context, const RenewRings& command) {
   return done();
 }
 
+Body apply_body(Context& context, const LimitCopies& command) {
+  State& state = context.state;
+  MENDFS_TRY(const InodeRecord root, load_inode(state, kRootInode));
+  MENDFS_TRY(const Layout of_root, layout_for_new(state, root.attributes.layout));
+  if (of_root.copy_count > command.copy_count) return Error{ErrorCode::Refused, "the root folder has more copies"};
+  MENDFS_TRY(const HolderTable lists, load_lists(state));
+  MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(state));
+  for (RingRecord ring : rings) {
+    if (ring.copy_count <= command.copy_count || ring.successor != 0) continue;
+    ring.successor = of_root.ring;
+    store_ring(state, ring);
+  }
+  MENDFS_TRY(Counters counters, load_counters(state));
+  for (auto [range, list] : lists.lists()) {
+    if (list.copy_count <= command.copy_count) continue;
+    list.number = next_term(counters);
+    list.copy_count = command.copy_count;
+    list.write_min = std::min(list.write_min, command.copy_count);
+    state.put_record(keys::holders(range), list);
+  }
+  store_counters(state, counters);
+  return done();
+}
+
 Body apply_body(Context& context, const SetRedundancy& command) {
   MENDFS_TRY(const ClusterRecord cluster, load_cluster(context.state));
   for (const Slot slot : command.servers) MENDFS_TRY_VOID(check_server(cluster, slot));
@@ -256,9 +280,11 @@ Body apply_body(Context& context, const SetRedundancy& command) {
                     .copy_count = command.copy_count,
                     .write_min = command.write_min};
   MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(context.state));
+  MENDFS_TRY(const HolderTable lists, load_lists(context.state));
   const auto fits = [&](const RingRecord& ring) {
+    // After the restore of a checkpoint, only the lists may know of a LimitCopies.
     return ring.successor == 0 && ring.block_size == wanted.block_size && ring.copy_count == wanted.copy_count &&
-           ring.write_min == wanted.write_min;
+           ring.write_min == wanted.write_min && lists.find(range_at(0, ring.number))->copy_count == ring.copy_count;
   };
   const auto known = std::find_if(rings.begin(), rings.end(), fits);
   if (known != rings.end()) wanted = *known;

@@ -200,6 +200,16 @@ struct SetRedundancy {
   }
 };
 
+/// No file or folder has more copies than this. Rings with more take no new files, and their ranges need only so many
+/// holders from now on.
+struct LimitCopies {
+  std::uint32_t copy_count = 0;
+  template <class V>
+  void fields(V& v) {
+    v("copy_count", copy_count);
+  }
+};
+
 /// What the dataservers know better than this metadata, as TakeData (data_commands.h): who holds what, and where they
 /// are.
 struct TakeRing {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "env/env.h"
+#include "env/mutex.h"
 #include "metaserver/log/log.h"
 #include "metaserver/membership/left_open.h"
 #include "metaserver/namespace/namespace.h"
@@ -28,6 +29,8 @@ struct Core {
   Redundancy redundancy = {};  // of a new filesystem
   /// Why clients may change nothing; nothing: they may.
   std::optional<std::string> read_only = {};
+  /// Held by whoever compares the copies of files with the number of dataservers, until what follows is logged.
+  Mutex copies_mutex{env.loop};
 
   Time now() const { return env.loop.now(); }
 };

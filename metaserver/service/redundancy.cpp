@@ -56,14 +56,14 @@ std::string survival_of(const Redundancy& redundancy) {
 Result<Redundancy> RedundancyKeeper::of(InodeNumber inode) {
   MENDFS_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.attributes(inode)));
   if (!S_ISREG(attributes.mode) && !S_ISDIR(attributes.mode)) return wrong("only files and folders have copies");
-  MENDFS_TRY(const std::vector<RingRecord> rings, core_.submitter.checked(core_.names.rings()));
-  // Of a ring that a restored checkpoint did not know, no more than this is known.
-  const std::uint32_t write_min = rings.at(ring_index(attributes.layout.ring)).write_min;
-  const Layout& layout = attributes.layout;
-  return Redundancy{.block_size = layout.block_size, .copy_count = layout.copy_count, .write_min = write_min};
+  MENDFS_TRY(const std::shared_ptr<const HolderTable> lists, core_.submitter.checked(core_.names.lists()));
+  const HolderList& list = lists->lists().at(range_at(0, attributes.layout.ring));
+  return Redundancy{
+      .block_size = attributes.layout.block_size, .copy_count = list.copy_count, .write_min = list.write_min};
 }
 
 Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted) {
+  const Mutex::Lock lock = co_await core_.copies_mutex.lock();
   MENDFS_CO_TRY(const Redundancy present, of(folder));
   MENDFS_CO_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.attributes(folder)));
   if (!S_ISDIR(attributes.mode))

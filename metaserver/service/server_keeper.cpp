@@ -1,6 +1,7 @@
 #include "metaserver/service/server_keeper.h"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <utility>
@@ -10,6 +11,9 @@
 
 namespace mendfs::metaserver {
 namespace {
+
+/// So many are looked at before others have their turn.
+constexpr std::size_t kInodesAtOnce = 256;
 
 Error refused(std::string message) { return {ErrorCode::Refused, std::move(message)}; }
 
@@ -129,28 +133,61 @@ Task<Result<Slot>> ServerKeeper::admit(std::string address) {
   co_return reply.slot;
 }
 
+/// Rings outlive their files. Those with more copies than `server_count` must do with fewer, if nothing is left in
+/// them.
+Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
+  MENDFS_CO_TRY(const RingState ring, state());
+  const auto has_more = [&](const auto& known) { return known.second.copy_count > server_count; };
+  if (std::none_of(ring.lists->lists().begin(), ring.lists->lists().end(), has_more)) co_return Result<void>();
+  for (InodeNumber after = 0;;) {
+    MENDFS_CO_TRY(const std::vector<protocol::Attributes> inodes,
+                  core_.submitter.checked(core_.names.inodes(after, kInodesAtOnce)));
+    if (inodes.empty()) break;
+    for (const protocol::Attributes& found : inodes) {
+      if (found.layout.copy_count <= server_count || !(S_ISREG(found.mode) || S_ISDIR(found.mode))) continue;
+      const Result<std::string> path = S_ISDIR(found.mode) ? core_.names.path_of(found.inode) : Error{};
+      const std::string what = path.ok() ? fmt::format("the folder {}/", *path) : fmt::format("inode {}", found.inode);
+      co_return refused(fmt::format(
+          "{} needs {} dataserver{} for its copies, and {} would be left. Add one first (mend server add HOST:PORT), "
+          "or keep fewer "
+          "copies (mend set --copies N FOLDER) and wait until the files have followed",
+          what, found.layout.copy_count, found.layout.copy_count == 1 ? "" : "s", server_count));
+    }
+    after = inodes.back().inode;
+    co_await turn_for_long(core_.env.loop);
+  }
+  Command::Body body = LimitCopies{server_count};
+  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  ring_.call_all_now();
+  co_return refusal_of(outcome);
+}
+
 Task<Result<void>> ServerKeeper::drain(Slot slot) {
+  const Mutex::Lock lock = co_await core_.copies_mutex.lock();
   MENDFS_CO_TRY(const RingState ring, state_with(slot));
-  if (ring.leaving.contains(slot)) co_return Result<void>();
+  // A new leader has not reached anybody yet.
+  const SlotView& view = ring_.watch()->view(slot);
+  const bool is_away = !view.reachable && !view.trouble.empty();
+  const SetLeaving leaving{
+      .slot = slot, .is_leaving = true, .heir = is_away ? LeavingRecord::kAnybodyAtOnce : LeavingRecord::kAnybody};
+  if (const auto known = ring.leaving.find(slot); known != ring.leaving.end()) {
+    if (!is_away || known->second.heir != LeavingRecord::kAnybody) co_return Result<void>();
+    co_return co_await set_leaving(leaving);
+  }
   std::vector<Slot> others = servers_for_new_rings(ring);
   std::erase(others, slot);
-  std::uint32_t copies = 0;
-  for (const auto& [range, list] : ring.lists->lists()) copies = std::max(copies, list.copy_count);
-  if (others.size() < copies)
-    co_return refused(
-        fmt::format("dataserver {} cannot be emptied: files with {} copies need as many dataservers, and "
-                    "{} would be left. Add one first: mend server add HOST:PORT",
-                    slot, copies, others.size()));
   const bool has_space = std::any_of(others.begin(), others.end(), [&](Slot other) {
     const auto& last = ring_.watch()->view(other).last;
     return last && last->free_bytes >= last->total_bytes / 10;
   });
-  if (!has_space)
+  if (!has_space && !others.empty())
     co_return refused(
         fmt::format("dataserver {} cannot be emptied: the disks of the others are full. Add one first: "
                     "mend server add HOST:PORT",
                     slot));
-  const SetLeaving leaving{.slot = slot, .is_leaving = true, .heir = LeavingRecord::kAnybody};
+  const Result<void> limited = co_await limit_copies(static_cast<std::uint32_t>(others.size()));
+  if (!limited.ok())
+    co_return Error{limited.code(), fmt::format("dataserver {} cannot be emptied: {}", slot, limited.error().message)};
   co_return co_await set_leaving(leaving);
 }
 

@@ -19,7 +19,7 @@ class ServerKeeper {
 
   /// The dataserver at this address, host:port, joins: new files use it from now on.
   Task<Result<Slot>> add(std::string address);
-  /// Others get what this one holds; then it leaves.
+  /// Others get what this one holds; then it leaves. If it is away now, nobody waits for it.
   Task<Result<void>> drain(Slot slot);
   /// It stays, with what it holds still.
   Task<Result<void>> keep(Slot slot);
@@ -31,6 +31,7 @@ class ServerKeeper {
   Task<Result<Slot>> admit(std::string address);
   Result<Slot> find_unused(const std::string& address);
   Task<Result<void>> renew_rings();
+  Task<Result<void>> limit_copies(std::uint32_t server_count);
   Task<Result<void>> set_leaving(SetLeaving command);
   Result<RingState> state();
   Result<RingState> state_with(Slot slot);

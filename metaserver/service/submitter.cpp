@@ -26,7 +26,8 @@ bool must_be_durable_first(const Command::Body& body) {
                 FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
     return true;
   // Where they are, and who holds what.
-  if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing>(body))
+  if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing, LimitCopies>(
+          body))
     return true;
   const auto* change = std::get_if<SetAttributes>(&body);
   return change != nullptr && change->may_cut;

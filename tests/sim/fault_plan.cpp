@@ -185,7 +185,9 @@ void FaultPlan::add_server() {
 
 void FaultPlan::drain_server() {
   if (operator_.is_busy()) return;
-  const auto slot = static_cast<Slot>(random_.below(cluster_.slot_count()));
+  const auto any = static_cast<Slot>(random_.below(cluster_.slot_count()));
+  // Nobody waits for one that is away, though it may have the only good copy of a block.
+  const Slot slot = enabled(Fault::FlipBits) ? victim_ : any;
   log_.debug("drain {}", cluster_.data(slot).name());
   operator_.drain(slot);
 }

@@ -1,57 +1,20 @@
 // A dataserver burns, and all others lose power before its copies were made again. Once it is replaced, everything that
 // was ever synced is there, and writes go on.
-#include <sys/stat.h>
-
 #include <catch2/catch.hpp>
 
 #include "protocol/timing.h"
-#include "tests/sim/client_program.h"
-#include "tests/sim/cluster.h"
-#include "tests/sim/operator.h"
+#include "tests/sim/small_files.h"
 
 namespace mendfs::sim {
 namespace {
 
 constexpr std::uint32_t kServers = 3;  // each block is on two of them
 constexpr Slot kBurnt = 1;
-constexpr std::uint64_t kSize = 4 * kServers * kBlockSizeDefault;
+constexpr std::uint64_t kSize = SmallFiles::kSize;
 
-struct Scenario {
-  explicit Scenario(std::uint64_t seed) : world(seed), cluster(world, kServers), human(cluster) {
-    cluster.start_all();
-    SimProcess& machine = cluster.new_client();
-    filesystem = run(world, mount_patiently(machine.env(), cluster.mount_options(machine)));
-    REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
-  }
+struct Scenario : SmallFiles {
+  explicit Scenario(std::uint64_t seed) : SmallFiles(seed, kServers) {}
 
-  client::HandleId make(const std::string& name) {
-    protocol::MakeRequest request;
-    request.parent = kRootInode;
-    request.name = name;
-    request.mode = S_IFREG | 0644;
-    client::OpenFlags flags;
-    flags.write = true;
-    const Result<client::Opened> made = run(world, filesystem->create(std::move(request), flags));
-    REQUIRE(made.ok());
-    return made->handle;
-  }
-  void write(client::HandleId handle, char content) {
-    const std::string bytes(kSize, content);
-    client::PreparedWrite prepared = client::prepare_write(0, Buffer::copy_of(bytes_of(bytes)), kBlockSizeDefault);
-    REQUIRE(run(world, filesystem->write(handle, std::move(prepared))).ok());
-  }
-  /// By a mount that knows nothing.
-  std::string read(const std::string& name) {
-    SimProcess& machine = cluster.new_client();
-    const auto other = run(world, mount_patiently(machine.env(), cluster.mount_options(machine)));
-    const Result<protocol::Attributes> found = run(world, other->lookup(kRootInode, name));
-    REQUIRE(found.ok());
-    const Result<client::Opened> opened = run(world, other->open(found->inode, client::OpenFlags()));
-    REQUIRE(opened.ok());
-    const Result<Buffer> bytes = run(world, other->read(opened->handle, 0, kSize));
-    REQUIRE(bytes.ok());
-    return std::string(text_of(bytes->view()));
-  }
   void cut_power_of_others() {
     for (Slot slot = 0; slot < kServers; ++slot) {
       if (slot == kBurnt) continue;
@@ -63,11 +26,6 @@ struct Scenario {
     cluster.retire(kBurnt);
     human.replace(kBurnt);
   }
-
-  SimWorld world;
-  Cluster cluster;
-  Operator human;
-  std::unique_ptr<client::Filesystem> filesystem;
 };
 
 }  // namespace

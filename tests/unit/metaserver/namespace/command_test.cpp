@@ -68,7 +68,8 @@ std::vector<Command> one_of_each() {
       MoveData{5, 6, 7},
       TakePlace{5, {6, {}}},
       EndFollowing{5, 6},
-      TakeRing{{"d0:2222", ""}, {{0, {4, 5}, 6}}, {{Range{1}, 7, 2, 1, {{2, 3}}}}, {{Range{1}, 8}}}};
+      TakeRing{{"d0:2222", ""}, {{0, {4, 5}, 6}}, {{Range{1}, 7, 2, 1, {{2, 3}}}}, {{Range{1}, 8}}},
+      LimitCopies{3}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Body>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {

@@ -117,6 +117,26 @@ TEST_CASE_METHOD(RingsFixture, "a directory's redundancy is that of what is made
   CHECK(names->rings()->size() == 2);
 }
 
+TEST_CASE_METHOD(RingsFixture, "a ring that has too many copies does with fewer, and gets no new files",
+                 "[namespace]") {
+  const InodeNumber folder = directory(kRootInode, "folder");
+  const SetRedundancy four{folder, 512, 4, 4, {0, 1, 2, 3, 4}};
+  REQUIRE(apply(four).code == ErrorCode::Ok);
+  REQUIRE(apply(SetRedundancy{folder, 512, 2, 2, {0, 1, 2, 3, 4}}).code == ErrorCode::Ok);
+  const HolderList before = list(256);
+  CHECK(apply(LimitCopies{1}).code == ErrorCode::Refused);  // the root has two
+  REQUIRE(apply(LimitCopies{3}).code == ErrorCode::Ok);
+  CHECK(list(256).copy_count == 3);
+  CHECK(list(256).write_min == 3);
+  CHECK(list(256).holders == before.holders);
+  CHECK(list(256).number > before.number);
+  CHECK(list(0).number == 0);
+  REQUIRE(apply(RenewRings{{0, 1, 2}}).code == ErrorCode::Ok);
+  REQUIRE(apply(four).code == ErrorCode::Ok);
+  const Layout layout = layout_of_new(folder, "f");
+  CHECK(list(static_cast<std::uint32_t>(range_at(0, layout.ring))).copy_count == 4);
+}
+
 TEST_CASE_METHOD(RingsFixture, "only a server that holds nothing leaves, and its number is not given again",
                  "[namespace]") {
   const Slot slot = add_server("new:1");

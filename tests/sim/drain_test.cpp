@@ -1,0 +1,115 @@
+// Dataservers are emptied: what mounts read meanwhile, and who waits for whom.
+#include <catch2/catch.hpp>
+
+#include "tests/sim/small_files.h"
+
+namespace mendfs::sim {
+namespace {
+
+constexpr std::uint64_t kSize = SmallFiles::kSize;
+
+struct Scenario : SmallFiles {
+  using SmallFiles::SmallFiles;
+
+  client::HandleId make_synced(const std::string& name, char content) {
+    const client::HandleId handle = make(name);
+    write(handle, content);
+    REQUIRE(run(world, filesystem->fsync(handle, false)).ok());
+    return handle;
+  }
+  void until_answered() {
+    REQUIRE(world.run_until([&] { return !human.is_busy(); }, 60s));
+  }
+  bool leaves(Slot slot, Duration within) {
+    const auto has_left = [&] {
+      human.switch_off_left();
+      return cluster.is_retired(slot);
+    };
+    return world.run_until(has_left, within);
+  }
+  void keep(std::uint32_t copies) {
+    human.set_redundancy(copies, kBlockSizeDefault);
+    until_answered();
+    human.await_followers();
+    until_answered();
+  }
+};
+
+}  // namespace
+
+TEST_CASE("a dataserver that has not heard that it has left gives no old bytes to a later open", "[drain]") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    INFO("seed " << seed);
+    Scenario scenario(seed, 2, {.copy_count = 1, .write_min = 1});
+    const client::HandleId handle = scenario.make_synced("file", 'a');
+    const auto reader = scenario.mount(scenario.cluster.new_client());
+    REQUIRE(scenario.read(*reader, "file") == std::string(kSize, 'a'));
+    scenario.human.drain(1);
+    // From the moment in which the other one has everything, only mounts reach it.
+    const auto is_copied = [&] { return scenario.cluster.complete_holders().find(Range{1})->has(0); };
+    REQUIRE(scenario.world.run_until(is_copied, 60s));
+    const auto has_left = [&] { return scenario.cluster.meta().log().contains("before=\"1 0\" now=\"0\""); };
+    REQUIRE(scenario.world.run_until(has_left, 60s));
+    for (SimProcess* other : {&scenario.cluster.meta(), &scenario.cluster.data(0)})
+      scenario.world.network().block(other->id(), scenario.cluster.data(1).id());
+    // This mount knows the new list at once.
+    const auto before = std::exchange(scenario.filesystem, scenario.mount(scenario.cluster.new_client()));
+    const Result<protocol::Attributes> found = run(scenario.world, scenario.filesystem->lookup(kRootInode, "file"));
+    client::OpenFlags flags;
+    flags.write = true;
+    const Result<client::Opened> opened = run(scenario.world, scenario.filesystem->open(found->inode, flags));
+    scenario.write(opened->handle, 'b');
+    REQUIRE(run(scenario.world, scenario.filesystem->flush(opened->handle)).ok());
+    CHECK(scenario.read(*reader, "file") == std::string(kSize, 'b'));
+    before->release(handle);
+  }
+}
+
+TEST_CASE("nobody waits for a dataserver that is away when it is to be emptied", "[drain]") {
+  Scenario scenario(1, 3);
+  const client::HandleId handle = scenario.make_synced("file", 'a');
+  SECTION("it was away before") {}
+  SECTION("it stops answering while it is emptied, and is waited for until somebody says it again") {
+    // More rings: the others cannot begin to copy all its ranges at once.
+    for (const std::uint32_t block_size : {1024u, 2048u, kBlockSizeDefault}) {
+      scenario.human.set_redundancy(2, block_size);
+      scenario.until_answered();
+    }
+    scenario.human.drain(1);
+    scenario.until_answered();
+    scenario.cluster.data(1).kill();
+    CHECK_FALSE(scenario.leaves(1, 60s));
+  }
+  scenario.cluster.data(1).kill();
+  scenario.world.run_for(2s);
+  scenario.human.drain(1);
+  scenario.write(handle, 'b');
+  CHECK(run(scenario.world, scenario.filesystem->fsync(handle, false), 5s).ok());
+  CHECK(scenario.leaves(1, 30s));
+  CHECK(scenario.read("file") == std::string(kSize, 'b'));
+}
+
+TEST_CASE("a dataserver may leave once no file has as many copies as there are dataservers", "[drain]") {
+  Scenario scenario(1, 4);
+  scenario.keep(4);
+  const client::HandleId handle = scenario.make_synced("file", 'a');
+  // It cannot follow while it is open for writing.
+  scenario.human.set_redundancy(3, kBlockSizeDefault);
+  scenario.until_answered();
+  scenario.human.drain(2);
+  CHECK_FALSE(scenario.leaves(2, 30s));
+  scenario.filesystem->release(handle);
+  scenario.keep(3);
+  scenario.human.drain(2);
+  REQUIRE(scenario.leaves(2, 60s));
+  REQUIRE(scenario.world.run_until([&] { return scenario.cluster.healthy(); }, 60s));
+  CHECK(scenario.read("file") == std::string(kSize, 'a'));
+  // And four copies can be had again.
+  scenario.human.add();
+  scenario.until_answered();
+  scenario.keep(4);
+  CHECK(scenario.human.kept()->copies == 4);
+  CHECK(scenario.read("file") == std::string(kSize, 'a'));
+}
+
+}  // namespace mendfs::sim
