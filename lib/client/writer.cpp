@@ -59,6 +59,8 @@ Ticket Writer::write(const File& file, const PreparedWrite& bytes) {
     send_waiting(file);
   }
   if (done < size) {
+    // Else this write would wait, and a later one to the same block might not.
+    gathering.cut_short.reset();
     add(file, bytes, {done, size}, last);
     const std::uint64_t end = bytes.offset + size;
     const bool is_cut = size - done >= timing::kWriteGatherSize && end % block_size != 0 && !writes.expects_fsync();

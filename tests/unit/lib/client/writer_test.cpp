@@ -343,6 +343,15 @@ TEST_CASE("the end of a large write is not waited for long", "[client]") {
   CHECK(mount.filesystem->counters().bytes_queued == 0);
 }
 
+TEST_CASE("nothing waits for the end of a large write once another write has come", "[client]") {
+  Mounted mount;
+  const Opened file = mount.create("a");
+  mount.write(file.handle, 1 << 20, pattern(100'000, 1));
+  mount.write(file.handle, 0, pattern(timing::kWriteGatherSize, 2));
+  mount.cluster.world.run_for(timing::kWriteGather * 9 / 10);
+  CHECK(mount.filesystem->counters().bytes_queued == 0);
+}
+
 TEST_CASE("the end of a large write is not waited for longer because another one was before it", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
