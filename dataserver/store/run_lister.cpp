@@ -163,6 +163,8 @@ Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord dama
     parts_.env.log.error("{} of {} is damaged at byte {}: {} bytes are no records",
                          segment_file_name(segment_of(begin)), parts_.options.name, offset_of(begin), damage.size);
     MENDFS_CO_TRY(unreadable_[begin], co_await find_indexed(begin, begin + damage.size));
+    // What was replaced before the walk came to it is not among these.
+    parts_.moved_end = parts_.log.end();
   }
   for (const IndexedRun& indexed : unreadable_[begin]) {
     if (indexed.run.range != request->range || indexed.run.version <= request->above) continue;
@@ -205,7 +207,8 @@ Task<Result<std::vector<RunLister::IndexedRun>>> RunLister::find_indexed(Positio
 Result<void> RunLister::list_cuts(Request& request, const FoundRecord& record) {
   MENDFS_TRY(const CutsMeta stored, decode_meta<CutsMeta>(record.prefix, record.head));
   MENDFS_TRY(const CutEntry* const entry, parts_.checked(parts_.cuts->get(stored.inode)));
-  if (entry->position == record.position) request.listed.cuts.push_back(entry->record_of(stored.inode));
+  if (entry->position == record.position || entry->position >= request.end)
+    request.listed.cuts.push_back(entry->record_of(stored.inode));
   return {};
 }
 

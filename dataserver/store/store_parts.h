@@ -91,7 +91,7 @@ struct StoreParts {
   std::map<Range, Version> watermarks;  // durable
   Position index_end = 0;               // the index has seen the log up to here
   Position flushed = 0;                 // a restart replays from here
-  Position moved_end = 0;               // the log's end when compaction last moved a record or removed a segment
+  Position moved_end = 0;               // no listing ends before it: records have gone, and their successors lie below
   ClientActivity clients;
   std::function<std::string()> make_blob;
   std::set<std::string> unreadable_places;  // those logged
