@@ -34,7 +34,7 @@ struct HolderList {
   /// Rises with each change, of any range. Drawn from the same count as terms, so it is above every term that was
   /// granted before: the primary of a new list begins a term with it.
   std::uint64_t number = 0;
-  std::uint32_t copy_count = kCopyCountDefault;  // so many are wanted: R of the layout, while it has files
+  std::uint32_t copy_count = kCopyCountDefault;  // so many are wanted: R of the layout, or fewer (LimitCopies)
   std::uint32_t write_min = kCopyCountDefault;   // with fewer holders, writes wait; 1 .. R
   std::vector<Holder> holders;                   // the first is the primary; never empty
 

@@ -37,6 +37,17 @@ Result<std::optional<RingRecord>> load_ring(State& state, std::uint32_t index) {
 
 void store_ring(State& state, const RingRecord& ring) { state.put_record(keys::ring(ring_index(ring.number)), ring); }
 
+/// A list that wants fewer copies than its ring did takes the ring along.
+Result<void> store_with_ring(State& state, const HolderList& list) {
+  state.put_record(keys::holders(list.range), list);
+  MENDFS_TRY(std::optional<RingRecord> ring, load_ring(state, ring_index(list.range)));
+  if (!ring || ring->copy_count <= list.copy_count) return {};
+  ring->copy_count = list.copy_count;
+  ring->write_min = list.write_min;
+  store_ring(state, *ring);
+  return {};
+}
+
 Result<void> check_holders(const SetHolders::Change& change, const HolderTable& lists, const ClusterRecord& cluster) {
   const HolderList* present = lists.find(change.range);
   if (present == nullptr) return Error{ErrorCode::InvalidArgument, "there is no such range"};
@@ -210,7 +221,7 @@ Result<void> take_lists(State& state, const ClusterRecord& cluster, const std::v
   MENDFS_TRY_VOID(keep_forgotten_rings(state, news));
   MENDFS_TRY(HolderTable lists, load_lists(state));
   for (const HolderList& list : news)
-    if (lists.update(list)) state.put_record(keys::holders(list.range), list);
+    if (lists.update(list)) MENDFS_TRY_VOID(store_with_ring(state, list));
   return {};
 }
 
@@ -247,26 +258,17 @@ Body apply_body(Context& context, const RenewRings& command) {
 }
 
 Body apply_body(Context& context, const LimitCopies& command) {
-  State& state = context.state;
-  MENDFS_TRY(const InodeRecord root, load_inode(state, kRootInode));
-  MENDFS_TRY(const Layout of_root, layout_for_new(state, root.attributes.layout));
-  if (of_root.copy_count > command.copy_count) return Error{ErrorCode::Refused, "the root folder has more copies"};
-  MENDFS_TRY(const HolderTable lists, load_lists(state));
-  MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(state));
-  for (RingRecord ring : rings) {
-    if (ring.copy_count <= command.copy_count || ring.successor != 0) continue;
-    ring.successor = of_root.ring;
-    store_ring(state, ring);
-  }
-  MENDFS_TRY(Counters counters, load_counters(state));
+  if (command.copy_count == 0) return Error{ErrorCode::InvalidArgument, "a file has at least one copy"};
+  MENDFS_TRY(const HolderTable lists, load_lists(context.state));
+  MENDFS_TRY(Counters counters, load_counters(context.state));
   for (auto [range, list] : lists.lists()) {
     if (list.copy_count <= command.copy_count) continue;
     list.number = next_term(counters);
     list.copy_count = command.copy_count;
     list.write_min = std::min(list.write_min, command.copy_count);
-    state.put_record(keys::holders(range), list);
+    MENDFS_TRY_VOID(store_with_ring(context.state, list));
   }
-  store_counters(state, counters);
+  store_counters(context.state, counters);
   return done();
 }
 
@@ -280,11 +282,9 @@ Body apply_body(Context& context, const SetRedundancy& command) {
                     .copy_count = command.copy_count,
                     .write_min = command.write_min};
   MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(context.state));
-  MENDFS_TRY(const HolderTable lists, load_lists(context.state));
   const auto fits = [&](const RingRecord& ring) {
-    // After the restore of a checkpoint, only the lists may know of a LimitCopies.
     return ring.successor == 0 && ring.block_size == wanted.block_size && ring.copy_count == wanted.copy_count &&
-           ring.write_min == wanted.write_min && lists.find(range_at(0, ring.number))->copy_count == ring.copy_count;
+           ring.write_min == wanted.write_min;
   };
   const auto known = std::find_if(rings.begin(), rings.end(), fits);
   if (known != rings.end()) wanted = *known;

@@ -200,8 +200,7 @@ struct SetRedundancy {
   }
 };
 
-/// No file or folder has more copies than this. Rings with more take no new files, and their ranges need only so many
-/// holders from now on.
+/// No file or folder has more copies than this. Rings with more have only so many from now on.
 struct LimitCopies {
   std::uint32_t copy_count = 0;
   template <class V>

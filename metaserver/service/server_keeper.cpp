@@ -143,15 +143,19 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> inodes,
                   core_.submitter.checked(core_.names.inodes(after, kInodesAtOnce)));
     if (inodes.empty()) break;
+    // A dataserver may have joined meanwhile, and with it new rings.
+    MENDFS_CO_TRY(const std::shared_ptr<const HolderTable> lists, core_.submitter.checked(core_.names.lists()));
     for (const protocol::Attributes& found : inodes) {
-      if (found.layout.copy_count <= server_count || !(S_ISREG(found.mode) || S_ISDIR(found.mode))) continue;
+      if (!S_ISREG(found.mode) && !S_ISDIR(found.mode)) continue;
+      const std::uint32_t copies = lists->lists().at(range_at(0, found.layout.ring)).copy_count;
+      if (copies <= server_count) continue;
       const Result<std::string> path = S_ISDIR(found.mode) ? core_.names.path_of(found.inode) : Error{};
       const std::string what = path.ok() ? fmt::format("the folder {}/", *path) : fmt::format("inode {}", found.inode);
       co_return refused(fmt::format(
           "{} needs {} dataserver{} for its copies, and {} would be left. Add one first (mend server add HOST:PORT), "
           "or keep fewer "
           "copies (mend set --copies N FOLDER) and wait until the files have followed",
-          what, found.layout.copy_count, found.layout.copy_count == 1 ? "" : "s", server_count));
+          what, copies, copies == 1 ? "" : "s", server_count));
     }
     after = inodes.back().inode;
     co_await turn_for_long(core_.env.loop);

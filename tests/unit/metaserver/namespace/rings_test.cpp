@@ -117,15 +117,21 @@ TEST_CASE_METHOD(RingsFixture, "a directory's redundancy is that of what is made
   CHECK(names->rings()->size() == 2);
 }
 
-TEST_CASE_METHOD(RingsFixture, "a ring that has too many copies does with fewer, and gets no new files",
-                 "[namespace]") {
+TEST_CASE_METHOD(RingsFixture, "a ring that has too many copies does with fewer", "[namespace]") {
   const InodeNumber folder = directory(kRootInode, "folder");
   const SetRedundancy four{folder, 512, 4, 4, {0, 1, 2, 3, 4}};
   REQUIRE(apply(four).code == ErrorCode::Ok);
   REQUIRE(apply(SetRedundancy{folder, 512, 2, 2, {0, 1, 2, 3, 4}}).code == ErrorCode::Ok);
   const HolderList before = list(256);
-  CHECK(apply(LimitCopies{1}).code == ErrorCode::Refused);  // the root has two
-  REQUIRE(apply(LimitCopies{3}).code == ErrorCode::Ok);
+  CHECK(apply(LimitCopies{0}).code == ErrorCode::InvalidArgument);
+  SECTION("when a dataserver is to leave") { REQUIRE(apply(LimitCopies{3}).code == ErrorCode::Ok); }
+  SECTION("when only the dataservers know of that, after the restore of a checkpoint") {
+    TakeRing news;
+    for (std::uint32_t range = 256; range < 261; ++range)
+      news.lists.push_back({Range{range}, before.number + range, 3, 3, list(range).holders});
+    REQUIRE(apply(news).code == ErrorCode::Ok);
+  }
+  CHECK(names->rings()->at(1).copy_count == 3);
   CHECK(list(256).copy_count == 3);
   CHECK(list(256).write_min == 3);
   CHECK(list(256).holders == before.holders);
