@@ -4,6 +4,7 @@
 //   MENDFS_FIRST_SEED=5000 sim "[seeds]"            where to begin, 1 by default
 //   MENDFS_SEEDS_ONCE=1 sim "[seeds]"               without a second run of each, to compare with: half the time
 //   MENDFS_SEED=77 MENDFS_SIM_LOG=1 sim "[seeds]"   one of them, with all that the programs log
+//   MENDFS_SIM_MESSAGES=1                           and each message of the block protocol
 #include <fmt/core.h>
 
 #include <catch2/catch.hpp>
