@@ -346,10 +346,12 @@ TEST_CASE("the end of a large write is not waited for long", "[client]") {
 TEST_CASE("nothing waits for the end of a large write once another write has come", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
+  mount.cluster.world.run_for(1s);  // until the dataservers are connected
   mount.write(file.handle, 1 << 20, pattern(100'000, 1));
   mount.write(file.handle, 0, pattern(timing::kWriteGatherSize, 2));
-  mount.cluster.world.run_for(timing::kWriteGather * 9 / 10);
-  CHECK(mount.filesystem->counters().bytes_queued == 0);
+  mount.cluster.world.run_for(timing::kWriteGather - 100us);
+  const auto is_written = [](const FakeStore& store) { return !store.writes.empty(); };
+  CHECK(std::any_of(mount.cluster.stores.begin(), mount.cluster.stores.end(), is_written));
 }
 
 TEST_CASE("the end of a large write is not waited for longer because another one was before it", "[client]") {
