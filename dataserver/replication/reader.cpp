@@ -248,6 +248,9 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
 protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   MENDFS_CO_TRY_VOID(check_holder(node_, request.lists, request.range));
   const std::uint32_t run_count = std::clamp<std::uint32_t>(request.run_count_max, 1, kListRunsMax);
+  // What comes here while the listing runs may not be in it.
+  const bool was_complete = node_.is_complete(request.range);
+  const Version watermark = node_.store.watermark(request.range);
   Result<store::Listed> listed =
       co_await node_.store.list(request.range, request.above, request.cursor, run_count, request.all_cuts);
   if (!listed) {
@@ -264,11 +267,11 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   reply.cursor = listed->cursor;
   reply.end = listed->end;
   const Completeness completeness = node_.completeness(request.range);
-  reply.complete = completeness == Completeness::Complete && !listed->damaged;
+  reply.complete = was_complete && completeness == Completeness::Complete && !listed->damaged;
   reply.rebuilding = completeness == Completeness::Incomplete || completeness == Completeness::NoSource;
   reply.generation = node_.store.generation();
   reply.blocks_total = node_.store.block_count(request.range);
-  reply.watermark = node_.store.watermark(request.range);
+  reply.watermark = watermark;
   if (reply.complete) reply.lost_below = node_.lost_below(request.range);
   co_return answer;
 }

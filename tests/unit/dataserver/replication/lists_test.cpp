@@ -268,6 +268,43 @@ TEST_CASE("what a new primary finds at one holder, and nobody was told of, comes
   for (const Slot slot : {0u, 1u, 2u}) CHECK(ring.read(slot, kFile, 0)->version == stray.header.version);
 }
 
+TEST_CASE("a listing says of its server what was true when it began", "[lists]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  REQUIRE(ring.write(kFile, 0, kOld).ok());
+  // Behind, and with nothing in memory: the listing waits for the disk.
+  REQUIRE(sim::run(ring.world, ring.server(1).store->sync()).ok());
+  ring.cut_power(1);
+  ring.start(1);
+  REQUIRE(ring.world.run_until([&] { return ring.server(1).replica != nullptr; }));
+  store::BlockStore& store = *ring.server(1).store;
+  for (std::uint32_t i = 0; i < 100; ++i) {
+    const Run run = unacknowledged(ring.file(kFile).layout, {1, 50 + i});
+    REQUIRE(store.append(std::span(&run, 1), store::SpaceUse::Copies).ok());
+  }
+  const Version before = store.watermark(kRange);
+  store.set_committed(kRange, {1, 200});
+  Scope scope;
+  std::optional<Result<store::Position>> synced;
+  scope.spawn(sim::detail::keep_result(store.sync(), &synced));
+  std::vector<std::optional<Result<Served<ListRequest>>>> answers(1000);
+  std::vector<Version> watermarks;
+  // One of them is under way when the watermark rises.
+  for (auto answer = answers.begin(); answer != answers.end() && !synced; ++answer) {
+    watermarks.push_back(store.watermark(kRange));
+    scope.spawn(sim::detail::keep_result(ring.server(1).replica->serve(ListRequest(), Buffer(), Caller()), &*answer));
+    ring.world.run_for(10us);
+  }
+  store.superblock().range_state(kRange)->behind = false;
+  ring.world.run_for(1s);
+  REQUIRE(store.watermark(kRange) > before);
+  for (std::size_t i = 0; i < watermarks.size(); ++i) {
+    REQUIRE((answers[i] && answers[i]->ok()));
+    CHECK((*answers[i])->reply.watermark == watermarks[i]);
+    CHECK_FALSE((*answers[i])->reply.complete);
+  }
+}
+
 TEST_CASE("a block that is lost stays so when it is written anew", "[lists]") {
   Ring ring(3, 1, 3);
   REQUIRE(ring.become_ready());
