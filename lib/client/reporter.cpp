@@ -231,8 +231,13 @@ Task<Result<Attributes>> Reporter::set_on_open_file(File file, SetAttributesRequ
   if (request.size) co_await writer_.until_cut_off(file);
   const Mutex::Lock lock = co_await file->metadata.lock();
   MENDFS_CO_TRY(const bool is_added, co_await add_to_report(file, &request));
-  if (!is_added) MENDFS_CO_TRY_VOID(co_await set_by_itself(file, std::move(request)));
-  co_return file->view();
+  if (is_added) co_return file->view();
+  for (;;) {
+    const std::uint64_t epoch = file->epoch();
+    MENDFS_CO_TRY_VOID(co_await set_by_itself(file, request));
+    // A power cut may have taken the size that was reported. Then the metaserver has seen nothing to cut off.
+    if (!request.size || file->size() <= *request.size || file->epoch() == epoch) co_return file->view();
+  }
 }
 
 /// Has the request go with the report of a write, if there is one to be made. False: it has to be made by itself.

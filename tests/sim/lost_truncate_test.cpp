@@ -1,11 +1,13 @@
 // A truncate that makes a file longer is not synced before it is answered. If the metaserver's machine loses power
-// right after it, the next fsync says whether it is lost, whatever was set on the file in between.
+// right after it, the next fsync says whether it is lost, whatever was set on the file in between. A
+// truncate that makes a file shorter is never lost.
 #include <sys/stat.h>
 
 #include <catch2/catch.hpp>
 
 #include "tests/sim/client_program.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/small_files.h"
 
 namespace mendfs::sim {
 namespace {
@@ -59,6 +61,30 @@ TEST_CASE("an fsync says that a truncate was lost, though the file was changed s
   // Now and then the disk had kept it.
   CHECK(lost > 0);
   CHECK(lost < kSeeds);
+}
+
+TEST_CASE("a truncate cuts bytes off though the metaserver has lost the size that they gave the file", "[lost]") {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    INFO("seed " << seed);
+    SmallFiles files(seed, 2);
+    const client::HandleId handle = files.make("file");
+    REQUIRE(run(files.world, files.filesystem->fsync(handle, false)).ok());
+    files.write(handle, 'a');
+    protocol::SetAttributesRequest shorter;
+    shorter.inode = run(files.world, files.filesystem->lookup(kRootInode, "file"))->inode;
+    shorter.size = 100;
+    std::optional<Result<protocol::Attributes>> cut;
+    Scope scope;
+    scope.spawn(detail::keep_result(files.filesystem->set_attributes(shorter), &cut));
+    files.world.run_for(seed * 50us);
+    files.cluster.meta().power_cut();
+    files.cluster.start(files.cluster.meta());
+    REQUIRE(files.world.run_until([&] { return cut.has_value(); }, 60s));
+    REQUIRE(cut->ok());
+    CHECK((*cut)->size == 100);
+    REQUIRE(run(files.world, files.filesystem->flush(handle)).ok());
+    CHECK(files.read("file").size() == 100);
+  }
 }
 
 }  // namespace mendfs::sim
