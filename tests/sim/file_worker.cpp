@@ -56,7 +56,10 @@ void FileWorker::begin(std::string what) {
 /// Answers whether to go on.
 bool FileWorker::failed(Mine& mine, const char* what, const Error& error) {
   mine.file->changing = false;
-  if (error.code == ErrorCode::StaleHandle && mine.file->may_be_gone) {
+  // A file without a name is kept for a lapsed session only in space that nobody needs.
+  const bool may_be_given_up =
+      mine.removed && options_.disks_fill && dynamic_cast<const RecordingLogger&>(log_).contains("session lapsed");
+  if (error.code == ErrorCode::StaleHandle && (mine.file->may_be_gone || may_be_given_up)) {
     mine.file->unlinked = true;
     mine.gone = true;
     return true;

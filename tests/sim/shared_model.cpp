@@ -73,12 +73,13 @@ std::optional<std::string> SharedModel::check_block(std::uint64_t begin, std::st
   const auto is_own_news = [&](Write write) { return writes_[write].mount == own && writes_[write].settled > since; };
   for (std::size_t i = 0; i + 1 < ends.size(); ++i) {
     Stretch stretch{ends[i], ends[i + 1], std::nullopt};
+    const std::string_view found = bytes.substr(stretch.from - begin, stretch.to - stretch.from);
     std::size_t candidates = 0;
     for (const Write write : of_block_[block]) {
       const Written& written = writes_[write];
       if (!written.covers(stretch.from, stretch.to)) continue;
-      if (written.at(stretch.from, stretch.to) != bytes.substr(stretch.from - begin, stretch.to - stretch.from))
-        continue;
+      const std::string_view there = written.at(stretch.from, stretch.to);
+      if (there.front() != found.front() || there != found) continue;
       ++candidates;
       stretch.shown = write;
     }
