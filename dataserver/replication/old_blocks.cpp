@@ -23,6 +23,7 @@ OldBlock lost_block(const store::ReadPiece& piece) {
 Task<Result<OldBlock>> OldBlocks::read(FileRef file, BlockRun block) {
   RepairOutcome mended;
   bool others_asked = false;
+  Version committed = versions_.committed();  // when they were asked
   if (!node_.is_complete(range_)) {
     // What is here may be older than what a complete holder has.
     MENDFS_CO_TRY(mended, co_await repairer_.repair(file.inode, range_, block, Finder()));
@@ -39,7 +40,8 @@ Task<Result<OldBlock>> OldBlocks::read(FileRef file, BlockRun block) {
       if (piece.version < mended.newest_bad) co_return lost_block(piece);
       co_return of_piece(file, piece);
     }
-    if (others_asked) co_return of_bad(file, piece, mended);
+    if (others_asked) co_return of_bad(file, piece, mended, committed);
+    committed = versions_.committed();
     MENDFS_CO_TRY(mended, co_await repairer_.repair(file.inode, range_, block, Finder()));
     others_asked = true;
   }
@@ -66,10 +68,10 @@ OldBlock OldBlocks::of_piece(const FileRef& file, const store::ReadPiece& piece)
 }
 
 /// What to merge with when the copy here is damaged and no other holder has the version that the index names.
-Result<OldBlock> OldBlocks::of_bad(const FileRef& file, const store::ReadPiece& bad,
-                                   const RepairOutcome& mended) const {
-  if (versions_.is_outstanding(bad.version))
-    return Error{ErrorCode::Unavailable, "the copy here is bad, and the other one is still on its way"};
+Result<OldBlock> OldBlocks::of_bad(const FileRef& file, const store::ReadPiece& bad, const RepairOutcome& mended,
+                                   Version committed) const {
+  if (bad.version > committed)
+    return Error{ErrorCode::Unavailable, "the copy here is bad, and the other one may still be on its way"};
   if (!mended.all_answered)
     return Error{ErrorCode::Unavailable, "the copy here is bad, and another holder does not answer"};
   // What a complete holder never had was never acknowledged: its own version is right.

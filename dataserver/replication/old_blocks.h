@@ -35,8 +35,8 @@ class OldBlocks {
 
  private:
   OldBlock of_piece(const protocol::FileRef& file, const store::ReadPiece& piece) const;
-  Result<OldBlock> of_bad(const protocol::FileRef& file, const store::ReadPiece& bad,
-                          const RepairOutcome& mended) const;
+  Result<OldBlock> of_bad(const protocol::FileRef& file, const store::ReadPiece& bad, const RepairOutcome& mended,
+                          Version committed) const;
 
   Node& node_;
   Range range_;

@@ -49,6 +49,29 @@ TEST_CASE("a block damaged before its write reached the other copy is not given 
   }
 }
 
+TEST_CASE("a damaged block whose write arrives just after the other holder was asked is not given up", "[old_blocks]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  replication::Node& node = ring.server(0).replica->node();
+  replication::Versions versions;
+  versions.begin(node.store.newest(Range{0}).term + 1);
+  Result<store::Fetched> newer = sim::run(ring.world, node.store.fetch(5, {0, 3, 1}));
+  const Version version = newer->runs.at(0).header.version = versions.give();
+  REQUIRE(node.store.append(newer->runs, store::SpaceUse::Normal).ok());
+  REQUIRE(sim::run(ring.world, node.store.damage(5, {0, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  replication::Repairer repairer(node);
+  replication::OldBlocks old_blocks(node, Range{0}, repairer, versions);
+  ring.world.network().clog(ring.process(1).id(), ring.process(0).id(), 200ms);
+  std::optional<Result<replication::OldBlock>> old;
+  Scope scope;
+  scope.spawn(sim::detail::keep_result(old_blocks.read(ring.file(5), {0, 3, 1}), &old));
+  ring.world.run_for(100ms);
+  versions.reached_all(version);
+  REQUIRE(ring.world.run_until([&] { return old.has_value(); }));
+  CHECK(old->code() == ErrorCode::Unavailable);
+}
+
 TEST_CASE("a damaged block that no other holder ever had is written on as if it had never been", "[old_blocks]") {
   Ring ring;
   REQUIRE(ring.become_ready());
