@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/meta_client.h"
+#include "client/reporter.h"
 #include "env/future.h"
 #include "env/loop.h"
 #include "env/task.h"
@@ -20,8 +21,13 @@ class LockCalls {
   using News = protocol::AwaitLockRequest::News;
 
   /// `held`: all locks of this mount.
-  LockCalls(Loop& loop, MetaClient& meta, std::function<std::vector<protocol::ClaimedFile>()> held)
-      : loop_(loop), meta_(meta), held_(std::move(held)), claimed_(loop), long_question_ended_(loop) {}
+  LockCalls(Loop& loop, MetaClient& meta, Reporter& reporter, std::function<std::vector<protocol::ClaimedFile>()> held)
+      : loop_(loop),
+        meta_(meta),
+        reporter_(reporter),
+        held_(std::move(held)),
+        claimed_(loop),
+        long_question_ended_(loop) {}
 
   /// Has a lock changed, and knows that the change stands.
   template <class Request>
@@ -42,7 +48,9 @@ class LockCalls {
 
   Loop& loop_;
   MetaClient& meta_;
+  Reporter& reporter_;
   std::function<std::vector<protocol::ClaimedFile>()> held_;
+  bool has_used_locks_ = false;
   bool is_claimed_ = true;
   std::uint64_t claimed_at_ = 0;  // the log entry in which that was said last
   bool is_claiming_ = false;
@@ -54,6 +62,7 @@ class LockCalls {
 
 template <class Request>
 Task<Result<Answered<Request>>> LockCalls::change(Request request) {
+  has_used_locks_ = true;
   for (;;) {
     Request message = request;
     auto answer = co_await meta_.call(std::move(message), request.inode);

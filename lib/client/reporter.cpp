@@ -68,6 +68,23 @@ Task<Result<void>> Reporter::report(File file) { return report(std::move(file), 
 
 Task<void> Reporter::report_progress(File file) { (void)co_await report(std::move(file)); }
 
+Task<void> Reporter::report_again(Time deadline) {
+  std::vector<File> files;
+  for (const auto& [inode, file] : mount_.inodes.open_files())
+    if (file->writes().end() > 0) files.push_back(file);
+  auto [promise, future] = make_promise<Unit>(loop_);
+  // A truncate that waits for a dataserver keeps its file's report waiting.
+  mount_.background.spawn(report_all(std::move(files), promise));
+  (void)co_await future.until(deadline);
+}
+
+Task<void> Reporter::report_all(std::vector<File> files, Promise<Unit> done) {
+  std::vector<Task<Result<void>>> reports;
+  for (const File& file : files) reports.push_back(report(file));
+  (void)co_await all_of(loop_, std::move(reports));
+  done.set(Unit{});
+}
+
 void Reporter::report_soon(const File& file) {
   if (!std::exchange(file->report_.is_report_due, true)) mount_.background.spawn(report_later(file));
 }
@@ -236,7 +253,7 @@ Task<Result<Attributes>> Reporter::set_on_open_file(File file, SetAttributesRequ
     const std::uint64_t epoch = file->epoch();
     MENDFS_CO_TRY_VOID(co_await set_by_itself(file, request));
     // A power cut may have taken the size that was reported. Then the metaserver has seen nothing to cut off.
-    if (!request.size || file->size() <= *request.size || file->epoch() == epoch) co_return file->view();
+    if (!request.size || file->writes().end() <= *request.size || file->epoch() == epoch) co_return file->view();
   }
 }
 

@@ -53,6 +53,8 @@ class Reporter {
   Task<Result<void>> ensure_mark(File file);
   /// Reports what is committed.
   Task<Result<void>> report(File file);
+  /// The same of all files that were written: a power cut may have taken their sizes. Waits until `deadline` at most.
+  Task<void> report_again(Time deadline);
   /// The same, for others to see how far the file has come. If it fails, it is due again.
   Task<void> report_progress(File file);
   /// The same for a file that an fsync has just left with something to report.
@@ -83,6 +85,7 @@ class Reporter {
  private:
   static WallTime time_of_change(const OpenFile& file, WallTime now);
   Task<Result<void>> report(File file, bool may_close);
+  Task<void> report_all(std::vector<File> files, Promise<Unit> done);
   Task<Result<void>> confirm(File file);
   enum class Asked { ByNobody, ByTheKernel };
   protocol::ReportRequest make_report(const File& file, bool closes);

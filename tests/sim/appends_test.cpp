@@ -6,6 +6,7 @@
 
 #include "tests/sim/client_program.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/small_files.h"
 
 namespace mendfs::sim {
 namespace {
@@ -259,6 +260,38 @@ TEST_CASE("what several mounts append is there once, whatever fails", "[appends]
   const std::uint64_t seed = GENERATE(range(1, 61));
   INFO("seed " << seed);
   CHECK(Run(seed).execute() == "");
+}
+
+TEST_CASE("an append is not written over because the metaserver has lost the size that it made", "[appends]") {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    INFO("seed " << seed);
+    SmallFiles files(seed, 2);
+    SimWorld& world = files.world;
+    const client::HandleId first = files.make("log");
+    REQUIRE(run(world, files.filesystem->fsync(first, false)).ok());
+    const auto other = files.mount(files.cluster.new_client());
+    client::OpenFlags writing;
+    writing.write = true;
+    const InodeNumber inode = run(world, other->lookup(kRootInode, "log"))->inode;
+    const client::HandleId second = run(world, other->open(inode, writing))->handle;
+    const auto append = [](client::Filesystem& mount, client::HandleId handle, std::string_view record) {
+      client::WriteFlags flags;
+      flags.append = true;
+      return mount.write(handle, client::prepare_write(0, Buffer::copy_of(bytes_of(record)), kBlockSizeDefault), flags);
+    };
+    REQUIRE(run(world, append(*files.filesystem, first, "first,")).ok());
+    std::optional<Result<std::uint32_t>> appended;
+    Scope scope;
+    scope.spawn(detail::keep_result(append(*other, second, "second"), &appended));
+    // While the right to append is handed over.
+    world.run_for(4ms + seed * 100us);
+    files.cluster.meta().power_cut();
+    files.cluster.start(files.cluster.meta());
+    REQUIRE(world.run_until([&] { return appended.has_value(); }, 60s));
+    REQUIRE(run(world, other->fsync(second, false)).ok());
+    REQUIRE(run(world, files.filesystem->fsync(first, false)).ok());
+    CHECK(files.read("log") == "first,second");
+  }
 }
 
 }  // namespace mendfs::sim
