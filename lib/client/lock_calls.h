@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/meta_client.h"
+#include "client/mount.h"
 #include "client/reporter.h"
 #include "env/future.h"
 #include "env/loop.h"
@@ -21,13 +22,13 @@ class LockCalls {
   using News = protocol::AwaitLockRequest::News;
 
   /// `held`: all locks of this mount.
-  LockCalls(Loop& loop, MetaClient& meta, Reporter& reporter, std::function<std::vector<protocol::ClaimedFile>()> held)
-      : loop_(loop),
-        meta_(meta),
+  LockCalls(Mount& mount, Reporter& reporter, std::function<std::vector<protocol::ClaimedFile>()> held)
+      : loop_(mount.loop),
+        meta_(mount.meta),
         reporter_(reporter),
         held_(std::move(held)),
-        claimed_(loop),
-        long_question_ended_(loop) {}
+        claimed_(mount.loop),
+        long_question_ended_(mount.loop) {}
 
   /// Has a lock changed, and knows that the change stands.
   template <class Request>

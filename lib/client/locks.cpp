@@ -61,11 +61,7 @@ class Locks::Asker {
 };
 
 Locks::Locks(Mount& mount, Writer& writer, Reporter& reporter, Handles& handles)
-    : mount_(mount),
-      writer_(writer),
-      reporter_(reporter),
-      handles_(handles),
-      calls_(mount.loop, mount.meta, reporter, [this] {
+    : mount_(mount), writer_(writer), reporter_(reporter), handles_(handles), calls_(mount, reporter, [this] {
         std::vector<protocol::ClaimedFile> held;
         for (const auto& [inode, file] : files_)
           if (!file->held.is_empty()) held.push_back({inode, file->held.all()});

@@ -254,6 +254,43 @@ class Run {
   std::weak_ptr<Appending> programs_[kMounts];
 };
 
+/// One mount appends without an fsync, and then another one. How long the second append takes.
+Duration append_by_turns(std::uint64_t seed, std::optional<Duration> power_cut_after) {
+  SmallFiles files(seed, 2);
+  SimWorld& world = files.world;
+  const client::HandleId first = files.make("log");
+  REQUIRE(run(world, files.filesystem->fsync(first, false)).ok());
+  const auto other = files.mount(files.cluster.new_client());
+  client::OpenFlags writing;
+  writing.write = true;
+  const InodeNumber inode = run(world, other->lookup(kRootInode, "log"))->inode;
+  const client::HandleId second = run(world, other->open(inode, writing))->handle;
+  const auto append = [](client::Filesystem& mount, client::HandleId handle, std::string_view record) {
+    client::WriteFlags flags;
+    flags.append = true;
+    return mount.write(handle, client::prepare_write(0, Buffer::copy_of(bytes_of(record)), kBlockSizeDefault), flags);
+  };
+  REQUIRE(run(world, append(*files.filesystem, first, "first,")).ok());
+  std::optional<Result<std::uint32_t>> appended;
+  Scope scope;
+  scope.spawn(detail::keep_result(append(*other, second, "second"), &appended));
+  const Time begun = world.now();
+  if (power_cut_after) {
+    world.run_for(*power_cut_after);
+    files.cluster.meta().power_cut();
+    files.cluster.start(files.cluster.meta());
+    // Both hear of the restart at once.
+    REQUIRE(run(world, files.filesystem->statfs()).ok());
+    REQUIRE(run(world, other->statfs()).ok());
+  }
+  REQUIRE(world.run_until([&] { return appended.has_value(); }, 60s));
+  const Duration taken = world.now() - begun;
+  REQUIRE(run(world, other->fsync(second, false)).ok());
+  REQUIRE(run(world, files.filesystem->fsync(first, false)).ok());
+  CHECK(files.read("log") == "first,second");
+  return taken;
+}
+
 }  // namespace
 
 TEST_CASE("what several mounts append is there once, whatever fails", "[appends]") {
@@ -263,34 +300,11 @@ TEST_CASE("what several mounts append is there once, whatever fails", "[appends]
 }
 
 TEST_CASE("an append is not written over because the metaserver has lost the size that it made", "[appends]") {
-  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     INFO("seed " << seed);
-    SmallFiles files(seed, 2);
-    SimWorld& world = files.world;
-    const client::HandleId first = files.make("log");
-    REQUIRE(run(world, files.filesystem->fsync(first, false)).ok());
-    const auto other = files.mount(files.cluster.new_client());
-    client::OpenFlags writing;
-    writing.write = true;
-    const InodeNumber inode = run(world, other->lookup(kRootInode, "log"))->inode;
-    const client::HandleId second = run(world, other->open(inode, writing))->handle;
-    const auto append = [](client::Filesystem& mount, client::HandleId handle, std::string_view record) {
-      client::WriteFlags flags;
-      flags.append = true;
-      return mount.write(handle, client::prepare_write(0, Buffer::copy_of(bytes_of(record)), kBlockSizeDefault), flags);
-    };
-    REQUIRE(run(world, append(*files.filesystem, first, "first,")).ok());
-    std::optional<Result<std::uint32_t>> appended;
-    Scope scope;
-    scope.spawn(detail::keep_result(append(*other, second, "second"), &appended));
-    // While the right to append is handed over.
-    world.run_for(4ms + seed * 100us);
-    files.cluster.meta().power_cut();
-    files.cluster.start(files.cluster.meta());
-    REQUIRE(world.run_until([&] { return appended.has_value(); }, 60s));
-    REQUIRE(run(world, other->fsync(second, false)).ok());
-    REQUIRE(run(world, files.filesystem->fsync(first, false)).ok());
-    CHECK(files.read("log") == "first,second");
+    // Just before the second mount gets the right to append.
+    const Duration taken = append_by_turns(seed, std::nullopt);
+    append_by_turns(seed, taken - seed * 100us);
   }
 }
 
