@@ -148,8 +148,9 @@ Task<void> DataServer::Parts::stop_soon() {
   is_stopped = true;
   options.listen = listener->address();
   listener.reset();
-  service.reset();
+  // First: the store takes a while to close, and callers are to hear why nothing is done.
   const Result<void> listening = listen();
+  service.reset();
   if (!listening) failure.first.set(listening.error());
 }
 
