@@ -1,5 +1,6 @@
 """One clock for all times, and files that the kernel keeps in memory."""
 
+import mmap
 import os
 import shutil
 import subprocess
@@ -88,6 +89,9 @@ class OneClock(Scenario):
         eventually(lambda: atimes(second) == read, "the other mount sees them")
 
 
+MAP_LOCKED = 0x2000  # of mmap(2); Python has no name for it
+
+
 class KeptInMemory(Scenario):
     def test_a_second_read_asks_no_server_for_data_and_mends(self):
         system = self.cluster()
@@ -96,6 +100,10 @@ class KeptInMemory(Scenario):
         path.write_bytes(data)
         self.assertEqual(path.read_bytes(), data)
         start = system.locate("/file")["start"]
+        # Some machines take idle pages away to save memory. They spare locked ones; a mount that drops them does not.
+        with open(path, "rb") as file:
+            locked = mmap.mmap(file.fileno(), 0, mmap.MAP_SHARED | MAP_LOCKED, mmap.PROT_READ)
+        self.addCleanup(locked.close)
 
         def mended():
             return sum(int(slot.get("blocks_mended", 0)) for slot in system.status()["slots"])
