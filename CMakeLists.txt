@@ -38,6 +38,8 @@ find_library(XMLRPC_UTIL_LIBRARY xmlrpc_util REQUIRED)
 
 add_library(mendfs_flags INTERFACE)
 target_compile_options(mendfs_flags INTERFACE -Wall -Wextra -Wconversion -Wshadow -Wno-sign-conversion -Werror)
+# Messages name source files as the repository does.
+target_compile_options(mendfs_flags INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # g++ 12 sees ghosts in std::string and std::variant at -O2.
 target_compile_options(mendfs_flags INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict -Wno-maybe-uninitialized -Wno-mismatched-new-delete -Wno-array-bounds>)
@@ -60,13 +62,13 @@ if(MENDFS_UNITY AND NOT CCACHE)
   target_compile_options(mendfs_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endif()
 
-# mendfs_library(name folder DEPENDS ...): all sources of a folder, except main.cpp, as the library mendfs_<name>.
+# mendfs_library(name folder DEPENDS ...): a folder, without main.cpp and tests, as the library mendfs_<name>.
 # These lines are the one list of who may include whom; scripts/lint compares the #include graph with it.
 function(mendfs_library name folder)
   cmake_parse_arguments(ARG "" "" "DEPENDS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cpp)
   if(sources)
-    list(FILTER sources EXCLUDE REGEX "/(main|options)\\.cpp$")
+    list(FILTER sources EXCLUDE REGEX "(/main|/options|_test)\\.cpp$")
   endif()
   if(NOT sources)
     add_library(mendfs_${name} INTERFACE)

@@ -1,26 +1,40 @@
 find_package(Catch2 2 REQUIRED)
 
-# Catch2's main is compiled once; its header, the slowest to read, is precompiled there and shared by all tests.
+# Catch2's main is compiled once; its header, the slowest to read, is precompiled there and shared by the unit tests.
+# They run for a moment, so to optimise them would take longer than it saves.
 add_library(mendfs_catch STATIC catch_main.cpp catch_header.cpp)
 target_link_libraries(mendfs_catch PUBLIC Catch2::Catch2 mendfs_flags)
-target_precompile_headers(mendfs_catch PRIVATE <catch2/catch.hpp>)
+target_compile_options(mendfs_catch PRIVATE -O0)
+target_precompile_headers(mendfs_catch PRIVATE <catch2/catch.hpp> <coroutine> <deque> <functional> <optional> <span>
+  <unordered_map> <unordered_set> <variant>)
 set_source_files_properties(catch_main.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)  # it includes it its own way
 
-# mendfs_test(name folder libraries...): the *_test.cpp of a folder as one test program, straight from their sources.
-# Its label, for scripts/test --only, is the first folder: unit or sim.
+# mendfs_run(name label program arguments...): one test for ctest. The label is for scripts/test --only.
+function(mendfs_run name label)
+  add_test(NAME ${name} COMMAND ${ARGN})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS ${label}
+    ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt")
+endfunction()
+
+# mendfs_test(name folder libraries...): the sources of a folder of unit tests as one test program.
 function(mendfs_test name folder)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp)
-  if(NOT sources)
-    return()
-  endif()
   add_executable(${name} ${sources})
   target_link_libraries(${name} PRIVATE mendfs_catch ${ARGN})
+  target_compile_options(${name} PRIVATE -O0)
   target_precompile_headers(${name} REUSE_FROM mendfs_catch)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
-  add_test(NAME ${name} COMMAND ${name})
-  string(REGEX MATCH "^[a-z]+" label ${folder})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS ${label}
-    ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt")
+  mendfs_run(${name} unit ${name})
+endfunction()
+
+# mendfs_simulation(name folder libraries...): the *_test.cpp of a folder as one optimised test program.
+function(mendfs_simulation name folder)
+  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cpp)
+  add_executable(${name} ${sources})
+  target_link_libraries(${name} PRIVATE mendfs_catch ${ARGN})
+  if(NOT MENDFS_SANITIZE)  # which have their own malloc
+    target_link_libraries(${name} PRIVATE ${JEMALLOC_LIBRARY})
+  endif()
 endfunction()
 
 # The simulated world; tests of single parts use it too.
@@ -55,14 +69,27 @@ mendfs_test(unit_dataservice unit/dataserver/service mendfs_dataservice mendfs_s
 mendfs_test(unit_corrupt unit/corrupt mendfs_corrupt mendfs_simworld)
 mendfs_test(unit_mend unit/mend mendfs_mend mendfs_simworld)
 mendfs_test(unit_fuse unit/fuseclient mendfs_fuse)
-mendfs_test(sim_raft sim/raft mendfs_raftgroup)
 mendfs_test(unit_http unit/gateway/http mendfs_http)
 mendfs_test(unit_files unit/gateway/files mendfs_files mendfs_simworld)
 mendfs_test(unit_gateway unit/gateway/service mendfs_gateway mendfs_simworld)
-mendfs_test(sim sim mendfs_simworld mendfs_client mendfs_metaservice mendfs_dataservice)
-if(NOT MENDFS_SANITIZE)  # which have their own malloc
-  target_link_libraries(sim PRIVATE ${JEMALLOC_LIBRARY})
-endif()
+
+# The simulations run in parts, side by side. The last part of each takes all that the others do not name.
+mendfs_library(raftfaults sim/raft DEPENDS mendfs_raftgroup)
+mendfs_simulation(sim_raft sim/raft mendfs_raftfaults)
+mendfs_run(sim_raft sim sim_raft)
+
+mendfs_library(simcluster sim DEPENDS mendfs_simworld mendfs_client mendfs_metaservice mendfs_dataservice)
+mendfs_simulation(sim sim mendfs_simcluster)
+foreach(first RANGE 1 200 40)
+  mendfs_run(sim_seeds_from_${first} sim ${CMAKE_COMMAND} -E env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=40
+    $<TARGET_FILE:sim> [seeds])
+endforeach()
+set(others "~[seeds]")
+foreach(tag drain goes_on leaders locks lost restore visible)
+  mendfs_run(sim_${tag} sim sim [${tag}])
+  string(APPEND others "~[${tag}]")
+endforeach()
+mendfs_run(sim_others sim sim ${others})
 
 # Fuzz targets need clang and libraries built for it: tests/fuzz/run makes that build beside this one.
 if(MENDFS_FUZZ)
