@@ -38,7 +38,7 @@ struct CutEntry {
     v("cuts", cuts);
     v("deleted", deleted);
     v("position", position);
-    v.later("moved_to", moved_to);
+    v.tail("moved_to", moved_to);
   }
 };
 

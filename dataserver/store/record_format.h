@@ -81,7 +81,7 @@ struct CutsMeta : protocol::CutRecord {
     v("inode", inode);
     v("cuts", cuts);
     v("deleted", deleted);
-    v.later("moved_to", moved_to);
+    v.tail("moved_to", moved_to);
   }
 };
 

@@ -63,6 +63,7 @@ Task<Result<void>> StoreRecovery::open_superblock() {
                                 name, loaded.error().message)};
   }
   if (loaded.code() != ErrorCode::NotFound) co_return loaded.error();
+  parts_.superblock.level = kLevel;
   const Result<std::vector<DirectoryEntry>> segments = parts_.env.disk.list(kSegmentDirectory);
   if (segments && !segments->empty()) {
     co_return Error{ErrorCode::Corruption,
@@ -374,7 +375,8 @@ Task<Result<void>> StoreRecovery::finish() {
     }
   }
   const bool is_more_here = note_ranges();
-  if (!recovery_.rebooted && !recovery_.index_rebuilt && !is_more_here) co_return Result<void>{};
+  const bool is_upgraded = std::exchange(parts_.superblock.level, kLevel) != kLevel;
+  if (!recovery_.rebooted && !recovery_.index_rebuilt && !is_more_here && !is_upgraded) co_return Result<void>{};
   parts_.superblock.index_damaged = false;
   co_return co_await parts_.save_superblock();
 }

@@ -16,7 +16,7 @@ namespace {
 constexpr std::array<const char*, 2> kFileNames = {"superblock.1", "superblock.2"};
 constexpr const char* kFresh = ".new";
 // docs/disk-format.md, "Superblock": magic, format, checksum64 of the rest, the packed struct, and what each format has
-// added behind it.
+// added behind it. There will be no more formats: a new field has a level (protocol/fields.h).
 constexpr std::string_view kMagic = "mendfsS";
 enum Format : char {
   kFirst = '2',
@@ -30,13 +30,11 @@ constexpr std::size_t kMagicSize = kMagic.size() + sizeof(Format);
 constexpr std::size_t kChecksumSize = sizeof(std::uint64_t);
 constexpr std::size_t kSizeMax = 16u << 20;
 
-std::string pack_lists(const Superblock& superblock) {
-  Packer packer;
+void pack_lists(Packer& packer, const Superblock& superblock) {
   std::vector<HolderList> lists;
   for (const auto& [range, list] : superblock.lists.lists()) lists.push_back(list);
   packer.put(lists);
   for (RangeState state : superblock.ranges) state.later_fields(packer);
-  return packer.take();
 }
 
 void unpack_lists(Unpacker& unpacker, Superblock& superblock) {
@@ -57,9 +55,14 @@ void add_first_lists(Superblock& superblock) {
 }
 
 std::string encode(const Superblock& superblock) {
-  std::string packed = pack(superblock) + pack(superblock.leader) + pack(superblock.durable);
-  packed += pack_lists(superblock) + pack(superblock.confirmed);
-  for (const RangeState& state : superblock.ranges) packed += pack(state.lost_below);
+  Packer packer;
+  packer.put(superblock);
+  packer.put(superblock.leader);
+  packer.put(superblock.durable);
+  pack_lists(packer, superblock);
+  packer.put(superblock.confirmed);
+  for (const RangeState& state : superblock.ranges) packer.put(state.lost_below);
+  const std::string packed = packer.take();
   const std::uint64_t checksum = checksum64(bytes_of(packed));
   std::string content(kMagic);
   content += kNewest;
@@ -67,16 +70,19 @@ std::string encode(const Superblock& superblock) {
   return content + packed;
 }
 
-std::optional<Superblock> decode(std::string_view content) {
-  if (content.size() < kMagicSize + kChecksumSize || !content.starts_with(kMagic)) return std::nullopt;
+/// Corruption, or too_new().
+Result<Superblock> decode(std::string_view content) {
+  const Error damaged{ErrorCode::Corruption, "it is damaged"};
+  if (content.size() < kMagicSize + kChecksumSize || !content.starts_with(kMagic)) return damaged;
   const char format = content[kMagic.size()];
-  if (format < kFirst || format > kNewest) return std::nullopt;
+  if (format < kFirst || format > kNewest) return damaged;
   std::uint64_t checksum = 0;
   std::memcpy(&checksum, content.data() + kMagicSize, sizeof checksum);
   content.remove_prefix(kMagicSize + kChecksumSize);
-  if (checksum64(bytes_of(content)) != checksum) return std::nullopt;
+  if (checksum64(bytes_of(content)) != checksum) return damaged;
   Superblock superblock;
   Unpacker unpacker(content);
+  if (unpacker.level() > kLevel) return too_new("this store", unpacker.level());
   unpacker.get(superblock);
   if (format >= kWithLeader) unpacker.get(superblock.leader);
   if (format >= kWithLeader) unpacker.get(superblock.durable);
@@ -84,7 +90,8 @@ std::optional<Superblock> decode(std::string_view content) {
   if (format >= kWithConfirmed) unpacker.get(superblock.confirmed);
   if (format >= kWithLosses)
     for (RangeState& state : superblock.ranges) unpacker.get(state.lost_below);
-  if (!unpacker.finished()) return std::nullopt;
+  if (!unpacker.finished()) return damaged;
+  if (superblock.level > kLevel) return too_new("this store", superblock.level);
   if (format < kWithLists) add_first_lists(superblock);
   return superblock;
 }
@@ -116,9 +123,10 @@ Result<Superblock> load_superblock(Disk& disk) {
     if (!content && content.code() != ErrorCode::Corruption && content.code() != ErrorCode::Io) return content.error();
     if (!content && content.code() == ErrorCode::Io) unreadable = content.error();
     found = true;
-    std::optional<Superblock> superblock;
-    if (content) superblock = decode(*content);
-    if (superblock && (!newest || superblock->save_number > newest->save_number)) newest = std::move(superblock);
+    if (!content) continue;
+    Result<Superblock> superblock = decode(*content);
+    if (superblock.code() == ErrorCode::Refused) return superblock;
+    if (superblock && (!newest || superblock->save_number > newest->save_number)) newest = std::move(*superblock);
   }
   if (newest) return std::move(*newest);
   if (unreadable) return *unreadable;

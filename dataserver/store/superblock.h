@@ -112,6 +112,9 @@ struct Superblock {
   /// Of this slot, as heard. Another store, until this one has taken its place.
   ConfirmedStore confirmed;
 
+  /// Of the program that opened the store last. An older one stops here, before it meets a record that it cannot read.
+  Level level = kFirstLevel;
+
   /// The state of a range; nullptr when nothing of it is here.
   RangeState* range_state(Range range);
   const RangeState* range_state(Range range) const { return const_cast<Superblock*>(this)->range_state(range); }
@@ -120,7 +123,7 @@ struct Superblock {
   /// The number of the ring that a range is of.
   RingNumber ring_of(Range range) const { return ring + ring_index(range); }
 
-  /// All but what later versions have added, which is encoded behind it.
+  /// All but what the formats before level 17 have added, which is encoded behind it.
   template <class V>
   void fields(V& v) {
     v("generation", generation);
@@ -147,10 +150,11 @@ struct Superblock {
     v("fenced", fenced);
     v("index_damaged", index_damaged);
     v("save_number", save_number);
+    v.since(17, "level", level);
   }
 };
 
-/// NotFound when there is none; Corruption when both files are damaged.
+/// NotFound when there is none; Corruption when both files are damaged; Refused when a newer version wrote it.
 Result<Superblock> load_superblock(Disk& disk);
 /// Durable when it ends. One at a time (BlockStore::save_superblock sees to that).
 Task<Result<void>> write_superblock(Disk& disk, Superblock superblock);

@@ -8,8 +8,13 @@
 // std::optional with a byte before it, Digest as its 32 bytes; no names, no padding. The log, the block protocol and
 // the hot XML-RPC methods use it (docs/protocol.md, "Packed values"). Unpacking trusts nothing: a count that cannot fit
 // in what is left, a value outside an enum with a max, or bytes left over are Malformed. Pure; any thread.
+//
+// A new field says since which level it exists: v.since(17, "label", label). That works anywhere in a struct, also in
+// nested ones and lists. A packed value begins with a mark that names the level of its newest field. Without a mark it
+// is of level 16. Unpacking reads the fields of that level, and leaves the newer ones at their defaults.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <concepts>
@@ -23,22 +28,37 @@
 
 #include "base/error.h"
 #include "block/types.h"
+#include "protocol/level.h"
 
 namespace mendfs {
 
 class Packer {
  public:
+  /// Fields that are newer than `level` are left out.
+  explicit Packer(Level level = kLevel) : level_(level) {}
   template <class T>
   void operator()(const char* /*name*/, const T& value) {
     put(value);
   }
-  /// The last fields of a record, which an earlier version stored without them: left out while they say nothing. Such a
-  /// record is packed by itself, never within another one.
   template <class T>
-  void later(const char* /*name*/, const T& value) {
-    if (!(value == T{})) put(value);
+  void since(Level level, const char* /*name*/, const T& value) {
+    if (level > level_) return;
+    newest_ = std::max(newest_, level);
+    put(value);
   }
-  std::string take() { return std::move(out_); }
+  /// Not for new fields. Level 16 left these out at the very end of a value, if they had their defaults.
+  template <class T>
+  void tail(const char* /*name*/, const T& value) {
+    if (tail_end_ != out_.size()) tail_begin_ = out_.size();
+    put(value);
+    tail_end_ = out_.size();
+    if (!(value == T{})) tail_begin_ = tail_end_;
+  }
+  std::string take() {
+    if (tail_end_ == out_.size()) out_.resize(tail_begin_);
+    if (newest_ > kFirstLevel) out_.insert(0, level_mark(newest_));
+    return std::move(out_);
+  }
 
   template <class T>
   void put(const T& value) {
@@ -76,19 +96,29 @@ class Packer {
 
  private:
   std::string out_;
+  Level level_;
+  Level newest_ = kFirstLevel;  // of the fields in out_
+  std::size_t tail_begin_ = 0;  // from here to tail_end_, out_ has tail fields with their defaults
+  std::size_t tail_end_ = 0;
 };
 
 class Unpacker {
  public:
-  explicit Unpacker(std::string_view in) : in_(in) {}
+  explicit Unpacker(std::string_view in) : in_(in), level_(take_level_mark(in_)), ok_(level_ <= kLevel) {}
   template <class T>
   void operator()(const char* /*name*/, T& value) {
     get(value);
   }
   template <class T>
-  void later(const char* /*name*/, T& value) {
+  void since(Level level, const char* /*name*/, T& value) {
+    if (level <= level_) get(value);
+  }
+  template <class T>
+  void tail(const char* /*name*/, T& value) {
     if (ok_ && !in_.empty()) get(value);
   }
+  /// What the value's mark says. Above kLevel, nothing can be read.
+  Level level() const { return level_; }
   /// Everything fitted and nothing is left.
   bool finished() const { return ok_ && in_.empty(); }
   bool ok() const { return ok_; }
@@ -173,22 +203,24 @@ class Unpacker {
     return true;
   }
   std::string_view in_;
-  bool ok_ = true;
+  Level level_;
+  bool ok_;
 };
 
 template <class T>
-std::string pack(const T& value) {
-  Packer packer;
+std::string pack(const T& value, Level level = kLevel) {
+  Packer packer(level);
   packer.put(value);
   return packer.take();
 }
 
+/// Refused: a newer version has packed it.
 template <class T>
 Result<T> unpack(std::string_view bytes) {
   T value{};
   Unpacker unpacker(bytes);
   unpacker.get(value);
-  if (!unpacker.finished()) return Error{ErrorCode::Malformed, "a packed value is cut short, too long or impossible"};
+  if (!unpacker.finished()) return unreadable(unpacker.level());
   return value;
 }
 

@@ -11,8 +11,8 @@
 
 namespace mendfs::protocol {
 
-/// Raised with every change of what travels; a peer that says another one is refused with a sentence.
-constexpr std::uint32_t kProtocolVersion = 16;
+/// A peer that says another one is refused with a sentence.
+constexpr std::uint32_t kProtocolVersion = kLevel;
 
 /// From the oldest change of a session that is not answered to its newest: those beyond are Malformed.
 constexpr std::uint64_t kChangesUnderWayMax = 1024;

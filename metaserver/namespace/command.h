@@ -130,10 +130,12 @@ struct RecoverSize {
 struct BeginEpoch {
   Uuid start;                    // protocol/leader.h
   std::uint64_t fence_last = 0;  // the greatest that dataservers know: the next ones are above it
+  Level level = kFirstLevel;     // of the leader's program
   template <class V>
   void fields(V& v) {
     v("start", start);
     v("fence_last", fence_last);
+    v.since(17, "level", level);
   }
 };
 
@@ -247,7 +249,7 @@ struct Command {
   std::uint64_t epoch = 0;  // of the metaserver that logged it; refused once a later one has begun
 
   /// An alternative's place is its tag in the log: append, never reorder.
-  using Body = std::variant<
+  using Kinds = std::variant<
       StartEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, OpenSession, CloseSession,
       LapseSession, AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, protocol::MakeRequest,
       protocol::RemoveRequest, protocol::LinkRequest, protocol::RenameRequest, protocol::SetAttributesRequest,
@@ -257,6 +259,19 @@ struct Command {
       UpdateVersion, KeepBytes, SetAttributes, FenceSession, protocol::KnownRenameRequest, protocol::ReportManyRequest,
       AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer, SetLeaving, RemoveServer, RenewRings,
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies>;
+  /// One of the kinds. Its special members are compiled once: each of them is a switch over all kinds.
+  struct Body : Kinds {
+    Body();
+    template <class Kind>
+    requires(!std::is_same_v<Kind, Body> && std::is_constructible_v<Kinds, std::in_place_type_t<Kind>, Kind>)
+        Body(Kind kind)
+        : Kinds(std::in_place_type<Kind>, std::move(kind)) {}
+    Body(const Body& other);
+    Body(Body&& other) noexcept;
+    Body& operator=(const Body& other);
+    Body& operator=(Body&& other) noexcept;
+    ~Body();
+  };
   Body body;
 };
 

@@ -1,4 +1,4 @@
-// Inodes, names and counters as they are stored (docs/disk-format.md, "State"). Raise kStateVersion with any change.
+// Inodes, names and counters as they are stored (docs/disk-format.md, "State").
 #pragma once
 
 #include <sys/stat.h>
@@ -24,6 +24,7 @@ struct Counters {
   std::uint64_t inode_count = 0;
   std::uint64_t session_count = 0;  // open ones
   std::uint64_t fence_last = 0;
+  Level level = kFirstLevel;  // of the newest leader there was: older programs cannot serve this state
   template <class V>
   void fields(V& v) {
     v("epoch", epoch);
@@ -33,6 +34,7 @@ struct Counters {
     v("inode_count", inode_count);
     v("session_count", session_count);
     v("fence_last", fence_last);
+    v.since(17, "level", level);
   }
 };
 
@@ -63,9 +65,8 @@ struct InodeRecord {
     v("recovery", recovery);
     v("xattr_count", xattr_count);
     v("xattr_bytes", xattr_bytes);
-    // Whoever has the second has the first.
-    v.later("moved_data", attributes.moved_data);
-    v.later("moved_to", moved_to);
+    v.tail("moved_data", attributes.moved_data);
+    v.tail("moved_to", moved_to);
   }
 
   InodeNumber inode() const { return attributes.inode; }

@@ -51,6 +51,8 @@ Result<void> Namespace::load() {
   MENDFS_TRY(const std::optional<std::uint32_t> version, state_.get_record<std::uint32_t>(keys::version()));
   if (version && *version != kStateVersion)
     return Error{ErrorCode::Corruption, "the metadata store was written by another version of the metaserver"};
+  MENDFS_TRY(const Counters counters, load_counters(state_));
+  if (counters.level > kLevel) return Error{ErrorCode::Corruption, too_new("the metadata", counters.level).message};
   MENDFS_TRY(const std::optional<std::uint64_t> applied, state_.get_record<std::uint64_t>(keys::applied()));
   applied_index_ = applied.value_or(0);
   if (!version) {

@@ -56,10 +56,13 @@ Body apply_body(Context& context, const StartEpoch&) {
 }
 
 Body apply_body(Context& context, const BeginEpoch& command) {
+  // This program would apply the commands that follow in its own, older way.
+  if (command.level > kLevel) return Error{ErrorCode::Corruption, too_new("the log", command.level).message};
   MENDFS_TRY(std::string reply, apply_body(context, StartEpoch{}));
   context.state.put_record(keys::start(context.epoch), command.start);
   MENDFS_TRY(Counters counters, load_counters(context.state));
   counters.fence_last = std::max(counters.fence_last, command.fence_last);
+  counters.level = std::max(counters.level, command.level);
   store_counters(context.state, counters);
   MENDFS_TRY_VOID(expect_claims(context.state));
   return reply;

@@ -110,7 +110,7 @@ struct AcceptedLoss {
   template <class V>
   void fields(V& v) {
     v("told", told);
-    v.later("epoch", epoch);
+    v.tail("epoch", epoch);
   }
 };
 

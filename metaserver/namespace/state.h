@@ -27,6 +27,7 @@ class State {
     MENDFS_TRY(std::optional<std::string> bytes, get(key));
     if (!bytes) return std::optional<T>();
     Result<T> record = unpack<T>(*bytes);
+    if (record.code() == ErrorCode::Refused) return Error{ErrorCode::Corruption, record.error().message};
     if (!record.ok()) return Error{ErrorCode::Corruption, "the metadata store holds a record that cannot be read"};
     return std::optional<T>(std::move(*record));
   }

@@ -28,7 +28,7 @@ Result<MemberFile> decode_member_file(std::string_view bytes) {
   if (body.substr(0, kNumber) != pack(kMemberMagic))
     return Error{ErrorCode::Corruption, "it was written by another version of the metaserver"};
   Result<MemberFile> file = unpack<MemberFile>(body.substr(kNumber));
-  return file.ok() ? std::move(file) : damaged;
+  return file.code() == ErrorCode::Malformed ? damaged : std::move(file);
 }
 
 std::string encode(const Entry& entry) {

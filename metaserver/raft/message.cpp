@@ -1,11 +1,11 @@
 #include "metaserver/raft/message.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 namespace mendfs::raft {
 namespace {
-
-constexpr std::uint8_t kMessageVersion = 1;
 
 template <std::size_t kTag = 0>
 void unpack_message_body(std::size_t tag, Unpacker& unpacker, Message::Body& body) {
@@ -31,7 +31,7 @@ bool are_possible(const AppendRequest& request, Term term) {
 
 std::string encode(const Message& message) {
   Packer packer;
-  packer.put(kMessageVersion);
+  packer.put(kLevel);
   packer.put(static_cast<std::uint8_t>(message.body.index()));
   packer.put(message.group);
   packer.put(message.from);
@@ -43,18 +43,24 @@ std::string encode(const Message& message) {
 
 Result<Message> decode_message(std::string_view bytes) {
   Unpacker unpacker(bytes);
-  std::uint8_t version = 0;
+  Level level = unpacker.level();
   std::uint8_t tag = 0;
   Message message;
-  unpacker.get(version);
+  if (unpacker.ok()) unpacker.get(level);
+  // Level 16 has a 1 here. Members of two levels would apply one log in two ways.
+  if (!bytes.empty() && level != kLevel)
+    return Error{ErrorCode::Refused,
+                 fmt::format("the other metaserver is of level {} and this one of level {}: install the same version "
+                             "of mendfs on all metaservers, and restart them",
+                             std::max(level, kFirstLevel), kLevel)};
   unpacker.get(tag);
   unpacker.get(message.group);
   unpacker.get(message.from);
   unpacker.get(message.to);
   unpacker.get(message.term);
   if (!unpacker.ok()) return Error{ErrorCode::Malformed, "a message between metaservers is cut short"};
-  if (version != kMessageVersion || tag >= std::variant_size_v<Message::Body>)
-    return Error{ErrorCode::Malformed, "a message between metaservers is of another version"};
+  if (tag >= std::variant_size_v<Message::Body>)
+    return Error{ErrorCode::Malformed, "a message between metaservers is of an unknown kind"};
   unpack_message_body(tag, unpacker, message.body);
   const auto* request = std::get_if<AppendRequest>(&message.body);
   if (!unpacker.finished() || (request != nullptr && !are_possible(*request, message.term)))

@@ -136,7 +136,7 @@ Task<Result<void>> LeaderService::begin_epoch() {
   core.start = {env_.random.next(), env_.random.next()};
   parts_->submitter.set_epoch(core.epoch);
   parts_->feed.begin(core.epoch, member_.applied());
-  Command::Body body = BeginEpoch{.start = core.start};
+  Command::Body body = BeginEpoch{.start = core.start, .level = kLevel};
   const Result<Outcome> begun = co_await parts_->submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(begun));
   MENDFS_CO_TRY_VOID(parts_->ring.load());

@@ -23,6 +23,10 @@ class Describer {
   void operator()(const char* name, const T& value) {
     if (const std::string text = of(value); !text.empty()) fields_.push_back(fmt::format("{}={}", name, text));
   }
+  template <class T>
+  void since(Level /*level*/, const char* name, const T& value) {
+    (*this)(name, value);
+  }
 
   template <class T>
   static std::string of(const T& value) {

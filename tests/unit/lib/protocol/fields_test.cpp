@@ -27,6 +27,10 @@ class Filler {
   void operator()(const char*, T& value) {
     fill(value);
   }
+  template <class T>
+  void since(Level, const char*, T& value) {
+    fill(value);
+  }
 
   template <class T>
   void fill(T& value) {

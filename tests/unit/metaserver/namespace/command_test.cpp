@@ -70,7 +70,7 @@ std::vector<Command> one_of_each() {
       EndFollowing{5, 6},
       TakeRing{{"d0:2222", ""}, {{0, {4, 5}, 6}}, {{Range{1}, 7, 2, 1, {{2, 3}}}}, {{Range{1}, 8}}},
       LimitCopies{3}};
-  REQUIRE(bodies.size() == std::variant_size_v<Command::Body>);
+  REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {
     REQUIRE(body.index() == commands.size());
@@ -113,7 +113,7 @@ TEST_CASE("what is cut short, too long, or of another version is malformed", "[n
     other[0] = 2;
     CHECK(decode_command(other).code() == ErrorCode::Malformed);
     other = bytes;
-    other[1] = static_cast<char>(std::variant_size_v<Command::Body>);
+    other[1] = static_cast<char>(std::variant_size_v<Command::Kinds>);
     CHECK(decode_command(other).code() == ErrorCode::Malformed);
   }
 }
