@@ -6,6 +6,8 @@
 // A frame is destroyed in place, so everything it holds is released by destructors, and whatever would have woken it
 // finds nobody (see Future). That is how a process "crashes" in simulation and how a client lets go of an operation.
 //
+// An exception goes on to whoever awaits the task. One that reaches a Scope ends the process (see exceptions.h).
+//
 // Rules that keep this safe (g++ 12 has bugs around some of them); scripts/lint checks them, but for lifetimes:
 //   - parameters are values, or T& and pointers to what outlives the coroutine; never const T&, T&& or a view;
 //   - no coroutine lambdas with captures;
@@ -31,6 +33,7 @@ namespace detail {
 
 struct TaskPromiseBase {
   std::coroutine_handle<> continuation;
+  std::exception_ptr exception;
 
   std::suspend_always initial_suspend() noexcept { return {}; }
   struct FinalAwaiter {
@@ -43,7 +46,7 @@ struct TaskPromiseBase {
     void await_resume() noexcept {}
   };
   FinalAwaiter final_suspend() noexcept { return {}; }
-  void unhandled_exception() noexcept { std::terminate(); }
+  void unhandled_exception() noexcept { exception = std::current_exception(); }
 };
 
 template <class T>
@@ -92,7 +95,11 @@ class [[nodiscard]] Task {
     handle_.promise().continuation = awaiting;
     return true;
   }
-  T await_resume() { return handle_.promise().take(); }
+  T await_resume() {
+    if (handle_.promise().exception) [[unlikely]]
+      std::rethrow_exception(handle_.promise().exception);
+    return handle_.promise().take();
+  }
 
  private:
   void reset() {

@@ -1,9 +1,13 @@
 #include "rpc/method_table.h"
 
+#include <algorithm>
+#include <array>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "base/assert.h"
+#include "env/exceptions.h"
 #include "rpc/arguments.h"
 #include "rpc/members.h"
 
@@ -84,6 +88,25 @@ Task<Result<Value>> tell_help(const Methods* methods, std::vector<Value> paramet
 
 Task<Result<Value>> tell_calls(const CallTable* calls) { co_return Value(describe(*calls)); }
 
+/// Whether the method is known to change nothing: by its verb, or since everybody on the host may call it.
+bool only_reads(const Method& method) {
+  constexpr std::array<std::string_view, 9> kVerbs{".get",  ".list",   ".locate", ".paths",  ".readlink",
+                                                   ".stat", ".status", ".verify", ".members"};
+  const auto is_its_verb = [&method](std::string_view verb) { return method.name.ends_with(verb); };
+  return method.rights == Rights::Status || method.name.starts_with("system.") ||
+         std::any_of(kVerbs.begin(), kVerbs.end(), is_its_verb);
+}
+
+/// An exception in a method that changes something may leave half a change in memory: only a restart is safe then.
+Task<Result<Value>> run_method(const Method* method, std::vector<Value> parameters) {
+  try {
+    co_return co_await method->handler(std::move(parameters));
+  } catch (const std::exception& exception) {
+    if (!only_reads(*method)) std::terminate();
+    co_return error_from_exception(exception);
+  }
+}
+
 using PackedHandler = std::function<Task<std::string>(std::string)>;
 
 Task<Result<Value>> answer_packed(const PackedHandler* handler, std::vector<Value> parameters) {
@@ -135,7 +158,7 @@ Task<std::string> MethodTable::answer(Call call) const {
   if (found == methods_.end()) co_return write_fault(no_such_method(call.method));
   if (call.rights < found->second.rights) co_return write_fault(no_rights(call.method));
   const Time begun = clock_ != nullptr ? clock_->now() : Time{};
-  const Result<Value> reply = co_await found->second.handler(std::move(call.parameters));
+  const Result<Value> reply = co_await run_method(&found->second, std::move(call.parameters));
   if (clock_ != nullptr) calls_[found->first].add(clock_->now() - begun, 0);
   if (!reply.ok()) co_return write_fault(reply.error());
   co_return write_reply(*reply);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "env/exceptions.h"
 #include "env/future.h"
 #include "env/posix/acceptor.h"
 #include "env/posix/admission.h"
@@ -101,10 +102,6 @@ class GuestCount {
   std::size_t* count_;
 };
 
-Task<HttpReply> refuse_guest() {
-  co_return make_plain_reply(http::status::forbidden, "this server answers only those who have its key (--key)\n");
-}
-
 class HttpListener final : public Listener {
  public:
   HttpListener(PosixLoop& loop, Logger& log, Acceptors acceptors, Admission admission, ConnectionHandler& handler)
@@ -181,9 +178,16 @@ Task<void> HttpListener::serve(Socket socket) {
 }
 
 Task<HttpReply> HttpListener::ask_handler(HttpRequest request, Rights rights) {
-  if (rights == Rights::All) return handler_.on_request(std::move(request));
-  if (guest_handler_ != nullptr) return guest_handler_->on_guest(std::move(request), rights);
-  return refuse_guest();
+  const std::string target = request.target;
+  try {
+    if (rights == Rights::All) co_return co_await handler_.on_request(std::move(request));
+    if (guest_handler_ != nullptr) co_return co_await guest_handler_->on_guest(std::move(request), rights);
+  } catch (const std::exception& exception) {
+    const Error error = error_from_exception(exception);
+    log_.error("a request failed target={} error=\"{}\"", target, error.message);
+    co_return make_plain_reply(http::status::internal_server_error, error.message + "\n");
+  }
+  co_return make_plain_reply(http::status::forbidden, "this server answers only those who have its key (--key)\n");
 }
 
 /// Whether the connection goes on to another request.
