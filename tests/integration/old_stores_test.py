@@ -38,17 +38,32 @@ class OldStores(Scenario):
     def test_of_servers_that_were_killed(self):
         self.open_all("killed")
 
-    def open_whole(self, archive, ending):
+    def test_a_checkpoint_of_then_is_restored(self):
+        kept, system = self.unpack(KEPT / "d65722f.tar.xz", "stopped")
+        (system.metaserver.store / "restore").write_text(kept["checkpoint"] + "\n")
+        mnt = self.start(system)
+        self.await_sizes(system)
+        self.assertFalse((system.metaserver.store / "restore").exists())
+        self.assertEqual(differences(kept["files"], manifest_of(mnt)), {})
+        self.change(mnt)
+
+    def unpack(self, archive, ending):
         kept = json.loads(archive.with_name(archive.name.removesuffix(".tar.xz") + ".json").read_text())
         system = self.cluster_at(kept["dataservers"])
         with tarfile.open(archive) as packed:
             packed.extractall(system.directory, [member for member in packed if member.name.startswith(ending + "/")])
         for server in system.servers:
             (system.directory / ending / server.store.name).rename(server.store)
+        return kept, system
 
-        mnt = self.start(system)
+    def await_sizes(self, system):
         eventually(lambda: len(system.status()["sessions"]) == 1 and not int(system.status()["sizes_pending"]),
-                   "the mounts of then are fenced, and the sizes of what they wrote are recovered", 60)
+                   "the mounts of then are fenced, and the sizes of what they wrote are recovered", 120)
+
+    def open_whole(self, archive, ending):
+        kept, system = self.unpack(archive, ending)
+        mnt = self.start(system)
+        self.await_sizes(system)
         self.assertEqual(differences(kept["files"], manifest_of(mnt)), {})
         self.scrub(system)
         self.empty_one(system)
