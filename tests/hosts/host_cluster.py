@@ -12,7 +12,7 @@ import unittest
 import xmlrpc.client
 
 import hosts  # first: it knows where the modules of the integration tests are
-from cluster import BIN, SKIPPED, Scenario
+from cluster import BIN, SKIPPED, Scenario, require_fuse
 from processes import DEADLINE, LONG_DEADLINE, User, eventually, http_status
 
 META_PORT = 1111
@@ -212,6 +212,7 @@ class HostScenario(Scenario):
 
 def main():
     """The end of every scenario's file."""
+    require_fuse()
     reason = hosts.why_not()
     if reason:
         print(f"skipped: {reason}")

@@ -34,7 +34,7 @@ def why_not():
         return "only root may make network namespaces"
     for tool in ("unshare", "nsenter", "ip", "nft"):
         if shutil.which(tool) is None:
-            return f"{tool} is missing (scripts/deps test)"
+            raise SystemExit(f"{tool} is missing; run scripts/deps")
     tried = subprocess.run(["unshare", "--net", "--mount", "--uts", "ip", "link", "add", "type", "veth"],
                            capture_output=True, text=True)
     return f"namespaces cannot be made here: {tried.stderr.strip()}" if tried.returncode != 0 else None

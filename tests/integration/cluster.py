@@ -265,11 +265,14 @@ class Scenario(unittest.TestCase):
                          f"not {os.strerror(number)}")
 
 
+def require_fuse():
+    if not os.path.exists("/dev/fuse"):
+        sys.exit("/dev/fuse is missing, so nothing can be mounted: run `modprobe fuse`, or give the container the device")
+
+
 def main():
     """The end of every scenario's file."""
-    if not os.path.exists("/dev/fuse"):
-        print("skipped: /dev/fuse is missing")
-        sys.exit(SKIPPED)
+    require_fuse()
     result = unittest.main(verbosity=2, exit=False).result
     if result.skipped and len(result.skipped) == result.testsRun:
         sys.exit(SKIPPED)

@@ -75,6 +75,5 @@ class Dashboard(WithGateway):
 
 if __name__ == "__main__":
     if not browser.is_installed():
-        print("skipped: chromium or chromedriver is missing")
-        sys.exit(cluster.SKIPPED)
+        sys.exit("chromium or chromedriver is missing; run scripts/deps")
     cluster.main()
