@@ -6,13 +6,18 @@
 
 namespace mendfs {
 
-/// What a caller may do. Each has the rights before it, too.
-enum class Rights {
-  None,
-  Public,  // what is open on an address for everybody: /health, /metrics
-  Status,  // how the filesystem is doing: for processes of the server's machine
-  All,
+/// What a caller may do, or what a method needs: a set of bits.
+enum class Rights : unsigned {
+  None = 0,    // as a need: whoever is let in at all may ask, as for /health and /metrics
+  Public = 1,  // what is open to everybody, but only at the address for that
+  Status = 2,  // how the filesystem is doing: for processes of the server's machine
+  PublicAndStatus = 3,
+  All = 7,
 };
+
+constexpr bool allows(Rights given, Rights needed) {
+  return (static_cast<unsigned>(given) & static_cast<unsigned>(needed)) == static_cast<unsigned>(needed);
+}
 
 /// A ConnectionHandler that also answers these callers derives from this too. Others refuse them.
 class GuestHandler {

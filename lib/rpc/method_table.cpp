@@ -121,12 +121,12 @@ Task<Result<Value>> answer_packed(const PackedHandler* handler, std::vector<Valu
 
 MethodTable::MethodTable() {
   add({"system.listMethods", "A:", "The names of all methods.",
-       [this](std::vector<Value>) { return list_methods(&methods_); }, Rights::Public});
+       [this](std::vector<Value>) { return list_methods(&methods_); }, Rights::None});
   add({"system.methodSignature", "A:s", "The result and parameter types of a method, one list for each form it takes.",
        [this](std::vector<Value> parameters) { return tell_signature(&methods_, std::move(parameters)); },
-       Rights::Public});
+       Rights::None});
   add({"system.methodHelp", "s:s", "What a method does and takes, in words.",
-       [this](std::vector<Value> parameters) { return tell_help(&methods_, std::move(parameters)); }, Rights::Public});
+       [this](std::vector<Value> parameters) { return tell_help(&methods_, std::move(parameters)); }, Rights::None});
   add({"system.calls", "S:",
        "How often each method was called since the start: count, seconds in all, and counts: how many calls took up to "
        "0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1000, 5000 ms, and longer.",
@@ -156,7 +156,7 @@ Task<std::string> MethodTable::answer(std::string body, Rights rights) const {
 Task<std::string> MethodTable::answer(Call call) const {
   const auto found = methods_.find(call.method);
   if (found == methods_.end()) co_return write_fault(no_such_method(call.method));
-  if (call.rights < found->second.rights) co_return write_fault(no_rights(call.method));
+  if (!allows(call.rights, found->second.rights)) co_return write_fault(no_rights(call.method));
   const Time begun = clock_ != nullptr ? clock_->now() : Time{};
   const Result<Value> reply = co_await run_method(&found->second, std::move(call.parameters));
   if (clock_ != nullptr) calls_[found->first].add(clock_->now() - begun, 0);

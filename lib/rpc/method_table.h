@@ -24,7 +24,7 @@ struct Method {
   /// A sentence or more for people, with an example where one helps.
   std::string help;
   std::function<Task<Result<Value>>(std::vector<Value> parameters)> handler;
-  /// Who has fewer is refused.
+  /// Who lacks them is refused.
   Rights rights = Rights::All;
 };
 

@@ -93,8 +93,10 @@ Rights Admission::rights_of(const Socket& socket) const {
   const auto own = socket.local_endpoint(error);
   const bool is_open = !error && !is_local(socket) && open_ && is_at(to_tcp(own), *open_);
   if (!tls_) return is_open ? Rights::Public : Rights::All;
-  if (const std::optional<Person> person = person_behind(socket))
-    return tls_->key().is_for(*person) ? Rights::All : Rights::Status;
+  if (const std::optional<Person> person = person_behind(socket)) {
+    if (tls_->key().is_for(*person)) return Rights::All;
+    return is_open ? Rights::PublicAndStatus : Rights::Status;
+  }
   return is_open ? Rights::Public : Rights::None;
 }
 
