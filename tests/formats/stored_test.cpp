@@ -1,0 +1,132 @@
+// The bytes of each stored struct at each level. level-N.txt has a line for each struct that level N has added or
+// changed. The file of a released level never changes: stores out there have these bytes.
+#include <fmt/core.h>
+
+#include <catch2/catch.hpp>
+#include <fstream>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "dataserver/replication/damage_log.h"
+#include "dataserver/replication/write_window.h"
+#include "dataserver/store/store_parts.h"
+#include "metaserver/namespace/command.h"
+#include "metaserver/namespace/inode_record.h"
+#include "metaserver/namespace/locked_files.h"
+#include "metaserver/namespace/ring_record.h"
+#include "metaserver/namespace/session_record.h"
+#include "metaserver/raft/member_file.h"
+#include "tests/formats/sample.h"
+
+namespace mendfs {
+namespace {
+
+std::string hex_of(const std::string& bytes) {
+  std::string hex = "0x";
+  for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return hex;
+}
+
+class KeptBytes {
+ public:
+  KeptBytes() {
+    for (unsigned level = kFirstLevel; level <= kLevel; ++level) {
+      std::ifstream file(fmt::format("{}/level-{}.txt", MENDFS_FORMATS, level));
+      REQUIRE(file.is_open());
+      for (std::string name, hex; file >> name >> hex;) kept_[name][static_cast<Level>(level)] = hex;
+    }
+  }
+
+  template <class T>
+  void check(const std::string& name) {
+    checked_.insert(name);
+    const std::map<Level, std::string>& kept = kept_[name];
+    const T value = sample<T>();
+    for (Level level = kept.empty() ? kLevel : kept.begin()->first; level <= kLevel; ++level) {
+      const std::string bytes = pack(value, level);
+      INFO(name << " at level " << int{level});
+      const bool is_as_kept = !kept.empty() && hex_of(bytes) == std::prev(kept.upper_bound(level))->second;
+      // Catch would fold the line, which a new level needs for its file.
+      if (!is_as_kept) fmt::print("{} {}\n", name, hex_of(bytes));
+      CHECK(is_as_kept);
+      const Result<T> read = unpack<T>(bytes);
+      REQUIRE(read.ok());
+      CHECK(hex_of(pack(*read, level)) == hex_of(bytes));
+    }
+  }
+
+  /// A struct that was stored once must stay readable.
+  void check_that_none_is_left_out() const {
+    for (const auto& [name, levels] : kept_) {
+      INFO(name);
+      CHECK(checked_.contains(name));
+    }
+  }
+
+ private:
+  std::map<std::string, std::map<Level, std::string>> kept_;
+  std::set<std::string> checked_;
+};
+
+template <std::size_t... kTags>
+void check_commands(KeptBytes& kept, std::index_sequence<kTags...> /*tags*/) {
+  (kept.check<std::variant_alternative_t<kTags, metaserver::Command::Kinds>>(fmt::format("command-{}", kTags)), ...);
+}
+
+void check_metaserver(KeptBytes& kept) {
+  using namespace metaserver;
+  check_commands(kept, std::make_index_sequence<std::variant_size_v<Command::Kinds>>());
+  kept.check<AcceptedLoss>("AcceptedLoss");
+  kept.check<ClusterRecord>("ClusterRecord");
+  kept.check<Counters>("Counters");
+  kept.check<DentryRecord>("DentryRecord");
+  kept.check<FollowingRecord>("FollowingRecord");
+  kept.check<FormerAddresses>("FormerAddresses");
+  kept.check<HolderList>("HolderList");
+  kept.check<InodeRecord>("InodeRecord");
+  kept.check<LeavingRecord>("LeavingRecord");
+  kept.check<LeftOpenRecord>("LeftOpenRecord");
+  kept.check<LockedFile>("LockedFile");
+  kept.check<ReplyRecord>("ReplyRecord");
+  kept.check<RingRecord>("RingRecord");
+  kept.check<SessionRecord>("SessionRecord");
+  kept.check<SlotRecord>("SlotRecord");
+  kept.check<VersionRecord>("VersionRecord");
+  // Within kept replies.
+  kept.check<protocol::Attributes>("Attributes");
+  kept.check<protocol::OpenRequest::Answer>("OpenAnswer");
+  kept.check<raft::Member>("Member");
+  kept.check<raft::MemberFile>("MemberFile");
+}
+
+void check_dataserver(KeptBytes& kept) {
+  using namespace store;
+  kept.check<BeginMeta>("BeginMeta");
+  kept.check<Checkpoint>("Checkpoint");
+  kept.check<ConfirmedStore>("ConfirmedStore");
+  kept.check<CutEntry>("CutEntry");
+  kept.check<CutsMeta>("CutsMeta");
+  kept.check<DeletionsMeta>("DeletionsMeta");
+  kept.check<RunHeader>("RunHeader");
+  kept.check<SegmentSummary>("SegmentSummary");
+  kept.check<StoredRun>("StoredRun");
+  kept.check<Superblock>("Superblock");
+  kept.check<SyncMeta>("SyncMeta");
+  kept.check<protocol::Leader>("Leader");
+  kept.check<replication::DamageEvent>("DamageEvent");
+  // Within the saved window of writes.
+  kept.check<WriteId>("WriteId");
+  kept.check<Version>("Version");
+}
+
+}  // namespace
+
+TEST_CASE("each stored struct has the bytes that it had at each level", "[formats]") {
+  KeptBytes kept;
+  check_metaserver(kept);
+  check_dataserver(kept);
+  kept.check_that_none_is_left_out();
+}
+
+}  // namespace mendfs
