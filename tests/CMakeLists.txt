@@ -66,6 +66,9 @@ mendfs_test(unit_store unit/dataserver/store mendfs_store mendfs_simworld)
 mendfs_test(unit_replication unit/dataserver/replication mendfs_replication mendfs_simworld)
 mendfs_test(unit_rebuild unit/dataserver/rebuild mendfs_rebuild mendfs_simworld)
 mendfs_test(unit_dataservice unit/dataserver/service mendfs_dataservice mendfs_simworld)
+mendfs_test(unit_formats formats mendfs_namespace mendfs_raft mendfs_replication mendfs_simworld)
+set_source_files_properties(formats/stored_test.cpp PROPERTIES
+  COMPILE_DEFINITIONS "MENDFS_FORMATS=\"${CMAKE_CURRENT_SOURCE_DIR}/formats\"")
 mendfs_test(unit_corrupt unit/corrupt mendfs_corrupt mendfs_simworld)
 mendfs_test(unit_mend unit/mend mendfs_mend mendfs_simworld)
 mendfs_test(unit_fuse unit/fuseclient mendfs_fuse)
@@ -97,7 +100,7 @@ if(MENDFS_FUZZ)
 else()
   add_test(NAME fuzz COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run --seconds 3)
   # It builds with clang first.
-  set_tests_properties(fuzz PROPERTIES LABELS fuzz TIMEOUT 1800 SKIP_RETURN_CODE 77)
+  set_tests_properties(fuzz PROPERTIES LABELS fuzz TIMEOUT 3000)
 endif()
 
 # mendfs_scenarios(folder): each *_test.py of it, with real processes and real mounts, is a test of its own.
@@ -118,6 +121,9 @@ if(TARGET metaserver AND TARGET dataserver AND TARGET fuseclient AND TARGET corr
   mendfs_scenarios(hosts)
 endif()
 
-add_test(NAME lint COMMAND ${PROJECT_SOURCE_DIR}/scripts/lint includes banned coroutines mirror shell python)
-add_test(NAME lint_coroutines COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/unit/scripts/lint_coroutines_test.py)
-set_tests_properties(lint lint_coroutines PROPERTIES LABELS lint TIMEOUT 120)
+mendfs_run(lint lint ${PROJECT_SOURCE_DIR}/scripts/lint)
+mendfs_run(lint_tidy lint ${PROJECT_SOURCE_DIR}/scripts/lint tidy)
+set_tests_properties(lint_tidy PROPERTIES TIMEOUT 3000)
+foreach(script lint lint_coroutines test_summary)
+  mendfs_run(scripts_${script} lint ${CMAKE_CURRENT_SOURCE_DIR}/unit/scripts/${script}_test.py)
+endforeach()

@@ -1,0 +1,63 @@
+"""How scripts/lint runs the tools of others."""
+
+import concurrent.futures
+import json
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterator
+
+BATCH_SIZE = 12
+
+
+def findings_of(command: list[str], root: pathlib.Path) -> list[str]:
+    """What a tool prints. One that is missing, or fails without a word, is a finding too."""
+    if shutil.which(command[0]) is None:
+        return [f"{command[0]} is missing; run scripts/deps all"]
+    done = subprocess.run(command, cwd=root, capture_output=True, text=True, errors="replace")
+    if done.returncode == 0:
+        return []
+    return (done.stdout + done.stderr).splitlines() or [f"{command[0]} failed with exit code {done.returncode}"]
+
+
+def compiler_flags(database: pathlib.Path) -> list[str]:
+    """The macros and include paths of all targets together."""
+    flags: dict[str, None] = {}
+    for entry in json.loads(database.read_text()):
+        words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
+        flags.update((word, None) for word in words if word.startswith(("-D", "-I", "-isystem")))
+    return ["-std=c++20", *flags]
+
+
+def batches(files: list[str]) -> Iterator[list[str]]:
+    """Most of the time goes into headers, so the files of a folder are read together. Programs stand alone."""
+    folders: dict[str, list[str]] = {}
+    for name in files:
+        is_program = name.endswith(("/main.cpp", "_fuzz.cpp", "_bench.cpp"))
+        folders.setdefault(name if is_program else os.path.dirname(name), []).append(name)
+    for names in folders.values():
+        for first in range(0, len(names), BATCH_SIZE):
+            yield names[first:first + BATCH_SIZE]
+
+
+def tidy(files: list[str], root: pathlib.Path) -> list[str]:
+    """What clang-tidy finds in these files, with the checks of .clang-tidy."""
+    database = root / "build" / "compile_commands.json"
+    if not database.exists():
+        return ["build/compile_commands.json is missing; run scripts/build"]
+    flags = compiler_flags(database)
+
+    def check(batch: list[str]) -> list[str]:
+        with tempfile.NamedTemporaryFile("w", suffix=".cpp") as unit:
+            unit.writelines(f'#include "{root / name}"  // NOLINT(bugprone-suspicious-include)\n' for name in batch)
+            unit.flush()
+            lines = findings_of(["clang-tidy", "--quiet", f"--config-file={root / '.clang-tidy'}",
+                                 f"--header-filter=/({'|'.join(map(re.escape, batch))})$", unit.name, "--", *flags], root)
+        return [line.removeprefix(f"{root}/") for line in lines if ": error: " in line] or lines
+
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        return [line for lines in pool.map(check, batches(files)) for line in lines]

@@ -1,0 +1,84 @@
+#!/usr/bin/python3
+"""Each check of scripts/lint that runs a tool says no, in a small repository with one fault."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+DIVIDES_WRONGLY = "double half(int number) { return 1.5 * (number / 2); }\n"
+
+
+class Lint(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        (self.root / "scripts").mkdir()
+        for name in ("scripts/lint", "scripts/lint_tools.py", "scripts/lint_coroutines.py", "scripts/format",
+                     "scripts/lib.sh", ".clang-format", ".clang-tidy", ".shellcheckrc"):
+            shutil.copy(ROOT / name, self.root / name)
+        self.write(".clang-tidy-exempt", "lib/old.cpp\n")
+        self.write("lib/old.cpp", DIVIDES_WRONGLY)
+        self.write("build/compile_commands.json", json.dumps([{"command": "c++ -DSOME -c lib/old.cpp"}]))
+        subprocess.run(["git", "init", "--quiet", self.root], check=True)
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def lint(self, *checks, **options):
+        done = subprocess.run([self.root / "scripts" / "lint", *checks], capture_output=True, text=True, **options)
+        return done.returncode, done.stdout
+
+    def assert_finds(self, check, text, **options):
+        code, output = self.lint(check, **options)
+        self.assertIn(text, output)
+        self.assertEqual(code, 1)
+
+    def test_nothing_is_found_where_nothing_is_wrong(self):
+        self.write("lib/new.cpp", "int twice(int number) { return 2 * number; }\n")
+        self.assertEqual(self.lint("format", "shell", "tidy"), (0, ""))
+
+    def test_format(self):
+        self.write("lib/new.cpp", "int   number;\n")
+        self.assert_finds("format", "lib/new.cpp: not formatted")
+
+    def test_shell(self):
+        self.write("debian/mendfs.postrm", "#!/bin/sh\nrm $1\n")
+        self.assert_finds("shell", "debian/mendfs.postrm:2")
+
+    def test_python(self):
+        self.write("scripts/new.py", "def untyped(number):\n    return unknown\n")
+        self.assert_finds("python", "undefined name 'unknown'")
+        self.assert_finds("python", "missing a type annotation")
+
+    def test_tidy_looks_at_new_sources_headers_and_tests(self):
+        for name in ("lib/new.cpp", "mend/new.h", "tests/unit/new_test.cpp"):
+            self.write(name, DIVIDES_WRONGLY)
+        code, output = self.lint("tidy")
+        self.assertEqual({line.split(":")[0] for line in output.splitlines()},
+                         {"lib/new.cpp", "mend/new.h", "tests/unit/new_test.cpp"})
+        self.assertEqual(code, 1)
+
+    def test_tidy_fails_on_a_file_that_it_cannot_compile(self):
+        self.write("lib/new.cpp", '#include "absent.h"\n')
+        self.assert_finds("tidy", "'absent.h' file not found")
+
+    def test_an_old_file_that_has_moved_is_named(self):
+        (self.root / "lib/old.cpp").unlink()
+        self.assert_finds("tidy", "there is no lib/old.cpp")
+
+    def test_a_missing_tool_is_a_failure(self):
+        self.write("lib/new.cpp", "int number;\n")
+        (self.root / "bin").mkdir()
+        (self.root / "bin" / "git").symlink_to(shutil.which("git"))
+        only_git = {**os.environ, "PATH": str(self.root / "bin")}
+        for check, tool in (("shell", "shellcheck"), ("tidy", "clang-tidy"), ("python", "mypy")):
+            self.assert_finds(check, f"{tool} is missing", env=only_git)
+
+
+if __name__ == "__main__":
+    unittest.main()
