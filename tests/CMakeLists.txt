@@ -40,7 +40,7 @@ endfunction()
 # The simulated world; tests of single parts use it too.
 mendfs_library(simworld sim/world DEPENDS mendfs_env mendfs_block)
 # Metaservers that agree on a log.
-mendfs_library(raftgroup sim/raft/group DEPENDS mendfs_raft mendfs_simworld)
+mendfs_library(raftgroup sim/raft/group DEPENDS mendfs_metaservice mendfs_simworld)
 
 mendfs_test(unit_simworld unit/sim/world mendfs_simworld)
 mendfs_test(unit_base unit/lib/base mendfs_base)
