@@ -73,9 +73,10 @@ void BlockMethods::add_methods(rpc::MethodTable& table) {
       "block.verify(inode [, first block [, count]]): reads this server's copies and compares them with their digests: "
       "good (how many), bad (which).",
       &BlockMethods::verify);
-  add(table, "block.repair", "S:ss,S:ssi,S:ssS",
-      "block.repair(inode, block [, file]): looks at this server's copy and, if it is bad, missing or old, fetches it "
-      "from another holder: repaired (how many blocks). file: as in block.put.",
+  add(table, "block.repair", "S:ss,S:ssi,S:ssS,S:ssSi",
+      "block.repair(inode, block [, file [, count]]): looks at this server's copy and, if it is bad, missing or old, "
+      "fetches it "
+      "from another holder: repaired (how many blocks). file: as in block.put. count: of blocks in its column.",
       &BlockMethods::repair);
   add(table, "block.corrupt", "S:sss,S:ssss",
       "block.corrupt(inode, block, mode [, seed]): really damages this server's copy, to see it mended. mode: flip (a "
@@ -259,7 +260,13 @@ BlockMethods::Reply BlockMethods::repair(Parameters parameters) {
   MENDFS_CO_TRY(const ToldFile told, told_file(parameters, 2));
   protocol::RepairRequest request;
   MENDFS_CO_TRY(request.file, file_of(span.inode, told));
-  request.blocks.push_back({.first = span.first, .step = request.file.layout.slot_count, .count = 1});
+  std::uint64_t count = 1;
+  if (parameters.size() > 3) {
+    MENDFS_CO_TRY(count, rpc::as_integer(parameters, 3, "count"));
+  }
+  request.blocks.push_back({.first = span.first,
+                            .step = request.file.layout.slot_count,
+                            .count = static_cast<std::uint32_t>(std::min<std::uint64_t>(count, UINT32_MAX))});
   protocol::Caller caller;
   caller.role = protocol::Role::Tool;
   caller.session = session_;

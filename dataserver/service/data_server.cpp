@@ -8,6 +8,7 @@
 #include "dataserver/rebuild/rebuild.h"
 #include "dataserver/replication/replica.h"
 #include "dataserver/service/block_methods.h"
+#include "dataserver/service/check_methods.h"
 #include "dataserver/service/control.h"
 #include "dataserver/service/event_methods.h"
 #include "dataserver/service/metrics.h"
@@ -32,11 +33,13 @@ struct Service {
         control({env, *store, replica, rebuild}, settings),
         node_methods(env, *store, replica, rebuild, control),
         block_methods(env, *store, replica),
+        check_methods(env.loop, *store, replica),
         event_methods(env, replica, calls),
         scrubber(env, *store, replica) {
     control.add_methods(table);
     node_methods.add_methods(table);
     block_methods.add_methods(table);
+    check_methods.add_methods(table);
     event_methods.add_methods(table);
     scrubber.add_methods(table);
   }
@@ -49,6 +52,7 @@ struct Service {
   Control control;
   NodeMethods node_methods;
   BlockMethods block_methods;
+  CheckMethods check_methods;
   EventMethods event_methods;
   Scrubber scrubber;
 };

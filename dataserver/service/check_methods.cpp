@@ -1,0 +1,96 @@
+#include "dataserver/service/check_methods.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "block/placement.h"
+#include "env/future.h"
+#include "protocol/control_call.h"
+
+namespace mendfs::dataserver {
+namespace {
+
+/// Of one call, in bytes that are read. A block that is only looked up counts as one of the smallest size.
+constexpr std::uint64_t kCheckWorkMax = 4u << 20;
+
+}  // namespace
+
+void CheckMethods::add_methods(rpc::MethodTable& table) {
+  table.add_packed(protocol::CheckRequest::kMethod, "For mend and metaservers: how the copies of blocks are here.",
+                   [this](std::string packed) { return answer_check(std::move(packed)); });
+  table.add_packed(protocol::UnmendedRequest::kMethod, "For metaservers: where damage could not be mended.",
+                   [this](std::string packed) { return answer_unmended(std::move(packed)); });
+}
+
+Task<std::string> CheckMethods::answer_check(std::string packed) {
+  const Result<protocol::CheckReply> reply = co_await check(std::move(packed));
+  co_return protocol::pack_control_reply(reply);
+}
+
+Task<std::string> CheckMethods::answer_unmended(std::string packed) {
+  const Result<protocol::UnmendedRequest> request = unpack<protocol::UnmendedRequest>(packed);
+  if (!request.ok()) co_return protocol::pack_control_reply<protocol::UnmendedReply>(request.error());
+  protocol::UnmendedReply reply;
+  reply.last = request->after;
+  for (const replication::DamageEvent& event : replica_.events().after(request->after, SIZE_MAX)) {
+    reply.last = event.number;
+    if (!event.source) reply.places.push_back({event.inode, event.first});
+  }
+  co_return protocol::pack_control_reply<protocol::UnmendedReply>(std::move(reply));
+}
+
+Task<Result<protocol::CheckReply>> CheckMethods::check(std::string packed) {
+  MENDFS_CO_TRY(const protocol::CheckRequest request, unpack<protocol::CheckRequest>(packed));
+  if (request.parts.size() > protocol::CheckRequest::kPartsMax)
+    co_return Error{ErrorCode::Malformed, "a check of too many files at once"};
+  protocol::CheckReply reply;
+  reply.parts.resize(request.parts.size());
+  std::uint64_t work_left = kCheckWorkMax;
+  for (std::size_t i = 0; i < request.parts.size() && work_left > 0; ++i) {
+    co_await turn_for_long(loop_);
+    MENDFS_CO_TRY(reply.parts[i], co_await check_part(request.parts[i], &work_left));
+  }
+  co_return reply;
+}
+
+Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart part, std::uint64_t* work_left) {
+  const replication::Node& node = replica_.node();
+  protocol::FileRef file;
+  file.inode = part.inode;
+  file.layout = part.layout;
+  MENDFS_CO_TRY_VOID(node.check_file(file));
+  MENDFS_CO_TRY(const Range range, node.check_blocks(file, part.blocks));
+  // Whoever becomes complete meanwhile was not when it looked.
+  const bool was_complete = node.is_complete(range);
+
+  MENDFS_CO_TRY(const store::DataBlocks data,
+                co_await store_.list_data(part.inode, part.blocks.first, part.blocks.step));
+  const BlockIndex first_data = data.runs.empty() ? data.known_until : data.runs.front().first;
+  const std::uint64_t empty = std::min<std::uint64_t>((first_data - part.blocks.first) / part.blocks.step, UINT32_MAX);
+  const std::uint64_t cost = part.verifies ? part.layout.block_size : kBlockSizeMin;
+  const std::uint64_t count = std::min<std::uint64_t>(part.blocks.count, empty + (*work_left + cost - 1) / cost);
+  *work_left -= std::min(*work_left, (count - std::min(count, empty) + 1) * cost);
+  const BlockRun blocks = protocol::blocks_from(part.blocks, 0, static_cast<std::uint32_t>(count));
+
+  protocol::CheckedPart checked;
+  if (part.verifies) {
+    MENDFS_CO_TRY(const std::vector<store::ReadPiece> pieces,
+                  co_await store_.read(part.inode, blocks, store::ReadWhat::VerifiedDigests));
+    for (const store::ReadPiece& piece : pieces)
+      checked.runs.push_back({piece.blocks.count, piece.state, piece.version});
+  } else {
+    MENDFS_CO_TRY(const std::vector<store::Piece> pieces, store_.find(part.inode, blocks));
+    for (const store::Piece& piece : pieces) checked.runs.push_back({piece.blocks.count, piece.state, piece.version});
+  }
+  for (protocol::CheckedRun& run : checked.runs) {
+    if (run.state != protocol::BlockState::Absent) continue;
+    if (!was_complete || !node.is_complete(range))
+      run.state = protocol::BlockState::Unknown;
+    else if (node.is_declared_lost(range, part.inode))
+      run.state = protocol::BlockState::Lost;
+  }
+  co_return checked;
+}
+
+}  // namespace mendfs::dataserver
