@@ -104,6 +104,13 @@ void AdminMethods::add_to(rpc::MethodTable& methods) {
       "blocked, "
       "on whom, for how long), sessions, work left. Example: ring.status()['slots'][0]['state'] -> 'up'",
       &AdminMethods::status, Rights::Status);
+  add(methods, "ring.health", "S:,S:i",
+      "ring.health([seconds]): ring.status(), and in it the verdict: is_well, headline, findings (the worst first: "
+      "level, "
+      "about, title, advice), unreadable_files. It waits so long, or 1 s, for a new count of these. Example: "
+      "ring.health()['verdict']['headline'] -> 'All is well'",
+      &AdminMethods::status_with_verdict, Rights::Status);
+  health_.add_to(methods);
   add(methods, "ring.declare_lost", "b:i",
       "ring.declare_lost(range): gives up the blocks of one range (as in ring.status()['lists']) that no "
       "server has "
@@ -255,18 +262,19 @@ Array AdminMethods::describe_lists(const RingState& ring) const {
     lists.emplace_back(Struct{{"range", static_cast<std::uint32_t>(range)},
                               {"copies", list.copy_count},
                               {"write_min", list.write_min},
+                              {"no_source", ring_.watch()->is_without_source(range, ring)},
                               {"holders", std::move(holders)},
                               {"complete", std::move(complete)}});
   }
   return lists;
 }
 
-Task<Result<Value>> AdminMethods::status(Parameters) {
-  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
-  MENDFS_CO_TRY(const std::vector<OpenSessionInfo> open, core_.submitter.checked(core_.names.open_sessions()));
-  MENDFS_CO_TRY(const std::uint64_t inodes, core_.submitter.checked(core_.names.inode_count()));
-  MENDFS_CO_TRY(const std::vector<PendingRecovery> sizes,
-                core_.submitter.checked(core_.names.recoveries(0, kSizesCounted)));
+Result<Struct> AdminMethods::describe_ring() {
+  MENDFS_TRY(const std::optional<RingState> ring, ring_.state());
+  MENDFS_TRY(const std::vector<OpenSessionInfo> open, core_.submitter.checked(core_.names.open_sessions()));
+  MENDFS_TRY(const std::uint64_t inodes, core_.submitter.checked(core_.names.inode_count()));
+  MENDFS_TRY(const std::vector<PendingRecovery> sizes,
+             core_.submitter.checked(core_.names.recoveries(0, kSizesCounted)));
   Array slots;
   Array lost;
   if (ring) {
@@ -294,7 +302,23 @@ Task<Result<Value>> AdminMethods::status(Parameters) {
   out["durable_index"] = core_.member.durable();
   out["time_ns"] = core_.env.loop.wall_now();
   out["read_only"] = core_.read_only.value_or("");
-  co_return Value(std::move(out));
+  return out;
+}
+
+Task<Result<Value>> AdminMethods::status(Parameters) {
+  MENDFS_CO_TRY(Struct described, describe_ring());
+  co_return Value(std::move(described));
+}
+
+Task<Result<Value>> AdminMethods::status_with_verdict(Parameters parameters) {
+  std::uint64_t seconds = 1;
+  if (!parameters.empty()) {
+    MENDFS_CO_TRY(seconds, rpc::as_integer(parameters, 0, "seconds"));
+  }
+  MENDFS_CO_TRY(Struct verdict, co_await health_.verdict(seconds));
+  MENDFS_CO_TRY(Struct described, describe_ring());
+  described["verdict"] = std::move(verdict);
+  co_return Value(std::move(described));
 }
 
 Task<Result<Value>> AdminMethods::declare_lost(Parameters parameters) {

@@ -6,6 +6,7 @@
 
 #include "metaserver/service/core.h"
 #include "metaserver/service/cut_teller.h"
+#include "metaserver/service/health_methods.h"
 #include "metaserver/service/leadership.h"
 #include "metaserver/service/owed_sizes.h"
 #include "metaserver/service/ring_keeper.h"
@@ -24,7 +25,8 @@ class AdminMethods {
         leadership_(leadership),
         sessions_(sessions),
         cuts_(cuts),
-        sizes_(core) {}
+        sizes_(core),
+        health_(core, ring) {}
 
   void add_to(rpc::MethodTable& methods);
   /// The text of /health.
@@ -41,6 +43,7 @@ class AdminMethods {
   Task<Result<rpc::Value>> locate(Parameters parameters);
   Task<Result<rpc::Value>> read_link(Parameters parameters);
   Task<Result<rpc::Value>> status(Parameters parameters);
+  Task<Result<rpc::Value>> status_with_verdict(Parameters parameters);
   Task<Result<rpc::Value>> declare_lost(Parameters parameters);
   Task<Result<rpc::Value>> announce(Parameters parameters);
   Task<Result<rpc::Value>> move_server(Parameters parameters);
@@ -48,6 +51,7 @@ class AdminMethods {
 
   /// Once its size is known.
   Task<Result<protocol::Attributes>> resolve(Parameters parameters);
+  Result<rpc::Struct> describe_ring();
   rpc::Struct describe_slot(Slot slot, const RingState& ring) const;
   rpc::Array describe_lists(const RingState& ring) const;
 
@@ -58,6 +62,7 @@ class AdminMethods {
   SessionKeeper& sessions_;
   CutTeller& cuts_;
   OwedSizes sizes_;
+  HealthMethods health_;
 };
 
 }  // namespace mendfs::metaserver

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "protocol/timing.h"
@@ -21,6 +22,8 @@ using rpc::Value;
 namespace {
 
 constexpr std::size_t kFilesMax = 1024;
+/// No further file is begun then: our XML-RPC takes no answer with many more.
+constexpr std::size_t kLocksListedMax = 1024;
 constexpr auto kBreakLookEvery = std::chrono::milliseconds(100);
 /// Two renewals, in one of which each mount hears of it.
 constexpr auto kBreakMax = 2 * timing::kSessionRenew;
@@ -62,6 +65,22 @@ void LockMethods::add_to(rpc::MethodTable& methods) {
                .handler = [this](Parameters parameters) { return break_locks(std::move(parameters)); }});
 }
 
+/// A mount tells the name of a file that it locks if it knows one, and the file may have another one by now.
+Task<Result<std::map<InodeNumber, std::string>>> LockMethods::paths_of(std::vector<InodeNumber> inodes) {
+  std::map<InodeNumber, std::string> paths;
+  std::set<InodeNumber> unnamed;
+  for (const InodeNumber inode : inodes) {
+    MENDFS_CO_TRY(paths[inode], core_.submitter.checked(core_.names.path_of_locked(inode)));
+    if (!paths[inode].empty()) continue;
+    const Result<protocol::Attributes> file = core_.submitter.checked(core_.names.attributes(inode));
+    if (file.ok() && file->link_count > 0) unnamed.insert(inode);
+  }
+  if (unnamed.empty()) co_return paths;
+  const std::map<InodeNumber, std::string> found = co_await paths_.find(std::move(unnamed));
+  for (const auto& [inode, path] : found) paths[inode] = path;
+  co_return paths;
+}
+
 Task<Result<Value>> LockMethods::list(Parameters parameters) {
   std::uint64_t after = 0;
   if (!parameters.empty()) {
@@ -78,8 +97,10 @@ Task<Result<Value>> LockMethods::list(Parameters parameters) {
                   core_.submitter.checked(core_.names.locked_files(after, kFilesMax)));
     if (inodes.empty()) break;
     after = inodes.back();
+    MENDFS_CO_TRY(const auto paths, co_await paths_of(inodes));
     for (const InodeNumber inode : inodes) {
-      MENDFS_CO_TRY(const std::string path, core_.submitter.checked(core_.names.path_of_locked(inode)));
+      if (entries.size() >= kLocksListedMax) break;
+      const std::string& path = paths.at(inode);
       MENDFS_CO_TRY(const FileLocks locks, locks_.locks_of_processes(inode));
       const auto add = [&](const FileLock& lock, const char* state) {
         Struct entry = describe_lock(lock, state, now);

@@ -47,6 +47,12 @@ std::string write_metrics(const rpc::Struct& status, const CallTable& calls) {
   for (const Metric& metric : kMetrics)
     text.tell(prefix + metric.name, metric.type, metric.help, static_cast<double>(rpc::number(status, metric.member)));
   text.tell(kIsLeader, "gauge", kIsLeaderHelp, rpc::text(status, "read_only").empty());
+  const auto found = status.find("verdict");
+  if (const rpc::Struct* verdict = found == status.end() ? nullptr : found->second.get<rpc::Struct>()) {
+    text.tell(prefix + "all_is_well", "gauge", "The verdict of mend status.", rpc::flag(*verdict, "is_well"));
+    text.tell(prefix + "unreadable_files", "gauge", "Files that cannot be read: mend damaged lists them.",
+              static_cast<double>(rpc::number(*verdict, "unreadable_files")));
+  }
   text.tell(prefix + "sessions", "gauge", "Mounts and gateways.",
             static_cast<double>(rpc::list(status, "sessions").size()));
   text.tell(prefix + "lost_ranges", "gauge", "Shares of the blocks that were given up as lost.",

@@ -10,10 +10,10 @@
 
 namespace mendfs::metaserver {
 
-/// `status`: as ring.status tells it.
+/// `status`: as ring.health tells it.
 std::string write_metrics(const rpc::Struct& status, const CallTable& calls);
 
-/// `status`: the XML that answers ring.status; an error: this metaserver does not lead.
+/// `status`: the XML that answers ring.health; an error: this metaserver does not lead.
 HttpReply metrics_reply(const Result<std::string>& status, const CallTable& calls);
 
 }  // namespace mendfs::metaserver

@@ -41,6 +41,13 @@ Task<Result<rpc::Value>> PathFinder::paths(std::vector<rpc::Value> parameters) {
     MENDFS_CO_TRY(const std::uint64_t number, rpc::as_integer(*asked, i, "inode"));
     numbers.insert(number);
   }
+  const std::map<InodeNumber, std::string> found = co_await find(std::move(numbers));
+  rpc::Struct told;
+  for (const auto& [number, path] : found) told[std::to_string(number)] = rpc::text_or_bytes(path);
+  co_return rpc::Value(std::move(told));
+}
+
+Task<std::map<InodeNumber, std::string>> PathFinder::find(std::set<InodeNumber> numbers) {
   const Mutex::Lock turn = co_await turn_.lock();
   std::set<InodeNumber> wanted;
   for (const InodeNumber number : numbers) {
@@ -51,12 +58,12 @@ Task<Result<rpc::Value>> PathFinder::paths(std::vector<rpc::Value> parameters) {
     if (!is_missing && (known == known_.end() || !is_right(inode, known->second))) wanted.insert(inode);
   }
   co_await search(wanted);
-  rpc::Struct found;
+  std::map<InodeNumber, std::string> found;
   for (const InodeNumber number : numbers) {
     const auto known = known_.find(inode_of(number));
-    if (known != known_.end()) found[std::to_string(number)] = rpc::text_or_bytes(known->second);
+    if (known != known_.end()) found[number] = known->second;
   }
-  co_return rpc::Value(std::move(found));
+  co_return found;
 }
 
 InodeNumber PathFinder::inode_of(InodeNumber number) const {

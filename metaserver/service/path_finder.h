@@ -18,6 +18,8 @@ class PathFinder {
   explicit PathFinder(Core& core) : core_(core), turn_(core.env.loop) {}
 
   void add_to(rpc::MethodTable& methods);
+  /// By inode or data number. Without those that were not found within a moment.
+  Task<std::map<InodeNumber, std::string>> find(std::set<InodeNumber> numbers);
 
  private:
   Task<Result<rpc::Value>> paths(std::vector<rpc::Value> parameters);

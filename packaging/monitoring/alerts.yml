@@ -2,6 +2,22 @@
 groups:
   - name: mendfs
     rules:
+      - alert: MendfsNotWell
+        expr: mendfs_metaserver_all_is_well == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Not all is well with the filesystem
+          description: "`mend status` says what is wrong, and what to do."
+
+      - alert: MendfsFilesUnreadable
+        expr: mendfs_metaserver_unreadable_files > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} files cannot be read"
+          description: "`mend damaged` lists them. Bring back the servers that are away, or restore from a backup."
+
       - alert: MendfsMetaserverDown
         expr: up{job="mendfs", part="metaserver"} == 0
         for: 1m
@@ -68,7 +84,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The clock of {{ $labels.node_id }} differs from the metaserver's
+          summary: The clock of the dataserver {{ $labels.address }} differs from the metaserver's
           description: Have NTP set the clocks of all machines.
 
       - alert: MendfsMountCutOff

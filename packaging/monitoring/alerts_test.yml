@@ -16,7 +16,31 @@ tests:
         values: "1 0 0 0 0 0"
       - series: 'mendfs_mount_failed_calls_total{instance="127.0.0.1:7777"}'
         values: "0 0 0 0 0 1"
+      - series: mendfs_metaserver_all_is_well
+        values: "0 0 0 0 0 0 1"
+      - series: mendfs_metaserver_unreadable_files
+        values: "0 0 7 7 7 7 0"
     alert_rule_test:
+      - eval_time: 4m
+        alertname: MendfsNotWell
+      - eval_time: 5m
+        alertname: MendfsNotWell
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Not all is well with the filesystem
+              description: "`mend status` says what is wrong, and what to do."
+      - eval_time: 6m
+        alertname: MendfsNotWell
+      - eval_time: 3m
+        alertname: MendfsFilesUnreadable
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: 7 files cannot be read
+              description: "`mend damaged` lists them. Bring back the servers that are away, or restore from a backup."
+      - eval_time: 6m
+        alertname: MendfsFilesUnreadable
       - eval_time: 3m
         alertname: MendfsMountCutOff
         exp_alerts:

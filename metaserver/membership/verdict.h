@@ -1,0 +1,76 @@
+// Is all well? The one answer that `mend status`, the dashboard and the metrics give. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "block/types.h"
+
+namespace mendfs::metaserver {
+
+/// What the leader knows.
+struct Health {
+  struct Dataserver {
+    Slot slot = 0;
+    std::string address = {};
+    bool answers = true;
+    bool is_taken_out = false;  // by node.stop
+    bool takes_writes = true;
+    bool is_leaving = false;
+    bool is_filling = false;
+    std::uint64_t blocks_left = 0;
+    std::uint64_t total_bytes = 0;  // 0: not known
+    std::uint64_t free_bytes = 0;
+    std::uint64_t writes_blocked = 0;
+    Slot blocked_on = 0;
+    std::uint64_t blocked_ms = 0;
+  };
+  /// Who holds a range.
+  struct Copies {
+    std::vector<Slot> holders = {};
+    std::uint32_t wanted = 0;
+    std::uint32_t write_min = 0;
+    std::uint32_t complete = 0;
+    bool has_no_source = false;  // all holders answer, and none is complete
+  };
+  struct Metaserver {
+    std::string address = {};
+    bool answers = true;
+    bool votes = true;
+    bool is_replaced = false;
+  };
+
+  std::vector<Dataserver> dataservers;  // without those that have left
+  std::vector<Copies> ranges;
+  std::vector<Metaserver> metaservers;
+  std::string read_only;                    // why; empty: it is not
+  std::optional<std::uint64_t> free_bytes;  // of the leader's disk
+  std::uint64_t unreadable_files = 0;
+  std::string unchecked;  // why there may be more of them; empty: all were counted
+};
+
+struct Finding {
+  enum class Level {
+    Bad,   // programs get errors, or wait
+    Warn,  // the next failure may be one too many
+    Busy,  // it ends by itself
+    Note,  // all is well all the same
+  };
+  Level level = Level::Note;
+  std::string about;   // "files", "dataservers", "copies" or "metaservers"
+  std::string title;   // a sentence without its full stop
+  std::string advice;  // whole sentences
+};
+const char* name_of(Finding::Level level);
+
+struct Verdict {
+  std::vector<Finding> findings;  // the worst first, and a cause before what follows from it
+
+  bool is_well() const { return findings.empty() || findings.front().level == Finding::Level::Note; }
+  std::string headline() const { return is_well() ? "All is well" : findings.front().title; }
+};
+Verdict judge(const Health& health);
+
+}  // namespace mendfs::metaserver
