@@ -8,6 +8,8 @@ namespace mendfs::mend {
 void add_status(CLI::App& group, Choice& choice);
 void add_events(CLI::App& group, Choice& choice);
 void add_file_commands(CLI::App& group, Choice& choice);  // info, verify, heal
+void add_damaged(CLI::App& group, Choice& choice);
+void add_declare_lost(CLI::App& group, Choice& choice);
 void add_scrub(CLI::App& group, Choice& choice);
 void add_locks(CLI::App& group, Choice& choice);
 void add_key_new(CLI::App& group, Choice& choice);
@@ -33,6 +35,8 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_status(app, choice);
   add_events(app, choice);
   add_file_commands(app, choice);
+  add_damaged(app, choice);
+  add_declare_lost(app, choice);
   add_scrub(app, choice);
   add_locks(app, choice);
   add_set(app, choice);

@@ -1,7 +1,6 @@
 #include "mend/copies.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "mend/answer.h"
@@ -10,34 +9,29 @@
 namespace mendfs::mend {
 namespace {
 
-/// "term.count": the higher one is newer.
-using Age = std::pair<std::uint64_t, std::uint64_t>;
+using protocol::BlockState;
+using protocol::CheckedRun;
 
-Age age_of(const rpc::Struct& stored) {
-  const std::string version = text(stored, "version");
-  Age age{};
-  const char* const end = version.data() + version.size();
-  const char* const dot = std::from_chars(version.data(), end, age.first).ptr;
-  if (dot != end) std::from_chars(dot + 1, end, age.second);
-  return age;
-}
+bool is_stored(const CheckedRun& run) { return run.state != BlockState::Absent && run.state != BlockState::Unknown; }
 
-bool is_readable(const rpc::Struct& stored) {
-  const std::string state = text(stored, "state");
-  return state == "data" || state == "hole";
-}
-
-const rpc::Struct* find(const StoredBlocks& server, BlockIndex block) {
-  if (!server) return nullptr;
-  const auto found = server->find(block);
-  return found == server->end() ? nullptr : &found->second;
-}
-
-CopyState judge_copy(const StoredBlocks& server, const rpc::Struct* stored, const rpc::Struct* newest) {
-  if (!server) return CopyState::Unknown;
-  if (stored == nullptr) return CopyState::Missing;
-  if (!is_readable(*stored)) return CopyState::Damaged;
-  return age_of(*stored) < age_of(*newest) ? CopyState::Outdated : CopyState::Good;
+/// Nothing: they are holes.
+std::vector<CopyState> judge_row(const std::vector<CheckedRun>& row,
+                                 const std::vector<std::optional<protocol::CheckedPart>>& answers) {
+  const bool is_anywhere = std::ranges::any_of(row, is_stored);
+  if (!is_anywhere && std::ranges::count(row, BlockState::Absent, &CheckedRun::state) > 0) return {};
+  const Version newest = std::ranges::max(row, {}, &CheckedRun::version).version;
+  std::vector<CopyState> copies;
+  for (std::size_t i = 0; i < row.size(); ++i) {
+    if (!answers[i] || !is_anywhere)
+      copies.push_back(CopyState::Unknown);
+    else if (row[i].state == BlockState::Bad)
+      copies.push_back(CopyState::Damaged);
+    else if (!is_stored(row[i]) || row[i].state == BlockState::Lost)
+      copies.push_back(CopyState::Missing);
+    else
+      copies.push_back(row[i].version < newest ? CopyState::Outdated : CopyState::Good);
+  }
+  return copies;
 }
 
 }  // namespace
@@ -75,15 +69,6 @@ std::set<Slot> LocatedFile::slots() const {
   return all;
 }
 
-StoredBlocks read_stored(const rpc::Value& answer) {
-  const auto* entries = answer.get<rpc::Array>();
-  if (entries == nullptr) return std::nullopt;
-  std::map<BlockIndex, rpc::Struct> stored;
-  for (const rpc::Value& entry : *entries)
-    if (const auto* members = entry.get<rpc::Struct>()) stored.emplace(number(*members, "block"), *members);
-  return stored;
-}
-
 const char* to_text(CopyState state) {
   switch (state) {
     case CopyState::Good:
@@ -100,23 +85,25 @@ const char* to_text(CopyState state) {
   return "unknown";
 }
 
-std::vector<BlockCopies> judge(const LocatedFile& file, BlockIndex first, std::uint64_t count,
-                               const std::vector<StoredBlocks>& by_slot) {
-  std::vector<BlockCopies> judged;
-  for (BlockIndex block = first; block < first + count; ++block) {
-    const std::vector<Slot>& holders = file.holders_of(block);
-    const rpc::Struct* newest = nullptr;
-    for (const Slot slot : holders) {
-      const rpc::Struct* stored = find(by_slot[slot], block);
-      if (stored != nullptr && (newest == nullptr || age_of(*newest) < age_of(*stored))) newest = stored;
-    }
-    if (newest == nullptr) continue;
-    BlockCopies copies{block, {}};
-    for (const Slot slot : holders)
-      copies.copies.push_back(judge_copy(by_slot[slot], find(by_slot[slot], block), newest));
-    judged.push_back(std::move(copies));
+bool BlockCopies::is_wrong() const { return std::ranges::any_of(copies, mend::is_wrong); }
+
+std::uint32_t judge(const BlockRun& blocks, const std::vector<std::optional<protocol::CheckedPart>>& answers,
+                    std::vector<BlockCopies>& found) {
+  const protocol::CheckedPart silence{{{blocks.count, BlockState::Unknown, {}}}};
+  std::vector<protocol::CheckedPart> parts;
+  for (const std::optional<protocol::CheckedPart>& answer : answers) parts.push_back(answer.value_or(silence));
+  std::uint32_t done = 0;
+  for (const std::vector<CheckedRun>& row : protocol::side_by_side(std::move(parts))) {
+    BlockCopies run{protocol::blocks_from(blocks, done, row.front().count), judge_row(row, answers)};
+    done += run.blocks.count;
+    if (run.copies.empty() || run.blocks.count == 0) continue;
+    BlockRun* const last = found.empty() || found.back().copies != run.copies ? nullptr : &found.back().blocks;
+    if (last != nullptr && last->at(last->count) == run.blocks.first && run.blocks.count <= UINT32_MAX - last->count)
+      last->count += run.blocks.count;
+    else
+      found.push_back(std::move(run));
   }
-  return judged;
+  return done;
 }
 
 }  // namespace mendfs::mend

@@ -2,13 +2,13 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "block/placement.h"
+#include "protocol/check_blocks.h"
 #include "rpc/value.h"
 
 namespace mendfs::mend {
@@ -30,20 +30,21 @@ struct LocatedFile {
 /// Refused: no file, or the answer of a server of another version.
 Result<LocatedFile> read_located(const std::string& path, const rpc::Value& answer);
 
-/// A server's answers to block.list; nothing from one that did not answer.
-using StoredBlocks = std::optional<std::map<BlockIndex, rpc::Struct>>;
-StoredBlocks read_stored(const rpc::Value& answer);
-
 enum class CopyState { Good, Damaged, Missing, Outdated, Unknown };
 const char* to_text(CopyState state);
+/// Damaged, missing or old.
+inline bool is_wrong(CopyState state) { return state != CopyState::Good && state != CopyState::Unknown; }
 
+/// Blocks of a column whose copies are in the same states.
 struct BlockCopies {
-  BlockIndex block = 0;
+  BlockRun blocks;
   std::vector<CopyState> copies;  // as LocatedFile::holders_of()
+  bool is_wrong() const;
   bool operator==(const BlockCopies&) const = default;
 };
-/// Of blocks [first, first + count); without those of which nobody has anything, which are holes. `by_slot` has all.
-std::vector<BlockCopies> judge(const LocatedFile& file, BlockIndex first, std::uint64_t count,
-                               const std::vector<StoredBlocks>& by_slot);
+/// Appends to `found` what the holders say of `blocks`, and returns of how many. `answers`: nothing from one that is
+/// silent. Holes are left out, but only on the word of a holder that is complete.
+std::uint32_t judge(const BlockRun& blocks, const std::vector<std::optional<protocol::CheckedPart>>& answers,
+                    std::vector<BlockCopies>& found);
 
 }  // namespace mendfs::mend

@@ -16,6 +16,7 @@ namespace mendfs::mend {
 namespace {
 
 constexpr auto kNewEventsEvery = std::chrono::seconds(1);
+constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths takes no more
 
 struct EventOptions {
   bool as_json = false;
@@ -28,8 +29,11 @@ class EventReader {
   explicit EventReader(Servers& servers) : servers_(servers) {}
 
   Task<Result<std::vector<rpc::Struct>>> read();
-  /// The last look has missed some dataservers.
-  const std::set<std::uint64_t>& silent() const { return silent_; }
+  /// A sentence, if the last look has missed some dataservers.
+  std::string missing() const {
+    if (silent_.empty()) return "";
+    return fmt::format("dataserver {} does not answer: its events are missing here", *silent_.begin());
+  }
 
  private:
   Task<Result<rpc::Value>> ask_slot(rpc::Struct slot);
@@ -53,12 +57,16 @@ Task<void> EventReader::name(std::vector<rpc::Struct>* events, const rpc::Struct
     names.clients[text(session, "session")] = text(session, "client");
   std::set<std::string> inodes;
   for (const rpc::Struct& event : *events) inodes.insert(std::to_string(number(event, "inode")));
-  std::vector<rpc::Value> parameters;
-  parameters.emplace_back(rpc::Array(inodes.begin(), inodes.end()));
-  const Result<rpc::Value> answer = co_await servers_.ask("ns.paths", std::move(parameters));
-  const rpc::Struct* paths = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
-  if (paths != nullptr)
-    for (const auto& [inode, path] : *paths) names.paths[inode] = text(*paths, inode);
+  for (auto next = inodes.begin(); next != inodes.end();) {
+    rpc::Array some;
+    while (next != inodes.end() && some.size() < kPathsAtOnce) some.emplace_back(*next++);
+    std::vector<rpc::Value> parameters;
+    parameters.emplace_back(std::move(some));
+    // Without a path, an event names the inode.
+    const Result<rpc::Struct> paths = members_of(co_await servers_.ask("ns.paths", std::move(parameters)));
+    if (paths.ok())
+      for (const auto& [inode, path] : *paths) names.paths[inode] = text(*paths, inode);
+  }
   for (rpc::Struct& event : *events) add_names(event, names);
 }
 
@@ -90,17 +98,19 @@ Task<Result<std::vector<rpc::Struct>>> EventReader::read() {
 
 std::string write_events(const std::vector<rpc::Struct>& events, bool as_json) {
   std::string lines;
-  for (const rpc::Struct& event : events)
-    lines += as_json ? to_json(event).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) + "\n"
-                     : describe_event(event);
+  for (const rpc::Struct& event : events) lines += as_json ? print_line(to_json(event)) : describe_event(event);
   return lines;
 }
 
 Task<Outcome> follow(Servers* servers, EventOptions options) {
   EventReader reader(*servers);
+  std::string said;
   for (;;) {
     // A server may be away for a while: that is when there is something to see.
     const auto events = co_await reader.read();
+    const std::string trouble = events.ok() ? reader.missing() : events.error().message;
+    if (trouble != std::exchange(said, trouble) && !trouble.empty())
+      std::fprintf(stderr, "mend: %s\n", trouble.c_str());
     if (events.ok()) {
       std::fputs(write_events(*events, options.as_json).c_str(), stdout);
       if (std::fflush(stdout) != 0) co_return Outcome{};  // nobody reads on
@@ -115,10 +125,8 @@ Task<Outcome> show_events(Servers* servers, EventOptions options) {
   if (!events.ok()) co_return complain(events.error());
   Outcome outcome;
   outcome.output = write_events(*events, options.as_json);
-  if (reader.silent().empty()) co_return outcome;
-  outcome.exit_code = kExitNotWell;
-  outcome.complaint =
-      fmt::format("dataserver {} does not answer: its events are missing here", *reader.silent().begin());
+  outcome.complaint = reader.missing();
+  if (!outcome.complaint.empty()) outcome.exit_code = kExitNotWell;
   co_return outcome;
 }
 

@@ -27,52 +27,59 @@ Outcome judge_file(const CheckedFile& checked, std::string output) {
     return {kExitNotWell, std::move(output),
             fmt::format("{} has {}: mend heal {} mends that", checked.file.path,
                         count_of(counts.wrong, "bad copy", "bad copies"), checked.file.path)};
-  if (counts.unknown > 0)
+  if (!checked.silent.empty()) {
+    const auto& [slot, why] = *checked.silent.begin();
+    return {
+        kExitNotWell, std::move(output),
+        fmt::format("{} has copies on servers that do not answer, such as dataserver {} ({}): mend status says more",
+                    checked.file.path, slot, why)};
+  }
+  if (counts.unknown + counts.unplaced > 0)
     return {kExitNotWell, std::move(output),
-            fmt::format("{} has {} on servers that do not answer: mend status says more", checked.file.path,
-                        count_of(counts.unknown, "copy", "copies"))};
+            fmt::format("{} lacks {} that no dataserver has made yet: mend status says more", checked.file.path,
+                        count_of(counts.unknown + counts.unplaced, "copy", "copies"))};
   return {kExitDone, std::move(output), ""};
 }
 
-Task<Result<CheckedFile>> check(Servers* servers, std::string path) {
-  MENDFS_CO_TRY(LocatedFile file, co_await locate(servers, std::move(path)));
-  co_return co_await check_copies(servers, std::move(file));
-}
-
 Task<Outcome> show_info(Servers* servers, FileOptions options) {
-  const Result<CheckedFile> checked = co_await check(servers, options.path);
+  const Result<CheckedFile> checked = co_await check_copies(servers, options.path);
   if (!checked.ok()) co_return complain(checked.error());
   std::string output =
       options.as_json ? print(to_json(*checked, options.with_blocks)) : describe(*checked, options.with_blocks);
   Outcome outcome = judge_file(*checked, std::move(output));
-  outcome.exit_code = kExitDone;
+  if (count_copies(*checked).blocks_unknown == 0) outcome.exit_code = kExitDone;
   co_return outcome;
 }
 
 Task<Outcome> verify(Servers* servers, FileOptions options) {
-  const Result<CheckedFile> checked = co_await check(servers, options.path);
+  const Result<CheckedFile> checked = co_await check_copies(servers, options.path);
   if (!checked.ok()) co_return complain(checked.error());
   std::string output = describe_wrong(*checked);
-  if (output.empty()) output = fmt::format("{}: all {} copies are good\n", options.path, count_copies(*checked).good);
+  if (output.empty() && checked->silent.empty())
+    output = fmt::format("{}: all {} copies are good\n", options.path, count_copies(*checked).good);
   co_return judge_file(*checked, options.as_json ? print(to_json(*checked, options.with_blocks)) : std::move(output));
 }
 
 Task<Outcome> heal(Servers* servers, FileOptions options) {
-  Result<CheckedFile> checked = co_await check(servers, options.path);
+  Result<CheckedFile> checked = co_await check_copies(servers, options.path);
   if (!checked.ok()) co_return complain(checked.error());
-  std::uint64_t mended = 0;
+  Mended mended;
   if (count_copies(*checked).wrong > 0) {
     mended = co_await mend_copies(servers, std::move(*checked));
-    checked = co_await check(servers, options.path);
+    checked = co_await check_copies(servers, options.path);
     if (!checked.ok()) co_return complain(checked.error());
   }
   const CopyCounts counts = count_copies(*checked);
   auto json = to_json(*checked, options.with_blocks);
-  json["mended"] = mended;
-  std::string output =
-      options.as_json ? print(json) : fmt::format("{}: {} mended\n", options.path, count_of(mended, "copy", "copies"));
+  json["mended"] = mended.count;
+  std::string output = options.as_json
+                           ? print(json)
+                           : fmt::format("{}: {} mended\n", options.path, count_of(mended.count, "copy", "copies"));
   Outcome outcome = judge_file(*checked, std::move(output));
-  if (counts.wrong > 0)
+  if (counts.wrong > 0 && !mended.failure.empty())
+    outcome.complaint = fmt::format("{} of {} could not be mended: {}", count_of(counts.wrong, "copy", "copies"),
+                                    options.path, mended.failure);
+  else if (counts.wrong > 0)
     outcome.complaint =
         fmt::format("{} of {} could not be mended: no server that answers has a good one{}",
                     count_of(counts.wrong, "copy", "copies"), options.path, counts.unknown > 0 ? kUnknown : "");

@@ -18,9 +18,10 @@ struct LocksOptions {
 
 std::string describe_lock(const rpc::Struct& lock) {
   const std::string client = text(lock, "client");
-  return fmt::format("{}  {} {} {} lock on bytes {} for {} s by process {} of {}\n", text(lock, "path"),
-                     text(lock, "state"), text(lock, "type"), text(lock, "kind"), text(lock, "bytes"),
-                     number(lock, "since_ms") / 1000, number(lock, "pid"),
+  const std::string path = text(lock, "path");
+  return fmt::format("{}  {} {} {} lock on bytes {} for {} s by process {} of {}\n",
+                     path.empty() ? "inode " + text(lock, "inode") : path, text(lock, "state"), text(lock, "type"),
+                     text(lock, "kind"), text(lock, "bytes"), number(lock, "since_ms") / 1000, number(lock, "pid"),
                      client.empty() ? "a mount that has died: its locks end within seconds" : client);
 }
 
@@ -33,7 +34,8 @@ Task<Outcome> list_locks(Servers* servers, bool as_json) {
     const auto answer = co_await servers->ask("locks.list", std::move(parameters));
     if (!answer.ok()) co_return complain(answer.error());
     const rpc::Array* page = answer->get<rpc::Array>();
-    if (page == nullptr || page->empty()) break;
+    if (page == nullptr) co_return complain({ErrorCode::Unavailable, "the metaserver gave no list: another version?"});
+    if (page->empty()) break;
     all.insert(all.end(), page->begin(), page->end());
     const rpc::Struct* last = page->back().get<rpc::Struct>();
     if (last == nullptr) break;

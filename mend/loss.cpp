@@ -41,17 +41,30 @@ std::vector<LossOfFiles> simulate_loss(const rpc::Struct& status, const std::set
   return all;
 }
 
+void add_files(std::vector<LossOfFiles>& losses, const rpc::Struct& page) {
+  for (const rpc::Struct& kind : structs(page, "kinds")) {
+    const std::uint64_t copies = number(kind, "copies");
+    const std::uint64_t write_min = number(kind, "write_min");
+    auto loss = std::ranges::find_if(
+        losses, [&](const LossOfFiles& known) { return known.copies == copies && known.write_min == write_min; });
+    if (loss == losses.end()) loss = losses.insert(loss, {.copies = copies, .write_min = write_min});
+    loss->files_lost += number(kind, "lost");
+    loss->files_read_only += number(kind, "read_only");
+    loss->files_unaffected += number(kind, "unaffected");
+  }
+}
+
 std::string describe(const std::vector<LossOfFiles>& losses) {
   std::string lines;
   for (const LossOfFiles& loss : losses) {
-    const std::uint64_t count = loss.lost + loss.read_only + loss.unaffected;
-    const auto share = [&](std::uint64_t part) { return (100 * part + count / 2) / count; };
-    lines += fmt::format(
-        "files with copies {}, write-min {}: {} % of the blocks lost, {} % read-only until others have copies, {} % "
-        "unaffected\n",
-        loss.copies, loss.write_min, share(loss.lost), share(loss.read_only), share(loss.unaffected));
+    const std::uint64_t count = loss.files_lost + loss.files_read_only + loss.files_unaffected;
+    if (count == 0) continue;
+    lines +=
+        fmt::format("{} with copies {}, write-min {}: {} lost, {} read-only until others have copies, {} unaffected\n",
+                    count_of(count, "file", "files"), loss.copies, loss.write_min, loss.files_lost,
+                    loss.files_read_only, loss.files_unaffected);
   }
-  return lines;
+  return lines.empty() ? "there are no files\n" : lines;
 }
 
 Result<std::set<std::uint64_t>> find_servers(const rpc::Struct& status, const std::vector<std::string>& names) {

@@ -26,8 +26,7 @@ struct ServerChange {
 
 /// The dataserver's part of ring.status; nothing once it has left.
 Task<Result<std::optional<rpc::Struct>>> find_slot(Servers* servers, std::uint32_t slot, rpc::Struct* status) {
-  MENDFS_CO_TRY(const rpc::Value answer, co_await servers->ask("ring.status"));
-  if (const rpc::Struct* members = answer.get<rpc::Struct>()) *status = *members;
+  MENDFS_CO_TRY(*status, members_of(co_await servers->ask("ring.status")));
   for (rpc::Struct& found : structs(*status, "slots"))
     if (number(found, "slot") == slot) co_return std::optional(std::move(found));
   co_return std::optional<rpc::Struct>();

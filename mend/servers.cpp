@@ -2,10 +2,12 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "mend/answer.h"
+#include "protocol/control_call.h"
 #include "rpc/client.h"
 #include "rpc/xml.h"
 
@@ -16,6 +18,9 @@ using namespace std::chrono_literals;
 
 constexpr Duration kAskTimeout = 2s;
 constexpr Duration kChangeTimeout = 30s;
+/// Of servers that run, on a busy machine. One that does not run is known at once by its closed port.
+constexpr Duration kLeaderTimeout = 15s;
+constexpr Duration kDataserverTimeout = 30s;
 
 }  // namespace
 
@@ -45,6 +50,7 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
   std::vector<Address> able{metaservers_.leader()};
   // If none leads, any that answers says why.
   if (search == protocol::Search::NoLeader) able = metaservers_.all();
+  if (search == protocol::Search::Found) timeout = std::max(timeout, kLeaderTimeout);
   Result<rpc::Value> answer = Error{ErrorCode::Unavailable, ""};
   for (std::size_t i = 0; i < able.size() && answer.code() == ErrorCode::Unavailable; ++i)
     answer = co_await call(able[i], method, parameters, timeout);
@@ -77,7 +83,21 @@ Task<Result<rpc::Value>> Servers::change(std::string method, std::vector<rpc::Va
 }
 
 Task<Result<rpc::Value>> Servers::ask_server(Address server, std::string method, std::vector<rpc::Value> parameters) {
-  co_return co_await call(std::move(server), std::move(method), std::move(parameters), kAskTimeout);
+  co_return co_await call(std::move(server), std::move(method), std::move(parameters), kDataserverTimeout);
+}
+
+Task<Result<rpc::Value>> Servers::glance_at(Address server, std::string method) {
+  return call(std::move(server), std::move(method), {}, kAskTimeout);
+}
+
+Task<Result<protocol::CheckReply>> Servers::check(std::string address, protocol::CheckRequest request) {
+  MENDFS_CO_TRY(Address server, parse_address(address));
+  const std::size_t count = request.parts.size();
+  Result<protocol::CheckReply> reply = co_await protocol::call_control<protocol::CheckRequest>(
+      network_, std::move(server), std::move(request), loop_.now() + kDataserverTimeout);
+  if (reply.ok() && !protocol::goes_on(*reply, count))
+    co_return Error{ErrorCode::Malformed, "its answer makes no sense"};
+  co_return reply;
 }
 
 }  // namespace mendfs::mend

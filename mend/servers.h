@@ -9,6 +9,7 @@
 #include "env/network.h"
 #include "env/task.h"
 #include "mend/find.h"
+#include "protocol/check_blocks.h"
 #include "protocol/metaservers.h"
 #include "rpc/value.h"
 
@@ -28,8 +29,12 @@ class Servers {
   /// Has the metaserver change something, which may take as long as other servers need. Errors as above; also
   /// OutcomeUnknown: it may have been done.
   Task<Result<rpc::Value>> change(std::string method, std::vector<rpc::Value> parameters);
-  /// Asks any server.
+  /// Asks any server, and waits as long as a busy one may need.
   Task<Result<rpc::Value>> ask_server(Address server, std::string method, std::vector<rpc::Value> parameters = {});
+  /// The same, for what one can do without: it waits for a moment only.
+  Task<Result<rpc::Value>> glance_at(Address server, std::string method);
+  /// Asks a dataserver how its copies are. A reply has a part for each, and tells something of the first.
+  Task<Result<protocol::CheckReply>> check(std::string address, protocol::CheckRequest request);
 
  private:
   Task<Result<rpc::Value>> call(Address server, std::string method, std::vector<rpc::Value> parameters,

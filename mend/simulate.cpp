@@ -21,7 +21,10 @@ nlohmann::ordered_json json_of(const std::vector<LossOfFiles>& losses) {
                     {"write_min", loss.write_min},
                     {"ranges_lost", loss.lost},
                     {"ranges_read_only", loss.read_only},
-                    {"ranges_unaffected", loss.unaffected}});
+                    {"ranges_unaffected", loss.unaffected},
+                    {"files_lost", loss.files_lost},
+                    {"files_read_only", loss.files_read_only},
+                    {"files_unaffected", loss.files_unaffected}});
   return json;
 }
 
@@ -33,7 +36,15 @@ Task<Outcome> show_loss(Servers* servers, LossOptions options) {
     co_return complain({ErrorCode::Unavailable, "the metaserver gave no status: another version?"});
   const auto lost = find_servers(*status, options.servers);
   if (!lost.ok()) co_return complain(lost.error());
-  const std::vector<LossOfFiles> losses = simulate_loss(*status, *lost);
+  std::vector<LossOfFiles> losses = simulate_loss(*status, *lost);
+  const rpc::Array slots(lost->begin(), lost->end());
+  for (std::string next = "0"; !next.empty();) {
+    std::vector<rpc::Value> parameters{slots, next};
+    const Result<rpc::Struct> page = members_of(co_await servers->ask("ns.loss", std::move(parameters)));
+    if (!page.ok()) co_return complain(page.error());
+    add_files(losses, *page);
+    next = text(*page, "next");
+  }
   co_return Outcome{kExitDone, options.as_json ? print(json_of(losses)) : describe(losses), ""};
 }
 
@@ -43,8 +54,9 @@ void add_simulate(CLI::App& app, Choice& choice) {
   CLI::App& group = *app.add_subcommand("simulate", "Says what would happen, and does nothing");
   group.require_subcommand(1);
   auto options = std::make_shared<LossOptions>();
-  CLI::App& loss = add_command(
-      group, "loss", "Says how much would be lost, read-only or unaffected if these dataservers were gone.", choice);
+  CLI::App& loss =
+      add_command(group, "loss",
+                  "Says how many files would be lost, read-only or unaffected if these dataservers were gone.", choice);
   loss.add_option("servers", options->servers, "Their numbers, hosts or addresses, as in `mend server list`")
       ->required()
       ->type_name("SERVER...");

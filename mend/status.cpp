@@ -14,11 +14,14 @@
 namespace mendfs::mend {
 namespace {
 
+/// For a new count of the files that cannot be read.
+constexpr int kCountWaitSeconds = 5;
+
 Task<void> refresh_slot(Servers* servers, rpc::Struct* slot, ClockLook metaserver) {
   const Result<Address> address = parse_address(text(*slot, "address"));
   if (!address.ok()) co_return;
   ClockLook clock{.begun = servers->loop().wall_now()};
-  const auto answer = co_await servers->ask_server(*address, "node.status");
+  const auto answer = co_await servers->glance_at(*address, "node.status");
   clock.ended = servers->loop().wall_now();
   const rpc::Struct* now = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
   if (now == nullptr) co_return;
@@ -34,11 +37,13 @@ Task<Unit> refresh_if_up(Servers* servers, rpc::Value* slot, ClockLook metaserve
 }
 
 Task<Result<rpc::Struct>> ask_status(Servers* servers) {
+  std::vector<rpc::Value> parameters{kCountWaitSeconds};
   ClockLook clock{.begun = servers->loop().wall_now()};
-  MENDFS_CO_TRY(rpc::Value answer, co_await servers->ask("ring.status"));
+  MENDFS_CO_TRY(rpc::Value answer, co_await servers->ask("ring.health", std::move(parameters)));
   clock.ended = servers->loop().wall_now();
   auto* status = std::get_if<rpc::Struct>(&answer.any());
-  if (status == nullptr) co_return Error{ErrorCode::Unavailable, "the metaserver gave no status: another version?"};
+  if (status == nullptr || part_of(*status, "verdict").empty())
+    co_return Error{ErrorCode::Unavailable, "the metaserver gave no status: another version?"};
   clock.shown = static_cast<WallTime>(number(*status, "time_ns"));
   if (auto* slots = std::get_if<rpc::Array>(&(*status)["slots"].any())) {
     std::vector<Task<Unit>> refreshes;
@@ -54,7 +59,9 @@ Task<Result<rpc::Struct>> ask_status(Servers* servers) {
 Task<Outcome> show_why_down(Servers* servers, Error error, bool as_json) {
   const auto group = co_await servers->ask("meta.status");
   const rpc::Struct* members = group.ok() ? group->get<rpc::Struct>() : nullptr;
-  Outcome outcome{kExitNoAnswer, members == nullptr ? "" : describe_followers(*members), error.message};
+  const std::string page =
+      members == nullptr ? "No metaserver answers\n" : "No metaserver serves\n" + describe_followers(*members);
+  Outcome outcome{kExitNoAnswer, page, error.message};
   if (!as_json) co_return outcome;
   nlohmann::ordered_json json{{"state", "down"}, {"error", error.message}};
   if (members != nullptr) json["group"] = to_json(*group);
@@ -89,14 +96,14 @@ void refresh(rpc::Struct& slot, const rpc::Struct& now) {
 
 void add_status(CLI::App& group, Choice& choice) {
   auto as_json = std::make_shared<bool>(false);
-  CLI::App& app =
-      add_command(group, "status",
-                  "Shows how the filesystem is doing: each metaserver and dataserver (up, rebuilding with blocks left, "
-                  "rate and time left, down), blocks mended, writes that wait and on whom, mounts.",
-                  choice);
+  CLI::App& app = add_command(group, "status",
+                              "Says in its first line whether all is well, then what to do. Shows each metaserver and "
+                              "dataserver (up, rebuilding with blocks left, "
+                              "rate and time left, down), blocks mended, writes that wait and on whom, mounts.",
+                              choice);
   app.add_flag("--json", *as_json, "Print JSON");
   app.footer(
-      "Exit code: 0 all is well; 1 degraded (a server is down or rebuilding, or blocks are lost);\n"
+      "Exit code: 0 all is well; 1 degraded (files cannot be read, a disk is full, copies lack, a server is down);\n"
       "2 down (no metaserver answers).");
   app.callback(
       [as_json, &choice] { choice.run = [as_json](Servers& servers) { return show_status(&servers, *as_json); }; });

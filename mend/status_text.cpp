@@ -38,7 +38,7 @@ bool is_full(const rpc::Struct& slot) {
 
 std::string rebuild_of(const rpc::Struct& slot) {
   if (flag(slot, "no_source"))
-    return "cannot rebuild: no other server has its blocks either (ring.declare_lost gives them up)";
+    return "cannot rebuild: no other server has its blocks either (mend declare-lost gives them up)";
   std::string said = "rebuilding";
   // Until they are counted, there is nothing to say.
   if (const std::uint64_t left = number(slot, "blocks_left")) said += fmt::format(", {} blocks left", grouped(left));
@@ -70,6 +70,14 @@ const rpc::Struct* group_of(const rpc::Struct& status) {
   return found == status.end() ? nullptr : found->second.get<rpc::Struct>();
 }
 
+/// The headline, and each finding with its advice.
+std::string describe_verdict(const rpc::Struct& verdict) {
+  std::string lines = flag(verdict, "is_well") ? text(verdict, "headline") + "\n" : "";
+  for (const rpc::Struct& finding : structs(verdict, "findings"))
+    lines += fmt::format("{}\n  {}\n", text(finding, "title"), text(finding, "advice"));
+  return lines + "\n";
+}
+
 /// Ranges of which there are not as many complete copies as there should be.
 std::size_t count_short(const std::vector<rpc::Struct>& lists) {
   return static_cast<std::size_t>(std::count_if(lists.begin(), lists.end(), [](const rpc::Struct& range) {
@@ -80,21 +88,11 @@ std::size_t count_short(const std::vector<rpc::Struct>& lists) {
 }  // namespace
 
 std::string trouble_in(const rpc::Struct& status) {
-  if (const std::string read_only = text(status, "read_only"); !read_only.empty())
-    return "nothing can be changed: " + read_only;
-  if (const rpc::Struct* group = group_of(status))
-    if (std::string trouble = trouble_in_group(*group); !trouble.empty()) return trouble;
-  for (const rpc::Struct& slot : structs(status, "slots")) {
-    const std::uint64_t number_of_slot = number(slot, "slot");
-    if (text(slot, "state") == "down")
-      return fmt::format("dataserver {} is down: start it again, or give its place to a new one (mend server replace)",
-                         number_of_slot);
-    if (text(slot, "state") != "up") return fmt::format("dataserver {}: {}", number_of_slot, state_of(slot));
-  }
-  if (!list(status, "lost_ranges").empty()) return "blocks are lost: reads of them fail until they are written again";
-  if (count_short(structs(status, "lists")) > 0)
-    return "some blocks have fewer copies than they should: others make them, if there is space";
-  return "";
+  const rpc::Struct& verdict = part_of(status, "verdict");
+  if (flag(verdict, "is_well")) return "";
+  const std::vector<rpc::Struct> findings = structs(verdict, "findings");
+  if (findings.empty()) return "the metaserver gave no verdict: another version?";
+  return fmt::format("{}. {}", text(findings.front(), "title"), text(findings.front(), "advice"));
 }
 
 std::string state_of(const rpc::Struct& slot) {
@@ -125,12 +123,12 @@ std::string describe_leaving(const rpc::Struct& status, const rpc::Struct& slot)
 }
 
 std::string describe(const std::string& metaserver, const rpc::Struct& status) {
-  std::string lines = fmt::format("metaserver   {:<21} up, {} inodes\n", metaserver, grouped(number(status, "inodes")));
+  std::string lines = describe_verdict(part_of(status, "verdict"));
+  lines += fmt::format("metaserver   {:<21} up, {} inodes\n", metaserver, grouped(number(status, "inodes")));
   const std::string read_only = text(status, "read_only");
   if (!read_only.empty()) lines += fmt::format("             read-only: {}\n", read_only);
   if (const rpc::Struct* group = group_of(status)) lines += describe_followers(*group);
   const std::vector<rpc::Struct> slots = structs(status, "slots");
-  if (slots.empty()) lines += "no dataservers yet: the first mount makes the ring of them\n";
   for (const rpc::Struct& slot : slots) lines += describe_slot(slot);
   for (const rpc::Struct& slot : slots)
     if (flag(slot, "leaving")) lines += describe_leaving(status, slot);
@@ -140,7 +138,7 @@ std::string describe(const std::string& metaserver, const rpc::Struct& status) {
   if (const rpc::Array& lost = list(status, "lost_ranges"); !lost.empty()) {
     std::vector<std::uint64_t> ranges;
     for (const rpc::Value& range : lost) ranges.push_back(number({{"range", range}}, "range"));
-    lines += fmt::format("lost: blocks of the ranges {}\n", fmt::join(ranges, ", "));
+    lines += fmt::format("once given up as lost: the ranges {}\n", fmt::join(ranges, ", "));
   }
   // Gateways have no mountpoint, and neither has the metaserver, which moves files that follow "mend set".
   for (const rpc::Struct& session : structs(status, "sessions")) {

@@ -1,4 +1,4 @@
-// What people are told of the metaserver's ring.status(), and in it `group`, its meta.status(). Pure.
+// What people are told of the metaserver's ring.health(), and in it `group`, its meta.status(). Pure.
 #pragma once
 
 #include <string>
@@ -7,8 +7,7 @@
 
 namespace mendfs::mend {
 
-/// What is wrong first of all, and what to do: a server is down or rebuilding, or blocks are lost or have too few
-/// copies, or nothing can be changed. Empty: all is well.
+/// The worst finding of the metaserver's verdict, and what to do. Empty: the verdict says that all is well.
 std::string trouble_in(const rpc::Struct& status);
 
 /// "down for 12 s", "rebuilding, 1,234 blocks left": of one of the status's slots.

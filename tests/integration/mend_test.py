@@ -31,7 +31,9 @@ class Mend(Scenario):
         eventually(lambda: self.mend("status", "--metaserver", port)[0] == 0, "all is well")
         _, output, complaint = self.mend("status", "--metaserver", port)
         self.assertEqual(complaint, "")
-        lines = output.splitlines()
+        verdict, page = output.split("\n\n")
+        self.assertEqual(verdict.splitlines()[0], "All is well")
+        lines = page.splitlines()
         self.assertEqual(lines[0], f"metaserver   {f'127.0.0.1:{port}':<21} up, 2 inodes")
         self.assertEqual(lines[1], f"dataserver 0 {f'127.0.0.1:{system.dataserver(0).port}':<21} up")
         self.assertRegex(lines[2], r"^             [\d,]+ blocks, 0 mended, [\d.]+ GiB free$")
@@ -41,7 +43,7 @@ class Mend(Scenario):
 
         system.dataserver(1).kill()
         eventually(lambda: self.mend("status", "--metaserver", port)[0] == 1, "it is degraded")
-        self.assertIn("down for ", self.mend("status", "--metaserver", port)[1])
+        eventually(lambda: "down for " in self.mend("status", "--metaserver", port)[1], "the metaserver misses it")
         self.assertEqual(json.loads(self.mend("status", "--json", "--metaserver", port)[1])["state"], "degraded")
 
     def test_status_of_a_group_with_dead_metaservers(self):

@@ -9,25 +9,21 @@ namespace {
 
 using enum CopyState;
 
-rpc::Struct stored(const std::string& state, const std::string& version = "1.1") {
-  return {{"state", state}, {"version", version}};
+using protocol::BlockState;
+using protocol::CheckedPart;
+using Answers = std::vector<std::optional<CheckedPart>>;
+
+CheckedPart says(BlockState state, std::uint64_t version = 1) {
+  const bool is_stored = state != BlockState::Absent && state != BlockState::Unknown;
+  return {{{1, state, is_stored ? Version{1, version} : Version{}}}};
 }
 
-/// Three servers; block i is on slots i and i + 1.
-struct ThreeServers {
-  LocatedFile file{"/a", 7, 1100, {.ring = 1, .slot_count = 3}, {"d0:1", "d1:1", "d2:1"}, {{0, 1}, {1, 2}, {2, 0}}};
-  std::vector<StoredBlocks> servers{std::map<BlockIndex, rpc::Struct>(), std::map<BlockIndex, rpc::Struct>(),
-                                    std::map<BlockIndex, rpc::Struct>()};
-
-  ThreeServers() {
-    for (BlockIndex block = 0; block < 3; ++block)
-      for (const Slot slot : file.holders_of(block)) (*servers[slot])[block] = stored("data");
-  }
-  std::vector<CopyState> copies(BlockIndex block) {
-    const auto judged = judge(file, block, 1, servers);
-    return judged.empty() ? std::vector<CopyState>() : judged.front().copies;
-  }
-};
+/// Of one block. None: it is a hole.
+std::vector<CopyState> copies(const Answers& answers) {
+  std::vector<BlockCopies> found;
+  CHECK(judge({1, 3, 1}, answers, found) == 1);
+  return found.empty() ? std::vector<CopyState>() : found.front().copies;
+}
 
 TEST_CASE("the metaserver's answer says who holds each column", "[mend]") {
   rpc::Array holders;
@@ -52,40 +48,46 @@ TEST_CASE("the metaserver's answer says who holds each column", "[mend]") {
   CHECK(read_located("/a", rpc::Value(answer)).code() == ErrorCode::Refused);
 }
 
-TEST_CASE_METHOD(ThreeServers, "each copy is judged beside the other one", "[mend]") {
-  CHECK(judge(file, 0, 3, servers).size() == 3);
-  CHECK(copies(1) == std::vector{Good, Good});
-  (*servers[2])[1] = stored("bad");
-  CHECK(copies(1) == std::vector{Good, Damaged});
-  (*servers[2])[1] = stored("data", "1.12");  // later than 1.1, though not as text
-  (*servers[1])[1] = stored("data", "1.9");
-  CHECK(copies(1) == std::vector{Outdated, Good});
-  servers[1]->erase(1);
-  CHECK(copies(1) == std::vector{Missing, Good});
-  servers[2].reset();
-  CHECK(copies(2) == std::vector{Unknown, Good});
+TEST_CASE("each copy is judged beside the other one", "[mend]") {
+  CHECK(copies({says(BlockState::Data), says(BlockState::Data)}) == std::vector{Good, Good});
+  CHECK(copies({says(BlockState::Data), says(BlockState::Bad)}) == std::vector{Good, Damaged});
+  CHECK(copies({says(BlockState::Data, 9), says(BlockState::Hole, 12)}) == std::vector{Outdated, Good});
+  CHECK(copies({says(BlockState::Absent), says(BlockState::Data)}) == std::vector{Missing, Good});
+  CHECK(copies({says(BlockState::Lost), says(BlockState::Lost)}) == std::vector{Missing, Missing});
+  CHECK(copies({std::nullopt, says(BlockState::Data)}) == std::vector{Unknown, Good});
 }
 
-TEST_CASE_METHOD(ThreeServers, "what nobody has is a hole, and no copy is missing", "[mend]") {
-  servers[0]->erase(0);
-  servers[1]->erase(0);
-  CHECK(copies(0).empty());
-  CHECK(copies(7).empty());
+TEST_CASE("a hole needs the word of a complete holder: silence is none", "[mend]") {
+  CHECK(copies({says(BlockState::Absent), says(BlockState::Absent)}).empty());
+  CHECK(copies({says(BlockState::Absent), std::nullopt}).empty());
+  CHECK(copies({says(BlockState::Unknown), std::nullopt}) == std::vector{Unknown, Unknown});
+  CHECK(copies({std::nullopt, std::nullopt}) == std::vector{Unknown, Unknown});
 }
 
-TEST_CASE_METHOD(ThreeServers, "a file is described by its servers, and by its blocks if wanted", "[mend]") {
-  (*servers[2])[1] = stored("bad");
+TEST_CASE("blocks are judged as far as all holders tell, and runs are joined", "[mend]") {
+  const CheckedPart first{{{2, BlockState::Data, {1, 1}}, {7, BlockState::Data, {1, 2}}}};
+  const CheckedPart second{
+      {{2, BlockState::Data, {1, 1}}, {3, BlockState::Data, {1, 2}}, {1, BlockState::Bad, {1, 2}}}};
+  std::vector<BlockCopies> found;
+  CHECK(judge({1, 3, 100}, {first, second}, found) == 6);
+  CHECK(found == std::vector<BlockCopies>{{{1, 3, 5}, {Good, Good}}, {{16, 3, 1}, {Good, Damaged}}});
+}
+
+TEST_CASE("a file is described by its servers, and by what is wrong", "[mend]") {
   CheckedFile checked;
-  checked.file = file;
-  checked.blocks = judge(file, 0, 3, servers);
+  checked.file = {"/a", 7, 2000, {.ring = 1, .slot_count = 3}, {"d0:1", "d1:1", "d2:1"}, {{0}, {1, 2}, {2, 0}}};
+  checked.blocks = {{{0, 3, 2}, {Good}}, {{1, 3, 1}, {Good, Damaged}}, {{2, 3, 1}, {Good, Good}}};
   CHECK(count_copies(checked).good == 5);
   CHECK(count_copies(checked).wrong == 1);
+  CHECK(count_copies(checked).unplaced == 2);
   CHECK(describe(checked, false) ==
-        "/a: 1100 bytes, inode 7, 3 blocks of 512 bytes, 2 copies of each\n"
-        "dataserver 0 d0:1                  2 good\n"
-        "dataserver 1 d1:1                  2 good\n"
+        "/a: 2000 bytes, inode 7, 4 blocks of 512 bytes, 2 copies of each\n"
+        "dataserver 0 d0:1                  3 good\n"
+        "dataserver 1 d1:1                  1 good\n"
         "dataserver 2 d2:1                  1 good, 1 damaged\n");
-  CHECK(describe_wrong(checked) == "block 1: good on dataserver 1, damaged on dataserver 2\n");
+  CHECK(describe_wrong(checked) ==
+        "2 blocks from 0 to 3, one in 3: good on dataserver 0, 1 on no dataserver\n"
+        "block 1: good on dataserver 1, damaged on dataserver 2\n");
 }
 
 }  // namespace

@@ -24,17 +24,17 @@ rpc::Struct status() {
 }  // namespace
 
 TEST_CASE("what would be lost without a dataserver", "[mend]") {
-  const std::vector<LossOfFiles> losses = simulate_loss(status(), {1});
+  std::vector<LossOfFiles> losses = simulate_loss(status(), {1});
   REQUIRE(losses.size() == 2);
   CHECK(losses[0].lost == 1);  // the other copy is not complete
   CHECK(losses[0].read_only == 1);
   CHECK(losses[0].unaffected == 1);
   CHECK(losses[1].unaffected == 1);
+  CHECK(describe(losses) == "there are no files\n");
+  const rpc::Struct kind{{"copies", 2}, {"write_min", 2}, {"lost", 7}, {"read_only", 2}, {"unaffected", 1}};
+  for (int page = 0; page < 2; ++page) add_files(losses, {{"kinds", rpc::Array{kind}}});
   CHECK(describe(losses) ==
-        "files with copies 2, write-min 2: 33 % of the blocks lost, 33 % read-only until others have copies, 33 % "
-        "unaffected\n"
-        "files with copies 3, write-min 1: 0 % of the blocks lost, 0 % read-only until others have copies, 100 % "
-        "unaffected\n");
+        "20 files with copies 2, write-min 2: 14 lost, 4 read-only until others have copies, 2 unaffected\n");
 }
 
 TEST_CASE("dataservers are named by number, host or address", "[mend]") {

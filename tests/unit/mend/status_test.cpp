@@ -20,21 +20,21 @@ rpc::Struct status_with(const rpc::Struct& slot) {
           {"sessions", rpc::Array{}},
           {"lost_ranges", rpc::Array{}},
           {"read_only", ""},
+          {"verdict", rpc::Struct{{"is_well", true}, {"headline", "All is well"}}},
           {"inodes", 1'234'567}};
 }
 
 }  // namespace
 
-TEST_CASE("only servers that are all up, with all blocks, are well", "[mend]") {
+TEST_CASE("the verdict is the metaserver's, and none is no good one", "[mend]") {
   rpc::Struct status = status_with(slot_in("up"));
   CHECK(trouble_in(status).empty());
-  CHECK_THAT(trouble_in(status_with(slot_in("down"))), Catch::StartsWith("dataserver 1 is down: start it again"));
-  CHECK(trouble_in(status_with(slot_in("rebuilding"))) == "dataserver 1: rebuilding");
-  status["lost_ranges"] = rpc::Array{2};
-  CHECK_THAT(trouble_in(status), Catch::StartsWith("blocks are lost"));
-  status["lost_ranges"] = rpc::Array{};
-  status["read_only"] = "the disk is full";
-  CHECK(trouble_in(status) == "nothing can be changed: the disk is full");
+  const rpc::Struct finding{{"title", "It burns"}, {"advice", "Run."}};
+  status["verdict"] = rpc::Struct{{"is_well", false}, {"headline", "It burns"}, {"findings", rpc::Array{finding}}};
+  CHECK(trouble_in(status) == "It burns. Run.");
+  CHECK_THAT(describe("m", status), Catch::StartsWith("It burns\n  Run.\n\nmetaserver "));
+  status.erase("verdict");
+  CHECK_FALSE(trouble_in(status).empty());
 }
 
 TEST_CASE("the state of a server in words", "[mend]") {
@@ -78,13 +78,14 @@ TEST_CASE("the page has a line for everything", "[mend]") {
   status["sessions"] = rpc::Array{rpc::Struct{{"client", rpc::Bytes{"box:12:/mnt/a\nb"}}},
                                   rpc::Struct{{"client", "box:13:gateway on box:5000"}}};
   CHECK(describe("127.0.0.1:1111", status) ==
+        "All is well\n\n"
         "metaserver   127.0.0.1:1111        up, 1,234,567 inodes\n"
         "dataserver 1 127.0.0.1:3333        up\n"
         "             0 blocks, 0 mended, 0.0 GiB free\n"
         "dataserver 1 127.0.0.1:3333        up\n"
         "             2,048 blocks, 3 mended, 15.0 GiB free\n"
         "             7 writes blocked on dataserver 2 for 5 s\n"
-        "lost: blocks of the ranges 0, 2\n"
+        "once given up as lost: the ranges 0, 2\n"
         "mount        box:12:/mnt/a?b\n"
         "client       box:13:gateway on box:5000\n");
 }
@@ -116,14 +117,12 @@ TEST_CASE("a metaserver that is away is named, with what to do", "[mend]") {
   };
   set_group({member("m0:1111", 0)});
   CHECK(shows(""));
-  CHECK(trouble_in(status).empty());
 
   set_group({member("m0:1111", 0), member("m1:1111", 100), member("m2:1111", 12'400)});
   CHECK(
       shows("metaserver   m1:1111               up\n"
             "metaserver   m2:1111               down for 12 s\n"
             "             start it again: the others go on without it, but not without another one\n"));
-  CHECK(trouble_in(status) == "the metaserver at m2:1111 does not answer: start it again");
 
   rpc::Struct never_heard = member("m1:1111", 1);
   never_heard.erase("silent_ms");

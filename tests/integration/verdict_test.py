@@ -1,0 +1,210 @@
+"""The tools say no when they must: of one file, of the whole filesystem, and of what is lost."""
+
+import errno
+import json
+import os
+import signal
+import subprocess
+import urllib.request
+
+import cluster
+from cluster import BIN, Scenario, eventually
+from full_disk_test import ON_SMALL_DISK
+from processes import DEADLINE
+
+MIB = 1 << 20
+
+
+class WithMend(Scenario):
+    def command(self, *arguments):
+        return [str(word) for word in (BIN / "mend", "--metaserver", self.system.metaserver.port, *arguments)]
+
+    def mend(self, *arguments):
+        """Its exit code, output and complaint."""
+        done = subprocess.run(self.command(*arguments), capture_output=True, text=True, timeout=DEADLINE)
+        return done.returncode, done.stdout, done.stderr
+
+    def write(self, name, content):
+        with open(self.system.mnt / name, "wb") as file:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+
+    def damage(self, path, block, copy):
+        located = self.system.locate(path)
+        slot = located["holders"][(located["start"] + block) % located["slot_count"]][copy]
+        self.system.dataserver(slot).rpc.block.corrupt(str(located["data_number"]), str(block), "flip")
+        return slot
+
+    def verdict(self):
+        code, output, _ = self.mend("status")
+        return code, output.split("\n")[0]
+
+    def wait_for(self, code, headline):
+        eventually(lambda: self.verdict() == (code, headline), f"the verdict is: {headline}")
+
+    def metrics(self):
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.system.metaserver.port}/metrics", timeout=DEADLINE) as page:
+            return page.read().decode().splitlines()
+
+    def damaged(self):
+        code, output, complaint = self.mend("damaged", "--json")
+        files = {file["path"]: file["reason"] for file in map(json.loads, output.splitlines())}
+        self.assertEqual(code, 1 if files else 0, complaint)
+        return files
+
+
+class OneFile(WithMend):
+    def setUp(self):
+        self.system = self.cluster()
+
+    def test_every_block_of_a_large_file_is_verified(self):
+        self.write("file", os.urandom(16 * MIB))
+        self.assertEqual(self.mend("verify", "/file"), (0, "/file: all 65536 copies are good\n", ""))
+        slots = {block: self.damage("/file", block, 1) for block in (0, 4097, 32767)}
+        code, output, _ = self.mend("verify", "/file")
+        self.assertEqual((code, len(output.splitlines())), (1, 3), output)
+        for block, slot in slots.items():
+            self.assertRegex(output, f"block {block}: good on dataserver \\d, damaged on dataserver {slot}\n")
+        self.assertEqual(json.loads(self.mend("info", "/file", "--json")[1])["copies_wrong"], 3)
+        self.assertEqual(self.mend("heal", "/file"), (0, "/file: 3 copies mended\n", ""))
+
+    def test_the_holes_of_a_huge_file_cost_nothing(self):
+        size = 200 << 30
+        with open(self.system.mnt / "image", "wb") as file:
+            for offset in (0, 1 << 30, size - 4096):
+                os.pwrite(file.fileno(), b"x" * 4096, offset)
+            os.fsync(file.fileno())
+        self.assertEqual(self.mend("verify", "/image"), (0, "/image: all 48 copies are good\n", ""))
+        self.damage("/image", size // 512 - 1, 0)
+        self.assertEqual(self.mend("heal", "/image"), (0, "/image: 1 copy mended\n", ""))
+
+    def test_no_answer_is_no_good_answer(self):
+        self.write("file", bytes(5000))
+        for server in self.system.dataservers:
+            server.kill()
+        for command in ("verify", "heal", "info"):
+            with self.subTest(command=command):
+                code, output, complaint = self.mend(command, "/file")
+                self.assertEqual(code, 1, output)
+                self.assertNotIn("good", output)
+                self.assertIn("do not answer", complaint)
+
+    def test_verify_waits_for_a_slow_server(self):
+        self.write("file", b"x" * 5000)
+        slow = self.system.dataserver(1)
+        slow.signal(signal.SIGSTOP)
+        with subprocess.Popen(self.command("verify", "/file"), stdout=subprocess.PIPE, text=True) as verify:
+            # Longer than the metaserver waits for it.
+            eventually(lambda: self.system.status()["slots"][1]["state"] == "down", "it is missed")
+            eventually(lambda: self.system.status()["slots"][1]["since_ms"] > 1000, "it is still missed")
+            slow.signal(signal.SIGCONT)
+            self.assertEqual(verify.communicate(timeout=DEADLINE)[0], "/file: all 20 copies are good\n")
+
+    def test_a_locked_file_is_listed_under_its_present_name(self):
+        user = self.user(self.system, f"""
+import fcntl, os
+os.chdir({str(self.system.mnt)!r})
+file = open("first", "w")
+fcntl.lockf(file, fcntl.LOCK_EX)
+os.rename("first", "second")
+say("locked")
+sys.stdin.readline()
+""")
+        eventually(lambda: user.said() == ["locked"], "it has its lock")
+        self.assertRegex(self.mend("locks")[1], "^/second  held exclusive")
+
+
+class Losses(WithMend):
+    def test_a_file_without_a_good_copy_is_listed_until_it_is_deleted_or_written_anew(self):
+        self.system = self.cluster(options=["noauto_cache"])
+        for name in ("deleted", "rewritten", "whole"):
+            self.write(name, os.urandom(5000))
+        self.wait_for(0, "All is well")
+        self.assertIn("mendfs_metaserver_all_is_well 1", self.metrics())
+        for name in ("deleted", "rewritten"):
+            for copy in (0, 1):
+                self.damage(f"/{name}", 4, copy)
+        self.assert_errno(errno.EIO, (self.system.mnt / "deleted").read_bytes)
+        self.wait_for(1, "1 file cannot be read")
+        self.assertEqual(self.mend("scrub", "--wait")[0], 1)
+        self.wait_for(1, "2 files cannot be read")
+        self.assertEqual(self.damaged(), {"/deleted": "damaged", "/rewritten": "damaged"})
+        self.assertLessEqual({"mendfs_metaserver_all_is_well 0", "mendfs_metaserver_unreadable_files 2"},
+                             set(self.metrics()))
+        self.system.metaserver.restart()
+        self.wait_for(1, "2 files cannot be read")
+        (self.system.mnt / "deleted").unlink()
+        self.assertEqual(self.damaged(), {"/rewritten": "damaged"})
+        self.write("rewritten", os.urandom(5000))
+        self.assertEqual(self.damaged(), {})
+        self.wait_for(0, "All is well")
+
+    def test_lost_blocks_are_given_up_and_told_in_files(self):
+        self.system = self.cluster(dataservers=2)
+        (self.system.mnt / "folder").mkdir()
+        names = [f"folder/{number}" for number in range(700)]  # more than a page
+        for name in names:
+            (self.system.mnt / name).write_bytes(b"x")
+        self.write("rewritten", bytes(5000))
+        self.write("empty", b"")
+        self.assertEqual(self.mend("declare-lost", "--yes")[0], 1, "nothing is lost")
+        for server in self.system.dataservers:
+            server.kill()
+        for server in self.system.dataservers:
+            server.wipe()
+        self.system.restart_servers()
+        eventually(lambda: all(held["no_source"] for held in self.system.status()["lists"]), "nobody has the blocks")
+        self.wait_for(1, "701 files cannot be read")
+        self.assertEqual(self.mend("declare-lost")[0], 1)
+        self.assertEqual(self.system.status()["lost_ranges"], [])
+        self.assertEqual(self.mend("declare-lost", "--yes")[0], 0)
+        eventually(self.system.is_whole, "the servers go on")
+        self.assertEqual(self.damaged(), {f"/{name}": "lost" for name in [*names, "rewritten"]})
+        self.assertEqual(self.mend("verify", "/rewritten")[0], 1)
+        self.write("rewritten", b"y" * 5120)  # whole blocks: a part of a lost one is refused
+        self.wait_for(1, "700 files cannot be read")
+        for name in names:
+            (self.system.mnt / name).unlink()
+        self.wait_for(0, "All is well")
+
+    def test_a_simulated_loss_is_the_real_one(self):
+        self.system = self.cluster(dataservers=4)
+        (self.system.mnt / "unused").mkdir()
+        self.assertEqual(self.mend("set", "--copies", 3, "/unused")[0], 0)
+        for number in range(10):
+            self.write(f"large{number}", bytes(64 << 10))
+            self.write(f"small{number}", b"x")
+        self.wait_for(0, "All is well")
+        self.assertRegex(self.mend("simulate", "loss", 0)[1], r"^20 files with copies 2, write-min 2: 0 lost, [^\n]*\n$")
+        lost = sum(kind["files_lost"] for kind in json.loads(self.mend("simulate", "loss", 0, 1, "--json")[1]))
+        self.assertIn(lost, range(10, 20))
+        self.system.dataserver(0).kill()
+        self.wait_for(1, "Dataserver 0 does not answer")
+        self.system.dataserver(1).kill()
+        self.wait_for(1, f"{lost} files cannot be read")
+        self.assertEqual(list(self.damaged().values()), ["away"] * lost)
+        self.system.restart_servers()
+        self.wait_for(0, "All is well")
+
+    def test_a_full_disk_is_not_well(self):
+        probe = subprocess.run([*ON_SMALL_DISK, "1m", "/tmp", "true"], capture_output=True, text=True)
+        if probe.returncode != 0:
+            self.skipTest(f"no filesystem can be mounted here: {probe.stderr.strip()}")
+        self.system = self.cluster(start=False)
+        server = self.system.dataserver(1)
+        server.command = [*ON_SMALL_DISK, "125m", str(server.store), *server.command]
+        self.system.restart_servers()
+        self.system.mount()
+        self.wait_for(0, "All is well")
+        ballast = f"/proc/{server.pid}/root{server.store}/ballast"
+        with open(ballast, "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, int(server.rpc.node.status()["free_bytes"]))
+        self.wait_for(1, "The disk of dataserver 1 is full")
+        self.assert_errno(errno.ENOSPC, self.write, "file", b"x" * MIB)
+        os.unlink(ballast)
+        self.wait_for(0, "All is well")
+
+
+if __name__ == "__main__":
+    cluster.main()
