@@ -14,8 +14,6 @@ namespace {
 
 /// Dataservers seldom move.
 constexpr Duration kAddressesKept = std::chrono::seconds(1);
-/// A metaserver that has said nothing for so long is away.
-constexpr double kSilentMsMax = 3000;
 
 Json number_or_text(const std::string& text) {
   std::uint64_t number = 0;
@@ -27,20 +25,6 @@ Json number_or_text(const std::string& text) {
 WallTime time_in(const Json& status) {
   const Json time = member_of(status, "time_ns");
   return time.is_number() ? time.get<WallTime>() : 0;
-}
-
-/// Also one that was never heard.
-bool is_silent(const Json& member) {
-  const Json silent = member_of(member, "silent_ms");
-  return !silent.is_number() || silent.get<double>() > kSilentMsMax;
-}
-
-bool is_well(const Json& status) {
-  for (const Json& member : member_of(member_of(status, "group"), "members"))
-    if (member_of(member, "is_self") != true && is_silent(member)) return false;
-  for (const Json& slot : member_of(status, "slots"))
-    if (text_in(slot, "state") != "up") return false;
-  return member_of(status, "lost_ranges").empty() && text_in(status, "read_only").empty();
 }
 
 }  // namespace
@@ -102,7 +86,7 @@ Task<Json> Cluster::refresh(Json slot, ClockLook metaserver) {
 
 Task<Result<Json>> Cluster::status() {
   ClockLook clock{.begun = loop_.wall_now()};
-  MENDFS_CO_TRY(const Json told, co_await ask_metaserver("ring.status"));
+  MENDFS_CO_TRY(const Json told, co_await ask_metaserver("ring.health"));
   clock.ended = loop_.wall_now();
   clock.shown = time_in(told);
   Json status = {{"state", "ok"}};
@@ -113,7 +97,7 @@ Task<Result<Json>> Cluster::status() {
   status["slots"] = std::move(slots);
   const Result<Json> group = co_await ask_metaserver("meta.status");
   if (group) status["group"] = *group;
-  if (!is_well(status)) status["state"] = "degraded";
+  if (member_of(member_of(told, "verdict"), "is_well") != true) status["state"] = "degraded";
   co_return status;
 }
 
@@ -133,9 +117,12 @@ Task<Result<std::vector<Address>>> Cluster::dataservers() {
   if (!told) co_return told.error();
   std::vector<Address> found;
   for (const Json& slot : member_of(*told, "slots")) {
-    // Of one that has left for good there is no address any more.
+    // Those that have left for good are not listed, and nobody gets their numbers.
+    const Json number = member_of(slot, "slot");
     Result<Address> address = parse_address(text_in(slot, "address"));
-    found.push_back(address ? std::move(*address) : Address());
+    if (!address || !number.is_number() || number.get<std::size_t>() < found.size()) continue;
+    found.resize(number.get<std::size_t>());
+    found.push_back(std::move(*address));
   }
   dataservers_ = found;
   told_ = loop_.now();
@@ -144,7 +131,8 @@ Task<Result<std::vector<Address>>> Cluster::dataservers() {
 
 Task<Result<Json>> Cluster::ask(std::uint32_t slot, std::string method, std::vector<rpc::Value> parameters) {
   MENDFS_CO_TRY(const std::vector<Address> servers, co_await dataservers());
-  if (slot >= servers.size()) co_return Error{ErrorCode::NotFound, "there is no such server"};
+  if (slot >= servers.size() || servers[slot].port == 0)
+    co_return Error{ErrorCode::NotFound, "there is no such server"};
   co_return co_await ask_at(servers[slot], std::move(method), std::move(parameters));
 }
 

@@ -17,6 +17,7 @@ namespace {
 constexpr std::uint64_t kBlocksPerPage = 64;
 constexpr std::size_t kLabRequestMax = 8192;
 constexpr std::uint32_t kEventsPerServer = 250;
+constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths takes no more
 
 using Parameters = std::vector<rpc::Value>;
 
@@ -53,22 +54,24 @@ Task<Result<Json>> events_of_slot(Cluster* cluster, std::uint32_t slot) {
 
 Task<Json> paths_of(Backend* backend, std::set<std::uint64_t> inodes) {
   Json paths = Json::object();
-  if (inodes.empty()) co_return paths;
-  rpc::Array wanted;
-  for (const std::uint64_t inode : inodes) wanted.emplace_back(std::to_string(inode));
-  Parameters parameters;
-  parameters.emplace_back(std::move(wanted));
-  const Result<Json> found = co_await backend->cluster.ask_metaserver("ns.paths", std::move(parameters));
-  for (const std::uint64_t inode : inodes) {
-    const std::string name = std::to_string(inode);
-    std::string path = found ? text_in(*found, name.c_str()) : "";
-    path = co_await visible(&backend->tree, std::move(path));
-    if (!path.empty()) paths[name] = std::move(path);
+  for (auto next = inodes.begin(); next != inodes.end();) {
+    rpc::Array wanted;
+    while (next != inodes.end() && wanted.size() < kPathsAtOnce) wanted.emplace_back(std::to_string(*next++));
+    Parameters parameters;
+    parameters.emplace_back(std::move(wanted));
+    // Without a path, the page shows the inode.
+    const Result<Json> found = co_await backend->cluster.ask_metaserver("ns.paths", std::move(parameters));
+    if (!found) break;
+    for (auto entry = found->begin(); found->is_object() && entry != found->end(); ++entry) {
+      const std::string inode = entry.key();
+      std::string path = co_await visible(&backend->tree, text_in(*found, inode.c_str()));
+      if (!path.empty()) paths[inode] = std::move(path);
+    }
   }
   co_return paths;
 }
 
-/// The newest of all dataservers, and what their files and finders are called.
+/// The newest of all dataservers, what their files and finders are called, and who is "silent".
 Answer tell_events(Backend* backend) {
   Cluster& cluster = backend->cluster;
   MENDFS_CO_TRY(const std::vector<Address> servers, co_await cluster.dataservers());
@@ -76,8 +79,10 @@ Answer tell_events(Backend* backend) {
   for (std::uint32_t slot = 0; slot < servers.size(); ++slot) questions.push_back(events_of_slot(&cluster, slot));
   const std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
   Json events = Json::array();
+  Json silent = Json::array();
   std::set<std::uint64_t> inodes;
   for (std::uint32_t slot = 0; slot < answers.size(); ++slot) {
+    if (!answers[slot] && servers[slot].port != 0) silent.push_back(slot);
     if (!answers[slot]) continue;
     for (Json event : *answers[slot]) {
       const std::uint64_t inode = whole_number(event, "inode");
@@ -90,12 +95,14 @@ Answer tell_events(Backend* backend) {
     }
   }
   const Json paths = co_await paths_of(backend, std::move(inodes));
-  const Json answer = {{"events", std::move(events)}, {"paths", paths}};
+  const Json answer = {{"events", std::move(events)}, {"paths", paths}, {"silent", std::move(silent)}};
   co_return json_reply(answer);
 }
 
-Answer tell_locks(Backend* backend) {
-  MENDFS_CO_TRY(Json locks, co_await backend->cluster.ask_metaserver("locks.list"));
+/// A page of them: of the files above the inode `after`.
+Answer tell_locks(Backend* backend, std::string after) {
+  Parameters parameters{rpc::Value(std::move(after))};
+  MENDFS_CO_TRY(Json locks, co_await backend->cluster.ask_metaserver("locks.list", std::move(parameters)));
   for (std::size_t i = 0; i < locks.size(); ++i) {
     locks[i]["path"] = co_await visible(&backend->tree, text_in(locks[i], "path"));
     locks[i]["inode"] = std::to_string(whole_number(locks[i], "inode"));
@@ -186,7 +193,9 @@ void add_dashboard_routes(Routes& routes, Backend& backend, const History& histo
   Backend* const shared = &backend;
   const History* const samples = &history;
   routes.add("GET", "/api/events", [=](Exchange&, Arguments) { return tell_events(shared); });
-  routes.add("GET", "/api/locks", [=](Exchange&, Arguments) { return tell_locks(shared); });
+  routes.add("GET", "/api/locks", [=](Exchange& exchange, Arguments) {
+    return tell_locks(shared, query_value(exchange.request().query, "after").value_or("0"));
+  });
   routes.add("GET", "/api/metadata", [=](Exchange&, Arguments) { return tell_metadata(shared); });
   routes.add("GET", "/api/history", [=](Exchange& exchange, Arguments) {
     return tell_history(samples, number_in_query(exchange.request(), "after"));

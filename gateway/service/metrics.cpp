@@ -13,18 +13,17 @@ double number_of_member(const Json& object, const char* name) {
 
 void write_servers(const Json& status, MetricsText& text) {
   const Json slots = member_of(status, "slots");
-  const auto labels_of = [](std::uint32_t slot, const Json& server) {
+  const auto labels_of = [](const Json& server) {
+    const auto slot = static_cast<std::uint32_t>(number_of_member(server, "slot"));
     return MetricsText::Labels{{"node_id", node_name(slot)}, {"address", text_in(server, "address")}};
   };
   text.begin("mendfs_metaserver_up", "gauge", "Whether the metaserver answers.");
   text.add(text_in(status, "state") != "down");
   text.begin("mendfs_dataserver_up", "gauge", "Whether the dataserver answers.");
-  std::uint32_t number = 0;
-  for (const Json& slot : slots) text.add(text_in(slot, "state") != "down", labels_of(number++, slot));
+  for (const Json& slot : slots) text.add(text_in(slot, "state") != "down", labels_of(slot));
   text.begin("mendfs_gateway_clock_offset_seconds", "gauge",
              "How far the dataserver's clock is ahead of the metaserver's, at least.");
-  number = 0;
-  for (const Json& slot : slots) text.add(number_of_member(slot, "clock_lead_ms") / 1000, labels_of(number++, slot));
+  for (const Json& slot : slots) text.add(number_of_member(slot, "clock_lead_ms") / 1000, labels_of(slot));
 }
 
 void write_gateway(const GatewayState& gateway, MetricsText& text) {

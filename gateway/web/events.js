@@ -1,4 +1,5 @@
 // Damage that was found and mended, the newest first.
+import { nameOfNode } from "./advice.js";
 import { get } from "./api.js";
 import { el } from "./dom.js";
 import { clientParts, duration, plural, time } from "./format.js";
@@ -20,12 +21,12 @@ function line(event, paths, status) {
   const blocks = event.blocks === 1 ? `Block ${event.first} was`
     : `${plural(event.blocks, "block")} from number ${event.first} on were`;
   const outcome = event.mended
-    ? `mended from ${event.source} in ${duration(event.seconds)}`
+    ? `mended from ${nameOfNode(event.source)} in ${duration(event.seconds)}`
     : "not mended: no other copy could be had";
   return el("li", { class: event.mended ? "good" : "bad" },
     el("time", {}, time(event.found_ns / 1e9)),
     el("span", { class: "name" }, fileOf(event, paths)),
-    el("span", { class: "more" }, `${blocks} ${event.what} on ${event.node}, found by ${finder(event, status)}, ${outcome}`));
+    el("span", { class: "more" }, `${blocks} ${event.what} on ${nameOfNode(event.node)}, found by ${finder(event, status)}, ${outcome}`));
 }
 
 /** `told`: as /api/events tells it. */
@@ -55,17 +56,19 @@ export const events = {
   title: "Events",
   async show({ status, refresh }) {
     const told = await get("/api/events");
-    const fits = (event) => JSON.stringify([fileOf(event, told.paths), event.node, event.what, event.found_by])
+    const fits = (event) => JSON.stringify([fileOf(event, told.paths), nameOfNode(event.node), event.what, event.found_by])
       .toLowerCase().includes(wanted.toLowerCase());
     const found = told.events.filter(fits);
     return [
+      told.silent.length > 0 && el("p", { class: "card warn" },
+        `The events of dataserver ${told.silent.join(", ")} are missing here: there is no answer.`),
       told.events.length > 0 && lastHour(told.events),
-      el("p", {}, el("label", {}, "Filter ", el("input", { type: "search", placeholder: "file, node or kind",
+      el("p", {}, el("label", {}, "Filter ", el("input", { type: "search", placeholder: "file, server or kind",
         oninput: (event) => { wanted = event.target.value; refresh(); } }))),
       found.length > 0
         ? eventList({ ...told, events: found }, status, 500)
         : el("p", { class: "card" }, told.events.length > 0 ? "Nothing fits the filter."
-          : "No damage was ever found."),
+          : told.silent.length > 0 ? "The others have found no damage." : "No damage was ever found."),
     ];
   },
 };

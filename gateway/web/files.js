@@ -1,4 +1,5 @@
 // Browse, upload, download, rename and delete; and where each block of a file lies.
+import { nameOfNode } from "./advice.js";
 import { addressOf, get, makeFolder, move, nameIn, post, remove, upload } from "./api.js";
 import { el, say, shown } from "./dom.js";
 import { bytes, count, plural, time } from "./format.js";
@@ -132,13 +133,13 @@ const COPY_STATES = { data: "good", hole: "good", bad: "bad", lost: "bad", missi
 
 function copyOf(path, block, copy, index, hasLab, refresh) {
   const level = COPY_STATES[copy.state] ?? "warn";
-  const text = `${copy.node}${copy.state === "data" ? "" : `: ${copy.state}`}`;
+  const text = `${nameOfNode(copy.node)}${copy.state === "data" ? "" : `: ${copy.state}`}`;
   if (!hasLab || level !== "good") return el("span", { class: `copy ${level}`, title: copy.digest ?? null }, text);
   return el("button", { type: "button", class: `copy ${level}`, title: "Damage this copy", onclick: async () => {
     const mode = document.getElementById("damage").value;
     try {
       await post("/api/lab/damage", { path: addressOf(path, ""), block, copy: index, mode });
-      say(`Block ${block} on ${copy.node} is damaged. The next read, or a check of all blocks, mends it.`);
+      say(`Block ${block} on ${nameOfNode(copy.node)} is damaged. The next read, or a check of all blocks, mends it.`);
     } catch (error) {
       say(error.message, true);
     }
@@ -161,6 +162,7 @@ async function file(path, status, refresh) {
         Object.entries(MODES).map(([mode, title]) => el("option", { value: mode }, title)))),
       status.lab && action("Read the file", async () => {
         const reply = await fetch(addressOf(path), { cache: "no-store" });
+        if (!reply.ok) throw new Error(`The file cannot be read: the gateway answered ${reply.status}.`);
         return `${bytes((await reply.arrayBuffer()).byteLength)} were read, and each block was right.`;
       }, refresh)),
     told.count === 0 ? el("p", { class: "card" }, "The file is empty, so it has no blocks.") : [

@@ -1,5 +1,5 @@
 // Break things on purpose, and watch them mend.
-import { isOut, nodeName } from "./advice.js";
+import { isOut, serverName } from "./advice.js";
 import { get } from "./api.js";
 import { el } from "./dom.js";
 import { eventList } from "./events.js";
@@ -17,8 +17,8 @@ export const lab = {
         el("p", {}, "It is as if its process was killed. Files with two copies stay readable, and writes to its blocks wait. " +
           "With three copies, writes go on too."),
         el("ul", { class: "nodes" }, (status.slots ?? []).map((slot) => el("li", {},
-          el("strong", {}, nodeName(slot)), ` ${isOut(slot) ? "taken out" : slot.state} `,
-          take(nodeName(slot), slot.state === "down", refresh))))),
+          el("strong", {}, serverName(slot)), ` ${isOut(slot) ? "taken out" : slot.state} `,
+          take(slot, slot.state === "down", refresh))))),
       el("section", {}, el("h2", {}, "What was mended"),
         told.events.length > 0 ? eventList(told, status, 20) : el("p", { class: "card" }, "Nothing yet.")),
     ];

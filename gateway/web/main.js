@@ -34,7 +34,7 @@ function showNav(current) {
 
 /** On all pages but the overview, which says more. */
 function trouble(name) {
-  const first = name === "overview" || status.state === "unknown" ? null : advice(status)[0];
+  const first = name === "overview" || ["unknown", "ok"].includes(status.state) ? null : advice(status)[0];
   return first && el("a", { class: `card trouble ${first.level}`, href: "#overview" },
     el("strong", {}, `${first.title}.`), " ", first.text);
 }

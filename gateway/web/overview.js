@@ -1,5 +1,5 @@
 // How the filesystem is, and the next thing to do.
-import { advice, blocksByCopies, nodeName } from "./advice.js";
+import { advice, blocksByCopies, serverName } from "./advice.js";
 import { get } from "./api.js";
 import { el } from "./dom.js";
 import { eventList } from "./events.js";
@@ -11,27 +11,30 @@ const card = (href, title, value, text, meter = null) =>
   el("a", { class: "card fact", href }, el("span", { class: "label" }, title), el("strong", {}, value), meter,
     el("span", { class: "more" }, text));
 
+const more = (others) => others.length > 0 && el("details", { open: others.length < 3 },
+  el("summary", {}, `${plural(others.length, "more thing")} to know`),
+  el("ul", {}, others.map((one) => el("li", {}, el("a", { href: `#${one.page}` }, one.title), ". ", one.text))));
+
 function nextThing(found, status) {
-  if (found.length === 0)
-    return el("section", { class: "card state good" }, el("h2", {}, "All is well"),
-      isEmpty(status) ? [
+  if (status.verdict?.is_well)
+    return el("section", { class: "card state good" }, el("h2", {}, status.verdict.headline),
+      status.slots.length > 0 && (isEmpty(status) ? [
         el("p", {}, "The filesystem is ready, and empty. Upload a file, or mount it where the servers can be reached:"),
         el("pre", {}, `fuseclient MOUNTPOINT ${status.metaserver}`),
         el("p", {}, el("a", { class: "button main", href: "#files" }, "Upload a file")),
-      ] : el("p", {}, "Every block has all its copies. There is nothing to do."));
+      ] : el("p", {}, "Every block has all its copies.")),
+      more(found));
   const [first, ...others] = found;
   return el("section", { class: `card state ${first.level}` },
     el("h2", {}, first.title), el("p", {}, first.text),
     el("p", {}, el("a", { class: "button", href: `#${first.page}` }, "Show it")),
-    others.length > 0 && el("details", { open: others.length < 3 },
-      el("summary", {}, `${plural(others.length, "more thing")} to know`),
-      el("ul", {}, others.map((one) => el("li", {}, el("a", { href: `#${one.page}` }, one.title), " ", one.text)))),
+    more(others),
     status.state === "down" && el("p", { class: "more" }, status.error));
 }
 
 function facts(status, events) {
   const slots = status.slots ?? [];
-  const away = slots.filter((slot) => slot.state === "down").map(nodeName);
+  const away = slots.filter((slot) => slot.state === "down").map(serverName);
   const { total_bytes: size = 0, free_bytes: free = 0 } = status.space ?? {};
   const rows = Object.entries(blocksByCopies(status));
   const lacking = rows.reduce((sum, [wanted, row]) =>

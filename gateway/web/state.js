@@ -1,8 +1,8 @@
 // Views of what the servers are and have: dataservers, blocks, clients, metadata and clocks.
-import { blocksByCopies, isOut, isSilent, nodeName } from "./advice.js";
+import { blocksByCopies, isOut, isSilent, nameOfNode, nodeId, serverName } from "./advice.js";
 import { get, post } from "./api.js";
 import { el, say, table } from "./dom.js";
-import { bytes, clientParts, count, duration, plural, time } from "./format.js";
+import { bytes, clientParts, count, duration, plural, sentence, time } from "./format.js";
 
 /** A button that asks the gateway to do something, and says what came of it. */
 export function action(title, what, refresh, attributes = {}) {
@@ -19,12 +19,17 @@ export function action(title, what, refresh, attributes = {}) {
   } }, title);
 }
 
-export const take = (name, isIn, refresh) =>
-  action(isIn ? "Take in" : "Take out", async () => (await post(`/api/nodes/${name}/${isIn ? "start" : "kill"}`)).message,
-    refresh);
+export const take = (slot, isIn, refresh) =>
+  action(isIn ? "Take in" : "Take out", async () => {
+    await post(`/api/nodes/${nodeId(slot)}/${isIn ? "start" : "kill"}`).catch((error) => {
+      throw new Error(sentence(error.message.replace(/node\d+/gi, nameOfNode)));
+    });
+    return sentence(`${serverName(slot)} is taken ${isIn ? "in" : "out"}`);
+  }, refresh);
 
 const pairs = (rows) => el("dl", {}, rows.filter(Boolean).map(([name, value]) => [el("dt", {}, name), el("dd", {}, value)]));
 
+const LOCKS_PER_PAGE = 1024;
 const STATES = { up: "good", rebuilding: "busy", down: "bad" };
 
 function rebuild(slot) {
@@ -36,7 +41,7 @@ function rebuild(slot) {
 }
 
 function server(slot, refresh) {
-  const name = nodeName(slot);
+  const name = serverName(slot);
   const used = slot.total_bytes > 0 ? 1 - slot.free_bytes / slot.total_bytes : 0;
   const state = isOut(slot) ? "taken out" : slot.state;
   return el("section", { class: `card server ${STATES[slot.state] ?? "warn"}` },
@@ -45,20 +50,20 @@ function server(slot, refresh) {
     el("p", {}, el("meter", { value: used, max: 1, high: 0.9, "aria-label": "disk space used" }),
       `${bytes(slot.free_bytes ?? 0)} free of ${bytes(slot.total_bytes ?? 0)}`),
     pairs([
-      ["Dataserver", `${slot.slot}, ${slot.address}`],
+      ["Address", slot.address],
       ["Blocks", count(slot.blocks)],
       ["Mended", plural(slot.blocks_mended ?? 0, "block")],
       slot.blocks_not_mended > 0 && ["Not mended", plural(slot.blocks_not_mended, "block")],
-      slot.writes_blocked > 0 && ["Waits", `${plural(slot.writes_blocked, "write")} for node${slot.blocked_on + 1}`],
+      slot.writes_blocked > 0 && ["Waits", `${plural(slot.writes_blocked, "write")} for dataserver ${slot.blocked_on}`],
       [slot.state === "down" ? "Away for" : "Runs for", duration(slot.state === "down" ? slot.since_ms / 1000
         : slot.uptime_seconds ?? slot.since_ms / 1000)],
       slot.trouble && !isOut(slot) && ["Trouble", slot.trouble],
     ]),
     el("p", { class: "actions" },
-      slot.state === "down" ? isOut(slot) && take(name, true, refresh)
+      slot.state === "down" ? isOut(slot) && take(slot, true, refresh)
         : action("Check all blocks", async () => {
-          await post(`/recover/${name}`);
-          return `${name} reads and checks all its blocks now.`;
+          await post(`/recover/${nodeId(slot)}`);
+          return sentence(`${name} reads and checks all its blocks now`);
         }, refresh)));
 }
 
@@ -69,7 +74,7 @@ export const servers = {
       el("div", { class: "cards" }, (status.slots ?? []).map((slot) => server(slot, refresh))),
       el("p", {}, action("Checkpoint", async () => {
         const { nodes } = await post("/checkpoint");
-        return Object.entries(nodes).map(([name, text]) => `${name}: ${text}`).join("; ");
+        return Object.entries(nodes).map(([id, text]) => `${nameOfNode(id)}: ${text}`).join("; ");
       }, refresh), " makes all uploads survive a power cut, and writes a list of them."),
     ];
   },
@@ -119,6 +124,7 @@ export const clients = {
           `${lock.state === "waiting" ? "waits for " : ""}${lock.type} (${lock.kind})`, lock.bytes,
           `${lock.pid} on ${lock.client ? clientParts(lock.client).host || lock.client : "a mount that died"}`,
           `${duration(lock.since_ms / 1000)} ago`])),
+      locks.length >= LOCKS_PER_PAGE && el("p", { class: "card" }, "There may be more: mend locks lists all."),
     ];
   },
 };
@@ -163,7 +169,7 @@ export const clocks = {
     };
     return [
       table("Clocks of the dataservers, compared with the metaserver's", ["Server", "Clock"],
-        (status.slots ?? []).map((slot) => [nodeName(slot), lead(slot)])),
+        (status.slots ?? []).map((slot) => [serverName(slot), lead(slot)])),
       own && pairs([
         ["NTP here", own.ntp_sync_status ? "keeps the clock right" : "does not set the clock of this machine"],
         own.ntp_sync_status === 1 && ["Last set", time(own.last_ntp_sync)],

@@ -35,7 +35,7 @@ class Dashboard(WithGateway):
         self.assertEqual((self.mnt / AWKWARD).read_bytes(), b"x" * 2000)
 
         page.click("td a", AWKWARD)
-        page.click("button.copy", "node")
+        page.click("button.copy", "dataserver")
         page.wait_for("is damaged.")
         page.wait_for(": bad")
         page.click("button", "Read the file")
@@ -43,16 +43,34 @@ class Dashboard(WithGateway):
         eventually(lambda: ": bad" not in page.text(), "the copy is mended")
         page.click("nav a", "Events")
         page.wait_for(f"/{AWKWARD}")
-        page.wait_for("mended from node")
+        page.wait_for("mended from dataserver")
 
         self.system.dataserver(0).kill()
         page.click("nav a", "Overview")
-        page.wait_for("node1 does not answer")
+        page.wait_for("Dataserver 0 does not answer")
         page.wait_for("Files stay readable.")
         self.system.dataserver(1).kill()
-        page.wait_for("some files cannot be read")
+        page.wait_for("1 file cannot be read")
         page.open(address + "#none")
         page.wait_for("Overview")
+
+    def test_after_a_drain_all_is_well_and_servers_keep_their_numbers(self):
+        (self.mnt / "file").write_bytes(b"x" * 20_000)
+        self.system.metaserver.rpc.ring.drain_server(0)
+        eventually(lambda: len(self.system.status()["slots"]) == 2, "it has left")
+        self.system.dataserver(0).kill()
+        page = self.browser()
+        page.open(f"http://127.0.0.1:{self.gateway.port}/")
+        page.wait_for("All is well")
+        self.assertIn("with all their copies", page.text())
+        blocks = self.gateway.json("GET", "/api/blocks/file")[1]["blocks"]
+        self.assertEqual({(copy["node"], copy["state"]) for block in blocks for copy in block["copies"]},
+                         {("node2", "data"), ("node3", "data")})
+        self.system.dataserver(2).kill()
+        page.wait_for("Dataserver 2 does not answer")
+        self.assertNotIn("node", page.text())
+        page.click("nav a", "Events")
+        page.wait_for("The events of dataserver 2 are missing here")
 
     def test_a_file_whose_name_is_no_text(self):
         (self.mnt / os.fsdecode(b"caf\xe9 \xc3\xa9.txt")).write_bytes(b"x" * 2000)
