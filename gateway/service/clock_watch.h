@@ -2,6 +2,7 @@
 // thread only.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <vector>
@@ -17,7 +18,7 @@ namespace mendfs::gateway {
 struct ClockOptions {
   std::vector<Address> time_servers;
   std::function<ClockSync()> ask_kernel;
-  /// How far a time server's clock is ahead of ours, in nanoseconds.
+  /// How far a time server's clock is ahead of ours, in nanoseconds. Errors as sntp_lead().
   std::function<Task<Result<WallTime>>(Address server)> ask_server;
 };
 
@@ -25,12 +26,19 @@ class ClockWatch {
  public:
   ClockWatch(Loop& loop, Logger& log, ClockOptions options) : loop_(loop), log_(log), options_(std::move(options)) {}
 
-  /// Asks the time servers every minute from now on.
+  /// Asks the time servers every minute from now on: less often, or no more, those that say so.
   void start();
   ClockSync now() const;
 
  private:
+  struct TimeServer {
+    Address address;
+    std::uint32_t asked_every = 1;  // rounds
+    std::uint32_t rounds_to_wait = 1;
+    bool has_refused = false;
+  };
   Task<void> run();
+  Task<Result<WallTime>> ask(TimeServer* server);
 
   Loop& loop_;
   Logger& log_;

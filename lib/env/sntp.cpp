@@ -4,6 +4,10 @@ namespace mendfs {
 namespace {
 
 constexpr std::size_t kMessageSize = 48;
+/// How many servers lie between this one and a true clock. 0 is a refusal, whose reason stands at kKissCode.
+constexpr std::size_t kStratum = 1;
+constexpr unsigned kStratumMax = 15;
+constexpr std::size_t kKissCode = 12;  // four letters (RFC 5905, 7.4)
 // Places of the times, in 2^-32 s since 1900.
 constexpr std::size_t kOriginate = 24;  // of an answer: the question's kTransmit
 constexpr std::size_t kReceive = 32;
@@ -41,7 +45,12 @@ Result<WallTime> sntp_lead(const std::string& question, const std::string& answe
   if (answer.size() < kMessageSize || (answer[0] & 7) != 4 ||
       stamp_at(answer, kOriginate) != stamp_at(question, kTransmit))
     return Error{ErrorCode::Malformed, "what came is no answer of a time server"};
-  const bool is_unset = (answer[0] >> 6 & 3) == 3 || answer[1] == 0 || stamp_at(answer, kTransmit) == 0;
+  const unsigned stratum = static_cast<unsigned char>(answer[kStratum]);
+  const std::string kiss = stratum == 0 ? answer.substr(kKissCode, 4) : "";
+  if (kiss == "DENY" || kiss == "RSTR") return Error{ErrorCode::Refused, "the time server refuses this machine"};
+  if (kiss == "RATE") return Error{ErrorCode::Busy, "the time server is asked too often"};
+  const bool is_unset = (answer[0] >> 6 & 3) == 3 || stratum == 0 || stratum > kStratumMax ||
+                        stamp_at(answer, kReceive) == 0 || stamp_at(answer, kTransmit) == 0;
   if (is_unset) return Error{ErrorCode::Malformed, "the time server does not know the time"};
   const WallTime there = time_of_stamp(stamp_at(answer, kReceive)) - time_of_stamp(stamp_at(question, kTransmit));
   const WallTime back = time_of_stamp(stamp_at(answer, kTransmit)) - received;

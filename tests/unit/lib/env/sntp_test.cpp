@@ -44,6 +44,21 @@ TEST_CASE("What is no answer of a time server is refused", "[sntp]") {
   CHECK(sntp_lead(question, unset, kNow).code() == ErrorCode::Malformed);
 }
 
+TEST_CASE("A time server says when it has no time to give", "[sntp]") {
+  const std::string question = sntp_question(kNow);
+  const auto code_of = [&](char stratum, const char* kiss) {
+    std::string answer = answer_to(question, kNow, 0).replace(12, 4, kiss);
+    answer[1] = stratum;
+    return sntp_lead(question, answer, kNow).code();
+  };
+  CHECK(code_of(0, "DENY") == ErrorCode::Refused);
+  CHECK(code_of(0, "RSTR") == ErrorCode::Refused);
+  CHECK(code_of(0, "RATE") == ErrorCode::Busy);
+  CHECK(code_of(0, "INIT") == ErrorCode::Malformed);
+  CHECK(code_of(16, "LOCL") == ErrorCode::Malformed);
+  CHECK(code_of(15, "DENY") == ErrorCode::Ok);  // there it is the address of a server
+}
+
 TEST_CASE("Clocks differ only by what the way of the answers cannot explain", "[clock]") {
   const ClockLook metaserver{.begun = 0, .ended = 2'000'000, .shown = 1'000'000};
   CHECK(clock_lead_ms({.begun = 0, .ended = 4'000'000, .shown = 5'000'000}, metaserver) == 0);
