@@ -9,6 +9,7 @@
 #include "env/posix/byte_server.h"
 #include "env/posix/kernel_clock.h"
 #include "env/posix/posix_world.h"
+#include "env/posix/service_manager.h"
 #include "env/posix/time_client.h"
 #include "gateway/options.h"
 #include "gateway/service/gateway.h"
@@ -33,7 +34,7 @@ std::string client_name(const Address& address) {
 
 Task<void> start(gateway::Gateway* gateway, PosixLoop* loop, int* exit_code) {
   const Result<void> started = co_await gateway->start();
-  if (started) co_return;
+  if (started) co_return tell_service_manager();
   *exit_code = cli::report("gateway", started.error());
   loop->stop();
 }
@@ -69,7 +70,10 @@ int main(int argc, char** argv) {
   };
 
   int exit_code = cli::kExitOk;
-  PosixByteNetwork byte_network(loop, log);
+  // The gateway acts with the key, so it does not act for those who may not read it.
+  Result<std::optional<Key>> key = options.is_for_everybody ? std::optional<Key>() : Key::find(options.key_file);
+  if (!key) return cli::report("gateway", key.error());
+  PosixByteNetwork byte_network(loop, log, std::move(*key));
   gateway::Gateway gateway((*world)->env(), byte_network, (*world)->threads(), std::move(options.gateway));
   Scope scope;
   bool stopping = false;

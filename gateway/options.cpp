@@ -17,6 +17,8 @@
 namespace mendfs::gateway {
 namespace {
 
+constexpr std::streamsize kPasswordFileSizeMax = 64 << 10;
+
 struct Words {
   std::uint16_t port = 0;
   std::string listen = "127.0.0.1";
@@ -45,10 +47,12 @@ Result<User> find_user(const std::string& name) {
 
 Result<std::string> read_hash(const std::string& file) {
   std::ifstream stream(file);
-  std::string hash;
-  if (!std::getline(stream, hash))
-    return Error{ErrorCode::InvalidArgument, "--password-file: " + file + " cannot be read or is empty"};
-  MENDFS_TRY_VOID(Password::check_hash(hash));
+  if (!stream) return Error{ErrorCode::InvalidArgument, "--password-file: " + file + " cannot be read"};
+  std::string text(kPasswordFileSizeMax, '\0');
+  stream.read(text.data(), kPasswordFileSizeMax);
+  text.resize(static_cast<std::size_t>(stream.gcount()));
+  Result<std::string> hash = Password::hash_in(std::move(text));
+  if (!hash) return Error{hash.code(), "--password-file: " + file + " " + hash.error().message};
   return hash;
 }
 
@@ -109,7 +113,8 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
          "--password-file", words.password_file,
          "File with the hash of the password, or token, that everybody has to give; openssl passwd -6 makes one")
       ->type_name("FILE");
-  app.add_flag("--no-password", words.no_password, "Let other machines in without a password");
+  app.add_flag("--no-password", words.no_password,
+               "Let everybody in: other machines, and users who may not read the key");
   app.add_option("--host-name", options.gateway.host_names, "A name by which browsers may call the gateway")
       ->allow_extra_args(false);
   app.add_option("--folder", words.folder, "Where the files are that clients know by IDs")->capture_default_str();
@@ -131,6 +136,7 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
   options.log_level = line.log_level();
   options.log_file = line.log_file();
   options.key_file = line.key_file();
+  options.is_for_everybody = words.no_password;
   return options;
 }
 

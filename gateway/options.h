@@ -13,6 +13,7 @@ struct Options {
   LogLevel log_level = LogLevel::Info;
   std::string log_file;
   std::string key_file;
+  bool is_for_everybody = false;  // --no-password: also for those who may not read the key
 };
 
 /// Or the exit code with which to end at once.

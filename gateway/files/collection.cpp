@@ -1,6 +1,5 @@
 #include "gateway/files/collection.h"
 
-#include <fmt/core.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -15,6 +14,10 @@ namespace {
 
 constexpr std::uint32_t kCopies = 3;
 
+bool may_be_id(const std::string& text) {
+  return text.size() == 2 * sizeof(Digest) && text.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
 Result<void> check_free_name(const std::string& name) {
   MENDFS_TRY_VOID(check_name(name));
   if (name == kKeysFolder || name == kCheckpointsFolder)
@@ -25,8 +28,10 @@ Result<void> check_free_name(const std::string& name) {
 }  // namespace
 
 std::string in_hex(ByteView bytes) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string text;
-  for (const std::byte byte : bytes) text.append(fmt::format("{:02x}", static_cast<unsigned>(byte)));
+  for (const std::byte byte : bytes)
+    text.append({kDigits[static_cast<unsigned>(byte) >> 4], kDigits[static_cast<unsigned>(byte) & 15]});
   return text;
 }
 
@@ -81,10 +86,10 @@ Task<Result<Collection::Received>> Collection::receive(std::string name, ByteSou
   co_return Received{std::move(draft), in_hex(digested.digest())};
 }
 
-Task<Result<Collection::Added>> Collection::put(std::string name, Received received) {
+Task<Result<Collection::Added>> Collection::put(std::string name, Received received, Condition condition) {
   MENDFS_CO_TRY_VOID(check_free_name(name));
-  MENDFS_CO_TRY(Stored stored,
-                co_await uploads_.put(std::move(received.draft), path_of(name), Condition(), Versions::Counted));
+  MENDFS_CO_TRY(Stored stored, co_await uploads_.put(std::move(received.draft), path_of(name), std::move(condition),
+                                                     Versions::Counted));
   Added added;
   added.item = {id_of_name(name), std::move(name), std::move(stored.attributes)};
   added.checksum = std::move(received.checksum);
@@ -105,38 +110,41 @@ Task<Result<protocol::Attributes>> Collection::find_named(std::string name) {
   co_return found;
 }
 
-Task<Result<Collection::Item>> Collection::find(std::string id) {
-  const Result<protocol::Attributes> folder = co_await tree_.find(folder_);
-  if (!folder) co_return folder.error();
-  if (!names_.contains(id) && folder->change != listed_change_) {
-    const Result<std::vector<Item>> all = co_await list();
-    if (!all) co_return all.error();
+/// One request at a time lists the whole folder, and spares the others that wait the work.
+Task<Result<void>> Collection::learn_names() {
+  const Mutex::Lock turn = co_await learning_.lock();
+  MENDFS_CO_TRY(const protocol::Attributes folder, co_await tree_.find(folder_));
+  if (folder.change == listed_change_) co_return Result<void>{};
+  std::unordered_map<std::string, std::string> names;
+  for (std::optional<std::uint64_t> after = 0; after;) {
+    MENDFS_CO_TRY(Page page, co_await list(*after));
+    for (Item& item : page.items) names.emplace(std::move(item.id), std::move(item.name));
+    after = page.next;
   }
+  names_.swap(names);
+  listed_change_ = folder.change;
+  co_return Result<void>{};
+}
+
+Task<Result<Collection::Item>> Collection::find(std::string id) {
+  if (may_be_id(id) && !names_.contains(id)) MENDFS_CO_TRY_VOID(co_await learn_names());
   const auto known = names_.find(id);
   std::string name = known != names_.end() ? known->second : id;
   MENDFS_CO_TRY(protocol::Attributes attributes, co_await find_named(name));
   co_return Item{std::move(id), std::move(name), std::move(attributes)};
 }
 
-Task<Result<std::vector<Collection::Item>>> Collection::list() {
-  std::vector<Item> items;
-  const Result<protocol::Attributes> folder = co_await tree_.find(folder_);
-  if (folder.code() == ErrorCode::NotFound) co_return items;  // nobody has put a file there yet
-  if (!folder) co_return folder.error();
-  protocol::ReadDirectoryReply page;
-  std::uint64_t cookie = 0;
-  do {
-    MENDFS_CO_TRY(page, co_await tree_.list(folder_, cookie, protocol::kDirectoryPageMax));
-    for (protocol::Dentry& entry : page.entries) {
-      cookie = entry.cookie;
-      if (!S_ISREG(entry.attributes.mode) || is_draft_name(entry.name)) continue;
-      items.push_back({id_of_name(entry.name), std::move(entry.name), std::move(entry.attributes)});
-    }
-  } while (!page.end && !page.entries.empty());
-  names_.clear();
-  for (const Item& item : items) names_.emplace(item.id, item.name);
-  listed_change_ = folder->change;
-  co_return items;
+Task<Result<Collection::Page>> Collection::list(std::uint64_t after) {
+  Page page;
+  Result<protocol::ReadDirectoryReply> listed = co_await tree_.list(folder_, after, protocol::kDirectoryPageMax);
+  if (listed.code() == ErrorCode::NotFound) co_return page;  // nobody has put a file there yet
+  if (!listed) co_return listed.error();
+  if (!listed->end && !listed->entries.empty()) page.next = listed->entries.back().cookie;
+  for (protocol::Dentry& entry : listed->entries) {
+    if (!S_ISREG(entry.attributes.mode) || is_draft_name(entry.name)) continue;
+    page.items.push_back({id_of_name(entry.name), std::move(entry.name), std::move(entry.attributes)});
+  }
+  co_return page;
 }
 
 }  // namespace mendfs::gateway

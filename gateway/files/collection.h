@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
+#include "env/mutex.h"
 #include "env/task.h"
 #include "env/threads.h"
 #include "gateway/files/tree.h"
@@ -37,6 +39,10 @@ class Collection {
     std::string checksum;       // SHA-256 of the content, in hex
     std::uint32_t version = 1;  // counts the uploads under this name
   };
+  struct Page {
+    std::vector<Item> items;
+    std::optional<std::uint64_t> next;  // for list(); nothing: this was the last one
+  };
   /// A file that has come and has no name yet. It goes when this does, unless it is given one.
   struct Received {
     Draft draft;
@@ -45,16 +51,17 @@ class Collection {
 
   /// The folders are made when the first file comes.
   Collection(Tree& tree, Uploads& uploads, Threads& threads, Path folder)
-      : tree_(tree), uploads_(uploads), threads_(threads), folder_(std::move(folder)) {}
+      : tree_(tree), uploads_(uploads), threads_(threads), folder_(std::move(folder)), learning_(tree.loop()) {}
 
   /// Replaces a file of this name.
   Task<Result<Added>> add(std::string name, ByteSource& source, Quorum quorum);
   /// The same in two steps. `name`: "" if it is not known yet; else it is refused at once if no file may have it.
   Task<Result<Received>> receive(std::string name, ByteSource& source, Quorum quorum);
-  Task<Result<Added>> put(std::string name, Received received);
+  Task<Result<Added>> put(std::string name, Received received, Condition condition = {});
   /// By its ID; what has none that is known is looked for under that name.
   Task<Result<Item>> find(std::string id);
-  Task<Result<std::vector<Item>>> list();
+  /// At most 1,024 files. `after`: 0, or `next` of the page before.
+  Task<Result<Page>> list(std::uint64_t after);
   /// The folder whose new files are kept like this: the one of the files, or that of the keys in it. Made or set if
   /// nobody has done so.
   Task<Result<Path>> folder_for(Quorum quorum);
@@ -62,6 +69,7 @@ class Collection {
 
  private:
   Task<Result<protocol::Attributes>> find_named(std::string name);
+  Task<Result<void>> learn_names();
 
   Tree& tree_;
   Uploads& uploads_;
@@ -70,6 +78,7 @@ class Collection {
   std::set<InodeNumber> looked_at_;                     // folders that were there
   std::unordered_map<std::string, std::string> names_;  // by their IDs; some may be gone
   std::uint64_t listed_change_ = 0;                     // the folder's change number when all were listed
+  Mutex learning_;
 };
 
 }  // namespace mendfs::gateway

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <limits>
 #include <set>
 #include <utility>
 
@@ -19,6 +20,8 @@ constexpr std::uint32_t kUmask = 022;
 constexpr int kOpenAttemptsMax = 3;
 
 Error denied() { return {ErrorCode::AccessDenied, "the user of the gateway may not do that here"}; }
+
+Error no_folder() { return {ErrorCode::NotDirectory, "what it is to be in is no folder"}; }
 
 /// Uploads have such names while they are under way, and are taken away under them.
 Result<void> check_new_name(const Path& path) {
@@ -54,21 +57,26 @@ Task<Result<void>> Tree::check(protocol::Attributes inode, unsigned wanted) {
   co_return Result<void>{};
 }
 
-Task<Result<protocol::Attributes>> Tree::find(Path path) {
-  MENDFS_CO_TRY(protocol::Attributes found, co_await in_time(filesystem_.get_attributes(kRootInode)));
-  for (auto name = path.begin(); name != path.end(); ++name) {
-    if (!S_ISDIR(found.mode)) {
-      const bool is_link = S_ISLNK(found.mode);
-      if (is_link) MENDFS_CO_TRY_VOID(check_is_file(found));
-      co_return Error{ErrorCode::NotFound, "there is no such file"};
-    }
-    MENDFS_CO_TRY_VOID(co_await check(found, kMaySearch));
-    Result<protocol::Attributes> next = co_await in_time(filesystem_.lookup(found.inode, *name));
-    if (next.code() == ErrorCode::NotFound)
-      co_return Error{ErrorCode::NotFound, "there is no " + to_string(Path(path.begin(), name + 1))};
-    MENDFS_CO_TRY(found, std::move(next));
+Task<Result<Tree::Reached>> Tree::walk(const Path* path) {
+  Reached reached;
+  MENDFS_CO_TRY(reached.last, co_await in_time(filesystem_.get_attributes(kRootInode)));
+  for (; reached.count < path->size(); ++reached.count) {
+    if (S_ISLNK(reached.last.mode)) co_return check_is_file(reached.last).error();
+    if (!S_ISDIR(reached.last.mode)) break;
+    MENDFS_CO_TRY_VOID(co_await check(reached.last, kMaySearch));
+    Result<protocol::Attributes> next =
+        co_await in_time(filesystem_.lookup(reached.last.inode, (*path)[reached.count]));
+    if (next.code() == ErrorCode::NotFound) break;
+    MENDFS_CO_TRY(reached.last, std::move(next));
   }
-  co_return found;
+  co_return reached;
+}
+
+Task<Result<protocol::Attributes>> Tree::find(Path path) {
+  MENDFS_CO_TRY(Reached reached, co_await walk(&path));
+  if (reached.count == path.size()) co_return std::move(reached.last);
+  path.resize(reached.count + 1);
+  co_return Error{ErrorCode::NotFound, "there is no " + to_string(path)};
 }
 
 Task<Result<protocol::ReadDirectoryReply>> Tree::list(Path path, std::uint64_t cookie, std::uint32_t count_max) {
@@ -80,7 +88,7 @@ Task<Result<protocol::ReadDirectoryReply>> Tree::list(Path path, std::uint64_t c
 
 Task<Result<protocol::Attributes>> Tree::find_open_directory(Path path) {
   MENDFS_CO_TRY(protocol::Attributes directory, co_await find(std::move(path)));
-  if (!S_ISDIR(directory.mode)) co_return Error{ErrorCode::NotDirectory, "what it is to be in is no folder"};
+  if (!S_ISDIR(directory.mode)) co_return no_folder();
   MENDFS_CO_TRY_VOID(co_await check(directory, kMayWrite | kMaySearch));
   co_return directory;
 }
@@ -108,35 +116,38 @@ Task<Result<Tree::Place>> Tree::place_for_file(Path path) {
   co_return place;
 }
 
-Task<Result<protocol::Attributes>> Tree::make_directory(Path path) {
+Task<Result<protocol::Attributes>> Tree::make_directory(Path path, Condition condition) {
   MENDFS_CO_TRY_VOID(check_new_name(path));
   MENDFS_CO_TRY(const Place place, co_await find_changeable(std::move(path)));
   if (place.now) co_return Error{ErrorCode::Exists, "the name is taken"};
+  MENDFS_CO_TRY_VOID(condition.check(std::nullopt));
   co_return co_await make_directory_in(place.directory.inode, place.name);
 }
 
-Task<Result<void>> Tree::check_condition(Condition condition, std::optional<protocol::Attributes> now) {
-  std::optional<std::string> tag;
-  if (now) tag = tag_of(*now);
-  const bool names_version = condition.if_match && condition.if_match != "*";
-  if (now && names_version && S_ISREG(now->mode)) {
-    MENDFS_CO_TRY(const OpenFile file, co_await open_inode(now->inode));
-    tag = file.tag;
+Task<Result<void>> Tree::make_directories(Path path) {
+  MENDFS_CO_TRY(Reached reached, co_await walk(&path));
+  for (std::size_t i = reached.count; i < path.size(); ++i) MENDFS_CO_TRY_VOID(check_new_name({path[i]}));
+  for (std::size_t i = reached.count; i < path.size(); ++i) {
+    if (!S_ISDIR(reached.last.mode)) co_return no_folder();
+    MENDFS_CO_TRY_VOID(co_await check(reached.last, kMayWrite | kMaySearch));
+    Result<protocol::Attributes> next = co_await make_directory_in(reached.last.inode, path[i]);
+    if (next.code() == ErrorCode::Exists) next = co_await in_time(filesystem_.lookup(reached.last.inode, path[i]));
+    MENDFS_CO_TRY(reached.last, std::move(next));
   }
-  co_return condition.check(tag);
+  co_return Result<void>{};
+}
+
+Task<Result<void>> Tree::check_condition(Condition condition, std::optional<protocol::Attributes> now) {
+  if (!now) co_return condition.check(std::nullopt);
+  if (!condition.names_version() || !S_ISREG(now->mode)) co_return condition.check(validators_of(*now));
+  MENDFS_CO_TRY(const OpenFile file, co_await open_inode(now->inode));
+  co_return condition.check(file.validators);
 }
 
 Task<Result<Path>> Tree::existing_part(Path path) {
-  Path there;
-  for (const std::string& name : path) {
-    there.push_back(name);
-    const Result<protocol::Attributes> found = co_await find(there);
-    if (found) continue;
-    if (found.code() != ErrorCode::NotFound) co_return found.error();
-    there.pop_back();
-    break;
-  }
-  co_return there;
+  MENDFS_CO_TRY(const Reached reached, co_await walk(&path));
+  path.resize(reached.count);
+  co_return path;
 }
 
 Task<Result<protocol::Attributes>> Tree::make_directory_in(InodeNumber parent, std::string name) {
@@ -164,9 +175,17 @@ Task<Result<void>> Tree::remove(Path path, Condition condition) {
   co_return removed;
 }
 
+Task<Result<Tree::Place>> Tree::find_destination(Path path) {
+  Result<Place> place = co_await find_changeable(std::move(path));
+  if (place.code() == ErrorCode::NotFound) co_return Error{ErrorCode::NotDirectory, place.error().message};
+  co_return place;
+}
+
 /// A directory that comes into another one gets another "..", which is a change of it.
 Task<Result<void>> Tree::check_movable(const Place* from, const Place* to) {
   if (!from->now) co_return Error{ErrorCode::NotFound, "there is no such file"};
+  if (to->now && to->now->inode == from->now->inode)
+    co_return Error{ErrorCode::NotPermitted, "the old name and the new one are the same file"};
   if (!S_ISDIR(from->now->mode) || from->directory.inode == to->directory.inode) co_return Result<void>{};
   co_return co_await check(*from->now, kMayWrite);
 }
@@ -174,9 +193,15 @@ Task<Result<void>> Tree::check_movable(const Place* from, const Place* to) {
 Task<Result<bool>> Tree::move(Path from, Path to, Replace replace, Condition condition) {
   MENDFS_CO_TRY_VOID(check_new_name(to));
   MENDFS_CO_TRY(Place old_place, co_await find_changeable(from));
-  const NameLocks::Lock lock = co_await locks_.lock({old_place.directory.inode, old_place.name});
+  MENDFS_CO_TRY(Place new_place, co_await find_destination(to));
+  MENDFS_CO_TRY_VOID(co_await check_movable(&old_place, &new_place));
+  // Both names change. All who lock two do it in this order, so they cannot wait for one another.
+  const std::set<NameLocks::Name> names{{old_place.directory.inode, old_place.name},
+                                        {new_place.directory.inode, new_place.name}};
+  std::vector<NameLocks::Lock> locks;
+  for (const NameLocks::Name& name : names) locks.push_back(co_await locks_.lock(name));
   MENDFS_CO_TRY(old_place, co_await find_changeable(std::move(from)));
-  MENDFS_CO_TRY(const Place new_place, co_await find_changeable(std::move(to)));
+  MENDFS_CO_TRY(new_place, co_await find_destination(std::move(to)));
   MENDFS_CO_TRY_VOID(co_await check_movable(&old_place, &new_place));
   MENDFS_CO_TRY_VOID(co_await check_condition(std::move(condition), old_place.now));
   protocol::RenameRequest request;
@@ -212,9 +237,10 @@ Task<Result<OpenFile>> Tree::open_inode(InodeNumber inode) {
   MENDFS_CO_TRY(client::Opened opened, co_await in_time(filesystem_.open(inode, flags)));
   if (!opened.is_unchanged) kept_.forget(inode);
   // The times of writes are told a little later than the bytes: a tag made of them would stay the same meanwhile.
-  std::string tag =
-      opened.is_written_elsewhere ? fmt::format("\"{:016x}\"", random_.next()) : tag_of(opened.attributes);
-  co_return OpenFile(filesystem_, std::move(opened), std::move(tag));
+  Validators validators = validators_of(opened.attributes);
+  if (opened.is_written_elsewhere)
+    validators = {fmt::format("\"{:016x}\"", random_.next()), std::numeric_limits<std::int64_t>::max()};
+  co_return OpenFile(filesystem_, std::move(opened), std::move(validators));
 }
 
 Task<Result<OpenFile>> Tree::open(Path path) {

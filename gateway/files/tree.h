@@ -35,16 +35,16 @@ constexpr std::size_t kKeptMax = 256u << 20;
 /// Open until destroyed, whatever happens to its name.
 class OpenFile {
  public:
-  OpenFile(client::Filesystem& filesystem, client::Opened opened, std::string its_tag)
+  OpenFile(client::Filesystem& filesystem, client::Opened opened, Validators its_validators)
       : filesystem_(&filesystem),
         handle_(opened.handle),
         attributes(std::move(opened.attributes)),
-        tag(std::move(its_tag)) {}
+        validators(std::move(its_validators)) {}
   OpenFile(OpenFile&& other) noexcept
       : filesystem_(std::exchange(other.filesystem_, nullptr)),
         handle_(other.handle_),
         attributes(std::move(other.attributes)),
-        tag(std::move(other.tag)) {}
+        validators(std::move(other.validators)) {}
   OpenFile& operator=(OpenFile&&) = delete;
   ~OpenFile() {
     if (filesystem_ != nullptr) filesystem_->release(handle_);
@@ -57,7 +57,7 @@ class OpenFile {
 
  public:
   protocol::Attributes attributes;  // when it was opened
-  std::string tag;                  // of that version; while a mount writes the file, another one each time
+  Validators validators;            // then; while a mount writes the file, another one each time, newer than any date
 };
 
 class Tree {
@@ -68,11 +68,14 @@ class Tree {
   Task<Result<protocol::Attributes>> find(Path path);
   /// A page of a directory after `cookie`, as Filesystem::read_directory().
   Task<Result<protocol::ReadDirectoryReply>> list(Path path, std::uint64_t cookie, std::uint32_t count_max);
-  Task<Result<protocol::Attributes>> make_directory(Path path);
+  Task<Result<protocol::Attributes>> make_directory(Path path, Condition condition = {});
+  /// Makes all folders of the path that are missing.
+  Task<Result<void>> make_directories(Path path);
   /// A file, or an empty directory.
   Task<Result<void>> remove(Path path, Condition condition);
   enum class Replace { No, Yes };
-  /// Whether something had the new name before. Exists if that is not to be replaced.
+  /// Whether something had the new name before. Exists if that is not to be replaced, NotDirectory if
+  /// there is no folder for it.
   Task<Result<bool>> move(Path from, Path to, Replace replace, Condition condition);
 
   Task<Result<OpenFile>> open(Path path);
@@ -101,7 +104,7 @@ class Tree {
   Task<Result<protocol::Attributes>> find_open_directory(Path path);
   /// Whether a change may be made that was asked for under this condition.
   Task<Result<void>> check_condition(Condition condition, std::optional<protocol::Attributes> now);
-  /// The folders on the way to it that are there.
+  /// The beginning of the path that is there.
   Task<Result<Path>> existing_part(Path path);
   /// Without a look at rights and names.
   Task<Result<protocol::Attributes>> make_directory_in(InodeNumber parent, std::string name);
@@ -121,6 +124,13 @@ class Tree {
  private:
   Task<Result<void>> check(protocol::Attributes inode, unsigned wanted);
 
+  /// How far a path leads.
+  struct Reached {
+    std::size_t count = 0;  // of its names
+    protocol::Attributes last;
+  };
+  Task<Result<Reached>> walk(const Path* path);
+
   struct Piece {
     InodeNumber inode;
     std::uint64_t life;  // as KeptPieces counts them
@@ -129,6 +139,7 @@ class Tree {
     auto operator<=>(const Piece&) const = default;
   };
   Task<Result<OpenFile>> open_inode(InodeNumber inode);
+  Task<Result<Place>> find_destination(Path path);
   Task<Result<void>> check_movable(const Place* from, const Place* to);
 
   Loop& loop_;

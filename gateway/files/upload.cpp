@@ -4,11 +4,10 @@
 #include <sys/stat.h>
 
 #include <charconv>
-#include <memory>
 #include <utility>
 
 #include "block/checksum.h"
-#include "env/future.h"
+#include "gateway/files/beside_loop.h"
 #include "protocol/mode.h"
 
 namespace mendfs::gateway {
@@ -86,12 +85,8 @@ Task<Result<client::Opened>> Uploads::begin(const Tree::Place* place, std::strin
 
 Task<client::PreparedWrite> Uploads::prepare(std::uint64_t offset, Buffer bytes, std::uint32_t block_size) {
   if (bytes.size() <= kHashedHereMax) co_return client::prepare_write(offset, std::move(bytes), block_size);
-  auto pair = make_promise<Unit>(tree_.loop());
-  auto prepared = std::make_shared<client::PreparedWrite>();
-  threads_.run([=] { *prepared = client::prepare_write(offset, bytes, block_size); },
-               [promise = pair.first]() mutable { promise.set({}); });
-  (void)co_await pair.second;
-  co_return std::move(*prepared);
+  std::function<client::PreparedWrite()> work = [=] { return client::prepare_write(offset, bytes, block_size); };
+  co_return co_await beside_loop(tree_.loop(), threads_, std::move(work));
 }
 
 /// Bytes that wait for servers that are away stay in memory for a while, also when their upload has been refused: so
@@ -164,16 +159,6 @@ Task<Result<void>> Uploads::copy_attributes(protocol::Attributes from, InodeNumb
   co_return Result<void>{};
 }
 
-Task<Result<void>> Uploads::make_folders_above(Path path) {
-  MENDFS_CO_TRY(Path folder, co_await tree_.existing_part(path));
-  while (folder.size() + 1 < path.size()) {
-    folder.push_back(path[folder.size()]);
-    const Result<protocol::Attributes> made = co_await tree_.make_directory(folder);
-    if (!made && made.code() != ErrorCode::Exists) co_return made.error();
-  }
-  co_return Result<void>{};
-}
-
 Task<Result<void>> Uploads::put_in_place(Draft* draft, const Tree::Place* place, bool is_new) {
   protocol::RenameRequest request;
   request.parent = draft->file_.directory;
@@ -229,7 +214,8 @@ Task<Result<std::uint32_t>> Uploads::count_version(InodeNumber old, InodeNumber 
 Task<Result<Stored>> Uploads::put(Draft draft, Path path, Condition condition, Versions versions) {
   Result<Tree::Place> found = co_await tree_.place_for_file(path);
   if (found.code() == ErrorCode::NotFound) {
-    MENDFS_CO_TRY_VOID(co_await make_folders_above(path));
+    Path folder(path.begin(), path.end() - 1);
+    MENDFS_CO_TRY_VOID(co_await tree_.make_directories(std::move(folder)));
     found = co_await tree_.place_for_file(path);
   }
   MENDFS_CO_TRY(Tree::Place place, std::move(found));
@@ -243,7 +229,9 @@ Task<Result<Stored>> Uploads::put(Draft draft, Path path, Condition condition, V
   if (place.now && versions == Versions::Counted) {
     MENDFS_CO_TRY(stored.version, co_await count_version(place.now->inode, inode));
   }
-  MENDFS_CO_TRY_VOID(co_await put_in_place(&draft, &place, condition.wants_new()));
+  const Result<void> placed = co_await put_in_place(&draft, &place, condition.wants_new());
+  if (placed.code() == ErrorCode::Exists) co_return Error{ErrorCode::Stale, "there is such a file already"};
+  MENDFS_CO_TRY_VOID(placed);
   MENDFS_CO_TRY(stored.attributes, co_await tree_.in_time(tree_.filesystem().get_attributes(inode)));
   co_return stored;
 }

@@ -102,7 +102,6 @@ class Uploads {
   Task<client::PreparedWrite> prepare(std::uint64_t offset, Buffer bytes, std::uint32_t block_size);
   Task<Result<void>> check_space();
   Task<Result<void>> copy_attributes(protocol::Attributes from, InodeNumber to);
-  Task<Result<void>> make_folders_above(Path path);
   Task<Result<std::uint32_t>> count_version(InodeNumber old, InodeNumber now);
   Task<Result<void>> put_in_place(Draft* draft, const Tree::Place* place, bool is_new);
   Task<void> discard(Draft::File file);

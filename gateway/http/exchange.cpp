@@ -1,5 +1,7 @@
 #include "gateway/http/exchange.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/http/buffer_body.hpp>
@@ -8,6 +10,8 @@
 #include <cstring>
 #include <limits>
 #include <utility>
+
+#include "gateway/http/date.h"
 
 namespace mendfs::gateway {
 namespace {
@@ -28,23 +32,13 @@ constexpr std::uint64_t kSkippedMax = 64u << 10;
 constexpr Duration kLingerMax = std::chrono::seconds(10);
 /// Bytes up to so many travel together with the head.
 constexpr std::size_t kTogetherMax = 64u << 10;
+/// An answer of unknown size that has no more than this is sent with its size, a longer one in such chunks.
+constexpr std::size_t kSentChunkSize = 256u << 10;
+/// No body in chunks ends with less. Boost 1.74 asserts that it is given as much once it has seen the "0".
+constexpr std::string_view kLastChunk = "0\r\n\r\n";
 
-struct Refusal {
-  unsigned status;
-  const char* sentence;
-};
-
-/// What would be misunderstood is not taken.
-std::optional<Refusal> reason_to_refuse(const Request& request) {
-  if (!request.path.starts_with('/')) return Refusal{400, "The request names no path."};
-  const auto is_host = [](const Field& field) { return equals_in_any_case(field.name, "Host"); };
-  if (std::count_if(request.fields.begin(), request.fields.end(), is_host) > 1)
-    return Refusal{400, "The request names more than one host."};
-  if (!equals_in_any_case(request.find("Transfer-Encoding").value_or("chunked"), "chunked"))
-    return Refusal{501, "The only Transfer-Encoding that is known here is \"chunked\"."};
-  if (!equals_in_any_case(request.find("Content-Encoding").value_or("identity"), "identity"))
-    return Refusal{415, "Bodies are stored as they come: send this one without a Content-Encoding."};
-  return std::nullopt;
+Buffer as_chunk(ByteView bytes) {
+  return Buffer::copy_of(bytes_of(fmt::format("{:x}\r\n{}\r\n", bytes.size(), text_of(bytes))));
 }
 
 }  // namespace
@@ -79,31 +73,42 @@ Exchange::Exchange(Loop& loop, ByteStream& stream, Received& received)
 
 Exchange::~Exchange() = default;
 
-Task<Result<void>> Exchange::receive() {
-  MENDFS_CO_TRY_VOID(co_await receive_head());
+Task<Result<std::optional<Refusal>>> Exchange::receive() {
+  MENDFS_CO_TRY(std::optional<Refusal> refusal, co_await receive_head());
+  if (refusal) co_return refusal;
   take_head();
-  if (const std::optional<Refusal> refusal = reason_to_refuse(request_))
-    co_return co_await refuse(refusal->status, refusal->sentence);
-  co_return Result<void>{};
+  refusal = reason_to_refuse();
+  if (refusal) keeps_alive_ = false;
+  co_return refusal;
 }
 
-Task<Result<void>> Exchange::receive_head() {
+/// Beast's own limit is one for each piece that it is given, so the bytes are counted here.
+Task<Result<std::optional<Refusal>>> Exchange::receive_head() {
+  const auto refuse = [](unsigned status, std::string sentence) {
+    return std::optional(Refusal{status, std::move(sentence)});
+  };
   const Time deadline = loop_.now() + kHeadWaitMax;
+  std::size_t allowed = kHeadSizeMax;
   while (true) {
     error_code error = beast_http::error::need_more;
+    const std::string_view text = received_.view().substr(0, allowed);
     // Some clients end a request with an empty line too many (RFC 9112, 2.2).
-    while (!syntax_->parser.got_some() && received_.view().starts_with("\r\n")) received_.take(2);
-    const std::string_view text = received_.view();
-    if (!text.empty()) received_.take(syntax_->parser.put(boost::asio::buffer(text.data(), text.size()), error));
-    if (syntax_->parser.is_header_done()) co_return Result<void>{};
-    if (error == beast_http::error::header_limit || received_.is_full())
-      co_return co_await refuse(431, "The head of the request has more than 16 KiB.");
-    if (error && error != beast_http::error::need_more)
-      co_return co_await refuse(400, "This is no request of HTTP/1.1: " + error.message() + ".");
+    std::size_t taken = 0;
+    while (!syntax_->parser.got_some() && text.substr(taken).starts_with("\r\n")) taken += 2;
+    const std::string_view rest = text.substr(taken);
+    if (!rest.empty() && rest != "\r")
+      taken += syntax_->parser.put(boost::asio::buffer(rest.data(), rest.size()), error);
+    received_.take(taken);
+    if (error && error != beast_http::error::need_more && error != beast_http::error::header_limit)
+      co_return refuse(400, "This is no request of HTTP/1.1: " + error.message() + ".");
+    if (syntax_->parser.is_header_done()) co_return std::optional<Refusal>();
+    if (error == beast_http::error::header_limit || text.size() == allowed)
+      co_return refuse(431, "The head of the request has more than 16 KiB.");
+    allowed -= taken;
     const Result<std::size_t> size = co_await received_.wait(deadline);
     const bool has_some = !received_.view().empty() || syntax_->parser.got_some();
     if (size.code() == ErrorCode::Interrupted && has_some)
-      co_return co_await refuse(408, "The request did not arrive within 30 seconds.");
+      co_return refuse(408, "The request did not arrive within 30 seconds.");
     if (!size) co_return size.error();
     if (*size == 0) co_return Error{ErrorCode::Unavailable, "the client has left"};
   }
@@ -112,27 +117,37 @@ Task<Result<void>> Exchange::receive_head() {
 void Exchange::take_head() {
   const auto& head = syntax_->parser.get();
   request_.method = std::string(head.method_string());
-  std::string_view target(head.target().data(), head.target().size());
-  constexpr std::string_view kScheme = "http://";
-  if (target.starts_with(kScheme)) {  // as a proxy is asked
-    const std::size_t slash = std::min(target.find('/', kScheme.size()), target.size());
-    request_.fields.push_back({"Host", std::string(target.substr(kScheme.size(), slash - kScheme.size()))});
-    target = slash == target.size() ? "/" : target.substr(slash);
-  }
-  const std::size_t question = std::min(target.find('?'), target.size());
-  request_.path = target.substr(0, question);
-  request_.query = target.substr(std::min(question + 1, target.size()));
-  const bool has_host = !request_.fields.empty();  // which counts, whatever the field says
+  Target target = split_target(std::string_view(head.target().data(), head.target().size()));
+  request_.path = std::move(target.path);
+  request_.query = std::move(target.query);
+  // The host of a whole URL counts, whatever the field says.
+  if (target.authority) request_.fields.push_back({"Host", *target.authority});
   for (const auto& field : head)
-    if (!has_host || field.name() != beast_http::field::host)
+    if (!target.authority || field.name() != beast_http::field::host)
       request_.fields.push_back({std::string(field.name_string()), std::string(field.value())});
   request_.peer = stream_.peer();
+  request_.own = stream_.own();
   if (!syntax_->parser.chunked()) request_.body_size = syntax_->parser.content_length().value_or(0);
   body_left_ = request_.body_size.value_or(0);
-  keeps_alive_ = syntax_->parser.keep_alive();
+  // HTTP/1.0 knows neither chunks (RFC 9112, 6.1) nor "100 Continue" (RFC 9110, 10.1.1).
+  is_http_1_0_ = head.version() == 10;
+  keeps_alive_ = syntax_->parser.keep_alive() && !(is_http_1_0_ && syntax_->parser.chunked());
   const std::string expect = request_.find("Expect").value_or("");
-  must_ask_for_body_ = equals_in_any_case(expect, "100-continue") && !is_body_read();
+  must_ask_for_body_ = equals_in_any_case(expect, "100-continue") && !is_body_read() && !is_http_1_0_;
   syntax_->parser.eager(true);
+}
+
+/// What would be misunderstood is not taken.
+std::optional<Refusal> Exchange::reason_to_refuse() const {
+  if (!request_.path.starts_with('/')) return Refusal{400, "The request names no path."};
+  const std::size_t host_count = syntax_->parser.get().count(beast_http::field::host);
+  if (host_count > 1) return Refusal{400, "The request names more than one host."};
+  if (host_count == 0 && !is_http_1_0_) return Refusal{400, "A request of HTTP/1.1 needs the field Host."};
+  if (!equals_in_any_case(request_.find("Transfer-Encoding").value_or("chunked"), "chunked"))
+    return Refusal{501, "The only Transfer-Encoding that is known here is \"chunked\"."};
+  if (!equals_in_any_case(request_.find("Content-Encoding").value_or("identity"), "identity"))
+    return Refusal{415, "Bodies are stored as they come: send this one without a Content-Encoding."};
+  return std::nullopt;
 }
 
 bool Exchange::is_body_read() const { return request_.body_size ? body_left_ == 0 : syntax_->parser.is_done(); }
@@ -181,7 +196,8 @@ Task<Result<std::size_t>> Exchange::read_chunked(Buffer room) {
   while (!syntax_->parser.is_done()) {
     error_code error = beast_http::error::need_more;
     const std::string_view text = received_.view();
-    if (!text.empty()) received_.take(syntax_->parser.put(boost::asio::buffer(text.data(), text.size()), error));
+    if (text.size() >= kLastChunk.size())
+      received_.take(syntax_->parser.put(boost::asio::buffer(text.data(), text.size()), error));
     if (error == beast_http::error::need_buffer || body.size == 0) break;
     if (!error || syntax_->parser.is_done()) continue;
     if (error != beast_http::error::need_more || received_.is_full())
@@ -192,17 +208,30 @@ Task<Result<std::size_t>> Exchange::read_chunked(Buffer room) {
   co_return room.size() - body.size;
 }
 
-void Exchange::begin(unsigned status, const std::vector<Field>& fields, std::uint64_t size) {
-  status_ = status;
+void Exchange::make_head(unsigned status, std::vector<Field> fields) {
+  MENDFS_ASSERT(!has_begun());
   keeps_alive_ = keeps_alive_ && !is_broken_ && can_skip_body();
+  fields.push_back({"Date", write_date(second_of(loop_.wall_now()))});
+  if (!keeps_alive_ || is_http_1_0_) fields.push_back({"Connection", keeps_alive_ ? "keep-alive" : "close"});
+  head_ = write_head(status, fields);
+  status_ = status;
+}
+
+void Exchange::begin(unsigned status, std::vector<Field> fields, std::uint64_t size) {
   const bool has_size = status != 204 && status != 304;
-  head_ = write_head(status, fields, has_size ? std::optional(size) : std::nullopt, keeps_alive_);
+  if (has_size) fields.push_back({"Content-Length", std::to_string(size)});
+  make_head(status, std::move(fields));
   unsent_ = has_size && wants_body() ? size : 0;
 }
 
 Task<Result<void>> Exchange::write(Buffer bytes) {
   if (!wants_body()) co_return Result<void>{};
+  MENDFS_ASSERT(bytes.size() <= unsent_);
   unsent_ -= bytes.size();
+  co_return co_await send(std::move(bytes));
+}
+
+Task<Result<void>> Exchange::send(Buffer bytes) {
   if (!head_.empty() && bytes.size() <= kTogetherMax) {
     Buffer both = Buffer::allocate(head_.size() + bytes.size());
     std::memcpy(both.writable().data(), head_.data(), head_.size());
@@ -225,20 +254,35 @@ Task<Result<void>> Exchange::send_head() {
 }
 
 Task<Result<void>> Exchange::answer(Reply reply) {
-  begin(reply.status, reply.fields, reply.body.size());
+  begin(reply.status, std::move(reply.fields), reply.body.size());
   if (unsent_ == 0) co_return co_await send_head();
   co_return co_await write(Buffer::copy_of(bytes_of(reply.body)));
 }
 
-Task<Result<void>> Exchange::refuse(unsigned status, std::string sentence) {
-  keeps_alive_ = false;
-  Reply reply;
-  reply.status = status;
-  reply.fields.push_back({"Content-Type", "text/plain; charset=utf-8"});
-  reply.body = sentence + "\n";
-  (void)co_await answer(std::move(reply));
-  co_await linger();
-  co_return Error{ErrorCode::Malformed, std::move(sentence)};
+Task<Result<void>> Exchange::answer(unsigned status, std::vector<Field> fields, ByteSource& body) {
+  const Buffer room = Buffer::allocate(kSentChunkSize);
+  MENDFS_CO_TRY(std::size_t size, co_await body.read(room));
+  if (size < room.size()) {
+    begin(status, std::move(fields), size);
+    co_return co_await write(room.slice(0, size));
+  }
+  // In HTTP/1.0 the end of the connection is that of the body.
+  if (is_http_1_0_)
+    keeps_alive_ = false;
+  else
+    fields.push_back({"Transfer-Encoding", "chunked"});
+  make_head(status, std::move(fields));
+  if (!wants_body()) co_return Result<void>{};
+  unsent_ = 1;  // at least, until the source has ended
+  while (size > 0) {
+    const ByteView bytes = room.view().first(size);
+    Buffer piece = is_http_1_0_ ? Buffer::copy_of(bytes) : as_chunk(bytes);
+    MENDFS_CO_TRY_VOID(co_await send(std::move(piece)));
+    MENDFS_CO_TRY(size, co_await body.read(room));
+  }
+  unsent_ = 0;
+  if (is_http_1_0_) co_return Result<void>{};
+  co_return co_await send(Buffer::copy_of(bytes_of(kLastChunk)));
 }
 
 bool Exchange::can_skip_body() const {

@@ -34,23 +34,35 @@ class Received {
   std::size_t end_ = 0;
 };
 
+/// Why a request is not taken at all.
+struct Refusal {
+  unsigned status = 0;
+  std::string sentence;
+};
+
 class Exchange final : public ByteSource {
  public:
   Exchange(Loop& loop, ByteStream& stream, Received& received);
   ~Exchange() override;
 
-  /// Waits for a request. An error is the end of the connection; has_begun() tells whether it was refused with an
-  /// answer.
-  Task<Result<void>> receive();
+  /// Waits for a request. An error: the client has left, or has been silent for too long. A refusal is to be answered,
+  /// and the connection ends after that.
+  Task<Result<std::optional<Refusal>>> receive();
   const Request& request() const { return request_; }
+  /// As ByteStream::is_guest().
+  bool is_from_guest() { return stream_.is_guest(); }
 
   /// Of the request's body.
   Task<Result<std::size_t>> read(Buffer room) override;
+  std::uint64_t size_min() const override { return body_left_; }
 
   /// The whole answer.
   Task<Result<void>> answer(Reply reply);
+  /// The same with all that `body` has; nobody needs to know how much that is. If it fails before the answer has begun,
+  /// another one can be given. After that the client sees that the answer is not whole.
+  Task<Result<void>> answer(unsigned status, std::vector<Field> fields, ByteSource& body);
   /// The head of an answer whose `size` bytes follow by write(). To HEAD there is no more to say: see wants_body().
-  void begin(unsigned status, const std::vector<Field>& fields, std::uint64_t size);
+  void begin(unsigned status, std::vector<Field> fields, std::uint64_t size);
   Task<Result<void>> write(Buffer bytes);
   bool has_begun() const { return status_ != 0; }
   /// Of the answer; 0 before it begins.
@@ -63,9 +75,11 @@ class Exchange final : public ByteSource {
  private:
   struct Syntax;
 
-  Task<Result<void>> refuse(unsigned status, std::string sentence);
-  Task<Result<void>> receive_head();
+  Task<Result<std::optional<Refusal>>> receive_head();
   void take_head();
+  std::optional<Refusal> reason_to_refuse() const;
+  void make_head(unsigned status, std::vector<Field> fields);
+  Task<Result<void>> send(Buffer bytes);
   Task<Result<std::size_t>> read_sized(Buffer room);
   Task<Result<std::size_t>> read_chunked(Buffer room);
   Task<Result<void>> ask_for_body();
@@ -81,7 +95,7 @@ class Exchange final : public ByteSource {
   std::unique_ptr<Syntax> syntax_;  // Beast's headers take seconds to compile
   Request request_;
   std::uint64_t body_left_ = 0;  // if its size is known
-  bool is_asked_for_body_ = false;
+  bool is_http_1_0_ = false;
   bool must_ask_for_body_ = false;  // Expect: 100-continue
   unsigned status_ = 0;
   bool keeps_alive_ = false;

@@ -16,7 +16,24 @@ constexpr std::string_view kLineEnd = "\r\n";
 
 Error no_form(const char* sentence) { return {ErrorCode::Malformed, sentence}; }
 
-/// `TYPE; name="value"; ...`: the value of a parameter. Browsers write `"` in a value as %22, others as `\"`.
+/// Takes a value off `text`, which begins behind its opening quote. Browsers, curl and most libraries write `"` as %22,
+/// and a backslash as it is. Some write `\"` and `\\`: they are known by a quote that cannot be the value's end.
+std::string take_quoted(std::string_view& text) {
+  const std::size_t quote = std::min(text.find('"'), text.size());
+  const std::string_view rest = text.substr(std::min(quote + 1, text.size()));
+  const std::size_t next = rest.find_first_not_of(" \t");
+  const bool is_end =
+      next == std::string_view::npos || (rest[next] == ';' && std::count(rest.begin(), rest.end(), '"') % 2 == 0);
+  const bool has_escapes = !is_end && text.substr(0, quote).ends_with('\\');
+  std::string value;
+  for (; !text.empty() && text.front() != '"'; text.remove_prefix(1)) {
+    if (has_escapes && (text.starts_with("\\\"") || text.starts_with("\\\\"))) text.remove_prefix(1);
+    value.push_back(text.front());
+  }
+  return value;
+}
+
+/// `TYPE; name="value"; ...`: the value of a parameter.
 std::optional<std::string> parameter_in(std::string_view field, std::string_view name) {
   std::size_t at = field.find(';');
   while (at < field.size()) {
@@ -27,13 +44,9 @@ std::optional<std::string> parameter_in(std::string_view field, std::string_view
     std::string value;
     at = equals + 1;
     if (at < field.size() && field[at] == '"') {
-      for (++at; at < field.size() && field[at] != '"'; ++at) {
-        const bool is_escaped =
-            field[at] == '\\' && at + 1 < field.size() && (field[at + 1] == '"' || field[at + 1] == '\\');
-        if (is_escaped) ++at;
-        value.push_back(field[at]);
-      }
-      at = field.find(';', at);
+      std::string_view rest = field.substr(at + 1);
+      value = take_quoted(rest);
+      at = field.find(';', field.size() - rest.size());
     } else {
       const std::size_t end = std::min(field.find(';', at), field.size());
       value = field.substr(at, end - at);
@@ -46,7 +59,8 @@ std::optional<std::string> parameter_in(std::string_view field, std::string_view
 
 /// Old browsers send the whole path, of Windows too. Elsewhere a backslash is a letter like others.
 std::string without_folders(const std::string& path) {
-  const bool is_of_windows = path.starts_with("\\\\") || path.find(":\\") == 1;
+  const bool is_on_share = path.starts_with("\\\\") && path.find('\\', 2) != std::string::npos;
+  const bool is_of_windows = is_on_share || path.find(":\\") == 1;
   return path.substr(path.find_last_of(is_of_windows ? "/\\" : "/") + 1);
 }
 

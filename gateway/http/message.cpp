@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/beast/http/status.hpp>
+#include <boost/locale/utf.hpp>
 #include <charconv>
 
 namespace mendfs::gateway {
@@ -23,6 +24,13 @@ bool is_unreserved(char c) {
 
 bool is_control(char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; }
 
+bool is_utf8(std::string_view text) {
+  namespace utf = boost::locale::utf;
+  for (const char* at = text.begin(); at != text.end();)
+    if (!utf::is_valid_codepoint(utf::utf_traits<char>::decode(at, text.end()))) return false;
+  return true;
+}
+
 std::optional<std::uint64_t> number_in(std::string_view text) {
   std::uint64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -37,13 +45,15 @@ bool equals_in_any_case(std::string_view a, std::string_view b) {
 }
 
 std::optional<std::string> Request::find(std::string_view name) const {
-  for (const Field& field : fields)
-    if (equals_in_any_case(field.name, name)) return field.value;
-  return std::nullopt;
+  std::optional<std::string> value;
+  for (const Field& field : fields) {
+    if (!equals_in_any_case(field.name, name)) continue;
+    (value ? value->append(", ") : value.emplace()).append(field.value);
+  }
+  return value;
 }
 
-std::string write_head(unsigned status, const std::vector<Field>& fields, std::optional<std::uint64_t> size,
-                       bool keep_alive) {
+std::string write_head(unsigned status, const std::vector<Field>& fields) {
   const auto reason = boost::beast::http::obsolete_reason(static_cast<boost::beast::http::status>(status));
   std::string text = fmt::format("HTTP/1.1 {} {}\r\n", status, std::string_view(reason.data(), reason.size()));
   for (const Field& field : fields) {
@@ -51,9 +61,21 @@ std::string write_head(unsigned status, const std::vector<Field>& fields, std::o
     std::replace_copy_if(field.value.begin(), field.value.end(), std::back_inserter(text), is_control, ' ');
     text.append("\r\n");
   }
-  if (size) text.append(fmt::format("Content-Length: {}\r\n", *size));
-  if (!keep_alive) text.append("Connection: close\r\n");
   return text.append("\r\n");
+}
+
+Target split_target(std::string_view text) {
+  Target target;
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (!equals_in_any_case(text.substr(0, scheme.size()), scheme)) continue;
+    const std::size_t end = std::min(text.find_first_of("/?", scheme.size()), text.size());
+    target.authority = text.substr(scheme.size(), end - scheme.size());
+    text.remove_prefix(end);
+  }
+  const std::size_t question = std::min(text.find('?'), text.size());
+  target.path = target.authority && question == 0 ? "/" : text.substr(0, question);
+  target.query = text.substr(std::min(question + 1, text.size()));
+  return target;
 }
 
 std::optional<std::string> decode_percent(std::string_view text) {
@@ -121,14 +143,19 @@ std::optional<std::string> query_value(std::string_view query, std::string_view 
   return std::nullopt;
 }
 
+std::optional<std::uint64_t> query_number(std::string_view query, std::string_view name, std::uint64_t otherwise) {
+  const std::optional<std::string> text = query_value(query, name);
+  return text ? number_in(*text) : otherwise;
+}
+
 std::string attachment(std::string_view file_name) {
-  // The first form is for clients that do not know the second.
+  // The first form is for clients that do not know the second, and for names that the second cannot hold.
   std::string simple;
   for (const char c : file_name) {
     const bool is_plain = !is_control(c) && static_cast<unsigned char>(c) < 0x80 && c != '"' && c != '\\' && c != '%';
     simple.push_back(is_plain ? c : '_');
   }
-  if (simple == file_name) return fmt::format("attachment; filename=\"{}\"", simple);
+  if (simple == file_name || !is_utf8(file_name)) return fmt::format("attachment; filename=\"{}\"", simple);
   return fmt::format("attachment; filename=\"{}\"; filename*=UTF-8''{}", simple, encode_percent(file_name));
 }
 

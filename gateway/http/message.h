@@ -26,14 +26,15 @@ struct Request {
   std::vector<Field> fields;
   std::optional<std::uint64_t> body_size;  // nothing: it is known when the body ends
   Address peer;
+  Address own;  // where the client has reached the gateway
 
-  /// The value of the first field with this name, in any case.
+  /// The value of the field with this name, in any case. Several lines count as one list (RFC 9110, 5.3).
   std::optional<std::string> find(std::string_view name) const;
 };
 
 struct Reply {
   unsigned status = 200;
-  std::vector<Field> fields;  // Content-Length and Connection are added
+  std::vector<Field> fields;  // Date, Content-Length and Connection are added
   std::string body;
 
   /// The same with another field.
@@ -43,10 +44,17 @@ struct Reply {
   }
 };
 
-/// The head of an answer. Whatever a value holds, it stays within its line. `size` of the body: nothing if the status
-/// allows none.
-std::string write_head(unsigned status, const std::vector<Field>& fields, std::optional<std::uint64_t> size,
-                       bool keep_alive);
+/// The head of an answer. Whatever a value holds, it stays within its line.
+std::string write_head(unsigned status, const std::vector<Field>& fields);
+
+/// What a request is about: a path with its query, or a whole URL.
+struct Target {
+  std::optional<std::string> authority;  // of a URL: "host:port"
+  std::string path;                      // percent-encoded
+  std::string query;
+  bool operator==(const Target&) const = default;
+};
+Target split_target(std::string_view text);
 
 /// "%41" becomes "A". Nothing if a "%" has no two hex digits behind it.
 std::optional<std::string> decode_percent(std::string_view text);
@@ -60,6 +68,8 @@ Result<void> check_name(std::string_view name);
 Result<std::vector<std::string>> names_in(std::string_view encoded_path);
 /// The value of `name` in a query; "" if it has none, nothing if it is not there.
 std::optional<std::string> query_value(std::string_view query, std::string_view name);
+/// The same as a number, `otherwise` if it is not there. Nothing if it is no number.
+std::optional<std::uint64_t> query_number(std::string_view query, std::string_view name, std::uint64_t otherwise);
 
 /// What Content-Disposition says of a file that is to be saved under this name (RFC 6266, RFC 8187).
 std::string attachment(std::string_view file_name);

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "env/exceptions.h"
+
 namespace mendfs::gateway {
 namespace {
 
@@ -18,14 +20,6 @@ class Counted {
   std::size_t& count_;
 };
 
-Reply too_many_connections() {
-  Reply reply;
-  reply.status = 429;
-  reply.fields = {{"Content-Type", "text/plain; charset=utf-8"}, {"Retry-After", "1"}};
-  reply.body = "There are too many connections. Try again in a moment.\n";
-  return reply;
-}
-
 }  // namespace
 
 Result<void> HttpServer::listen(ByteNetwork& network, const Address& address) {
@@ -35,41 +29,54 @@ Result<void> HttpServer::listen(ByteNetwork& network, const Address& address) {
 
 Task<void> HttpServer::on_stream(std::unique_ptr<ByteStream> stream) {
   const Counted counted(connection_count_);
-  if (connection_count_ > kConnectionsMax) {
-    const Reply reply = too_many_connections();
-    const std::string text = write_head(reply.status, reply.fields, reply.body.size(), false) + reply.body;
-    (void)co_await stream->write(Buffer::copy_of(bytes_of(text)), kRefusalWaitMax);
-    stream->end();
-    // Whoever sends a request first is to read the answer before the connection is gone.
-    (void)co_await stream->read(Buffer::allocate(1024), loop_.now() + kRefusalWaitMax);
-    co_return;
+  try {
+    if (connection_count_ > kConnectionsMax) co_return co_await turn_away(stream.get());
+    Received received(*stream);
+    bool go_on = true;
+    while (go_on) go_on = co_await serve_one(stream.get(), &received);
+  } catch (const std::exception& exception) {
+    log_.error("a connection was ended reason=\"{}\"", error_from_exception(exception).message);
   }
+}
+
+Task<void> HttpServer::turn_away(ByteStream* stream) {
   Received received(*stream);
-  bool go_on = true;
-  while (go_on) go_on = co_await serve_one(stream.get(), &received);
+  Exchange exchange(loop_, *stream, received);
+  Reply reply = handler_.reply_to({429, "There are too many connections. Try again in a moment."});
+  (void)co_await exchange.answer(std::move(reply).with("Retry-After", "1"));
+  stream->end();
+  // Whoever sends a request first is to read the answer before the connection is gone.
+  (void)co_await received.wait(loop_.now() + kRefusalWaitMax);
 }
 
 /// Whether the connection can take another request.
 Task<bool> HttpServer::serve_one(ByteStream* stream, Received* received) {
   Exchange exchange(loop_, *stream, *received);
-  const Result<void> arrived = co_await exchange.receive();
-  if (!arrived) {
-    if (exchange.has_begun()) ++answer_counts_[exchange.status()];
-    if (exchange.has_begun())
-      log_.info("refused a request peer={} reason=\"{}\"", to_string(stream->peer()), arrived.error().message);
-    co_return false;
-  }
-  co_await handler_.serve(exchange);
-  if (!exchange.has_begun()) {
-    Reply reply;
-    reply.status = 500;
-    (void)co_await exchange.answer(std::move(reply));
-  }
+  Result<std::optional<Refusal>> arrived = co_await exchange.receive();
+  if (!arrived) co_return false;
+  std::optional<Refusal> refusal = std::move(*arrived);
+  if (refusal)
+    log_.info("refused a request peer={} reason=\"{}\"", to_string(stream->peer()), refusal->sentence);
+  else
+    refusal = co_await hand_over(&exchange);
+  if (refusal) (void)co_await exchange.answer(handler_.reply_to(*refusal));
   ++answer_counts_[exchange.status()];
   // The path is as it came: encoded, so it cannot look like a line of the log.
   log_.debug("answered method={} path={} status={}", exchange.request().method, exchange.request().path,
              exchange.status());
   co_return co_await exchange.finish();
+}
+
+/// What to answer if the handler has not.
+Task<std::optional<Refusal>> HttpServer::hand_over(Exchange* exchange) {
+  try {
+    co_await handler_.serve(*exchange);
+  } catch (const std::exception& exception) {
+    log_.error("a request failed method={} path={} reason=\"{}\"", exchange->request().method, exchange->request().path,
+               error_from_exception(exception).message);
+  }
+  if (exchange->has_begun()) co_return std::nullopt;
+  co_return Refusal{500, "This request met a bug of mendfs. Please report it, with the gateway's log."};
 }
 
 }  // namespace mendfs::gateway

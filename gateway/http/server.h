@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 
 #include "base/logger.h"
 #include "env/byte_stream.h"
@@ -16,8 +17,11 @@ namespace mendfs::gateway {
 class HttpHandler {
  public:
   virtual ~HttpHandler() = default;
-  /// Answers one request. Whoever has not begun an answer at the end has failed: the client hears 500.
+  /// Answers one request. Whoever throws, or has not begun an answer at the end, has failed: the client hears 500, or
+  /// sees that its answer is not whole. Other requests go on.
   virtual Task<void> serve(Exchange& exchange) = 0;
+  /// The answer to a request that the server refuses itself.
+  virtual Reply reply_to(const Refusal& refusal) const = 0;
 };
 
 class HttpServer final : public ByteHandler {
@@ -35,7 +39,9 @@ class HttpServer final : public ByteHandler {
 
  private:
   Task<void> on_stream(std::unique_ptr<ByteStream> stream) override;
+  Task<void> turn_away(ByteStream* stream);
   Task<bool> serve_one(ByteStream* stream, Received* received);
+  Task<std::optional<Refusal>> hand_over(Exchange* exchange);
 
   Loop& loop_;
   Logger& log_;

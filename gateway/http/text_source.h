@@ -25,11 +25,13 @@ class TextSource final : public ByteSource {
   std::size_t at_ = 0;
 };
 
-/// TooBig: there are more than `size_max` bytes.
+/// TooBig: there are more than `size_max` bytes. Who has announced that is not asked for them.
 inline Task<Result<std::string>> read_text(ByteSource& source, std::size_t size_max) {
+  const Error too_long{ErrorCode::TooBig, "that is too long: the limit is " + std::to_string(size_max) + " bytes"};
+  if (source.size_min() > size_max) co_return too_long;
   const Buffer room = Buffer::allocate(size_max + 1);
   MENDFS_CO_TRY(const std::size_t size, co_await source.read(room));
-  if (size > size_max) co_return Error{ErrorCode::TooBig, "that is too long to be taken"};
+  if (size > size_max) co_return too_long;
   co_return std::string(text_of(room.view()).substr(0, size));
 }
 

@@ -21,21 +21,22 @@ Error no_file() {
 
 }  // namespace
 
-Task<Result<Collection::Added>> take_form_file(Exchange& exchange, Backend& backend, std::string naming_field,
-                                               Quorum quorum) {
+Task<Result<FormFile>> take_form_file(Exchange& exchange, Backend& backend, std::string naming_field, Quorum quorum) {
   const std::optional<std::string> boundary = boundary_in(exchange.request().find("Content-Type").value_or(""));
   if (!boundary) co_return no_file();
   FormData form(exchange, *boundary);
   const bool is_named_by_field = !naming_field.empty();
   std::string name;  // "": not known yet
   std::optional<Collection::Received> file;
+  FormFile taken;
   while (true) {
     MENDFS_CO_TRY(const std::optional<FormPart> part, co_await form.next());
     if (!part) break;
     if (part->name == "file" && part->file_name) {
       if (file)
         co_return Error{ErrorCode::InvalidArgument, "a form has one file: this one has more, and none is stored"};
-      if (!is_named_by_field) name = *part->file_name;
+      taken.sent_name = *part->file_name;
+      if (!is_named_by_field) name = taken.sent_name;
       if (!is_named_by_field) MENDFS_CO_TRY_VOID(check_name(name));
       Result<Collection::Received> received = co_await backend.files.receive(name, form, quorum);
       if (!received) co_return received.error();
@@ -45,12 +46,15 @@ Task<Result<Collection::Added>> take_form_file(Exchange& exchange, Backend& back
       MENDFS_CO_TRY_VOID(check_name(name));
       // The ID of a file that is there stands for its name.
       const Result<Collection::Item> known = co_await backend.files.find(name);
+      if (!known && known.code() != ErrorCode::NotFound) co_return known.error();
       if (known) name = known->name;
     }
   }
   if (!file) co_return no_file();
   if (name.empty()) co_return Error{ErrorCode::InvalidArgument, "the form has no field \"" + naming_field + "\""};
-  co_return co_await backend.files.put(std::move(name), std::move(*file));
+  Condition condition = condition_of(exchange.request());
+  MENDFS_CO_TRY(taken.added, co_await backend.files.put(std::move(name), std::move(*file), std::move(condition)));
+  co_return taken;
 }
 
 std::vector<std::uint32_t> slots_of(const Backend& backend, const protocol::Attributes& attributes,

@@ -24,10 +24,14 @@ struct Backend {
   std::vector<std::uint16_t> node_ports;  // the k-th stands for the dataserver of slot k
 };
 
+struct FormFile {
+  Collection::Added added;
+  std::string sent_name;  // that the file had in the form
+};
 /// Puts the field "file" of a form into the folder once the whole form is there: under the name that it was uploaded
-/// with, or, unless that is empty, under the one that another field gives it.
-Task<Result<Collection::Added>> take_form_file(Exchange& exchange, Backend& backend, std::string naming_field,
-                                               Quorum quorum);
+/// with, or, unless that is empty, under the one that another field gives it. The request's conditions are about the
+/// file of that name.
+Task<Result<FormFile>> take_form_file(Exchange& exchange, Backend& backend, std::string naming_field, Quorum quorum);
 
 /// The slots that have blocks of [offset, offset + size) of a file, in their order.
 std::vector<std::uint32_t> slots_of(const Backend& backend, const protocol::Attributes& attributes,

@@ -1,9 +1,12 @@
 // Files as clients see them who think in chunks of 1 MiB.
-#include <memory>
+#include <fmt/core.h>
+
+#include <algorithm>
 #include <utility>
 
 #include "block/checksum.h"
-#include "env/future.h"
+#include "gateway/files/beside_loop.h"
+#include "gateway/files/file_list.h"
 #include "gateway/service/replies.h"
 #include "gateway/service/send_file.h"
 #include "gateway/service/store_routes.h"
@@ -24,8 +27,8 @@ Json names_of(const std::vector<std::uint32_t>& slots) {
 }
 
 Answer add_file(Exchange& exchange, Backend* backend) {
-  MENDFS_CO_TRY(const Collection::Added added, co_await take_form_file(exchange, *backend, "", Quorum::Two));
-  const Collection::Item& item = added.item;
+  MENDFS_CO_TRY(const FormFile file, co_await take_form_file(exchange, *backend, "", Quorum::Two));
+  const Collection::Item& item = file.added.item;
   Json answer;
   answer["status"] = "success";
   answer["file_id"] = item.id;
@@ -35,13 +38,11 @@ Answer add_file(Exchange& exchange, Backend* backend) {
   co_return json_reply(answer);
 }
 
-Answer list_ids(Backend* backend) {
-  MENDFS_CO_TRY(const std::vector<Collection::Item> items, co_await backend->files.list());
-  Json ids = Json::array();
-  for (const Collection::Item& item : items) ids.push_back(item.id);
-  Json answer;
-  answer["files"] = std::move(ids);
-  co_return json_reply(answer);
+std::string quoted_id(const Collection::Item& item) { return write_json(item.id); }
+
+Answer list_ids(Exchange& exchange, Backend* backend) {
+  FileList list(backend->files, R"({"files":[)", &quoted_id, "]}\n");
+  co_return co_await send_json(exchange, list);
 }
 
 Answer get_file(Exchange& exchange, Backend* backend, std::string id) {
@@ -62,35 +63,54 @@ Answer describe_file(Backend* backend, std::string id) {
   co_return json_reply(answer);
 }
 
-/// On another core: a chunk takes long.
-Task<std::string> digest_chunk(Backend* backend, Buffer chunk) {
-  auto done = make_promise<Unit>(backend->tree.loop());
-  auto digest = std::make_shared<Digest>();
-  backend->threads.run([=] { *digest = sha256(chunk); }, [promise = done.first]() mutable { promise.set({}); });
-  (void)co_await done.second;
-  co_return in_hex(*digest);
-}
+/// A page is one chunk, which is read and hashed for it.
+class ChunkList final : public PagedText {
+ public:
+  ChunkList(Backend& backend, const OpenFile& file, std::string id)
+      : backend_(backend), file_(file), id_(std::move(id)) {}
 
-Answer list_chunks(Backend* backend, std::string id) {
+ private:
+  Task<Result<Page>> next_page() override {
+    const std::uint64_t count = chunk_count(file_.attributes.size);
+    Page page;
+    page.text =
+        index_ > 0 ? "," : fmt::format(R"({{"file_id":{},"total_chunks":{},"chunks":[)", write_json(id_), count);
+    if (index_ < count) {
+      MENDFS_CO_TRY(const Json chunk, co_await describe(index_));
+      page.text.append(write_json(chunk));
+    }
+    page.is_last = ++index_ >= count;
+    if (page.is_last) page.text.append("]}\n");
+    co_return page;
+  }
+
+  Task<Result<Json>> describe(std::uint64_t index) {
+    const std::uint64_t offset = index * kChunkSize;
+    const auto size = static_cast<std::uint32_t>(std::min<std::uint64_t>(kChunkSize, file_.attributes.size - offset));
+    MENDFS_CO_TRY(const Buffer bytes, co_await backend_.tree.read(&file_, offset, size));
+    if (bytes.size() < size) co_return Error{ErrorCode::Unavailable, "the file was cut meanwhile; try again"};
+    std::function<Digest()> work = [bytes] { return sha256(bytes); };
+    const Digest digest = co_await beside_loop(backend_.tree.loop(), backend_.threads, std::move(work));
+    Json chunk;
+    chunk["chunk_index"] = index;
+    chunk["size"] = size;
+    chunk["nodes"] = names_of(slots_of(backend_, file_.attributes, offset, size));
+    chunk["timestamp"] = in_seconds(file_.attributes.mtime);
+    chunk["hash"] = in_hex(digest);
+    co_return chunk;
+  }
+
+  Backend& backend_;
+  const OpenFile& file_;
+  const std::string id_;
+  std::uint64_t index_ = 0;
+};
+
+Answer list_chunks(Exchange& exchange, Backend* backend, std::string id) {
   MENDFS_CO_TRY(const Collection::Item item, co_await backend->files.find(std::move(id)));
   MENDFS_CO_TRY(const OpenFile file, co_await backend->tree.open(backend->files.path_of(item.name)));
-  Json chunks = Json::array();
-  for (std::uint64_t offset = 0; offset < file.attributes.size; offset += kChunkSize) {
-    MENDFS_CO_TRY(Buffer bytes, co_await backend->tree.read(&file, offset, kChunkSize));
-    if (bytes.empty()) break;
-    Json chunk;
-    chunk["chunk_index"] = offset / kChunkSize;
-    chunk["size"] = bytes.size();
-    chunk["nodes"] = names_of(slots_of(*backend, file.attributes, offset, bytes.size()));
-    chunk["timestamp"] = in_seconds(file.attributes.mtime);
-    chunk["hash"] = co_await digest_chunk(backend, std::move(bytes));
-    chunks.push_back(std::move(chunk));
-  }
-  Json answer;
-  answer["file_id"] = item.id;
-  answer["total_chunks"] = chunks.size();
-  answer["chunks"] = std::move(chunks);
-  co_return json_reply(answer);
+  ChunkList list(*backend, file, item.id);
+  co_return co_await send_json(exchange, list);
 }
 
 }  // namespace
@@ -98,13 +118,13 @@ Answer list_chunks(Backend* backend, std::string id) {
 void add_chunk_routes(Routes& routes, Backend& backend) {
   Backend* const shared = &backend;
   routes.add("POST", "/api/files", [=](Exchange& exchange, Arguments) { return add_file(exchange, shared); });
-  routes.add("GET", "/api/files", [=](Exchange&, Arguments) { return list_ids(shared); });
+  routes.add("GET", "/api/files", [=](Exchange& exchange, Arguments) { return list_ids(exchange, shared); });
   routes.add("GET", "/api/files/*",
              [=](Exchange& exchange, Arguments names) { return get_file(exchange, shared, std::move(names[0])); });
   routes.add("GET", "/api/files/*/metadata",
              [=](Exchange&, Arguments names) { return describe_file(shared, std::move(names[0])); });
   routes.add("GET", "/api/files/*/chunks",
-             [=](Exchange&, Arguments names) { return list_chunks(shared, std::move(names[0])); });
+             [=](Exchange& exchange, Arguments names) { return list_chunks(exchange, shared, std::move(names[0])); });
 }
 
 }  // namespace mendfs::gateway

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "gateway/http/text_source.h"
+#include "gateway/files/file_list.h"
 #include "gateway/service/pages.h"
 #include "gateway/service/replies.h"
 #include "gateway/service/send_file.h"
@@ -42,7 +42,8 @@ bool is_browser(const Request& request) {
 }
 
 Answer upload(Exchange& exchange, Backend* backend) {
-  MENDFS_CO_TRY(const Collection::Added added, co_await take_form_file(exchange, *backend, "", Quorum::One));
+  MENDFS_CO_TRY(const FormFile file, co_await take_form_file(exchange, *backend, "", Quorum::One));
+  const Collection::Added& added = file.added;
   const Collection::Item& item = added.item;
   if (is_browser(exchange.request())) co_return Reply{303, {{"Location", "/"}}, ""};
   MENDFS_CO_TRY(const Urls nodes, co_await node_urls(&exchange.request(), backend));
@@ -62,42 +63,40 @@ Answer download(Exchange& exchange, Backend* backend, std::string id) {
   co_return co_await send_file(exchange, backend->tree, std::move(file), item.name);
 }
 
-Answer tell_files(const Request* request, Backend* backend) {
-  MENDFS_CO_TRY(const Urls nodes, co_await node_urls(request, backend));
-  MENDFS_CO_TRY(const std::vector<Collection::Item> items, co_await backend->files.list());
-  Json files = Json::object();
-  for (const Collection::Item& item : items) {
+/// A file's ID, and what is said of it, as a member of an object.
+std::string as_member(const Collection::Item& item, const Json& about) {
+  return fmt::format("\"{}\":{}", item.id, write_json(about));
+}
+
+Answer tell_files(Exchange& exchange, Backend* backend) {
+  MENDFS_CO_TRY(const Urls nodes, co_await node_urls(&exchange.request(), backend));
+  const auto describe = [backend, &nodes](const Collection::Item& item) {
     Json file;
     file["filename"] = item.name;
     file["nodes"] = urls_of(*backend, item.attributes, nodes);
-    files[item.id] = std::move(file);
-  }
-  Json answer;
-  answer["nodes"] = nodes;
-  answer["files"] = std::move(files);
-  co_return json_reply(answer);
+    return as_member(item, file);
+  };
+  FileList list(backend->files, fmt::format(R"({{"nodes":{},"files":{{)", write_json(nodes)), describe, "}}\n");
+  co_return co_await send_json(exchange, list);
+}
+
+std::string as_saved(const Collection::Item& item) {
+  return as_member(item, {{"filename", item.name}, {"size", item.attributes.size}, {"etag", tag_of(item.attributes)}});
 }
 
 /// All that was uploaded survives a power cut afterwards, and a list of it is a file of its own. Its path.
 Task<Result<std::string>> save_checkpoint(Backend* backend, std::uint32_t slot) {
   MENDFS_CO_TRY(const Json server, co_await backend->cluster.ask(slot, "node.status"));
   MENDFS_CO_TRY_VOID(co_await backend->tree.in_time(backend->tree.filesystem().sync_all()));
-  MENDFS_CO_TRY(const std::vector<Collection::Item> items, co_await backend->files.list());
-  Json checkpoint;
-  checkpoint["node"] = node_name(slot);
-  checkpoint["blocks"] = member_of(server, "blocks");
-  checkpoint["files"] = Json::object();
-  for (const Collection::Item& item : items) {
-    const Json entry = {{"filename", item.name}, {"size", item.attributes.size}, {"etag", tag_of(item.attributes)}};
-    checkpoint["files"][item.id] = entry;
-  }
   MENDFS_CO_TRY(Path path, co_await backend->files.folder_for(Quorum::One));
   path.emplace_back(kCheckpointsFolder);
   const Result<protocol::Attributes> made = co_await backend->tree.make_directory(path);
   if (!made && made.code() != ErrorCode::Exists) co_return made.error();
   path.push_back(node_name(slot) + ".json");
   std::string file = to_string(path);
-  TextSource content(json_reply(checkpoint).body);
+  std::string head =
+      fmt::format(R"({{"node":"{}","blocks":{},"files":{{)", node_name(slot), write_json(member_of(server, "blocks")));
+  FileList content(backend->files, std::move(head), &as_saved, "}}\n");
   const Result<Stored> stored = co_await backend->uploads.store(std::move(path), content, Condition());
   if (!stored) co_return stored.error();
   co_return file;
@@ -137,10 +136,10 @@ Answer recover(Backend* backend, std::string node) {
 Answer answer_node_health(Exchange&, Arguments) { co_return text_reply("OK"); }
 
 Answer store_on_node(Exchange& exchange, Backend* backend) {
-  MENDFS_CO_TRY(const Collection::Added added, co_await take_form_file(exchange, *backend, "file_id", Quorum::One));
+  MENDFS_CO_TRY(const FormFile file, co_await take_form_file(exchange, *backend, "file_id", Quorum::One));
   Json answer;
   answer["status"] = "stored";
-  answer["file"] = added.item.name;
+  answer["file"] = file.sent_name;
   co_return json_reply(answer);
 }
 
@@ -162,13 +161,13 @@ Answer unless_away(Exchange* exchange, Backend* backend, std::uint32_t slot, Act
 
 void add_coordinator_routes(Routes& routes, Backend& backend) {
   Backend* const shared = &backend;
-  routes.add("GET", "/", [=](Exchange&, Arguments) { return show_start_page(shared); });
+  routes.add("GET", "/", [=](Exchange& exchange, Arguments) { return show_start_page(&exchange.request(), shared); });
   routes.add("POST", "/files", [=](Exchange& exchange, Arguments) { return upload(exchange, shared); });
   routes.add("GET", "/files/*",
              [=](Exchange& exchange, Arguments names) { return download(exchange, shared, std::move(names[0])); });
   routes.add("POST", "/checkpoint", [=](Exchange&, Arguments) { return checkpoint_all(shared); });
   routes.add("POST", "/recover/*", [=](Exchange&, Arguments names) { return recover(shared, std::move(names[0])); });
-  routes.add("GET", "/status", [=](Exchange& exchange, Arguments) { return tell_files(&exchange.request(), shared); });
+  routes.add("GET", "/status", [=](Exchange& exchange, Arguments) { return tell_files(exchange, shared); });
 }
 
 void add_node_routes(Routes& routes, Backend& backend, std::uint32_t slot) {

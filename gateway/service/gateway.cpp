@@ -59,7 +59,7 @@ Gateway::Gateway(Env env, ByteNetwork& byte_network, Threads& threads, GatewayOp
       clock_(env.loop, env.log, options_.clock),
       backend_{tree_, uploads_, files_, cluster_, threads, options_.node_ports},
       guard_(env.loop, threads, env.random, options_.host_names, options_.password_hash),
-      chunks_(backend_) {
+      chunks_(backend_, env.log) {
   add_main_site();
   for (std::uint32_t slot = 0; slot < options_.node_ports.size(); ++slot)
     add_site(options_.node_ports[slot], [&](Routes& routes) { add_node_routes(routes, backend_, slot); });
@@ -119,7 +119,7 @@ Answer Gateway::tell_metrics() {
 Result<void> Gateway::listen_for_text() {
   std::vector<std::uint16_t> chunk_ports = options_.text_ports;
   if (!chunk_ports.empty()) chunk_ports.erase(chunk_ports.begin());
-  master_ = std::make_unique<MasterPort>(backend_, std::move(chunk_ports));
+  master_ = std::make_unique<MasterPort>(backend_, env_.log, std::move(chunk_ports));
   for (std::size_t i = 0; i < options_.text_ports.size(); ++i) {
     ByteHandler& handler = i == 0 ? static_cast<ByteHandler&>(*master_) : chunks_;
     const Address address{options_.address.host, options_.text_ports[i]};

@@ -28,7 +28,9 @@ double wall_seconds(const Backend& backend) { return static_cast<double>(backend
 Answer tell_nodes(Backend* backend) {
   MENDFS_CO_TRY(const Json status, co_await backend->cluster.status());
   const Json slots = member_of(status, "slots");
-  const bool is_whole = std::all_of(slots.begin(), slots.end(), &is_active);
+  // As many as these clients' writes need, unless the filesystem has fewer.
+  const auto active = static_cast<std::size_t>(std::count_if(slots.begin(), slots.end(), &is_active));
+  const bool has_quorum = active >= std::min(slots.size(), static_cast<std::size_t>(Quorum::Two));
   bool has_primary = false;
   Json answer = Json::object();
   std::uint32_t number = 0;
@@ -39,7 +41,7 @@ Answer tell_nodes(Backend* backend) {
     node["role"] = is_active(slot) && !has_primary ? "primary" : "replica";
     node["status"] = is_active(slot) ? "active" : "inactive";
     node["last_heartbeat"] = wall_seconds(*backend) - silent;
-    node["quorum_status"] = is_whole ? "healthy" : "degraded";
+    node["quorum_status"] = has_quorum ? "healthy" : "degraded";
     has_primary = has_primary || is_active(slot);
     answer[node_name(number++)] = std::move(node);
   }

@@ -56,6 +56,16 @@ Reply page_reply(std::string_view name, std::string content) {
   return reply;
 }
 
+std::string list_items_of(const Result<Collection::Page>& page) {
+  if (!page) return "<li>" + escape_html(page.error().message) + "</li>\n";
+  std::string html;
+  for (const Collection::Item& item : page->items)
+    html.append(fmt::format("<li><a href=\"/files/{}\">{}</a></li>\n", item.id, escape_html(item.name)));
+  if (page->next)
+    html.append(fmt::format("<li><a rel=\"next\" href=\"/?after={}\">More files</a></li>\n", *page->next));
+  return html;
+}
+
 }  // namespace
 
 std::string escape_html(std::string_view text) {
@@ -69,15 +79,12 @@ std::string escape_html(std::string_view text) {
   return html;
 }
 
-Answer show_start_page(Backend* backend) {
+Answer show_start_page(const Request* request, Backend* backend) {
+  const std::optional<std::uint64_t> after = query_number(request->query, "after", 0);
+  if (!after) co_return Error{ErrorCode::InvalidArgument, "\"after\" is a number that the page before has given"};
   MENDFS_CO_TRY(std::string page, content_of(kStartPage));
   // The page comes also when servers are away: what is known of them is what one wants to see then.
-  const Result<std::vector<Collection::Item>> items = co_await backend->files.list();
-  std::string files;
-  if (!items) files = "<li>" + escape_html(items.error().message) + "</li>\n";
-  if (items)
-    for (const Collection::Item& item : *items)
-      files.append(fmt::format("<li><a href=\"/files/{}\">{}</a></li>\n", item.id, escape_html(item.name)));
+  const Result<Collection::Page> files = co_await backend->files.list(*after);
   const Result<std::vector<Address>> servers = co_await backend->cluster.dataservers();
   std::string nodes;
   for (std::uint32_t slot = 0; servers && slot < servers->size(); ++slot)
@@ -85,7 +92,7 @@ Answer show_start_page(Backend* backend) {
                              node_name(slot)));
   // The names of files last: what looks like a mark in them is theirs.
   fill_in(page, "{{nodes}}", nodes);
-  fill_in(page, "{{files}}", files);
+  fill_in(page, "{{files}}", list_items_of(files));
   co_return page_reply(kStartPage, std::move(page));
 }
 

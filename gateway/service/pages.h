@@ -1,6 +1,6 @@
 // The pages that people see. Everything in gateway/web/ is compiled into the program and served under /web/.
 //
-// /web/index.html is also the start page. There "{{files}}" becomes the list of the files, with links, and "{{nodes}}"
+// /web/index.html is also the start page. There "{{files}}" becomes a page of the files, with links, and "{{nodes}}"
 // a button for each dataserver, so that the page also works without scripts.
 #pragma once
 
@@ -22,7 +22,7 @@ std::vector<WebFile> web_files();
 /// Text as HTML that shows just that, also within quotes.
 std::string escape_html(std::string_view text);
 
-Answer show_start_page(Backend* backend);
+Answer show_start_page(const Request* request, Backend* backend);
 Answer show_web_file(std::string name);
 
 }  // namespace mendfs::gateway

@@ -1,5 +1,7 @@
 #include "gateway/service/replies.h"
 
+#include "gateway/service/json_text.h"
+
 namespace mendfs::gateway {
 namespace {
 
@@ -64,46 +66,16 @@ std::string text_in(const Json& object, const char* name) {
 }
 
 Json parse_json(const std::string& text) {
-  constexpr int kDepthMax = 200;
-  bool is_too_deep = false;
-  const auto look = [&](int depth, Json::parse_event_t, Json&) {
-    is_too_deep = is_too_deep || depth > kDepthMax;
-    return !is_too_deep;
-  };
-  Json parsed = Json::parse(text, look, false);
-  return is_too_deep ? Json(Json::value_t::discarded) : parsed;
+  return is_json(text) ? Json::parse(text, nullptr, false) : Json(Json::value_t::discarded);
 }
 
-std::string json_of_member(std::string_view object, std::string_view name) {
-  std::string_view label;
-  std::string_view found;
-  std::size_t value = 0;  // where that of `label` begins; 0: its colon is still to come
-  int depth = 0;
-  for (std::size_t at = 0; at < object.size(); ++at) {
-    const char c = object[at];
-    const bool is_end = depth == 1 && (c == ',' || c == '}');
-    if (is_end && value > 0 && Json::parse(label) == name) found = object.substr(value, at - value);
-    if (is_end) value = 0;
-    if (c == ':' && depth == 1) value = at + 1;
-    if (c == '{' || c == '[') ++depth;
-    if (c == '}' || c == ']') --depth;
-    if (c != '"') continue;
-    const std::size_t quote = at;
-    for (++at; object[at] != '"'; ++at)
-      if (object[at] == '\\') ++at;
-    if (depth == 1 && value == 0) label = object.substr(quote, at + 1 - quote);
-  }
-  constexpr const char* kSpace = " \t\r\n";
-  const std::size_t begin = found.find_first_not_of(kSpace);
-  return std::string(found.substr(begin, found.find_last_not_of(kSpace) + 1 - begin));
-}
+std::string write_json(const Json& content) { return content.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 Reply json_reply(const Json& content, unsigned status) {
   Reply reply;
   reply.status = status;
   reply.fields = {{"Content-Type", "application/json"}};
-  // Names are bytes, and JSON is UTF-8: what is not gets U+FFFD.
-  reply.body = content.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  reply.body = write_json(content) + "\n";
   return reply;
 }
 

@@ -3,25 +3,23 @@
 
 #include <nlohmann/json.hpp>
 #include <string>
-#include <string_view>
 
 #include "base/error.h"
 #include "gateway/http/message.h"
 
 namespace mendfs::gateway {
 
+/// Each new member of an object is compared with all others: what grows with the filesystem is a PagedText instead.
 using Json = nlohmann::ordered_json;
 
 /// Of what another program has sent: null, and "", where it is missing or something else.
 Json member_of(const Json& object, const char* name);
 std::string text_in(const Json& object, const char* name);
 
-/// "Discarded" for what is no JSON, or nests deeper than anybody needs: such a value could not be written again.
+/// For a text of some KiB. "Discarded" unless is_json().
 Json parse_json(const std::string& text);
-
-/// The last member of this name as it stands in an object's JSON: numbers keep all their digits. Requires: that is
-/// JSON, and the object has one.
-std::string json_of_member(std::string_view object, std::string_view name);
+/// On one line. Names are bytes, and JSON is UTF-8: what is not gets U+FFFD.
+std::string write_json(const Json& content);
 
 Reply json_reply(const Json& content, unsigned status = 200);
 Reply text_reply(std::string text, unsigned status = 200);

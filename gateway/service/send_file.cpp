@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "gateway/http/date.h"
 #include "gateway/service/replies.h"
 
 namespace mendfs::gateway {
@@ -12,31 +13,42 @@ namespace {
 
 constexpr std::uint32_t kSentPieceSize = KeptPieces::kPieceSize;
 
-std::vector<Field> fields_of(const OpenFile& file, const std::string& file_name) {
-  return {{"Content-Type", "application/octet-stream"},
-          {"Content-Disposition", attachment(file_name)},
-          {"ETag", file.tag},
-          {"Accept-Ranges", "bytes"},
-          {"Cache-Control", "no-cache"}};
+std::vector<Field> fields_of(const OpenFile& file, const std::string& file_name, WallTime now) {
+  std::vector<Field> fields = validator_fields(file.validators, now);
+  fields.push_back({"Content-Type", "application/octet-stream"});
+  fields.push_back({"Content-Disposition", attachment(file_name)});
+  fields.push_back({"Accept-Ranges", "bytes"});
+  return fields;
 }
 
-/// A range of a file that has changed since the client got the rest of it is of no use.
+/// A range of a file that has changed since the client got the rest of it is of no use, and a date is too coarse to
+/// tell. HEAD knows no ranges (RFC 9110, 14.2).
 Wanted wanted_of(const Request& request, const OpenFile& file) {
-  const std::optional<std::string> if_range = request.find("If-Range");
-  if (if_range && *if_range != file.tag) return wanted_range(std::nullopt, file.attributes.size);
+  const bool is_the_same = request.find("If-Range").value_or(file.validators.tag) == file.validators.tag;
+  if (!is_the_same || request.method != "GET") return wanted_range(std::nullopt, file.attributes.size);
   return wanted_range(request.find("Range"), file.attributes.size);
 }
 
 }  // namespace
 
+std::vector<Field> validator_fields(const Validators& validators, WallTime now) {
+  // No date may lie in the future (RFC 9110, 8.8.2.1). Caches must ask each time, however old the file is.
+  return {{"ETag", validators.tag},
+          {"Last-Modified", write_date(std::min(validators.modified, second_of(now)))},
+          {"Cache-Control", "no-cache"}};
+}
+
+Answer send_json(Exchange& exchange, ByteSource& source) {
+  std::vector<Field> fields = json_reply({}).fields;
+  MENDFS_CO_TRY_VOID(co_await exchange.answer(200, std::move(fields), source));
+  co_return Reply{};
+}
+
 Answer send_file(Exchange& exchange, Tree& tree, OpenFile file, std::string file_name) {
   const protocol::Attributes& attributes = file.attributes;
-  std::vector<Field> fields = fields_of(file, file_name);
-  const std::optional<std::string> known = exchange.request().find("If-None-Match");
-  Condition condition;
-  condition.if_match = exchange.request().find("If-Match");
-  MENDFS_CO_TRY_VOID(condition.check(file.tag));
-  if (known && lists(*known, file.tag)) co_return Reply{304, std::move(fields), ""};
+  std::vector<Field> fields = fields_of(file, file_name, tree.loop().wall_now());
+  MENDFS_CO_TRY(const bool is_known, condition_of(exchange.request()).is_known(file.validators));
+  if (is_known) co_return Reply{304, std::move(fields), ""};
 
   const Wanted wanted = wanted_of(exchange.request(), file);
   if (wanted.kind == RangeKind::Unsatisfiable) {

@@ -17,6 +17,7 @@ class Site final : private HttpHandler {
 
  private:
   Task<void> serve(Exchange& exchange) override;
+  Reply reply_to(const Refusal& refusal) const override;
 
   Guard& guard_;
   Routes routes_;

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "env/exceptions.h"
+
 namespace mendfs::gateway {
 namespace {
 
@@ -17,6 +19,7 @@ constexpr Duration kTakeMax = std::chrono::seconds(30);
 /// it may look like one of ours.
 constexpr const char* kNotUnderstood = "INVALID_REQUEST";
 constexpr const char* kTooLate = "TIMEOUT_ERROR";
+constexpr const char* kNotForGuests = "ACCESS_DENIED";
 
 /// After so much silence a request of this size has ended. A busy machine may stop a client in the middle of a send
 /// that does not fit into its kernel's memory.
@@ -51,18 +54,28 @@ Task<Result<bool>> TextPort::receive(ByteStream* stream, std::string* request, T
 }
 
 Task<void> TextPort::on_stream(std::unique_ptr<ByteStream> stream) {
+  try {
+    co_await serve(stream.get());
+  } catch (const std::exception& exception) {
+    log_.error("a connection was ended reason=\"{}\"", error_from_exception(exception).message);
+  }
+}
+
+Task<void> TextPort::serve(ByteStream* stream) {
+  const bool is_guest = stream->is_guest();
   while (true) {
     std::string request;
-    Result<bool> has_more = co_await receive(stream.get(), &request, loop_.now() + kIdleMax);
-    if (has_more.code() == ErrorCode::Interrupted) (void)co_await send_text(stream.get(), kTooLate);
+    Result<bool> has_more = co_await receive(stream, &request, loop_.now() + kIdleMax);
+    if (has_more.code() == ErrorCode::Interrupted) (void)co_await send_text(stream, kTooLate);
     if (!has_more || !*has_more) co_return;
     std::optional<std::string> text;
-    while (has_more && *has_more) {
+    while (!is_guest && has_more && *has_more) {
       text = co_await answer(request, stream->own());
       has_more = false;
-      if (request.size() > kPacketSize) has_more = co_await receive(stream.get(), &request, loop_.now());
+      if (request.size() > kPacketSize) has_more = co_await receive(stream, &request, loop_.now());
     }
-    const Result<void> sent = co_await send_text(stream.get(), text.value_or(kNotUnderstood));
+    std::string said = text.value_or(is_guest ? kNotForGuests : kNotUnderstood);
+    const Result<void> sent = co_await send_text(stream, std::move(said));
     if (!sent || !text) co_return;
   }
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/logger.h"
 #include "env/byte_stream.h"
 #include "env/loop.h"
 #include "env/task.h"
@@ -22,7 +23,7 @@ class TextPort : public ByteHandler {
   /// Of a longer request only this and one more byte arrive.
   static constexpr std::size_t kRequestSizeMax = 8u << 20;
 
-  explicit TextPort(Loop& loop) : loop_(loop) {}
+  TextPort(Loop& loop, Logger& log) : loop_(loop), log_(log) {}
 
  protected:
   /// Nothing: this is no request. The same one comes again if more of it arrives before the client has the answer.
@@ -31,9 +32,11 @@ class TextPort : public ByteHandler {
 
  private:
   Task<void> on_stream(std::unique_ptr<ByteStream> stream) final;
+  Task<void> serve(ByteStream* stream);
   Task<Result<bool>> receive(ByteStream* stream, std::string* request, Time deadline);
 
   Loop& loop_;
+  Logger& log_;
 };
 
 }  // namespace mendfs::gateway

@@ -25,8 +25,8 @@ std::optional<TextRequest> parse_text_request(std::string_view request);
 /// Names the chunk server to talk to: the port of the first dataserver that is there.
 class MasterPort final : public TextPort {
  public:
-  MasterPort(Backend& backend, std::vector<std::uint16_t> chunk_ports)
-      : TextPort(backend.tree.loop()), backend_(backend), chunk_ports_(std::move(chunk_ports)) {}
+  MasterPort(Backend& backend, Logger& log, std::vector<std::uint16_t> chunk_ports)
+      : TextPort(backend.tree.loop(), log), backend_(backend), chunk_ports_(std::move(chunk_ports)) {}
 
  private:
   Task<std::optional<std::string>> answer(std::string request, Address own) override;
@@ -38,7 +38,7 @@ class MasterPort final : public TextPort {
 /// Creates, writes, reads and deletes files of the gateway's folder.
 class ChunkPort final : public TextPort {
  public:
-  explicit ChunkPort(Backend& backend) : TextPort(backend.tree.loop()), backend_(backend) {}
+  ChunkPort(Backend& backend, Logger& log) : TextPort(backend.tree.loop(), log), backend_(backend) {}
 
  private:
   enum class Use { Read, Change };

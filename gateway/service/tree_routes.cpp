@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
-#include <charconv>
 #include <utility>
 
 #include "gateway/service/replies.h"
@@ -38,31 +37,22 @@ Json describe(const protocol::Attributes& attributes) {
           {"etag", tag_of(attributes)}};
 }
 
-Condition condition_of(const Request& request) { return {request.find("If-Match"), request.find("If-None-Match")}; }
-
-/// A number in the query; nothing if it is none.
-std::optional<std::uint64_t> number_of(const Request& request, std::string_view name, std::uint64_t otherwise) {
-  const std::optional<std::string> text = query_value(request.query, name);
-  if (!text) return otherwise;
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), value);
-  if (error != std::errc() || end != text->data() + text->size()) return std::nullopt;
-  return value;
-}
-
-Answer list_folder(const Request* request, Tree* tree, Path path) {
-  const std::optional<std::uint64_t> after = number_of(*request, "after", 0);
-  const std::optional<std::uint64_t> limit = number_of(*request, "limit", kPageDefault);
+Answer list_folder(const Request* request, Tree* tree, Path path, Validators validators) {
+  const std::optional<std::uint64_t> after = query_number(request->query, "after", 0);
+  const std::optional<std::uint64_t> limit = query_number(request->query, "limit", kPageDefault);
   if (!after || !limit || *limit == 0 || *limit > protocol::kDirectoryPageMax)
     co_return Error{ErrorCode::InvalidArgument,
                     "\"limit\" is a number from 1 to 1024, and \"after\" one that was given"};
   MENDFS_CO_TRY(const protocol::ReadDirectoryReply page,
                 co_await tree->list(path, *after, static_cast<std::uint32_t>(*limit)));
+  // A page has the sizes of files, which change while the folder does not: only "*" says that a client has it.
+  const Condition condition = condition_of(*request);
+  MENDFS_CO_TRY_VOID(condition.is_known(validators));
+  if (condition.wants_new()) co_return Reply{304, {}, ""};
+  const std::string address = address_of(path) + "/";
   Json entries = Json::array();
   for (const protocol::Dentry& entry : page.entries) {
-    Path entry_path = path;
-    entry_path.push_back(entry.name);
-    Json described = {{"name", entry.name}, {"url", address_of(entry_path)}};
+    Json described = {{"name", entry.name}, {"url", address + encode_percent(entry.name)}};
     described.update(describe(entry.attributes));
     entries.push_back(std::move(described));
   }
@@ -74,7 +64,8 @@ Answer list_folder(const Request* request, Tree* tree, Path path) {
 
 Answer get(Exchange& exchange, Tree* tree, Path path) {
   MENDFS_CO_TRY(const protocol::Attributes found, co_await tree->find(path));
-  if (S_ISDIR(found.mode)) co_return co_await list_folder(&exchange.request(), tree, std::move(path));
+  if (S_ISDIR(found.mode))
+    co_return co_await list_folder(&exchange.request(), tree, std::move(path), validators_of(found));
   MENDFS_CO_TRY(OpenFile file, co_await tree->open(path));
   co_return co_await send_file(exchange, *tree, std::move(file), path.back());
 }
@@ -100,27 +91,34 @@ Answer remove(const Request* request, Tree* tree, Path path) {
 Answer make_folder(const Request* request, Tree* tree, Path path) {
   if (request->body_size != 0) co_return error_reply(415, "MKCOL takes no body.");
   const std::string address = address_of(path);
-  const Result<protocol::Attributes> made = co_await tree->make_directory(std::move(path));
-  if (made.code() == ErrorCode::Exists) co_return error_reply(405, "The name is taken.");
+  const Result<protocol::Attributes> made = co_await tree->make_directory(std::move(path), condition_of(*request));
+  if (made.code() == ErrorCode::Exists)
+    co_return error_reply(405, "The name is taken.").with("Allow", "GET, HEAD, PUT, DELETE, MOVE");
   if (made.code() == ErrorCode::NotFound) co_return error_reply(409, "What the folder is to be in does not exist.");
   if (!made) co_return made.error();
   co_return json_reply(describe(*made), 201).with("Location", address);
 }
 
-/// A path, or a whole URL: which host it names has been looked at by who sends it.
+/// A path, or a whole URL: Guard has seen to it that this is the host.
 Result<Path> destination_of(const Request& request) {
-  std::string target = request.find("Destination").value_or("");
-  if (const std::size_t scheme = target.find("://"); scheme != std::string::npos)
-    target.erase(0, std::min(target.find('/', scheme + 3), target.size()));
-  if (!target.starts_with(std::string(kTreePrefix) + "/"))
+  const std::string path = split_target(request.find("Destination").value_or("")).path;
+  if (!path.starts_with(std::string(kTreePrefix) + "/"))
     return Error{ErrorCode::InvalidArgument, "the field Destination names the new path, such as /fs/docs/new.txt"};
-  return names_in(std::string_view(target).substr(kTreePrefix.size()));
+  return names_in(std::string_view(path).substr(kTreePrefix.size()));
+}
+
+/// What is not understood replaces nothing.
+Result<Tree::Replace> overwrite_of(const Request& request) {
+  const std::string word = request.find("Overwrite").value_or("T");
+  if (equals_in_any_case(word, "T") || equals_in_any_case(word, "true")) return Tree::Replace::Yes;
+  if (equals_in_any_case(word, "F") || equals_in_any_case(word, "false")) return Tree::Replace::No;
+  return Error{ErrorCode::InvalidArgument, "the field Overwrite is T or F"};
 }
 
 Answer move(const Request* request, Tree* tree, Path path) {
   MENDFS_CO_TRY(Path to, destination_of(*request));
+  MENDFS_CO_TRY(const Tree::Replace replace, overwrite_of(*request));
   const std::string address = address_of(to);
-  const Tree::Replace replace = request->find("Overwrite") == "F" ? Tree::Replace::No : Tree::Replace::Yes;
   const Result<bool> replaced = co_await tree->move(std::move(path), std::move(to), replace, condition_of(*request));
   if (replaced.code() == ErrorCode::Exists) co_return error_reply(412, "The new name is taken.");
   if (!replaced) co_return replaced.error();

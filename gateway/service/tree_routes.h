@@ -6,7 +6,7 @@
 //   MKCOL         makes a folder
 //   MOVE          renames to the path in the field Destination; "Overwrite: F" keeps what is there
 //
-// The last three are those of WebDAV (RFC 4918). If-Match and If-None-Match work with all that change a file.
+// The last three are those of WebDAV (RFC 4918). Conditions (files/condition.h) work with all methods.
 #pragma once
 
 #include "gateway/files/tree.h"

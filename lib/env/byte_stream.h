@@ -13,7 +13,8 @@
 
 namespace mendfs {
 
-/// Destroying it closes the connection. One read and one write at a time.
+/// Destroying it closes the connection. One read and one write at a time. However fast the other side is, they let the
+/// loop do other work in between.
 class ByteStream {
  public:
   virtual ~ByteStream() = default;
@@ -27,6 +28,9 @@ class ByteStream {
   virtual const Address& peer() const = 0;
   /// Where the other side has reached this one.
   virtual const Address& own() const = 0;
+  /// The filesystem has a key, and the other side is no process of this machine whose user may read it. The kernel is
+  /// asked the first time.
+  virtual bool is_guest() = 0;
 };
 
 /// What a server does with each connection.

@@ -111,7 +111,7 @@ class CoordinatorAndNodes(WithGateway):
                       [("file_id", None, b"id-1"), ("file", "a.bin", b"second")]):
             body, headers = form(*parts)
             status, answer = self.gateway.json("POST", "/store", body, headers, port=self.nodes[0])
-            self.assertEqual((status, answer), (200, {"status": "stored", "file": "id-1"}))
+            self.assertEqual((status, answer), (200, {"status": "stored", "file": "a.bin"}))
         self.assertEqual(self.gateway.ask("GET", "/store/id-1", port=self.nodes[1])[2], b"second")
         self.assertEqual(self.gateway.json("GET", "/store/id-2", port=self.nodes[1])[0], 404)
         status, answer = self.gateway.json("POST", "/checkpoint", port=self.nodes[2])
@@ -220,7 +220,11 @@ class QuorumStore(WithGateway):
             self.assertEqual((status, answer["status"]), (200, "success"))
             self.assertIn("Writes wait where they need a copy", answer["message"])
         node = self.gateway.json("GET", "/api/cluster/status")[1]["node2"]
-        self.assertEqual((node["status"], node["quorum_status"]), ("inactive", "degraded"))
+        self.assertEqual((node["status"], node["quorum_status"]), ("inactive", "healthy"))  # two of three are active
+        self.assertEqual(self.gateway.ask("POST", "/api/nodes/node3/kill")[0], 200)
+        self.assertEqual(self.gateway.json("GET", "/api/cluster/status")[1]["node1"]["quorum_status"], "degraded")
+        self.assertEqual(self.gateway.ask("POST", "/api/nodes/node3/start")[0], 200)
+        eventually(lambda: self.system.status()["slots"][2]["state"] == "up", "the third takes part again")
         self.assertEqual(http_status(port, "/health"), 503)
         self.assertEqual(self.gateway.ask("GET", "/fs/file")[2], content)
         status, answer = self.gateway.json("POST", "/api/nodes/node2/start")

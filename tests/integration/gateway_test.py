@@ -2,6 +2,7 @@
 
 import base64
 import crypt
+import json
 import os
 import random
 import re
@@ -287,7 +288,7 @@ class Rules(WithGateway):
                               b"400")):
             head, _, body = self.gateway.say(text).partition(b"\r\n\r\n")
             self.assertEqual(head.split()[1], status)
-            self.assertTrue(body.strip().endswith(b"."), body)
+            self.assertTrue(json.loads(body)["error"].endswith("."), body)
         self.assertEqual(self.gateway.ask("PATCH", "/fs/x")[0], 405)
         self.assertEqual(self.gateway.ask("GET", "/nothing")[0], 404)
 

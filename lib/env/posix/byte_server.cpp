@@ -6,7 +6,6 @@
 
 #include "env/future.h"
 #include "env/posix/acceptor.h"
-#include "env/posix/service_manager.h"
 
 namespace mendfs {
 namespace {
@@ -17,6 +16,8 @@ using TcpSocket = SocketOf<Tcp>;
 
 /// After an accept failed, most often for want of descriptors.
 constexpr auto kByteAcceptPause = std::chrono::milliseconds(100);
+/// For so long a stream may go on without having waited.
+constexpr auto kStreamTurnMax = std::chrono::milliseconds(2);
 
 Error broken(const error_code& error) { return {ErrorCode::Unavailable, "the connection broke: " + error.message()}; }
 
@@ -24,17 +25,20 @@ Error broken(const error_code& error) { return {ErrorCode::Unavailable, "the con
 /// whoever asked for them has let go.
 class PosixByteStream final : public ByteStream {
  public:
-  PosixByteStream(PosixLoop& loop, TcpSocket socket) : loop_(loop), socket_(std::move(socket)) {
+  /// `key`: null if there is none.
+  PosixByteStream(PosixLoop& loop, const Key* key, TcpSocket socket)
+      : loop_(loop), key_(key), socket_(std::move(socket)), turn_begun_(loop.now()) {
     error_code ignored;  // the peer may have gone: the first read tells
     socket_.non_blocking(true, ignored);
     socket_.set_option(Tcp::no_delay(true), ignored);
-    const Tcp::endpoint there = socket_.remote_endpoint(ignored);
-    if (!ignored) peer_ = to_address(there);
-    const Tcp::endpoint here = socket_.local_endpoint(ignored);
-    if (!ignored) own_ = to_address(here);
+    const Socket::endpoint_type there = socket_.remote_endpoint(ignored);
+    if (!ignored) peer_ = to_address(to_tcp(there));
+    const Socket::endpoint_type here = socket_.local_endpoint(ignored);
+    if (!ignored) own_ = to_address(to_tcp(here));
   }
 
   Task<Result<std::size_t>> read(Buffer room, Time deadline) override {
+    if (has_had_its_turn()) co_await next_turn();
     while (true) {
       error_code error;
       const std::size_t size = socket_.read_some(asio::buffer(room.writable().data(), room.size()), error);
@@ -47,6 +51,7 @@ class PosixByteStream final : public ByteStream {
   }
 
   Task<Result<void>> write(Buffer bytes, Duration patience) override {
+    if (has_had_its_turn()) co_await next_turn();
     std::size_t sent = 0;
     while (sent < bytes.size()) {
       error_code error;
@@ -65,8 +70,21 @@ class PosixByteStream final : public ByteStream {
   }
   const Address& peer() const override { return peer_; }
   const Address& own() const override { return own_; }
+  bool is_guest() override {
+    if (key_ == nullptr) return false;
+    if (!is_guest_) {
+      const std::optional<Person> person = person_behind(socket_);
+      is_guest_ = !person || !key_->is_for(*person);
+    }
+    return *is_guest_;
+  }
 
  private:
+  bool has_had_its_turn() const { return loop_.now() - turn_begun_ > kStreamTurnMax; }
+  Task<void> next_turn() {
+    co_await turn_for_long(loop_);
+    turn_begun_ = loop_.now();
+  }
   static bool must_wait(const error_code& error) {
     return error == asio::error::would_block || error == asio::error::try_again;
   }
@@ -75,6 +93,7 @@ class PosixByteStream final : public ByteStream {
     auto pair = make_promise<Unit>(loop_);
     socket_.async_wait(what, [promise = pair.first](const error_code&) mutable { promise.set({}); });
     const std::optional<Unit> ready = co_await pair.second.until(deadline);
+    turn_begun_ = loop_.now();
     if (ready) co_return true;
     error_code ignored;
     socket_.cancel(ignored);
@@ -82,15 +101,19 @@ class PosixByteStream final : public ByteStream {
   }
 
   PosixLoop& loop_;
-  TcpSocket socket_;
+  const Key* key_;
+  Socket socket_;
+  Time turn_begun_;
   Address peer_;
   Address own_;
+  std::optional<bool> is_guest_;
 };
 
 class ByteListener final : public Listener {
  public:
-  ByteListener(PosixLoop& loop, Logger& log, AcceptorOf<Tcp> acceptor, std::size_t count_max, ByteHandler& handler)
-      : loop_(loop), log_(log), acceptor_(std::move(acceptor)), count_max_(count_max), handler_(handler) {
+  ByteListener(PosixLoop& loop, Logger& log, const Key* key, AcceptorOf<Tcp> acceptor, std::size_t count_max,
+               ByteHandler& handler)
+      : loop_(loop), log_(log), key_(key), acceptor_(std::move(acceptor)), count_max_(count_max), handler_(handler) {
     scope_.spawn(accept_all());
   }
   Address address() const override { return to_address(acceptor_.local_endpoint()); }
@@ -118,13 +141,14 @@ class ByteListener final : public Listener {
       if (newcomer.error) {
         co_await sleep_for(loop_, kByteAcceptPause);
       } else if (!is_too_many) {
-        scope_.spawn(handler_.on_stream(std::make_unique<PosixByteStream>(loop_, std::move(newcomer.socket))));
+        scope_.spawn(handler_.on_stream(std::make_unique<PosixByteStream>(loop_, key_, std::move(newcomer.socket))));
       }
     }
   }
 
   PosixLoop& loop_;
   Logger& log_;
+  const Key* key_;
   AcceptorOf<Tcp> acceptor_;
   std::size_t count_max_;
   ByteHandler& handler_;
@@ -142,9 +166,8 @@ Result<std::unique_ptr<Listener>> PosixByteNetwork::listen(const Address& addres
     return open_acceptor<Tcp>(acceptor, endpoint);
   });
   if (error) return listen_failure(error, address);
-  tell_service_manager();
   return std::unique_ptr<Listener>(
-      std::make_unique<ByteListener>(loop_, log_, std::move(acceptor), count_max, handler));
+      std::make_unique<ByteListener>(loop_, log_, key_ ? &*key_ : nullptr, std::move(acceptor), count_max, handler));
 }
 
 }  // namespace mendfs

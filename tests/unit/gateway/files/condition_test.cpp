@@ -22,16 +22,39 @@ TEST_CASE("a tag changes with the content, even within one tick of the clock, an
   CHECK(tag_of(other) != tag);
 }
 
+namespace {
+
+Condition asked(std::vector<Field> fields) {
+  Request request;
+  request.fields = std::move(fields);
+  return condition_of(request);
+}
+
+const Validators kNow{"\"1-3\"", 784111777};
+
+}  // namespace
+
 TEST_CASE("what a request wants a file to be", "[gateway]") {
-  const Condition same{.if_match = "\"1-2\", \"1-3\"", .if_none_match = std::nullopt};
-  CHECK(same.check("\"1-3\"").ok());
-  CHECK(same.check("\"1-4\"").code() == ErrorCode::Stale);
-  CHECK(same.check(std::nullopt).code() == ErrorCode::Stale);
-  const Condition any{.if_match = "*", .if_none_match = std::nullopt};
-  CHECK(any.check("\"1-4\"").ok());
-  CHECK(any.check(std::nullopt).code() == ErrorCode::Stale);
-  const Condition none{.if_match = std::nullopt, .if_none_match = "*"};
-  CHECK(none.wants_new());
-  CHECK(none.check(std::nullopt).ok());
-  CHECK(none.check("\"1-4\"").code() == ErrorCode::Stale);
+  for (const char* tags : {R"("1-2", "1-3")", R"("1-3","1-4")", "*"}) {
+    CHECK(asked({{"If-Match", tags}}).check(kNow).ok());
+    CHECK(asked({{"If-Match", tags}}).check(std::nullopt).code() == ErrorCode::Stale);
+    CHECK(asked({{"If-None-Match", tags}}).check(kNow).code() == ErrorCode::Stale);
+    CHECK(asked({{"If-None-Match", tags}}).check(std::nullopt).ok());
+  }
+  for (const char* tags : {R"("1-4")", R"(W/"1-3")", R"("a, *, b")", R"("x"1-3")", "\"", "W/", ""})
+    CHECK(asked({{"If-Match", tags}}).check(kNow).code() == ErrorCode::Stale);
+  CHECK(*asked({{"If-None-Match", "\"1-2\""}, {"If-None-Match", "W/\"1-3\""}}).is_known(kNow));
+  CHECK(asked({{"If-None-Match", "*"}}).wants_new());
+  CHECK_FALSE(asked({{"If-None-Match", kNow.tag}}).wants_new());
+}
+
+TEST_CASE("a date counts only where no tag is named", "[gateway]") {
+  const std::string then = "Sun, 06 Nov 1994 08:49:37 GMT";
+  const std::string before = "Sun, 06 Nov 1994 08:49:36 GMT";
+  CHECK(asked({{"If-Unmodified-Since", then}}).check(kNow).ok());
+  CHECK(asked({{"If-Unmodified-Since", before}}).check(kNow).code() == ErrorCode::Stale);
+  CHECK(asked({{"If-Unmodified-Since", before}, {"If-Match", kNow.tag}}).check(kNow).ok());
+  CHECK(*asked({{"If-Modified-Since", then}}).is_known(kNow));
+  CHECK_FALSE(*asked({{"If-Modified-Since", before}}).is_known(kNow));
+  CHECK_FALSE(*asked({{"If-Modified-Since", then}, {"If-None-Match", "\"1-2\""}}).is_known(kNow));
 }

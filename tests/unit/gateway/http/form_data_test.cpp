@@ -65,7 +65,6 @@ TEST_CASE("A file name that is not ASCII may come in the way of RFC 8187", "[gat
 TEST_CASE("Only the folders of a path are taken off a file's name", "[gateway]") {
   CHECK(name_of("a/b/c") == "c");
   CHECK(name_of("C:\\\\a\\\\b") == "b");
-  CHECK(name_of("back\\\\slash.txt") == "back\\slash.txt");
   CHECK(name_of("back\\slash.txt") == "back\\slash.txt");
   CHECK(name_of("")->empty());
 }
@@ -95,6 +94,16 @@ TEST_CASE("Names of files as browsers and curl write them", "[gateway]") {
   CHECK(name_of("a\\\"b.txt") == "a\"b.txt");
   CHECK(name_of("a%0Ab;c=d.txt") == "a\nb;c=d.txt");
   CHECK(name_of("../../up") == "up");
+}
+
+TEST_CASE("A backslash is a letter, unless the sender escapes quotes with it", "[gateway]") {
+  for (const char* name : {R"(ends\)", R"(ends\\)", R"(a\\b)", R"(\\a)"}) CHECK(name_of(name) == name);
+  CHECK(name_of(R"(a\"b\\c)") == R"(a"b\c)");
+  CHECK(name_of(R"(a\";b)") == R"(a";b)");
+  CHECK(name_of(R"(ends\")") == R"(ends")");
+  const FormPart turned = parts_of(part(R"(filename="ends\"; name="file")", "x") + "--xyz--").at(0).part;
+  CHECK(turned.name == "file");
+  CHECK(turned.file_name == R"(ends\)");
 }
 
 TEST_CASE("A form that breaks off is an error, not a shorter file", "[gateway]") {

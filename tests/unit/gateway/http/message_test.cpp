@@ -39,11 +39,16 @@ TEST_CASE("Ranges as RFC 9110 has them", "[gateway]") {
 }
 
 TEST_CASE("No value leaves its line in a head", "[gateway]") {
-  const std::string head = write_head(200, {{"X", "a\r\nSet-Cookie: b"}}, 5, true);
-  CHECK(head == "HTTP/1.1 200 OK\r\nX: a  Set-Cookie: b\r\nContent-Length: 5\r\n\r\n");
-  CHECK(write_head(304, {}, std::nullopt, false) == "HTTP/1.1 304 Not Modified\r\nConnection: close\r\n\r\n");
+  CHECK(write_head(200, {{"X", "a\r\nSet-Cookie: b"}}) == "HTTP/1.1 200 OK\r\nX: a  Set-Cookie: b\r\n\r\n");
+  CHECK(attachment("caf\xe9") == "attachment; filename=\"caf_\"");
   CHECK(attachment("plain.txt") == "attachment; filename=\"plain.txt\"");
   CHECK(attachment("a\"b\n\xc3\xa9") == "attachment; filename=\"a_b___\"; filename*=UTF-8''a%22b%0A%C3%A9");
+}
+
+TEST_CASE("A target is a path or a whole URL", "[gateway]") {
+  CHECK(split_target("/a://b?c?d") == Target{std::nullopt, "/a://b", "c?d"});
+  CHECK(split_target("HTTPS://host:1/a") == Target{"host:1", "/a", ""});
+  CHECK(split_target("http://host?a/b") == Target{"host", "/", "a/b"});
 }
 
 TEST_CASE("Values in a query", "[gateway]") {

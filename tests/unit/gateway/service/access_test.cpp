@@ -34,16 +34,34 @@ TEST_CASE("Only pages of the gateway itself may use it", "[gateway]") {
 
 TEST_CASE("Passwords and tokens come in the field Authorization", "[gateway]") {
   CHECK(secret("Basic YW5uOm9wZW46c2VzYW1l") == "open:sesame");
+  CHECK(secret("Basic Og==") == "");
+  CHECK(secret("Basic OmE=") == "a");
   CHECK(secret("bearer  token") == "token");
-  for (const char* field : {"", "Basic", "Basic ", "Basic %%%%", "Basic YW5u", "Digest abc"})
+  for (const char* field :
+       {"", "Basic", "Basic ", "Basic %%%%", "Basic YW5u", "Digest abc", "Basic ====", "Basic O===", "Basic =Og="})
     CHECK_FALSE(secret(field));
 }
 
 TEST_CASE("A hash of a password is told from anything else", "[gateway]") {
-  CHECK(Password::check_hash("$6$salt$NDeAtwn1yXSTKuDgbgbv9l/"
-                             "wX4nJJTyuzRQJWpYpMTZTxdAiiAYgIXE0DdPjxYOwXxTh/JNEgZqNrWDSsSFfI/")
-            .ok());
-  for (const char* text : {"", "password", "$", "$99$salt$hash"}) CHECK_FALSE(Password::check_hash(text).ok());
+  const std::string hash = "$1$salt$qJH7.N4xYta3aEG/dfqo/0";
+  for (const std::string& text : {hash, "\xef\xbb\xbf" + hash + " \r\n", "# old\r\r\t" + hash + "\r"})
+    CHECK(*Password::hash_in(text) == hash);
+  for (const char* text : {"", "password", "$", "$99$salt$hash", "$1$salt$qJH7", "# $1$salt$qJH7.N4xYta3aEG/dfqo/0"})
+    CHECK_FALSE(Password::hash_in(text).ok());
+}
+
+TEST_CASE("A Destination is on this gateway under each of its names", "[gateway]") {
+  const auto is_elsewhere = [](const std::string& destination) {
+    Request request;
+    request.own = {"127.0.0.1", 5000};
+    request.fields = {{"Host", "10.0.0.1:8080"}, {"Destination", destination}};
+    return leads_elsewhere(request, {"files.example"});
+  };
+  for (const char* here : {"/fs/http://a", "http://10.0.0.1:8080/fs/a", "http://localhost:5000/fs/a",
+                           "http://127.0.0.1:5000/fs/a", "https://Files.Example/fs/a"})
+    CHECK_FALSE(is_elsewhere(here));
+  for (const char* other : {"http://other.example:5000/fs/a", "http://localhost/fs/a", "http://10.0.0.2:5000/fs/a"})
+    CHECK(is_elsewhere(other));
 }
 
 }  // namespace mendfs::gateway

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "gateway/service/json_text.h"
 #include "gateway/service/metrics.h"
 #include "gateway/service/pages.h"
 
@@ -10,13 +11,18 @@ namespace mendfs::gateway {
 TEST_CASE("JSON from outside is bounded, and what goes out is UTF-8", "[gateway]") {
   CHECK(parse_json("{\"a\": [1]}") == Json{{"a", {1}}});
   CHECK(parse_json("[1").is_discarded());
+  CHECK(parse_json(std::string("[1]\0x", 5)).is_discarded());
   CHECK(parse_json(std::string(100, '[') + std::string(100, ']')).is_array());
   CHECK(parse_json(std::string(1000000, '[') + std::string(1000000, ']')).is_discarded());
   CHECK(json_reply({{"name", "a\xff"}}).body == "{\"name\":\"a\xef\xbf\xbd\"}\n");
 }
 
 TEST_CASE("A member keeps its own text", "[gateway]") {
-  const auto value = [](const std::string& object) { return json_of_member(object, "value"); };
+  const auto value = [](const std::string& object) {
+    return std::string(json_of_member(object, "value").value_or("none"));
+  };
+  for (const char* other : {"", "{}", R"(["value", 1])", R"("value")", R"({"a": {"value": 1}})", R"({"value": 1)"})
+    CHECK(value(other) == "none");
   CHECK(value("{\"value\": 12345678901234567890123 }") == "12345678901234567890123");
   CHECK(value("{\"a\": {\"value\": 1, \"b\": [2, {}]}, \"value\" : \"x\\\"}, \", \"c\": 3}") == "\"x\\\"}, \"");
   CHECK(value("{\"\\u0076alue\":[1, {\"value\": 2}]}") == "[1, {\"value\": 2}]");

@@ -43,6 +43,7 @@ class FakeClient final : public ByteStream {
   void end() override {}
   const Address& peer() const override { return address_; }
   const Address& own() const override { return address_; }
+  bool is_guest() override { return false; }
 
  private:
   Loop& loop_;
@@ -54,7 +55,7 @@ class FakeClient final : public ByteStream {
 /// Takes 30 ms to keep a request, as a filesystem does, and says how long it was.
 class FakePort final : public TextPort {
  public:
-  explicit FakePort(Loop& loop) : TextPort(loop), loop_(loop) {}
+  FakePort(Loop& loop, Logger& log) : TextPort(loop, log), loop_(loop) {}
   std::vector<std::string> kept;
 
  private:
@@ -75,7 +76,7 @@ struct Talk {
 Talk talk(std::deque<Sent> sent) {
   sim::SimWorld world;
   Loop& loop = world.process("gateway").loop();
-  FakePort port(loop);
+  FakePort port(loop, world.process("gateway").log());
   Talk heard;
   Scope scope;
   scope.spawn(

@@ -1,0 +1,19 @@
+// Dates as HTTP writes them (RFC 9110, 5.6.7), in seconds since 1970. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "env/loop.h"
+
+namespace mendfs::gateway {
+
+/// The second in which this time lies.
+std::int64_t second_of(WallTime time);
+/// "Sun, 06 Nov 1994 08:49:37 GMT".
+std::string write_date(std::int64_t second);
+/// Takes the two older forms too. Nothing: this is no date.
+std::optional<std::int64_t> parse_date(const std::string& text);
+
+}  // namespace mendfs::gateway
