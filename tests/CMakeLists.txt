@@ -94,6 +94,11 @@ foreach(tag drain goes_on leaders locks lost restore visible)
 endforeach()
 mendfs_run(sim_others sim sim ${others})
 
+# A gateway before such a cluster, and connections with any bytes.
+mendfs_library(simgateway sim/gateway DEPENDS mendfs_simcluster mendfs_gateway)
+mendfs_simulation(sim_gateway sim/gateway mendfs_simgateway)
+mendfs_run(sim_gateway sim sim_gateway)
+
 # Fuzz targets need clang and libraries built for it: tests/fuzz/run makes that build beside this one.
 if(MENDFS_FUZZ)
   add_subdirectory(fuzz)

@@ -12,4 +12,7 @@ mendfs_fuzzer(message_fuzz mendfs_protocol)
 mendfs_fuzzer(command_fuzz mendfs_namespace mendfs_simworld)
 mendfs_fuzzer(log_fuzz mendfs_log)
 mendfs_fuzzer(record_fuzz mendfs_store)
-add_custom_target(fuzzers DEPENDS xml_fuzz frame_fuzz message_fuzz command_fuzz log_fuzz record_fuzz)
+
+# Only on request: it needs nearly all libraries, which take many minutes. sim_gateway runs the same in every build.
+mendfs_fuzzer(gateway_fuzz mendfs_simgateway)
+set_target_properties(gateway_fuzz PROPERTIES EXCLUDE_FROM_ALL ON)
