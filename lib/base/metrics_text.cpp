@@ -2,13 +2,15 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
+
 namespace mendfs {
 namespace {
 
-/// Quotes, backslashes and line ends as the format wants them.
+/// UTF-8, with quotes, backslashes and line ends as the format wants them.
 std::string label_value(const std::string& text) {
   std::string value;
-  for (const char c : text) {
+  for (const char c : as_utf8(text)) {
     if (c == '\\' || c == '"') value.push_back('\\');
     value.append(c == '\n' ? "\\n" : std::string(1, c));
   }

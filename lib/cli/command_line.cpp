@@ -8,10 +8,10 @@
 #include <iterator>
 #include <map>
 #include <memory>
-#include <sstream>
 #include <string_view>
 #include <utility>
 
+#include "cli/settings_file.h"
 #include "env/addresses.h"
 
 namespace mendfs::cli {
@@ -43,23 +43,24 @@ T value_or_throw(Result<T> parsed) {
   return std::move(*parsed);
 }
 
-class OtherConfig : public CLI::ConfigTOML {
+/// Reads a file of another kind if `read` knows it, and else a file of settings.
+class ConfigReader : public CLI::ConfigTOML {
  public:
   using Read = std::function<Result<std::optional<CommandLine::Options>>(const std::string& text)>;
-  explicit OtherConfig(Read read) : read_(std::move(read)) {}
+  ConfigReader(const CLI::App& app, Read read) : app_(app), read_(std::move(read)) {}
 
   std::vector<CLI::ConfigItem> from_config(std::istream& input) const override {
     const std::string text{std::istreambuf_iterator<char>(input), {}};
     const Result<std::optional<CommandLine::Options>> options = read_(text);
     if (!options.ok()) throw CLI::ConfigError("the configuration file is wrong: " + options.error().message);
-    std::istringstream again(text);
-    if (!*options) return CLI::ConfigTOML::from_config(again);
+    if (!*options) return read_settings(text, app_);
     std::vector<CLI::ConfigItem> read;
     for (const auto& [name, values] : **options) read.push_back({.parents = {}, .name = name, .inputs = values});
     return read;
   }
 
  private:
+  const CLI::App& app_;
   Read read_;
 };
 
@@ -70,22 +71,23 @@ CommandLine::CommandLine(std::string program, const std::string& description)
   app_.set_version_flag("--version", program_ + " " + MENDFS_VERSION, "Print the version and end");
   app_.set_help_flag("-h,--help", "Print this help and end");
   app_.set_config("--config", "", "Read options from this file: NAME = VALUE, a line each")->type_name("FILE");
+  accept_config([](const std::string&) { return std::optional<Options>(); });
   app_.allow_config_extras(CLI::config_extras_mode::error);  // a misspelt option would be ignored
   app_.add_option_function<std::string>(
           "--log-level", [this](const std::string& name) { log_level_ = kLogLevels.at(name); },
           "How much is logged: debug, info, warn or error (info)")
-      ->check(CLI::IsMember({"debug", "info", "warn", "error"}))
+      ->transform(CLI::IsMember({"debug", "info", "warn", "error"}, CLI::ignore_case))
       ->type_name("LEVEL");
   app_.add_option("--log-file", log_file_, "Log to this file, at most 3 of 8 MiB, instead of standard error")
       ->type_name("FILE");
   app_.add_option_function<std::string>(
           "--key", [this](const std::string& file) { key_file_ = std::filesystem::absolute(file).string(); },
-          "The filesystem's key, the same file on every host (/etc/mendfs/key, if this user can read it)")
+          "The filesystem's key, the same file on every host (/etc/mendfs/key, if it is there)")
       ->type_name("FILE");
 }
 
 void CommandLine::accept_config(std::function<Result<std::optional<Options>>(const std::string& text)> read) {
-  app_.config_formatter(std::make_shared<OtherConfig>(std::move(read)));
+  app_.config_formatter(std::make_shared<ConfigReader>(app_, std::move(read)));
 }
 
 std::optional<int> CommandLine::parse(int argc, const char* const* argv) {
@@ -126,7 +128,7 @@ CLI::Option* add_address_list(CLI::App& app, const std::string& name, std::vecto
   return app
       .add_option_function<std::string>(
           name, [&targets](const std::string& text) { targets = value_or_throw(parse_addresses(text)); }, description)
-      ->type_name("[HOST:]PORT,...");
+      ->type_name(kAddressListType);
 }
 
 int report(const std::string& program, const Error& error) {
@@ -145,7 +147,7 @@ CLI::Option* add_plain(CLI::App& app, std::optional<Address>& target) {
   return app
       .add_option_function<std::string>(
           "--plain", [&target](const std::string& text) { target = value_or_throw(parse_address(text)); },
-          "Here, callers without the key are answered too, but only /health, /metrics and surfstore.*")
+          "Here, callers without the key are answered too, but only /health, /ready, /metrics and surfstore.*")
       ->type_name("[HOST:]PORT");
 }
 

@@ -1,44 +1,42 @@
 #include "metaserver/membership/cluster_file.h"
 
 #include <fmt/format.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <charconv>
 #include <optional>
 
+#include "base/text.h"
 #include "env/network.h"
 
 namespace mendfs::metaserver {
 namespace {
 
-constexpr std::string_view kSpace = " \t\r";
-constexpr std::string_view kCountName = "M";
+constexpr const char* kCountName = "M";
 constexpr std::string_view kMemberName = "metadata";
 
 struct Line {
   std::size_t number = 0;
-  std::string_view name = {};
-  std::string_view value = {};
+  std::string name = {};
+  std::string value = {};
   bool has_colon = false;
+
+  bool is_named(const std::string& wanted) const { return ::strcasecmp(name.c_str(), wanted.c_str()) == 0; }
 };
 
-std::string_view trim(std::string_view text) {
-  const std::size_t begin = text.find_first_not_of(kSpace);
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(kSpace) - begin + 1);
+std::string unquoted(std::string_view value) {
+  const bool is_quoted = value.size() >= 2 && value.front() == value.back() && value.find_first_of("\"'") == 0;
+  return std::string(is_quoted ? value.substr(1, value.size() - 2) : value);
 }
 
-/// Without the blank ones.
 std::vector<Line> lines_of(std::string_view text) {
   std::vector<Line> lines;
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = trim(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.empty()) continue;
+  for (const TextLine& content : content_lines(text)) {
+    const std::string_view line = content.text;
     const std::size_t colon = std::min(line.find(':'), line.size());
-    lines.push_back({number, trim(line.substr(0, colon)), trim(line.substr(std::min(colon + 1, line.size()))),
-                     colon < line.size()});
+    lines.push_back({content.number, std::string(trimmed(line.substr(0, colon))),
+                     unquoted(trimmed(line.substr(std::min(colon + 1, line.size())))), colon < line.size()});
   }
   return lines;
 }
@@ -60,14 +58,14 @@ Error wrong(const Line& line, fmt::format_string<Arguments...> format, Arguments
 
 bool is_cluster_file(std::string_view text) {
   const std::vector<Line> lines = lines_of(text);
-  // A file of options has NAME = VALUE, [SECTION] or # COMMENT.
-  constexpr std::string_view kOfOptions = "=[#;";
+  // A file of options has NAME = VALUE or [SECTION].
+  constexpr std::string_view kOfOptions = "=[";
   return !lines.empty() && lines.front().has_colon && lines.front().name.find_first_of(kOfOptions) == std::string::npos;
 }
 
 Result<std::vector<std::string>> parse_cluster_file(std::string_view text) {
   const std::vector<Line> lines = lines_of(text);
-  if (lines.empty() || lines.front().name != kCountName)
+  if (lines.empty() || !lines.front().is_named(kCountName))
     return Error{ErrorCode::InvalidArgument,
                  "the first line has to say how many metaservers there are, as in \"M: 3\""};
   const std::optional<std::size_t> count = number_of(lines.front().value);
@@ -75,8 +73,8 @@ Result<std::vector<std::string>> parse_cluster_file(std::string_view text) {
   std::vector<std::string> addresses;
   for (auto line = lines.begin() + 1; line != lines.end(); ++line) {
     const std::string expected = fmt::format("{}{}", kMemberName, addresses.size());
-    if (line->name != expected) return wrong(*line, "\"{}\" where {} was expected", line->name, expected);
-    const Result<Address> address = parse_address(std::string(line->value));
+    if (!line->is_named(expected)) return wrong(*line, "\"{}\" where {} was expected", line->name, expected);
+    const Result<Address> address = parse_address(line->value);
     if (!address.ok()) return wrong(*line, "{}", address.error().message);
     std::string normalised = to_string(*address);
     if (std::find(addresses.begin(), addresses.end(), normalised) != addresses.end())

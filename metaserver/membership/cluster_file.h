@@ -1,6 +1,6 @@
 // The configuration file that names the metaservers of a group. Pure.
 //
-//   M: 3
+//   M: 3                  # comments are allowed
 //   metadata0: m0:1111
 //   metadata1: m1:1111
 //   metadata2: m2:1111

@@ -6,6 +6,8 @@
 
 #include <utility>
 
+#include "base/text.h"
+
 namespace mendfs {
 namespace {
 
@@ -50,7 +52,8 @@ SpdlogLogger::SpdlogLogger(LogLevel level, std::shared_ptr<spdlog::logger> out) 
 SpdlogLogger::~SpdlogLogger() = default;
 
 void SpdlogLogger::write(LogLevel level, std::string_view line) {
-  out_->log(to_spdlog(level), spdlog::string_view_t(line.data(), line.size()));
+  const std::string text = as_one_line(line);
+  out_->log(to_spdlog(level), spdlog::string_view_t(text.data(), text.size()));
 }
 
 }  // namespace mendfs

@@ -12,7 +12,8 @@ class logger;
 
 namespace mendfs {
 
-/// Lines with time and level, on standard error or in a file that is bounded (3 of 8 MiB). Any thread.
+/// Lines with time and level, on standard error or in a file that is bounded (3 of 8 MiB). Whatever bytes a
+/// line has, it stays one line of text. Any thread.
 class SpdlogLogger final : public Logger {
  public:
   /// An empty `file` is standard error.

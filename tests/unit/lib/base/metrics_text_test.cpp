@@ -15,6 +15,13 @@ TEST_CASE("Metrics are written as Prometheus reads them", "[metrics]") {
         "# HELP b_total More.\n# TYPE b_total counter\nb_total 3000000000\n");
 }
 
+TEST_CASE("A label is UTF-8, whatever bytes its name has", "[metrics]") {
+  MetricsText text;
+  text.begin("a", "gauge", "A.");
+  text.add(1, {{"mount", "/caf\xE9/caf\xC3\xA9"}});
+  CHECK(text.take().ends_with("a{mount=\"/caf\\\\xE9/caf\xC3\xA9\"} 1\n"));
+}
+
 TEST_CASE("Calls become a histogram, which counts upwards", "[metrics]") {
   CallTable calls;
   calls["read"].add(200us, 512);

@@ -17,6 +17,13 @@ TEST_CASE("a configuration file names the metaservers of a group", "[cluster_fil
   CHECK_FALSE(is_cluster_file(""));
 }
 
+TEST_CASE("it may have comments, a BOM and names in any case", "[cluster_file]") {
+  const std::string text = "\xEF\xBB\xBF# a = b\r\nm: 2 # two\r\n; x\r\nMetadata0: \"m:1\"\r\n// y\r\nmetadata1: m:2#z";
+  CHECK(is_cluster_file(text));
+  CHECK(*parse_cluster_file(text) == std::vector<std::string>{"m:1", "m:2"});
+  CHECK(parse_cluster_file("# one\nM: 1\n# two\nmetadata0: m").error().message.starts_with("line 4: "));
+}
+
 TEST_CASE("what is wrong in it is said with the line", "[cluster_file]") {
   const auto complaint = [](const std::string& text) {
     const auto parsed = parse_cluster_file(text);

@@ -1,0 +1,29 @@
+// Text that people wrote: files as their editors save them, and names that may hold any bytes. Pure; any thread.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace mendfs {
+
+struct TextLine {
+  std::size_t number = 0;  // in the file, from 1 on
+  std::string text;        // not empty; no space around it
+};
+
+/// The lines of a settings file that say something, without their comments. The file is UTF-8 or UTF-16, with or
+/// without a BOM, and has line ends of any system. Outside of quotes, a comment begins at "#", at a ";" that begins a
+/// word, or at a "//" that begins the line or stands alone.
+std::vector<TextLine> content_lines(std::string_view file);
+
+/// Without the spaces and tabs around it.
+std::string_view trimmed(std::string_view text);
+
+/// Valid UTF-8: other bytes are written as \xE9, so different names stay different.
+std::string as_utf8(std::string_view bytes);
+/// The same, and so are line ends and all that a terminal would obey.
+std::string as_one_line(std::string_view bytes);
+
+}  // namespace mendfs
