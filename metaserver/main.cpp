@@ -1,6 +1,7 @@
 #include <unistd.h>
 
 #include "env/posix/place.h"
+#include "env/posix/service_manager.h"
 #include "metaserver/options.h"
 #include "metaserver/service/meta_server.h"
 #include "program/server_program.h"
@@ -31,6 +32,8 @@ int main(int argc, char** argv) {
   server_options.checkpoints_kept = options.checkpoints_kept;
   bool is_to_restore = false;
   server_options.on_restore = [&] { is_to_restore = true; };
+  // Whoever waits for this start may start the dataservers only afterwards.
+  server_options.on_waiting = tell_service_manager;
   const int exit_code = run_server<metaserver::MetaServer>(program, server_options);
   if (is_to_restore) execv("/proc/self/exe", argv);
   return exit_code;

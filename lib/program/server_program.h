@@ -11,6 +11,7 @@
 #include "cli/command_line.h"
 #include "env/future.h"
 #include "env/posix/posix_world.h"
+#include "env/posix/service_manager.h"
 #include "kv/rocks_kv.h"
 
 namespace mendfs {
@@ -30,6 +31,7 @@ Task<void> serve(Server* server, PosixWorld* world, const ServerProgram* program
   Error error;
   const Result<void> started = co_await server->start();
   if (started.ok()) {
+    tell_service_manager();
     const cli::LetsIn lets_in = world->has_key() ? cli::LetsIn::WhoHasTheKey : cli::LetsIn::Everybody;
     if (const auto warning = cli::listening_warning(program->known_as, server->address(), lets_in))
       world->log().warn("{}", *warning);
@@ -52,7 +54,9 @@ Task<void> stop(Server* server, PosixLoop* loop) {
 /// The exit code.
 template <class Server, class Options>
 int run_server(const ServerProgram& program, const Options& options) {
-  auto world = PosixWorld::make(program.world);
+  WorldOptions world_options = program.world;
+  world_options.is_server = true;
+  auto world = PosixWorld::make(world_options);
   if (!world.ok()) return cli::report(program.name, world.error());
   PosixLoop& loop = (*world)->loop();
   RocksKvFactory kv(program.world.directory, loop);

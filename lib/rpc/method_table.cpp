@@ -94,7 +94,7 @@ bool only_reads(const Method& method) {
                                                    ".stat", ".status", ".verify", ".members"};
   const auto is_its_verb = [&method](std::string_view verb) { return method.name.ends_with(verb); };
   return method.rights == Rights::Status || method.name.starts_with("system.") ||
-         std::any_of(kVerbs.begin(), kVerbs.end(), is_its_verb);
+         method.name.starts_with("surfstore.get") || std::any_of(kVerbs.begin(), kVerbs.end(), is_its_verb);
 }
 
 /// An exception in a method that changes something may leave half a change in memory: only a restart is safe then.

@@ -44,6 +44,8 @@ class LeaderService {
   /// Clients may ask. Until then `waits_for` is a part of a sentence.
   bool is_serving() const { return is_serving_; }
   const std::string& waits_for() const { return waits_for_; }
+  /// It has done its own part of the start, and others have to answer.
+  bool waits_for_others() const { return waits_for_ != kOwnWork; }
 
   /// OutcomeUnknown: this metaserver has ceased to lead meanwhile.
   Task<Result<std::string>> answer(rpc::Call call);
@@ -70,7 +72,8 @@ class LeaderService {
   Options options_;
   std::unique_ptr<Parts> parts_;
   bool is_serving_ = false;
-  std::string waits_for_ = "the metadata is being read";
+  static constexpr const char* kOwnWork = "the metadata is being read";
+  std::string waits_for_ = kOwnWork;
   std::list<Question*> questions_;
   Scope scope_;  // last: its coroutines use all of the above
 };

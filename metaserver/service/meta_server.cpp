@@ -15,6 +15,8 @@
 namespace mendfs::metaserver {
 namespace {
 
+constexpr auto kStartLookEvery = std::chrono::milliseconds(100);
+
 HttpReply plain(unsigned status, std::string text) {
   return {.status = status, .content_type = "text/plain; charset=utf-8", .body = std::move(text)};
 }
@@ -30,7 +32,9 @@ struct MetaServer::Parts : ConnectionHandler, GuestHandler {
   Result<void> begin_to_lead();
   bool is_serving() const { return !is_stopping && service && service->is_serving(); }
   std::string not_serving() const;
-  HttpReply health() const;
+  bool works() const;
+  bool is_ready() const;
+  HttpReply tell_state(bool is_good) const;
   Task<HttpReply> tell_metrics();
   Task<HttpReply> on_request(HttpRequest request) override { return on_guest(std::move(request), Rights::All); }
   Task<HttpReply> on_guest(HttpRequest request, Rights rights) override;
@@ -65,8 +69,12 @@ Task<Result<void>> MetaServer::start() {
   parts.listener = std::move(*listener);
   MENDFS_CO_TRY_VOID(co_await parts.open());
   // Others may take over from a member of a larger group at any moment, so there is nothing to wait for.
-  while (parts.member->is_alone() && !parts.is_serving() && !parts.member->failure())
-    (void)co_await parts.member->changed().next();
+  bool has_told = false;
+  while (parts.member->is_alone() && !parts.is_serving() && !parts.member->failure()) {
+    if (parts.works() && !std::exchange(has_told, true)) parts.options.on_waiting();
+    const Future<Unit> changed = parts.member->changed().next();
+    (void)co_await changed.until(parts.env.loop.now() + kStartLookEvery);
+  }
   if (parts.member->failure()) co_return *parts.member->failure();
   co_return Result<void>();
 }
@@ -145,11 +153,22 @@ std::string MetaServer::Parts::not_serving() const {
   return group_methods->who_leads();
 }
 
-HttpReply MetaServer::Parts::health() const {
+/// It serves, or only others keep it from that.
+bool MetaServer::Parts::works() const {
+  if (!is_open || is_stopping) return false;
+  return is_serving() || !member->is_alone() || (service && service->waits_for_others());
+}
+
+/// It serves, or can name the member that leads.
+bool MetaServer::Parts::is_ready() const {
+  if (is_serving()) return true;
+  if (!works() || service || member->replica() == nullptr || member->standing().leader.is_zero()) return false;
+  return member->replica()->status().role == raft::Role::Follower;
+}
+
+HttpReply MetaServer::Parts::tell_state(bool is_good) const {
   if (is_open && member->failure()) return plain(503, "stopped: " + member->failure()->message + "\n");
-  if (is_serving()) return plain(200, service->health());
-  const bool follows = is_open && !is_stopping && !service && !member->standing().leader.is_zero();
-  return plain(follows ? 200 : 503, not_serving() + "\n");
+  return plain(is_good ? 200 : 503, is_serving() ? service->health() : not_serving() + "\n");
 }
 
 Task<HttpReply> MetaServer::Parts::tell_metrics() {
@@ -161,9 +180,11 @@ Task<HttpReply> MetaServer::Parts::tell_metrics() {
 }
 
 Task<HttpReply> MetaServer::Parts::on_guest(HttpRequest request, Rights rights) {
-  if (request.target == "/health") co_return health();
+  if (request.target == "/health") co_return tell_state(works());
+  if (request.target == "/ready") co_return tell_state(is_ready());
   if (request.target == "/metrics") co_return co_await tell_metrics();
-  if (request.target != rpc::kTarget) co_return plain(404, "XML-RPC is at /RPC2, the state at /health and /metrics\n");
+  if (request.target != rpc::kTarget)
+    co_return plain(404, "XML-RPC is at /RPC2, the state at /health, /ready and /metrics\n");
   if (request.method != "POST") co_return plain(405, "XML-RPC takes POST\n");
   if (!is_open) co_return plain(503, not_serving() + "\n");
   HttpReply reply;

@@ -42,6 +42,8 @@ struct MetaServerOptions {
   std::size_t checkpoints_kept = 24;
   /// Called before failed() ends because a checkpoint is to be restored: start another one then.
   std::function<void()> on_restore = [] {};
+  /// Called when start() has read all metadata, but goes on to wait for dataservers.
+  std::function<void()> on_waiting = [] {};
   /// Of a new filesystem. Without `write_min`, a write waits for all copies.
   std::uint32_t block_size = kBlockSizeDefault;
   std::uint32_t copy_count = kCopyCountDefault;
@@ -61,7 +63,7 @@ class MetaServer {
   MetaServer& operator=(const MetaServer&) = delete;
 
   /// Listens (Busy: the port is taken), recovers, and takes its place in its group. If it is alone in it, this ends
-  /// when it serves. /health answers 503 meanwhile.
+  /// when it serves. /health answers 503 until its own work is done, /ready until it serves or follows a leader.
   Task<Result<void>> start();
   Address address() const;
   /// Waits until it cannot go on (the disk failed, the store is damaged): why. Answers nothing but errors from then on.

@@ -97,6 +97,24 @@ bool is_broken(const error_code& error) {
          error == http::error::end_of_stream || error == http::error::partial_message;
 }
 
+/// Root and a server's own user always have all rights.
+bool may_be_guest(const Socket& local) {
+  if (::geteuid() == 0) return false;
+  const std::optional<Person> server = person_behind(local);
+  return !server || server->user != ::geteuid();
+}
+
+/// Whether the server gives all rights to this process without a look at its key.
+Task<bool> has_all_rights(HttpConnection* connection, Address server, Time deadline) {
+  const std::string request = fmt::format("HEAD /health HTTP/1.1\r\nHost: {}\r\n\r\n", to_string(server));
+  const HttpConnection::Sent sent = co_await connection->send(&request, deadline);
+  if (sent.error) co_return false;
+  HttpReplyParser parser;
+  parser.skip(true);
+  const error_code error = co_await connection->receive(&parser, deadline);
+  co_return !error && parser.get().count(kGuestField) == 0;
+}
+
 }  // namespace
 
 HttpClient::HttpClient(PosixLoop& loop, Logger& log, std::shared_ptr<TlsContext> tls)
@@ -150,7 +168,6 @@ Task<HttpClient::Exchanged> HttpClient::exchange(OwnedConnection connection, con
     co_return Exchanged{any_sent ? outcome_unknown(server, reason) : unavailable(server, reason), any_sent};
   }
   HttpReplyParser parser;
-  parser.header_limit(kHttpHeaderSizeMax);
   parser.body_limit(kHttpBodySizeMax);
   const error_code error = co_await connection->receive(&parser, deadline);
   if (error == asio::error::timed_out) co_return Exchanged{outcome_unknown(server, "the time is up")};
@@ -176,7 +193,6 @@ Task<Result<std::shared_ptr<FrameStream>>> HttpClient::connect(Address server, T
   const HttpConnection::Sent sent = co_await connection->send(&request, deadline);
   if (sent.error) co_return unavailable(server, sent.error.message());
   HttpReplyParser parser;
-  parser.header_limit(kHttpHeaderSizeMax);
   const error_code error = co_await connection->receive(&parser, deadline);
   if (error == asio::error::timed_out) co_return unavailable(server, "the time is up");
   if (error) co_return unavailable(server, error.message());
@@ -190,8 +206,13 @@ Task<Result<std::shared_ptr<FrameStream>>> HttpClient::connect(Address server, T
 
 Task<Result<OwnedConnection>> HttpClient::open(Address server, Time deadline) {
   MENDFS_CO_TRY(const std::vector<Tcp::endpoint> endpoints, co_await resolve(server, deadline));
-  if (std::optional<Socket> local = connect_locally(endpoints))
-    co_return OwnedConnection(start_connection(loop_, Wire(std::move(*local))));
+  if (std::optional<Socket> local = connect_locally(endpoints)) {
+    OwnedConnection connection(start_connection(loop_, Wire(std::move(*local))));
+    if (!tls_ || !may_be_guest(connection->socket())) co_return connection;
+    // A user with a copy of the key may not be able to read the server's file, and has to show the copy by TLS.
+    const bool is_enough = co_await has_all_rights(connection.operator->(), server, deadline);
+    if (is_enough) co_return connection;
+  }
   struct Connecting {
     Connecting(asio::io_context& context, std::vector<Tcp::endpoint> all)
         : socket(context.get_executor()), endpoints(std::move(all)) {}

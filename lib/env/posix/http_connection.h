@@ -2,6 +2,7 @@
 // what arrives costs one system call, and that the other side has left is known without asking. Loop thread only.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <boost/asio/error.hpp>
 #include <boost/beast/http/parser.hpp>
@@ -13,6 +14,7 @@
 #include <utility>
 
 #include "env/future.h"
+#include "env/posix/http_format.h"
 #include "env/posix/posix_loop.h"
 #include "env/posix/wire.h"
 
@@ -40,6 +42,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   /// Sends all of `text`. timed_out when the deadline came first.
   Task<Sent> send(const std::string* text, std::optional<Time> deadline);
   /// Feeds what arrives to one of the two parsers until its message is whole. What comes after that stays.
+  /// header_limit: the head, the head of a chunk or a trailer has more than kHttpHeaderSizeMax.
   template <class Parser>
   Task<error_code> receive(Parser* parser, std::optional<Time> deadline);
 
@@ -56,6 +59,9 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   Task<Released> release();
 
  private:
+  /// What has arrived. `head_size`: how much of the head the parser has taken so far.
+  template <class Parser>
+  error_code feed(Parser& parser, std::size_t& head_size);
   Sent write_now(std::string_view text);
   void write_later(std::string_view rest, std::size_t sent, Promise<Sent> promise);
   void read_more();
@@ -98,23 +104,38 @@ class OwnedConnection {
   std::shared_ptr<HttpConnection> connection_;
 };
 
+/// Beast applies its limit to each piece that it is given, not to their sum.
+template <class Parser>
+boost::system::error_code HttpConnection::feed(Parser& parser, std::size_t& head_size) {
+  namespace http = boost::beast::http;
+  while (!received_.empty() && !parser.is_done()) {
+    const bool is_in_head = !parser.is_header_done();
+    const std::size_t room = kHttpHeaderSizeMax - (is_in_head ? head_size : 0);
+    const std::size_t offered = std::min(room, received_.size());
+    error_code error;
+    parser.eager(!is_in_head);
+    const std::size_t taken = parser.put(boost::asio::buffer(received_.data(), offered), error);
+    received_.erase(0, taken);
+    if (is_in_head) head_size += taken;
+    if (error && error != http::error::need_more) return error;
+    if (offered == room && (taken == 0 || !parser.is_header_done())) return http::error::header_limit;
+    if (taken == 0) break;
+  }
+  return {};
+}
+
 template <class Parser>
 Task<boost::system::error_code> HttpConnection::receive(Parser* parser, std::optional<Time> deadline) {
   namespace http = boost::beast::http;
   const std::shared_ptr<HttpConnection> self = shared_from_this();  // its caller may close it and let it go
   const Time since = loop_.now();
-  parser->eager(true);
+  parser->header_limit(kHttpHeaderSizeMax);
+  std::size_t head_size = 0;
   while (true) {
-    error_code error;
-    if (!received_.empty()) {
-      const std::size_t taken = parser->put(boost::asio::buffer(received_), error);
-      received_.erase(0, taken);
-      read_more();  // it may have been held back
-    }
-    if (parser->is_done()) co_return error_code();
-    if (error && error != http::error::need_more) co_return error;
+    error_code error = feed(*parser, head_size);
+    read_more();  // it may have been held back
+    if (error || parser->is_done()) co_return error;
     if (error_ == boost::asio::error::eof && parser->got_some()) {
-      error = {};
       parser->put_eof(error);
       co_return error;
     }

@@ -16,5 +16,7 @@ constexpr const char* kUpgradeTarget = "/frames";
 /// In an Upgrade: SharedMemory::offer(). In its answer: that it was opened.
 constexpr const char* kMemoryField = "Mendfs-Memory";
 constexpr const char* kMemoryTaken = "taken";
+/// In each answer to a caller who does not have all rights.
+constexpr const char* kGuestField = "Mendfs-Guest";
 
 }  // namespace mendfs

@@ -2,8 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <array>
 #include <boost/beast/http.hpp>
 #include <chrono>
+#include <ctime>
 #include <optional>
 #include <utility>
 
@@ -39,37 +42,80 @@ bool wants_frames(const Request& request) {
          beast::iequals(request[http::field::upgrade], kUpgradeProtocol);
 }
 
+/// Why a request that Beast has read may not be answered (RFC 9112, 3.2 and 6.3).
+std::optional<std::string> flaw_of(const Request& request) {
+  const std::size_t host_count = request.count(http::field::host);
+  if (host_count > 1 || (host_count == 0 && request.version() >= 11)) return "a request has one Host field\n";
+  const bool is_encoded = request.count(http::field::transfer_encoding) > 0;
+  if (is_encoded && !beast::iequals(request[http::field::transfer_encoding], "chunked"))
+    return "the only Transfer-Encoding is chunked\n";
+  return std::nullopt;
+}
+
+/// "/metrics" of "/metrics?x=1" and of "http://host/metrics".
+std::string path_of_target(std::string_view target) {
+  constexpr std::string_view kScheme = "http://";
+  target = target.substr(0, target.find('?'));
+  if (target.starts_with(kScheme)) target.remove_prefix(std::min(target.find('/', kScheme.size()), target.size()));
+  return std::string(target);
+}
+
+/// What the request decides of its reply.
+struct ReplyForm {
+  bool keeps_alive = false;
+  bool is_head_only = false;
+  bool is_for_http_1_0 = false;
+  bool is_for_guest = false;
+};
+
+ReplyForm reply_form_of(const Request& request, Rights rights) {
+  const bool is_1_0 = request.version() < 11;
+  // HTTP/1.0 knows no chunks: its end of the message may not be ours (RFC 9112, 6.1).
+  return {.keeps_alive = request.keep_alive() && !(is_1_0 && request.chunked()),
+          .is_head_only = request.method() == http::verb::head,
+          .is_for_http_1_0 = is_1_0,
+          .is_for_guest = rights != Rights::All};
+}
+
+/// The names are English, as no program of ours sets a locale.
+std::string http_date(WallTime now) {
+  const std::time_t seconds = now / 1'000'000'000;
+  std::tm parts{};
+  ::gmtime_r(&seconds, &parts);
+  std::array<char, 64> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%a, %d %b %Y %H:%M:%S GMT", &parts)};
+}
+
 /// Room for it, nearly always.
-constexpr std::size_t kReplyHeadSize = 128;
+constexpr std::size_t kReplyHeadSize = 192;
 
-enum class ReplyForm { Whole, HeadOnly };
-
-std::string write_reply(const HttpReply& reply, bool keep_alive, ReplyForm form) {
-  const auto reason = http::obsolete_reason(static_cast<http::status>(reply.status));
+std::string write_reply(const HttpReply& reply, const ReplyForm& form, WallTime now) {
+  const auto status = static_cast<http::status>(reply.status);
+  const auto reason = http::obsolete_reason(status);
   std::string text;
   text.reserve(kReplyHeadSize + reply.body.size());
   text.append("HTTP/1.1 ").append(std::to_string(reply.status)).append(" ").append(reason.data(), reason.size());
+  text.append("\r\nDate: ").append(http_date(now));
   text.append("\r\nContent-Type: ").append(reply.content_type);
   text.append("\r\nContent-Length: ").append(std::to_string(reply.body.size())).append("\r\n");
-  if (!keep_alive) text.append("Connection: close\r\n");
+  if (status == http::status::method_not_allowed) text.append("Allow: POST\r\n");  // only XML-RPC refuses methods
+  if (form.is_for_guest) text.append(kGuestField).append(": yes\r\n");
+  if (!form.keeps_alive) text.append("Connection: close\r\n");
+  if (form.keeps_alive && form.is_for_http_1_0) text.append("Connection: keep-alive\r\n");
   text.append("\r\n");
-  if (form == ReplyForm::Whole) text.append(reply.body);
+  if (!form.is_head_only) text.append(reply.body);
   return text;
-}
-
-std::string write_refusal(const error_code& error) {
-  http::status status = http::status::bad_request;
-  if (error == http::error::body_limit) status = http::status::payload_too_large;
-  if (error == http::error::header_limit) status = http::status::request_header_fields_too_large;
-  HttpReply reply;
-  reply.status = static_cast<unsigned>(status);
-  reply.content_type = "text/plain";
-  reply.body = error.message() + "\n";
-  return write_reply(reply, false, ReplyForm::Whole);
 }
 
 HttpReply make_plain_reply(http::status status, std::string body) {
   return {.status = static_cast<unsigned>(status), .content_type = "text/plain", .body = std::move(body)};
+}
+
+HttpReply refusal_of(const error_code& error) {
+  http::status status = http::status::bad_request;
+  if (error == http::error::body_limit) status = http::status::payload_too_large;
+  if (error == http::error::header_limit) status = http::status::request_header_fields_too_large;
+  return make_plain_reply(status, error.message() + "\n");
 }
 
 std::string write_switch(bool is_memory_taken) {
@@ -128,6 +174,8 @@ class HttpListener final : public Listener {
   Task<void> accept_all(AcceptorOf<Protocol>* acceptor);
   Task<void> serve(Socket socket);
   Task<bool> serve_request(HttpConnection* connection, Rights rights);
+  /// Whether the connection goes on to another request.
+  Task<bool> send_reply(HttpConnection* connection, HttpReply reply, ReplyForm form);
   Task<HttpReply> ask_handler(HttpRequest request, Rights rights);
   Task<void> serve_frames(HttpConnection* connection, std::string memory_offer);
 
@@ -193,33 +241,38 @@ Task<HttpReply> HttpListener::ask_handler(HttpRequest request, Rights rights) {
 /// Whether the connection goes on to another request.
 Task<bool> HttpListener::serve_request(HttpConnection* connection, Rights rights) {
   HttpRequestParser parser;
-  parser.header_limit(kHttpHeaderSizeMax);
   parser.body_limit(rights == Rights::All ? kHttpBodySizeMax : kGuestBodySizeMax);
   const error_code error = co_await connection->receive(&parser, std::nullopt);
   if (error) {
     const bool is_gone = error == http::error::end_of_stream || error.category() == asio::error::get_system_category();
     if (is_gone) co_return false;
     log_.debug("closing a connection peer={} reason={}", peer_name(connection->socket()), error.message());
-    const std::string refusal = write_refusal(error);
-    (void)co_await connection->send(&refusal, std::nullopt);
-    co_return false;
+    const ReplyForm closing;
+    co_return co_await send_reply(connection, refusal_of(error), closing);
   }
   Request request = parser.release();
+  ReplyForm form = reply_form_of(request, rights);
+  if (const std::optional<std::string> flaw = flaw_of(request)) {
+    form.keeps_alive = false;
+    co_return co_await send_reply(connection, make_plain_reply(http::status::bad_request, *flaw), form);
+  }
   if (wants_frames(request) && rights == Rights::All) {
     co_await serve_frames(connection, std::string(request[kMemoryField]));
     co_return false;
   }
 
-  const bool keep_alive = request.keep_alive();
-  const ReplyForm form = request.method() == http::verb::head ? ReplyForm::HeadOnly : ReplyForm::Whole;
   HttpRequest asked;
   asked.method = std::string(request.method_string());
-  asked.target = std::string(request.target());
+  asked.target = path_of_target({request.target().data(), request.target().size()});
   asked.body = std::move(request.body());
-  const HttpReply answer = co_await ask_handler(std::move(asked), rights);
-  const std::string text = write_reply(answer, keep_alive, form);
+  HttpReply answer = co_await ask_handler(std::move(asked), rights);
+  co_return co_await send_reply(connection, std::move(answer), form);
+}
+
+Task<bool> HttpListener::send_reply(HttpConnection* connection, HttpReply reply, ReplyForm form) {
+  const std::string text = write_reply(reply, form, loop_.wall_now());
   const HttpConnection::Sent sent = co_await connection->send(&text, std::nullopt);
-  co_return !sent.error && keep_alive;
+  co_return !sent.error && form.keeps_alive;
 }
 
 Task<void> HttpListener::serve_frames(HttpConnection* connection, std::string memory_offer) {

@@ -1,15 +1,19 @@
 #include "env/posix/key.h"
 
 #include <fmt/core.h>
+#include <grp.h>
+#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
+#include <climits>
 #include <cstring>
 #include <fstream>
 
+#include "base/text.h"
 #include "block/checksum.h"
 
 namespace mendfs {
@@ -17,6 +21,9 @@ namespace {
 
 constexpr std::size_t kNameSize = 8;
 constexpr std::size_t kLineCountMax = 16;
+constexpr std::size_t kKeyFileSizeMax = 64u << 10;
+/// A new key would shut this host out, and may take the place of the only copy.
+constexpr const char* kCopyAdvice = "copy the file from a host that has the filesystem's key";
 
 /// Nothing if it is no line of a key.
 std::optional<std::string> decode(std::string_view line) {
@@ -73,8 +80,8 @@ std::string in_kernel_table(const Tcp::endpoint& endpoint) {
   return text + fmt::format(":{:04X}", endpoint.port());
 }
 
-/// Whose socket is connected from `peer` to `own`.
-std::optional<uid_t> user_at(const Tcp::endpoint& peer, const Tcp::endpoint& own) {
+/// Whose socket is connected from `peer` to `own`, among those of their family.
+std::optional<uid_t> user_in_table(const Tcp::endpoint& peer, const Tcp::endpoint& own) {
   const std::string established = fmt::format(" {} {} 01 ", in_kernel_table(peer), in_kernel_table(own));
   std::ifstream table(peer.address().is_v4() ? "/proc/net/tcp" : "/proc/net/tcp6");
   for (std::string line; std::getline(table, line);) {
@@ -86,6 +93,32 @@ std::optional<uid_t> user_at(const Tcp::endpoint& peer, const Tcp::endpoint& own
   return std::nullopt;
 }
 
+Tcp::endpoint as_mapped(const Tcp::endpoint& v4) {
+  return {boost::asio::ip::make_address_v6(boost::asio::ip::v4_mapped, v4.address().to_v4()), v4.port()};
+}
+
+/// A socket of IPv6 can call an address of IPv4, as Java's do.
+std::optional<uid_t> user_at(const Tcp::endpoint& peer, const Tcp::endpoint& own) {
+  const std::optional<uid_t> user = user_in_table(peer, own);
+  if (user || !peer.address().is_v4() || !own.address().is_v4()) return user;
+  return user_in_table(as_mapped(peer), as_mapped(own));
+}
+
+/// Those that the user gets at a login.
+std::vector<gid_t> groups_of(uid_t user) {
+  passwd entry{};
+  passwd* found = nullptr;
+  std::vector<char> strings(16u << 10);
+  if (::getpwuid_r(user, &entry, strings.data(), strings.size(), &found) != 0 || found == nullptr) return {};
+  std::vector<gid_t> groups(NGROUPS_MAX);
+  int count = static_cast<int>(groups.size());
+  if (::getgrouplist(entry.pw_name, entry.pw_gid, groups.data(), &count) < 0) return {};
+  return {groups.begin(), groups.begin() + count};
+}
+
+/// Root and the user of this process, who has the key in any case.
+bool is_privileged(uid_t user) { return user == 0 || user == ::geteuid(); }
+
 }  // namespace
 
 Result<Key> Key::read(const std::string& file) {
@@ -95,17 +128,22 @@ Result<Key> Key::read(const std::string& file) {
     return wrong(fmt::format("the key {} cannot be read: {}", file, std::strerror(errno)));
   if (S_ISREG(status.st_mode) && (status.st_mode & (S_IROTH | S_IWOTH)) != 0)
     return wrong(fmt::format("everybody can read or change the key {0}: chmod o= {0}", file));
+  std::string content(kKeyFileSizeMax, '\0');
+  stream.read(content.data(), static_cast<std::streamsize>(content.size()));
+  if (stream.bad()) return wrong(fmt::format("the key {} cannot be read: {}", file, std::strerror(errno)));
+  content.resize(static_cast<std::size_t>(stream.gcount()));
   Key key;
-  key.owner_ = status.st_uid;
-  key.group_ = status.st_gid;
-  key.mode_ = status.st_mode;
-  for (std::string line; key.secrets_.size() < kLineCountMax && std::getline(stream, line);) {
-    if (line.empty() || line.front() == '#') continue;
-    const std::optional<std::string> bytes = decode(line);
-    if (!bytes) return wrong(fmt::format("{0} is no key: mend key new > {0} makes one", file));
+  key.readers_ = Readers::of(file);
+  for (const TextLine& line : content_lines(content)) {
+    if (key.secrets_.size() == kLineCountMax) break;
+    const std::optional<std::string> bytes = decode(line.text);
+    if (!bytes)
+      return wrong(fmt::format("line {} of {} is no key, which has {} hexadecimal digits: mend the line, or {}",
+                               line.number, file, 2 * kSecretSize, kCopyAdvice));
     key.secrets_.push_back({name_of(*bytes), *bytes});
   }
-  if (key.secrets_.empty()) return wrong(fmt::format("{0} has no key: mend key new > {0} makes one", file));
+  if (key.secrets_.empty())
+    return wrong(fmt::format("{} has no key: {}. For the first key, see mend key new --help", file, kCopyAdvice));
   return key;
 }
 
@@ -115,17 +153,21 @@ Result<std::optional<Key>> Key::find(const std::string& file) {
   return std::optional<Key>(std::move(key));
 }
 
+Result<std::optional<Key>> Key::find_for_server(const std::string& file) {
+  struct stat status {};
+  // Behind a closed folder or a broken link, a key was meant to be.
+  const bool is_absent = ::lstat(kKeyFile, &status) != 0 && (errno == ENOENT || errno == ENOTDIR);
+  if (!file.empty() || is_absent || ::access(kKeyFile, R_OK) == 0) return find(file);
+  return wrong(fmt::format("the key {} cannot be read: {}. Let this user read it, or name another one with --key",
+                           kKeyFile, std::strerror(errno)));
+}
+
 const Key::Secret* Key::secret_of(std::string_view name) const {
   const auto found = std::find_if(secrets_.begin(), secrets_.end(), [&](const Secret& s) { return s.name == name; });
   return found == secrets_.end() ? nullptr : &*found;
 }
 
-bool Key::is_for(const Person& person) const {
-  if (person.user == 0 || person.user == ::geteuid()) return true;
-  if (person.user == owner_) return (mode_ & S_IRUSR) != 0;
-  const bool is_in_group = std::find(person.groups.begin(), person.groups.end(), group_) != person.groups.end();
-  return is_in_group && (mode_ & S_IRGRP) != 0;
-}
+bool Key::is_for(const Person& person) const { return is_privileged(person.user) || readers_.include(person); }
 
 std::optional<Person> person_behind(const Socket& socket) {
   if (is_local(socket)) return person_at(const_cast<Socket&>(socket).native_handle());
@@ -140,7 +182,7 @@ std::optional<Person> person_behind(const Socket& socket) {
   // proves the first.
   const std::optional<uid_t> user = user_at(peer, own);
   if (!user || user_at(peer, own) != user) return std::nullopt;
-  return Person{*user, {}};
+  return Person{*user, is_privileged(*user) ? std::vector<gid_t>() : groups_of(*user)};
 }
 
 }  // namespace mendfs

@@ -3,26 +3,19 @@
 // file says whether that user could read it.
 #pragma once
 
-#include <sys/types.h>
-
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/error.h"
+#include "env/posix/readers.h"
 #include "env/posix/socket.h"
 
 namespace mendfs {
 
-/// What programs use if no other file is named, when it exists and they can read it.
+/// What programs use if no other file is named.
 constexpr const char* kKeyFile = "/etc/mendfs/key";
-
-/// Whose process it is.
-struct Person {
-  uid_t user = 0;
-  std::vector<gid_t> groups;
-};
 
 class Key {
  public:
@@ -36,21 +29,22 @@ class Key {
   static Result<Key> read(const std::string& file);
   /// That of kKeyFile, if `file` is empty; nothing when it is not there, or not for this user.
   static Result<std::optional<Key>> find(const std::string& file);
+  /// The same, but a key that is not for this user is an error: without one, a server would let everybody in.
+  static Result<std::optional<Key>> find_for_server(const std::string& file);
 
   /// Each line of the file has one: all are accepted, and the first is used to connect.
   const std::vector<Secret>& secrets() const { return secrets_; }
   const Secret* secret_of(std::string_view name) const;
-  /// Root, the user of this process, and whoever the file's mode allows to read it.
+  /// Root, the user of this process, and whoever could read the file when this process did.
   bool is_for(const Person& person) const;
 
  private:
   std::vector<Secret> secrets_;
-  uid_t owner_ = 0;
-  gid_t group_ = 0;
-  mode_t mode_ = 0;
+  Readers readers_;
 };
 
-/// Who is at the other end of a connection within this machine. Nothing if it comes from elsewhere, or has ended.
+/// Who is at the other end of a connection within this machine. Nothing if it comes from elsewhere, or has ended. Over
+/// TCP the kernel tells only the user, who then has the groups of the user database.
 std::optional<Person> person_behind(const Socket& socket);
 
 }  // namespace mendfs

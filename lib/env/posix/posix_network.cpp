@@ -4,7 +4,6 @@
 
 #include "env/posix/http_client.h"
 #include "env/posix/http_server.h"
-#include "env/posix/service_manager.h"
 
 namespace mendfs {
 
@@ -17,9 +16,7 @@ PosixNetwork::PosixNetwork(PosixLoop& loop, Logger& log, Access access)
 PosixNetwork::~PosixNetwork() = default;
 
 Result<std::unique_ptr<Listener>> PosixNetwork::listen(const Address& address, ConnectionHandler& handler) {
-  MENDFS_TRY(std::unique_ptr<Listener> listener, listen_http(loop_, log_, address, access_, handler));
-  tell_service_manager();
-  return listener;
+  return listen_http(loop_, log_, address, access_, handler);
 }
 
 Task<Result<std::string>> PosixNetwork::post(Address server, std::string target, std::string body, Time deadline) {

@@ -27,7 +27,8 @@ Result<std::unique_ptr<PosixWorld>> PosixWorld::make(const WorldOptions& options
   world->random_ = std::make_unique<PosixRandom>();
   Access access;
   access.open_address = options.open_address;
-  MENDFS_TRY(std::optional<Key> key, Key::find(options.key_file));
+  MENDFS_TRY(std::optional<Key> key,
+             options.is_server ? Key::find_for_server(options.key_file) : Key::find(options.key_file));
   world->has_key_ = key.has_value();
   if (key) access.tls = std::make_shared<TlsContext>(std::move(*key));
   world->network_ = std::make_unique<PosixNetwork>(*world->loop_, *world->log_, std::move(access));

@@ -18,6 +18,7 @@ struct WorldOptions {
   std::string log_file;                  // empty: standard error
   Duration look_for = Duration::zero();  // before sleeping: PosixLoop
   std::string key_file;                  // empty: kKeyFile, if it is there and this user may read it
+  bool is_server = false;                // it does not start if kKeyFile is there and it may not
   std::optional<Address> open_address;   // Access::open_address
   std::string directory;  // where `disk` keeps its files, made if missing; empty: the program keeps nothing
 };

@@ -3,7 +3,7 @@
 
 namespace mendfs {
 
-/// This process listens. Whoever started it goes on, if it waits; again it means nothing. Any thread.
+/// This process has started well. Whoever started it goes on, if it waits; again it means nothing. Any thread.
 void tell_service_manager();
 
 }  // namespace mendfs

@@ -117,8 +117,12 @@ std::string explain_failure() {
     case 0:
       return "the connection ended while the keys were compared";
     default:
-      return std::string("the keys could not be compared: ") + ERR_reason_error_string(ERR_peek_error());
+      break;
   }
+  // The other side chooses the number of an alert, so OpenSSL may have no name for the reason.
+  std::array<char, 256> reason{};
+  ERR_error_string_n(ERR_peek_error(), reason.data(), reason.size());
+  return std::string("the keys could not be compared: ") + reason.data();
 }
 
 }  // namespace

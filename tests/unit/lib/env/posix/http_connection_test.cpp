@@ -119,13 +119,13 @@ TEST_CASE_METHOD(ConnectionFixture, "a wait beyond the limit closes the connecti
 }
 
 TEST_CASE_METHOD(ConnectionFixture, "who never ends a message is given up, however much or little comes", "[posix]") {
-  connection->limit_waits(30ms);
   Parser parser;
   SECTION("more than is kept unparsed") {
     say("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1;" + std::string(200u << 10, 'x'));
-    CHECK(receive(parser) == boost::asio::error::operation_aborted);
+    CHECK(receive(parser) == boost::beast::http::error::header_limit);
   }
   SECTION("a byte now and then") {
+    connection->limit_waits(30ms);
     std::function<void()> drip = [&] {
       (void)::send(peer.native_handle(), "X", 1, MSG_NOSIGNAL);
       loop.call_at(loop.now() + 5ms, drip);

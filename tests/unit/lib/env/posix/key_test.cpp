@@ -72,8 +72,12 @@ struct KeyFixture : KeyFiles {
 TEST_CASE_METHOD(KeyFiles, "a key is a file that others cannot read", "[posix]") {
   CHECK(read(kOne + "\n").value().secrets().size() == 1);
   CHECK(read("# the new one comes first\n" + kTwo + "\n" + kOne).value().secrets().size() == 2);
-  CHECK(read("").error().message.find("has no key: mend key new") != std::string::npos);
-  CHECK(read("secret\n").error().message.find("is no key: mend key new") != std::string::npos);
+  CHECK(read("").error().message.find("has no key: copy the file") != std::string::npos);
+  CHECK(read(kOne + "\nsecret\n").error().message.starts_with("line 2 of "));
+  for (const char* wrong : {"", "secret"}) CHECK(read(wrong).error().message.find('>') == std::string::npos);
+  for (const std::string& saved : {kOne + "\r\n", "\xEF\xBB\xBF" + kOne, " " + kOne + " \n\n", kOne + " # of May"})
+    CHECK(read(saved).value().secrets().at(0).bytes == std::string(32, '\x11'));
+  CHECK(Key::read(directory.path()).error().message.find("cannot be read") != std::string::npos);
   CHECK(read(std::string(64, 'g')).code() == ErrorCode::InvalidArgument);
   CHECK(read(kOne, 0644).error().message.find("chmod o=") != std::string::npos);
   CHECK(Key::read(directory.path() + "/none").error().message.find("No such file") != std::string::npos);
@@ -86,6 +90,8 @@ TEST_CASE_METHOD(KeyFiles, "whoever can read the key's file may do everything", 
   CHECK(own.is_for({0, {}}));
   CHECK(own.is_for({::geteuid(), {}}));
   CHECK_FALSE(own.is_for({stranger, {group}}));
+  CHECK_FALSE(read(kOne, 0640).value().is_for({stranger, {group}}));  // its folder is closed
+  ::chmod(directory.path().c_str(), 0711);
   const Key shared = read(kOne, 0640).value();
   CHECK(shared.is_for({stranger, {7, group}}));
   CHECK_FALSE(shared.is_for({stranger, {4'000'001}}));

@@ -1,0 +1,143 @@
+"""What the servers answer to plain HTTP, and what they tell whoever waits for their start."""
+
+import email.utils
+import http.client
+import os
+import socket
+
+import cluster
+from cluster import Scenario, eventually
+from processes import DEADLINE, http_status
+
+
+def reply_to(raw):
+    reply = http.client.HTTPResponse(raw)
+    reply.begin()
+    reply.read()
+    return reply
+
+
+def connect(server):
+    raw = socket.create_connection(("127.0.0.1", server.port), timeout=DEADLINE)
+    raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return raw
+
+
+def ask(server, *pieces):
+    with connect(server) as raw:
+        try:
+            for piece in pieces:
+                raw.sendall(piece)
+                http_status(server.port, "/health")  # its loop has had a turn: the pieces arrive one by one
+        except ConnectionError:
+            pass  # it has answered already
+        return reply_to(raw)
+
+
+class Requests(Scenario):
+    def setUp(self):
+        system = self.cluster(dataservers=2, mount=False)
+        self.servers = [system.metaserver, system.dataserver(0)]
+
+    def test_a_head_has_16_kib_however_it_comes(self):
+        begin = b"GET /health HTTP/1.1\r\nHost: x\r\nA"
+        field = b": " + b"v" * 5000 + b"\r\nA"  # ends one letter into the next field
+        chunked = b"POST /RPC2 HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
+        for server in self.servers:
+            self.assertEqual(ask(server, begin, *[field] * 3, b": v\r\n\r\n").status, 200)
+            self.assertEqual(ask(server, begin, *[field] * 4, b": v\r\n\r\n").status, 431)
+            self.assertEqual(ask(server, b"GET /%b HTTP/1.1\r\nHost: %b\r\n\r\n" % (b"a" * 9000, b"b" * 9000)).status, 431)
+            for size, status in ((16384, 200), (16385, 431)):
+                self.assertEqual(ask(server, (begin + b": ").ljust(size - 4, b"v") + b"\r\n\r\n").status, status)
+            self.assertEqual(ask(server, chunked + b"0\r\nA: " + b"v" * 70000 + b"\r\n\r\n").status, 431)
+            self.assertEqual(ask(server, chunked + b"10000\r\n" + b"v" * 0x10000 + b"\r\n0\r\n\r\n").status, 200)
+
+    def test_the_rules_of_http(self):
+        for server in self.servers:
+            for head, status in ((b"GET /metrics?x=1 HTTP/1.1\r\nHost: x", 200),
+                                 (b"GET http://x/health HTTP/1.1\r\nHost: x", 200),
+                                 (b"GET /health HTTP/1.0", 200),
+                                 (b"GET /health HTTP/1.1", 400),
+                                 (b"GET /health HTTP/1.1\r\nHost: x\r\nHost: y", 400),
+                                 (b"POST /RPC2 HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: gzip", 400),
+                                 (b"GET /RPC2 HTTP/1.1\r\nHost: x", 405)):
+                reply = ask(server, head + b"\r\n\r\n")
+                self.assertEqual(reply.status, status, head)
+                self.assertEqual(email.utils.parsedate_to_datetime(reply.headers["Date"]).tzname(), "UTC")
+                self.assertEqual(reply.headers["Allow"], "POST" if status == 405 else None)
+
+    def test_http_1_0_hears_whether_the_connection_stays(self):
+        head = b"GET /health HTTP/1.0\r\nConnection: keep-alive\r\n"
+        with connect(self.servers[0]) as raw:
+            raw.sendall(head + b"\r\n")
+            self.assertEqual(reply_to(raw).headers["Connection"], "keep-alive")
+            raw.sendall(head + b"Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n")
+            self.assertEqual(reply_to(raw).headers["Connection"], "close")
+            self.assertEqual(raw.recv(1), b"")
+
+
+class Start(Scenario):
+    def service_manager(self, system):
+        """The socket at which it listens, and how a command is started to report there."""
+        manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.addCleanup(manager.close)
+        manager.bind(str(system.directory / "notify"))
+        return manager, ["env", f"NOTIFY_SOCKET={system.directory}/notify"]
+
+    def test_a_metaserver_works_before_its_dataservers_are_back(self):
+        system = self.cluster(dataservers=2)
+        system.kill_all()
+        manager, reporting = self.service_manager(system)
+        meta = system.metaserver
+        meta.command[:0] = reporting
+        meta.start(wait=False)
+
+        def waits():
+            self.assertNotEqual(http_status(meta.port, "/ready"), 200)
+            return http_status(meta.port, "/health") == 200
+        eventually(waits, "the metaserver works")
+        manager.settimeout(DEADLINE)
+        self.assertEqual(manager.recv(64), b"READY=1")
+        self.assertEqual([http_status(meta.port, route) for route in ("/health", "/ready")], [200, 503])
+        system.restart_servers()
+        for server in system.metaservers:
+            self.assertEqual([http_status(server.port, route) for route in ("/health", "/ready")], [200, 200])
+
+    def test_a_member_without_a_leader_works_but_is_not_ready(self):
+        system = self.cluster(dataservers=2, metaservers=3, start=False)
+        system.metaserver.start(wait=False)
+        eventually(lambda: http_status(system.metaserver.port, "/health") == 200, "it works")
+        self.assertEqual(http_status(system.metaserver.port, "/ready"), 503)
+        system.restart_servers()
+        self.assertEqual([http_status(server.port, "/ready") for server in system.metaservers], [200] * 3)
+
+    def test_a_server_that_cannot_open_its_store_never_says_that_it_is_ready(self):
+        system = self.cluster(dataservers=2)
+        system.kill_all()
+        manager, reporting = self.service_manager(system)
+        (system.metaserver.store / "state" / "CURRENT").write_text("damaged")
+        first, second = system.dataservers
+        for command in (system.metaserver.command, [word.replace(str(first.store), str(second.store))
+                                                    for word in first.command]):
+            self.refusal([*reporting, *command])
+            with self.assertRaises(BlockingIOError):
+                manager.recv(64, socket.MSG_DONTWAIT)
+        first.command[:0] = reporting
+        first.start()
+        manager.settimeout(DEADLINE)
+        self.assertEqual(manager.recv(64), b"READY=1")
+
+
+class Log(Scenario):
+    def test_a_name_stays_on_its_line(self):
+        system = self.cluster(dataservers=2, start=False)
+        server = system.metaserver
+        name = os.fsdecode(b"a\n2026-01-01 error \x1b[2J\xe9")
+        server.command[1:2] = [f"{name}:{server.port}", "--listen", "127.0.0.1"]
+        server.start()
+        eventually(lambda: b"a\\x0A2026-01-01 error \\x1B[2J\\xE9" in server.log.read_bytes(), "the name is logged")
+        self.assertNotIn("\x1b", server.log.read_text())
+
+
+if __name__ == "__main__":
+    cluster.main()
