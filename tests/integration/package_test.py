@@ -43,6 +43,13 @@ class Settings(unittest.TestCase):
             self.assertRegex(done.stderr, "127.0.0.1:0|index 7")
 
 
+class Services(unittest.TestCase):
+    def test_they_may_ask_how_the_clock_is_doing(self):
+        units = [file for file in (PACKAGING / "units").rglob("*") if file.is_file()]
+        self.assertTrue(units)
+        self.assertEqual([file.name for file in units if re.search(r"^ProtectClock=", file.read_text(), re.M)], [])
+
+
 class MountHelper(unittest.TestCase):
     """With a fuseclient that says what it was asked, and fails as often as it is told."""
 
@@ -50,6 +57,7 @@ class MountHelper(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             stub = pathlib.Path(folder, "fuseclient")
             stub.write_text(f"""#!/bin/sh
+case "$*" in *,odd*) echo "fuseclient: -o odd: no such mount option; --help lists them" >&2; exit 2 ;; esac
 echo "$@"
 [ "$(ls {folder} | grep -c tried)" -ge {failures} ] || {{ : > {folder}/tried$$; exit {status}; }}
 """)
@@ -58,19 +66,47 @@ echo "$@"
             noted = pathlib.Path(folder, "mount")
             noted.write_text("#!/bin/sh\necho mount \"$@\" >&2\n")
             noted.chmod(0o755)
+            entered = pathlib.Path(folder, "nsenter")
+            entered.write_text("#!/bin/sh\necho nsenter \"$1\" \"$2\"\n")
+            entered.chmod(0o755)
             environment = {**os.environ, "PATH": f"{folder}:{os.environ['PATH']}"}
             return subprocess.run([PACKAGING / "mount.mendfs", *arguments], capture_output=True, text=True,
                                   env=environment, timeout=DEADLINE)
 
     def test_options_of_fstab_are_taken(self):
         wanted = ("rw,_netdev,nofail,noauto,x-systemd.automount,x-systemd.device-timeout=5,user,nodiratime,strictatime,"
-                  "lazytime,allow_other,timeout=9")
+                  "lazytime,norelatime,silent,nomand,allow_other,timeout=9")
         done = self.run_helper("m:1", "/mnt", "-o", wanted)
         self.assertEqual((done.returncode, done.stdout), (0, "/mnt m:1 -o fsname=m:1,rw,allow_other,timeout=9\n"))
 
     def test_a_remount_is_left_to_the_kernel(self):
         done = self.run_helper("m:1", "/mnt", "-o", "remount,ro,_netdev,noatime")
         self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", "mount -i -o remount,ro,noatime /mnt\n"))
+
+    def test_a_dry_run_changes_nothing(self):
+        for arguments in (["-f"], ["-f", "-o", "remount,ro"], ["-nfv", "-oremount,ro"]):
+            done = self.run_helper("m", "/mnt", *arguments)
+            self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", ""))
+
+    def test_only_a_sloppy_mount_leaves_unknown_options_out(self):
+        done = self.run_helper("m", "/mnt", "-s", "-o", "odd,ro,odd")
+        self.assertEqual((done.returncode, done.stdout), (0, "/mnt m:1111 -o fsname=m,ro\n"))
+        done = self.run_helper("m", "/mnt", "-o", "ro,odd")
+        self.assertEqual((done.returncode, done.stdout), (2, ""))
+        self.assertIn("-o odd: no such mount option", done.stderr)
+        self.assertEqual(self.run_helper("m", "/mnt", "-s", "-o", "ro", failures=9, status=2).returncode, 2)
+
+    def test_it_mounts_in_the_namespace_that_is_named(self):
+        file = f"/proc/{os.getpid()}/ns/mnt"
+        for name in (file, str(os.getpid())):
+            done = self.run_helper("m", "/mnt", "-N", name)
+            self.assertEqual(done.stdout.splitlines()[0], f"nsenter --mount={file} fuseclient")
+        self.assertEqual(self.run_helper("m", "/mnt", "-N", file, "-o", "remount,ro").stdout,
+                         f"nsenter --mount={file} mount\n")
+
+    def test_nosymfollow_is_set_or_refused(self):
+        done = self.run_helper("m", "/mnt", "-o", "nosymfollow")
+        self.assertIn("mount -i -o remount,bind,nosymfollow /mnt" if os.geteuid() == 0 else "only root", done.stderr)
 
     def test_the_port_may_be_missing(self):
         for given, used in (("m", "m:1111"), ("m:5", "m:5"), ("[::1]", "[::1]:1111"), ("[::1]:5", "[::1]:5"),
@@ -86,6 +122,7 @@ echo "$@"
 
     def test_bad_input_is_named(self):
         for arguments in (["m"], ["m", "/mnt", "more"], ["m", "/mnt", "-o"], ["m", "/mnt", "-x"],
+                          ["m", "/mnt", "-N"], ["m", "/mnt", "-N", "/no/such"],
                           ["m", "/mnt", "-o", "retry=x"], ["m", "/mnt", "-o", "retry="]):
             done = self.run_helper(*arguments)
             self.assertEqual(done.returncode, 1)
