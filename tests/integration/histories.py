@@ -9,7 +9,7 @@ times? Exit 1 if one could not.
   --minutes M     of calls (default 1)
   --mounts N      (default 3); one more is killed again and again
   --processes N   on each mount (default 2)
-  --lag MS        how old a name or attribute may be that another mount has changed (default 100)
+  --lag MS        how much later than others a mount may see a change that it is still making (default 100)
   --keep FILE     writes there what the processes did, as JSON lines
   --judge FILE    judges such a file again
 """

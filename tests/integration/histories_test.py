@@ -94,14 +94,30 @@ class Names(unittest.TestCase):
         self.assert_faults([*history, event("rmdir", 0, 10, 11, "d")], [6])
         self.assert_faults([*history, event("mkdir", 0, 10, 11, "d", "ENOENT")], [6])
 
-    def test_what_other_mounts_changed_may_arrive_late(self):
+    def test_no_mount_may_answer_from_before_a_call_that_has_returned(self):
         history = [event("create", 0, 0, 10, answer=7), event("unlink", 0, 20, 30)]
-        late = event("stat", 1, 35, 36, answer=7)
-        self.assert_faults([*history, late], [2], lag=0)
+        for mount in (0, 1):
+            self.assert_faults([*history, event("stat", mount, 31, 32, answer=7)], [2], lag=100)
+
+    def test_only_the_mount_that_is_making_a_change_may_see_it_late(self):
+        history = [event("create", 0, 0, 10, answer=7), event("unlink", 0, 20, 60),
+                   event("stat", 1, 30, 31, answer="ENOENT")]
+        late = event("stat", 0, 40, 41, answer=7)
         self.assert_faults([*history, late], [], lag=20)
-        self.assert_faults([*history, late], [2], lag=4)
-        self.assert_faults([*history, late._replace(mount=0)], [2], lag=20)
-        self.assert_faults([*history, late._replace(kind="open")], [2], lag=20)
+        self.assert_faults([*history, late], [3], lag=4)
+        self.assert_faults([*history, late._replace(mount=2)], [3], lag=20)
+        self.assert_faults([*history, late._replace(kind="open")], [3], lag=20)
+        self.assert_faults([*history, late._replace(mount=2), event("mkdir", 2, 20, 60, "d")], [3], lag=20)
+
+    def test_a_change_under_way_does_not_hide_one_that_has_returned(self):
+        history = [event("create", 0, 0, 10, answer=7), event("unlink", 0, 20, 60), event("place", 1, 25, 30, inode=8)]
+        self.assert_faults([*history, event("stat", 0, 35, 36, answer=8)], [], lag=100)
+        self.assert_faults([*history, event("stat", 0, 35, 36, answer=7)], [3], lag=100)
+
+    def test_only_a_rename_that_has_lost_its_source_may_be_stale(self):
+        history = [event("create", 0, 0, 10, answer=7), event("rename", 0, 20, 50, other="b", answer="ESTALE")]
+        self.assert_faults(history, [1])
+        self.assert_faults([*history, event("rename", 1, 20, 50, other="b")], [])
 
     def test_modes(self):
         history = [event("chmod", 0, 10, 20, inode=7, mode=0o600), event("stat", 0, 5, 9, answer=7, mode=0o644),
@@ -109,7 +125,7 @@ class Names(unittest.TestCase):
         self.assertEqual(judge_modes(history, 0, 0o644), [])
         history.append(event("stat", 1, 23, 24, answer=7, mode=0o644))
         self.assertEqual([fault.event for fault in judge_modes(history, 0, 0o644)], history[3:])
-        self.assertEqual(judge_modes(history, 5, 0o644), [])
+        self.assertEqual([fault.event for fault in judge_modes(history, 100, 0o644)], history[3:])
 
 
 class Units(unittest.TestCase):

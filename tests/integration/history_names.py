@@ -1,10 +1,10 @@
 """Judges the names and modes of a history: which file did each name lead to, and when?
 
-Changes are exact between all mounts. What a kernel may answer from its memory can be older by `lag`, but never older
-than the last change that its own mount has made there.
+A call that has returned is seen on all mounts. One case is excused (docs/fault-model.md): while a change is under way,
+the kernel of the mount that makes it may show what was there before, for `lag` longer than other mounts.
 """
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 
@@ -55,6 +55,8 @@ class Names:
             case ("create" | "mkdir" | "place"), "ENOENT":
                 return [(parent_of(event.path), None)]
             case ("unlink" | "rmdir"), "ENOENT":
+                return [(event.path, None)]
+            case "rename", "ESTALE":  # it has lost against another mount twice (docs/posix.md)
                 return [(event.path, None)]
             case "rename", "ENOENT":
                 return [(event.path, None), (parent_of(event.other), None)]
@@ -140,21 +142,22 @@ def faults_in(initial: State, calls: list[Call], lag: int) -> list[Fault]:
 
 
 def with_lag(calls: list[Call], lag: int) -> list[Call]:
-    """Looks may see what was true up to `lag` before, but nothing that their own mount had changed by then."""
-    own: dict[tuple[int, int], list[int]] = defaultdict(list)
-    for call in calls:
-        if isinstance(call, Change):
-            for place in call.places:
-                own[call.source.mount, place].append(call.end)
-    for ends in own.values():
-        ends.sort()
+    """A look may see what was true up to `lag` before, if its own mount was changing that all the time since."""
+    changes: dict[int, list[Change]] = defaultdict(list)
+    for change in sorted((call for call in calls if isinstance(call, Change)), key=lambda change: change.end):
+        for place in change.places:
+            changes[place].append(change)
+    longest = max((call.end - call.begin for call in calls), default=0)
+
+    def begin_at(look: Look, place: int) -> int:
+        returned = bisect_left(changes[place], look.begin, key=lambda change: change.end)
+        begun = bisect_right(changes[place], look.begin + longest, key=lambda change: change.end)
+        own = [change.begin for change in changes[place][returned:begun] if change.source.mount == look.source.mount]
+        last_return = changes[place][returned - 1].end + 1 if returned else 0
+        return max(min([look.begin, *own]), look.begin - lag, last_return)
 
     def begin_of(look: Look) -> int:
-        def last_change(place: int) -> int:
-            ends = own[look.source.mount, place]
-            before = bisect_left(ends, look.begin)
-            return ends[before - 1] + 1 if before else 0
-        return min((max(look.begin - lag, last_change(place)) for place, _ in look.facts), default=look.begin)
+        return min((begin_at(look, place) for place, _ in look.facts), default=look.begin)
     return [Look(begin_of(call), call.end, call.facts, call.source)
             if isinstance(call, Look) and not is_exact(call.source) else call for call in calls]
 
