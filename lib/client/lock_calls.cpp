@@ -61,8 +61,8 @@ Task<void> LockCalls::claim() {
   while (!is_claimed_) {
     const SessionId session = meta_.session();
     const std::uint64_t epoch = meta_.epoch();
-    // Nobody gets a lock before this claim. Whoever does must find the sizes that this mount had left with it.
-    if (has_used_locks_) co_await reporter_.report_again(loop_.now() + timing::kMetaCallTimeout);
+    // Nobody gets a lock or truncates a file before this claim. Whoever does must find the sizes that this mount left.
+    co_await reporter_.report_again(loop_.now() + timing::kMetaCallTimeout);
     protocol::ClaimLocksRequest request;
     request.files = held_();
     const auto answer = co_await meta_.call(std::move(request));

@@ -51,7 +51,6 @@ class LockCalls {
   MetaClient& meta_;
   Reporter& reporter_;
   std::function<std::vector<protocol::ClaimedFile>()> held_;
-  bool has_used_locks_ = false;
   bool is_claimed_ = true;
   std::uint64_t claimed_at_ = 0;  // the log entry in which that was said last
   bool is_claiming_ = false;
@@ -63,7 +62,6 @@ class LockCalls {
 
 template <class Request>
 Task<Result<Answered<Request>>> LockCalls::change(Request request) {
-  has_used_locks_ = true;
   for (;;) {
     Request message = request;
     auto answer = co_await meta_.call(std::move(message), request.inode);

@@ -24,7 +24,7 @@ Audience::Member& Audience::member(const SessionId& session) {
 void Audience::expect(const SessionId& session, Time now) {
   Member& old = member(session);
   old.may_know_all = old.is_to_hear_of_start = true;
-  old.trusts_until = now + timing::kCacheTrust;
+  old.trusts_until = old_trust_ends_ = now + timing::kCacheTrust;
 }
 
 void Audience::tell(const SessionId& session, InodeNumber inode, std::uint64_t as_of) {
@@ -124,9 +124,21 @@ std::optional<Time> Audience::old_waits_until(const SessionId& origin, const std
   return latest;
 }
 
+/// `asking` drops its own cache when it gets the answer.
+bool Audience::may_answer_from_before_start(const SessionId& asking, const std::vector<InodeNumber>& inodes,
+                                            Time now) const {
+  if (now >= old_trust_ends_ || inodes.empty()) return false;
+  return std::any_of(members_.begin(), members_.end(), [&](const auto& entry) {
+    const Member& other = entry.second;
+    const auto is_left = [&other](InodeNumber inode) { return has(other.unfinished, inode); };
+    return entry.first != asking && (other.is_to_hear_of_start || std::any_of(inodes.begin(), inodes.end(), is_left));
+  });
+}
+
 std::optional<Time> Audience::waits_until(const SessionId& asking, const std::vector<InodeNumber>& inodes,
                                           std::uint64_t as_of, Time now) const {
   std::optional<Time> latest;
+  if (may_answer_from_before_start(asking, inodes, now)) latest = old_trust_ends_;
   const auto end = changes_.upper_bound(as_of);
   for (auto next = changes_.begin(); next != end; ++next) {
     const auto& [index, change] = *next;

@@ -51,7 +51,8 @@ class Audience {
   /// The same for a change by `origin` from before this start, of which only these inodes are known.
   std::optional<Time> old_waits_until(const SessionId& origin, const std::vector<InodeNumber>& inodes, Time now) const;
   /// The same for an answer to `asking` that tells of these inodes as of log entry `as_of`: nobody may answer from what
-  /// was before it afterwards. Its own kernel may, which could be waiting for this answer.
+  /// was before it afterwards. Its own kernel may, which could be waiting for this answer. Nobody knows which changes
+  /// were under way before this start: so every answer waits for the other sessions from before.
   std::optional<Time> waits_until(const SessionId& asking, const std::vector<InodeNumber>& inodes, std::uint64_t as_of,
                                   Time now) const;
   /// Whether no other session may have cached anything of the inode.
@@ -87,6 +88,7 @@ class Audience {
     std::vector<SessionId> unheard;
   };
   Member& member(const SessionId& session);
+  bool may_answer_from_before_start(const SessionId& asking, const std::vector<InodeNumber>& inodes, Time now) const;
   std::optional<Time> latest_trust(const Change& change, Time now) const;
 
   std::size_t inodes_max_;
@@ -94,6 +96,7 @@ class Audience {
   std::vector<SessionId> lapsed_;            // that may still be members
   std::map<std::uint64_t, Change> changes_;  // not seen yet, by log entry
   std::uint64_t last_view_ = 0;
+  Time old_trust_ends_{};  // of what was cached before this start
 };
 
 }  // namespace mendfs::metaserver

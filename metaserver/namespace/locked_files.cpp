@@ -219,6 +219,8 @@ Result<std::vector<SessionId>> Namespace::sessions_with_locks() {
   return sessions;
 }
 
+Result<std::vector<SessionId>> Namespace::sessions_to_claim() { return unclaimed_sessions(state_); }
+
 Result<bool> Namespace::has_unsure_locked_file(const SessionId& session) {
   MENDFS_TRY(const std::vector<InodeNumber> inodes, files_locked_by(state_, session));
   for (const InodeNumber inode : inodes) {

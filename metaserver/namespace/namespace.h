@@ -163,6 +163,8 @@ class Namespace {
   Result<std::string> path_of_locked(InodeNumber inode);
   /// Fenced ones too, until EndLocks.
   Result<std::vector<SessionId>> sessions_with_locks();
+  /// Those that have not claimed their locks in this epoch. Fenced ones too, until EndLocks.
+  Result<std::vector<SessionId>> sessions_to_claim();
   /// Whether the size of a file that the session has locked is still to be recovered.
   Result<bool> has_unsure_locked_file(const SessionId& session);
 

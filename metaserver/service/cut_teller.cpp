@@ -1,6 +1,8 @@
 #include "metaserver/service/cut_teller.h"
 
+#include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "protocol/control_call.h"
@@ -103,16 +105,24 @@ Result<bool> CutTeller::is_pending(InodeNumber inode) {
   return !next.empty() && next.front().inode == inode;
 }
 
-Result<bool> CutTeller::is_being_moved(InodeNumber inode) {
-  return core_.submitter.checked(core_.names.is_being_moved(inode));
+Result<bool> CutTeller::is_move_awaited(InodeNumber inode) {
+  MENDFS_TRY(const bool is_being_moved, core_.submitter.checked(core_.names.is_being_moved(inode)));
+  if (!is_being_moved || ring_.watch() == nullptr) return is_being_moved;
+  MENDFS_TRY(const std::optional<RingState> ring, ring_.state());
+  const std::set<Slot> holders = ring->holders();
+  return std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return ring_.watch()->view(slot).reachable; });
 }
 
 Task<Result<void>> CutTeller::until_moved(InodeNumber inode) {
+  const Result<bool> is_being_moved = core_.submitter.checked(core_.names.is_being_moved(inode));
+  if (!is_being_moved.ok() || !*is_being_moved) co_return Result<void>();
   const Time deadline = core_.now() + timing::kMetaCallTimeout * 4 / 5;
-  const bool is_told = co_await until_not(&CutTeller::is_being_moved, inode, deadline);
+  // A power cut must not take the move back once somebody has written to the new place.
+  MENDFS_CO_TRY_VOID(co_await core_.submitter.sync(core_.member.applied()));
+  const bool is_told = co_await until_not(&CutTeller::is_move_awaited, inode, deadline);
   if (is_told) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable,
-                  "the file was moved a moment ago, and a dataserver that is away must hear of that first"};
+                  "the file was moved a moment ago, and the dataservers must hear of that first"};
 }
 
 Task<bool> CutTeller::until_not(Question question, InodeNumber inode, Time deadline) {
@@ -122,7 +132,7 @@ Task<bool> CutTeller::until_not(Question question, InodeNumber inode, Time deadl
     if (core_.now() >= deadline) co_return false;
     look_now();
     auto changed = changed_.next();
-    (void)co_await changed.until(deadline);
+    (void)co_await changed.until(std::min(deadline, core_.now() + timing::kHeartbeatEvery));
   }
   co_return false;
 }

@@ -20,8 +20,8 @@ class CutTeller {
   void look_now() { work_.notify_all(); }
   /// Waits until every holder has recorded the file's newest cut; false when the deadline came first.
   Task<bool> until_told(InodeNumber inode, Time deadline) { return until_not(&CutTeller::is_pending, inode, deadline); }
-  /// The same for where its bytes are, before somebody writes: other mounts may still read the old ones. Unavailable:
-  /// it takes longer than a mount waits for an answer.
+  /// The same for where its bytes are, before somebody writes: other mounts may still read the old ones. Not while a
+  /// dataserver is away: opens and locks tell the new place anyway. Unavailable: it takes longer than a mount waits.
   Task<Result<void>> until_moved(InodeNumber inode);
   std::size_t pending_count() const { return board_.size(); }
 
@@ -34,7 +34,7 @@ class CutTeller {
   using Question = Result<bool> (CutTeller::*)(InodeNumber);
   Task<bool> until_not(Question question, InodeNumber inode, Time deadline);
   Result<bool> is_pending(InodeNumber inode);
-  Result<bool> is_being_moved(InodeNumber inode);
+  Result<bool> is_move_awaited(InodeNumber inode);
 
   Core& core_;
   RingKeeper& ring_;

@@ -265,7 +265,7 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
   if (known) {
     outcome = std::move(*known);
   } else if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
-    outcome = co_await set_attributes(request, &may_be_cut);
+    outcome = co_await truncates_.submit(request, &may_be_cut);
   } else {
     Command::Body body = request;
     outcome = co_await core_.submitter.submit(std::move(body));
@@ -279,40 +279,10 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
   if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
     if (may_be_cut && request.size && outcome.ok() && outcome->code == ErrorCode::Ok) {
       MENDFS_CO_TRY(Attributes attributes, unpack<Attributes>(outcome->body));
-      MENDFS_CO_TRY_VOID(co_await until_shrink_is_safe(std::move(request), std::move(attributes)));
+      MENDFS_CO_TRY_VOID(co_await truncates_.until_safe(std::move(request), std::move(attributes)));
     }
   }
   co_return outcome;
-}
-
-/// A change of size that cuts nothing off does not wait for a sync of the log.
-Task<Result<Outcome>> FsMethods::set_attributes(SetAttributesRequest request, bool* may_be_cut) {
-  const Result<bool> needs_cut = core_.submitter.checked(core_.names.needs_cut(request));
-  *may_be_cut = needs_cut.ok() && *needs_cut;
-  SetAttributes command{std::move(request), *may_be_cut};
-  Command::Body body = command;
-  const Result<Outcome> outcome = co_await core_.submitter.submit(std::move(body));
-  if (command.may_cut || !outcome.ok() || outcome->code != ErrorCode::Unavailable) co_return outcome;
-  // The file has grown meanwhile.
-  *may_be_cut = command.may_cut = true;
-  body = std::move(command);
-  co_return co_await core_.submitter.submit(std::move(body));
-}
-
-/// Another session that is writing may still write under the old cut number, so every holder must know the new one
-/// first.
-Task<Result<void>> FsMethods::until_shrink_is_safe(SetAttributesRequest request, Attributes attributes) {
-  if (attributes.cuts.number() == 0) co_return Result<void>();
-  cuts_.look_now();
-  MENDFS_CO_TRY(const std::vector<SessionId> writers, core_.submitter.checked(core_.names.writers(request.inode)));
-  const bool alone = std::all_of(writers.begin(), writers.end(),
-                                 [&](const SessionId& writer) { return writer == request.call.session; });
-  if (alone) co_return Result<void>();
-  // Before the mount gives this attempt up and asks again: the connections of those would all stay.
-  const bool is_told = co_await cuts_.until_told(request.inode, core_.now() + timing::kMetaCallTimeout * 4 / 5);
-  if (is_told) co_return Result<void>();
-  co_return Error{ErrorCode::Unavailable,
-                  "another mount writes the file, and a dataserver that is away must hear of its new size first"};
 }
 
 Task<Result<Outcome>> FsMethods::mount(OpenSessionRequest request) {

@@ -10,6 +10,7 @@
 #include "metaserver/service/redundancy.h"
 #include "metaserver/service/ring_keeper.h"
 #include "metaserver/service/session_keeper.h"
+#include "metaserver/service/truncates.h"
 #include "protocol/meta.h"
 #include "protocol/session.h"
 #include "protocol/xattr.h"
@@ -26,6 +27,7 @@ class FsMethods {
         cuts_(cuts),
         locks_(locks),
         sizes_(core),
+        truncates_(core, cuts),
         redundancy_(core, ring) {}
 
   void add_to(rpc::MethodTable& methods);
@@ -46,8 +48,6 @@ class FsMethods {
   Task<Result<Outcome>> tell(Request request, Result<Reply> reply);
   template <class Request>
   Task<Result<Outcome>> change(Request request);
-  Task<Result<Outcome>> set_attributes(protocol::SetAttributesRequest request, bool* may_be_cut);
-  Task<Result<void>> until_shrink_is_safe(protocol::SetAttributesRequest request, protocol::Attributes attributes);
   Task<Result<Outcome>> mount(protocol::OpenSessionRequest request);
 
   // Reads.
@@ -71,6 +71,7 @@ class FsMethods {
   CutTeller& cuts_;
   LockKeeper& locks_;
   OwedSizes sizes_;
+  Truncates truncates_;
   RedundancyKeeper redundancy_;
 };
 

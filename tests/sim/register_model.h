@@ -1,7 +1,7 @@
 // What somebody may see of a thing that is changed while others look: the oracle of "a finished call is visible". Pure.
 //
 // One change at a time. Whoever begins to look after a change has returned must see it, or a later one. So must whoever
-// begins after somebody has seen it, unless the metaserver has restarted since the change began.
+// begins after somebody has seen it.
 #pragma once
 
 #include <algorithm>
@@ -22,18 +22,14 @@ class RegisterModel {
   /// `value`: none if it is not known before the change is answered. Anything but zero may be seen until then.
   void begin(std::optional<std::uint64_t> value) { versions_.push_back({value, false, kNever}); }
   void returned(std::uint64_t value, Moment now) {
-    versions_.back() = {value, true, std::min(versions_.back().visible, now), true};
-  }
-
-  void metaserver_restarted() {
-    if (is_changing()) versions_.back().is_followed = false;
+    versions_.back() = {value, true, std::min(versions_.back().visible, now)};
   }
 
   /// Somebody who began to look at `since` sees this now. Whether that may be.
   bool sees(std::uint64_t value, Moment since, Moment now) {
     for (auto version = versions_.rbegin(); version != versions_.rend(); ++version) {
       if (version->value ? *version->value == value : value != 0) {
-        if (version->is_followed) version->visible = std::min(version->visible, now);
+        version->visible = std::min(version->visible, now);
         return true;
       }
       if (version->visible <= since) return false;
@@ -47,7 +43,6 @@ class RegisterModel {
     std::optional<std::uint64_t> value;
     bool has_returned = false;
     Moment visible = kNever;  // since then to everybody
-    bool is_followed = true;  // by the metaserver, which tells nobody too early
   };
   std::vector<Version> versions_;
 };

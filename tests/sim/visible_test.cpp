@@ -279,8 +279,6 @@ class Run {
     const std::uint64_t what = world_.random().below(4);
     if (what == 0) {
       cluster_.start(cluster_.meta());  // killed first
-      for (auto& [place, name] : tree_.names) name.metaserver_restarted();
-      for (auto& [inode, mode] : tree_.modes) mode.metaserver_restarted();
     } else if (!loop.paused()) {
       loop.set_paused(true);
       // After the longest its session has ended.

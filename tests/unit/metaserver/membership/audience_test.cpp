@@ -144,6 +144,23 @@ TEST_CASE("after a restart a session may have cached anything until it has heard
   CHECK(f.audience.change(12, kA, {12345}, f.now).empty());
 }
 
+TEST_CASE("after a restart answers wait until the others have dropped what they had cached", "[audience]") {
+  Fixture f;
+  f.audience.expect(kB, f.now);
+  const Time end = f.now + timing::kCacheTrust;
+  CHECK(f.audience.waits_until(kA, {kDirectory}, 10, f.now) == end);
+  CHECK_FALSE(f.audience.waits_until(kA, {}, 10, f.now));
+  CHECK_FALSE(f.audience.waits_until(kB, {kDirectory}, 10, f.now));
+  CHECK_FALSE(f.audience.waits_until(kA, {kDirectory}, 10, end));
+  protocol::ChangesRequest heard = question(f.audience, kB, 10);
+  heard.unfinished = {kDirectory};
+  f.audience.hear(kB, heard, true, f.now);
+  CHECK(f.audience.waits_until(kA, {kDirectory}, 10, f.now) == end);
+  CHECK_FALSE(f.audience.waits_until(kA, {kDirectory + 1}, 10, f.now));
+  f.hear(kB, 10);
+  CHECK_FALSE(f.audience.waits_until(kA, {kDirectory}, 10, f.now));
+}
+
 TEST_CASE("two whose changes are repeated after a restart do not wait for each other", "[audience]") {
   Fixture f;
   for (const auto& [session, directory] : {std::pair{kA, kDirectory}, std::pair{kB, kDirectory + 1}}) {

@@ -1,0 +1,44 @@
+// A dataserver dies while a file follows "mend set".
+#include <catch2/catch.hpp>
+
+#include "tests/sim/small_files.h"
+
+namespace mendfs::sim {
+
+TEST_CASE("a file that was just moved is opened for writing while a dataserver is away", "[goes_on]") {
+  SmallFiles files(1, 3);
+  SimWorld& world = files.world;
+  // It is empty, so no dataserver is needed to copy it.
+  files.filesystem->release(files.make("file"));
+  const auto reader = files.mount(files.cluster.new_client());
+  const InodeNumber inode = run(world, reader->lookup(kRootInode, "file"))->inode;
+  const Result<client::Opened> before = run(world, reader->open(inode, client::OpenFlags()));
+  REQUIRE(before.ok());
+
+  // Of the metaserver, only the mount that moves files speaks the block protocol.
+  bool is_moving = false;
+  world.network().set_frame_hook([&](std::uint64_t, ProcessId from, ProcessId, const Frame&) {
+    is_moving = is_moving || from == files.cluster.meta().id();
+  });
+  files.human.set_redundancy(2, 4096);
+  REQUIRE(world.run_until([&] { return is_moving; }, 60s));
+  world.network().set_frame_hook({});
+  files.cluster.data(0).kill();
+  world.run_for(5s);
+  REQUIRE(run(world, files.filesystem->get_attributes(inode))->data() != inode);
+
+  client::OpenFlags flags;
+  flags.write = true;
+  std::optional<Result<client::Opened>> opened;
+  Scope scope;
+  scope.spawn(detail::keep_result(files.filesystem->open(inode, flags), &opened));
+  REQUIRE(world.run_until([&] { return opened.has_value(); }, 5s));
+  REQUIRE(opened->ok());
+
+  files.cluster.start(files.cluster.data(0));
+  files.write((*opened)->handle, 'a');
+  REQUIRE(run(world, files.filesystem->flush((*opened)->handle)).ok());
+  CHECK(files.read(*reader, "file") == std::string(SmallFiles::kSize, 'a'));
+}
+
+}  // namespace mendfs::sim

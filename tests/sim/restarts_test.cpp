@@ -1,0 +1,82 @@
+// A metaserver restarts while one mount cannot reach it, and other mounts go on.
+#include <catch2/catch.hpp>
+
+#include "tests/sim/small_files.h"
+
+namespace mendfs::sim {
+namespace {
+
+/// A durable, empty file, and a second mount on a machine that can be cut off.
+struct TwoMounts : SmallFiles {
+  explicit TwoMounts(std::uint64_t seed) : SmallFiles(seed, 2), machine(cluster.new_client()), other(mount(machine)) {
+    const client::HandleId handle = make("file");
+    REQUIRE(run(world, filesystem->fsync(handle, false)).ok());
+    filesystem->release(handle);
+    inode = run(world, filesystem->lookup(kRootInode, "file"))->inode;
+    world.run_for(1s);
+  }
+  void cut_off_other() { world.network().block_both_ways(machine.id(), cluster.meta().id()); }
+
+  SimProcess& machine;
+  std::unique_ptr<client::Filesystem> other;
+  InodeNumber inode = 0;
+};
+
+}  // namespace
+
+TEST_CASE("truncated bytes do not come back though a power cut took the news of them", "[lost]") {
+  const std::uint64_t seed = GENERATE(range(1, 13));
+  INFO("seed " << seed);
+  TwoMounts mounts(seed);
+  SimWorld& world = mounts.world;
+  client::OpenFlags flags;
+  flags.write = true;
+  const Result<client::Opened> opened = run(world, mounts.other->open(mounts.inode, flags));
+  REQUIRE(opened.ok());
+  const std::string bytes(SmallFiles::kSize, 'a');
+  client::PreparedWrite prepared = client::prepare_write(0, Buffer::copy_of(bytes_of(bytes)), kBlockSizeDefault);
+  REQUIRE(run(world, mounts.other->write(opened->handle, std::move(prepared))).ok());
+  REQUIRE(run(world, mounts.other->flush(opened->handle)).ok());
+  mounts.cut_off_other();
+  mounts.cluster.meta().power_cut();
+  mounts.cluster.start(mounts.cluster.meta());
+  world.after(4s, [&world] { world.network().heal_all(); });
+
+  // Through a mount that has no question pending with the machine that went dark.
+  const auto third = mounts.mount(mounts.cluster.new_client());
+  protocol::SetAttributesRequest shorter;
+  shorter.inode = mounts.inode;
+  shorter.size = 0;
+  REQUIRE(run(world, third->set_attributes(shorter)).ok());
+  world.run_for(15s);
+  REQUIRE(run(world, mounts.other->fsync(opened->handle, true)).ok());
+  CHECK(mounts.read("file").empty());
+}
+
+TEST_CASE("nobody sees a change from before a restart while another mount can still answer without it", "[visible]") {
+  TwoMounts mounts(1);
+  SimWorld& world = mounts.world;
+  const std::uint32_t old_mode = run(world, mounts.other->get_attributes(mounts.inode))->mode;
+  mounts.cut_off_other();
+  protocol::SetAttributesRequest chmod;
+  chmod.inode = mounts.inode;
+  chmod.mode = 0600;
+  std::optional<Result<protocol::Attributes>> changed;
+  std::optional<Result<protocol::Attributes>> seen_there;
+  Scope scope;
+  scope.spawn(detail::keep_result(mounts.filesystem->set_attributes(chmod), &changed));
+  world.run_for(200ms);
+  REQUIRE_FALSE(changed);
+  mounts.cluster.start(mounts.cluster.meta());
+
+  const auto third = mounts.mount(mounts.cluster.new_client());
+  const std::uint32_t new_mode = run(world, third->get_attributes(mounts.inode))->mode;
+  REQUIRE(new_mode != old_mode);
+  scope.spawn(detail::keep_result(mounts.other->get_attributes(mounts.inode), &seen_there));
+  world.network().heal_all();
+  REQUIRE(world.run_until([&] { return seen_there && changed; }, 60s));
+  REQUIRE(seen_there->ok());
+  CHECK((*seen_there)->mode == new_mode);
+}
+
+}  // namespace mendfs::sim
