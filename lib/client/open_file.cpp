@@ -24,9 +24,9 @@ void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {
   const bool is_lost = epoch > attributes_.change >> kEpochShift;
   if (newer.change < attributes_.change && !is_lost) return;
   if (newer.data() != attributes_.data()) {
-    // What this mount had written was made durable first, and what it was promised is older than the bytes there.
+    // What this mount was promised is older than the bytes there. What is unsynced stays so: a power cut may have taken
+    // it before it was copied, and only the holders of the old place can tell.
     writes_.move_to(newer.layout);
-    unsynced_ = {};
     use_.made_after.reset();
   }
   const std::uint64_t cut = attributes_.cuts.number();

@@ -50,8 +50,7 @@ Syncer::Positions Syncer::positions_of(const Need& need) const {
   return positions;
 }
 
-/// It has not said yet whether it has kept some of these bytes. Nobody needs to know if the file was moved meanwhile,
-/// or another sync has ended.
+/// It has not said yet whether it has kept some of these bytes. Nobody needs to know if another sync has ended.
 bool Syncer::is_awaited(Slot slot, const Needs& needs) const {
   return std::any_of(needs.begin(), needs.end(), [&](const Need& need) {
     return !need.kept.contains(slot) && need.file->unsynced().has(need.part) && positions_of(need).contains(slot);

@@ -1,6 +1,7 @@
 // A file that is open here while the metaserver has its bytes moved to another data number and another layout
 // (docs/decisions/0026-data-numbers.md).
 #include <catch2/catch.hpp>
+#include <limits>
 #include <utility>
 
 #include "protocol/timing.h"
@@ -120,20 +121,18 @@ TEST_CASE("a hole is made at the new place", "[client]") {
   CHECK(*data == 16384);
 }
 
-TEST_CASE("what was written before a move needs no sync after it", "[client]") {
+TEST_CASE("an fsync after a move says whether a power cut took bytes before it", "[client]") {
   Idle mount(512);
-  mount.cluster.server(0).kill();
-  mount.cluster.world.run_for(1s);
-  std::optional<Result<void>> synced;
-  Scope scope;
-  scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(mount.file.handle, true), &synced));
-  mount.cluster.world.run_for(10s);
-  REQUIRE_FALSE(synced);  // a server that is away may be the only one to have it after a power cut
-  mount.cluster.move_data(mount.inode, 4096);
-  REQUIRE(mount.cluster.run(mount.filesystem->get_attributes(mount.inode)));
-  mount.cluster.world.run_until([&] { return synced.has_value(); }, 10s);
-  REQUIRE(synced);
-  CHECK(*synced);
+  const bool is_lost = GENERATE(false, true);
+  for (FakeStore& store : mount.cluster.stores) {
+    if (!is_lost) break;
+    store.boot = {9, 9};
+    store.lost_below = std::numeric_limits<std::uint64_t>::max();
+  }
+  mount.move(4096);
+  REQUIRE((mount.read(mount.file.handle, 0, kSize) == mount.expected));
+  const Result<void> synced = mount.cluster.run(mount.filesystem->fsync(mount.file.handle, true));
+  CHECK(synced.code() == (is_lost ? ErrorCode::Io : ErrorCode::Ok));
   CHECK(mount.cluster.run(mount.filesystem->fsync(mount.file.handle, true)));
 }
 
