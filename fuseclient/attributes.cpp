@@ -1,4 +1,5 @@
 // Attributes of inodes, and of the whole filesystem.
+#include <memory>
 #include <utility>
 
 #include "fuseclient/convert.h"
@@ -32,11 +33,19 @@ void getattr(fuse_req_t request, fuse_ino_t inode, fuse_file_info*) {
       });
 }
 
+/// The truncate counts as answered when nobody has the result any more.
+std::shared_ptr<void> begin_cut(fuse_req_t request, InodeNumber inode, std::uint64_t size) {
+  Requests& requests = Requests::of(request);
+  requests.cuts().record_question(inode, size, fuse_req_ctx(request)->pid, requests.loop().now());
+  return {nullptr, [&requests, inode](void*) { requests.cuts().record_answer(inode, requests.loop().now()); }};
+}
+
 void setattr(fuse_req_t request, fuse_ino_t inode, struct stat* wanted, int to_set, fuse_file_info*) {
+  const protocol::SetAttributesRequest change = to_set_attributes(inode, *wanted, to_set);
+  std::shared_ptr<void> cut = change.size ? begin_cut(request, inode, *change.size) : nullptr;
   Requests::of(request).start(
-      request,
-      [change = to_set_attributes(inode, *wanted, to_set)](Filesystem& fs) { return fs.set_attributes(change); },
-      [](fuse_req_t asked, const protocol::Attributes& attributes) {
+      request, [&change](Filesystem& fs) { return fs.set_attributes(change); },
+      [cut = std::move(cut)](fuse_req_t asked, const protocol::Attributes& attributes) {
         const struct stat status = to_stat(attributes);
         Requests::of(asked).filesystem().must_not_keep(attributes.inode);
         fuse_reply_attr(asked, &status, 0);

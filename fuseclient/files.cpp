@@ -30,7 +30,9 @@ void open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
         // What another mount writes must not be read from pages, whose end the kernel learns by itself: it would show
         // zeros, or a part of what was appended. The kernel then refuses to share mapped memory, too. SQLite's
         // write-ahead log needs that, and would be broken if each mount had memory of its own.
-        file.direct_io = session.writes_past_cache(file.flags) || opened.is_written_elsewhere;
+        // Nor from pages that may be old, and cannot be dropped now.
+        const bool may_have_old_pages = opened.keep_cache && !opened.is_unchanged;
+        file.direct_io = session.writes_past_cache(file.flags) || opened.is_written_elsewhere || may_have_old_pages;
         // -ENOENT: the open was interrupted, and no release will come.
         if (fuse_reply_open(opened_for, &file) == -ENOENT)
           fs.release(opened.handle);
@@ -62,6 +64,7 @@ void write(fuse_req_t request, fuse_ino_t inode, const char* bytes, std::size_t 
   Session& session = Session::of(request);
   // The kernel asks for some of this by itself, but not for what is written past its cache.
   session.writing().wrote(inode, file->writepage != 0 ? 0 : fuse_req_ctx(request)->pid);
+  if (file->writepage == 0) session.requests().cuts().record_write(inode);
   const client::WriteFlags flags{.from_page_cache = file->writepage != 0,
                                  .sync = (file->flags & O_DSYNC) != 0,
                                  .by_stranger = file->writepage == 0 && fuse_req_ctx(request)->uid != 0,

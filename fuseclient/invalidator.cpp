@@ -1,5 +1,9 @@
 #include "fuseclient/invalidator.h"
 
+#include <linux/fuse.h>
+#include <sys/uio.h>
+
+#include <array>
 #include <cerrno>
 #include <thread>
 #include <utility>
@@ -14,6 +18,16 @@ template <class... How>
 int expire(int (*notify)(fuse_session*, fuse_ino_t, const char*, std::size_t, How...), fuse_session* session,
            InodeNumber parent, const std::string& name) {
   return notify(session, parent, name.c_str(), name.size(), static_cast<How>(FUSE_LL_EXPIRE_ONLY)...);
+}
+
+/// FUSE has no message for a new size, but the kernel moves the end of a file before it takes bytes that are stored
+/// there (fs/fuse, fuse_notify_store()). This byte has no address: the call fails with EFAULT, and no page changes.
+/// Not through libfuse, which would print the error.
+void store_last_byte_in_vain(int device, InodeNumber inode, std::uint64_t size) {
+  fuse_notify_store_out store{.nodeid = inode, .offset = size - 1, .size = 1, .padding = 0};
+  fuse_out_header header{.len = sizeof(fuse_out_header) + sizeof store + 1, .error = FUSE_NOTIFY_STORE, .unique = 0};
+  const std::array<iovec, 3> parts{{{&header, sizeof header}, {&store, sizeof store}, {nullptr, 1}}};
+  [[maybe_unused]] const ssize_t refused = ::writev(device, parts.data(), static_cast<int>(parts.size()));
 }
 
 }  // namespace
@@ -92,6 +106,14 @@ void Invalidator::forget_pages(InodeNumber inode, std::function<void()> when_don
     // Offset 0 and length 0: all pages.
     fuse_lowlevel_notify_inval_inode(session_, inode, 0, 0);
     when_done();
+  });
+}
+
+void Invalidator::raise_size(InodeNumber inode, std::uint64_t size) {
+  pages_.call(inode, [this, inode, size] {
+    // First: the page in which the file had ended would show zeros.
+    fuse_lowlevel_notify_inval_inode(session_, inode, 0, 0);
+    store_last_byte_in_vain(fuse_session_fd(session_), inode, size);
   });
 }
 

@@ -43,6 +43,8 @@ class Invalidator {
   /// Any thread; returns at once. `when_done` is called on a thread of its own.
   void forget_pages(
       InodeNumber inode, std::function<void()> when_done = [] {});
+  /// The kernel takes the file to be at least so long when this returns. It waits for nothing if the file is open.
+  void raise_size(InodeNumber inode, std::uint64_t size);
 
  private:
   /// Makes calls in their order, one at a time, each after one or two times timing::kForgetAgainAfter.

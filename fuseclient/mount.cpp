@@ -36,6 +36,12 @@ client::Hooks Mount::core_hooks() {
   hooks.finish_forgetting = [this](InodeNumber inode) {
     if (session_) session_->invalidator().finish_forgetting(inode);
   };
+  hooks.raise_size = [this](InodeNumber inode, std::uint64_t size) {
+    if (session_) session_->invalidator().raise_size(inode, size);
+  };
+  hooks.may_miss_cut = [this](InodeNumber inode, std::uint64_t size) {
+    return requests_.cuts().may_miss(inode, size, env_.loop.now());
+  };
   hooks.forget_name = [this](InodeNumber parent, const std::string& name, Time given_at,
                              std::function<void()> when_done) {
     if (!session_) return when_done();

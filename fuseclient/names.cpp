@@ -1,9 +1,13 @@
 // Names: look-up, making, removing, linking, renaming.
+#include <sys/stat.h>
+
+#include <chrono>
 #include <string>
 #include <utility>
 
 #include "fuseclient/convert.h"
 #include "fuseclient/operations.h"
+#include "fuseclient/process.h"
 #include "fuseclient/requests.h"
 #include "fuseclient/session.h"
 #include "protocol/mode.h"
@@ -23,10 +27,42 @@ auto reply_entry(fuse_ino_t parent, std::string name) {
   };
 }
 
+/// The kernel does not say what a lookup is for, and other calls must not get ESTALE: mkdir(2) and link(2) pass it on,
+/// and open(2) needs its one second attempt for itself.
+Task<bool> is_renaming(Loop& loop, pid_t thread) {
+  constexpr auto kAskEvery = std::chrono::microseconds(200);
+  for (const Time end = loop.now() + kRunsWithin; loop.now() < end;) {
+    const SystemCall call = system_call_of(thread);
+    if (call != SystemCall::NotYet) co_return call == SystemCall::Rename;
+    co_await sleep_for(loop, kAskEvery);
+  }
+  co_return false;
+}
+
+/// See last_lookups.h.
+Task<Result<Attributes>> look_up_for(Requests& requests, pid_t thread, InodeNumber parent, std::string name) {
+  Filesystem& fs = requests.filesystem();
+  LastLookups& lookups = requests.last_lookups();
+  Result<Attributes> found = co_await fs.lookup(parent, name);
+  if (!found) {
+    lookups.forget(thread);
+    co_return found;
+  }
+  LastLookups::Found told{parent, name, found->inode, found->link_count == 1 || S_ISDIR(found->mode),
+                          fs.was_kept_under_other_name(parent, name, found->inode)};
+  if (!lookups.is_found_twice(thread, std::move(told))) co_return found;
+  const bool renames = co_await is_renaming(requests.loop(), thread);
+  // What was found may be old by now.
+  if (!renames) co_return co_await fs.lookup(parent, std::move(name));
+  lookups.record_refusal(thread);
+  co_return Error{ErrorCode::StaleHandle, "another mount may just have done the same rename"};
+}
+
 void lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  Requests::of(request).start(
-      request, [parent, name = std::string(name)](Filesystem& fs) { return fs.lookup(parent, name); },
-      reply_entry(parent, name));
+  Requests& requests = Requests::of(request);
+  const pid_t thread = fuse_req_ctx(request)->pid;
+  requests.start(
+      request, [&](Filesystem&) { return look_up_for(requests, thread, parent, name); }, reply_entry(parent, name));
 }
 
 // Inodes are known by their number alone: there is nothing to forget.
@@ -93,6 +129,7 @@ void start_remove(fuse_req_t request, fuse_ino_t parent, const char* name, bool 
   remove.parent = parent;
   remove.name = name;
   remove.directory = directory;
+  Requests::of(request).last_lookups().forget(fuse_req_ctx(request)->pid);
   Requests::of(request).start(
       request, [remove = std::move(remove)](Filesystem& fs) { return fs.remove(remove); }, reply_done);
 }
@@ -123,6 +160,7 @@ void rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t 
   rename_request.name = name;
   rename_request.new_parent = new_parent;
   rename_request.new_name = new_name;
+  Requests::of(request).last_lookups().forget(fuse_req_ctx(request)->pid);
   if (Result<void> known = set_rename_flags(flags, rename_request); !known.ok()) {
     Requests::of(request).refuse(request, known.error());
     return;

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -111,6 +112,30 @@ std::optional<pid_t> process_of(pid_t thread) {
   const std::uint64_t process = number_in(texts.status, "Tgid", 10);
   if (process == 0 || (stat && (stat->flags & kKernelThread) != 0)) return std::nullopt;
   return static_cast<pid_t>(process);
+}
+
+std::optional<std::chrono::nanoseconds> run_time_of(pid_t thread) {
+  if (read_about(thread, "status").find("\nState:\tR") == std::string::npos) return std::nullopt;
+  const std::string times = read_about(thread, "schedstat");
+  std::int64_t run_time = 0;
+  (void)std::from_chars(times.data(), times.data() + times.size(), run_time);
+  return std::chrono::nanoseconds(run_time);
+}
+
+SystemCall system_call_of(pid_t thread) { return parse_system_call(read_about(thread, "syscall")); }
+
+SystemCall parse_system_call(std::string_view text) {
+  if (text.starts_with("running")) return SystemCall::NotYet;
+  long number = -1;
+  (void)std::from_chars(text.data(), text.data() + text.size(), number);
+  // Newer processors have only the newer calls.
+#ifdef SYS_rename
+  if (number == SYS_rename) return SystemCall::Rename;
+#endif
+#ifdef SYS_renameat
+  if (number == SYS_renameat) return SystemCall::Rename;
+#endif
+  return number == SYS_renameat2 ? SystemCall::Rename : SystemCall::Other;
 }
 
 }  // namespace mendfs::fuse

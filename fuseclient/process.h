@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,6 +32,21 @@ ProcessState parse_process_state(const ProcessTexts& texts);
 /// The process that a thread belongs to; nothing if /proc does not tell, or if it is the kernel's own, which uses files
 /// for others.
 std::optional<pid_t> process_of(pid_t thread);
+
+/// A thread that could run gets a processor by then, however low its priority. Nobody waits longer for that.
+constexpr auto kRunsWithin = std::chrono::seconds(10);
+/// How long the thread has run in all, if it runs or waits for a processor. Nothing: it sleeps, or /proc does not tell.
+std::optional<std::chrono::nanoseconds> run_time_of(pid_t thread);
+
+enum class SystemCall {
+  Rename,
+  Other,   // or /proc does not tell: it does to those who may trace the thread (ptrace(2))
+  NotYet,  // it tells only of a thread that sleeps
+};
+/// In which one a thread waits for this mount.
+SystemCall system_call_of(pid_t thread);
+/// Of what /proc/TID/syscall says. Pure.
+SystemCall parse_system_call(std::string_view text);
 
 /// The whole of a file of /proc or /etc; empty when it cannot be read.
 std::string read_text_file(const char* path);

@@ -19,6 +19,9 @@
 #include "client/filesystem.h"
 #include "client/interrupt.h"
 #include "env/task.h"
+#include "fuseclient/cuts_under_way.h"
+#include "fuseclient/last_lookups.h"
+#include "fuseclient/process.h"
 #include "fuseclient/second_opens.h"
 
 namespace mendfs::fuse {
@@ -34,6 +37,9 @@ class Requests {
   /// The one of the session that `request` came from.
   static Requests& of(fuse_req_t request);
   client::Filesystem& filesystem() { return filesystem_; }
+  Loop& loop() { return loop_; }
+  LastLookups& last_lookups() { return last_lookups_; }
+  CutsUnderWay& cuts() { return cuts_; }
 
   /// Begins an operation at once: `begin(Filesystem&)` makes its Task<Result<T>>, `reply(request, T)` answers it.
   /// Errors are answered here. `request` is not the caller's any more.
@@ -136,6 +142,8 @@ class Requests {
   std::uint64_t next_id_ = 1;
   std::map<std::uint64_t, Waiting> waiting_;  // in the order of their ids, which is that of their age
   SecondOpens second_opens_;
+  LastLookups last_lookups_;
+  CutsUnderWay cuts_{run_time_of};
   TimerId look_timer_ = 0;
   bool closed_ = false;
   Scope scope_;

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "fuseclient/convert.h"
@@ -67,10 +68,18 @@ void setxattr(fuse_req_t request, fuse_ino_t inode, const char* name, const char
       request, [change = std::move(change)](Filesystem& fs) { return fs.set_xattr(change); }, reply_done);
 }
 
+/// An ACL that is not there is removed without an error. The kernel also asks for this when an empty one is set.
+Task<Result<void>> remove_xattr(Filesystem& fs, InodeNumber inode, std::string name) {
+  const bool is_acl = name.starts_with("system.posix_acl_");
+  const Result<void> removed = co_await fs.remove_xattr(inode, std::move(name));
+  if (is_acl && removed.code() == ErrorCode::NoAttribute) co_return Result<void>{};
+  co_return removed;
+}
+
 void removexattr(fuse_req_t request, fuse_ino_t inode, const char* name) {
   if (refuse_foreign_class(request, name)) return;
   Requests::of(request).start(
-      request, [inode, name = std::string(name)](Filesystem& fs) { return fs.remove_xattr(inode, name); }, reply_done);
+      request, [inode, name = std::string(name)](Filesystem& fs) { return remove_xattr(fs, inode, name); }, reply_done);
 }
 
 }  // namespace

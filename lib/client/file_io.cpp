@@ -23,16 +23,21 @@ Result<void> all_succeeded(const std::vector<Result<void>>& results) {
 }
 
 /// The kernel shows zeros where a read of what it takes to be there brings less. While this mount cuts the file, and
-/// for a moment after it, the kernel goes by the old size: whoever reads then is answered when it knows the new one.
-Task<void> until_kernel_knows_cut(Loop* loop, File file, std::uint64_t read_end) {
-  constexpr auto kTakesIn = std::chrono::milliseconds(20);
+/// until the thread that asked for that has gone on, the kernel goes by the old size: whoever reads then is answered
+/// when it knows the new one.
+Task<void> until_kernel_knows_cut(Mount* mount, File file, std::uint64_t read_end) {
+  constexpr auto kTakesIn = std::chrono::milliseconds(20);  // for a thread that the front end cannot see
+  constexpr auto kAskEvery = std::chrono::milliseconds(1);
+  Loop& loop = mount->loop;
   constexpr std::uint64_t kPage = 4096;  // the kernel asks for whole ones; where they are larger, some wait in vain
   const auto is_too_long = [&] { return read_end > (file->size() + kPage - 1) / kPage * kPage; };
   while (file->is_being_cut() && is_too_long()) {
     const Mutex::Lock cutting = co_await file->metadata.lock();
   }
   const Time known = file->cut_at() + kTakesIn;
-  if (file->cut_at() > Time{} && loop->now() < known && is_too_long()) co_await sleep_until(*loop, known);
+  if (file->cut_at() > Time{} && loop.now() < known && is_too_long()) co_await sleep_until(loop, known);
+  while (read_end > file->size() && mount->hooks.may_miss_cut(file->inode, file->size()))
+    co_await sleep_for(loop, kAskEvery);
 }
 
 }  // namespace
@@ -53,7 +58,7 @@ Task<Result<Buffer>> FileIo::read(HandleId id, std::uint64_t offset, std::uint32
   std::optional<std::uint64_t> cut;
   for (int rounds = 0; cut != file->attributes().cuts.number() || (has_grown() && rounds < kRoundsMax); ++rounds) {
     under_way.reset();
-    co_await until_kernel_knows_cut(&mount_.loop, file, offset + size);
+    co_await until_kernel_knows_cut(&mount_, file, offset + size);
     if (offset >= file->size()) MENDFS_CO_TRY_VOID(co_await mount_.inodes.catch_up(file));
     if (offset >= file->size()) {
       co_await file->reads.until_answered();

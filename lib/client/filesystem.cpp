@@ -1,6 +1,7 @@
 #include "client/filesystem.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "client/appends.h"
@@ -321,6 +322,9 @@ void Filesystem::must_not_keep(InodeNumber inode) { mount_->cache.give_once(inod
 Duration Filesystem::may_keep_name(InodeNumber parent, const std::string& name, InodeNumber inode) {
   return mount_->cache.give_name(parent, name, inode);
 }
+bool Filesystem::was_kept_under_other_name(InodeNumber parent, const std::string& name, InodeNumber inode) const {
+  return mount_->cache.was_kept_under_other_name(parent, name, inode);
+}
 
 Task<Result<Opened>> Filesystem::open(InodeNumber inode, OpenFlags flags) {
   return parts_->open(inode, flags, Handles::Came::ByName);
@@ -371,22 +375,23 @@ std::shared_ptr<const HolderTable> Filesystem::lists() const { return parts_->se
 std::vector<Blocked> Filesystem::blocked() const { return mount_->waits.blocked(); }
 
 Counters Filesystem::counters() const {
-  Counters counters;
-  if (parts_ == nullptr) return counters;
-  counters.blocks_verified = parts_->reader.counters().verified;
-  counters.blocks_audited = parts_->reader.audit_counters().audited;
-  counters.blocks_mended = parts_->reader.audit_counters().mended;
-  counters.reads_hedged = parts_->reader.counters().hedged;
-  counters.bytes_queued = parts_->writer.queued_size();
-  counters.cache_hits = mount_->cache.looks().hits;
-  counters.cache_misses = mount_->cache.looks().misses;
-  return counters;
+  if (parts_ == nullptr) return {};
+  return {.blocks_verified = parts_->reader.counters().verified,
+          .blocks_audited = parts_->reader.audit_counters().audited,
+          .blocks_mended = parts_->reader.audit_counters().mended,
+          .reads_hedged = parts_->reader.counters().hedged,
+          .bytes_queued = parts_->writer.queued_size(),
+          .cache_hits = mount_->cache.looks().hits,
+          .cache_misses = mount_->cache.looks().misses};
 }
 
 std::vector<ServerState> Filesystem::servers() const {
   std::vector<ServerState> states{{std::nullopt, mount_->meta.metaservers().front(), mount_->cache.is_kept_true()}};
   if (parts_ == nullptr) return states;
-  for (Slot slot = 0; slot < parts_->servers.count(); ++slot)
+  std::set<Slot> holders;
+  for (const auto& [range, list] : parts_->servers.lists()->lists())
+    for (const Holder& holder : list.holders) holders.insert(holder.slot);
+  for (const Slot slot : holders)
     states.push_back({slot, parts_->servers.channel(slot).address(), parts_->servers.is_up(slot)});
   return states;
 }

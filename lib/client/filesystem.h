@@ -74,6 +74,10 @@ struct Hooks {
   /// Every call of forget_attributes() so far has had its effect when this returns, and will have none later: the inode
   /// is being opened, and the front end will go by the attributes that it is given next.
   std::function<void(InodeNumber)> finish_forgetting = [](InodeNumber) {};
+  /// The file, which is open, has at least this size. The front end knows that when this returns, without asking.
+  std::function<void(InodeNumber, std::uint64_t size)> raise_size = [](InodeNumber, std::uint64_t) {};
+  /// Whether the front end has had the file cut to this size, and may still go by the size before.
+  std::function<bool(InodeNumber, std::uint64_t size)> may_miss_cut = [](InodeNumber, std::uint64_t) { return false; };
 };
 
 using HandleId = std::uint64_t;
@@ -98,7 +102,7 @@ struct Opened {
   HandleId handle = 0;
   protocol::Attributes attributes;
   /// The kernel keeps its pages of this file: they are of now (Options::keep_pages), or a read of it waits, and
-  /// dropping them would hang the open with it.
+  /// dropping them would hang the open with it. Unless `is_unchanged`, nothing may be read from them.
   bool keep_cache = false;
   /// With Options::keep_pages: whatever was read since the last open that said no here is as the file is now.
   bool is_unchanged = false;
@@ -201,6 +205,8 @@ class Filesystem {
   /// They may not, of an answer that the kernel takes in whatever it was told to forget meanwhile: to SETATTR, to LINK.
   void must_not_keep(InodeNumber inode);
   Duration may_keep_name(InodeNumber parent, const std::string& name, InodeNumber inode);
+  /// Whether a call that is under way may have come to the inode by another name, which was kept and is gone since.
+  bool was_kept_under_other_name(InodeNumber parent, const std::string& name, InodeNumber inode) const;
 
   // Files. StaleHandle for a handle that is not open.
   /// Also StaleHandle: the name under which the inode was last given out leads elsewhere by now.
@@ -228,7 +234,7 @@ class Filesystem {
   // has lost a lock, the handle through which it was taken answers Io.
   Task<Result<LockOutcome>> lock(LockWish wish);
   Task<Result<LockOutcome>> unlock(InodeNumber inode, protocol::LockOwner owner, protocol::ByteSpan bytes);
-  /// The lock that would keep this one from being granted.
+  /// The lock that would keep this one from being granted. For type None: one that the owner has of these bytes.
   Task<Result<std::optional<protocol::FileLock>>> test_lock(InodeNumber inode, protocol::FileLock lock);
   /// Whether the process with this number has locks of fcntl(2) on the file, and their end: it has closed a descriptor.
   bool has_locks(InodeNumber inode, std::uint64_t owner) const;
@@ -240,6 +246,7 @@ class Filesystem {
   /// What waits for a server longer than kBlockedLogAfter, longest first.
   std::vector<Blocked> blocked() const;
   Counters counters() const;
+  /// The metaserver, and the dataservers that hold something.
   std::vector<ServerState> servers() const;
 
  private:

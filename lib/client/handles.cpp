@@ -124,10 +124,11 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
   if (answer->change.epoch < meta.epoch()) watch_.look_again(file);
   Opened opened = add(file, flags);
   opened.is_written_elsewhere = answer->reply.is_written_elsewhere;
-  if (opened.keep_cache)
+  opened.is_unchanged = mount_.options.keep_pages && mount_.kept_pages.open(opened.handle, answer->reply);
+  if (opened.is_unchanged)
+    opened.keep_cache = true;
+  else if (opened.keep_cache)
     mount_.kept_pages.forget(inode);  // they stay, and may be old
-  else if (mount_.options.keep_pages)
-    opened.keep_cache = opened.is_unchanged = mount_.kept_pages.open(opened.handle, answer->reply);
   if (bytes) handles_.at(opened.handle)->ahead.pieces.push_back(std::move(bytes));
   claim->handle = opened.handle;
   if (!claim->is_wanted) release(opened.handle);

@@ -114,6 +114,8 @@ class MetaCache {
   /// The inode that the front end has under a name that it keeps, and is about to move; 0 if it has just asked for the
   /// name. Nothing: it was told to forget the name, and may still have it.
   std::optional<InodeNumber> kept_name(InodeNumber parent, const std::string& name) const;
+  /// As in Filesystem.
+  bool was_kept_under_other_name(InodeNumber parent, const std::string& name, InodeNumber inode) const;
 
   /// Counts a look-up that had to be asked for. True when there were so many in this directory that reading it whole
   /// is cheaper; counting begins anew then.
@@ -205,6 +207,12 @@ class MetaCache {
   Looks looks_;
   /// Names that the front end was told to forget, and until when it may have them, unless it asks anew.
   std::map<std::pair<InodeNumber, std::string>, Time> leaving_;
+  /// The name of each inode that was last taken from the front end, and until when a call may still go by it.
+  struct Taken {
+    std::uint64_t key = 0;
+    Time until{};
+  };
+  std::unordered_map<InodeNumber, Taken> taken_;
 
   // The last change of each inode and name that changed lately; of all others, it was not after floor_.
   std::unordered_map<std::uint64_t, std::uint64_t> changed_at_;

@@ -11,6 +11,8 @@ namespace mendfs::client {
 namespace {
 
 constexpr Time kOnceGiven = Time::max();
+/// A call that has found a name in the kernel just in time may wait so long for the metaserver with its next name.
+constexpr Duration kCallGoesOnFor = timing::kMetaCallTimeout;
 
 }  // namespace
 
@@ -23,6 +25,9 @@ Duration MetaCache::time_left() const {
 /// The front end keeps the name no more, or not for long.
 void MetaCache::take_name(InodeNumber parent, const std::string& name, Name& known) {
   const Span given = std::exchange(known.given, Span());
+  if (given.until == Time{}) return;
+  if (taken_.size() >= limits_.recent) taken_.clear();
+  taken_[known.inode] = {key_of(parent, name), given.until + kCallGoesOnFor};
   if (given.until <= hooks_.now()) return;
   if (leaving_.size() >= limits_.recent) leaving_.clear();
   if (!known.is_asked_again) leaving_[{parent, name}] = given.until;
@@ -110,6 +115,11 @@ std::optional<InodeNumber> MetaCache::kept_name(InodeNumber parent, const std::s
   const auto kept = known->directory->names.find(name);
   if (kept == known->directory->names.end() || kept->second.is_asked_again) return InodeNumber{0};
   return kept->second.given.until > now ? kept->second.inode : InodeNumber{0};
+}
+
+bool MetaCache::was_kept_under_other_name(InodeNumber parent, const std::string& name, InodeNumber inode) const {
+  const auto taken = taken_.find(inode);
+  return taken != taken_.end() && taken->second.until > hooks_.now() && taken->second.key != key_of(parent, name);
 }
 
 Duration MetaCache::give_name(InodeNumber parent, const std::string& name, InodeNumber inode) {

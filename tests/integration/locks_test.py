@@ -2,8 +2,10 @@
 
 import errno
 import fcntl
+import os
 import signal
 import sqlite3
+import struct
 import subprocess
 
 import cluster
@@ -230,6 +232,33 @@ sys.stdin.readline()
             self.assertEqual(self.try_lock(self.here / "file", "-n"), 0)
             eventually(lambda: self.states() == [], "the lock has ended with its process")
         self.assertEqual((self.there / "file").read_bytes()[:4], b"next")
+
+    def test_a_lock_that_was_given_up_before_the_close_is_free_at_once(self):
+        with open(self.there / "file") as there:
+            for _ in range(20):
+                with open(self.here / "file") as here:
+                    fcntl.flock(here, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                    fcntl.flock(here, fcntl.LOCK_UN)
+                fcntl.flock(there, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                fcntl.flock(there, fcntl.LOCK_UN)
+
+    def test_an_open_file_description_finds_its_own_locks(self):
+        def call(file, command, kind, first, size):
+            answer = fcntl.fcntl(file, command, struct.pack("hhqqi4x", kind, os.SEEK_SET, first, size, 0))
+            kind, _, first, size, _ = struct.unpack("hhqqi4x", answer)
+            return kind, first, size
+
+        with open(self.here / "file", "r+") as owner, open(self.here / "file", "r+") as other:
+            call(owner, fcntl.F_OFD_SETLK, fcntl.F_WRLCK, 10, 20)
+            try:
+                own = call(owner, fcntl.F_OFD_GETLK, fcntl.F_UNLCK, 0, 15)
+            except OSError as error:
+                if error.errno != errno.EINVAL:
+                    raise
+                self.skipTest("Linux before 6.6 cannot be asked that")
+            self.assertEqual(own, (fcntl.F_WRLCK, 10, 20))
+            self.assertEqual(call(owner, fcntl.F_OFD_GETLK, fcntl.F_UNLCK, 30, 5)[0], fcntl.F_UNLCK)
+            self.assertEqual(call(other, fcntl.F_OFD_GETLK, fcntl.F_UNLCK, 0, 15)[0], fcntl.F_UNLCK)
 
     def test_two_mounts_write_one_sqlite_database(self):
         database = sqlite3.connect(self.here / "db")

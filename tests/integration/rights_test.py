@@ -65,6 +65,14 @@ class Rights(Twin):
         self.both(lambda root: os.getxattr(root / "file", ACCESS))
         self.assert_same_trees()
 
+    def test_an_acl_that_is_not_there_is_removed_without_an_error(self):
+        for root in (self.mnt, self.local):
+            (root / "folder").mkdir()
+        for name in (ACCESS, DEFAULT, "user.absent"):
+            self.both(lambda root: os.removexattr(root / "folder", name), name)
+        for name in (ACCESS, DEFAULT):
+            self.both(lambda root: os.setxattr(root / "folder", name, acl()), name)
+
     def test_what_is_made_inherits_the_default_acl(self):
         def make(root):
             os.umask(0o077)

@@ -1,5 +1,6 @@
 #include "fuseclient/process.h"
 
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <catch2/catch.hpp>
@@ -57,4 +58,17 @@ TEST_CASE("a process that does not exist is gone", "[fuse]") {
   constexpr pid_t kAbovePidMax = 1 << 30;
   CHECK(process_state(kAbovePidMax) == ProcessState::Gone);
   CHECK_FALSE(process_of(kAbovePidMax));
+}
+
+TEST_CASE("a thread is in a rename only if /proc says so", "[fuse]") {
+  CHECK(parse_system_call(std::to_string(SYS_renameat2) + " 0xffffff9c 0x7f00\n") == SystemCall::Rename);
+  CHECK(parse_system_call(std::to_string(SYS_openat) + " 0xffffff9c 0x7f00\n") == SystemCall::Other);
+  CHECK(parse_system_call("running\n") == SystemCall::NotYet);
+  CHECK(parse_system_call("-1 0x7ffc 0x7f00\n") == SystemCall::Other);
+  CHECK(parse_system_call("") == SystemCall::Other);
+}
+
+TEST_CASE("only a thread that could run has a run time", "[fuse]") {
+  CHECK(run_time_of(::gettid()));
+  CHECK_FALSE(run_time_of(0));
 }

@@ -1,0 +1,46 @@
+#include "fuseclient/last_lookups.h"
+
+#include <catch2/catch.hpp>
+
+namespace mendfs::fuse {
+namespace {
+
+constexpr pid_t kThread = 100;
+const LastLookups::Found kSource{1, "job", 7, true, false};
+const LastLookups::Found kTarget{2, "job", 7, true, false};
+
+}  // namespace
+
+TEST_CASE("one inode is found twice only by one thread, in a row, under two names", "[fuse]") {
+  LastLookups lookups;
+  CHECK_FALSE(lookups.is_found_twice(kThread, kSource));
+  CHECK_FALSE(lookups.is_found_twice(kThread, kSource));
+  CHECK_FALSE(lookups.is_found_twice(kThread + 1, kTarget));
+  SECTION("in a row") { CHECK(lookups.is_found_twice(kThread, kTarget)); }
+  SECTION("while many other threads come and go") {
+    for (pid_t other = 1000; other < 5096; ++other) (void)lookups.is_found_twice(other, kSource);
+    CHECK(lookups.is_found_twice(kThread, kTarget));
+  }
+  SECTION("not after another one") {
+    CHECK_FALSE(lookups.is_found_twice(kThread, {1, "other", 8, true, false}));
+    CHECK_FALSE(lookups.is_found_twice(kThread, kTarget));
+  }
+  SECTION("not after a change of its own") {
+    lookups.forget(kThread);
+    CHECK_FALSE(lookups.is_found_twice(kThread, kTarget));
+  }
+}
+
+TEST_CASE("the second attempt of a rename is refused only if it loses, too", "[fuse]") {
+  LastLookups lookups;
+  LastLookups::Found source = kSource;
+  LastLookups::Found target = kTarget;
+  source.has_one_name = target.has_one_name = GENERATE(false, true);
+  target.was_kept_under_other_name = true;
+  CHECK(lookups.is_found_twice(kThread, target));
+  lookups.record_refusal(kThread);
+  CHECK_FALSE(lookups.is_found_twice(kThread, target));
+  CHECK(lookups.is_found_twice(kThread, source) == source.has_one_name);
+}
+
+}  // namespace mendfs::fuse
