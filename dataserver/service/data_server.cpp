@@ -7,6 +7,7 @@
 #include "base/metrics_text.h"
 #include "dataserver/rebuild/rebuild.h"
 #include "dataserver/replication/replica.h"
+#include "dataserver/service/adoption.h"
 #include "dataserver/service/block_methods.h"
 #include "dataserver/service/check_methods.h"
 #include "dataserver/service/control.h"
@@ -97,8 +98,10 @@ class DataServer::Parts final : public ConnectionHandler, public GuestHandler {
 Task<HttpReply> DataServer::Parts::on_guest(HttpRequest request, Rights rights) {
   if (is_stopped) co_return co_await answer_stopped(std::move(request), rights);
   if (!service) co_return text_reply(503, "the store is being opened\n");
-  if (request.target == "/health") {
-    HttpReply reply = text_reply(200, service->node_methods.health());
+  if (request.target == "/health" || request.target == "/ready") {
+    // One that waits for a metaserver is ready: the first mount can adopt it.
+    const bool is_good = request.target == "/health" || !has_left(service->store->superblock());
+    HttpReply reply = text_reply(is_good ? 200 : 503, service->node_methods.health());
     reply.content_type = "application/json";
     co_return reply;
   }
@@ -111,7 +114,8 @@ Task<HttpReply> DataServer::Parts::on_guest(HttpRequest request, Rights rights) 
   }
   if (request.target != rpc::kTarget)
     co_return text_reply(
-        404, "XML-RPC is at /RPC2 (system.listMethods says what there is), the state at /health and /metrics\n");
+        404,
+        "XML-RPC is at /RPC2 (system.listMethods says what there is), the state at /health, /ready and /metrics\n");
   if (request.method != "POST") co_return text_reply(405, "XML-RPC calls are POSTed\n");
   HttpReply reply;
   reply.body = co_await service->table.answer(std::move(request.body), rights);

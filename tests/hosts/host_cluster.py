@@ -85,7 +85,7 @@ class HostCluster:
     def answers(self, name, port):
         host = self.network[name]
         with host.inside():
-            return http_status(port, "/health", host.address) == 200
+            return http_status(port, "/ready", host.address) == 200
 
     def mount_command(self, point):
         """The first mount makes the ring."""

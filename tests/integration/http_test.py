@@ -100,7 +100,7 @@ class Start(Scenario):
         self.assertEqual(manager.recv(64), b"READY=1")
         self.assertEqual([http_status(meta.port, route) for route in ("/health", "/ready")], [200, 503])
         system.restart_servers()
-        for server in system.metaservers:
+        for server in system.servers:
             self.assertEqual([http_status(server.port, route) for route in ("/health", "/ready")], [200, 200])
 
     def test_a_member_without_a_leader_works_but_is_not_ready(self):
