@@ -1,4 +1,4 @@
-// A metaserver restarts while one mount cannot reach it, and other mounts go on.
+// A metaserver restarts while one mount is cut off or stands still, and other mounts go on.
 #include <catch2/catch.hpp>
 
 #include "tests/sim/small_files.h"
@@ -6,7 +6,7 @@
 namespace mendfs::sim {
 namespace {
 
-/// A durable, empty file, and a second mount on a machine that can be cut off.
+/// A durable, empty file, and a second mount on a machine of its own.
 struct TwoMounts : SmallFiles {
   explicit TwoMounts(std::uint64_t seed) : SmallFiles(seed, 2), machine(cluster.new_client()), other(mount(machine)) {
     const client::HandleId handle = make("file");
@@ -15,7 +15,6 @@ struct TwoMounts : SmallFiles {
     inode = run(world, filesystem->lookup(kRootInode, "file"))->inode;
     world.run_for(1s);
   }
-  void cut_off_other() { world.network().block_both_ways(machine.id(), cluster.meta().id()); }
 
   SimProcess& machine;
   std::unique_ptr<client::Filesystem> other;
@@ -37,7 +36,7 @@ TEST_CASE("truncated bytes do not come back though a power cut took the news of 
   client::PreparedWrite prepared = client::prepare_write(0, Buffer::copy_of(bytes_of(bytes)), kBlockSizeDefault);
   REQUIRE(run(world, mounts.other->write(opened->handle, std::move(prepared))).ok());
   REQUIRE(run(world, mounts.other->flush(opened->handle)).ok());
-  mounts.cut_off_other();
+  world.network().block_both_ways(mounts.machine.id(), mounts.cluster.meta().id());
   mounts.cluster.meta().power_cut();
   mounts.cluster.start(mounts.cluster.meta());
   world.after(4s, [&world] { world.network().heal_all(); });
@@ -57,7 +56,7 @@ TEST_CASE("nobody sees a change from before a restart while another mount can st
   TwoMounts mounts(1);
   SimWorld& world = mounts.world;
   const std::uint32_t old_mode = run(world, mounts.other->get_attributes(mounts.inode))->mode;
-  mounts.cut_off_other();
+  mounts.machine.loop().set_paused(true);
   protocol::SetAttributesRequest chmod;
   chmod.inode = mounts.inode;
   chmod.mode = 0600;
@@ -72,8 +71,9 @@ TEST_CASE("nobody sees a change from before a restart while another mount can st
   const auto third = mounts.mount(mounts.cluster.new_client());
   const std::uint32_t new_mode = run(world, third->get_attributes(mounts.inode))->mode;
   REQUIRE(new_mode != old_mode);
+  // Its cache answers at once, as its kernel would while it stands still.
   scope.spawn(detail::keep_result(mounts.other->get_attributes(mounts.inode), &seen_there));
-  world.network().heal_all();
+  mounts.machine.loop().set_paused(false);
   REQUIRE(world.run_until([&] { return seen_there && changed; }, 60s));
   REQUIRE(seen_there->ok());
   CHECK((*seen_there)->mode == new_mode);
