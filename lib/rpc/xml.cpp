@@ -18,6 +18,10 @@ namespace {
 constexpr std::size_t kNestingMax = 32;
 /// The library looks a struct's members up one by one, so that many of them take quadratic time.
 constexpr std::size_t kMemberCountMax = 16'384;
+/// The library frees its tree of elements by recursion, before it looks at kNestingMax. A level of values has three.
+constexpr std::size_t kElementDepthMax = 4 * kNestingMax;
+/// Of one call, whose parsing holds a server's loop. More SHA-256 sums than this do not fit into a request.
+constexpr std::size_t kValueCountMax = 131'072;
 
 class XmlEnv {
  public:
@@ -82,9 +86,40 @@ std::size_t count_of(std::string_view text, std::string_view part, std::size_t e
   return count;
 }
 
+/// Where the markup ends that begins at `at`, or npos.
+std::size_t end_of_markup(std::string_view xml, std::size_t at) {
+  const std::string_view markup = xml.substr(at);
+  if (markup.starts_with("<!--")) return xml.find("-->", at + 4);
+  if (markup.starts_with("<![CDATA[")) return xml.find("]]>", at);
+  if (markup.starts_with("<?")) return xml.find("?>", at + 2);
+  for (char quote = 0; at < xml.size(); ++at) {
+    const char c = xml[at];
+    if (quote == 0 && c == '>') return at;
+    if (c == quote || (quote == 0 && (c == '"' || c == '\''))) quote = quote == 0 ? c : '\0';
+  }
+  return std::string_view::npos;
+}
+
+/// As far as it is well-formed: the parser stops there too.
+bool is_too_deep(std::string_view xml) {
+  std::size_t depth = 0;
+  for (std::size_t at = xml.find('<'); at != std::string_view::npos && depth <= kElementDepthMax;) {
+    const std::size_t end = end_of_markup(xml, at);
+    if (end == std::string_view::npos) break;
+    const char first = xml[at + 1];
+    if (first == '/' && depth > 0) --depth;
+    if (first != '/' && first != '!' && first != '?' && xml[end - 1] != '/') ++depth;
+    at = xml.find('<', end);
+  }
+  return depth > kElementDepthMax;
+}
+
 /// What the library's parser must not be given, though it is well-formed.
 Result<void> check_text(std::string_view xml) {
   set_limits_once();
+  // The parser would read UTF-16, in which these checks find nothing.
+  if (xml.find('\0') != std::string_view::npos) return Error{ErrorCode::Malformed, "not XML-RPC: it is not UTF-8"};
+  if (is_too_deep(xml)) return Error{ErrorCode::Malformed, "not XML-RPC: its elements are nested too deeply"};
   // Declarations can define entities that grow without bound when they are expanded; XML-RPC needs none.
   if (xml.find("<!D") != std::string_view::npos || xml.find("<!E") != std::string_view::npos)
     return Error{ErrorCode::Malformed, "not XML-RPC: document type declarations are not taken"};
@@ -293,6 +328,8 @@ Result<Call> parse_call(std::string_view xml) {
     return call;
   }
   MENDFS_TRY_VOID(check_text(xml));
+  if (count_of(xml, "<value", kValueCountMax + 1) > kValueCountMax)
+    return Error{ErrorCode::Malformed, "a call has at most " + std::to_string(kValueCountMax) + " values"};
   XmlEnv env;
   const char* method = nullptr;
   xmlrpc_value* parameters = nullptr;

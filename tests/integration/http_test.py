@@ -1,9 +1,11 @@
 """What the servers answer to plain HTTP, and what they tell whoever waits for their start."""
 
+import contextlib
 import email.utils
 import http.client
 import os
 import socket
+import xmlrpc.client
 
 import cluster
 from cluster import Scenario, eventually
@@ -65,6 +67,27 @@ class Requests(Scenario):
                 self.assertEqual(reply.status, status, head)
                 self.assertEqual(email.utils.parsedate_to_datetime(reply.headers["Date"]).tzname(), "UTC")
                 self.assertEqual(reply.headers["Allow"], "POST" if status == 405 else None)
+
+    def test_xml_has_limits_of_depth_and_of_values(self):
+        def fault(server, value, encoding="utf-8"):
+            body = f"<methodCall><methodName>system.listMethods</methodName><params><param><value>{value}" \
+                   "</value></param></params></methodCall>"
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", server.port, timeout=DEADLINE)) as connection:
+                connection.request("POST", "/RPC2", body.encode(encoding))
+                try:
+                    xmlrpc.client.loads(connection.getresponse().read())
+                except xmlrpc.client.Fault as refusal:
+                    return refusal.faultString
+                return None
+
+        for server in self.servers:
+            for opening in ("<a>", "<a b='/>'>", "<a><!--</a>-->", "<a><![CDATA[</a>]]>", "<a><?b </a>?>"):
+                self.assertIn("nested too deeply", fault(server, opening * (3_000_000 // len(opening))))
+            self.assertIn("not UTF-8", fault(server, "<a>" * 1_000_000, "utf-16"))
+            self.assertIn("at most 131072 values", fault(server, f"<array><data>{'<value/>' * 131072}</data></array>"))
+            member = "<struct><member><name>a</name><value>"
+            self.assertIsNone(fault(server, member * 30 + "<!-- it's -->" + "</value></member></struct>" * 30))
+            self.assertIsNone(fault(server, f"<array><data>{'<value/><value>a</value>' * 500}</data></array>"))
 
     def test_http_1_0_hears_whether_the_connection_stays(self):
         head = b"GET /health HTTP/1.0\r\nConnection: keep-alive\r\n"

@@ -14,7 +14,8 @@ FIELDS = [b"Content-Length: 0", b"Content-Length: -1", b"Content-Length: 9999999
           b"Connection: " + b"," * 900, b"A: " + b"v" * 20000, b": ", b"A:\x00"]
 TAGS = [b"<nil/>", b"<i8>9223372036854775807</i8>", b"<double>1e999</double>", b"<base64>====</base64>", b"&#0;",
         b"<dateTime.iso8601>1</dateTime.iso8601>", b"<array><data><value>" * 200, b"<struct><member/></struct>",
-        b"<![CDATA[", b"&#x1F600;", b"\xed\xa0\x80", b"<value/>", b"<params/>", b"<boolean>2</boolean>"]
+        b"<![CDATA[", b"&#x1F600;", b"\xed\xa0\x80", b"<value/>", b"<params/>", b"<boolean>2</boolean>",
+        b"<a>" * 1_000_000, b"<value/>" * 200_000]
 
 
 def post(body):
