@@ -54,6 +54,7 @@ int main(int argc, char** argv) {
   world_options.log_level = options.log_level;
   world_options.log_file = options.log_file;
   world_options.key_file = options.key_file;
+  world_options.is_server = true;
   world_options.look_for = kLookFor;
   auto world = PosixWorld::make(world_options);
   if (!world.ok()) return cli::report("gateway", world.error());
