@@ -107,6 +107,7 @@ Answer checkpoint_all(Backend* backend) {
   Json nodes = Json::object();
   bool has_some = false;
   for (std::uint32_t slot = 0; slot < servers.size(); ++slot) {
+    if (servers[slot].port == 0) continue;  // it has left
     const Result<std::string> file = co_await save_checkpoint(backend, slot);
     nodes[node_name(slot)] = file ? "checkpoint saved: " + *file : "no checkpoint: " + file.error().message;
     has_some = has_some || file.ok();

@@ -33,8 +33,9 @@ Answer tell_nodes(Backend* backend) {
   const bool has_quorum = active >= std::min(slots.size(), static_cast<std::size_t>(Quorum::Two));
   bool has_primary = false;
   Json answer = Json::object();
-  std::uint32_t number = 0;
   for (const Json& slot : slots) {
+    const Json number = member_of(slot, "slot");
+    if (!number.is_number()) continue;
     const Json since = member_of(slot, "since_ms");
     const double silent = !is_down(slot) || !since.is_number() ? 0 : since.get<double>() / 1000;
     Json node;
@@ -43,7 +44,7 @@ Answer tell_nodes(Backend* backend) {
     node["last_heartbeat"] = wall_seconds(*backend) - silent;
     node["quorum_status"] = has_quorum ? "healthy" : "degraded";
     has_primary = has_primary || is_active(slot);
-    answer[node_name(number++)] = std::move(node);
+    answer[node_name(number.get<std::uint32_t>())] = std::move(node);
   }
   co_return json_reply(answer);
 }

@@ -88,8 +88,9 @@ Answer show_start_page(const Request* request, Backend* backend) {
   const Result<std::vector<Address>> servers = co_await backend->cluster.dataservers();
   std::string nodes;
   for (std::uint32_t slot = 0; servers && slot < servers->size(); ++slot)
-    nodes.append(fmt::format("<form action=\"/recover/{0}\" method=\"post\"><button>Recover {0}</button></form>\n",
-                             node_name(slot)));
+    if ((*servers)[slot].port != 0)
+      nodes.append(fmt::format("<form action=\"/recover/{0}\" method=\"post\"><button>Recover {0}</button></form>\n",
+                               node_name(slot)));
   // The names of files last: what looks like a mark in them is theirs.
   fill_in(page, "{{nodes}}", nodes);
   fill_in(page, "{{files}}", list_items_of(files));

@@ -66,6 +66,7 @@ class Dashboard(WithGateway):
         blocks = self.gateway.json("GET", "/api/blocks/file")[1]["blocks"]
         self.assertEqual({(copy["node"], copy["state"]) for block in blocks for copy in block["copies"]},
                          {("node2", "data"), ("node3", "data")})
+        self.assertEqual(set(self.gateway.json("GET", "/api/cluster/status")[1]), {"node2", "node3"})
         self.system.dataserver(2).kill()
         page.wait_for("Dataserver 2 does not answer")
         self.assertNotIn("node", page.text())
