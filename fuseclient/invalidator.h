@@ -43,7 +43,7 @@ class Invalidator {
   /// Any thread; returns at once. `when_done` is called on a thread of its own.
   void forget_pages(
       InodeNumber inode, std::function<void()> when_done = [] {});
-  /// The kernel takes the file to be at least so long when this returns. It waits for nothing if the file is open.
+  /// The kernel drops the pages, and takes the file to be at least so long. In order with forget_pages(); size > 0.
   void raise_size(InodeNumber inode, std::uint64_t size);
 
  private:

@@ -74,7 +74,7 @@ struct Hooks {
   /// Every call of forget_attributes() so far has had its effect when this returns, and will have none later: the inode
   /// is being opened, and the front end will go by the attributes that it is given next.
   std::function<void(InodeNumber)> finish_forgetting = [](InodeNumber) {};
-  /// The file, which is open, has at least this size. The front end knows that when this returns, without asking.
+  /// The file has this size, which is not 0. The front end knows that before the next forget_pages() is done.
   std::function<void(InodeNumber, std::uint64_t size)> raise_size = [](InodeNumber, std::uint64_t) {};
   /// Whether the front end has had the file cut to this size, and may still go by the size before.
   std::function<bool(InodeNumber, std::uint64_t size)> may_miss_cut = [](InodeNumber, std::uint64_t) { return false; };
