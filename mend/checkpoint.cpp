@@ -1,21 +1,18 @@
 // `mend checkpoint`: copies of the metadata, and the way back to one.
 #include <fmt/core.h>
 
-#include <chrono>
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <optional>
 #include <utility>
 
-#include "env/future.h"
 #include "mend/answer.h"
 #include "mend/commands.h"
+#include "mend/new_start.h"
 
 namespace mendfs::mend {
 namespace {
-
-constexpr auto kServesEvery = std::chrono::milliseconds(200);
-constexpr auto kSayEvery = std::chrono::seconds(5);
 
 Task<Outcome> create(Servers* servers) {
   const auto made = co_await servers->change("checkpoint.create", {});
@@ -24,59 +21,49 @@ Task<Outcome> create(Servers* servers) {
   co_return Outcome{kExitDone, fmt::format("{}\n", name == nullptr ? "" : *name), ""};
 }
 
+std::vector<std::string> texts_of(const rpc::Array* values) {
+  std::vector<std::string> texts;
+  for (std::size_t i = 0; values != nullptr && i < values->size(); ++i)
+    if (const std::string* text = (*values)[i].get<std::string>()) texts.push_back(*text);
+  return texts;
+}
+
+/// A line for each checkpoint of that member.
+Task<Result<std::vector<std::string>>> list_at(Servers* servers, std::string member) {
+  MENDFS_CO_TRY(const Address address, parse_address(member));
+  MENDFS_CO_TRY(const rpc::Value names, co_await servers->ask_server(address, "checkpoint.list"));
+  MENDFS_CO_TRY(const rpc::Value daily, co_await servers->ask_server(address, "checkpoint.daily"));
+  std::vector<std::string> lines = texts_of(names.get<rpc::Array>());
+  for (std::string& line : lines) line += fmt::format("  on {}{}", member, daily == rpc::Value(line) ? ", daily" : "");
+  co_return lines;
+}
+
 Task<Outcome> list(Servers* servers) {
-  const auto answer = co_await servers->ask("checkpoint.list");
-  if (!answer.ok()) co_return complain(answer.error());
-  std::string page;
-  if (const rpc::Array* names = answer->get<rpc::Array>())
-    for (const rpc::Value& name : *names)
-      if (const std::string* text = name.get<std::string>()) page += *text + "\n";
-  co_return Outcome{kExitDone, page.empty() ? "there is no checkpoint yet\n" : page, ""};
-}
-
-/// The epoch in which a metaserver serves; nothing while none does.
-Task<std::optional<std::uint64_t>> ask_epoch(Servers* servers) {
-  const auto answer = co_await servers->ask("meta.members");
-  const rpc::Struct* members = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
-  if (members == nullptr || !flag(*members, "leads")) co_return std::nullopt;
-  co_return number(*members, "epoch");
-}
-
-/// Until it serves again. What it waits for may need somebody's hands, so it is said meanwhile.
-Task<void> await_start(Servers* servers, std::uint64_t epoch_before) {
-  std::string said;
-  Time next = servers->loop().now() + kSayEvery;
-  for (;;) {
-    const std::optional<std::uint64_t> epoch = co_await ask_epoch(servers);
-    if (epoch && *epoch > epoch_before) co_return;
-    if (servers->loop().now() >= next) {
-      next = servers->loop().now() + kSayEvery;
-      const auto why_not = co_await servers->ask("ring.status");
-      const std::string reason = why_not.ok() ? std::string() : why_not.error().message;
-      if (reason != std::exchange(said, reason) && !reason.empty()) fmt::print(stderr, "mend: {}\n", reason);
-    }
-    co_await sleep_for(servers->loop(), kServesEvery);
+  const auto group = co_await servers->ask("meta.members");
+  if (!group.ok()) co_return complain(group.error());
+  const rpc::Struct* answer = group->get<rpc::Struct>();
+  const std::vector<std::string> members = texts_of(answer == nullptr ? nullptr : &rpc::list(*answer, "members"));
+  Outcome outcome;
+  std::vector<std::string> lines;
+  if (members.size() <= 1) {
+    const auto names = co_await servers->ask("checkpoint.list");
+    if (!names.ok()) co_return complain(names.error());
+    lines = texts_of(names->get<rpc::Array>());
   }
-}
-
-/// They may be many, so they are printed as they come.
-Task<Result<void>> print_gone(Servers* servers) {
-  bool is_first = true;
-  std::uint64_t next = 0;
-  do {
-    std::vector<rpc::Value> parameters;
-    parameters.emplace_back(std::to_string(next));
-    MENDFS_CO_TRY(const rpc::Value answer, co_await servers->ask("checkpoint.gone", std::move(parameters)));
-    const rpc::Struct* page = answer.get<rpc::Struct>();
-    if (page == nullptr) break;
-    for (const rpc::Struct& file : structs(*page, "files")) {
-      if (std::exchange(is_first, false)) fmt::print("these files were deleted since, and their data is gone:\n");
-      fmt::print("{}\n", text(file, "path"));
+  for (std::size_t i = 0; members.size() > 1 && i < members.size(); ++i) {
+    const Result<std::vector<std::string>> found = co_await list_at(servers, members[i]);
+    if (found.ok()) {
+      lines.insert(lines.end(), found->begin(), found->end());
+      continue;
     }
-    next = number(*page, "next");
-  } while (next != 0);
-  if (is_first) fmt::print("all its files have their data\n");
-  co_return Result<void>();
+    outcome.exit_code = kExitNotWell;
+    outcome.complaint += fmt::format("{}the checkpoints on {} are not listed: {}",
+                                     outcome.complaint.empty() ? "" : "; ", members[i], found.error().message);
+  }
+  std::ranges::sort(lines);
+  for (const std::string& line : lines) outcome.output += line + "\n";
+  if (lines.empty() && outcome.complaint.empty()) outcome.output = "there is no checkpoint yet\n";
+  co_return outcome;
 }
 
 Task<Outcome> restore(Servers* servers, std::string name) {
@@ -101,7 +88,10 @@ void add_checkpoint(CLI::App& app, Choice& choice) {
   group.require_subcommand(1);
   add_command(group, "create", "Copies the metadata as it is now, and prints the name of the copy.", choice)
       .callback([&choice] { choice.run = [](Servers& servers) { return create(&servers); }; });
-  add_command(group, "list", "Shows all checkpoints, the oldest first. Their names are their times (UTC).", choice)
+  add_command(group, "list",
+              "Shows all checkpoints, the oldest first. Their names are their times (UTC). In a group, each lies on "
+              "one metaserver, which is named.",
+              choice)
       .callback([&choice] { choice.run = [](Servers& servers) { return list(&servers); }; });
   auto name = std::make_shared<std::string>();
   CLI::App& back =

@@ -5,6 +5,7 @@
 
 #include "mend/answer.h"
 #include "mend/commands.h"
+#include "mend/meta_recover.h"
 #include "mend/meta_text.h"
 
 namespace mendfs::mend {
@@ -61,6 +62,7 @@ void add_meta(CLI::App& app, Choice& choice) {
              {.method = "meta.remove", .done = "is no member any more", .address = {}});
   add_change(group, choice, "transfer", "Lets another metaserver lead.",
              {.method = "meta.transfer", .done = "leads", .address = {}});
+  add_meta_recover(group, choice);
 }
 
 }  // namespace mendfs::mend

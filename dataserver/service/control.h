@@ -53,6 +53,7 @@ class Control {
   Task<Result<protocol::ReserveReply>> handle(protocol::ReserveRequest request);
   Task<Result<protocol::HeartbeatReply>> handle(protocol::HeartbeatRequest request);
   Task<Result<protocol::LeadReply>> handle(protocol::LeadRequest request);
+  Task<Result<protocol::RefuseGroupReply>> handle(protocol::RefuseGroupRequest request);
   Task<Result<protocol::CutsReply>> handle(protocol::CutsRequest request);
   Task<Result<protocol::ExtentsReply>> handle(protocol::ExtentsRequest request);
   Task<Result<protocol::KnownCutsReply>> handle(protocol::KnownCutsRequest request);

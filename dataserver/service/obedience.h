@@ -15,11 +15,15 @@ namespace mendfs::dataserver {
 struct LeaderCalls {
   Time started{};                  // this process
   std::optional<Time> heard = {};  // the last call of the leader since then
+  bool may_be_alive(Time now) const;
 };
 
-/// Changes `superblock.leader` if the caller is obeyed from now on: to be saved before the answer.
+/// May change `leader`, `refused_groups` and `stores` of the superblock: to be saved before the answer.
 protocol::LeadReply answer_lead(store::Superblock& superblock, const protocol::LeadRequest& request,
                                 const LeaderCalls& calls, Time now);
+
+/// Changes the superblock, which is to be saved before the answer. Busy: the leader may be alive.
+Result<void> refuse_group(store::Superblock& superblock, const Uuid& group, const LeaderCalls& calls, Time now);
 
 /// Stale unless `start` is obeyed. Who obeys nobody yet obeys anybody.
 Result<void> check_leader(const store::Superblock& superblock, const Uuid& start);

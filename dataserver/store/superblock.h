@@ -51,17 +51,7 @@ struct RangeState {
   }
 };
 
-/// Of a slot: the store that the metaserver has confirmed last.
-struct ConfirmedStore {
-  Generation generation;
-  std::uint64_t term = 0;
-  bool operator==(const ConfirmedStore&) const = default;
-  template <class V>
-  void fields(V& v) {
-    v("generation", generation);
-    v("term", term);
-  }
-};
+using protocol::ConfirmedStore;
 
 /// A client that has not asked for an fsync over so many reboots is told that its bytes may be lost.
 constexpr std::size_t kEarlierLivesMax = 16;
@@ -111,6 +101,11 @@ struct Superblock {
 
   /// Of this slot, as heard. Another store, until this one has taken its place.
   ConfirmedStore confirmed;
+  /// The same of all slots: an old disk cannot know that it was exchanged, but the others do.
+  std::vector<ConfirmedStore> stores;
+
+  /// Of metaservers: never obeyed again (protocol/leader.h).
+  std::vector<Uuid> refused_groups;
 
   /// Of the program that opened the store last. An older one stops here, before it meets a record that it cannot read.
   Level level = kFirstLevel;
@@ -151,6 +146,8 @@ struct Superblock {
     v("index_damaged", index_damaged);
     v("save_number", save_number);
     v.since(17, "level", level);
+    v.since(17, "stores", stores);
+    v.since(17, "refused_groups", refused_groups);
   }
 };
 

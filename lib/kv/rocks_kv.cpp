@@ -8,16 +8,15 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/table.h>
-#include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/write_batch.h>
 
-#include <limits>
 #include <utility>
 
 #include "env/future.h"
 #include "env/kv_copy.h"
 #include "env/posix/free_space.h"
 #include "env/posix/thread_pool.h"
+#include "kv/rocks_files.h"
 #include "kv/rocks_view.h"
 
 namespace mendfs {
@@ -185,11 +184,11 @@ class RocksKv final : public Kv, public CopyableKv {
 
   std::size_t unflushed_size() const override { return unflushed_size_; }
 
-  Task<Result<void>> copy_to(std::string name) override {
+  Task<Result<void>> copy_to(std::string name, Sharing sharing) override {
     MENDFS_CO_TRY_VOID(check());
     const std::string& own = db_->GetName();
-    std::function<Result<void>()> job = [db = db_.get(), path = own.substr(0, own.rfind('/') + 1) + name] {
-      return copy(*db, path);
+    std::function<Result<void>()> job = [db = db_.get(), path = own.substr(0, own.rfind('/') + 1) + name, sharing] {
+      return copy_store(*db, path, sharing, 2 * kCheckpointRoom);
     };
     co_return co_await run_on(threads_, loop_, std::move(job));
   }
@@ -203,15 +202,6 @@ class RocksKv final : public Kv, public CopyableKv {
     int left = kLoadedMax;
     for (iterator->Seek(begin); iterator->Valid() && left > 0; iterator->Next()) --left;
     return iterator->status().ok();
-  }
-  /// Any thread. What is only in memory stays there.
-  static Result<void> copy(rocksdb::DB& db, const std::string& path) {
-    rocksdb::Checkpoint* made = nullptr;
-    rocksdb::Status status = rocksdb::Checkpoint::Create(&db, &made);
-    const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
-    if (status.ok()) status = checkpoint->CreateCheckpoint(path, std::numeric_limits<std::uint64_t>::max());
-    if (!status.ok()) return error_from(status, "copying the key-value store to " + path);
-    return {};
   }
   Result<void> check() const {
     if (reports_->failure) return *reports_->failure;
@@ -307,31 +297,6 @@ rocksdb::Options options_for(const RocksOptions& wanted) {
   return options;
 }
 
-/// Also where none is.
-rocksdb::Status destroy_store(const std::string& path, const rocksdb::Options& options) {
-  const rocksdb::Status made = rocksdb::Env::Default()->CreateDirIfMissing(path);
-  return made.ok() ? rocksdb::DestroyDB(path, options) : made;
-}
-
-/// Makes an empty store under another name and renames it, so that a directory of the right name is always a whole
-/// store: one that lost a file is damaged, never taken for new.
-Result<void> make_store(const std::string& root, const std::string& path, const rocksdb::Options& made) {
-  rocksdb::Env& env = *rocksdb::Env::Default();
-  const std::string unfinished = path + ".new";
-  rocksdb::Options options = made;
-  options.create_if_missing = true;
-  rocksdb::Status status = destroy_store(unfinished, options);
-  rocksdb::DB* db = nullptr;
-  if (status.ok()) status = rocksdb::DB::Open(options, unfinished, &db);
-  delete db;
-  if (status.ok()) status = env.RenameFile(unfinished, path);
-  std::unique_ptr<rocksdb::Directory> directory;
-  if (status.ok()) status = env.NewDirectory(root, &directory);
-  if (status.ok()) status = directory->Fsync();
-  if (!status.ok()) return error_from(status, "making the key-value store " + path);
-  return {};
-}
-
 Error open_error(const rocksdb::Status& status, const std::string& path) {
   Error error = error_from(status, "opening the key-value store " + path);
   const bool locked = status.IsIOError() && error.message.find("LOCK") != std::string::npos;
@@ -350,9 +315,10 @@ RocksKvFactory::RocksKvFactory(std::string root, Loop& loop, RocksOptions option
 Result<std::unique_ptr<Kv>> RocksKvFactory::open(const std::string& name) {
   const std::string path = root_ + "/" + name;
   rocksdb::Options options = options_for(options_);
+  remove_remains(path);
   const rocksdb::Status exists = rocksdb::Env::Default()->FileExists(path);
   if (exists.IsNotFound()) {
-    MENDFS_TRY_VOID(make_store(root_, path, options));
+    MENDFS_TRY_VOID(make_store(path, options));
   } else if (!exists.ok()) {
     return error_from(exists, "looking for the key-value store " + path);
   }
@@ -369,25 +335,13 @@ Result<std::unique_ptr<Kv>> RocksKvFactory::open(const std::string& name) {
       std::make_unique<RocksKv>(loop_, std::move(reports), std::unique_ptr<rocksdb::DB>(opened)));
 }
 
-Result<void> RocksKvFactory::destroy(const std::string& name) {
-  const std::string path = root_ + "/" + name;
-  const rocksdb::Status status = destroy_store(path, options_for(options_));
-  if (!status.ok()) return error_from(status, "deleting the key-value store " + path);
-  return {};
-}
+Result<void> RocksKvFactory::destroy(const std::string& name) { return destroy_store(root_ + "/" + name); }
 
 Result<void> RocksKvFactory::replace(const std::string& from, const std::string& to) {
-  rocksdb::Env& env = *rocksdb::Env::Default();
-  if (env.FileExists(root_ + "/" + from).IsNotFound())
+  if (rocksdb::Env::Default()->FileExists(root_ + "/" + from).IsNotFound())
     return Error{ErrorCode::NotFound, "there is no key-value store " + from};
   MENDFS_TRY_VOID(destroy(to));
-  (void)env.DeleteDir(root_ + "/" + to);  // gone with the store's last file, or not
-  rocksdb::Status status = env.RenameFile(root_ + "/" + from, root_ + "/" + to);
-  std::unique_ptr<rocksdb::Directory> directory;
-  if (status.ok()) status = env.NewDirectory(root_, &directory);
-  if (status.ok()) status = directory->Fsync();
-  if (!status.ok()) return error_from(status, "replacing the key-value store " + to);
-  return {};
+  return rename_store(root_ + "/" + from, root_ + "/" + to);
 }
 
 }  // namespace mendfs

@@ -15,12 +15,14 @@ namespace mendfs::protocol {
 struct KnownRingReply {
   Leader leader;
   std::uint64_t durable_index = 0;
-  std::vector<std::string> addresses;  // of all slots
-  std::vector<HolderList> lists;       // of all ranges
-  std::vector<LostRange> lost;         // as declared
-  Slot slot = 0;                       // this dataserver's
-  Generation confirmed_generation;     // of the slot's store; zero: an earlier version did not note it
-  std::uint64_t confirmed_term = 0;    // of the slot
+  std::vector<std::string> addresses;       // of all slots
+  std::vector<HolderList> lists;            // of all ranges
+  std::vector<LostRange> lost;              // as declared
+  Slot slot = 0;                            // this dataserver's
+  Generation confirmed_generation;          // of the slot's store; zero: an earlier version did not note it
+  std::uint64_t confirmed_term = 0;         // of the slot
+  std::vector<ConfirmedStore> stores = {};  // of all slots
+  bool hears_leader = false;                // one has called lately, or this process is too young to know
   template <class V>
   void fields(V& v) {
     v("leader", leader);
@@ -31,6 +33,8 @@ struct KnownRingReply {
     v("slot", slot);
     v("confirmed_generation", confirmed_generation);
     v("confirmed_term", confirmed_term);
+    v.since(17, "stores", stores);
+    v.since(17, "hears_leader", hears_leader);
   }
 };
 /// Changes nothing.

@@ -31,13 +31,13 @@ HolderTable newest_lists(const HolderTable& known, const Answers& answers) {
   return lists;
 }
 
+std::pair<std::uint64_t, std::uint64_t> told_when(const RingAnswer& answer) {
+  return {answer.ring.leader.epoch, answer.ring.durable_index};
+}
+
 /// By whoever was told last.
 std::vector<std::string> addresses_told_last(const Answers& answers) {
-  const auto told = [](const RingAnswer& answer) {
-    return std::pair(answer.ring.leader.epoch, answer.ring.durable_index);
-  };
-  const auto last = std::max_element(answers.begin(), answers.end(),
-                                     [&](const RingAnswer& a, const RingAnswer& b) { return told(a) < told(b); });
+  const auto last = std::ranges::max_element(answers, {}, told_when);
   return last == answers.end() ? std::vector<std::string>() : last->ring.addresses;
 }
 
@@ -66,12 +66,26 @@ std::vector<std::string> newest_addresses(const RingState& ring, const Answers& 
   return addresses;
 }
 
-/// The store that the slot's dataserver has now takes the place of the known one only if it was in use after it.
-std::vector<TakeRing::Store> newer_stores(const RingState& ring, const Present& present) {
+/// Of each slot, the store that was in use last, as any dataserver has heard. Its own may be an old disk that was put
+/// back.
+std::map<Slot, protocol::ConfirmedStore> last_stores(Answers answers, const Present& present) {
+  // A new store gets its term before it takes the place of the old one: of equal terms, what was told last counts.
+  std::ranges::stable_sort(answers, {}, told_when);
+  std::map<Slot, protocol::ConfirmedStore> stores;
+  for (const auto& [slot, answer] : present)
+    stores[slot] = {answer->ring.confirmed_generation, answer->ring.confirmed_term};
+  for (const RingAnswer& answer : answers)
+    for (Slot slot = 0; slot < answer.ring.stores.size(); ++slot)
+      if (answer.ring.stores[slot].term >= stores[slot].term) stores[slot] = answer.ring.stores[slot];
+  return stores;
+}
+
+/// One takes the place of the known one only if it was in use after it.
+std::vector<TakeRing::Store> newer_stores(const RingState& ring, const std::map<Slot, protocol::ConfirmedStore>& last) {
   std::vector<TakeRing::Store> stores;
-  for (const auto& [slot, answer] : present) {
+  for (const auto& [slot, confirmed] : last) {
     const SlotRecord known = slot < ring.slots.size() ? ring.slots[slot] : SlotRecord{};
-    TakeRing::Store store{slot, answer->ring.confirmed_generation, answer->ring.confirmed_term};
+    TakeRing::Store store{slot, confirmed.generation, confirmed.term};
     if (store.generation.is_zero()) store.generation = known.generation;
     const bool is_older = store.confirmed_term == 0 || store.confirmed_term < known.confirmed_term;
     const bool is_same = store.confirmed_term == known.confirmed_term && store.generation == known.generation;
@@ -116,7 +130,7 @@ NewerRing find_newer_ring(const RingState& ring, const std::vector<RingAnswer>& 
   for (const auto& [slot, answer] : present)
     if (slot < addresses.size() && !addresses[slot].empty()) newer.present.insert(slot);
   if (addresses != ring.cluster.addresses) newer.news.addresses = std::move(addresses);
-  newer.news.stores = newer_stores(ring, present);
+  newer.news.stores = newer_stores(ring, last_stores(answers, present));
   newer.news.lost = newer_losses(ring, answers, lists);
   newer.is_news = !newer.news.addresses.empty() || !newer.news.stores.empty() || !newer.news.lists.empty() ||
                   !newer.news.lost.empty();

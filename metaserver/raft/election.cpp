@@ -73,8 +73,10 @@ void Raft::lead_if_elected() {
 }
 
 void Raft::on(const Message& message, const VoteRequest& request) {
-  const bool is_free = request.is_trial ? message.term > state_.term && !hears_leader()
-                                        : state_.vote.is_zero() || state_.vote == message.from;
+  // Also in a term that has reached this member by another message: the leader before may still have its lease.
+  const bool may_choose = request.is_asked_to_lead || !hears_leader();
+  const bool is_free = request.is_trial ? message.term > state_.term && may_choose
+                                        : (state_.vote.is_zero() && may_choose) || state_.vote == message.from;
   // A member votes as if its log still had all that it ever acknowledged.
   const bool is_granted = is_free && request.last >= std::max(log_.last(), state_.acknowledged);
   if (is_granted && !request.is_trial) {

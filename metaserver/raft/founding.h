@@ -19,12 +19,20 @@ struct Introduction {
   std::string address = {};                 // at which it wants to be called
   Uuid group = {};                          // zero: its directory is blank
   std::vector<std::string> addresses = {};  // of all members, as its own configuration file has them
+  MemberId former = {};                     // its id in its old place, until a leader admits it here
+  EntryId last = {};                        // of its log
+  std::vector<Member> members = {};         // as its log has them
+  bool hears_leader = false;                // or leads
   template <class V>
   void fields(V& v) {
     v("id", id);
     v("address", address);
     v("group", group);
     v("addresses", addresses);
+    v.since(17, "former", former);
+    v.since(17, "last", last);
+    v.since(17, "members", members);
+    v.since(17, "hears_leader", hears_leader);
   }
 };
 

@@ -31,7 +31,9 @@ void Raft::confirm_reads(Leader& leader) {
   const Time heard = heard_by_majority(leader);
   // None of that majority votes for another before its `silence` is over, unless this leader asks for it.
   const bool has_lease = !leader.has_asked_successor && heard > now_ - options_.lease;
-  const auto is_proven = [&](const Leader::Read& read) { return has_lease || heard > read.stamp; };
+  const auto is_proven = [&](const Leader::Read& read) {
+    return (has_lease && read.may_use_lease) || heard > read.stamp;
+  };
   for (auto& reads = leader.reads; !reads.empty() && is_proven(reads.front()); reads.pop_front()) {
     if (reads.front().index > applied_) return;  // the next take() has more of it
     output_.reads.push_back(reads.front().id);

@@ -35,7 +35,7 @@ Task<Result<std::unique_ptr<MemberStore>>> MemberStore::open(World world, std::s
     co_return store;
   }
   if (bytes.code() != ErrorCode::NotFound) co_return bytes.error();
-  store->file_ = {.id = {world.random.next(), world.random.next()}, .place = store->place_};
+  store->file_ = {.id = store->random_id(), .place = store->place_};
   MENDFS_CO_TRY_VOID(co_await store->save());
   co_return store;
 }
@@ -43,6 +43,10 @@ Task<Result<std::unique_ptr<MemberStore>>> MemberStore::open(World world, std::s
 Task<Result<void>> MemberStore::save() {
   std::string bytes = encode(file_);
   co_return co_await replace_file(world_.disk, kMemberFileName, std::move(bytes));
+}
+
+bool MemberStore::is_only_member(const Configuration& configuration) const {
+  return configuration.members.size() == 1 && configuration.members.front().id == file_.id;
 }
 
 /// An installed snapshot has taken the place of the log, but a crash has left some of it.
@@ -55,7 +59,7 @@ Task<Result<void>> MemberStore::finish_install() {
     is_old = entry.term != base.term;
   }
   // A member that is alone installs nothing: its log has lost something.
-  if (is_old && file_.base.configuration.members.size() == 1)
+  if (is_old && is_only_member(file_.base.configuration))
     co_return Error{
         ErrorCode::Corruption,
         fmt::format("the metadata store has change {}, but the command log ends at {}: the log was exchanged or cut; "
@@ -67,19 +71,30 @@ Task<Result<void>> MemberStore::finish_install() {
 
 Task<Result<void>> MemberStore::found_alone(std::string address) {
   MENDFS_ASSERT(file_.state.group.is_zero());
-  file_.state = {.group = {world_.random.next(), world_.random.next()}, .term = 1};
+  file_.state = {.group = random_id(), .term = 1};
   file_.base = {.last = {.term = 0, .index = world_.log.first() - 1}};
   file_.base.configuration.members.push_back({.id = file_.id, .address = std::move(address), .votes = true});
   co_return co_await save();
 }
 
+Task<Result<void>> MemberStore::go_on_alone(std::string address) {
+  file_.id = random_id();
+  file_.place = place_;
+  const HardState state{.group = random_id(), .term = file_.state.term + 1};
+  const std::vector<Member> members{{.id = file_.id, .address = std::move(address), .votes = true}};
+  std::vector<Store> stores(1);
+  stores[0].state = state;
+  stores[0].first = world_.log.accepted() + 1;
+  stores[0].entries.push_back({.term = state.term, .kind = EntryKind::Members, .bytes = pack(members)});
+  co_return co_await perform(stores);
+}
+
 Task<Result<Raft::Restored>> MemberStore::restore(Index applied) {
   MENDFS_CO_TRY(EntryLog log, read_log(applied));
-  if (place_ != file_.place) {
-    if (log.configuration().members.size() > 1) {
-      file_.id = {world_.random.next(), world_.random.next()};
-      file_.state.vote = {};
-    }
+  const bool has_others = !log.configuration().members.empty() && !is_only_member(log.configuration());
+  if (place_ != file_.place && has_others) {
+    new_id_ = random_id();
+  } else if (place_ != file_.place) {
     file_.place = place_;
     MENDFS_CO_TRY_VOID(co_await save());
   }
@@ -117,7 +132,19 @@ Task<Result<void>> MemberStore::perform(std::vector<Store>& stores) {
   co_return Result<void>();
 }
 
+/// A leader has admitted this directory in its new place. It must never count as the old member, too.
+Task<Result<void>> MemberStore::keep_new_id() {
+  file_.id = *new_id_;
+  file_.place = place_;
+  MENDFS_CO_TRY_VOID(co_await save());
+  new_id_.reset();
+  co_return Result<void>();
+}
+
 Task<Result<void>> MemberStore::perform_one(Store& store) {
+  if (new_id_ && (store.first != 0 || store.install)) {
+    MENDFS_CO_TRY_VOID(co_await keep_new_id());
+  }
   if (store.state) {
     // It may say that the entries before it are acknowledged.
     MENDFS_CO_TRY_VOID(co_await world_.log.sync(world_.log.accepted()));

@@ -129,7 +129,7 @@ struct Message {
 };
 
 std::string encode(const Message& message);
-/// Malformed: cut short, of another version, or with entries that nobody could have sent.
+/// Refused: the sender is of another level. Malformed: cut short, or with entries that nobody could have sent.
 Result<Message> decode_message(std::string_view bytes);
 
 }  // namespace mendfs::raft

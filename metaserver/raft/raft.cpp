@@ -189,7 +189,8 @@ void Raft::apply_committed() {
     applied_ += output_.apply.entries.size();
     if (applied_ == commit_) apply_at_ = Time::max();
   }
-  log_.release(applied_, is_alone() ? 0 : options_.memory_size_max);
+  // The others may have committed what this disk still lacks, and it cannot be read from there.
+  log_.release(std::min(applied_, stores_.entries()), is_alone() ? 0 : options_.memory_size_max);
 }
 
 Time Raft::next_time() const {

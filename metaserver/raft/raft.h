@@ -54,6 +54,12 @@ struct Options {
 /// always.
 enum class Survives { Kill, PowerCut };
 
+/// How a leader makes sure that it still leads before a read is answered.
+enum class Proof {
+  Lease,     // a majority has answered it a moment ago
+  Majority,  // a majority answers it after the read has come
+};
+
 class Raft {
  public:
   /// What the device has. All of it survives a power cut.
@@ -89,7 +95,7 @@ class Raft {
   /// term; if Output::standing changes before, their outcome is unknown.
   Result<Index> propose(std::vector<std::string> commands, Survives survives = Survives::Kill);
   /// Output::reads gives `id` back when the state may be read.
-  Result<void> read(std::uint64_t id);
+  Result<void> read(std::uint64_t id, Proof proof = Proof::Lease);
   /// A blank directory becomes a learner, and votes once it has caught up. If its address is that of another member, it
   /// takes that one's place. Busy: another change is under way. Refused: the group would lose its majority.
   Result<void> add_member(const MemberId& id, std::string address);
@@ -108,6 +114,10 @@ class Raft {
   /// What a snapshot covers that has all entries up to `index`. Requires: it is in the log, or just before its first.
   SnapshotMark mark_at(Index index) const { return {log_.id_at(index).value(), log_.configuration_at(index)}; }
   Status status() const;
+  EntryId last() const { return log_.last(); }
+  /// The device has all entries up to this one as the log has them. Behind it, it may still have those of an old
+  /// leader.
+  Index stored_through() const { return stores_.entries(); }
   /// The newest, committed or not.
   const Configuration& configuration() const { return log_.configuration(); }
 

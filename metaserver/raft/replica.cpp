@@ -13,11 +13,17 @@ Options with_id(Options options, const MemberId& id) {
   return options;
 }
 
+Raft::Restored observed(const Replica::World& world, Raft::Restored restored) {
+  if (world.observer != nullptr) world.observer->on_start(world.store, restored);
+  return restored;
+}
+
 }  // namespace
 
 Replica::Replica(World world, Options options, Raft::Restored restored)
     : world_(std::move(world)),
-      raft_(with_id(options, world_.store.id()), std::move(restored), world_.random, world_.loop.now()),
+      raft_(with_id(options, world_.store.id()), observed(world_, std::move(restored)), world_.random,
+            world_.loop.now()),
       storing_(world_.loop) {
   wake_at(world_.loop.now());
 }
@@ -44,10 +50,10 @@ Result<Index> Replica::propose(std::vector<std::string> commands, Survives survi
   return index;
 }
 
-Task<Result<void>> Replica::read() {
+Task<Result<void>> Replica::read(Proof proof) {
   raft_.pass_time(world_.loop.now());
   if (has_failed_) co_return Error{ErrorCode::Unavailable, "this metaserver has stopped"};
-  MENDFS_CO_TRY_VOID(raft_.read(++read_count_));
+  MENDFS_CO_TRY_VOID(raft_.read(++read_count_, proof));
   auto [promise, future] = make_promise<Result<void>>(world_.loop);
   reads_.emplace(read_count_, promise);
   drive();
@@ -75,6 +81,7 @@ void Replica::drive() {
 }
 
 void Replica::act(Output output) {
+  if (world_.observer != nullptr) world_.observer->on_output(raft_, output);
   for (Message& message : output.messages) world_.send(std::move(message));
   for (Store& store : output.stores) stores_.push_back(std::move(store));
   if (!is_storing_ && !stores_.empty()) scope_.spawn(store());
@@ -84,8 +91,9 @@ void Replica::act(Output output) {
   for (const EntriesWanted& wanted : output.entries_wanted) {
     Result<std::vector<Entry>> entries = world_.store.read(wanted.first, wanted.last);
     if (!entries.ok()) return fail(entries.error());
+    // None: the log is just being trimmed. To ask again at once would keep the loop from that.
+    has_news_ = has_news_ || !entries->empty();
     raft_.entries_read(wanted.member, wanted.first, std::move(*entries));
-    has_news_ = true;
   }
   for (const PieceWanted& wanted : output.pieces_wanted) {
     Result<Raft::SnapshotPiece> piece = world_.machine.read_piece(wanted);
@@ -129,6 +137,7 @@ Task<void> Replica::store() {
       fail(done.error());
       co_return;
     }
+    if (world_.observer != nullptr) world_.observer->on_stored(number);
     raft_.pass_time(world_.loop.now());
     raft_.stored(number);
     drive();

@@ -41,6 +41,16 @@ class StateMachine {
   virtual Task<Result<void>> install(SnapshotMark mark) = 0;
 };
 
+/// Is shown what a Replica decides, before any of it is done. Simulations check the rules of Raft with it.
+class Observer {
+ public:
+  virtual ~Observer() = default;
+  virtual void on_start(MemberStore& store, const Raft::Restored& restored) = 0;
+  virtual void on_output(const Raft& raft, const Output& output) = 0;
+  /// See Raft::stored().
+  virtual void on_stored(std::uint64_t number) = 0;
+};
+
 class Replica {
  public:
   /// These outlive it.
@@ -51,6 +61,7 @@ class Replica {
     StateMachine& machine;
     /// Brings a message to the directory `Message::to`, or loses it.
     std::function<void(Message)> send;
+    Observer* observer = nullptr;
   };
   /// `options.self` is set here.
   Replica(World world, Options options, Raft::Restored restored);
@@ -63,12 +74,14 @@ class Replica {
   /// See Raft::propose().
   Result<Index> propose(std::vector<std::string> commands, Survives survives = Survives::Kill);
   /// Answered when the state may be read: it has all that was acknowledged before the call. Unavailable: another leads.
-  Task<Result<void>> read();
+  Task<Result<void>> read(Proof proof = Proof::Lease);
   /// Members, another leader: `ask` is a call of the Raft.
   Result<void> ask(const std::function<Result<void>(Raft&)>& ask);
   /// The state machine's device has all up to `through`: the log may begin there.
   Task<Result<void>> trim(Index through);
   Index needed_from() const { return raft_.needed_from(); }
+  Index stored_through() const { return raft_.stored_through(); }
+  EntryId last() const { return raft_.last(); }
   Status status() const { return raft_.status(); }
   /// The newest, committed or not.
   const Configuration& configuration() const { return raft_.configuration(); }

@@ -33,9 +33,9 @@ Result<Index> Raft::propose(std::vector<std::string> commands, Survives survives
   return first;
 }
 
-Result<void> Raft::read(std::uint64_t id) {
+Result<void> Raft::read(std::uint64_t id, Proof proof) {
   MENDFS_TRY(Leader * leader, serving_leader());
-  leader->reads.push_back({.id = id, .stamp = next_stamp(), .index = commit_});
+  leader->reads.push_back({.id = id, .stamp = next_stamp(), .index = commit_, .may_use_lease = proof == Proof::Lease});
   return {};
 }
 

@@ -60,6 +60,7 @@ struct Leader {
     std::uint64_t id = 0;
     Time stamp = {};
     Index index = 0;  // what was committed when it came
+    bool may_use_lease = true;
   };
   std::deque<Read> reads = {};  // wait for proof that it leads, and for the state
   Time reads_asked = Time::min();

@@ -15,6 +15,7 @@ namespace {
 
 /// The answer to whoever asked leaves first.
 constexpr auto kStartAnewAfter = std::chrono::milliseconds(300);
+constexpr std::time_t kDaySeconds = std::time_t{24} * 60 * 60;
 
 std::string name_at(std::time_t time) { return fmt::format("{:%Y%m%d-%H%M%S}", fmt::gmtime(time)); }
 bool is_unfinished(const std::string& name) { return name.find('.') != std::string::npos; }
@@ -28,8 +29,14 @@ void Checkpoints::add_to(rpc::MethodTable& methods) {
                .handler = [this](Parameters) { return create(); }});
   methods.add({.name = "checkpoint.list",
                .signature = "A:",
-               .help = "checkpoint.list(): the names of all checkpoints, which are their times (UTC), the oldest first",
+               .help = "checkpoint.list(): the names of all checkpoints of this metaserver, which are their times "
+                       "(UTC), the oldest first",
                .handler = [this](Parameters) { return list(); }});
+  methods.add({.name = "checkpoint.daily",
+               .signature = "s:",
+               .help = "checkpoint.daily(): the name of the newest checkpoint of this metaserver that shares no file "
+                       "with its metadata; '' if there is none",
+               .handler = [this](Parameters) { return daily(); }});
   methods.add({.name = "checkpoint.restore",
                .signature = "s:s",
                .help =
@@ -56,6 +63,8 @@ Task<Result<rpc::Value>> Checkpoints::list() {
   co_return rpc::Value(rpc::Array(all.begin(), all.end()));
 }
 
+Task<Result<rpc::Value>> Checkpoints::daily() { co_return rpc::Value(daily_checkpoint(env_.disk)); }
+
 Task<void> Checkpoints::keep_making(Duration every) {
   for (;;) {
     co_await sleep_for(env_.loop, every);
@@ -81,10 +90,26 @@ Task<Result<std::string>> Checkpoints::make_in_turn(std::string needed) {
   std::time_t time = static_cast<std::time_t>(env_.loop.wall_now() / 1'000'000'000);
   while (std::find(all.begin(), all.end(), name_at(time)) != all.end()) ++time;  // two in one second
   const std::string name = name_at(time);
-  MENDFS_CO_TRY_VOID(co_await member_.copy_state(checkpoint_path(name)));
-  env_.log.info("a checkpoint is made name={}", name);
-  MENDFS_CO_TRY_VOID(remove_old({name, needed}));
+  const std::string last_daily = daily_checkpoint(env_.disk);
+  // One of the future was made before the clock was set back.
+  bool is_daily = last_daily <= name_at(time - kDaySeconds) || last_daily > name_at(time + kDaySeconds);
+  if (is_daily) {
+    const Result<void> made = co_await make_daily(name);
+    is_daily = made.ok();
+    if (!is_daily) env_.log.error("the daily checkpoint could not be made: {}", made.error().message);
+  }
+  if (!is_daily) MENDFS_CO_TRY_VOID(co_await member_.copy_state(checkpoint_path(name), Sharing::Files));
+  env_.log.info("a checkpoint is made name={} daily={}", name, is_daily);
+  MENDFS_CO_TRY_VOID(remove_old({name, needed, daily_checkpoint(env_.disk)}));
   co_return name;
+}
+
+/// After an error there is no checkpoint of that name.
+Task<Result<void>> Checkpoints::make_daily(std::string name) {
+  MENDFS_CO_TRY_VOID(co_await member_.copy_state(checkpoint_path(name), Sharing::Nothing));
+  const Result<void> noted = co_await replace_file(env_.disk, kDailyName, name + "\n");
+  if (!noted.ok()) MENDFS_CO_TRY_VOID(env_.kv.destroy(checkpoint_path(name)));
+  co_return noted;
 }
 
 Result<std::vector<std::string>> Checkpoints::names() {
@@ -123,7 +148,12 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
   Mutex::Lock turn = co_await turn_.lock();
   if (!member_.is_alone() && (member_.replica() == nullptr || !member_.standing().leads))
     co_return Error{ErrorCode::Refused, "this metaserver does not lead: ask the one that does (mend meta status)"};
-  MENDFS_CO_TRY_VOID(co_await check_checkpoint(env_, name));
+  Result<void> usable = co_await check_checkpoint(env_, name);
+  if (usable.code() == ErrorCode::NotFound && !member_.is_alone())
+    usable = Error{ErrorCode::NotFound,
+                   usable.error().message +
+                       ". If it lies on another metaserver, let that one lead first: mend meta transfer HOST:PORT"};
+  MENDFS_CO_TRY_VOID(usable);
   MENDFS_CO_TRY_VOID(check_alone(name));
   MENDFS_CO_TRY(std::string saved, co_await save_present(name));
   MENDFS_CO_TRY(const std::uint64_t epoch, member_.names().epoch());

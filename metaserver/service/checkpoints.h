@@ -1,5 +1,6 @@
 // Copies of the metadata, each as of one moment: one now and then, and the "checkpoint.*" methods for people. Every
-// member has its own. Loop thread only.
+// member has its own. Most share their files with the state, and so its damage. One a day shares nothing, and stays
+// until there is a newer one of its kind. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -30,12 +31,14 @@ class Checkpoints {
   Task<Result<std::string>> make();
   /// Requires: the caller has its turn. `needed`: stays, however old it is.
   Task<Result<std::string>> make_in_turn(std::string needed);
+  Task<Result<void>> make_daily(std::string name);
   /// Sorted: the oldest is the first.
   Result<std::vector<std::string>> names();
   Result<void> remove_unfinished();
   Result<void> remove_old(const std::set<std::string>& needed);
   Task<Result<rpc::Value>> create();
   Task<Result<rpc::Value>> list();
+  Task<Result<rpc::Value>> daily();
   Task<Result<rpc::Value>> restore(Parameters parameters);
   Task<Result<std::string>> save_present(std::string wanted);
   Task<Result<rpc::Value>> gone(Parameters parameters);

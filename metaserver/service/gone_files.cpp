@@ -1,6 +1,5 @@
 #include "metaserver/service/gone_files.h"
 
-#include <algorithm>
 #include <array>
 #include <memory>
 #include <string_view>
@@ -12,6 +11,19 @@ constexpr const char* kName = "gone-files";
 /// No path is longer.
 constexpr std::size_t kReadSize = 1u << 20;
 
+/// Who names a file must not command the terminal of whoever reads the list. U+0080 to U+009F are controls, too.
+std::string without_controls(std::string_view path) {
+  std::string shown;
+  for (const char letter : path) {
+    const auto byte = static_cast<unsigned char>(letter);
+    if (byte >= 0x80 && byte <= 0x9f && shown.ends_with('\xc2'))
+      shown.back() = '?';
+    else
+      shown += byte < 0x20 || byte == 0x7f ? '?' : letter;
+  }
+  return shown;
+}
+
 }  // namespace
 
 Result<void> forget_gone_files(Disk& disk) {
@@ -22,10 +34,7 @@ Result<void> forget_gone_files(Disk& disk) {
 Task<Result<void>> add_gone_files(Disk& disk, std::vector<std::string> paths) {
   if (paths.empty()) co_return Result<void>();
   std::string lines;
-  for (std::string& path : paths) {
-    std::replace(path.begin(), path.end(), '\n', '?');
-    lines += path + '\n';
-  }
+  for (const std::string& path : paths) lines += without_controls(path) + '\n';
   MENDFS_CO_TRY(const std::unique_ptr<File> file, disk.open(kName, OpenMode::OpenOrCreate));
   MENDFS_CO_TRY(const std::uint64_t end, file->size());
   const std::array<ByteView, 1> pieces{bytes_of(lines)};

@@ -1,5 +1,5 @@
 // The list of files that came back by a restored checkpoint without their data: a text file in the metaserver's
-// directory, with one path a line. Loop thread only.
+// directory, with one path a line. Control characters stand there as '?'. Loop thread only.
 #pragma once
 
 #include <cstdint>

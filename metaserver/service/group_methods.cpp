@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "metaserver/raft/survivor.h"
 #include "protocol/control_call.h"
 #include "protocol/timing.h"
 #include "rpc/arguments.h"
@@ -67,13 +68,28 @@ void GroupMethods::add_to(rpc::MethodTable& methods) {
 
 std::string GroupMethods::who_leads() const {
   const raft::Replica* replica = member_.replica();
+  const bool is_lost = member_.standing().leader.is_zero() && raft::find_survivor(met_) != nullptr;
+  if (is_lost) return "no metaserver leads: " + why_no_leader();
   if (replica == nullptr) return member_.waits_for().empty() ? "this metaserver is starting" : member_.waits_for();
   const raft::Member* leader = replica->configuration().find(member_.standing().leader);
   if (leader != nullptr) return fmt::format("the metaserver at {} leads", leader->address);
   const raft::Introduction self = member_.introduce();
   if (self.group.is_zero() && !self.addresses.empty()) return "waiting for the others of the configuration file";
   if (self.group.is_zero()) return "waiting to be added to a group of metaservers: mend meta add " + self.address;
-  return "no metaserver leads: " + replica->status().why_no_leader;
+  return "no metaserver leads: " + why_no_leader();
+}
+
+/// Requires: there is a replica, or a survivor.
+std::string GroupMethods::why_no_leader() const {
+  if (const raft::Introduction* survivor = raft::find_survivor(met_))
+    return fmt::format(
+        "most directories of the group are empty, or in another place than before (host name, machine or path). Unless "
+        "they can be put back, go on with the one that has the most: mend meta recover {}",
+        survivor->address);
+  if (const std::string place = member_.former_place(); !place.empty())
+    return fmt::format("this directory was in another place before ({}): here it votes once a leader has admitted it",
+                       place);
+  return member_.replica()->status().why_no_leader;
 }
 
 Task<std::string> GroupMethods::introduce() {
@@ -109,18 +125,19 @@ Task<Result<Value>> GroupMethods::status(Parameters) {
   out["role"] = name_of(status.role);
   out["term"] = std::to_string(status.term);
   out["leader"] = "";
-  out["why_no_leader"] = status.why_no_leader;
+  out["why_no_leader"] = status.leader.is_zero() ? why_no_leader() : std::string();
   out["first"] = std::to_string(status.first);
   out["last"] = std::to_string(status.last);
   out["committed"] = std::to_string(status.commit);
   Array members;
   for (const raft::MemberStatus& member : status.members) {
     if (member.member.id == status.leader) out["leader"] = member.member.address;
-    Struct described{{"address", member.member.address},
-                     {"id", to_string(member.member.id)},
-                     {"votes", member.member.votes},
-                     {"is_self", member.is_self},
-                     {"is_replaced", member.is_replaced}};
+    Struct described{
+        {"address", member.member.address},
+        {"id", to_string(member.member.id)},
+        {"votes", member.member.votes},
+        {"is_self", member.is_self},
+        {"is_replaced", member.is_replaced || (status.leader.is_zero() && raft::is_gone(member.member, met_))}};
     if (member.silent_for)
       described["silent_ms"] = std::chrono::duration_cast<std::chrono::milliseconds>(*member.silent_for).count();
     if (member.match) described["has"] = std::to_string(*member.match);
@@ -177,6 +194,9 @@ bool GroupMethods::may_join(const raft::Introduction& met) const {
 }
 
 Task<void> GroupMethods::keep_members() {
+  std::vector<raft::Introduction> answers;
+  if (member_.standing().leader.is_zero()) answers = co_await member_.meet_others();
+  met_ = std::move(answers);
   if (!member_.standing().leads) co_return;
   const raft::Introduction self = member_.introduce();
   (void)ask_leader([&](raft::Raft& raft) { return raft.move_member(self.id, self.address); });

@@ -19,8 +19,8 @@ class GroupMethods {
       : env_(env), member_(member), is_serving_(std::move(is_serving)) {}
 
   void add_to(rpc::MethodTable& methods);
-  /// For the leader, now and then. A member whose directory was lost has another one, which takes its place; and who
-  /// was alone may have moved.
+  /// Now and then. A leader admits a directory that has taken the place of a member's; and who was alone may have
+  /// moved. Without a leader, it finds out whether there can ever be one again.
   Task<void> keep_members();
   /// Before this one stops: if it leads, another member is to take over, so that nobody has to notice first.
   Task<void> hand_over();
@@ -33,6 +33,7 @@ class GroupMethods {
   void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler,
            Rights rights = Rights::All);
 
+  std::string why_no_leader() const;
   Task<std::string> introduce();
   Task<Result<rpc::Value>> members(Parameters parameters);
   Task<Result<rpc::Value>> status(Parameters parameters);
@@ -53,6 +54,7 @@ class GroupMethods {
   Env& env_;
   Member& member_;
   std::function<bool()> is_serving_;
+  std::vector<raft::Introduction> met_;  // at the last look, while nobody leads
 };
 
 }  // namespace mendfs::metaserver

@@ -154,15 +154,18 @@ Task<Result<void>> LeaderService::begin_epoch() {
   co_return co_await parts_->leadership.take([this](std::string reason) { waits_for_ = std::move(reason); });
 }
 
-/// Whoever restores a checkpoint wants to go on with it: that needs no second word.
+/// Whoever restores a checkpoint, or recovers a group, wants to go on with it: that needs no second word.
 Task<Result<void>> LeaderService::restore() {
-  const auto say = [this](const std::string& news) { waits_for_ = "a checkpoint is being restored: " + news; };
+  const bool is_recovery = member_.is_recovering();
+  const std::string what = is_recovery ? "a new group begins" : "a checkpoint is being restored";
+  const Answers wanted = is_recovery ? Answers::MoreThanHalf : Answers::All;
+  const auto say = [this, what](const std::string& news) { waits_for_ = what + ": " + news; };
   const Time begun = env_.loop.now();
   MENDFS_CO_TRY(const std::vector<std::string> dataservers, named_dataservers(env_.disk));
-  parts_->core.read_only = "a checkpoint is being restored";
+  parts_->core.read_only = what;
   while (parts_->core.read_only) {
     std::vector<std::string> named = dataservers;
-    const Result<void> accepted = co_await parts_->leadership.accept_old_metadata(Answers::All, std::move(named));
+    const Result<void> accepted = co_await parts_->leadership.accept_old_metadata(wanted, std::move(named));
     if (accepted.ok()) break;
     // The metaserver before this one may have ended a moment ago.
     const bool may_change = accepted.code() == ErrorCode::Unavailable ||
@@ -171,7 +174,7 @@ Task<Result<void>> LeaderService::restore() {
     say(accepted.error().message);
     co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
   }
-  NewerData newer_data(parts_->core, parts_->ring, say);
+  NewerData newer_data(parts_->core, parts_->ring, say, parts_->leadership.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
   co_return co_await member_.end_restore();
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -27,6 +28,8 @@ class Leadership {
   /// there now. `named`: addresses of some that this metadata may not know. Unavailable: fewer answer than are
   /// `wanted`. One that does not may know of later changes still, and says so when it comes back.
   Task<Result<void>> accept_old_metadata(Answers wanted = Answers::Half, std::vector<std::string> named = {});
+  /// Those that did not answer when old metadata was accepted.
+  const std::set<Slot>& absent() const { return absent_; }
   /// Whether this start leads: all that changes something may run.
   bool is_leading() const { return is_leading_; }
   /// Called once, when it begins to lead.
@@ -36,7 +39,11 @@ class Leadership {
   enum class Over { KnownLeader, AnyDeadLeader };
   Task<Result<Poll>> poll(Over over, std::set<Slot> present = {});
   Task<std::optional<protocol::LeadReply>> ask(Slot slot, ClusterId cluster, Over over);
+  protocol::LeadRequest make_request(ClusterId cluster) const;
+  Task<void> keep_telling();
+  Task<bool> tell(Slot slot, protocol::LeadRequest request);
   Task<bool> win_over(Slot slot);
+  bool is_refused(const Uuid& group) const { return refused_groups_.contains(group); }
   bool is_successor(const protocol::LeadReply& reply);
   bool is_given_up(const protocol::Leader& leader);
   Result<void> lead();
@@ -45,6 +52,10 @@ class Leadership {
   RingKeeper& ring_;
   std::function<Result<void>()> begin_;
   bool is_leading_ = false;
+  std::set<Slot> absent_;
+  std::set<Uuid> refused_groups_;     // as the dataservers have told
+  std::map<Slot, std::string> told_;  // packed: which of its processes, and what
+  Scope scope_;                       // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::metaserver

@@ -5,14 +5,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "env/kv_copy.h"
 #include "metaserver/service/restore.h"
 
 namespace mendfs::metaserver {
 namespace {
 
-/// A group keeps so many entries for members that are away for a moment: they need no snapshot then.
-constexpr LogIndex kEntriesKept = 20'000;
 /// Whoever is further behind gets the state: a member whose disk is full must not fill those of the others.
 constexpr std::size_t kSegmentsKeptMax = 16;
 /// A state of which more is in memory is left to the next start, which replays the log.
@@ -20,12 +17,28 @@ constexpr std::size_t kQuickSaveSize = 16u << 20;
 /// Whether what is applied has reached the log on this device is looked at so often.
 constexpr auto kLogLookEvery = std::chrono::milliseconds(1);
 
+/// Nothing for an entry that is no command.
+Result<std::optional<std::pair<Command, Outcome>>> apply_entry(Namespace& names, LogIndex index,
+                                                               const raft::Entry& entry) {
+  using Applied = std::optional<std::pair<Command, Outcome>>;
+  if (entry.kind != raft::EntryKind::Command) {
+    names.skip(index, entry.kind == raft::EntryKind::Start);
+    return Applied();
+  }
+  Result<Command> command = decode_command(entry.bytes);
+  if (!command.ok())
+    return Error{ErrorCode::Corruption,
+                 fmt::format("entry {} of the command log is no command: {}", index, command.error().message)};
+  MENDFS_TRY(Outcome outcome, names.apply(index, *command));
+  return Applied(std::in_place, std::move(*command), std::move(outcome));
+}
+
 }  // namespace
 
 Member::Member(Env& env, MemberOptions options)
     : env_(env),
       options_(std::move(options)),
-      state_(env),
+      state_(env, options_.piece_size),
       peers_(env, {.receive = [this](raft::Message message) { receive(std::move(message)); },
                    .address_of = [this](const raft::MemberId& member) { return address_of(member); }}),
       changed_(env.loop),
@@ -52,9 +65,9 @@ Result<LogIndex> Member::propose(std::vector<std::string> commands, raft::Surviv
   return replica_->propose(std::move(commands), survives);
 }
 
-Task<Result<void>> Member::confirm_leading() {
+Task<Result<void>> Member::confirm_leading(raft::Proof proof) {
   if (is_alone()) co_return Result<void>();
-  co_return co_await replica_->read();
+  co_return co_await replica_->read(proof);
 }
 
 bool Member::is_alone() const {
@@ -90,17 +103,23 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
     member_count_ = members.size();
     changed_.notify_all();
   }
-  if (entry.kind != raft::EntryKind::Command) {
-    names().skip(index, entry.kind == raft::EntryKind::Start);
-    return {};
-  }
-  const Result<Command> command = decode_command(entry.bytes);
-  if (!command.ok())
-    return Error{ErrorCode::Corruption,
-                 fmt::format("entry {} of the command log is no command: {}", index, command.error().message)};
-  MENDFS_TRY(Outcome outcome, names().apply(index, *command));
-  if (listener_ != nullptr) listener_->on_applied({entry.term, index}, *command, std::move(outcome));
+  MENDFS_TRY(auto applied, apply_entry(names(), index, entry));
+  if (applied && listener_ != nullptr)
+    listener_->on_applied({entry.term, index}, applied->first, std::move(applied->second));
   return names().commit_if_due();
+}
+
+/// They are never committed, so the store sees nothing of them.
+Result<std::unique_ptr<Namespace>> Member::names_with_whole_log() {
+  MENDFS_TRY_VOID(names().commit());
+  auto whole = std::make_unique<Namespace>(state_.kv());
+  MENDFS_TRY_VOID(whole->load());
+  for (;;) {
+    MENDFS_TRY(const std::vector<raft::Entry> entries,
+               store_->read(whole->applied_index() + 1, replica_->stored_through()));
+    if (entries.empty()) return whole;
+    for (const raft::Entry& entry : entries) MENDFS_TRY_VOID(apply_entry(*whole, whole->applied_index() + 1, entry));
+  }
 }
 
 Task<void> Member::save_when_due() {
@@ -137,20 +156,26 @@ Task<Result<void>> Member::save() {
   co_return done;
 }
 
-Task<Result<void>> Member::copy_state(std::string name) {
+Task<Result<void>> Member::copy_state(std::string name, Sharing sharing) {
   while (is_saving_) (void)co_await idle_.next();
   MENDFS_CO_TRY_VOID(co_await save());
   auto* copyable = dynamic_cast<CopyableKv*>(&state_.kv());
   if (copyable == nullptr) co_return Error{ErrorCode::Unavailable, "this store cannot be copied"};
-  co_return co_await copyable->copy_to(std::move(name));
+  is_copying_ = true;
+  const Result<void> copied = co_await copyable->copy_to(std::move(name), sharing);
+  is_copying_ = false;
+  idle_.notify_all();
+  co_return copied;
 }
 
 Task<Result<void>> Member::end_restore() {
   restored_over_ = 0;
+  is_recovering_ = false;
   co_return co_await forget_restore(env_.disk);
 }
 
-/// The state on the device must not be ahead of the log there.
+/// The state on the device must not be ahead of the log there. The log's length does not tell: a follower applies
+/// entries while its device still has those of an old leader in their places.
 Task<Result<void>> Member::until_logged() {
   for (;;) {
     if (is_alone()) {
@@ -159,19 +184,23 @@ Task<Result<void>> Member::until_logged() {
       MENDFS_CO_TRY_VOID(co_await log_->sync(log_->accepted()));
       if (is_alone()) MENDFS_CO_TRY_VOID(log_->sync_now());
     }
-    if (applied() <= log_->durable()) co_return Result<void>();
+    if (applied() <= std::min(log_->durable(), replica_->stored_through())) co_return Result<void>();
+    // The log begins anew behind a snapshot, and no start uses this state any more.
+    if (is_installing_) co_return Result<void>();
     co_await sleep_for(env_.loop, kLogLookEvery);
   }
 }
 
 LogIndex Member::trimmed_through(LogIndex saved) const {
   if (is_alone()) return saved;
-  const LogIndex wanted = std::min(saved - std::min(saved, kEntriesKept), replica_->needed_from() - 1);
+  const LogIndex wanted = std::min(saved - std::min(saved, options_.entries_kept), replica_->needed_from() - 1);
   return std::max(wanted, std::min(saved, log_->first_of_last(kSegmentsKeptMax) - 1));
 }
 
 Task<Result<void>> Member::install(raft::SnapshotMark mark) {
-  while (listener_ != nullptr || is_saving_) (void)co_await idle_.next();
+  is_installing_ = true;
+  while (listener_ != nullptr || is_saving_ || is_copying_) (void)co_await idle_.next();
+  is_installing_ = false;
   MENDFS_CO_TRY_VOID(state_.install());
   member_count_ = mark.configuration.members.size();
   if (applied() == mark.last.index) co_return Result<void>();

@@ -15,6 +15,7 @@
 
 #include "env/env.h"
 #include "env/future.h"
+#include "env/kv_copy.h"
 #include "metaserver/log/segmented_log.h"
 #include "metaserver/raft/founding.h"
 #include "metaserver/raft/replica.h"
@@ -30,6 +31,11 @@ struct MemberOptions {
   std::string place;                  // the machine and the directory it runs in
   std::uint64_t log_segment_size = 0;
   std::size_t checkpoint_bytes = 0;  // of un-flushed state, or of log: the state is flushed
+  /// A group keeps so many entries for members that are away for a moment: they need no snapshot then.
+  LogIndex entries_kept = 20'000;
+  std::size_t piece_size = 512u << 10;  // of a snapshot
+  raft::Options raft = {};
+  raft::Observer* observer = nullptr;
 };
 
 class Member final : private raft::StateMachine {
@@ -61,12 +67,20 @@ class Member final : private raft::StateMachine {
   /// Null before open() has ended, and while a blank directory waits for its group: `waits_for` says so.
   raft::Replica* replica() { return replica_.get(); }
   const std::string& waits_for() const { return waits_for_; }
+  /// Zero: none.
+  const Uuid& group() const { return store_->group(); }
   raft::Introduction introduce() const;
+  /// Those that its log or the configuration file names and that answer; this one first.
+  Task<std::vector<raft::Introduction>> meet_others();
+  /// Where this directory was before, until a leader admits it here. Empty: it has not moved.
+  std::string former_place() const;
   Peers& peers() { return peers_; }
 
   Namespace& names() { return state_.names(); }
   /// For a new leader: keeps nothing in memory that an earlier one has left there.
   Result<void> renew_names() { return state_.renew(); }
+  /// The names as they are if all entries of the log count. For reading, before the next wait. Requires: replica().
+  Result<std::unique_ptr<Namespace>> names_with_whole_log();
   /// Nothing takes the place of names() while somebody listens.
   void listen(Listener* listener);
 
@@ -75,7 +89,7 @@ class Member final : private raft::StateMachine {
   Task<Result<void>> make_room(std::vector<std::size_t> sizes);
   Result<LogIndex> propose(std::vector<std::string> commands, raft::Survives survives);
   /// Waits until it is sure that no other member leads: what was read from names() before may be answered.
-  Task<Result<void>> confirm_leading();
+  Task<Result<void>> confirm_leading(raft::Proof proof = raft::Proof::Lease);
 
   LogIndex applied() { return names().applied_index(); }
   /// Changes up to this one survive a power cut.
@@ -83,10 +97,12 @@ class Member final : private raft::StateMachine {
   Task<Result<void>> sync(LogIndex index);
 
   /// Copies the state into a store of that name, which is as of one entry of the log.
-  Task<Result<void>> copy_state(std::string name);
+  Task<Result<void>> copy_state(std::string name, Sharing sharing);
   /// A checkpoint has taken the place of the state, and the dataservers may know of later changes: no epoch up to this
   /// one may be used again. 0: no.
   std::uint64_t restored_over() const { return restored_over_; }
+  /// The same, but the state is that of a group that was given up, and not of a checkpoint.
+  bool is_recovering() const { return is_recovering_; }
   /// The dataservers obey.
   Task<Result<void>> end_restore();
 
@@ -125,10 +141,13 @@ class Member final : private raft::StateMachine {
   Listener* listener_ = nullptr;
   std::size_t bytes_since_save_ = 0;
   bool is_saving_ = false;
+  bool is_copying_ = false;
+  bool is_installing_ = false;
+  bool is_recovering_ = false;
   std::uint64_t restored_over_ = 0;
   std::optional<Error> failure_;
   Signal changed_;
-  Signal idle_;  // nobody listens, or nothing is being saved
+  Signal idle_;  // nobody listens, or nothing is being saved or copied
   std::unique_ptr<raft::Replica> replica_;
   Scope scope_;  // last: its coroutines use all of the above
 };

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "metaserver/service/member.h"
@@ -21,6 +22,7 @@ constexpr auto kAskMax = std::chrono::seconds(1);
 Task<Result<void>> Member::open() {
   MENDFS_CO_TRY(const Restored restored, co_await restore_if_asked(env_));
   restored_over_ = restored.over;
+  is_recovering_ = restored.is_recovery;
   SegmentedLog::World log_world{.loop = env_.loop, .disk = env_.disk, .random = env_.random, .log = env_.log};
   SegmentedLog::Options log_options;
   log_options.segment_size = options_.log_segment_size;
@@ -38,6 +40,10 @@ Task<Result<void>> Member::open() {
         fmt::format("the metadata store has change {}, but the command log ends at {}: the log was exchanged or cut; "
                     "restore the whole directory from a backup",
                     applied(), log_->accepted())};
+  if (restored.leaves_group) {
+    MENDFS_CO_TRY_VOID(co_await store_->go_on_alone(options_.self));
+    MENDFS_CO_TRY_VOID(co_await note_restored(env_.disk, restored));
+  }
   co_return co_await enter_group();
 }
 
@@ -91,7 +97,33 @@ Task<std::optional<raft::Introduction>> Member::ask(std::string address) {
 }
 
 raft::Introduction Member::introduce() const {
-  return {.id = store_->id(), .address = options_.self, .group = store_->group(), .addresses = options_.founders};
+  raft::Introduction self{
+      .id = store_->id(), .address = options_.self, .group = store_->group(), .addresses = options_.founders};
+  if (const auto former = store_->former()) self.former = former->id;
+  if (!replica_) return self;
+  self.last = replica_->last();
+  self.members = replica_->configuration().members;
+  self.hears_leader = !standing_.leader.is_zero();
+  return self;
+}
+
+Task<std::vector<raft::Introduction>> Member::meet_others() {
+  std::set<std::string> others(options_.founders.begin(), options_.founders.end());
+  for (const raft::Member& member : introduce().members) others.insert(member.address);
+  others.erase(options_.self);
+  std::vector<Task<std::optional<raft::Introduction>>> questions;
+  for (const std::string& address : others) questions.push_back(ask(address));
+  std::vector<std::optional<raft::Introduction>> answers = co_await all_of(env_.loop, std::move(questions));
+  std::vector<raft::Introduction> met;
+  met.push_back(introduce());
+  for (std::optional<raft::Introduction>& answer : answers)
+    if (answer) met.push_back(std::move(*answer));
+  co_return met;
+}
+
+std::string Member::former_place() const {
+  const auto former = store_->former();
+  return former ? former->place : std::string();
 }
 
 Task<Result<void>> Member::start_replica() {
@@ -104,14 +136,15 @@ Task<Result<void>> Member::start_replica() {
                                 "directory of its own",
                                 self->address, options_.self)};
   member_count_ = restored.log.configuration_at(applied()).members.size();
-  raft::Options options;
+  raft::Options options = options_.raft;
   // A message must fit into one segment of the log.
   options.message_size_max = std::min<std::size_t>(kMessageSizeMax, options_.log_segment_size / 4);
   raft::Replica::World world{.loop = env_.loop,
                              .random = env_.random,
                              .store = *store_,
                              .machine = *this,
-                             .send = [this](raft::Message message) { peers_.send(std::move(message)); }};
+                             .send = [this](raft::Message message) { peers_.send(std::move(message)); },
+                             .observer = options_.observer};
   replica_ = std::make_unique<raft::Replica>(std::move(world), options, std::move(restored));
   changed_.notify_all();
   co_return Result<void>();

@@ -5,6 +5,7 @@
 #include "metaserver/service/checkpoints.h"
 #include "metaserver/service/group_methods.h"
 #include "metaserver/service/group_news.h"
+#include "metaserver/service/group_recovery.h"
 #include "metaserver/service/leader_service.h"
 #include "metaserver/service/member.h"
 #include "metaserver/service/metrics.h"
@@ -46,6 +47,7 @@ struct MetaServer::Parts : ConnectionHandler, GuestHandler {
   std::string self;
   std::unique_ptr<Member> member;
   std::unique_ptr<GroupMethods> group_methods;
+  std::unique_ptr<GroupRecovery> recovery;
   std::unique_ptr<Checkpoints> checkpoints;
   std::unique_ptr<SurfstoreMethods> surfstore_methods;
   rpc::MethodTable methods_of_all;
@@ -90,6 +92,8 @@ Task<Result<void>> MetaServer::Parts::open() {
   member = std::make_unique<Member>(env, std::move(member_options));
   group_methods = std::make_unique<GroupMethods>(env, *member, [this] { return is_serving(); });
   group_methods->add_to(methods_of_all);
+  recovery = std::make_unique<GroupRecovery>(env, *member, options.on_restore);
+  recovery->add_to(methods_of_all);
   checkpoints = std::make_unique<Checkpoints>(env, *member, options.checkpoints_kept, options.on_restore);
   checkpoints->add_to(methods_of_all);
   SurfstoreMethods::Hooks hooks{.is_serving = [this] { return is_serving(); },

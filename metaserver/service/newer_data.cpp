@@ -146,7 +146,8 @@ Task<Result<std::vector<typename Request::Reply>>> NewerData::ask_all(Request re
   MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
   std::vector<Task<Answer>> questions;
   // Those that have left for good never answer.
-  for (const Slot slot : ring->holders()) questions.push_back(ask(slot, request));
+  for (const Slot slot : ring->holders())
+    if (!absent_.contains(slot)) questions.push_back(ask(slot, request));
   std::vector<Answer> answers = co_await all_of(core_.env.loop, std::move(questions));
   std::vector<typename Request::Reply> replies;
   for (Answer& answer : answers) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,9 +20,9 @@ namespace mendfs::metaserver {
 
 class NewerData {
  public:
-  /// `said`: how far it is, or for which dataserver it waits; a part of a sentence.
-  NewerData(Core& core, RingKeeper& ring, std::function<void(std::string)> said)
-      : core_(core), ring_(ring), say_(std::move(said)) {}
+  /// `said`: how far it is, or for which dataserver it waits; a part of a sentence. `absent`: these are not asked.
+  NewerData(Core& core, RingKeeper& ring, std::function<void(std::string)> said, std::set<Slot> absent = {})
+      : core_(core), ring_(ring), say_(std::move(said)), absent_(std::move(absent)) {}
 
   /// Goes through all files and logs what is news. Ends when all dataservers have answered for all of them. The paths
   /// of deleted files are listed (gone_files.h). May be done again. Requires: nobody else changes files.
@@ -52,6 +53,7 @@ class NewerData {
   Core& core_;
   RingKeeper& ring_;
   std::function<void(std::string)> say_;
+  std::set<Slot> absent_;
   std::uint64_t deleted_ = 0;  // names
   std::uint64_t changed_ = 0;
 };

@@ -11,7 +11,6 @@
 
 #include "block/placement.h"
 #include "env/future.h"
-#include "metaserver/membership/newer_ring.h"
 #include "metaserver/service/server_keeper.h"
 #include "protocol/control_call.h"
 #include "protocol/timing.h"
@@ -21,11 +20,11 @@ namespace {
 
 using Answer = Result<protocol::KnownRingReply>;
 
-Task<Answer> ask(Core* core, std::string address, ClusterId cluster) {
+Task<Answer> ask(Env* env, std::string address, ClusterId cluster) {
   MENDFS_CO_TRY(Address server, parse_address(address));
   protocol::KnownRingRequest request{.cluster = cluster};
   co_return co_await protocol::call_control<protocol::KnownRingRequest>(
-      core->env.network, std::move(server), std::move(request), core->now() + timing::kHeartbeatTimeout);
+      env->network, std::move(server), std::move(request), env->loop.now() + timing::kHeartbeatTimeout);
 }
 
 struct Asked {
@@ -48,13 +47,13 @@ std::vector<std::string> not_yet_asked(const RingState& ring, const Asked& asked
   return {named.begin(), named.end()};
 }
 
-Task<Asked> ask_all(Core* core, const RingState* ring, std::vector<std::string> named) {
+Task<Asked> ask_all(Env* env, const RingState* ring, std::vector<std::string> named) {
   Asked asked;
   asked.named = std::move(named);
   for (std::vector<std::string> next = not_yet_asked(*ring, asked); !next.empty(); next = not_yet_asked(*ring, asked)) {
     std::vector<Task<Answer>> questions;
-    for (const std::string& address : next) questions.push_back(ask(core, address, ring->cluster.cluster));
-    std::vector<Answer> answers = co_await all_of(core->env.loop, std::move(questions));
+    for (const std::string& address : next) questions.push_back(ask(env, address, ring->cluster.cluster));
+    std::vector<Answer> answers = co_await all_of(env->loop, std::move(questions));
     for (std::size_t i = 0; i < next.size(); ++i) {
       if (answers[i].ok())
         asked.answers.push_back({next[i], std::move(*answers[i])});
@@ -67,6 +66,7 @@ Task<Asked> ask_all(Core* core, const RingState* ring, std::vector<std::string> 
 
 Result<void> check_silent(const NewerRing& newer, const RingState& ring, const Asked& asked, Answers wanted) {
   if (newer.silent.empty() || (wanted == Answers::Half && 2 * newer.silent.size() <= newer.holders.size())) return {};
+  if (wanted == Answers::MoreThanHalf && 2 * newer.silent.size() < newer.holders.size()) return {};
   const Slot slot = *newer.silent.begin();
   const std::vector<std::string>& addresses =
       newer.news.addresses.empty() ? ring.cluster.addresses : newer.news.addresses;
@@ -79,13 +79,22 @@ Result<void> check_silent(const NewerRing& newer, const RingState& ring, const A
 
 }  // namespace
 
+Task<RingSurvey> survey_ring(Env& env, RingState ring, Answers wanted, std::vector<std::string> named) {
+  Asked asked = co_await ask_all(&env, &ring, std::move(named));
+  RingSurvey survey;
+  survey.newer = find_newer_ring(ring, asked.answers);
+  survey.has_enough = check_silent(survey.newer, ring, asked, wanted);
+  survey.answers = std::move(asked.answers);
+  co_return survey;
+}
+
 Task<Result<std::set<Slot>>> take_newer_ring(Core& core, RingKeeper& ring, Answers wanted,
                                              std::vector<std::string> named) {
   MENDFS_CO_TRY(const std::optional<RingState> known, ring.state());
   if (!known) co_return std::set<Slot>();
-  const Asked asked = co_await ask_all(&core, &*known, std::move(named));
-  NewerRing newer = find_newer_ring(*known, asked.answers);
-  MENDFS_CO_TRY_VOID(check_silent(newer, *known, asked, wanted));
+  RingSurvey survey = co_await survey_ring(core.env, *known, wanted, std::move(named));
+  MENDFS_CO_TRY_VOID(survey.has_enough);
+  NewerRing& newer = survey.newer;
   if (!newer.is_news) co_return std::move(newer.present);
   core.env.log.warn("the dataservers know better who holds what ranges={} stores={} dataservers={}",
                     newer.news.lists.size(), newer.news.stores.size(), newer.holders.size());

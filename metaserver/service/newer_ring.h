@@ -6,16 +6,25 @@
 #include <vector>
 
 #include "env/task.h"
+#include "metaserver/membership/newer_ring.h"
 #include "metaserver/service/core.h"
 #include "metaserver/service/ring_keeper.h"
 
 namespace mendfs::metaserver {
 
 /// How many of the dataservers that hold something must answer.
-enum class Answers { Half, All };
+enum class Answers { Half, MoreThanHalf, All };
 
-/// Asks the dataservers at all addresses that `named`, this metadata or one of them names, and logs what they know
-/// better. Answers who is there. Unavailable: too few answer, and nothing has happened. Those that have left since are
+struct RingSurvey {
+  std::vector<RingAnswer> answers;
+  NewerRing newer;
+  Result<void> has_enough;  // Unavailable names one that must answer first
+};
+/// Asks the dataservers at all addresses that `named`, `ring` or one of them names. Changes nothing.
+Task<RingSurvey> survey_ring(Env& env, RingState ring, Answers wanted, std::vector<std::string> named);
+
+/// Asks them in the same way, and logs what they know better.
+/// Answers who is there. Unavailable: too few answer, and nothing has happened. Those that have left since are
 /// not waited for.
 Task<Result<std::set<Slot>>> take_newer_ring(Core& core, RingKeeper& ring, Answers wanted,
                                              std::vector<std::string> named);

@@ -14,6 +14,8 @@ constexpr auto kConnectEvery = 50ms;
 /// A member that takes nothing gets no more than this.
 constexpr std::size_t kUnsentMax = 32u << 20;
 constexpr std::size_t kWaitingMax = 16;
+/// A member that is refused comes again twenty times a second.
+constexpr auto kComplainEvery = 1min;
 
 }  // namespace
 
@@ -57,13 +59,23 @@ Task<void> Peers::connect(raft::MemberId member, std::string address) {
   co_await serve(std::move(*stream));
 }
 
+void Peers::complain(const Error& error) {
+  const auto [last, is_first] = complained_.emplace(error.code, env_.loop.now());
+  if (!is_first && env_.loop.now() < last->second + kComplainEvery) return;
+  last->second = env_.loop.now();
+  if (error.code == ErrorCode::Refused)
+    env_.log.error("another metaserver is refused: {}", error.message);
+  else
+    env_.log.warn("closed a connection that sent no message of a metaserver reason=\"{}\"", error.message);
+}
+
 Task<void> Peers::serve(std::shared_ptr<FrameStream> stream) {
   for (;;) {
     Result<Frame> frame = co_await stream->receive();
     if (!frame.ok()) break;
     Result<raft::Message> message = raft::decode_message(frame->header);
     if (!message.ok()) {
-      env_.log.warn("closed a connection that sent no message of a metaserver reason=\"{}\"", message.error().message);
+      complain(message.error());
       break;
     }
     if (is_cut_off_) continue;

@@ -37,12 +37,13 @@ class Peers {
     bool is_connecting = false;
     std::vector<Frame> waiting;  // for the connection
   };
-  Way* way_to(const raft::MemberId& member);
+  void complain(const Error& error);
   Task<void> connect(raft::MemberId member, std::string address);
 
   Env& env_;
   Hooks hooks_;
   std::map<raft::MemberId, Way> ways_;
+  std::map<ErrorCode, Time> complained_;
   bool is_cut_off_ = false;
   Scope scope_;  // last: its coroutines use all of the above
 };

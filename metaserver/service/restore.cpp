@@ -19,6 +19,9 @@ namespace {
 
 /// In the file: the checkpoint is in place.
 constexpr const char* kInPlace = "-";
+/// In the file: the group is to be left, and has been.
+constexpr const char* kRecover = "recover";
+constexpr const char* kRecovered = "recovered";
 constexpr const char* kRestoredName = "state";
 constexpr const char* kCopyName = "next.unfinished";  // of the checkpoint, beside it
 constexpr const char* kLogName = "log";
@@ -59,7 +62,10 @@ Task<Result<std::unique_ptr<Kv>>> open_checkpoint(Env& env, std::string name) {
   if (usable.ok()) usable = co_await read_all(env, kv->get());
   if (usable.ok()) usable = Namespace(**kv).load();
   if (usable.ok()) co_return kv;
-  co_return Error{usable.code(), fmt::format("the checkpoint {} cannot be used: {}", name, usable.error().message)};
+  std::string why = fmt::format("the checkpoint {} cannot be used: {}", name, usable.error().message);
+  if (const std::string daily = daily_checkpoint(env.disk); !daily.empty() && daily != name)
+    why += fmt::format(" (the checkpoint {} shares no file with it)", daily);
+  co_return Error{usable.code(), std::move(why)};
 }
 
 /// A copy of the checkpoint takes the place of the state. Returns the entry that it is as of.
@@ -73,7 +79,14 @@ Task<Result<LogIndex>> take_state(Env& env, std::string name) {
   if (copyable == nullptr) co_return Error{ErrorCode::Unavailable, "this store cannot be copied"};
   // One that was not finished has the name that the copy needs.
   MENDFS_CO_TRY_VOID(env.kv.destroy(checkpoint_path(kCopyName)));
-  MENDFS_CO_TRY_VOID(co_await copyable->copy_to(kCopyName));
+  const Sharing sharing = name == daily_checkpoint(env.disk) ? Sharing::Nothing : Sharing::Files;
+  Result<void> copied = co_await copyable->copy_to(kCopyName, sharing);
+  if (copied.code() == ErrorCode::NoSpace && sharing == Sharing::Nothing) {
+    // The next checkpoint becomes the daily one.
+    MENDFS_CO_TRY_VOID(env.disk.remove_now(kDailyName));
+    copied = co_await copyable->copy_to(kCopyName, Sharing::Files);
+  }
+  MENDFS_CO_TRY_VOID(copied);
   kv.reset();
   MENDFS_CO_TRY_VOID(env.kv.replace(checkpoint_path(kCopyName), kRestoredName));
   co_return index;
@@ -116,6 +129,12 @@ std::string text_of(const std::string& name, const Restored& restored) {
 
 }  // namespace
 
+std::string daily_checkpoint(Disk& disk) {
+  const Result<std::string> text = read_small_file(disk, kDailyName, kRestoreSizeMax);
+  std::string name = text.ok() ? text->substr(0, text->find('\n')) : std::string();
+  return check_is_there(disk, name).ok() ? name : std::string();
+}
+
 Task<Result<void>> check_checkpoint(Env& env, std::string name) {
   MENDFS_CO_TRY_VOID(co_await open_checkpoint(env, std::move(name)));
   co_return Result<void>();
@@ -123,6 +142,10 @@ Task<Result<void>> check_checkpoint(Env& env, std::string name) {
 
 Task<Result<void>> ask_for_restore(Disk& disk, std::string name, Restored present) {
   co_return co_await replace_file(disk, kRestoreName, text_of(name, present));
+}
+
+Task<Result<void>> ask_for_recovery(Disk& disk, Restored present) {
+  co_return co_await replace_file(disk, kRestoreName, text_of(kRecover, present));
 }
 
 Result<std::vector<std::string>> named_dataservers(Disk& disk) {
@@ -136,7 +159,10 @@ Task<Result<Restored>> restore_if_asked(Env& env) {
   if (!asked.ok()) co_return asked.error();
   std::string name = std::move(asked->name);
   Restored restored = std::move(asked->restored);
-  if (name == kInPlace) co_return restored;
+  restored.leaves_group = name == kRecover;
+  restored.is_recovery = restored.leaves_group || name == kRecovered;
+  if (restored.leaves_group) MENDFS_CO_TRY_VOID(forget_gone_files(env.disk));
+  if (name == kInPlace || restored.is_recovery) co_return restored;
   env.log.warn("the metadata is restored from a checkpoint name={}", name);
   const Result<LogIndex> index = co_await take_state(env, name);
   if (!index.ok())
@@ -151,7 +177,7 @@ Task<Result<Restored>> restore_if_asked(Env& env) {
 }
 
 Task<Result<void>> note_restored(Disk& disk, Restored restored) {
-  co_return co_await replace_file(disk, kRestoreName, text_of(kInPlace, restored));
+  co_return co_await replace_file(disk, kRestoreName, text_of(restored.is_recovery ? kRecovered : kInPlace, restored));
 }
 
 Task<Result<void>> forget_restore(Disk& disk) {

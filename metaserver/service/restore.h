@@ -3,6 +3,7 @@
 //
 //   20260131-120000 7 d4:2222 d5:2222     name, last epoch and present dataservers; who writes it by hand may leave out
 //                                         all but the name
+//   recover 7 d4:2222                     no checkpoint: it goes on alone with what it has (group_recovery.h)
 #pragma once
 
 #include <cstdint>
@@ -20,17 +21,26 @@ constexpr const char* kRestoreName = "restore";
 constexpr const char* kCheckpointsName = "checkpoints";
 inline std::string checkpoint_path(const std::string& name) { return std::string(kCheckpointsName) + "/" + name; }
 
+/// A file with the name of the newest checkpoint that shares nothing with the state.
+constexpr const char* kDailyName = "daily-checkpoint";
+/// Empty: there is none.
+std::string daily_checkpoint(Disk& disk);
+
 struct Restored {
   LogIndex index = 0;      // the state is as of this entry, and a new log has to begin after it; 0: no need
   std::uint64_t over = 0;  // the last epoch before; 0: nothing is being restored
   /// Addresses. Those that the checkpoint names may all be gone.
   std::vector<std::string> dataservers = {};
+  bool is_recovery = false;   // the state stays
+  bool leaves_group = false;  // of a recovery: the new group is still to be begun
 };
 
 /// Reads all of it. NotFound: there is no such checkpoint; Corruption: it is damaged.
 Task<Result<void>> check_checkpoint(Env& env, std::string name);
 /// The next start begins with the checkpoint `name`. `present`: the epoch and the dataservers.
 Task<Result<void>> ask_for_restore(Disk& disk, std::string name, Restored present);
+/// The next start leaves the group, and goes on alone.
+Task<Result<void>> ask_for_recovery(Disk& disk, Restored present);
 /// Before log and state are opened. Errors as of check_checkpoint(), and then nothing has happened.
 Task<Result<Restored>> restore_if_asked(Env& env);
 /// The new log has begun. Until forget_restore(), each start knows that the dataservers may not obey yet.

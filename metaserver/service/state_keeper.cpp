@@ -10,7 +10,6 @@ namespace {
 
 constexpr const char* kStateName = "state";
 constexpr const char* kIncomingName = "state.incoming";
-constexpr std::size_t kPieceSize = 512u << 10;
 /// What has come of a snapshot is flushed when so much of it is in memory.
 constexpr std::size_t kIncomingSizeMax = 32u << 20;
 /// A member that has not asked for the next piece for so long has given up.
@@ -72,7 +71,7 @@ Result<void> StateKeeper::next_piece(Outgoing& outgoing) {
   std::size_t size = 0;
   const std::string begin = std::exchange(outgoing.next_key, {});
   MENDFS_TRY_VOID(outgoing.view->scan(begin, {}, [&](std::string_view key, std::string_view value) {
-    if (size >= kPieceSize) {
+    if (size >= piece_size_) {
       outgoing.next_key = key;
       return false;
     }

@@ -19,7 +19,7 @@ namespace mendfs::metaserver {
 
 class StateKeeper {
  public:
-  explicit StateKeeper(Env& env) : env_(env), flushing_(env.loop) {}
+  StateKeeper(Env& env, std::size_t piece_size) : env_(env), piece_size_(piece_size), flushing_(env.loop) {}
 
   /// `base`: the last entry that a snapshot covers which was installed. If a crash came first, that is done now.
   Result<void> open(LogIndex base);
@@ -51,6 +51,7 @@ class StateKeeper {
   Task<void> flush_pieces();
 
   Env& env_;
+  std::size_t piece_size_;
   std::unique_ptr<Kv> kv_;
   std::unique_ptr<Namespace> names_;
   std::map<raft::MemberId, Outgoing> outgoing_;

@@ -190,7 +190,8 @@ Task<Result<Value>> SurfstoreMethods::try_to_read_map() {
     co_return co_await rpc::call(env_.network, std::move(leader), "surfstore.getfileinfomap", std::move(nothing),
                                  env_.loop.now() + timing::kHeartbeatTimeout);
   }
-  MENDFS_CO_TRY_VOID(co_await member_.confirm_leading());
+  // These clients expect a read to wait from the moment that a majority is gone.
+  MENDFS_CO_TRY_VOID(co_await member_.confirm_leading(raft::Proof::Majority));
   using Versions = std::map<std::string, VersionRecord>;
   MENDFS_CO_TRY(const Versions versions, member_.names().versions());
   Struct map;

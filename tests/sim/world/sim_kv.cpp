@@ -115,12 +115,19 @@ class SimKv : public Kv, public CopyableKv {
 
   std::size_t unflushed_size() const override { return store_->unflushed_size; }
 
-  Task<Result<void>> copy_to(std::string name) override {
+  Task<Result<void>> copy_to(std::string name, Sharing sharing) override {
     if (store_->failure) co_return *store_->failure;
     const std::string path = name_.substr(0, name_.rfind('/') + 1) + name;
     if (stores_.contains(path)) co_return Error{ErrorCode::Exists, path + " is there already"};
+    if (*is_full_ && sharing == Sharing::Nothing) co_return Error{ErrorCode::NoSpace, "no space left for a copy"};
     auto copied = std::make_shared<KvStore>();
     copied->current = copied->durable = store_->durable;
+    // A crash leaves the unfinished one, which lacks files.
+    copied->failure = Error{ErrorCode::Corruption, "the key-value store is not whole"};
+    stores_[path + ".new"] = copied;
+    co_await sleep_for(loop_, Duration(random_.between(1'000'000, 20'000'000)));
+    copied->failure.reset();
+    stores_.erase(path + ".new");
     stores_.emplace(path, std::move(copied));
     co_return Result<void>{};
   }
@@ -165,6 +172,7 @@ Result<void> SimKvFactory::destroy(const std::string& name) {
   const auto found = stores_.find(name);
   if (found == stores_.end()) return {};
   if (found->second->open) return Error{ErrorCode::Busy, name + " is open"};
+  if (is_interrupted_ && is_interrupted_()) return Error{ErrorCode::Io, "deleting " + name + " was interrupted"};
   stores_.erase(found);
   return {};
 }
@@ -173,10 +181,10 @@ Result<void> SimKvFactory::replace(const std::string& from, const std::string& t
   const auto found = stores_.find(from);
   if (found == stores_.end()) return Error{ErrorCode::NotFound, "there is no store " + from};
   if (found->second->open) return Error{ErrorCode::Busy, from + " is open"};
-  std::shared_ptr<KvStore> store = std::move(found->second);
-  stores_.erase(found);
   MENDFS_TRY_VOID(destroy(to));
-  stores_[to] = std::move(store);
+  if (is_interrupted_ && is_interrupted_()) return Error{ErrorCode::Io, "replacing " + to + " was interrupted"};
+  stores_[to] = std::move(found->second);
+  stores_.erase(found);
   return {};
 }
 

@@ -2,6 +2,7 @@
 // of what one that had begun would have covered, as much as the seed decides. Nothing else is ever flushed (env/kv.h).
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -38,6 +39,8 @@ class SimKvFactory : public KvFactory {
   void corrupt(const std::string& name, ErrorCode how = ErrorCode::Corruption);
   /// Whether checkpoints find space: without it they are refused, and everything stays in memory.
   void set_full(bool full) { *is_full_ = full; }
+  /// Asked before each step of destroy() and replace() on the disk. True: the call fails there, as if the process died.
+  void set_interruption(std::function<bool()> is_interrupted) { is_interrupted_ = std::move(is_interrupted); }
   std::vector<std::string> names() const;
   /// Calls of Kv::load() on all stores so far.
   std::uint64_t loads() const;
@@ -50,6 +53,7 @@ class SimKvFactory : public KvFactory {
   SimLoop& loop_;
   SimRandom random_;
   std::map<std::string, std::shared_ptr<KvStore>> stores_;
+  std::function<bool()> is_interrupted_;
   std::shared_ptr<bool> is_full_ = std::make_shared<bool>(false);
 };
 

@@ -31,6 +31,23 @@ struct Follower {
 
 }  // namespace
 
+TEST_CASE("a group that is given up is never obeyed again, whatever its epoch", "[control]") {
+  constexpr Uuid kOld{7, 7};
+  Follower follower;
+  CHECK(refuse_group(follower.superblock, kOld, follower.calls, kNow).code() == ErrorCode::Busy);
+  CHECK(check_leader(follower.superblock, kFirst).ok());
+  REQUIRE(refuse_group(follower.superblock, kOld, follower.calls, kNow + 5s).ok());
+  CHECK(check_leader(follower.superblock, kFirst).code() == ErrorCode::Stale);
+  protocol::LeadRequest request{
+      .caller = {999, kSecond, "m:1111", "here", kOld}, .previous = kFirst, .is_elected = true};
+  const LeadReply reply = answer_lead(follower.superblock, request, follower.calls, kNow);
+  CHECK_FALSE(reply.is_obeyed);
+  CHECK(reply.refused_groups == std::vector<Uuid>{kOld});
+  request.caller = {6, kSecond, "n:1111", "there", {8, 8}};
+  CHECK(answer_lead(follower.superblock, request, follower.calls, kNow).is_obeyed);
+  CHECK(check_leader(follower.superblock, kSecond).ok());
+}
+
 TEST_CASE("the next start in the same place is obeyed at once, if it knows the one before", "[control]") {
   Follower follower;
   const LeadReply question = follower.ask(kSecond, {}, "here");

@@ -61,6 +61,20 @@ TEST_CASE("dataservers that know nothing better change nothing", "[newer_ring]")
   CHECK(find_newer_ring(checkpoint(), {}).silent == Slots{0, 1, 2});
 }
 
+TEST_CASE("an old disk that is put back does not count, as the others know its successor", "[newer_ring]") {
+  const Generation successor{20, 1};
+  auto answers = all_answers();
+  answers[1].ring.stores = {{born(0), 5}, {born(1), 5}, {born(2), 5}};
+  answers[0].ring.stores = {{born(0), 5}, {successor, 9}, {born(2), 5}};
+  answers[0].ring.durable_index = 71;
+  // It was told last when the successor had its term, and was still being filled.
+  answers[2].ring.stores = {{born(0), 5}, {born(1), 9}, {born(2), 5}};
+  answers[2].ring.durable_index = 70;
+  const std::vector<TakeRing::Store> stores = find_newer_ring(checkpoint(), answers).news.stores;
+  REQUIRE(stores.size() == 1);
+  CHECK((stores[0].slot == 1 && stores[0].generation == successor && stores[0].confirmed_term == 9));
+}
+
 TEST_CASE("the newest list of each range counts, whoever knows it", "[newer_ring]") {
   auto answers = all_answers();
   answers[0].ring.lists.push_back(list_of(1, 70, {2}));

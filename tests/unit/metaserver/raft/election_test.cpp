@@ -178,4 +178,16 @@ TEST_CASE("a member that is asked to lead does not wait for a silence", "[raft]"
   CHECK(requests[0].is_asked_to_lead);
 }
 
+TEST_CASE("who has just answered a leader gives no vote, however it has learnt of the next term", "[raft]") {
+  OneMember member;
+  member.pass(seconds(1));
+  member.hear(kOther, 1, AppendRequest{});
+  member.hear(kThird, 2, VoteReply{.is_trial = true});  // a late refusal
+  member.hear(kThird, 2, VoteRequest{});
+  CHECK_FALSE(member.take_sent<VoteReply>().at(0).is_granted);
+  member.pass(Options().silence);
+  member.hear(kThird, 2, VoteRequest{});
+  CHECK(member.take_sent<VoteReply>().at(0).is_granted);
+}
+
 }  // namespace mendfs::raft

@@ -97,6 +97,28 @@ TEST_CASE("a copy of a member's directory is another member", "[store]") {
   CHECK(copy.log.configuration().find(directory.store().id()) == nullptr);
 }
 
+TEST_CASE("a directory is the old member in its old place, until a leader admits it in another", "[store]") {
+  Directory directory;
+  const MemberId id = directory.store().id();
+  const Entry members_entry{.term = 1, .kind = EntryKind::Members, .bytes = pack(members({id, kOther}).members)};
+  HardState state{.group = kGroup, .term = 1, .vote = kOther};
+  REQUIRE(directory.perform({{.state = state, .first = 1, .entries = {members_entry}}}).ok());
+  const auto id_in = [&](const std::string& place) {
+    directory.cut_power(place);
+    CHECK(directory.restore(0).state.vote == kOther);
+    return directory.store().id();
+  };
+  CHECK(id_in("elsewhere") != id);
+  state.acknowledged = {1, 1};
+  REQUIRE(directory.perform({{.state = state}}).ok());
+  CHECK(id_in("here") == id);
+
+  const MemberId admitted = id_in("elsewhere");
+  REQUIRE(directory.perform({{.first = 2, .entries = {command(1, "a")}}}).ok());
+  CHECK(id_in("elsewhere") == admitted);
+  CHECK(id_in("here") != id);
+}
+
 TEST_CASE("a log goes on after a snapshot, and after it was trimmed", "[store]") {
   Directory directory;
   const SnapshotMark mark{.last = {2, 40}, .configuration = members({kSelf, kOther})};

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "block/placement.h"
+#include "metaserver/service/gone_files.h"
 #include "tests/unit/metaserver/service/cluster.h"
 
 namespace mendfs::metaserver {
@@ -75,6 +76,38 @@ TEST_CASE("checkpoints are made by themselves, and the newest stay", "[checkpoin
     if (!before.empty()) CHECK(now.back() > before.back());
     before = now;
   }
+}
+
+TEST_CASE("the daily checkpoint stays until there is a newer one", "[checkpoints]") {
+  Cluster cluster;
+  cluster.start_nodes();
+  cluster.options().checkpoints_kept = 2;
+  REQUIRE(cluster.start_server().ok());
+  REQUIRE(cluster.mount(kSessionA, cluster.addresses()).ok());
+  const auto create_at = [&](Duration later) {
+    cluster.meta().loop().set_clock_skew(later);
+    return create(cluster);
+  };
+  const std::string first = create_at(0h);
+  (void)create_at(1h);
+  const std::string hourly = create_at(23h);
+  CHECK(names(cluster) == std::vector<std::string>{first, hourly});
+  cluster.meta().kv().set_full(true);
+  cluster.meta().loop().set_clock_skew(25h);
+  (void)cluster.call_by_hand("checkpoint.create");
+  CHECK(names(cluster).front() == first);
+  cluster.meta().kv().set_full(false);
+  const std::string second = create_at(26h);
+  (void)create_at(27h);
+  const std::string last = create_at(28h);
+  CHECK(names(cluster) == std::vector<std::string>{second, last});
+}
+
+TEST_CASE("names in the list of gone files cannot command a terminal", "[checkpoints]") {
+  sim::SimWorld world;
+  Disk& disk = world.process("meta").disk();
+  REQUIRE(sim::run(world, add_gone_files(disk, {"/a\x1b[2J\r\n\xc2\x9b\x7f caf\xc3\xa9 \xc3\x9f"})).ok());
+  CHECK(read_gone_files(disk, 0).value().paths == std::vector<std::string>{"/a?[2J???? caf\xc3\xa9 \xc3\x9f"});
 }
 
 TEST_CASE("checkpoints of one second have names of their own", "[checkpoints]") {

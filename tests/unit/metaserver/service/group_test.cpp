@@ -232,4 +232,30 @@ TEST_CASE("without a majority an update waits, and is made once when there is on
   CHECK(group.version(group.leader(), "a") == 1);
 }
 
+TEST_CASE("the map is not read from the moment that a majority is gone", "[group]") {
+  Group group;
+  for (std::size_t i = 0; i < 3; ++i) REQUIRE(group.start(i).ok());
+  const std::size_t leader = group.leader();
+  REQUIRE(group.update(leader, "a", 1));
+  for (std::size_t i = 1; i < 3; ++i) CHECK(group.is_true((leader + i) % 3, "surfstore.crash"));
+  CHECK(group.call(leader, "surfstore.getfileinfomap").code() == ErrorCode::OutcomeUnknown);  // its caller gives up
+  for (std::size_t i = 1; i < 3; ++i) CHECK(group.is_true((leader + i) % 3, "surfstore.restore"));
+  CHECK(group.call(group.leader(), "surfstore.getfileinfomap").ok());
+}
+
+TEST_CASE("a metaserver of another level is named in the log once a minute", "[group]") {
+  Group group;
+  REQUIRE(group.start(0, {}).ok());
+  Network& other = group.world().process("other").env().network;
+  for (const Time end = group.world().now() + 90s; group.world().now() < end; group.world().run_for(500ms)) {
+    const auto stream = sim::run(group.world(), other.connect(Group::address(0), group.world().now() + 1s));
+    stream.value()->send({.header = "\1 as level 16 begins a message", .data = {}});
+    group.world().run_for(10ms);
+  }
+  const auto& lines = group.process(0).log().lines();
+  CHECK(std::ranges::count_if(lines, [](const auto& line) {
+          return line.text.find("is of level 16 and this one of level") != std::string::npos;
+        }) == 2);
+}
+
 }  // namespace mendfs::metaserver
