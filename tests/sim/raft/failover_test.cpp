@@ -11,13 +11,14 @@ namespace {
 
 /// Of a disk that has other work, for each sync.
 constexpr Duration kQuick = std::chrono::milliseconds(10);
-constexpr Duration kSlow = std::chrono::milliseconds(800);
+/// A term or a vote takes two syncs, so up to 0.8 s.
+constexpr Duration kSlow = std::chrono::milliseconds(400);
 
 /// From the moment that `end` ends the leader, until another one serves.
 template <class End>
 Duration time_without_leader(std::uint64_t seed, std::size_t host_count, Duration sync_max, End end) {
   SimGroup group(seed, host_count);
-  group.conditions().sync_max = sync_max;
+  group.set_conditions({.sync_max = sync_max});
   std::vector<Host> all;
   for (Host host = 0; host < host_count; ++host) all.push_back(host);
   group.found(all);

@@ -33,12 +33,12 @@ struct Outcome {
 
 /// Whether all members have the same list, which is everything.
 std::string compare_members(SimGroup& group) {
-  const SimMember& leader = *group.member(*group.leader());
+  SimMember& leader = *group.member(*group.leader());
   for (const raft::MemberStatus& status : leader.status().members) {
     const std::optional<Host> host = group.host_of(status.member.id);
     if (!host || group.id_of(*host) != status.member.id) continue;  // that disk was lost
-    const SimMember& member = *group.member(*host);
-    if (member.applied() != leader.applied() || member.machine().numbers() != leader.machine().numbers())
+    SimMember& member = *group.member(*host);
+    if (member.applied() != leader.applied() || member.places() != leader.places())
       return fmt::format("m{} has applied {} entries, and the leader {}", *host, member.applied(), leader.applied());
   }
   return {};
@@ -91,8 +91,7 @@ std::string disturb_leader(SimGroup& group) {
 std::string reasons(SimGroup& group) {
   std::string all;
   for (Host host = 0; host < group.host_count(); ++host)
-    if (const SimMember* member = group.member(host))
-      all += fmt::format("\n  m{}: {}", host, member->status().why_no_leader);
+    if (SimMember* member = group.member(host)) all += fmt::format("\n  m{}: {}", host, member->status().why_no_leader);
   return all;
 }
 
@@ -102,8 +101,7 @@ Outcome simulate(std::uint64_t seed, bool is_shown) {
   SimRandom& random = group.random();
   if (is_shown) {
     group.on_message = [&](Host from, Host to, const raft::Message& message) {
-      fmt::print("{:.4f} m{} > m{} {}\n", static_cast<double>(group.now().count()) / 1e9 - 3600, from, to,
-                 text_of(message));
+      fmt::print("{:.4f} m{} > m{} {}\n", static_cast<double>(group.now().count()) / 1e9, from, to, text_of(message));
     };
   }
   Troubles troubles(group);
@@ -139,7 +137,7 @@ Outcome simulate(std::uint64_t seed, bool is_shown) {
   if (outcome.failure.empty() && longest > std::chrono::seconds(1))
     outcome.failure = fmt::format("an operation took {} ms, though all was well", longest.count() / 1'000'000);
   if (outcome.failure.empty()) outcome.failure = compare_members(group);
-  if (outcome.failure.empty()) outcome.failure = users.check(group.member(*group.leader())->machine().numbers());
+  if (outcome.failure.empty()) outcome.failure = users.check(group.member(*group.leader())->places());
   if (outcome.failure.empty()) outcome.failure = let_all_lead(group);
   if (outcome.failure.empty()) outcome.failure = disturb_leader(group);
   if (outcome.failure.empty()) outcome.failure = group.watch().failure();

@@ -13,13 +13,16 @@ using std::chrono::milliseconds;
 }  // namespace
 
 Troubles::Troubles(SimGroup& group) : group_(group), random_(group.random()) {
-  Conditions& conditions = group.conditions();
-  conditions.clock_error_max = random_.one_in(2) ? 0 : 0.12;
-  conditions.memory_size_max = random_.one_in(2) ? 500 : 16u << 20;
-  conditions.apply_size_max = random_.one_in(2) ? 200 : 256u << 10;
-  conditions.apply_delay = milliseconds(random_.one_in(2) ? 0 : 10);
-  conditions.spread = milliseconds(random_.one_in(2) ? 300 : 20);
-  conditions.lease = milliseconds(random_.one_in(4) ? 0 : 300);
+  group.set_conditions({.clock_error_max = random_.one_in(2) ? 0 : 0.12});
+  Settings& settings = group.settings();
+  settings.raft.memory_size_max = random_.one_in(2) ? 500 : 16u << 20;
+  settings.raft.apply_size_max = random_.one_in(2) ? 200 : 256u << 10;
+  settings.raft.apply_delay = milliseconds(random_.one_in(2) ? 0 : 10);
+  settings.raft.spread = milliseconds(random_.one_in(2) ? 300 : 20);
+  settings.raft.lease = milliseconds(random_.one_in(4) ? 0 : 300);
+  settings.log_segment_size = random_.one_in(2) ? 4096 : 16u << 10;
+  settings.checkpoint_bytes = random_.one_in(2) ? random_.between(1, 500) : 8u << 20;
+  settings.entries_kept = random_.one_in(2) ? 0 : random_.below(200);
   change_weather();
 }
 
@@ -29,15 +32,15 @@ void Troubles::change_weather() {
   const auto sometimes = [&](std::uint32_t most) {
     return random_.one_in(2) ? 0 : static_cast<std::uint32_t>(random_.below(most));
   };
-  Conditions& conditions = group_.conditions();
+  Conditions conditions = group_.conditions();
   conditions.delay_max = microseconds(random_.between(100, random_.one_in(4) ? 20'000 : 1000));
   conditions.late = sometimes(random_.one_in(4) ? 500'000 : 20'000);
   conditions.late_max = milliseconds(random_.between(20, 3000));
   conditions.lost = sometimes(random_.one_in(4) ? 300'000 : 50'000);
   conditions.doubled = sometimes(100'000);
   conditions.sync_max = microseconds(random_.between(100, random_.one_in(4) ? 100'000 : 5000));
-  conditions.install_max = milliseconds(random_.one_in(2) ? 10 : 1000);
   if (group_.leader()) conditions.deaths = sometimes(2000);
+  group_.set_conditions(conditions);
   pace_ = milliseconds(random_.one_in(2) ? 1500 : random_.between(20, 500));
 }
 
@@ -55,8 +58,8 @@ void Troubles::happen() {
   const Host victim = random_.one_in(2) ? group_.leader().value_or(host) : host;
   for (Host other = 0; other < group_.host_count(); ++other)
     if (SimMember* member = group_.member(other); member != nullptr && group_.now() > saves_after_ && random_.one_in(4))
-      member->save_machine(random_.one_in(2));
-  switch (random_.below(17)) {
+      member->save();
+  switch (random_.below(19)) {
     case 0:
       group_.kill(victim);
       break;
@@ -90,6 +93,12 @@ void Troubles::happen() {
       break;
     case 11:
       lose_end_while_others_lag();
+      break;
+    case 12:
+      if (SimMember* member = group_.member(victim)) member->stop();
+      break;
+    case 13:
+      depose_leader();
       break;
     default:
       change_members();
@@ -154,12 +163,41 @@ void Troubles::lose_end_while_others_lag() {
   });
 }
 
+/// The leader is cut off with entries that nobody else has. It hears of the next one with a slow disk.
+void Troubles::depose_leader() {
+  const std::optional<Host> leader = group_.leader();
+  if (!leader) return;
+  isolate(*leader);
+  for (std::uint64_t count = random_.below(60); count > 0; --count)
+    group_.call(*leader, {.number = random_.next()}, [](std::optional<std::uint64_t>) {});
+  group_.at(group_.now() + milliseconds(random_.between(700, 1200)), [this, host = *leader] {
+    SimMember* member = group_.member(host);
+    if (is_over_ || member == nullptr) return;
+    group_.mend_links();
+    group_.process(host).disk().set_latency(milliseconds(10), milliseconds(100));
+    stop_after(host, member->applied());
+  });
+}
+
+/// It is stopped as soon as it has applied more, and killed if that takes too long.
+void Troubles::stop_after(Host host, raft::Index applied) {
+  SimMember* member = group_.member(host);
+  if (is_over_ || member == nullptr) return;
+  if (member->applied() <= applied)
+    return group_.at(group_.now() + milliseconds(10), [this, host, applied] { stop_after(host, applied); });
+  member->stop();
+  group_.at(group_.now() + milliseconds(random_.below(200)), [this, host] {
+    if (is_over_) return;
+    group_.kill(host);
+    group_.start(host);
+  });
+}
+
 /// Whether the directory still has all that it acknowledged.
 bool Troubles::is_whole(const raft::MemberId& id) const {
   const std::optional<Host> host = group_.host_of(id);
   if (!host || group_.id_of(*host) != id) return false;
-  const DeviceImage& image = group_.image_of(*host);
-  return image.restored().log.last() >= image.state.acknowledged;
+  return group_.record_of(*host).image().is_whole();
 }
 
 /// Whether in each configuration that anybody may go by, a majority of the others is whole, also if its learners are
@@ -176,12 +214,7 @@ bool Troubles::can_do_without(Host host) const {
     return has_majority(configuration);
   };
   for (Host other = 0; other < group_.host_count(); ++other) {
-    if (!survives(group_.image_of(other).restored().log.configuration())) return false;
-    const SimMember* member = group_.member(other);
-    if (member == nullptr) continue;
-    raft::Configuration present;
-    for (const raft::MemberStatus& status : member->status().members) present.members.push_back(status.member);
-    if (!survives(present)) return false;
+    if (!std::ranges::all_of(group_.record_of(other).configurations(), survives)) return false;
   }
   return true;
 }
@@ -192,6 +225,7 @@ void Troubles::change_members() {
   if (!leader || group_.now() < disk_lost_ + std::chrono::seconds(1)) return;
   const Host host = random_.below(group_.host_count());
   const raft::MemberId id = group_.id_of(host);
+  if (id.is_zero()) return;
   (void)group_.member(*leader)->ask([&](raft::Raft& raft) {  // a refusal is fine
     const std::vector<raft::MemberStatus> members = raft.status().members;
     const bool is_member =
@@ -205,13 +239,7 @@ void Troubles::change_members() {
 
 void Troubles::end() {
   is_over_ = true;
-  Conditions& conditions = group_.conditions();
-  conditions = {.clock_error_max = conditions.clock_error_max,
-                .spread = conditions.spread,
-                .lease = conditions.lease,
-                .memory_size_max = conditions.memory_size_max,
-                .apply_size_max = conditions.apply_size_max,
-                .apply_delay = conditions.apply_delay};
+  group_.set_conditions({.clock_error_max = group_.conditions().clock_error_max});
   group_.mend_links();
   for (Host host = 0; host < group_.host_count(); ++host) {
     group_.fill_disk(host, {});

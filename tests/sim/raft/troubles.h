@@ -1,5 +1,5 @@
-// What befalls a simulated group: deaths, power cuts, pauses, full and lost disks, cut links, and people who add,
-// remove and prefer members. Never more than the group can survive: a majority of voters always keeps what it has
+// What befalls a simulated group: stops, deaths, power cuts, pauses, full and lost disks, cut links, and people who
+// add, remove and prefer members. Never more than the group can survive: a majority of voters always keeps what it has
 // acknowledged.
 #pragma once
 
@@ -26,6 +26,8 @@ class Troubles {
   void isolate(Host host);
   void lose_disk(Host host);
   void lose_end_while_others_lag();
+  void depose_leader();
+  void stop_after(Host host, raft::Index applied);
   void change_members();
   bool can_do_without(Host host) const;
   bool is_whole(const raft::MemberId& id) const;

@@ -77,7 +77,7 @@ void ListUsers::forget_after(std::uint64_t place) {
     if (operation.ended && operation.value > place) operation.is_void = true;
 }
 
-std::string ListUsers::check(const std::vector<std::uint64_t>& list) const {
+std::string ListUsers::check(const Places& list) const {
   struct Moment {
     Time when = {};
     bool is_end = false;  // after what begins at the same moment
@@ -91,11 +91,11 @@ std::string ListUsers::check(const std::vector<std::uint64_t>& list) const {
     moments.push_back({operation.begun, false, i});
     moments.push_back({*operation.ended, true, i});
     if (operation.request.is_read) continue;
-    if (operation.value == 0 || operation.value > list.size() || list[operation.value - 1] != operation.request.number)
+    if (const auto place = list.find(operation.request.number); place == list.end() || place->second != operation.value)
       return fmt::format("the acknowledged number {} is not at place {}", operation.request.number, operation.value);
   }
   std::sort(moments.begin(), moments.end());
-  std::uint64_t seen = 0;                                  // the length that somebody knows of
+  std::uint64_t seen = 0;                                  // the last place that somebody knows of
   std::vector<std::uint64_t> seen_at(operations_.size());  // when the operation began
   for (const Moment& moment : moments) {
     const Operation& operation = operations_[moment.operation];

@@ -1,4 +1,4 @@
-// Clients of a simulated group, and what they saw: each appends numbers and reads the length, one operation after the
+// Clients of a simulated group, and what they saw: each appends numbers and reads the list, one operation after the
 // other, and repeats a request until it is answered.
 //
 // With the list's final order, their history is linearisable exactly if each operation took effect after all those that
@@ -27,7 +27,7 @@ class ListUsers {
   /// Numbers after this place are lost, and that is no fault.
   void forget_after(std::uint64_t place);
   /// What is wrong with the history, if the list is this one in the end; empty: nothing.
-  std::string check(const std::vector<std::uint64_t>& list) const;
+  std::string check(const Places& list) const;
 
  private:
   struct Operation {

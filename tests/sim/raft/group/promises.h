@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "metaserver/raft/message.h"
-#include "tests/sim/raft/group/sim_device.h"
+#include "tests/sim/raft/group/device_record.h"
 
 namespace mendfs::sim {
 

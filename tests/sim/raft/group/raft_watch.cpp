@@ -17,13 +17,17 @@ const raft::Configuration& RaftWatch::Log::configuration_at(raft::Index index) c
                        [&](const raft::Configuration& configuration) { return configuration.index <= index; });
 }
 
-void RaftWatch::start(const raft::MemberId& member, const DeviceImage& image) {
+void RaftWatch::start(const raft::MemberId& member, const DeviceImage& image, raft::Index applied) {
   Log& log = logs_[member] = {.term = image.state.term,
                               .vote = image.state.vote,
                               .base = image.base.last,
                               .configurations = {image.base.configuration}};
   for (const raft::Entry& entry : image.entries) append(log, entry);
   has_new_members_ = false;
+  // The member takes these for committed, and never compares them with a leader's again.
+  if (applied == 0 || !failure_.empty()) return;
+  if (applied > committed_.size() || committed_[applied - 1].id != log.id_at(applied))
+    fail(fmt::format("saved state: it has entry {}, and the log beside it another one in that place", applied));
 }
 
 void RaftWatch::see(const raft::MemberId& member, const DeviceImage& image, const raft::Output& output,

@@ -9,7 +9,7 @@
 //
 // and the rules that these rest on: promises are on the device before they are told; a leader commits only with an
 // entry of its own term, and only what a majority has on its devices; one voter comes or goes at a time; a read sees
-// all that was committed before it came.
+// all that was committed before it came; a saved state rests on committed entries of the log on the same device.
 #pragma once
 
 #include <cstdint>
@@ -19,14 +19,15 @@
 
 #include "metaserver/raft/output.h"
 #include "metaserver/raft/status.h"
+#include "tests/sim/raft/group/device_record.h"
 #include "tests/sim/raft/group/promises.h"
-#include "tests/sim/raft/group/sim_device.h"
 
 namespace mendfs::sim {
 
 class RaftWatch {
  public:
-  void start(const raft::MemberId& member, const DeviceImage& image);
+  /// `image`: what the start finds. Its saved state has the entries up to `applied`.
+  void start(const raft::MemberId& member, const DeviceImage& image, raft::Index applied);
   /// What the member has decided, before any of it is done. `image`: what is on its device. `commit`: up to here it
   /// takes the entries for committed.
   void see(const raft::MemberId& member, const DeviceImage& image, const raft::Output& output, raft::Index commit);

@@ -2,110 +2,166 @@
 
 #include <fmt/format.h>
 
-#include "metaserver/raft/founding.h"
+#include "tests/sim/raft/group/log_damage.h"
 #include "tests/sim/raft/group/sim_member.h"
 
 namespace mendfs::sim {
+namespace {
 
-SimGroup::SimGroup(std::uint64_t seed, std::size_t host_count) : random_(seed), hosts_(host_count) {
+/// As a service manager does.
+constexpr auto kStartAgainAfter = 100ms;
+
+}  // namespace
+
+SimGroup::SimGroup(std::uint64_t seed, std::size_t host_count) : hosts_(host_count), world_(seed) {
   for (Host host = 0; host < host_count; ++host) {
-    hosts_[host].id = new_id();
-    homes_[hosts_[host].id] = host;
+    hosts_[host].process = &world_.process("m" + std::to_string(host));
+    process(host).kv().set_interruption([this, host] { return dies(host); });
+    process(host).disk().set_fault([this, host](DiskOperation operation, const std::string&) -> std::optional<Error> {
+      // A sync that has begun goes on without its process.
+      const bool goes_on = operation == DiskOperation::Sync || operation == DiskOperation::SyncDirectory;
+      if (!dies(host) || goes_on) return std::nullopt;
+      return Error{ErrorCode::Io, "the process is dead"};
+    });
   }
+  set_conditions({});
 }
 SimGroup::~SimGroup() = default;
 
+void SimGroup::set_conditions(const Conditions& conditions) {
+  conditions_ = conditions;
+  for (const Machine& machine : hosts_) machine.process->disk().set_latency({}, conditions.sync_max);
+}
+
 bool SimGroup::step(Time end) {
-  if (events_.empty() || events_.begin()->first.first > end) {
-    now_ = end;
-    return false;
+  const bool has_run = world_.scheduler().step(end);
+  end_processes();
+  return has_run;
+}
+
+void SimGroup::end_processes() {
+  for (Host host = 0; const Machine& machine : hosts_) {
+    const bool has_ended = machine.member != nullptr && machine.member->has_ended();
+    if (has_ended) at(now() + kStartAgainAfter, [this, host] { start(host); });
+    if (has_ended || machine.is_dying) kill(host);
+    ++host;
   }
-  auto event = events_.extract(events_.begin());
-  now_ = event.key().first;
-  event.mapped()();
-  return true;
 }
 
 void SimGroup::run_for(Duration duration) {
-  const Time end = now_ + duration;
+  const Time end = now() + duration;
   while (step(end)) continue;
 }
 
 void SimGroup::found(const std::vector<Host>& hosts) {
-  std::vector<raft::Member> members;
-  for (const Host host : hosts) members.push_back({id_of(host), address_of(host), true});
-  hosts_[hosts.front()].device.image().apply(raft::founding_store(new_id(), members));
-  for (const Host host : hosts) start(host);
+  std::vector<std::string> founders;
+  for (const Host host : hosts) founders.push_back(address_of(host));
+  for (const Host host : hosts) {
+    hosts_[host].founders = founders;
+    start(host);
+  }
 }
 
 void SimGroup::start(Host host) {
   Machine& machine = hosts_[host];
-  if (machine.member) return;
+  if (machine.member != nullptr) return;
   // As wrong as can be, or anything between.
-  const auto error = random_.one_in(2)   ? static_cast<double>(random_.below(2001)) / 1000 - 1
-                     : random_.one_in(2) ? 1
-                                         : -1;
-  machine.rate = 1 + error * conditions_.clock_error_max;
-  machine.offset = Duration(random_.below(1'000'000'000'000));
-  machine.paused_until = {};
-  machine.is_doomed = false;
+  const auto error = random().one_in(2)   ? static_cast<double>(random().below(2001)) / 1000 - 1
+                     : random().one_in(2) ? 1
+                                          : -1;
+  const SkewedLoop loop(process(host).loop(), 1 + error * conditions_.clock_error_max,
+                        1h + Duration(random().below(1'000'000'000'000)));
+  const metaserver::MemberOptions options{.self = address_of(host),
+                                          .founders = machine.founders,
+                                          .joins = machine.founders.empty(),
+                                          .place = address_of(host),
+                                          .log_segment_size = settings_.log_segment_size,
+                                          .checkpoint_bytes = settings_.checkpoint_bytes,
+                                          .entries_kept = settings_.entries_kept,
+                                          .piece_size = settings_.piece_size,
+                                          .raft = settings_.raft};
+  process(host).start([&](Env&) {
+    auto member = std::make_shared<SimMember>(*this, host, options, loop);
+    machine.member = member.get();
+    return member;
+  });
+}
+
+SimMember* SimGroup::member(Host host) const {
+  SimMember* member = hosts_[host].member;
+  return member != nullptr && member->takes_part() ? member : nullptr;
+}
+
+void SimGroup::see_start(Host host, const raft::MemberId& id, DeviceImage found, raft::Index applied) {
+  Machine& machine = hosts_[host];
+  if (!machine.id.is_zero() && machine.id != id) watch_.fail(fmt::format("m{} has lost its id", host));
+  machine.id = id;
+  homes_[id] = host;
+  if (const std::string wrong = machine.record.start(std::move(found)); !wrong.empty())
+    watch_.fail(fmt::format("m{}: {}", host, wrong));
   expect_loss(host);
-  watch_.start(machine.id, machine.device.image());
-  machine.member = std::make_shared<SimMember>(*this, host, machine.device);
-  post(host, {}, [](SimMember& member) { member.wake(); });
+  watch_.start(id, machine.record.image(), applied);
 }
 
 /// A group of one may lose what it had not synced.
 void SimGroup::expect_loss(Host host) {
-  const DeviceImage& image = image_of(host);
-  const raft::EntryLog log = image.restored().log;
-  const std::vector<raft::Member>& members = log.configuration().members;
-  if (members.size() != 1 || members.front().id != id_of(host) || log.last() < image.state.acknowledged) return;
-  if (log.last().index >= watch_.committed()) return;
+  const DeviceImage& image = record_of(host).image();
+  const std::vector<raft::Member> members = image.configuration().members;
+  if (members.size() != 1 || members.front().id != id_of(host) || !image.is_whole()) return;
+  if (image.last() >= watch_.committed()) return;
   watch_.forget_after(image.last());
-  ListMachine machine = image.machine;
-  for (raft::Index index = image.machine_index + 1; index <= image.last(); ++index)
-    if (const raft::Entry& entry = image.entries[index - image.base.last.index - 1];
-        entry.kind == raft::EntryKind::Command)
-      machine.append(unpack<std::uint64_t>(entry.bytes).value());
   ++loss_count_;
-  if (on_loss) on_loss(machine.length());
-}
-
-void SimGroup::end_process(Host host) {
-  hosts_[host].member.reset();
-  ++hosts_[host].life;
+  if (on_loss) on_loss(image.last());
 }
 
 void SimGroup::kill(Host host) {
-  if (!hosts_[host].member) return;
-  end_process(host);
-  hosts_[host].device.kill(random_);
+  process(host).kill();
+  hosts_[host].member = nullptr;
+  hosts_[host].is_dying = false;
 }
 
 void SimGroup::cut_power(Host host) {
-  end_process(host);
-  hosts_[host].device.cut_power(random_);
+  kill(host);
+  process(host).power_cut();
 }
 
-void SimGroup::pause(Host host, Duration duration) { hosts_[host].paused_until = now_ + duration; }
+void SimGroup::pause(Host host, Duration duration) {
+  if (hosts_[host].member == nullptr) return;
+  process(host).loop().set_paused(true);
+  hosts_[host].paused_until = now() + duration;
+  at(now() + duration, [this, host] {
+    if (hosts_[host].paused_until <= now()) process(host).loop().set_paused(false);
+  });
+}
+
+void SimGroup::fill_disk(Host host, Duration duration) {
+  const auto set_full = [this, host] {
+    const bool is_full = now() < hosts_[host].full_until;
+    process(host).disk().set_capacity(is_full ? 0 : 1ULL << 40);
+    process(host).kv().set_full(is_full);
+  };
+  hosts_[host].full_until = now() + duration;
+  set_full();
+  at(now() + duration, set_full);
+}
 
 void SimGroup::wipe(Host host) {
-  end_process(host);
-  hosts_[host].device = {};
-  hosts_[host].id = new_id();
-  homes_[hosts_[host].id] = host;
+  kill(host);
+  process(host).wipe();
+  hosts_[host].record = {};
+  hosts_[host].id = {};
+  hosts_[host].founders.clear();
 }
 
 bool SimGroup::lose_end_of_log(Host host) {
   cut_power(host);
-  DeviceImage& image = hosts_[host].device.image();
-  const raft::Index least = std::max(image.base.last.index, image.machine_index);
-  const raft::EntryId acknowledged = image.state.acknowledged;
+  DeviceImage& image = record_of(host).image();
   // What was acknowledged in the last second may not be noted: nobody would notice that it is gone.
-  if (acknowledged.index <= least || acknowledged.index != image.last()) return false;
-  image.entries.resize(least - image.base.last.index + random_.below(acknowledged.index - least));
-  return true;
+  if (!record_of(host).is_certain() || image.entries.empty() || image.state.acknowledged.index != image.last())
+    return false;
+  const std::optional<raft::Index> left = cut_log(process(host), image.last(), random());
+  if (left) image.entries.resize(*left - image.base.last.index);
+  return left.has_value();
 }
 
 std::optional<Host> SimGroup::host_of(const raft::MemberId& id) const {
@@ -117,7 +173,7 @@ std::optional<Host> SimGroup::leader() const {
   std::optional<Host> leader;
   raft::Term term = 0;
   for (Host host = 0; host < hosts_.size(); ++host) {
-    const SimMember* member = hosts_[host].member.get();
+    const SimMember* member = hosts_[host].member;
     if (member == nullptr || !member->standing().leads || member->standing().term < term) continue;
     leader = host;
     term = member->standing().term;
@@ -125,82 +181,63 @@ std::optional<Host> SimGroup::leader() const {
   return leader;
 }
 
-void SimGroup::post(Host host, Duration delay, std::function<void(SimMember&)> work) {
-  at(now_ + delay, [this, host, life = hosts_[host].life, work = std::move(work)] { run_in(host, life, work); });
-}
-
-void SimGroup::run_in(Host host, std::uint64_t life, const std::function<void(SimMember&)>& work) {
-  Machine& machine = hosts_[host];
-  if (machine.life != life || !machine.member) return;
-  if (machine.paused_until > now_) {
-    at(machine.paused_until, [this, host, life, work] { run_in(host, life, work); });
-    return;
-  }
-  work(*machine.member);
-  if (machine.is_doomed) kill(host);
+void SimGroup::run_in(Host host, const std::function<void(SimMember&)>& work) {
+  SimMember* member = hosts_[host].member;
+  if (member == nullptr) return;
+  if (process(host).loop().paused()) return process(host).loop().post([member, work] { work(*member); });
+  work(*member);
 }
 
 bool SimGroup::dies(Host host) {
-  if (random_.per_million(conditions_.deaths)) hosts_[host].is_doomed = true;
-  return hosts_[host].is_doomed;
+  if (process(host).alive() && random().per_million(conditions_.deaths)) hosts_[host].is_dying = true;
+  return hosts_[host].is_dying;
 }
 
 void SimGroup::question_others(Host leader, raft::Term term) {
+  const auto read = [](SimMember& member) { member.serve({.is_read = true}, [](std::optional<std::uint64_t>) {}); };
+  const auto look = [this, term](SimMember& member) {
+    if (!member.standing().leads || member.standing().term >= term) return;
+    (void)member.ask([](raft::Raft&) { return Result<void>(); });  // it may have stood still until now
+    if (member.standing().leads)
+      watch_.fail(fmt::format("the leader of term {} still serves a second after that of term {} began",
+                              member.standing().term, term));
+  };
   for (Host other = 0; other < hosts_.size(); ++other) {
     if (other == leader) continue;
-    for (const int delay : {0, 20, 100, 200})
-      post(other, std::chrono::milliseconds(delay),
-           [](SimMember& member) { member.serve({.is_read = true}, [](std::optional<std::uint64_t>) {}); });
-    post(other, std::chrono::seconds(1), [](SimMember& member) { member.wake(); });
-    post(other, std::chrono::seconds(1), [this, term](SimMember& member) {
-      if (member.standing().leads && member.standing().term < term)
-        watch_.fail(fmt::format("the leader of term {} still serves a second after that of term {} began",
-                                member.standing().term, term));
-    });
+    for (const auto delay : {0ms, 20ms, 100ms, 200ms}) at(now() + delay, [this, other, read] { run_in(other, read); });
+    at(now() + 1s, [this, other, look] { run_in(other, look); });
   }
 }
 
 void SimGroup::carry(Host from, Host to, const std::function<void()>& arrive) {
-  const int copies = random_.per_million(conditions_.lost) ? 0 : random_.per_million(conditions_.doubled) ? 2 : 1;
+  const int copies = random().per_million(conditions_.lost) ? 0 : random().per_million(conditions_.doubled) ? 2 : 1;
   for (int i = 0; i < copies; ++i) {
-    const Duration most = random_.per_million(conditions_.late) ? conditions_.late_max : conditions_.delay_max;
+    const Duration most = random().per_million(conditions_.late) ? conditions_.late_max : conditions_.delay_max;
     const Duration spread = most - conditions_.delay_min;
-    const Duration delay = conditions_.delay_min + Duration(random_.below(static_cast<std::uint64_t>(spread.count())));
-    if (!cuts_.contains({from, to})) at(now_ + delay, arrive);
+    const Duration delay = conditions_.delay_min + Duration(random().below(static_cast<std::uint64_t>(spread.count())));
+    if (!cuts_.contains({from, to})) at(now() + delay, arrive);
   }
 }
 
-void SimGroup::send(Host from, raft::Message message) {
-  const std::optional<Host> to = host_of(message.to);
-  if (!to) return;
+void SimGroup::send(Host from, Host to, std::string message) {
+  if (dies(from)) return;
   ++message_count_;
-  carry(from, *to, [this, from, to = *to, bytes = encode(message)] {
-    Result<raft::Message> arrived = raft::decode_message(bytes);
-    if (on_message) on_message(from, to, arrived.value());
-    run_in(to, hosts_[to].life, [message = arrived.value()](SimMember& member) { member.receive(message); });
+  carry(from, to, [this, from, to, bytes = std::move(message)] {
+    if (on_message) on_message(from, to, raft::decode_message(bytes).value());
+    run_in(to, [from, bytes](SimMember& member) { member.receive(from, bytes); });
   });
 }
 
 void SimGroup::call(Host host, Request request, Answer answer) {
   const Answer answer_later = [this, host, answer = std::move(answer)](std::optional<std::uint64_t> value) {
+    if (dies(host)) return;
     carry(host, hosts_.size(), [this, answer, value, losses = loss_count_] {
       if (losses == loss_count_) answer(value);
     });
   };
   carry(hosts_.size(), host, [this, host, request, answer_later] {
-    run_in(host, hosts_[host].life, [=](SimMember& member) { member.serve(request, answer_later); });
+    run_in(host, [=](SimMember& member) { member.serve(request, answer_later); });
   });
-}
-
-Time SimGroup::clock_of(Host host) const {
-  const Machine& machine = hosts_[host];
-  return machine.offset + Duration(static_cast<std::int64_t>(static_cast<double>(now_.count()) * machine.rate));
-}
-
-Duration SimGroup::until(Host host, Time when) const {
-  const Duration left = when - clock_of(host);
-  if (left <= Duration(0)) return {};
-  return Duration(static_cast<std::int64_t>(static_cast<double>(left.count()) / hosts_[host].rate) + 1000);
 }
 
 }  // namespace mendfs::sim

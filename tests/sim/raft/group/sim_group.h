@@ -1,4 +1,4 @@
-// Several machines with a metaserver's Raft each, in one thread on virtual time. One seed decides all that happens.
+// Several machines with a metaserver's Member each, in one thread on virtual time. One seed decides all that happens.
 //
 // Processes may die between any two of their actions. The network loses, doubles, delays and reorders messages, and may
 // be cut in one direction. Each machine's clock goes a little wrong.
@@ -16,9 +16,9 @@
 
 #include "env/loop.h"
 #include "metaserver/raft/raft.h"
+#include "tests/sim/raft/group/device_record.h"
 #include "tests/sim/raft/group/raft_watch.h"
-#include "tests/sim/raft/group/sim_device.h"
-#include "tests/sim/world/random.h"
+#include "tests/sim/world/world.h"
 
 namespace mendfs::sim {
 
@@ -33,22 +33,27 @@ struct Conditions {
   std::uint32_t lost = 0;     // never,
   std::uint32_t doubled = 0;  // or twice
   Duration sync_max = std::chrono::milliseconds(2);
-  Duration install_max = std::chrono::milliseconds(10);  // of a snapshot
-  std::uint32_t deaths = 0;                              // of a million actions of a process, so many are its last
-  double clock_error_max = 0;                            // 0.05: a clock is up to 5 % too fast or too slow
-  // Options of each member.
-  Duration spread = std::chrono::milliseconds(300);
-  Duration lease = std::chrono::milliseconds(300);
-  std::size_t memory_size_max = 16u << 20;
-  std::size_t apply_size_max = 256u << 10;
-  Duration apply_delay = std::chrono::milliseconds(10);
+  std::uint32_t deaths = 0;    // of a million actions of a process, so many are its last
+  double clock_error_max = 0;  // 0.05: a clock is up to 5 % too fast or too slow
 };
+
+/// Of each member. Small, so that logs have many segments, and snapshots many pieces.
+struct Settings {
+  raft::Options raft = {};
+  std::uint64_t log_segment_size = 4096;
+  std::size_t checkpoint_bytes = 8u << 20;
+  raft::Index entries_kept = 0;
+  std::size_t piece_size = 2000;
+};
+
+/// Of the numbers in the list, by number.
+using Places = std::map<std::uint64_t, std::uint64_t>;
 
 struct Request {
   bool is_read = false;
   std::uint64_t number = 0;  // to append
 };
-/// The place of the number, or the length that was read; nothing: ask again, maybe another one.
+/// The place of the number, or how far the state was at a read; nothing: ask again, maybe another one.
 using Answer = std::function<void(std::optional<std::uint64_t>)>;
 
 class SimGroup {
@@ -56,11 +61,14 @@ class SimGroup {
   SimGroup(std::uint64_t seed, std::size_t host_count);
   ~SimGroup();
 
-  SimRandom& random() { return random_; }
+  SimWorld& world() { return world_; }
+  SimRandom& random() { return world_.random(); }
   RaftWatch& watch() { return watch_; }
-  Conditions& conditions() { return conditions_; }
-  Time now() const { return now_; }
-  void at(Time when, std::function<void()> work) { events_.emplace(std::pair(when, ++event_count_), std::move(work)); }
+  const Conditions& conditions() const { return conditions_; }
+  void set_conditions(const Conditions& conditions);
+  Settings& settings() { return settings_; }
+  Time now() const { return world_.now(); }
+  void at(Time when, std::function<void()> work) { world_.at(when, std::move(work)); }
   /// Runs the next event; false when it comes after `end`, and then it is `end`.
   bool step(Time end);
   void run_for(Duration duration);
@@ -73,7 +81,7 @@ class SimGroup {
   /// The process stands still, and knows nothing of it.
   void pause(Host host, Duration duration);
   /// Nothing can be stored until then.
-  void fill_disk(Host host, Duration duration) { hosts_[host].full_until = now_ + duration; }
+  void fill_disk(Host host, Duration duration);
   /// Its disk is replaced by an empty one.
   void wipe(Host host);
   /// Loses entries of the log that had been acknowledged. False: it has none to lose.
@@ -84,13 +92,15 @@ class SimGroup {
   void mend_links() { cuts_.clear(); }
 
   std::size_t host_count() const { return hosts_.size(); }
-  SimMember* member(Host host) { return hosts_[host].member.get(); }
+  /// Null unless it runs, and takes part.
+  SimMember* member(Host host) const;
+  SimProcess& process(Host host) { return *hosts_[host].process; }
+  /// Zero until its directory has started for the first time.
   const raft::MemberId& id_of(Host host) const { return hosts_[host].id; }
-  std::string address_of(Host host) const { return "m" + std::to_string(host) + ":1111"; }
+  static std::string address_of(Host host) { return "m" + std::to_string(host) + ":1111"; }
+  static Host host_at(const Address& address) { return std::stoul(address.host.substr(1)); }
   std::optional<Host> host_of(const raft::MemberId& id) const;
-  const DeviceImage& image_of(Host host) const { return hosts_[host].device.image(); }
-  /// What the first start finds.
-  void prepare(Host host, DeviceImage image) { hosts_[host].device.image() = std::move(image); }
+  DeviceRecord& record_of(Host host) { return hosts_[host].record; }
   /// The running member that leads and may serve, in the latest term.
   std::optional<Host> leader() const;
 
@@ -98,17 +108,13 @@ class SimGroup {
   void call(Host host, Request request, Answer answer);
 
   // For members.
-  /// Runs `work` in the present life of the host's process, and not while that is paused.
-  void post(Host host, Duration delay, std::function<void(SimMember&)> work);
-  void send(Host from, raft::Message message);
-  /// Whether the process dies here. It ends when it returns to the loop.
-  bool dies(Host host);
-  bool has_full_disk(Host host) const { return hosts_[host].full_until > now_; }
+  void send(Host from, Host to, std::string message);
+  /// The process has died within the present event. Nothing that it still does has any effect.
+  bool is_dying(Host host) const { return hosts_[host].is_dying; }
+  /// What a start has found on the disk. Its state has the entries up to `applied`.
+  void see_start(Host host, const raft::MemberId& id, DeviceImage found, raft::Index applied);
   /// A leader of `term` serves, so the others must not answer reads, and stop to lead soon.
   void question_others(Host leader, raft::Term term);
-  Time clock_of(Host host) const;
-  /// How long until the host's clock shows `when`.
-  Duration until(Host host, Time when) const;
 
   /// Between members.
   std::uint64_t message_count() const { return message_count_; }
@@ -120,33 +126,32 @@ class SimGroup {
 
  private:
   struct Machine {
+    SimProcess* process = nullptr;
     raft::MemberId id = {};
-    SimDevice device = {};
-    std::shared_ptr<SimMember> member = {};
-    std::uint64_t life = 0;
+    DeviceRecord record = {};
+    std::vector<std::string> founders = {};  // none: it waits to be added
+    SimMember* member = nullptr;             // of the process
     Time paused_until = {};
     Time full_until = {};
-    double rate = 1;
-    Duration offset = {};
-    bool is_doomed = false;
+    bool is_dying = false;
   };
-  void run_in(Host host, std::uint64_t life, const std::function<void(SimMember&)>& work);
-  void end_process(Host host);
+  /// Runs `work` if the host's process lives, and not while that is paused.
+  void run_in(Host host, const std::function<void(SimMember&)>& work);
+  /// Whether the process dies at this action, or has before.
+  bool dies(Host host);
+  void end_processes();
   void expect_loss(Host host);
   void carry(Host from, Host to, const std::function<void()>& arrive);
-  raft::MemberId new_id() { return {random_.next() | 1, random_.next()}; }
 
-  SimRandom random_;
   Conditions conditions_;
+  Settings settings_;
   RaftWatch watch_;
-  Time now_ = std::chrono::hours(1);
-  std::uint64_t event_count_ = 0;
   std::uint64_t message_count_ = 0;
   std::uint64_t loss_count_ = 0;
-  std::map<std::pair<Time, std::uint64_t>, std::function<void()>> events_;
   std::vector<Machine> hosts_;
   std::map<raft::MemberId, Host> homes_;  // of each directory there ever was
   std::set<std::pair<Host, Host>> cuts_;
+  SimWorld world_;  // last: its processes use all of the above
 };
 
 }  // namespace mendfs::sim

@@ -1,194 +1,127 @@
 #include "tests/sim/raft/group/sim_member.h"
 
-#include <algorithm>
+#include <fmt/format.h>
 
-#include "base/assert.h"
+#include <utility>
 
 namespace mendfs::sim {
-namespace {
 
-/// Small, so that a snapshot takes many.
-constexpr std::size_t kPieceSize = 300;
-
-raft::Options options_of(SimGroup& group, Host host) {
-  const Conditions& conditions = group.conditions();
-  return {.self = group.id_of(host),
-          .spread = conditions.spread,
-          .lease = conditions.lease,
-          .message_size_max = 1000,
-          .memory_size_max = conditions.memory_size_max,
-          .apply_size_max = conditions.apply_size_max,
-          .apply_delay = conditions.apply_delay};
-}
-
-}  // namespace
-
-SimMember::SimMember(SimGroup& group, Host host, SimDevice& device)
+SimMember::SimMember(SimGroup& group, Host host, metaserver::MemberOptions options, SkewedLoop loop)
     : group_(group),
       host_(host),
-      device_(device),
-      raft_(options_of(group, host), device.image().restored(), group.random(), group.clock_of(host)),
-      machine_(device.image().machine),
-      applied_(device.image().machine_index) {}
-
-void SimMember::wake() {
-  raft_.pass_time(group_.clock_of(host_));
-  drive();
+      loop_(std::move(loop)),
+      wire_(group, host, loop_),
+      env_{loop_,
+           wire_,
+           group.process(host).disk(),
+           group.process(host).kv(),
+           group.process(host).random(),
+           group.process(host).log()},
+      member_(env_, observed(std::move(options))) {
+  scope_.spawn(run());
 }
 
-void SimMember::receive(raft::Message message) {
-  raft_.pass_time(group_.clock_of(host_));
-  raft_.receive(std::move(message));
-  drive();
+metaserver::MemberOptions SimMember::observed(metaserver::MemberOptions options) {
+  options.observer = this;
+  return options;
 }
 
-void SimMember::serve(const Request& request, Answer answer) {
-  raft_.pass_time(group_.clock_of(host_));
-  if (request.is_read) {
-    if (!raft_.read(++read_count_).ok()) return answer(std::nullopt);
-    reads_.emplace(read_count_, Read{group_.watch().committed(), std::move(answer)});
-  } else {
-    const Result<raft::Index> index = raft_.propose({pack(request.number)});
-    if (!index.ok()) return answer(std::nullopt);
-    proposed_.insert_or_assign(*index, Proposed{standing_.term, std::move(answer)});
+Task<void> SimMember::run() {
+  const Result<void> opened = co_await member_.open();
+  if (!opened.ok()) co_return end(opened.error());
+  is_open_ = true;
+  while (!member_.failure()) {
+    follow_standing();
+    (void)co_await member_.changed().next();
   }
-  drive();
+  end(*member_.failure());
 }
 
-void SimMember::drive() {
-  raft::Output output = raft_.take();
-  if (!act(output)) return;
-  use_device();
-  const Time wake_at = group_.now() + group_.until(host_, raft_.next_time());
-  if (wake_at >= wake_at_ && wake_at_ > group_.now()) return;
-  wake_at_ = wake_at;
-  group_.post(host_, wake_at - group_.now(), [wake_at](SimMember& member) {
-    if (member.wake_at_ == wake_at) member.wake_at_ = Time::max();
-    member.wake();
-  });
-}
-
-/// False: the process died on the way.
-bool SimMember::act(raft::Output& output) {
-  // The watch knows what the member has decided, even if it dies before it is done.
-  group_.watch().see(group_.id_of(host_), device_.image(), output, raft_.status().commit);
-  if (!output.stores.empty()) group_.watch().see_members(group_.id_of(host_), raft_.status().members);
-  for (raft::Store& store : output.stores) {
-    if (group_.dies(host_)) return false;
-    device_.add(std::move(store));
-  }
-  for (raft::Message& message : output.messages) {
-    if (group_.dies(host_)) return false;
-    group_.send(host_, std::move(message));
-  }
-  if (group_.dies(host_)) return false;
-  apply(output.apply);
-  if (output.standing) {
-    if (*output.standing != standing_) void_requests();
-    standing_ = *output.standing;
-    if (standing_.leads) group_.question_others(host_, standing_.term);
-  }
-  for (const std::uint64_t id : output.reads) {
-    const auto read = reads_.find(id);
-    if (read == reads_.end()) continue;
-    group_.watch().see_read(read->second.known, applied_);
-    read->second.answer(machine_.length());
-    reads_.erase(read);
-  }
-  for (const raft::EntriesWanted& wanted : output.entries_wanted)
-    group_.post(host_, std::chrono::microseconds(100), [wanted](SimMember& member) { member.read_entries(wanted); });
-  for (const raft::PieceWanted& wanted : output.pieces_wanted)
-    group_.post(host_, std::chrono::microseconds(100), [wanted](SimMember& member) { member.read_piece(wanted); });
-  return true;
-}
-
-void SimMember::apply(const raft::Apply& committed) {
-  if (committed.entries.empty()) return;
-  MENDFS_ASSERT(committed.first == applied_ + 1);
-  for (const raft::Entry& entry : committed.entries) {
-    ++applied_;
-    std::optional<std::uint64_t> place;
-    if (entry.kind == raft::EntryKind::Command) place = machine_.append(unpack<std::uint64_t>(entry.bytes).value());
-    const auto proposed = proposed_.find(applied_);
-    if (proposed == proposed_.end()) continue;
-    proposed->second.answer(proposed->second.term == entry.term ? place : std::nullopt);
-    proposed_.erase(proposed);
-  }
+/// A full disk may end a member. Nothing else may, and each start must succeed.
+void SimMember::end(const Error& error) {
+  has_ended_ = true;
+  if (error.code != ErrorCode::NoSpace && !group_.is_dying(host_))
+    group_.watch().fail(fmt::format("m{} has stopped: {}", host_, error.message));
 }
 
 /// Whoever waits asks again: what was proposed may be done or not.
-void SimMember::void_requests() {
-  for (auto& [index, proposed] : proposed_) proposed.answer(std::nullopt);
-  for (auto& [id, read] : reads_) read.answer(std::nullopt);
-  proposed_.clear();
-  reads_.clear();
+void SimMember::follow_standing() {
+  if (served_ == standing()) return;
+  served_ = standing();
+  for (auto& [index, proposed] : std::exchange(proposed_, {})) proposed.answer(std::nullopt);
+  member_.listen(served_.leads ? this : nullptr);
+  if (!served_.leads) return;
+  if (const Result<void> renewed = member_.renew_names(); !renewed.ok()) member_.fail(renewed.error());
+  group_.question_others(host_, served_.term);
 }
 
-void SimMember::use_device() {
-  if (is_writing_ || !device_.has_work()) return;
-  is_writing_ = true;
-  if (group_.has_full_disk(host_)) {  // it is tried again
-    group_.post(host_, std::chrono::milliseconds(200), [](SimMember& member) {
-      member.is_writing_ = false;
-      member.use_device();
-    });
-    return;
+Task<void> SimMember::save_and(bool ends) {
+  const Result<void> saved = co_await member_.save_at_end();
+  if (!saved.ok() && saved.code() != ErrorCode::NoSpace) end(saved.error());
+  has_ended_ = has_ended_ || ends;
+}
+
+void SimMember::receive(Host from, std::string header) {
+  if (!is_open_) return;
+  if (std::shared_ptr<FrameStream> stream = wire_.deliver(from, std::move(header)))
+    scope_.spawn(member_.peers().serve(std::move(stream)));
+}
+
+void SimMember::serve(const Request& request, Answer answer) {
+  if (!served_.leads || served_ != standing()) return answer(std::nullopt);
+  if (request.is_read) return scope_.spawn(read(std::move(answer)));
+  const raft::Index index = member_.replica()->last().index + 1;
+  metaserver::UpdateVersion update{.name = std::to_string(request.number), .record = {}};
+  update.record.version = static_cast<std::int64_t>(index);
+  const metaserver::Command command{.body = std::move(update)};
+  // Alone, it may come back before propose() has ended.
+  proposed_.insert_or_assign(index, Proposed{served_.term, answer});
+  if (member_.propose({encode(command)}, raft::Survives::Kill).ok()) return;
+  proposed_.erase(index);
+  answer(std::nullopt);
+}
+
+Task<void> SimMember::read(Answer answer) {
+  const raft::Index known = group_.watch().committed();
+  const Result<void> leads = co_await member_.confirm_leading();
+  if (!leads.ok()) co_return answer(std::nullopt);
+  group_.watch().see_read(known, applied());
+  answer(applied());
+}
+
+void SimMember::on_applied(raft::EntryId entry, const metaserver::Command& command, metaserver::Outcome /*outcome*/) {
+  auto proposed = proposed_.extract(entry.index);
+  if (!proposed) return;
+  if (proposed.mapped().term != entry.term) return proposed.mapped().answer(std::nullopt);
+  const auto record = member_.names().version_of(std::get<metaserver::UpdateVersion>(command.body).name);
+  proposed.mapped().answer(static_cast<std::uint64_t>(record.value().value().version));
+}
+
+Places SimMember::places() {
+  Places places;
+  const auto versions = member_.names().versions();
+  for (const auto& [name, record] : versions.value())
+    places.emplace(std::stoull(name), static_cast<std::uint64_t>(record.version));
+  return places;
+}
+
+void SimMember::on_start(raft::MemberStore& store, const raft::Raft::Restored& restored) {
+  const raft::EntryLog& log = restored.log;
+  DeviceImage found{.state = restored.state, .base = {log.base(), log.configuration_at(log.base().index)}};
+  while (found.last() < log.last().index) {
+    const Result<std::vector<raft::Entry>> entries = store.read(found.last() + 1, log.last().index);
+    found.entries.insert(found.entries.end(), entries.value().begin(), entries.value().end());
   }
-  const Duration longest = device_.will_install() ? group_.conditions().install_max : group_.conditions().sync_max;
-  const bool must_sync = device_.write();
-  const auto most = static_cast<std::uint64_t>(longest.count());
-  const Duration duration = must_sync ? Duration(group_.random().below(most)) : std::chrono::microseconds(10);
-  group_.post(host_, duration, [must_sync](SimMember& member) {
-    if (must_sync) member.device_.sync();
-    if (member.device_.image().machine_index > member.applied_) {  // a snapshot is installed
-      member.machine_ = member.device_.image().machine;
-      member.applied_ = member.device_.image().machine_index;
-    }
-    member.is_writing_ = false;
-    member.raft_.pass_time(member.group_.clock_of(member.host_));
-    member.raft_.stored(member.device_.written());
-    member.drive();
-  });
+  group_.see_start(host_, store.id(), std::move(found), restored.applied);
 }
 
-void SimMember::save_machine(bool trims_all) {
-  DeviceImage& image = device_.image();
-  if (!device_.is_synced() || image.last() < applied_ || applied_ <= image.machine_index) return;
-  image.machine = machine_;
-  image.machine_index = applied_;
-  raft::Index through = applied_;
-  if (!trims_all) through = std::min(through, raft_.needed_from() - 1);
-  if (through <= image.base.last.index) return;
-  const raft::SnapshotMark base = raft_.mark_at(through);
-  image.entries.erase(image.entries.begin(),
-                      image.entries.begin() + static_cast<std::ptrdiff_t>(through - image.base.last.index));
-  image.base = base;
-  raft_.trimmed(through);
-}
-
-void SimMember::read_entries(const raft::EntriesWanted& wanted) {
-  const DeviceImage& image = device_.image();
-  std::vector<raft::Entry> entries;
-  for (raft::Index index = wanted.first; index <= std::min(wanted.last, image.last()) && entries.size() < 7; ++index)
-    if (index > image.base.last.index) entries.push_back(image.entries[index - image.base.last.index - 1]);
-  raft_.pass_time(group_.clock_of(host_));
-  raft_.entries_read(wanted.member, wanted.first, std::move(entries));
-  drive();
-}
-
-void SimMember::read_piece(const raft::PieceWanted& wanted) {
-  std::uint64_t offset = wanted.offset;
-  if (offset == 0 || wanted.index != snapshot_index_) {
-    offset = 0;
-    snapshot_ = machine_.save();
-    snapshot_index_ = applied_;
-  }
-  raft_.pass_time(group_.clock_of(host_));
-  raft_.piece_read(wanted.member, {.index = snapshot_index_,
-                                   .offset = offset,
-                                   .bytes = snapshot_.substr(offset, kPieceSize),
-                                   .is_last = offset + kPieceSize >= snapshot_.size()});
-  drive();
+/// The watch knows what the member has decided, even if it dies before that is done.
+void SimMember::on_output(const raft::Raft& raft, const raft::Output& output) {
+  DeviceRecord& record = group_.record_of(host_);
+  const raft::Status status = raft.status();
+  group_.watch().see(group_.id_of(host_), record.image(), output, status.commit);
+  if (!output.stores.empty()) group_.watch().see_members(group_.id_of(host_), status.members);
+  for (const raft::Store& store : output.stores) record.add(store);
 }
 
 }  // namespace mendfs::sim

@@ -1,69 +1,74 @@
-// One process of a simulated group: a Raft, the driver around it, and a state machine with a service.
+// One process of a simulated group: the metaserver's own Member, with its log, its store and its peers, and a small
+// service in place of the filesystem's.
+//
+// The service keeps a list of numbers in the map of versions. The place of a number is the entry of the log that has
+// brought it first, and a read answers how far the state is. So each answer tells when its operation took effect.
 #pragma once
 
 #include <map>
 #include <string>
-#include <vector>
 
+#include "metaserver/service/member.h"
 #include "tests/sim/raft/group/sim_group.h"
+#include "tests/sim/raft/group/sim_wire.h"
+#include "tests/sim/raft/group/skewed_loop.h"
 
 namespace mendfs::sim {
 
-class SimMember {
+class SimMember final : private metaserver::Member::Listener, private raft::Observer {
  public:
-  SimMember(SimGroup& group, Host host, SimDevice& device);
+  SimMember(SimGroup& group, Host host, metaserver::MemberOptions options, SkewedLoop loop);
 
-  void wake();
-  void receive(raft::Message message);
+  /// Whether it has found its group, or waits to be added. Most of what follows requires it.
+  bool takes_part() { return is_open_ && member_.replica() != nullptr; }
+  /// It has stopped by itself, and its process is to end.
+  bool has_ended() const { return has_ended_; }
+
+  void receive(Host from, std::string header);
   void serve(const Request& request, Answer answer);
-  /// Saves the state machine and trims the log, unless entries are on their way to the disk.
-  void save_machine(bool trims_all);
-
+  /// Saves the state and trims the log, as for a checkpoint.
+  void save() { scope_.spawn(save_and(false)); }
+  /// As SIGTERM does.
+  void stop() { scope_.spawn(save_and(true)); }
   /// For what people ask of a leader.
-  template <class Ask>
-  auto ask(const Ask& ask) {
-    raft_.pass_time(group_.clock_of(host_));
-    auto answer = ask(raft_);
-    drive();
-    return answer;
-  }
-  const raft::Standing& standing() const { return standing_; }
-  raft::Status status() const { return raft_.status(); }
-  const ListMachine& machine() const { return machine_; }
-  raft::Index applied() const { return applied_; }
+  Result<void> ask(const std::function<Result<void>(raft::Raft&)>& ask) { return member_.replica()->ask(ask); }
+
+  raft::Introduction introduce() const { return member_.introduce(); }
+  const raft::Standing& standing() const { return member_.standing(); }
+  raft::Status status() { return member_.replica()->status(); }
+  raft::Index applied() { return member_.applied(); }
+  Places places();
 
  private:
   struct Proposed {
     raft::Term term = 0;
     Answer answer;
   };
-  struct Read {
-    raft::Index known = 0;  // what was committed when it came
-    Answer answer;
-  };
 
-  void drive();
-  bool act(raft::Output& output);
-  void apply(const raft::Apply& committed);
-  void void_requests();
-  void use_device();
-  void read_entries(const raft::EntriesWanted& wanted);
-  void read_piece(const raft::PieceWanted& wanted);
+  metaserver::MemberOptions observed(metaserver::MemberOptions options);
+  Task<void> run();
+  void follow_standing();
+  void end(const Error& error);
+  Task<void> save_and(bool ends);
+  Task<void> read(Answer answer);
+
+  void on_applied(raft::EntryId entry, const metaserver::Command& command, metaserver::Outcome outcome) override;
+  void on_failed() override {}
+  void on_start(raft::MemberStore& store, const raft::Raft::Restored& restored) override;
+  void on_output(const raft::Raft& raft, const raft::Output& output) override;
+  void on_stored(std::uint64_t number) override { group_.record_of(host_).finish(number); }
 
   SimGroup& group_;
   Host host_;
-  SimDevice& device_;
-  raft::Raft raft_;
-  ListMachine machine_;
-  raft::Index applied_;
-  raft::Standing standing_;
-  bool is_writing_ = false;
-  Time wake_at_ = Time::max();
-  std::uint64_t read_count_ = 0;
+  SkewedLoop loop_;
+  SimWire wire_;
+  Env env_;
+  metaserver::Member member_;
+  bool is_open_ = false;
+  bool has_ended_ = false;
+  raft::Standing served_;  // the standing that the service knows
   std::map<raft::Index, Proposed> proposed_;
-  std::map<std::uint64_t, Read> reads_;
-  std::string snapshot_;
-  raft::Index snapshot_index_ = 0;
+  Scope scope_;  // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::sim

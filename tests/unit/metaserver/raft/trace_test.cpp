@@ -22,8 +22,9 @@ using std::chrono::milliseconds;
 class Story {
  public:
   Story() {
-    group_.conditions() = {
-        .delay_min = microseconds(100), .delay_max = microseconds(100) + Duration(1), .sync_max = Duration(1)};
+    group_.set_conditions(
+        {.delay_min = microseconds(100), .delay_max = microseconds(100) + Duration(1), .sync_max = Duration(1)});
+    group_.settings().piece_size = 300;
   }
 
   SimGroup& group() { return group_; }
@@ -39,6 +40,11 @@ class Story {
     while (!group_.leader() || group_.leader() == old) group_.step(group_.now() + std::chrono::seconds(1));
     group_.run_for(milliseconds(1));
     return *group_.leader();
+  }
+  void catch_up(Host late, Host leader) {
+    while (group_.member(late) == nullptr || group_.member(late)->applied() < group_.member(leader)->applied())
+      group_.step(group_.now() + milliseconds(1));
+    group_.run_for(milliseconds(1));
   }
   void append(Host leader, std::uint64_t number) {
     group_.member(leader)->serve({.number = number}, [](std::optional<std::uint64_t>) {});
@@ -59,18 +65,31 @@ class Story {
   std::string text_;
 };
 
+Task<Result<void>> write_log(SimProcess* process, std::vector<std::string> entries) {
+  metaserver::SegmentedLog::World world{process->loop(), process->disk(), process->random(), process->log()};
+  metaserver::SegmentedLog::Options options;
+  options.segment_size = 4096;
+  MENDFS_CO_TRY(const auto log, co_await metaserver::SegmentedLog::open(world, std::move(options)));
+  co_return co_await log->append(1, std::move(entries));
+}
+
 /// Each host has a log whose entries have these terms.
 void prepare(SimGroup& group, const std::vector<std::vector<raft::Term>>& logs) {
-  DeviceImage image{.state = {.group = {1, 1}, .term = 8}};
-  for (Host host = 0; host < logs.size(); ++host)
-    image.base.configuration.members.push_back({group.id_of(host), group.address_of(host), true});
+  raft::MemberFile file{.state = {.group = {1, 1}, .term = 8}};
+  std::vector<raft::Member>& members = file.base.configuration.members;
+  for (Host host = 0; host < logs.size(); ++host) members.push_back({{host + 1, 0}, SimGroup::address_of(host), true});
   for (Host host = 0; host < logs.size(); ++host) {
-    image.entries.clear();
-    for (const raft::Term term : logs[host]) image.entries.push_back({.term = term, .bytes = pack(term)});
-    group.prepare(host, image);
-    group.start(host);
+    file.id = members[host].id;
+    file.place = members[host].address;
+    group.process(host).disk().put("member", encode(file));
+    std::vector<std::string> entries;
+    for (const raft::Term term : logs[host]) entries.push_back(encode(raft::Entry{term, raft::EntryKind::Start}));
+    REQUIRE(run(group.world(), write_log(&group.process(host), std::move(entries))).ok());
   }
+  for (Host host = 0; host < logs.size(); ++host) group.start(host);
 }
+
+std::vector<raft::Entry> entries_of(SimGroup& group, Host host) { return group.record_of(host).image().entries; }
 
 }  // namespace
 
@@ -88,7 +107,7 @@ TEST_CASE("trace: a leader repairs the logs of Figure 7 of the paper", "[raft][t
   SimGroup& group = story.group();
   prepare(group, {{1, 1, 1, 4, 4, 5, 5, 6, 6, 6}, {1, 1, 1, 4}, {1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3}});
   story.new_leader();
-  for (Host host = 0; host < 3; ++host) CHECK(group.image_of(host).entries == group.image_of(0).entries);
+  for (Host host = 0; host < 3; ++host) CHECK(entries_of(group, host) == entries_of(group, 0));
   story.check("log-repair");
 }
 
@@ -108,8 +127,8 @@ TEST_CASE("trace: a leader dies, and comes back with an entry that nobody else h
   group.run_for(milliseconds(1));
   story.tell(fmt::format("\nm{} comes back. Entry 3/3 takes the place of its 3/2.", old));
   group.start(old);
-  while (group.member(old)->applied() < group.member(next)->applied()) group.step(group.now() + milliseconds(1));
-  for (Host host = 0; host < 3; ++host) CHECK(group.image_of(host).entries == group.image_of(next).entries);
+  story.catch_up(old, next);
+  for (Host host = 0; host < 3; ++host) CHECK(entries_of(group, host) == entries_of(group, next));
   story.check("leader-dies");
 }
 
@@ -132,13 +151,13 @@ TEST_CASE("trace: a member needs entries that the leader no longer has", "[raft]
   const Host leader = story.new_leader();
   const Host late = (leader + 1) % 3;
   group.kill(late);
-  for (std::uint64_t number = 0; number < 50; ++number) story.append(leader, number);
+  for (std::uint64_t number = 0; number < 10; ++number) story.append(leader, number);
   group.run_for(std::chrono::seconds(1));
-  group.member(leader)->save_machine(true);
-  story.tell(fmt::format("While m{} was away, the others got 50 commands, and forgot all but their outcome.", late));
+  group.member(leader)->save();
+  group.run_for(milliseconds(100));
+  story.tell(fmt::format("While m{} was away, the others got 10 commands, and forgot all but their outcome.", late));
   group.start(late);
-  while (group.member(late)->applied() < group.member(leader)->applied()) group.step(group.now() + milliseconds(1));
-  group.run_for(milliseconds(1));
+  story.catch_up(late, leader);
   story.check("snapshot");
 }
 
