@@ -178,7 +178,7 @@ HttpReply MetaServer::Parts::tell_state(bool is_good) const {
 Task<HttpReply> MetaServer::Parts::tell_metrics() {
   if (!is_serving()) co_return metrics_reply(Error{ErrorCode::Unavailable, not_serving()}, {});
   const CallTable calls = service->calls();
-  rpc::Call question{"ring.status", {}};
+  rpc::Call question{"ring.health", {}};
   const Result<std::string> status = co_await answer_as_leader(std::move(question));
   co_return metrics_reply(status, calls);
 }
