@@ -1,6 +1,7 @@
-"""Checkpoints that outlive what they are for: a damaged state, and another leader."""
+"""Checkpoints that outlive what they are for: a damaged state, another leader, and an exchanged disk."""
 
 import os
+import struct
 import subprocess
 
 import cluster
@@ -48,6 +49,34 @@ class Checkpoints(Scenario):
         done = self.listed(second)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
         self.assertIn(f"the checkpoints on 127.0.0.1:{first.port} are not listed", done.stderr)
+
+    def test_an_old_disk_that_is_put_back_before_a_restore_is_out_of_date(self):
+        system = self.cluster()
+        (system.mnt / "file").write_bytes(b"old" * 10_000)
+        name = system.metaserver.rpc.checkpoint.create()
+        exchanged = system.dataserver(1)
+        exchanged.kill()
+        old_disk = exchanged.store.rename(system.directory / "old disk")
+        exchanged.start()
+        generation = exchanged.rpc.node.identity()["generation"]
+        packed = struct.pack("<QQ", int(generation[:16], 16), int(generation[16:], 16))
+        eventually(lambda: packed in (system.dataserver(0).store / "superblock.1").read_bytes(),
+                   "another dataserver knows the new disk")
+        with open(system.mnt / "file", "r+b") as file:
+            file.write(b"new" * 10_000)
+            file.flush()
+            os.fsync(file.fileno())
+        system.mounts[0].unmount()
+        system.metaserver.kill()
+        exchanged.kill()
+        exchanged.wipe()
+        old_disk.rename(exchanged.store)
+        exchanged.start()
+        (system.metaserver.store / "restore").write_text(name)
+        system.metaserver.start()
+        system.leader()
+        self.assertEqual((system.mount().path / "file").read_bytes(), b"new" * 10_000)
+        self.assertIn("this store is out of date", exchanged.log.read_text())
 
 
 if __name__ == "__main__":
