@@ -79,6 +79,18 @@ Task<void> FileMover::rest() {
   filesystem_.reset();
 }
 
+Task<Result<std::uint64_t>> FileMover::used_size(protocol::Attributes file) {
+  if (!protocol::may_have_holes(file.mode)) co_return file.size;
+  MENDFS_CO_TRY_VOID(co_await mount());
+  // A new mount is not connected yet, and counts as data what no dataserver tells it of.
+  const Time deadline = core_.now() + timing::kConnectTimeout;
+  for (;;) {
+    const std::uint64_t used = co_await filesystem_->used_size(file);
+    if (used < file.size || core_.now() >= deadline) co_return used;
+    co_await sleep_for(core_.env.loop, timing::kListsLookEvery);
+  }
+}
+
 Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring) {
   MENDFS_CO_TRY(const std::vector<SessionId> writers, core_.submitter.checked(core_.names.writers(inode)));
   if (!writers.empty()) co_return Error{ErrorCode::Busy, "it is open for writing"};
@@ -131,7 +143,8 @@ Task<Result<void>> FileMover::copy_data(HandleId from, HandleId to, Zeros zeros)
       MENDFS_CO_TRY(Buffer bytes, co_await filesystem_->read(from, at, size));
       if (bytes.empty()) co_return cut;
       const std::uint64_t offset = std::exchange(at, at + bytes.size());
-      if (zeros == Zeros::AreHoles && is_only_zeros(bytes.view())) continue;
+      // The dataservers are asked again: the hole may go on for terabytes.
+      if (zeros == Zeros::AreHoles && is_only_zeros(bytes.view())) break;
       co_await turn_for_long(core_.env.loop);
       client::PreparedWrite piece = client::prepare_write(offset, std::move(bytes), client::block_size_of(to));
       MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));

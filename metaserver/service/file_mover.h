@@ -20,6 +20,8 @@ class FileMover {
   /// The file lies in this ring then, or in the one that has taken its place. Busy: somebody has it open for writing,
   /// or has changed it meanwhile. StaleHandle: it is gone, or the copy is.
   Task<Result<void>> move(InodeNumber inode, RingNumber ring);
+  /// How many bytes a copy of the file has: its holes do not count.
+  Task<Result<std::uint64_t>> used_size(protocol::Attributes file);
   /// There is nothing to move for a while.
   Task<void> rest();
 

@@ -129,8 +129,13 @@ Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::
 Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   MENDFS_CO_TRY(const std::optional<RingWatch::Space> space, ring_.space());
   MENDFS_CO_TRY(const protocol::Attributes file, core_.submitter.checked(core_.names.attributes(inode)));
-  if (space && space->free < file.size + (space->free + space->used) / kSpaceKeptFree)
-    co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
+  const auto fits = [&space](std::uint64_t size) {
+    return !space || space->free >= size + (space->free + space->used) / kSpaceKeptFree;
+  };
+  if (!fits(file.size)) {
+    MENDFS_CO_TRY(const std::uint64_t used, co_await mover_.used_size(file));
+    if (!fits(used)) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
+  }
   MENDFS_CO_TRY(const protocol::Attributes directory, core_.submitter.checked(core_.names.attributes(folder)));
   MENDFS_CO_TRY_VOID(co_await mover_.move(inode, directory.layout.ring));
   ++moved_count_;
