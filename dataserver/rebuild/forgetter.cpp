@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "dataserver/rebuild/hand_over.h"
 #include "env/future.h"
 
 namespace mendfs::rebuild {
@@ -34,7 +35,19 @@ bool Forgetter::is_left(Range range) const {
 Task<void> Forgetter::run() {
   while (!wanted_.empty()) {
     const std::set<Range> wanted = std::exchange(wanted_, {});
-    std::vector<Range> ranges(wanted.begin(), wanted.end());
+    std::vector<Range> ranges;
+    for (const Range range : wanted) {
+      if (!is_left(range)) continue;
+      const Result<void> handed = co_await hand_over(node_, range);
+      if (handed) {
+        ranges.push_back(range);
+        continue;
+      }
+      // The metaserver asks again.
+      node_.env.log.debug("a range that was left is kept for now range={} reason=\"{}\"",
+                          static_cast<std::uint32_t>(range), handed.error().message);
+    }
+    if (ranges.empty()) continue;
     const Result<void> removed = co_await remove(std::move(ranges));
     if (removed) continue;
     node_.env.log.warn("ranges that were left cannot be freed now reason=\"{}\"", removed.error().message);

@@ -16,7 +16,8 @@ class Forgetter {
  public:
   explicit Forgetter(replication::Node& node) : node_(node) {}
 
-  /// Others have all copies of these ranges. Those that this server holds are kept.
+  /// Others have all copies of these ranges. Each is freed once its holders have got what they had lost of it
+  /// (hand_over.h). Those that this server holds are kept.
   void forget(const std::vector<Range>& ranges);
 
  private:

@@ -43,7 +43,8 @@ class Rebuild::Impl {
   Forgetter forgetter;
 
  private:
-  /// One other holder of a range that is being made complete.
+  /// One other holder of a range that is being made complete. A server that has returned has missed acknowledged
+  /// writes, so its older blocks must not stand in for those that the source cannot read.
   struct Source {
     static constexpr auto kKeepOlder = RangePull::Unverifiable::KeepOlder;
     static constexpr auto kMarkLost = RangePull::Unverifiable::MarkLost;
@@ -51,7 +52,7 @@ class Rebuild::Impl {
         : slot(source),
           is_primary(node.list(range)->primary() == source),
           list(node.list_number(range)),
-          pull(node, range, source, above, lack.is_behind ? kKeepOlder : kMarkLost) {
+          pull(node, range, source, above, lack.is_behind && !lack.is_returned ? kKeepOlder : kMarkLost) {
       if (lack.is_returned) pull.want_all_cuts();
     }
     SourceReport report() const {

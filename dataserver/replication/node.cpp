@@ -14,6 +14,17 @@ namespace {
 // Of what clients may use: room for what primaries have on its way at that moment.
 constexpr std::uint64_t kFullBelow = 8u << 20;
 
+/// A filesystem that meets errors of its disk makes itself read-only.
+bool is_store_failure(ErrorCode code) {
+  return code == ErrorCode::Io || code == ErrorCode::Corruption || code == ErrorCode::ReadOnly;
+}
+
+/// The operating system refuses a file of the store. To a caller these would say something about its own file.
+bool is_about_own_files(ErrorCode code) {
+  return code == ErrorCode::NotFound || code == ErrorCode::Exists || code == ErrorCode::AccessDenied ||
+         code == ErrorCode::NotPermitted || code == ErrorCode::ReadOnly;
+}
+
 }  // namespace
 
 void Node::join_ring() {
@@ -226,10 +237,16 @@ protocol::HolderPosition Node::position_here(store::Position position) {
 }
 
 void Node::stop_if_store_failed(const Error& error) {
-  if (error.code != ErrorCode::Io && error.code != ErrorCode::Corruption) return;
+  if (!is_store_failure(error.code)) return;
   if (std::exchange(stopped_, true)) return;
   env.log.error("the store has failed: {}", error.message);
   stop_(error);
+}
+
+Error Node::answer_for(const Error& error) {
+  if (const Result<void> usable = store.usable(); !usable) stop_if_store_failed(usable.error());
+  if (!stopped_ && !is_about_own_files(error.code)) return error;
+  return {ErrorCode::Unavailable, fmt::format("dataserver {} cannot use its disk: {}", slot(), error.message)};
 }
 
 protocol::HelloRequest Node::make_hello(Slot peer) const {

@@ -106,6 +106,9 @@ class Node {
 
   /// The store has failed: tells main, once. Passes ordinary refusals by.
   void stop_if_store_failed(const Error& error);
+  /// What a caller is told of an error. The failure of this server's disk is not the caller's: there are other copies,
+  /// so the server is Unavailable, as any that is away.
+  Error answer_for(const Error& error);
 
  private:
   protocol::HelloRequest make_hello(Slot peer) const;

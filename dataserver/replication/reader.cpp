@@ -201,6 +201,23 @@ protocol::ServedTask<MapRequest> Reader::map(MapRequest request) {
   co_return answer;
 }
 
+Result<std::uint64_t> Reader::first_gap(const protocol::FileRef& file, std::uint64_t from) const {
+  MENDFS_TRY_VOID(node_.check_file(file));
+  if (from > kFileSizeMax) return Error{ErrorCode::Malformed, "a size beyond the largest file"};
+  std::uint64_t first = UINT64_MAX;
+  for (const Range range : all_ranges(file.layout)) {
+    if (!node_.holds(range)) continue;
+    const bool is_catching_up = node_.completeness(range) == Completeness::Behind && !node_.has_returned(range);
+    if (is_catching_up || !licence_.may_read(*node_.list(range), node_.env.loop.now()))
+      return Error{ErrorCode::Unavailable, "this dataserver does not know yet what it lacks"};
+    // Where a range was lost, unknown blocks read as lost, not as zeros.
+    if (!node_.is_complete(range) || node_.is_declared_lost(range, file.inode)) continue;
+    MENDFS_TRY(const std::uint64_t gap, node_.store.first_gap(file.inode, file.layout, range, from));
+    first = std::min(first, gap);
+  }
+  return first;
+}
+
 protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
   MENDFS_CO_TRY_VOID(check_holder(node_, request.lists, request.range));
   std::uint64_t block_count = 0;

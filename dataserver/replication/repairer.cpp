@@ -84,7 +84,10 @@ Task<Result<void>> Repairer::repair_chunk(Range range, BlockRun blocks, DamageEv
     // Looked at after the answer came: forwards may have mended it meanwhile.
     Result<std::vector<store::ReadPiece>> own =
         co_await node_.store.read(inode, blocks, store::ReadWhat::VerifiedDigests);
-    if (!own) co_return own.error();
+    if (!own) {
+      node_.stop_if_store_failed(own.error());
+      co_return own.error();
+    }
     DamageEvent mended = event;
     Result<void> installed = install(range, *own, *fetched, mended);
     if (!installed) co_return installed.error();
@@ -101,6 +104,32 @@ Task<Result<void>> Repairer::repair_chunk(Range range, BlockRun blocks, DamageEv
   }
   if (outcome->repaired > repaired_before) co_return Result<void>();
   co_return co_await log_unmended(blocks, std::move(event), begun);
+}
+
+Task<Result<void>> Repairer::take_offer(protocol::OfferRequest offer, Buffer data, Slot source) {
+  MENDFS_CO_TRY(std::vector<Run> runs, take_runs(node_, offer.range, std::move(offer.runs), data));
+  std::uint64_t block_count = 0;
+  for (const Run& run : runs) block_count += run.header.blocks.count;
+  if (block_count > protocol::OfferRequest::kBlocksMax)
+    co_return Error{ErrorCode::Malformed, "too many blocks in one offer"};
+  MENDFS_CO_TRY_VOID(verify_runs(runs));
+  for (const Run& run : runs) {
+    const RunHeader& theirs = run.header;
+    MENDFS_CO_TRY(std::vector<store::ReadPiece> own,
+                  co_await node_.store.read(theirs.inode, theirs.blocks, store::ReadWhat::VerifiedDigests));
+    // What else the former holder has may be out of date, or was never acknowledged.
+    std::erase_if(
+        own, [&](const store::ReadPiece& piece) { return piece.cut != theirs.cut || piece.version != theirs.version; });
+    DamageEvent event;
+    event.inode = theirs.inode;
+    event.finder.how = "scrub";
+    event.found = node_.env.loop.wall_now();
+    event.source = source;
+    MENDFS_CO_TRY_VOID(install(offer.range, own, {run}, event));
+    if (event.count > 0) events_.add(std::move(event));
+  }
+  MENDFS_CO_TRY_VOID(co_await node_.sync(UINT64_MAX));
+  co_return Result<void>();
 }
 
 /// Nobody had anything better: either all is well here, or the damage stays.

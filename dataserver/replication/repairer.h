@@ -32,6 +32,8 @@ class Repairer {
   /// Looks at the blocks here and at the other holders. Repairs of the same blocks go one after the other, so what is
   /// reported twice is mended and counted once. Requires: the blocks were checked, and count <= kBlocksMax.
   Task<Result<RepairOutcome>> repair(InodeNumber inode, Range range, BlockRun blocks, Finder finder);
+  /// Mends what is lost or damaged here with the copies that a former holder has sent.
+  Task<Result<void>> take_offer(protocol::OfferRequest offer, Buffer data, Slot source);
   DamageLog& events() { return events_; }
 
   static constexpr std::uint32_t kBlocksMax = 1u << 15;

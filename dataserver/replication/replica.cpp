@@ -146,6 +146,10 @@ Result<std::vector<std::uint64_t>> Replica::extents(const std::vector<FileRef>& 
   return sizes;
 }
 
+Result<std::uint64_t> Replica::first_gap(const FileRef& file, std::uint64_t from) {
+  return impl_->reader.first_gap(file, from);
+}
+
 ReplicaStatus Replica::status() const {
   const Primary::Blocked blocked = impl_->primaries.blocked();
   ReplicaStatus status;
@@ -234,6 +238,14 @@ ServedTask<WriteAnewRequest> Replica::serve(WriteAnewRequest request, Buffer, Ca
   MENDFS_CO_TRY_VOID(co_await primary->write_anew(std::move(request)));
   co_return Served<WriteAnewRequest>();
 }
+
+ServedTask<OfferRequest> Replica::serve(OfferRequest request, Buffer data, Caller caller) {
+  if (caller.role != Role::Dataserver) co_return Error{ErrorCode::Refused, "only a dataserver may offer blocks"};
+  MENDFS_CO_TRY_VOID(co_await impl_->repairer.take_offer(std::move(request), std::move(data), caller.from_slot));
+  co_return Served<OfferRequest>();
+}
+
+Error Replica::on_error(const Error& error) { return impl_->node.answer_for(error); }
 
 ServedTask<RepairRequest> Replica::Impl::repair(RepairRequest request, Caller caller) {
   MENDFS_CO_TRY_VOID(node.check_file(request.file));

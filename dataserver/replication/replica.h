@@ -59,6 +59,9 @@ class Replica final : public protocol::BlockService {
   /// The end of the last byte that counts here, for each file.
   Result<std::vector<std::uint64_t>> extents(const std::vector<protocol::FileRef>& files);
 
+  /// See protocol::ExtentsReply::gaps. Unavailable: ask again.
+  Result<std::uint64_t> first_gap(const protocol::FileRef& file, std::uint64_t from);
+
   ReplicaStatus status() const;
   const DamageLog& events() const;
   DamageLog& events();
@@ -80,6 +83,8 @@ class Replica final : public protocol::BlockService {
   protocol::ServedTask<protocol::HandshakeRequest> serve(protocol::HandshakeRequest, Buffer, protocol::Caller) override;
   protocol::ServedTask<protocol::AskWriteRequest> serve(protocol::AskWriteRequest, Buffer, protocol::Caller) override;
   protocol::ServedTask<protocol::WriteAnewRequest> serve(protocol::WriteAnewRequest, Buffer, protocol::Caller) override;
+  protocol::ServedTask<protocol::OfferRequest> serve(protocol::OfferRequest, Buffer, protocol::Caller) override;
+  Error on_error(const Error& error) override;
 
  private:
   class Impl;

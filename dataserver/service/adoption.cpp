@@ -186,8 +186,8 @@ HeartbeatEffects apply_heartbeat(store::Superblock& superblock, const protocol::
   if (request.confirmed_term >= superblock.confirmed.term)
     effects.save |= replace(superblock.confirmed, {request.confirmed_generation, request.confirmed_term});
   // Lists come above those that were answered last, so maybe by another store of this slot; and whether this one is out
-  // of date shows only until it has a new term.
-  if (request.heard_start == start_id) {
+  // of date shows only until it has a new term. One that has left for good is not asked first.
+  if (request.heard_start == start_id || has_left(superblock)) {
     effects.lists_changed = rebuild::take_lists(superblock, request);
     // Of other servers' ranges it hears again after a restart, before it is asked for anything.
     for (const Range range : effects.lists_changed) effects.save |= superblock.range_state(range) != nullptr;

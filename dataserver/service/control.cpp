@@ -99,7 +99,9 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
   store::Superblock& superblock = parts_.store.superblock();
   const Time now = parts_.env.loop.now();
   MENDFS_CO_TRY_VOID(check_heartbeat(superblock, settings_.line, reservation_, request, now));
-  MENDFS_CO_TRY_VOID(check_leader(superblock, request.start));
+  // No later start of the metaserver asks a dataserver that has left to obey it.
+  const bool is_goodbye = request.addresses[request.slot].empty() && request.epoch > superblock.leader.epoch;
+  if (!is_goodbye) MENDFS_CO_TRY_VOID(check_leader(superblock, request.start));
   unsaved_ |= record_leader(superblock, request);
   heard_ = now;
   // Judged by the term that the store has come with, before it is given a new one.
@@ -132,7 +134,7 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
     parts_.replica.node().changed.notify_all();
   }
   if (superblock.term_for == start_id_) parts_.rebuild.set_start_known();
-  parts_.rebuild.forget(request.forget);
+  parts_.rebuild.forget(has_left(superblock) ? rebuild::left_ranges(superblock) : request.forget);
   if (effects.term_to_confirm) parts_.replica.confirm_term(*effects.term_to_confirm);
   if (const std::optional<Time> until = write_grant(request, start_id_, parts_.env.loop.now())) {
     granted_until_ = std::max(granted_until_, *until);
@@ -213,6 +215,10 @@ Task<Result<protocol::ExtentsReply>> Control::handle(protocol::ExtentsRequest re
   MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
   protocol::ExtentsReply reply;
   MENDFS_CO_TRY(reply.sizes, parts_.replica.extents(request.files));
+  for (std::size_t i = 0; i < std::min(request.files.size(), request.known_sizes.size()); ++i) {
+    MENDFS_CO_TRY(const std::uint64_t gap, parts_.replica.first_gap(request.files[i], request.known_sizes[i]));
+    reply.gaps.push_back(gap);
+  }
   co_return reply;
 }
 

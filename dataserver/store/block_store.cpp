@@ -5,6 +5,7 @@
 
 #include "dataserver/store/compactor.h"
 #include "dataserver/store/damage.h"
+#include "dataserver/store/first_gap.h"
 #include "dataserver/store/index_flusher.h"
 #include "dataserver/store/range_remover.h"
 #include "dataserver/store/recovery.h"
@@ -127,6 +128,8 @@ Task<Result<std::unique_ptr<BlockStore>>> BlockStore::open(Env& env, StoreOption
 
 ClientActivity& BlockStore::clients() { return impl_->parts.clients; }
 
+Result<void> BlockStore::usable() const { return impl_->parts.usable(); }
+
 const Recovery& BlockStore::recovery() const { return impl_->recovery; }
 void BlockStore::forget_recovery() { impl_->recovery = Recovery(); }
 
@@ -218,6 +221,10 @@ Task<Result<Fetched>> BlockStore::fetch(InodeNumber inode, BlockRun blocks) {
 }
 Result<std::uint64_t> BlockStore::extent(InodeNumber inode, const Layout& layout) {
   return impl_->reader.extent(inode, layout);
+}
+
+Result<std::uint64_t> BlockStore::first_gap(InodeNumber inode, const Layout& layout, Range range, std::uint64_t from) {
+  return find_first_gap(impl_->parts, inode, layout, range, from);
 }
 
 Task<Result<Listed>> BlockStore::list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,

@@ -166,6 +166,9 @@ class BlockStore {
   static Task<Result<std::unique_ptr<BlockStore>>> open(Env& env, StoreOptions options);
   ~BlockStore();
 
+  /// Io, with the reason, once the store refuses everything.
+  Result<void> usable() const;
+
   const Recovery& recovery() const;
   /// Requires: called once, when what it says is no longer needed.
   void forget_recovery();
@@ -218,6 +221,8 @@ class BlockStore {
   /// End of the last byte of data that counts here; 0 when there is none. Of a range that this server has left, or has
   /// not caught up with since, only the other holders can tell what was written last.
   Result<std::uint64_t> extent(InodeNumber inode, const Layout& layout);
+  /// The first byte from `from` on that lies in this range and was never written here.
+  Result<std::uint64_t> first_gap(InodeNumber inode, const Layout& layout, Range range, std::uint64_t from);
 
   /// Current runs of a range with a version above `above`, and the cuts recorded on the way (all there are with
   /// `all_cuts` or when `above` is zero), from `cursor` (0: the start) on, in the order of the segments. May return few

@@ -68,7 +68,10 @@ Task<Result<std::shared_ptr<const Appends::Turn>>> Appends::take_turn(InodeNumbe
   for (;;) {
     const bool has_right = locks_.has(inode, kMount);
     const bool is_over = right->is_awaited && mount_.loop.now() >= last_turn_begin(*right);
-    if (has_right && !right->is_changing && !is_over) co_return std::make_shared<const Turn>(*this, right);
+    if (has_right && !right->is_changing && !is_over) {
+      if (const File file = mount_.inodes.find(inode)) Writer::set_appending(file, true);
+      co_return std::make_shared<const Turn>(*this, right);
+    }
     if (has_right || right->is_changing) {
       auto changed = right->changed.next();
       (void)co_await changed;
@@ -119,6 +122,7 @@ Task<void> Appends::give_back(std::shared_ptr<Right> right) {
     // With a timeout: nobody knows whether the metaserver has heard of it.
     if (!released) co_await retry.pause();
   }
+  if (const File file = mount_.inodes.find(right->inode)) Writer::set_appending(file, false);
   right->is_changing = false;
   right->is_awaited = false;
   right->changed.notify_all();

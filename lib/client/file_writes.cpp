@@ -90,6 +90,7 @@ void FileWrites::record_fsync() {
 }
 
 void FileWrites::leave_hole(std::uint64_t begin, std::uint64_t end) {
+  has_left_gap_ = has_left_gap_ || begin < end;
   holes_.add(hole_unit_after(begin), hole_unit_before(end));
   if (holes_.stretch_count() <= kHolesMax) return;
   has_many_holes_ = true;
@@ -147,7 +148,8 @@ void FileWrites::give_up(Range range, std::span<const Piece> pieces, std::uint64
 }
 
 void FileWrites::give_up_all(std::uint64_t known_size) {
-  const std::uint64_t first = queued_begin();
+  // The first byte that is queued may lie in the middle of an append.
+  const std::uint64_t first = is_appending_ ? known_size : queued_begin();
   for (WriteQueue& queue : queues_) queue.drop_from(0);
   if (end_ > known_size) end_at(std::max(first, known_size), true);
   ++give_up_count_;

@@ -67,6 +67,10 @@ class FileWrites {
   std::uint64_t committed_end() const { return growths_.empty() ? end_ : std::min(end_, growths_.front().from); }
   /// Whether this mount has left holes in the file, as far as it knows what was there before.
   bool has_holes() const { return has_many_holes_ || !holes_.empty(); }
+  /// Whether it has ever left a byte unwritten, however few.
+  bool has_left_gap() const { return has_left_gap_; }
+  /// This mount has the right to append to the file, and uses it.
+  bool is_appending() const { return is_appending_; }
   /// How often this mount has changed the content. While it is the same, bytes that were read are as they were.
   std::uint64_t change_count() const { return change_count_; }
 
@@ -86,6 +90,7 @@ class FileWrites {
   void lengthen(std::uint64_t end);
   /// Nothing of [begin, end) was written, or it was taken away again.
   void leave_hole(std::uint64_t begin, std::uint64_t end);
+  void set_appending(bool is_appending) { is_appending_ = is_appending; }
   void fill(std::uint64_t begin, std::uint64_t end);
   /// Bytes up to there are stored.
   void commit(std::uint64_t end) { stored_end_ = std::max(stored_end_, end); }
@@ -164,6 +169,8 @@ class FileWrites {
   std::deque<Growth> growths_;    // in their order
   ByteSet holes_;                 // whole units of kHoleUnit
   bool has_many_holes_ = false;   // more than are worth remembering: some will stay
+  bool has_left_gap_ = false;
+  bool is_appending_ = false;
   std::uint64_t change_count_ = 0;
   std::uint64_t synced_count_ = 0;  // changes at the last fsync
   bool has_fsync_each_ = false;

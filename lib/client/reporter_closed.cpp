@@ -25,7 +25,7 @@ void Reporter::record_made(const File& file) {
 bool Reporter::may_owe(const OpenFile& file) const {
   const FileReport& report = file.report_;
   const bool is_set = report.unreported.are_times_set || report.unreported.atime;
-  return report.may_owe && report.has_mark && !is_set && !file.writes().has_holes() && file.epoch() == meta_.epoch();
+  return report.may_owe && report.has_mark && !is_set && !file.writes().has_left_gap() && file.epoch() == meta_.epoch();
 }
 
 /// Who makes thousands of files asks once for many.

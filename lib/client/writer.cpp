@@ -5,6 +5,7 @@
 
 #include "block/placement.h"
 #include "client/share.h"
+#include "protocol/mode.h"
 #include "protocol/timing.h"
 
 namespace mendfs::client {
@@ -19,6 +20,15 @@ bool is_followed(std::uint64_t size) {
   constexpr std::uint64_t kArchiveBlock = 512;
   constexpr std::uint64_t kPage = 4096;
   return size % kArchiveBlock == 0 && size % kPage != 0;
+}
+
+/// It is on all copies and not reported, and the metaserver cannot tell from the data that it is whole
+/// (metaserver/membership/recovered_size.h). So the next appender may write over it.
+bool has_unrecoverable_append(const OpenFile& file) {
+  const FileWrites& writes = file.writes();
+  if (!writes.is_appending() || !file.is_longer_than_reported()) return false;
+  const bool is_owed = (file.attributes().mode & protocol::kSizeIsOwed) != 0;
+  return writes.has_left_gap() || (writes.end() % file.layout().block_size == 0 && !is_owed);
 }
 
 }  // namespace
@@ -150,8 +160,10 @@ void Writer::cut(const File& file, std::uint64_t size) {
 
 void Writer::drop(const File& file, const Error& why) {
   if (why.code == ErrorCode::StaleHandle) file->learn_that_it_is_gone();
-  if (!file->writes().has_queued()) return;
-  file->writes_.give_up_all(file->attributes().size);
+  const bool is_lost = file->writes().has_queued() || (!file->is_gone() && has_unrecoverable_append(*file));
+  if (is_lost) file->writes_.give_up_all(file->attributes().size);
+  file->writes_.set_appending(false);
+  if (!is_lost) return;
   count_queued(file);
   lose(file, why);
   file->changed.notify_all();

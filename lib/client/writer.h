@@ -79,6 +79,8 @@ class Writer {
 
   /// Gives up all that is queued of a file. StaleHandle: the file is gone.
   void drop(const File& file, const Error& why);
+  /// Whether this mount has the right to append to the file. While it has, drop() leaves no part of an append.
+  static void set_appending(const File& file, bool is_appending) { file->writes_.set_appending(is_appending); }
   /// What may be stored of bytes that were given up has to be cut off. True for one caller, who does it.
   bool begin_cutting_off(const File& file) { return file->writes_.begin_cutting_off(); }
   /// It is cut off, or had to stay: writes go on.

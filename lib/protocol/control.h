@@ -285,9 +285,13 @@ struct PassOnRequest {
 /// How far the data of files reaches here: end of the last byte that counts, for each inode asked.
 struct ExtentsReply {
   std::vector<std::uint64_t> sizes;
+  /// For each of `known_sizes`: the first byte from there on that was never written, in the ranges that this server is
+  /// complete for. UINT64_MAX: there are no such ranges.
+  std::vector<std::uint64_t> gaps = {};
   template <class V>
   void fields(V& v) {
     v("sizes", sizes);
+    v.since(17, "gaps", gaps);
   }
 };
 struct ExtentsRequest {
@@ -295,10 +299,12 @@ struct ExtentsRequest {
   using Reply = ExtentsReply;
   ClusterId cluster;
   std::vector<FileRef> files;
+  std::vector<std::uint64_t> known_sizes = {};  // of each file, if gaps are asked for
   template <class V>
   void fields(V& v) {
     v("cluster", cluster);
     v("files", files);
+    v.since(17, "known_sizes", known_sizes);
   }
 };
 

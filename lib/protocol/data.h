@@ -36,7 +36,8 @@ enum class MessageType : std::uint8_t {
   Handshake = 19,
   AskWrite = 20,
   WriteAnew = 21,
-  kMax = WriteAnew,
+  Offer = 22,
+  kMax = Offer,
 };
 
 struct MessageHeader {

@@ -18,6 +18,9 @@ constexpr std::uint32_t kMayHaveHoles = 1u << 19;  // of files; all others are d
 /// that session is told such attributes.
 constexpr std::uint32_t kSizeIsOwed = 1u << 20;
 
+/// Of files: a writer whose session has lapsed left bytes beyond the end. The next truncate cuts them off.
+constexpr std::uint32_t kHasStrays = 1u << 22;
+
 constexpr bool may_have_holes(std::uint32_t mode) { return (mode & kMayHaveHoles) != 0; }
 
 constexpr std::string_view kCapabilityName = "security.capability";

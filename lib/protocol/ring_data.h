@@ -230,4 +230,20 @@ struct WriteAnewRequest {
   }
 };
 
+/// From a former holder, before it frees a range: its copies of blocks that a present holder has lost. Data follows run
+/// by run. The holder takes a block only where its own copy of the same version is lost or damaged, so nothing appears
+/// that was not written there. Answered when that is durable.
+struct OfferRequest {
+  static constexpr MessageType kType = MessageType::Offer;
+  using Reply = Nothing;
+  static constexpr std::uint32_t kBlocksMax = 1024;  // of all runs together
+  Range range{};
+  std::vector<RunSummary> runs;
+  template <class V>
+  void fields(V& v) {
+    v("range", range);
+    v("runs", runs);
+  }
+};
+
 }  // namespace mendfs::protocol

@@ -102,6 +102,8 @@ class Connection {
         return start<AskWriteRequest>(header, unpacker.rest(), std::move(data));
       case MessageType::WriteAnew:
         return start<WriteAnewRequest>(header, unpacker.rest(), std::move(data));
+      case MessageType::Offer:
+        return start<OfferRequest>(header, unpacker.rest(), std::move(data));
       case MessageType::Hello:
       case MessageType::Ping:
         break;
@@ -148,7 +150,7 @@ class Connection {
     if (served.ok()) {
       self->answer(header, pack(served->reply), std::move(served->data));
     } else {
-      self->answer(header, served.error(), {});
+      self->answer(header, self->service_.on_error(served.error()), {});
     }
   }
 
@@ -199,6 +201,10 @@ class Connection {
 };
 
 }  // namespace
+
+ServedTask<OfferRequest> BlockService::serve(OfferRequest, Buffer, Caller) {
+  co_return Error{ErrorCode::Refused, "this server takes no blocks"};
+}
 
 Task<void> serve_stream(Loop& loop, Logger& log, std::shared_ptr<FrameStream> stream, BlockService& service,
                         CallTable* calls) {

@@ -117,12 +117,14 @@ struct RecoverSize {
   std::uint64_t cut = 0;
   std::uint64_t fence = 0;  // the greatest that was waited for: a writer that died later queues it up again
   std::uint64_t size = 0;
+  bool has_strays = false;  // bytes are stored beyond `size`
   template <class V>
   void fields(V& v) {
     v("inode", inode);
     v("cut", cut);
     v("fence", fence);
     v("size", size);
+    v.since(17, "has_strays", has_strays);
   }
 };
 

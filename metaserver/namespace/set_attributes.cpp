@@ -15,7 +15,10 @@ Result<void> set_size(Context& context, InodeRecord& record, std::uint64_t size,
   if (record.is_directory()) return Error{ErrorCode::IsDirectory, "a directory is not truncated"};
   if (!record.is_file()) return Error{ErrorCode::InvalidArgument, "only files are truncated"};
   if (size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
-  if (is_cut) MENDFS_TRY_VOID(cut(context, record, size));
+  if (is_cut) {
+    MENDFS_TRY_VOID(cut(context, record, size));
+    record.attributes.mode &= ~protocol::kHasStrays;
+  }
   if (has_room_for_hole(record.attributes.size, size)) record.attributes.mode |= protocol::kMayHaveHoles;
   if (size == 0) record.attributes.mode &= ~protocol::kMayHaveHoles;
   record.attributes.size = size;
@@ -40,6 +43,7 @@ Body set(Context& context, InodeRecord record, const protocol::SetAttributesRequ
 
 bool needs_cut(const InodeRecord& record, const protocol::SetAttributesRequest& request) {
   if (!request.size || !record.is_file()) return false;
+  if ((record.attributes.mode & protocol::kHasStrays) != 0) return true;
   return *request.size < record.attributes.size || is_written_elsewhere(record, request.call.session);
 }
 

@@ -4,8 +4,10 @@
 
 #include "metaserver/namespace/cuts.h"
 #include "metaserver/namespace/inodes.h"
+#include "metaserver/namespace/locked_files.h"
 #include "metaserver/namespace/operations.h"
 #include "metaserver/namespace/rights.h"
+#include "metaserver/namespace/session_record.h"
 #include "metaserver/namespace/state_keys.h"
 #include "protocol/mode.h"
 #include "protocol/times.h"
@@ -158,6 +160,22 @@ Body apply_body(Context& context, const protocol::UnmarkRequest& request) {
   return done();
 }
 
+/// An appender drops what it had queued when it loses its session, so its strays are cut off at once. Any other writer
+/// may come back and fill the gaps: its bytes stay until somebody truncates the file.
+static Result<void> deal_with_strays(Context& context, InodeRecord& record) {
+  MENDFS_TRY(const LockedFile file, load_locked_file(context.state, record.inode()));
+  bool was_appended = false;
+  for (const protocol::FileLock& lock : file.locks) {
+    if (lock.owner.kind != protocol::LockKind::Append) continue;
+    MENDFS_TRY(const auto session, context.state.get_record<SessionRecord>(keys::session(lock.owner.session)));
+    was_appended = !session || session->fence != 0;
+  }
+  const bool is_cut =
+      was_appended && !is_written_elsewhere(record, {}) && cut(context, record, record.attributes.size).ok();
+  if (!is_cut) record.attributes.mode |= protocol::kHasStrays;
+  return {};
+}
+
 Body apply_body(Context& context, const RecoverSize& command) {
   MENDFS_TRY(InodeRecord record, load_inode(context.state, command.inode));
   if (!record.recovery) return done();
@@ -176,6 +194,7 @@ Body apply_body(Context& context, const RecoverSize& command) {
     end_debt(record);
     context.queues.remove(context.state, keys::kRecoveryTag, command.inode);
   }
+  if (command.has_strays) MENDFS_TRY_VOID(deal_with_strays(context, record));
   store_inode(context.state, record);
   return done();
 }

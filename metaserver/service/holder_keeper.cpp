@@ -24,6 +24,14 @@ bool are_all_whole(const RingState& ring, const RingWatch& watch) {
   });
 }
 
+/// It answers, and has not freed all its ranges yet: it may still have to give the holders what they have lost.
+bool is_handing_over(const SlotView& view, const RingState& ring) {
+  if (!view.reachable) return false;
+  const std::vector<Range>& left = view.last->left;
+  return !view.last->ranges.empty() ||
+         std::any_of(left.begin(), left.end(), [&](Range range) { return ring.lists->find(range) != nullptr; });
+}
+
 }  // namespace
 
 void HolderKeeper::start(const PlanOptions& options) {
@@ -73,6 +81,7 @@ Task<bool> HolderKeeper::change_lists(const RingState* ring) {
 Task<void> HolderKeeper::let_go(const RingState* ring) {
   for (const auto& [slot, leaving] : ring->leaving) {
     if (!ring->lists->ranges_of(slot).empty() || !are_all_whole(*ring, *ring_.watch())) continue;
+    if (is_handing_over(ring_.watch()->view(slot), *ring)) continue;
     Command::Body body = RemoveServer{.slot = slot};
     const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
     if (!refusal_of(outcome).ok()) continue;

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "protocol/control_call.h"
+#include "protocol/mode.h"
 #include "protocol/timing.h"
 
 namespace mendfs::metaserver {
@@ -27,7 +28,7 @@ Result<void> SessionKeeper::load() {
 void SessionKeeper::start() {
   leases_.renew_all(core_.now());
   for (const SessionId& session : leases_.all()) core_.feed.audience().expect(session, core_.now());
-  awake_at_ = core_.now();
+  started_at_ = awake_at_ = core_.now();
   scope_.spawn(watch_time());
   scope_.spawn(run());
 }
@@ -160,45 +161,70 @@ Task<void> SessionKeeper::give_up_left_open() {
   }
 }
 
-/// The sizes of files whose writer died: after its fence, as far as any dataserver's data reaches.
+/// The sizes of files whose writer died: after its fence, from what the dataservers have.
 Task<void> SessionKeeper::recover_sizes() {
   const Result<std::vector<PendingRecovery>> pending =
       core_.submitter.checked(core_.names.recoveries(0, kRecoveriesAtOnce));
-  if (!pending.ok() || ring_.watch() == nullptr) co_return;
-  std::vector<PendingRecovery> ready;
-  std::vector<protocol::FileRef> files;
-  for (const PendingRecovery& recovery : *pending) {
-    if (!ring_.fence_enforced(recovery.fence)) continue;
-    ready.push_back(recovery);
-    files.push_back(recovery.file);
-  }
-  if (ready.empty()) co_return;
+  if (!pending.ok() || pending->empty() || ring_.watch() == nullptr) co_return;
   const Result<std::optional<RingState>> ring = ring_.state();
   if (!ring.ok()) co_return;
-  std::vector<Task<Result<std::vector<std::uint64_t>>>> questions;
-  for (const Slot slot : (*ring)->holders()) questions.push_back(ask_extents(slot, files));
-  std::vector<std::uint64_t> sizes(files.size(), 0);
-  const std::vector<Result<std::vector<std::uint64_t>>> answers = co_await all_of(core_.env.loop, std::move(questions));
-  for (const Result<std::vector<std::uint64_t>>& answer : answers) {
-    if (!answer.ok()) co_return;  // until then the known sizes count
-    for (std::size_t i = 0; i < sizes.size(); ++i) sizes[i] = std::max(sizes[i], (*answer)[i]);
+  std::vector<PendingRecovery> ready;
+  std::vector<DeadWritersFile> files;
+  protocol::ExtentsRequest request;
+  request.cluster = (*ring)->cluster.cluster;
+  for (const PendingRecovery& recovery : *pending) {
+    if (!ring_.fence_enforced(recovery.fence)) continue;
+    const Result<DeadWritersFile> file = known_of(recovery.inode);
+    if (!file.ok()) continue;
+    ready.push_back(recovery);
+    files.push_back(*file);
+    request.files.push_back(recovery.file);
+    // A server that was taken off a list and has not heard of it would miss what was written since.
+    request.files.back().lists = (*ring)->lists->newest();
+    request.known_sizes.push_back(file->reported);
+  }
+  if (ready.empty()) co_return;
+
+  std::vector<Task<Result<protocol::ExtentsReply>>> questions;
+  for (const Slot slot : (*ring)->holders())
+    questions.push_back(ring_.calls().call<protocol::ExtentsRequest>(slot, request, timing::kControlTimeout));
+  const std::vector<Result<protocol::ExtentsReply>> answers = co_await all_of(core_.env.loop, std::move(questions));
+  for (const Result<protocol::ExtentsReply>& answer : answers) {
+    // Until then the known sizes count.
+    if (!answer.ok() || answer->sizes.size() != files.size() || answer->gaps.size() != files.size()) co_return;
+    for (std::size_t i = 0; i < files.size(); ++i) {
+      files[i].stored_end = std::max(files[i].stored_end, answer->sizes[i]);
+      files[i].first_gap = std::min(files[i].first_gap, answer->gaps[i]);
+    }
   }
   for (std::size_t i = 0; i < ready.size(); ++i) {
-    Command::Body body = RecoverSize{
-        .inode = ready[i].inode, .cut = ready[i].file.cuts.number(), .fence = ready[i].fence, .size = sizes[i]};
+    const std::uint64_t size = recovered_size(files[i]);
+    const bool has_strays = files[i].stored_end > size;
+    // Those of an append are cut off, unless others write the file. A power cut may have taken their marks, which they
+    // have set again by then.
+    const bool is_early = core_.now() < started_at_ + timing::kSessionLease + timing::kSessionRenew;
+    if (has_strays && files[i].was_appended && is_early) continue;
+    Command::Body body = RecoverSize{.inode = ready[i].inode,
+                                     .cut = ready[i].file.cuts.number(),
+                                     .fence = ready[i].fence,
+                                     .size = size,
+                                     .has_strays = has_strays};
     const Result<Outcome> outcome = co_await core_.submitter.submit(std::move(body));
     if (!outcome.ok()) co_return;
   }
 }
 
-Task<Result<std::vector<std::uint64_t>>> SessionKeeper::ask_extents(Slot slot, std::vector<protocol::FileRef> files) {
-  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
-  const std::size_t count = files.size();
-  protocol::ExtentsRequest request{.cluster = ring->cluster.cluster, .files = std::move(files)};
-  MENDFS_CO_TRY(protocol::ExtentsReply reply, co_await ring_.calls().call<protocol::ExtentsRequest>(
-                                                  slot, std::move(request), timing::kControlTimeout));
-  if (reply.sizes.size() != count) co_return Error{ErrorCode::Malformed, "a dataserver answers for other files"};
-  co_return std::move(reply.sizes);
+Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
+  MENDFS_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.attributes(inode)));
+  MENDFS_TRY(const protocol::FileLocks locks, core_.submitter.checked(core_.names.locks(inode)));
+  DeadWritersFile file;
+  file.reported = attributes.size;
+  file.block_size = attributes.layout.block_size;
+  file.is_owed = (attributes.mode & protocol::kSizeIsOwed) != 0;
+  file.was_appended = std::any_of(locks.begin(), locks.end(), [this](const protocol::FileLock& lock) {
+    return lock.owner.kind == protocol::LockKind::Append && !is_open(lock.owner.session);
+  });
+  return file;
 }
 
 Task<void> SessionKeeper::delete_orphans() {

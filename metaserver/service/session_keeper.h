@@ -9,6 +9,7 @@
 #include "metaserver/membership/leases.h"
 #include "metaserver/membership/left_open.h"
 #include "metaserver/membership/orphan_poll.h"
+#include "metaserver/membership/recovered_size.h"
 #include "metaserver/service/core.h"
 #include "metaserver/service/cut_teller.h"
 #include "metaserver/service/lock_keeper.h"
@@ -52,7 +53,7 @@ class SessionKeeper {
   void keep_left_open(const LeftOpenInfo& left);
   Task<void> give_up_left_open();
   Task<void> recover_sizes();
-  Task<Result<std::vector<std::uint64_t>>> ask_extents(Slot slot, std::vector<protocol::FileRef> files);
+  Result<DeadWritersFile> known_of(InodeNumber inode);
   Task<void> delete_orphans();
 
   Core& core_;
@@ -62,6 +63,7 @@ class SessionKeeper {
   Leases leases_;
   OrphanPoll poll_;
   LeftOpen left_open_;
+  Time started_at_{};
   Time awake_at_{};  // when this process was last seen to run
   std::uint64_t newest_fence_ = 0;
   std::map<SessionId, InodeNumber> asked_up_to_;  // where each session's questions go on

@@ -109,6 +109,8 @@ std::string describe_message(const Frame& frame) {
       return describe_as<AskWriteRequest>("AskWrite", header, body);
     case MessageType::WriteAnew:
       return describe_as<WriteAnewRequest>("WriteAnew", header, body);
+    case MessageType::Offer:
+      return describe_as<OfferRequest>("Offer", header, body);
     case MessageType::Hello:
     case MessageType::Ping:
       break;

@@ -195,6 +195,7 @@ class FakeDataserver : public ConnectionHandler {
   Result<protocol::ExtentsReply> extents_of(const protocol::ExtentsRequest& request) {
     protocol::ExtentsReply reply;
     for (const protocol::FileRef& file : request.files) reply.sizes.push_back(extents[file.inode]);
+    reply.gaps.assign(request.known_sizes.size(), UINT64_MAX);
     return reply;
   }
 

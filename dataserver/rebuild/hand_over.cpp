@@ -1,0 +1,84 @@
+#include "dataserver/rebuild/hand_over.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "dataserver/replication/incoming.h"
+#include "protocol/ring_data.h"
+#include "protocol/timing.h"
+
+namespace mendfs::rebuild {
+namespace {
+
+using protocol::OfferRequest;
+using replication::Node;
+
+/// Of one offer, unless a single block is larger.
+constexpr std::uint32_t kOfferSizeMax = 1U << 20;
+
+/// To every holder: the one from which the others were filled does not know yet that its copy is damaged.
+Task<Result<void>> offer_to_all(Node& node, Range range, Run run) {
+  for (const Slot holder : node.other_holders(range)) {
+    OfferRequest request;
+    request.range = range;
+    request.runs.push_back({run.header, run.digests});
+    std::vector<Buffer> data;
+    if (!run.data.empty()) data.push_back(run.data);
+    const Time deadline = node.env.loop.now() + timing::kForwardTimeout;
+    MENDFS_CO_TRY_VOID(co_await node.channel(holder).call(std::move(request), std::move(data), deadline));
+  }
+  co_return Result<void>();
+}
+
+/// Offers what is intact here of a run that a holder has lost.
+Task<Result<void>> offer_copies(Node& node, Range range, RunHeader lost) {
+  const std::uint32_t at_once = std::clamp(kOfferSizeMax / lost.layout.block_size, 1U, OfferRequest::kBlocksMax);
+  for (std::uint64_t begin = 0; begin < lost.blocks.count; begin += at_once) {
+    const auto done = static_cast<std::uint32_t>(begin);
+    const BlockRun blocks{lost.blocks.at(done), lost.blocks.step, std::min(at_once, lost.blocks.count - done)};
+    MENDFS_CO_TRY(store::Fetched own, co_await node.store.fetch(lost.inode, blocks));
+    for (Run& run : own.runs) {
+      if (run.header.kind == RunKind::Lost || run.header.cut != lost.cut || run.header.version != lost.version)
+        continue;
+      MENDFS_CO_TRY_VOID(co_await offer_to_all(node, range, std::move(run)));
+    }
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> look_at_holder(Node& node, Range range, Slot holder) {
+  for (std::uint64_t cursor = 0;;) {
+    protocol::ListRequest request;
+    request.lists = node.list_number(range);
+    request.range = range;
+    request.cursor = cursor;
+    const Time deadline = node.env.loop.now() + timing::kPeerCallTimeout;
+    auto page = co_await node.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline);
+    if (!page) co_return page.error();
+    if (!page->reply.complete) co_return Error{ErrorCode::Unavailable, "a holder is not complete"};
+    for (const RunSummary& run : page->reply.runs) {
+      if (run.header.kind != RunKind::Lost) continue;
+      MENDFS_CO_TRY_VOID(replication::check_listed(node, range, run.header));
+      MENDFS_CO_TRY_VOID(co_await offer_copies(node, range, run.header));
+    }
+    if (page->reply.end) co_return Result<void>();
+    cursor = page->reply.cursor;
+    co_await node.store.clients().make_way(store::BackgroundWork::Rebuild);
+  }
+}
+
+}  // namespace
+
+Task<Result<void>> hand_over(Node& node, Range range) {
+  const HolderList* const known = node.list(range);
+  if (known == nullptr || known->has(node.slot()) || known->holders.size() < known->copy_count)
+    co_return Error{ErrorCode::Unavailable, "the range has too few other holders"};
+  const std::uint64_t list = known->number;
+  const std::vector<Slot> holders = known->slots();
+  for (const Slot holder : holders) MENDFS_CO_TRY_VOID(co_await look_at_holder(node, range, holder));
+  if (node.list_number(range) != list) co_return Error{ErrorCode::Unavailable, "the range has other holders now"};
+  co_return Result<void>();
+}
+
+}  // namespace mendfs::rebuild
