@@ -160,6 +160,18 @@ HolderTable Cluster::lists() {
   return newest;
 }
 
+std::size_t Cluster::count_fenced(const std::string& client) {
+  for (Slot slot = 0; slot < slot_count(); ++slot) {
+    DataHost* host = data_host(slot);
+    store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+    if (store == nullptr) continue;
+    for (const SessionId& session : store->superblock().fenced) fenced_.insert(to_string(session));
+  }
+  std::size_t count = 0;
+  for (const std::string& session : monitor_.sessions_of(client)) count += fenced_.count(session);
+  return count;
+}
+
 bool Cluster::healthy() {
   for (std::size_t member = 0; member < meta_.size(); ++member) {
     const MetaHost* host = meta_host(member);

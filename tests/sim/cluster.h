@@ -87,6 +87,8 @@ class Cluster {
   bool healthy();
   /// See Monitor.
   bool is_recovered(const std::string& client, Time since) const { return monitor_.is_recovered(client, since); }
+  /// How many sessions of this client are fenced, as far as a dataserver has said so.
+  std::size_t count_fenced(const std::string& client);
   /// What is not, for messages.
   std::string describe();
 
@@ -106,6 +108,7 @@ class Cluster {
   std::vector<std::weak_ptr<DataHost>> data_hosts_;
   std::vector<std::uint64_t> start_counts_;
   std::set<Slot> retired_;
+  std::set<std::string> fenced_;
   std::uint32_t client_count_ = 0;
   Time started_at_{0};  // the last server that was
   Monitor monitor_;

@@ -27,15 +27,21 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
   const std::uint64_t first = only != 0 ? only : number_from_environment("MENDFS_FIRST_SEED", 1);
   const std::uint64_t count = only != 0 ? 1 : number_from_environment("MENDFS_SEEDS", 200);
   const bool is_once = number_from_environment("MENDFS_SEEDS_ONCE", 0) != 0;
+  Outcome total;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     const Outcome outcome = simulate(seed);
     if (only != 0) fmt::print("seed {}: {}, trace {:016x}\n", seed, outcome.summary, outcome.trace);
     INFO("seed " << seed << " (" << outcome.summary << ")\nreplay: scripts/sim --seed " << seed);
     CHECK(outcome.failure == "");
+    total.checks += outcome.checks;
+    for (const auto& [reason, times] : outcome.excused) total.excused[reason] += times;
     if (is_once) continue;
     const Outcome again = simulate(seed);
     CHECK(outcome.trace == again.trace);
   }
+  // scripts/sim adds these lines up.
+  fmt::print("{:9} checked: reads\n", total.checks);
+  for (const auto& [reason, times] : total.excused) fmt::print("{:9} excused: {}\n", times, reason);
 }
 
 }  // namespace mendfs::sim

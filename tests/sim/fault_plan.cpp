@@ -39,8 +39,6 @@ FaultPlan::FaultPlan(Cluster& cluster, Users& users, Journal& journal, std::uint
     disable(Fault::FlipBits);
     disable(Fault::WipeVictim);
   }
-  // Who takes the place of a dataserver that is away copies the one copy that is left: it has to be good.
-  if (redundancy.copy_count == 2 && redundancy.replace_after < 1min) disable(Fault::FlipBits);
   if (has_moves) {
     enabled_[static_cast<std::size_t>(Fault::AddServer)] = random_.one_in(2);
     enabled_[static_cast<std::size_t>(Fault::DrainServer)] = random_.one_in(2);
@@ -99,6 +97,7 @@ void FaultPlan::strike() {
   const auto fault = static_cast<Fault>(random_.below(static_cast<std::uint64_t>(last)));
   if (!enabled(fault)) return;
   perform(fault);
+  journal_.good_copy_may_be_away = has_flipped_ && (has_drained_other_ || replaces_soon());
 }
 
 void FaultPlan::perform(Fault fault) {
@@ -171,7 +170,7 @@ void FaultPlan::perform(Fault fault) {
 }
 
 bool FaultPlan::has_settled() {
-  operator_.switch_off_left();
+  if (!operator_.switch_off_left()) return false;
   if (!operator_.is_busy() && !operator_.kept()) operator_.await_followers();
   return !operator_.is_busy();
 }
@@ -185,9 +184,8 @@ void FaultPlan::add_server() {
 
 void FaultPlan::drain_server() {
   if (operator_.is_busy()) return;
-  const auto any = static_cast<Slot>(random_.below(cluster_.slot_count()));
-  // Nobody waits for one that is away, though it may have the only good copy of a block.
-  const Slot slot = enabled(Fault::FlipBits) ? victim_ : any;
+  const auto slot = static_cast<Slot>(random_.below(cluster_.slot_count()));
+  has_drained_other_ = has_drained_other_ || slot != victim_;
   log_.debug("drain {}", cluster_.data(slot).name());
   operator_.drain(slot);
 }
@@ -310,6 +308,7 @@ void FaultPlan::flip_bits() {
   const std::string& name = segments[random_.below(segments.size())];
   const std::uint64_t size = disk.written_size(name);
   if (size == 0) return;
+  has_flipped_ = true;
   log_.debug("flip bits in {} of {}", name, cluster_.data(victim_).name());
   for (std::uint64_t i = random_.between(1, 3); i > 0; --i)
     (void)disk.flip_bit(name, random_.below(size), static_cast<unsigned>(random_.below(8)));

@@ -63,18 +63,15 @@ class FaultPlan {
   const std::optional<Operator::Kept>& kept() const { return operator_.kept(); }
   bool fills_disks() const { return enabled(Fault::FillDisk); }
   bool has_all() const { return has_all_; }
-  /// Whether this run may leave in doubt what was written; then writes are to cover whole blocks.
-  bool leaves_doubt() const {
-    return enabled(Fault::PowerCutData) || enabled(Fault::KillClient) || enabled(Fault::PowerCutAll) ||
-           enabled(Fault::FillDisk);
-  }
-
+  /// Whether others may take the place of a dataserver that has the only good copy of a block.
+  bool strands_copies() const { return enabled(Fault::FlipBits) && (enabled(Fault::DrainServer) || replaces_soon()); }
   /// What was done, for the report.
   std::uint64_t count() const { return count_; }
   std::string describe() const;
 
  private:
   bool enabled(Fault fault) const { return enabled_[static_cast<std::size_t>(fault)]; }
+  bool replaces_soon() const { return cluster_.redundancy().replace_after < std::chrono::minutes(1); }
   void schedule_next();
   void strike();
   void perform(Fault fault);
@@ -116,6 +113,8 @@ class FaultPlan {
   Operator operator_;
   bool enabled_[static_cast<std::size_t>(Fault::kCount)] = {};
   bool active_ = false;
+  bool has_flipped_ = false;
+  bool has_drained_other_ = false;  // than the victim
   std::uint64_t count_ = 0;
   std::uint64_t counts_[static_cast<std::size_t>(Fault::kCount)] = {};
   std::set<Slot> reset_since_whole_;

@@ -13,13 +13,16 @@
 // When the writer dies, what was not settled stays in doubt for good. Sizes are known to the metaserver: they have
 // their own marks, since they may be behind the bytes (until a dead writer's are recovered) or be lost without them.
 //
-// Requires of the workload: one writer for each cell, and no write to part of a cell while its value is in doubt.
+// A later change to a part of a cell builds on whatever was left. So each change that may be lost is in a cell as a
+// whole, or not at all, whatever became of the others.
+//
+// Requires of the workload: one writer for each cell.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -64,6 +67,10 @@ class FileModel {
   void change_writer();
   /// The same, and changes that are not settled have happened or never will.
   void lose_writer();
+  /// The same, because bytes were refused: the file was cut off at the first of them, unless it was longer before.
+  void give_up();
+  /// A write whose size nobody has told begins beyond the end of the file. A dead writer's size stops at such a gap.
+  bool has_untold_gap() const { return last_gap_ > size_settled_; }
   /// After lose_writer(): the size was found to be this. Otherwise a sentence.
   std::optional<std::string> adopt_size(std::uint64_t size);
 
@@ -77,26 +84,42 @@ class FileModel {
   /// them; otherwise a sentence.
   std::optional<std::string> check(std::uint64_t offset, std::uint64_t asked, std::string_view bytes, Seen seen) const;
 
+  /// How often check() was asked, and how often only a loss of power or of a writer explained what was read.
+  struct Counts {
+    std::uint64_t checks = 0;
+    std::uint64_t excused_bytes = 0;
+    std::uint64_t excused_sizes = 0;
+  };
+  const Counts& counts() const { return counts_; }
+
  private:
-  struct Value {
+  struct Change {
     Mark mark;
+    std::size_t begin;  // within the cell
     std::string bytes;
   };
-  using History = std::deque<Value>;
-
-  History& history_of(std::uint64_t cell);
+  struct Cell {
+    std::string now;  // after all changes
+    std::vector<Change> changes;
+  };
+  enum class Losses { Ignored, Counted };
+  void change(std::uint64_t cell, std::size_t begin, std::string_view bytes);
   struct Lost {  // perhaps: changes after the first and up to the second
     Mark after;
     Mark last;
     bool sizes;  // and what they did to the size
     bool for_good;
+    std::uint64_t cut_from = UINT64_MAX;  // from this byte of the file on, they may also be cut short
   };
   /// Neither in doubt for a reader who knows of `seen`, nor perhaps lost.
-  bool is_certain(Mark mark, Mark seen) const;
   bool is_certain_size(Mark mark, Mark seen) const;
-  bool may_be(std::uint64_t cell, std::size_t begin, std::string_view bytes, Mark seen) const;
+  /// Nothing: the change cannot be lost. Otherwise as Lost::cut_from.
+  std::optional<std::uint64_t> loss_of(Mark mark) const;
+  /// `bytes` lie in one cell.
+  bool may_be(std::uint64_t offset, std::string_view bytes, Mark seen, Losses losses) const;
+  bool is_left_by(std::span<const Change> changes, std::uint64_t offset, std::string_view bytes, Losses losses) const;
   /// The least and the greatest size that may be seen.
-  std::pair<std::uint64_t, std::uint64_t> size_bounds(Mark seen) const;
+  std::pair<std::uint64_t, std::uint64_t> size_bounds(Mark seen, Losses losses = Losses::Counted) const;
 
   std::uint32_t cell_size_;
   Mark last_ = 0;
@@ -105,7 +128,9 @@ class FileModel {
   Mark durable_ = 0;
   Mark others_until_ = 0;  // changes up to it were made by writers that are dead: no fsync speaks of them
   std::vector<Lost> lost_;
-  std::map<std::uint64_t, History> cells_;  // absent: never written, zeros
+  Mark last_gap_ = 0;
+  mutable Counts counts_;
+  std::map<std::uint64_t, Cell> cells_;  // absent: never written, zeros
   std::map<Mark, std::uint64_t> sizes_{{0, 0}};
 };
 

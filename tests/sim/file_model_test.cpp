@@ -44,6 +44,37 @@ TEST_CASE("the oracle allows what may be in doubt and nothing else", "[oracle]")
   CHECK(allows(model, "dddd", model.mark()));
 }
 
+TEST_CASE("the oracle lets a part of a cell build on what a loss has left, and on nothing else", "[oracle]") {
+  FileModel model(4);
+  model.write(0, "aaaa");
+  model.make_durable(model.mark());
+  model.write(0, "bb");
+  model.lose_power();
+  model.report_loss();
+  model.write(3, "c");
+  model.make_durable(model.mark());
+  CHECK(allows(model, "bbac", model.mark()));
+  CHECK(model.counts().excused_bytes == 0);
+  CHECK(allows(model, "aaac", model.mark()));
+  CHECK(model.counts().excused_bytes == 1);
+  CHECK_FALSE(allows(model, "baac", model.mark()));
+  CHECK_FALSE(allows(model, "bbaa", model.mark()));
+  CHECK_FALSE(allows(model, std::string_view("\0\0\0c", 4), model.mark()));
+}
+
+TEST_CASE("the oracle lets what was given up be cut short beyond the known size only", "[oracle]") {
+  FileModel model(8);
+  model.write(0, "aaa");
+  model.settle(model.mark());
+  model.write(1, "bbbbb");
+  model.give_up();
+  model.truncate(6);
+  CHECK(allows(model, std::string_view("abbb\0\0", 6), model.mark()));
+  CHECK(allows(model, std::string_view("aaa\0\0\0", 6), model.mark()));
+  CHECK_FALSE(allows(model, std::string_view("aba\0\0\0", 6), model.mark()));
+  CHECK_FALSE(allows(model, std::string_view("ab\0\0\0\0", 6), model.mark()));
+}
+
 TEST_CASE("the oracle knows sizes, holes and cuts", "[oracle]") {
   FileModel model(4);
   model.write(6, "xy");

@@ -5,12 +5,12 @@
 #include <algorithm>
 
 #include "env/future.h"
-#include "tests/sim/world/recording_logger.h"
 
 namespace mendfs::sim {
 namespace {
 
 constexpr std::uint32_t kReadSize = 128 * 1024;
+constexpr const char* kMadeBeforePowerCut = "a file is gone that was made just before the metaserver lost power";
 
 }  // namespace
 
@@ -35,11 +35,13 @@ std::vector<Journal::File*> FileWorker::die(bool all_delivered) {
     // It may have owed a size to the metaserver, which is then to be found in the data, and some of that is gone.
     if (journal_.hold_a_block(file.reset)) file.model.lose_told_size(0);
     // What a full disk refused may not have been told yet.
-    if (all_delivered && !file.changing && !options_.disks_fill) {
+    if (all_delivered && !file.changing && !options_.writes_fail) {
       file.model.settle_bytes(file.model.mark());
       file.model.change_writer();
       // A power cut of the metaserver may have taken a truncate that made it longer: no data tells of that.
-      file.size_untold = !file.size_in_doubt && !file.growth_in_doubt;
+      file.size_untold = !file.size_in_doubt && !file.growth_in_doubt && !file.model.has_untold_gap();
+    } else if (options_.writes_fail) {
+      file.model.give_up();
     } else {
       file.model.lose_writer();
     }
@@ -58,17 +60,21 @@ bool FileWorker::failed(Mine& mine, const char* what, const Error& error) {
   mine.file->changing = false;
   // A file without a name is kept for a lapsed session only in space that nobody needs.
   const bool may_be_given_up =
-      mine.removed && options_.disks_fill && dynamic_cast<const RecordingLogger&>(log_).contains("session lapsed");
-  if (error.code == ErrorCode::StaleHandle && (mine.file->may_be_gone || may_be_given_up)) {
+      mine.removed && options_.disks_fill && journal_.count_fenced(options_.client) > mine.fenced_before;
+  if (error.code == ErrorCode::StaleHandle &&
+      (journal_.excuse(mine.file->may_be_gone, kMadeBeforePowerCut) ||
+       journal_.excuse(may_be_given_up, "ESTALE of a removed file whose session lapsed on a full disk"))) {
     mine.file->unlinked = true;
     mine.gone = true;
     return true;
   }
-  // What was not settled is lost or not; what was, stays.
-  if (error.code == ErrorCode::NoSpace && options_.disks_fill) {
-    mine.file->model.lose_writer();
+  const bool is_full = journal_.excuse(error.code == ErrorCode::NoSpace && options_.disks_fill, "ENOSPC");
+  if (is_full || journal_.excuse_away_copy(error.code)) {
+    if (std::string_view(what) == "read") return true;
+    // What was not settled is lost or not; what was, stays.
+    mine.file->model.give_up();
     mine.lost_bytes = true;
-    ++journal_.full_disks;
+    if (is_full) ++journal_.full_disks;
     return true;
   }
   journal_.fail(
@@ -112,7 +118,7 @@ Task<bool> FileWorker::take_over(Journal::File* file) {
   const std::optional<protocol::Attributes> found = co_await find(file);
   inherited_.pop_back();
   if (!found) {
-    if (file->inode != 0 && !file->unlinked && !file->may_be_gone)
+    if (file->inode != 0 && !file->unlinked && !journal_.excuse(file->may_be_gone, kMadeBeforePowerCut))
       journal_.fail(fmt::format("{}: {} has lost its name", name_, file->name));
     file->unlinked = file->deleted = true;
     co_return journal_.failure.empty();
@@ -122,6 +128,7 @@ Task<bool> FileWorker::take_over(Journal::File* file) {
   file->unlinked = file->may_be_gone = file->size_in_doubt = file->growth_in_doubt = file->loss_untold = false;
   file->inode = found->inode;
   if (file->size_untold) file->model.settle(file->model.mark());
+  journal_.excuse(!file->size_untold && found->size != file->model.size(), "a dead writer's last size is not found");
   file->size_untold = false;
   if (const auto wrong = file->model.adopt_size(found->size)) {
     journal_.fail(fmt::format("{}: {} has {}", name_, file->name, *wrong));
@@ -161,9 +168,9 @@ Task<bool> FileWorker::step_of(Mine& mine) {
     case 4:
       return truncate(mine);
     case 5:
-      return mine.removed ? write(mine, options_.aligned) : reopen(mine);
+      return mine.removed ? write(mine) : reopen(mine);
     case 6:
-      return mine.removed ? write(mine, options_.aligned) : rename(mine);
+      return mine.removed ? write(mine) : rename(mine);
     case 7:
     case 8:
     case 9:
@@ -174,7 +181,7 @@ Task<bool> FileWorker::step_of(Mine& mine) {
     case 12:
       return find_holes(mine);
     default:
-      return write(mine, options_.aligned);
+      return write(mine);
   }
 }
 
@@ -182,11 +189,11 @@ Task<bool> FileWorker::step_of(Mine& mine) {
 Task<bool> FileWorker::resolve(Mine& mine) {
   Journal::File& file = *mine.file;
   const std::optional<protocol::Attributes> found = co_await find(&file);
-  if (found && mine.removed) {
+  if (journal_.excuse(found && mine.removed, "a file is back that was removed just before the metaserver lost power")) {
     mine.removed = false;
     co_return co_await unlink(mine);
   }
-  mine.gone = mine.gone || (!found && !mine.removed && file.may_be_gone);
+  mine.gone = mine.gone || journal_.excuse(!found && !mine.removed && file.may_be_gone, kMadeBeforePowerCut);
   file.unlinked = mine.removed || mine.gone;
   if (found) file.may_be_gone = false;
   if (!found && !file.unlinked) journal_.fail(fmt::format("{}: {} has lost its name", name_, file.name));
@@ -209,6 +216,7 @@ Task<std::optional<protocol::Attributes>> FileWorker::find(Journal::File* file) 
       const Result<protocol::Attributes> there = co_await filesystem_.lookup(kRootInode, name);
       if (!there.ok() || (file->inode != 0 && there->inode != file->inode)) continue;
       found = *there;
+      journal_.excuse(name != file->name && name != file->new_name, "a rename went with the metaserver's power");
       file->name = name;
     }
     if (file->in_doubt) continue;
@@ -258,7 +266,7 @@ Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal:
   // What was settled before the open must be seen; power may be lost while we read.
   const FileModel::Seen seen = file.model.seen_by_others();
   // Nor need it be there if its creation went with the power of the metaserver, until its writer has looked.
-  const auto may_be_stale = [&file] { return file.unlinked || file.may_be_gone; };
+  const auto may_be_stale = [&] { return file.unlinked || journal.excuse(file.may_be_gone, kMadeBeforePowerCut); };
   client::OpenFlags flags;
   Result<client::Opened> opened = co_await filesystem.open(file.inode, flags);
   if (opened.code() == ErrorCode::StaleHandle && may_be_stale()) co_return true;
@@ -274,6 +282,7 @@ Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal:
   }
   filesystem.release(opened->handle);
   if (bytes.code() == ErrorCode::StaleHandle && may_be_stale()) co_return true;
+  if (journal.excuse_away_copy(bytes.code())) co_return true;
   if (!bytes.ok()) {
     journal.fail(fmt::format("{}: read of {} failed: {} ({})", reader, file.name, to_string(bytes.code()),
                              bytes.error().message));

@@ -20,12 +20,13 @@ struct WorkerOptions {
   std::uint32_t file_count = 2;
   std::uint32_t operation_count = 120;
   std::uint64_t file_size_max = 24 * 1024;
-  /// Writes cover whole blocks: needed when in-doubt values may be written over.
-  bool aligned = false;
+  std::string client;  // what its mount calls itself
   /// Now and then removes a file that it goes on using.
   bool unlinks = false;
   /// Writes may end with NoSpace.
   bool disks_fill = false;
+  /// Writes may be given up, for that reason or another one, and the writer hears of it later.
+  bool writes_fail = false;
   Duration pause_max = std::chrono::milliseconds(200);
 };
 
@@ -62,13 +63,14 @@ class FileWorker {
     bool lost_bytes = false;  // a write failed, and the size is not known
     /// The metaserver had lost so much when a mode was set that may not be durable.
     std::optional<std::uint64_t> mode_set = std::nullopt;
-    bool gone = false;  // removed, and deleted since: the session was lost for a while
+    std::size_t fenced_before = 0;  // sessions of this mount, when it was removed
+    bool gone = false;              // removed, and deleted since: the session was lost for a while
   };
   Task<bool> create();
   Task<bool> take_over(Journal::File* file);
   Task<bool> step(Mine& mine);
   Task<bool> step_of(Mine& mine);
-  Task<bool> write(Mine& mine, bool aligned);
+  Task<bool> write(Mine& mine, bool aligned = false);
   Task<bool> read(Mine& mine);
   Task<bool> find_holes(Mine& mine);
   Task<bool> sync(Mine& mine);

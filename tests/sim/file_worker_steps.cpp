@@ -69,7 +69,7 @@ Task<bool> FileWorker::read(Mine& mine) {
   begin(fmt::format("reading {} {}+{}", mine.file->name, offset, size));
   // A write that ended with NoSpace may not have said so yet.
   const FileModel& model = mine.file->model;
-  FileModel::Seen seen = options_.disks_fill ? model.seen_by_others() : model.seen_by_writer();
+  FileModel::Seen seen = options_.writes_fail ? model.seen_by_others() : model.seen_by_writer();
   Result<Buffer> bytes = co_await filesystem_.read(mine.handle, offset, size);
   if (!bytes.ok()) co_return failed(mine, "read", bytes.error());
   if (mine.file->growth_in_doubt) seen.size = std::min(seen.size, model.seen_by_others().size);
@@ -83,7 +83,7 @@ Task<bool> FileWorker::read(Mine& mine) {
 Task<bool> FileWorker::find_holes(Mine& mine) {
   begin("looking for holes in " + mine.file->name);
   const FileModel& model = mine.file->model;
-  const FileModel::Seen seen = options_.disks_fill ? model.seen_by_others() : model.seen_by_writer();
+  const FileModel::Seen seen = options_.writes_fail ? model.seen_by_others() : model.seen_by_writer();
   const Result<void> found = co_await check_holes(filesystem_, journal_, *mine.file, mine.handle, seen, name_);
   if (!found.ok()) co_return failed(mine, "seek", found.error());
   co_return journal_.failure.empty();
@@ -100,11 +100,14 @@ Task<bool> FileWorker::sync(Mine& mine) {
   const bool metadata_may_be_lost = mode_may_be_lost || mine.file->loss_untold;
   const bool bytes_may_be_lost = synced.code() == ErrorCode::Io && journal_.hold_a_block(mine.file->reset);
   // One error may stand for both losses, or leave one of them to the next.
-  if (bytes_may_be_lost) {
+  if (journal_.excuse(bytes_may_be_lost, "fsync says EIO after all holders of a block lost power")) {
     mine.file->model.report_loss();
+    if (journal_.good_copy_may_be_away) co_return failed(mine, "fsync", synced.error());
     co_return true;
   }
-  if (synced.code() == ErrorCode::Io && metadata_may_be_lost) {
+  if (journal_.excuse(synced.code() == ErrorCode::Io && metadata_may_be_lost,
+                      "fsync says EIO after the metaserver lost power")) {
+    if (journal_.good_copy_may_be_away) co_return failed(mine, "fsync", synced.error());
     mine.mode_set.reset();
     mine.file->loss_untold = false;
     co_return true;
@@ -125,7 +128,7 @@ Task<bool> FileWorker::sync(Mine& mine) {
 Task<bool> FileWorker::write_synced(Mine& mine) {
   const auto goes_on = [&mine] { return !mine.lost_bytes && !mine.gone && !mine.file->in_doubt; };
   for (std::uint64_t left = random_.between(1, 8); left > 0 && goes_on(); --left) {
-    const bool written = co_await write(mine, options_.aligned || random_.one_in(2));
+    const bool written = co_await write(mine, random_.one_in(2));
     if (!written || !goes_on()) co_return written;
     const bool synced = co_await sync(mine);
     if (!synced) co_return false;
@@ -156,8 +159,7 @@ void FileWorker::settled(Mine& mine, FileModel::Mark mark, std::uint64_t losses_
 Task<bool> FileWorker::truncate(Mine& mine) {
   protocol::SetAttributesRequest request;
   request.inode = mine.file->inode;
-  std::uint64_t size = random_.below(options_.file_size_max);
-  if (options_.aligned) size = size / kBlockSizeDefault * kBlockSizeDefault;
+  const std::uint64_t size = random_.below(options_.file_size_max);
   request.size = size;
   begin(fmt::format("cutting {} to {}", mine.file->name, size));
   Journal::File& file = *mine.file;
@@ -211,6 +213,7 @@ Task<bool> FileWorker::reopen(Mine& mine) {
   }
   if (!found.ok()) co_return failed(mine, "lookup", found.error());
   if (mine.file->size_in_doubt) {
+    journal_.excuse(found->size != file.model.size(), "a size went with the metaserver's power");
     if (const auto wrong = mine.file->model.adopt_size(found->size))
       journal_.fail(fmt::format("{}: {} has {}", name_, mine.file->name, *wrong));
   } else if (found->size != mine.file->model.size())
@@ -253,6 +256,7 @@ Task<bool> FileWorker::rename(Mine& mine) {
 Task<bool> FileWorker::unlink(Mine& mine) {
   begin("unlinking " + mine.file->name);
   mine.file->unlinked = true;
+  mine.fenced_before = journal_.count_fenced(options_.client);
   protocol::RemoveRequest request;
   request.parent = kRootInode;
   request.name = mine.file->name;

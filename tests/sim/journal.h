@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/error.h"
 #include "block/holders.h"
 #include "block/types.h"
 #include "env/loop.h"
@@ -79,6 +81,14 @@ struct Journal {
   /// Whether the metaserver has ended all sessions of a client that died then, and found the sizes it left untold.
   std::function<bool(const std::string& client, Time died)> is_recovered;
 
+  /// How many sessions of a client the metaserver has fenced.
+  std::function<std::size_t(const std::string& client)> count_fenced;
+  /// Bits were flipped, and the dataserver with the other copy may be off its lists, and away. Until it has handed its
+  /// blocks over, they answer EIO.
+  bool good_copy_may_be_away = false;
+  /// How often something was let pass that would be a failure without a fault, by reason.
+  std::map<std::string, std::uint64_t> excused;
+
   std::uint64_t writes = 0;
   std::uint64_t reads = 0;
   std::uint64_t syncs = 0;
@@ -95,6 +105,14 @@ struct Journal {
   /// then may fsync say so.
   bool hold_a_block(const std::set<Slot>& slots) const;
 
+  /// Counts the excuse if it applies, and answers whether it does.
+  bool excuse(bool applies, const char* reason) {
+    if (applies) ++excused[reason];
+    return applies;
+  }
+  bool excuse_away_copy(ErrorCode code) {
+    return excuse(code == ErrorCode::Io && good_copy_may_be_away, "EIO while a former holder has the only good copy");
+  }
   void fail(std::string what) {
     if (failure.empty()) failure = std::move(what);
   }

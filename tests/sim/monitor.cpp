@@ -39,6 +39,11 @@ bool Monitor::is_recovered(const std::string& client, Time since) const {
   return reported_ > since && !sizes_pending_ && !clients_.contains(client);
 }
 
+std::set<std::string> Monitor::sessions_of(const std::string& client) const {
+  const auto found = sessions_.find(client);
+  return found == sessions_.end() ? std::set<std::string>() : found->second;
+}
+
 void Monitor::take(const rpc::Value& status, Time asked) {
   const auto* members = status.get<rpc::Struct>();
   if (members == nullptr || !members->contains("slots")) return;
@@ -47,8 +52,11 @@ void Monitor::take(const rpc::Value& status, Time asked) {
   reported_ = asked;
   sizes_pending_ = text_in(*members, "sizes_pending") != "0";
   clients_.clear();
-  for (const rpc::Value& session : *members->at("sessions").get<rpc::Array>())
-    clients_.insert(text_in(*session.get<rpc::Struct>(), "client"));
+  for (const rpc::Value& session : *members->at("sessions").get<rpc::Array>()) {
+    const rpc::Struct& described = *session.get<rpc::Struct>();
+    clients_.insert(text_in(described, "client"));
+    sessions_[text_in(described, "client")].insert(text_in(described, "session"));
+  }
   const auto* slots = members->at("slots").get<rpc::Array>();
   if (slots == nullptr || slots->empty()) return;
   bool all_up = true;

@@ -2,6 +2,7 @@
 // operator would.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -28,6 +29,8 @@ class Monitor {
   /// Whether a report that was asked for after `since` has no session of this client, and no size that is still to be
   /// found for one that has ended.
   bool is_recovered(const std::string& client, Time since) const;
+  /// All sessions of this client that any report has named.
+  std::set<std::string> sessions_of(const std::string& client) const;
   /// The last report, for messages.
   const std::string& text() const { return text_; }
 
@@ -40,6 +43,7 @@ class Monitor {
   std::optional<Time> all_up_at_;
   Time reported_{-1};  // when the last report was asked for
   std::set<std::string> clients_;
+  std::map<std::string, std::set<std::string>> sessions_;  // by client
   bool sizes_pending_ = false;
   ClusterId cluster_;
   std::string text_ = "no report yet";

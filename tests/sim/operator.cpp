@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "dataserver/rebuild/taken_lists.h"
 #include "env/future.h"
 #include "rpc/members.h"
 
@@ -89,18 +90,27 @@ Task<void> Operator::until_followed() {
 }
 
 /// Any of them knows: one that was dead when it left has not heard of it itself.
-void Operator::switch_off_left() {
+bool Operator::switch_off_left() {
   std::set<Slot> left;
+  std::set<Slot> in_use;
+  bool is_done = true;
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
     Cluster::DataHost* host = cluster_.data_host(slot);
     store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+    if (host != nullptr && (store == nullptr || !store->superblock().ranges.empty())) in_use.insert(slot);
     if (store == nullptr || !store->superblock().adopted) continue;
+    is_done = is_done && rebuild::left_ranges(store->superblock()).empty();
     const std::vector<std::string>& addresses = store->superblock().addresses;
     for (Slot other = 0; other < addresses.size(); ++other)
       if (addresses[other].empty()) left.insert(other);
   }
-  for (const Slot slot : left)
-    if (!cluster_.is_retired(slot)) cluster_.retire(slot);
+  for (const Slot slot : left) {
+    if (in_use.contains(slot))
+      is_done = false;
+    else if (!cluster_.is_retired(slot))
+      cluster_.retire(slot);
+  }
+  return is_done;
 }
 
 }  // namespace mendfs::sim

@@ -37,8 +37,9 @@ class Operator {
     std::uint64_t block_size = 0;
   };
   const std::optional<Kept>& kept() const { return kept_; }
-  /// Dataservers that have left with the metaserver's consent are switched off.
-  void switch_off_left();
+  /// Dataservers that have left with the metaserver's consent are switched off, once they have handed over what they
+  /// had. False: some dataserver that runs has still a range that it has left.
+  bool switch_off_left();
 
  private:
   void begin(Task<void> job);

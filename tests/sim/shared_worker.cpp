@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "tests/sim/client_program.h"
-#include "tests/sim/world/recording_logger.h"
 
 namespace mendfs::sim {
 namespace {
@@ -98,6 +97,7 @@ Task<bool> SharedProgram::make() {
 Task<bool> SharedProgram::open(Descriptor* descriptor) {
   client::OpenFlags flags;
   flags.write = role_ != Role::Reader;
+  descriptor->fenced_before = journal_.count_fenced(mount_.client_name);
   const Result<client::Opened> opened = co_await filesystem_->open(journal_.shared.inode, flags);
   if (!opened.ok()) co_return failed(descriptor, "open", opened.error());
   descriptor->handle = opened->handle;
@@ -250,11 +250,14 @@ Task<bool> check_shared_file(Env& env, client::Filesystem* filesystem, Journal& 
 
 /// Answers whether to go on.
 bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error& error) {
-  const bool is_full = error.code == ErrorCode::NoSpace && disks_fill_;
-  const bool is_lost = error.code == ErrorCode::Io && journal_.hold_a_block(journal_.shared.reset);
+  const bool is_io = error.code == ErrorCode::Io;
   // Given up by a session that was fenced, since another one gave bytes up meanwhile.
-  const bool was_fenced = dynamic_cast<const RecordingLogger&>(env_.log).contains("session lapsed");
-  if (is_full || is_lost || (error.code == ErrorCode::Io && disks_fill_ && was_fenced)) {
+  const bool was_fenced = disks_fill_ && journal_.count_fenced(mount_.client_name) > descriptor->fenced_before;
+  if (journal_.excuse(error.code == ErrorCode::NoSpace && disks_fill_, "ENOSPC") ||
+      journal_.excuse(is_io && journal_.hold_a_block(journal_.shared.reset),
+                      "fsync says EIO after all holders of a block lost power") ||
+      journal_.excuse(is_io && was_fenced, "EIO after a session lapsed while another one met a full disk") ||
+      journal_.excuse_away_copy(error.code)) {
     descriptor->unsettled.clear();
     descriptor->undurable.clear();
     return true;

@@ -39,6 +39,7 @@ class SharedProgram {
     client::HandleId handle = 0;
     std::vector<SharedModel::Write> unsettled;
     std::vector<SharedModel::Write> undurable;
+    std::size_t fenced_before = 0;  // sessions of this mount, when it was opened
   };
 
   static Task<void> live(SharedProgram* self);

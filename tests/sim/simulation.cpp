@@ -17,13 +17,13 @@ constexpr auto kFaultsLast = 25s;
 constexpr auto kWorkEndsWithin = 120s;
 constexpr auto kWholeWithin = 120s;
 
-/// Every second seed has what a new filesystem has.
+/// Half of the runs have what a new filesystem has. Drawn, so that it goes with every number of servers and of faults.
 Cluster::Redundancy redundancy_of(std::uint64_t seed) {
+  SimRandom random(~seed);
   Cluster::Redundancy redundancy;
-  if (seed % 2 == 0) return redundancy;
-  const std::uint64_t server_count = 2 + seed % 4;
-  redundancy.copy_count = static_cast<std::uint32_t>(1 + seed / 4 % std::min<std::uint64_t>(server_count, 5));
-  redundancy.write_min = static_cast<std::uint32_t>(1 + seed / 32 % redundancy.copy_count);
+  if (random.one_in(2)) return redundancy;
+  redundancy.copy_count = static_cast<std::uint32_t>(random.between(1, 2 + seed % 4));
+  redundancy.write_min = static_cast<std::uint32_t>(random.between(1, redundancy.copy_count));
   redundancy.replace_after = 8s;
   return redundancy;
 }
@@ -38,6 +38,7 @@ class Run {
         faults_(cluster_, users_, journal_, world_.random().next(), seed / 4 % 2 == 0, seed / 8 % 2 == 0),
         has_sharers_(seed % 3 == 0) {
     journal_.lists = [this] { return cluster_.complete_holders(); };
+    journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
     journal_.is_recovered = [this](const std::string& client, Time died) {
       return cluster_.is_recovered(client, died);
     };
@@ -57,14 +58,21 @@ class Run {
     users_.stop_reader();
     if (journal_.failure.empty()) converge();
     if (!journal_.failure.empty()) journal_.failure += "\nThe servers now: " + diagnose();
-    return {journal_.failure, world_.trace(), summary()};
+    Outcome outcome{journal_.failure, world_.trace(), summary(), journal_.shared.reads, journal_.excused};
+    for (const auto& file : journal_.files) {
+      const FileModel::Counts& counts = file->model.counts();
+      outcome.checks += counts.checks;
+      outcome.excused["a read lacks a write that was not synced, or not delivered"] += counts.excused_bytes;
+      outcome.excused["a read ends where the file did before such a write"] += counts.excused_sizes;
+    }
+    return outcome;
   }
 
  private:
   void start_users() {
     WorkerOptions options;
-    options.aligned = faults_.leaves_doubt();
     options.disks_fill = faults_.fills_disks();
+    options.writes_fail = faults_.fills_disks() || faults_.strands_copies();
     options.unlinks = faults_.has_all();
     users_.start(options, faults_.has_all());
     if (has_sharers_) users_.start_sharers(faults_.fills_disks());
@@ -84,6 +92,7 @@ class Run {
     if (!world_.run_until([&] { return faults_.has_settled() && cluster_.healthy(); }, kWholeWithin))
       journal_.fail("the cluster does not become whole: " + cluster_.describe());
     if (!journal_.failure.empty()) return;
+    journal_.good_copy_may_be_away = false;
     SimProcess& machine = cluster_.new_client();
     client::Options mount = cluster_.mount_options(machine);
     Scope scope;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -17,6 +18,8 @@ struct Outcome {
   std::string failure;  // empty: all was well
   std::uint64_t trace = 0;
   std::string summary;
+  std::uint64_t checks = 0;                      // of bytes that were read
+  std::map<std::string, std::uint64_t> excused;  // see Journal
 };
 
 /// Everything that happens follows from the seed.

@@ -73,6 +73,7 @@ void Users::start_writer(std::size_t which) {
     mount.client_name += fmt::format(".{}", writer.lives);
   }
   ++writer.lives;
+  options.client = mount.client_name;
   writer.machine->start([&](Env& env) {
     auto program = std::make_shared<WriterProgram>(env, std::move(mount), journal_, std::move(name), options,
                                                    std::move(writer.inheritance));

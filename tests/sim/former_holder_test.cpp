@@ -1,0 +1,82 @@
+// One copy of a block is damaged, and others take the place of the dataserver with the good one while it is away.
+#include <catch2/catch.hpp>
+
+#include "tests/sim/small_files.h"
+
+namespace mendfs::sim {
+namespace {
+
+constexpr Slot kAway = 1;
+
+struct Stranded : SmallFiles {
+  explicit Stranded(std::uint32_t write_min = 2)
+      : SmallFiles(1, 3, {.copy_count = 2, .write_min = write_min, .replace_after = 20s}), handle(make("file")) {
+    write(handle, 'a');
+    REQUIRE(run(world, filesystem->fsync(handle, false)).ok());
+    file = *run(world, filesystem->lookup(kRootInode, "file"));
+    while (!cluster.lists().find(range_of(block.first, file.layout))->has(kAway)) ++block.first;
+  }
+
+  store::BlockStore& store_of(Slot slot) { return *cluster.data_host(slot)->server().store(); }
+  std::vector<Slot> holders() { return cluster.lists().find(range_of(block.first, file.layout))->slots(); }
+  void damage_other_copy() {
+    for (const Slot slot : holders())
+      if (slot != kAway)
+        REQUIRE(run(world, store_of(slot).damage(file.data(), block, store::DamageMode::Flip, 1)).ok());
+  }
+  ErrorCode read_code() {
+    const auto reader = mount(cluster.new_client());
+    const client::HandleId opened = run(world, reader->open_found(file.inode, client::OpenFlags()))->handle;
+    return run(world, reader->read(opened, 0, kSize)).code();
+  }
+
+  client::HandleId handle;
+  protocol::Attributes file;
+  BlockRun block{0, 3, 1};
+};
+
+}  // namespace
+
+TEST_CASE("a former holder frees nothing before the holders have its good copy", "[former_holder]") {
+  Stranded scenario;
+  Cluster& cluster = scenario.cluster;
+  cluster.data(kAway).kill();
+  scenario.damage_other_copy();
+  scenario.world.run_for(2s);
+  SECTION("it stays away") {}
+  SECTION("it is drained") { scenario.human.drain(kAway); }
+  SECTION("it is drained, and the metaserver restarts") {
+    scenario.human.drain(kAway);
+    scenario.world.run_for(20s);
+    cluster.start(cluster.meta());
+  }
+  scenario.world.run_for(40s);
+  REQUIRE(scenario.read_code() == ErrorCode::Io);
+
+  cluster.start(cluster.data(kAway));
+  scenario.world.run_for(20s);
+  for (const Slot slot : scenario.holders()) {
+    const auto copy = run(scenario.world, scenario.store_of(slot).read(scenario.file.data(), scenario.block,
+                                                                       store::ReadWhat::VerifiedDigests));
+    CHECK(copy->front().state == protocol::BlockState::Data);
+  }
+  CHECK(scenario.read("file") == std::string(SmallFiles::kSize, 'a'));
+  // And then it does free them.
+  CHECK(scenario.world.run_until([&] { return scenario.human.switch_off_left(); }, 60s));
+}
+
+TEST_CASE("the older copy of a holder that was away does not stand in for a damaged one", "[former_holder]") {
+  Stranded scenario(1);
+  scenario.cluster.data(kAway).kill();
+  scenario.write(scenario.handle, 'b');
+  REQUIRE(run(scenario.world, scenario.filesystem->fsync(scenario.handle, false)).ok());
+  scenario.damage_other_copy();
+  SECTION("it comes back into its lists") {}
+  SECTION("others have taken its place") { scenario.world.run_for(60s); }
+  scenario.cluster.start(scenario.cluster.data(kAway));
+  REQUIRE(scenario.world.run_until([&] { return scenario.cluster.healthy(); }, 120s));
+  scenario.world.run_for(10s);
+  CHECK(scenario.read_code() == ErrorCode::Io);
+}
+
+}  // namespace mendfs::sim
