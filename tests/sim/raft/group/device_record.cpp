@@ -48,8 +48,10 @@ void DeviceRecord::finish(std::uint64_t number) {
 
 std::string DeviceRecord::start(DeviceImage found) {
   raft::Index kept = image_.last();
-  for (const raft::Store& store : under_way_)
+  for (const raft::Store& store : under_way_) {
     if (store.first != 0) kept = std::min(kept, store.first - 1);
+    if (store.install) kept = std::min(kept, store.install->last.index);
+  }
   const raft::HardState before = image_.state;
   const bool has_entries = found.has(image_.id_at(std::max(kept, image_.base.last.index)));
   *this = {};
