@@ -64,6 +64,7 @@ void Control::add_methods(rpc::MethodTable& table) {
   add_method<protocol::HeartbeatRequest>(
       table, "For metaservers, each second: who this dataserver is, its term, fences and leave to take writes.");
   add_method<protocol::LeadRequest>(table, "For metaservers: whom this dataserver obeys, and from now on whom.");
+  add_method<protocol::RefuseGroupRequest>(table, "For metaservers: a group of them that is never obeyed again.");
   add_method<protocol::CutsRequest>(table, "For metaservers: truncations and deletions of files.");
   add_method<protocol::ExtentsRequest>(table, "For metaservers: where the data of files ends here.");
   add_method<protocol::KnownCutsRequest>(table, "For metaservers: which files were ever truncated or deleted.");
@@ -194,14 +195,27 @@ Task<Result<protocol::LeadReply>> Control::handle(protocol::LeadRequest request)
   store::Superblock& superblock = parts_.store.superblock();
   if (superblock.adopted) MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
   const protocol::Leader before = superblock.leader;
+  const auto facts_before = std::pair(superblock.refused_groups, superblock.stores);
   protocol::LeadReply reply =
       answer_lead(superblock, request, {.started = started_, .heard = heard_}, parts_.env.loop.now());
   if (superblock.leader != before) {
     parts_.env.log.info("obeys another start of the metaserver address={} epoch={}", superblock.leader.address,
                         superblock.leader.epoch);
+  }
+  if (superblock.leader != before || std::pair(superblock.refused_groups, superblock.stores) != facts_before) {
     MENDFS_CO_TRY_VOID(co_await save());
   }
   co_return reply;
+}
+
+Task<Result<protocol::RefuseGroupReply>> Control::handle(protocol::RefuseGroupRequest request) {
+  store::Superblock& superblock = parts_.store.superblock();
+  if (superblock.adopted) MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
+  const LeaderCalls calls{.started = started_, .heard = heard_};
+  MENDFS_CO_TRY_VOID(refuse_group(superblock, request.group, calls, parts_.env.loop.now()));
+  parts_.env.log.warn("a group of metaservers is given up, and never obeyed again group={}", to_string(request.group));
+  MENDFS_CO_TRY_VOID(co_await save());
+  co_return protocol::RefuseGroupReply();
 }
 
 Task<Result<protocol::CutsReply>> Control::handle(protocol::CutsRequest request) {
@@ -237,7 +251,11 @@ Task<Result<protocol::KnownCutsReply>> Control::handle(protocol::KnownCutsReques
 Task<Result<protocol::KnownRingReply>> Control::handle(protocol::KnownRingRequest request) {
   const store::Superblock& superblock = parts_.store.superblock();
   if (superblock.adopted) MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
-  co_return known_ring(superblock);
+  protocol::KnownRingReply reply = known_ring(superblock);
+  const LeaderCalls calls{.started = started_, .heard = heard_};
+  reply.hears_leader = superblock.adopted && calls.may_be_alive(parts_.env.loop.now());
+  reply.stores = superblock.stores;
+  co_return reply;
 }
 
 Task<Result<protocol::PassOnReply>> Control::handle(protocol::PassOnRequest request) {
