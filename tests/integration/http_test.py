@@ -54,6 +54,11 @@ class Requests(Scenario):
             self.assertEqual(ask(server, chunked + b"0\r\nA: " + b"v" * 70000 + b"\r\n\r\n").status, 431)
             self.assertEqual(ask(server, chunked + b"10000\r\n" + b"v" * 0x10000 + b"\r\n0\r\n\r\n").status, 200)
 
+    def test_the_last_chunk_may_come_in_pieces(self):
+        head = b"GET /health HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
+        for server in self.servers:
+            self.assertEqual(ask(server, head + b"0\r\n", b"\r", b"\n").status, 200)
+
     def test_the_rules_of_http(self):
         for server in self.servers:
             for head, status in ((b"GET /metrics?x=1 HTTP/1.1\r\nHost: x", 200),

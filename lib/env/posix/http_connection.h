@@ -110,6 +110,9 @@ boost::system::error_code HttpConnection::feed(Parser& parser, std::size_t& head
   namespace http = boost::beast::http;
   while (!received_.empty() && !parser.is_done()) {
     const bool is_in_head = !parser.is_header_done();
+    // No body in chunks ends with less than "0\r\n\r\n". Boost 1.74 asserts that it is given as much after the "0".
+    constexpr std::size_t kLastChunkSize = 5;
+    if (!is_in_head && parser.chunked() && received_.size() < kLastChunkSize) break;
     const std::size_t room = kHttpHeaderSizeMax - (is_in_head ? head_size : 0);
     const std::size_t offered = std::min(room, received_.size());
     error_code error;
