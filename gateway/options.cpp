@@ -51,7 +51,7 @@ Result<std::string> read_hash(const std::string& file) {
   std::string text(kPasswordFileSizeMax, '\0');
   stream.read(text.data(), kPasswordFileSizeMax);
   text.resize(static_cast<std::size_t>(stream.gcount()));
-  Result<std::string> hash = Password::hash_in(std::move(text));
+  Result<std::string> hash = Password::hash_in(text);
   if (!hash) return Error{hash.code(), "--password-file: " + file + " " + hash.error().message};
   return hash;
 }

@@ -4,8 +4,9 @@
 
 #include <algorithm>
 #include <boost/beast/http/status.hpp>
-#include <boost/locale/utf.hpp>
 #include <charconv>
+
+#include "base/text.h"
 
 namespace mendfs::gateway {
 namespace {
@@ -23,13 +24,6 @@ bool is_unreserved(char c) {
 }
 
 bool is_control(char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; }
-
-bool is_utf8(std::string_view text) {
-  namespace utf = boost::locale::utf;
-  for (const char* at = text.begin(); at != text.end();)
-    if (!utf::is_valid_codepoint(utf::utf_traits<char>::decode(at, text.end()))) return false;
-  return true;
-}
 
 std::optional<std::uint64_t> number_in(std::string_view text) {
   std::uint64_t value = 0;
@@ -155,7 +149,7 @@ std::string attachment(std::string_view file_name) {
     const bool is_plain = !is_control(c) && static_cast<unsigned char>(c) < 0x80 && c != '"' && c != '\\' && c != '%';
     simple.push_back(is_plain ? c : '_');
   }
-  if (simple == file_name || !is_utf8(file_name)) return fmt::format("attachment; filename=\"{}\"", simple);
+  if (simple == file_name || as_utf8(file_name) != file_name) return fmt::format("attachment; filename=\"{}\"", simple);
   return fmt::format("attachment; filename=\"{}\"; filename*=UTF-8''{}", simple, encode_percent(file_name));
 }
 

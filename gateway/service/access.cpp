@@ -10,9 +10,9 @@
 #include <array>
 #include <cctype>
 #include <memory>
-#include <sstream>
 #include <utility>
 
+#include "base/text.h"
 #include "env/addresses.h"
 #include "gateway/files/beside_loop.h"
 #include "gateway/service/replies.h"
@@ -114,14 +114,9 @@ std::optional<std::string> secret_in(const Request& request) {
   return pair->substr(pair->find(':') + 1);
 }
 
-Result<std::string> Password::hash_in(std::string text) {
-  // A hash is ASCII. This leaves it without a byte order mark, also of UTF-16.
-  std::erase_if(text, [](char c) { return c == '\0' || static_cast<unsigned char>(c) > 0x7f; });
-  std::replace(text.begin(), text.end(), '\r', '\n');
-  std::istringstream lines(text);
-  std::string hash;
-  while (std::getline(lines >> std::ws, hash) && hash.starts_with('#')) hash.clear();
-  hash.erase(hash.find_last_not_of(" \t") + 1);
+Result<std::string> Password::hash_in(std::string_view text) {
+  const std::vector<TextLine> lines = content_lines(text);
+  std::string hash = lines.empty() ? "" : lines.front().text;
   // Of a hash that is cut short crypt(3) takes the beginning, and no password would ever be right.
   if (hash.starts_with('$') && slow_hash("", hash).size() == hash.size()) return hash;
   return Error{ErrorCode::InvalidArgument, "holds no whole hash of a password; openssl passwd -6 prints one"};

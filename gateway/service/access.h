@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "env/mutex.h"
@@ -32,7 +33,7 @@ class Password {
  public:
   /// The hash in the text of a password file, however an editor has saved it. InvalidArgument, with the end of a
   /// sentence about the file: there is none.
-  static Result<std::string> hash_in(std::string text);
+  static Result<std::string> hash_in(std::string_view text);
 
   Password(Loop& loop, Threads& threads, Random& random, std::string hash);
   /// Hashing takes long, on purpose: it is done on another core, for one secret at a time, and only once for the right
