@@ -20,6 +20,8 @@ Task<Result<std::unique_ptr<SegmentedLog>>> SegmentedLog::open(World world, Opti
   std::unique_ptr<SegmentedLog> log(new SegmentedLog(world, std::move(options)));
   MENDFS_CO_TRY_VOID(world.disk.make_directory(log->options_.directory));
   MENDFS_CO_TRY_VOID(co_await world.disk.sync_directory(""));
+  // A kill may have come between the naming of a segment and its sync. A power cut would take all that is added to it.
+  MENDFS_CO_TRY_VOID(co_await world.disk.sync_directory(log->options_.directory));
   MENDFS_CO_TRY_VOID(log->recover());
   // What survived a kill of the process may still be in the page cache only, and after a failed sync it stays there
   // without ever being written.

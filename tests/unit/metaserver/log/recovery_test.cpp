@@ -140,4 +140,24 @@ TEST_CASE("a segment that was never finished is of no meaning", "[log]") {
   CHECK(fixture.entries() == texts(1, 60));
 }
 
+TEST_CASE("a segment that was named just before a kill outlives a later power cut", "[log]") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    LogFixture fixture(seed);
+    REQUIRE(fixture.open().ok());
+    fixture.disk().set_fault([](sim::DiskOperation operation, const std::string&) -> std::optional<Error> {
+      if (operation != sim::DiskOperation::SyncDirectory) return std::nullopt;
+      return Error{ErrorCode::Io, "the process is killed here"};
+    });
+    REQUIRE_FALSE(fixture.append(texts(1, 1)).ok());
+    fixture.disk().set_fault({});
+    fixture.kill();
+    REQUIRE(fixture.open().ok());
+    REQUIRE(fixture.append(texts(1, 3)).ok());
+    REQUIRE(fixture.sync().ok());
+    fixture.cut_power();
+    REQUIRE(fixture.open().ok());
+    CHECK(fixture.entries() == texts(1, 3));
+  }
+}
+
 }  // namespace mendfs::metaserver
