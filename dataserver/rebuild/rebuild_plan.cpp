@@ -46,7 +46,8 @@ HeartbeatNews news_of(const store::Superblock& superblock, const protocol::Heart
   for (const protocol::LostRange& lost : request.lost) {
     const bool is_known =
         std::any_of(superblock.lost.begin(), superblock.lost.end(), [&](const protocol::LostRange& known) {
-          return known.range == lost.range && known.inode_high >= lost.inode_high;
+          return known.range == lost.range &&
+                 std::pair(known.inode_high, known.later_cuts) >= std::pair(lost.inode_high, lost.later_cuts);
         });
     // Also of ranges that this slot is about to hold: the same heartbeat may bring their lists.
     if (!is_known) news.lost.push_back(lost);

@@ -147,8 +147,11 @@ Task<Result<void>> Node::set_completeness(Range range, Completeness completeness
 }
 
 bool Node::is_declared_lost(Range range, InodeNumber inode) const {
-  for (const protocol::LostRange& lost : store.superblock().lost)
-    if (lost.range == range && inode <= lost.inode_high) return true;
+  for (const protocol::LostRange& lost : store.superblock().lost) {
+    if (lost.range != range || inode > lost.inode_high) continue;
+    const Result<store::FileCuts> known = store.cuts(inode);
+    return lost.later_cuts == 0 || !known || known->cuts.limit_for(lost.later_cuts) != 0;
+  }
   return false;
 }
 

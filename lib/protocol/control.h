@@ -153,14 +153,16 @@ struct Fence {
 };
 
 /// A range of which no complete copy was left, declared so: blocks that nobody knows, of inodes up to this one, read as
-/// lost.
+/// lost. Not so in a file that was truncated to nothing since.
 struct LostRange {
   Range range{};
   InodeNumber inode_high = 0;
+  std::uint64_t later_cuts = 0;  // cuts above this number came after the loss; 0: it is not known which did
   template <class V>
   void fields(V& v) {
     v("range", range);
     v("inode_high", inode_high);
+    v.since(17, "later_cuts", later_cuts);
   }
 };
 

@@ -95,15 +95,19 @@ std::vector<TakeRing::Store> newer_stores(const RingState& ring, const std::map<
 }
 
 std::vector<LostRange> newer_losses(const RingState& ring, const Answers& answers, const HolderTable& lists) {
-  std::map<Range, InodeNumber> known;
-  for (const LostRange& lost : ring.cluster.lost) known[lost.range] = lost.inode_high;
-  std::map<Range, InodeNumber> news;
-  for (const RingAnswer& answer : answers)
-    for (const protocol::LostRange& lost : answer.ring.lost)
-      if (lists.find(lost.range) != nullptr && lost.inode_high > known[lost.range])
-        news[lost.range] = known[lost.range] = lost.inode_high;
+  std::map<Range, std::pair<InodeNumber, std::uint64_t>> known;
+  for (const LostRange& lost : ring.cluster.lost) known[lost.range] = {lost.inode_high, lost.later_cuts};
+  std::map<Range, LostRange> news;
+  for (const RingAnswer& answer : answers) {
+    for (const protocol::LostRange& lost : answer.ring.lost) {
+      const std::pair when(lost.inode_high, lost.later_cuts);
+      if (lists.find(lost.range) == nullptr || when <= known[lost.range]) continue;
+      known[lost.range] = when;
+      news[lost.range] = {lost.range, lost.inode_high, lost.later_cuts};
+    }
+  }
   std::vector<LostRange> losses;
-  for (const auto& [range, inode_high] : news) losses.push_back({range, inode_high});
+  for (const auto& [range, lost] : news) losses.push_back(lost);
   return losses;
 }
 

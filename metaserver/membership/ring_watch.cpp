@@ -120,7 +120,7 @@ protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring
   }
   for (const LostRange& lost : ring.cluster.lost) {
     if (!ring.lists->find(lost.range)->has(slot)) continue;
-    request.lost.push_back({.range = lost.range, .inode_high = lost.inode_high});
+    request.lost.push_back({.range = lost.range, .inode_high = lost.inode_high, .later_cuts = lost.later_cuts});
     const bool is_declared_now = std::find(declared_.begin(), declared_.end(), lost.range) != declared_.end();
     if (is_declared_now) request.lost_now.push_back(lost.range);
   }

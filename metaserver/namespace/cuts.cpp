@@ -1,5 +1,8 @@
 #include "metaserver/namespace/cuts.h"
 
+#include <algorithm>
+
+#include "metaserver/namespace/cluster.h"
 #include "metaserver/namespace/inodes.h"
 #include "metaserver/namespace/limits.h"
 #include "metaserver/namespace/operations.h"
@@ -10,7 +13,10 @@ namespace mendfs::metaserver {
 Result<void> cut(Context& context, InodeRecord& record, std::uint64_t size) {
   CutList& cuts = record.attributes.cuts;
   CutList longer = cuts;
-  longer.add({cuts.number() + 1, size});
+  std::uint64_t before = cuts.number();
+  MENDFS_TRY(const ClusterRecord cluster, load_cluster(context.state));
+  for (const LostRange& lost : cluster.lost) before = std::max(before, lost.later_cuts);
+  longer.add({before + 1, size});
   if (longer.cuts().size() > kCutCountMax)
     return Error{ErrorCode::Unavailable, "a dataserver that is down must first learn how the file was truncated"};
   cuts = std::move(longer);

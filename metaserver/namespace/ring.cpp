@@ -140,10 +140,13 @@ Body apply_body(Context& context, const DeclareLost& command) {
   MENDFS_TRY(ClusterRecord cluster, load_cluster(context.state));
   MENDFS_TRY(const Counters counters, load_counters(context.state));
   MENDFS_TRY(const HolderTable lists, load_lists(context.state));
+  // Above all cuts so far: each took an entry of the log, and a restore begins a later epoch. The cuts in a log of
+  // level 16 keep the numbers that dataservers know them by.
+  const std::uint64_t later_cuts = counters.level >= 17 ? (context.epoch << kEpochShift) + context.index : 0;
   for (const Range range : command.ranges) {
     if (lists.find(range) == nullptr) return Error{ErrorCode::InvalidArgument, "there is no such range"};
     std::erase_if(cluster.lost, [&](const LostRange& lost) { return lost.range == range; });
-    cluster.lost.push_back({range, counters.inode_high});
+    cluster.lost.push_back({range, counters.inode_high, later_cuts});
   }
   context.state.put_record(keys::cluster(), cluster);
   return done();

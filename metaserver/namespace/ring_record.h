@@ -11,11 +11,13 @@ namespace mendfs::metaserver {
 
 struct LostRange {
   Range range{};
-  InodeNumber inode_high = 0;  // unknown blocks of inodes up to this one are lost
+  InodeNumber inode_high = 0;    // unknown blocks of inodes up to this one are lost
+  std::uint64_t later_cuts = 0;  // cuts above this number came after the loss; 0: it is not known which did
   template <class V>
   void fields(V& v) {
     v("range", range);
     v("inode_high", inode_high);
+    v.since(17, "later_cuts", later_cuts);
   }
 };
 

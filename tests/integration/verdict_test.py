@@ -162,11 +162,25 @@ class Losses(WithMend):
         eventually(self.system.is_whole, "the servers go on")
         self.assertEqual(self.damaged(), {f"/{name}": "lost" for name in [*names, "rewritten"]})
         self.assertEqual(self.mend("verify", "/rewritten")[0], 1)
-        self.write("rewritten", b"y" * 5120)  # whole blocks: a part of a lost one is refused
+        self.write("rewritten", b"y" * 5001)
+        self.assertEqual((self.system.mnt / "rewritten").read_bytes(), b"y" * 5001)
         self.wait_for(1, "700 files cannot be read")
         for name in names:
             (self.system.mnt / name).unlink()
         self.wait_for(0, "All is well")
+
+    def test_a_file_that_was_rewritten_after_a_loss_is_lost_by_the_next_one(self):
+        self.system = self.cluster(dataservers=2)
+        for content in (b"first", b"second"):
+            self.write("file", content)
+            for server in self.system.dataservers:
+                server.kill()
+            for server in self.system.dataservers:
+                server.wipe()
+            self.system.restart_servers()
+            eventually(lambda: self.mend("declare-lost", "--yes")[0] == 0, "the blocks are given up")
+            eventually(self.system.is_whole, "the servers go on")
+            self.assertEqual(self.damaged(), {"/file": "lost"})
 
     def test_a_simulated_loss_is_the_real_one(self):
         self.system = self.cluster(dataservers=4)
