@@ -18,6 +18,7 @@ SimGroup::SimGroup(std::uint64_t seed, std::size_t host_count) : hosts_(host_cou
     hosts_[host].process = &world_.process("m" + std::to_string(host));
     process(host).kv().set_interruption([this, host] { return dies(host); });
     process(host).disk().set_fault([this, host](DiskOperation operation, const std::string&) -> std::optional<Error> {
+      if (operation == DiskOperation::Read) return std::nullopt;  // it has no effect
       // A sync that has begun goes on without its process.
       const bool goes_on = operation == DiskOperation::Sync || operation == DiskOperation::SyncDirectory;
       if (!dies(host) || goes_on) return std::nullopt;
