@@ -62,14 +62,18 @@ if(MENDFS_UNITY AND NOT CCACHE)
   target_compile_options(mendfs_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endif()
 
-# mendfs_library(name folder DEPENDS ...): a folder, without main.cpp and tests, as the library mendfs_<name>.
+# mendfs_library(name folder [LAYERS ...] DEPENDS ...): a folder, without main.cpp and tests, as the library
+# mendfs_<name>. LAYERS are folders in it, lowest first: each may include those before it.
 # These lines are the one list of who may include whom; scripts/lint compares the #include graph with it.
 function(mendfs_library name folder)
-  cmake_parse_arguments(ARG "" "" "DEPENDS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cpp)
-  if(sources)
-    list(FILTER sources EXCLUDE REGEX "(/main|/options|_test)\\.cpp$")
-  endif()
+  cmake_parse_arguments(ARG "" "" "LAYERS;DEPENDS" ${ARGN})
+  set(sources)
+  foreach(layer ${ARG_LAYERS} .)
+    file(GLOB found CONFIGURE_DEPENDS ${folder}/${layer}/*.cpp)
+    list(APPEND sources ${found})
+  endforeach()
+  list(TRANSFORM sources REPLACE "/\\./" "/")
+  list(FILTER sources EXCLUDE REGEX "(/main|/options|_test)\\.cpp$")
   if(NOT sources)
     add_library(mendfs_${name} INTERFACE)
     target_include_directories(mendfs_${name} INTERFACE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR})
@@ -111,8 +115,8 @@ mendfs_library(posix lib/env/posix DEPENDS mendfs_env mendfs_block spdlog::spdlo
   OpenSSL::SSL PkgConfig::uring Threads::Threads)
 mendfs_library(kv lib/kv DEPENDS mendfs_posix PkgConfig::rocksdb)
 mendfs_library(rpc lib/rpc DEPENDS mendfs_env ${XMLRPC_LIBRARY} ${XMLRPC_UTIL_LIBRARY})
-mendfs_library(protocol lib/protocol DEPENDS mendfs_block mendfs_rpc)
-mendfs_library(client lib/client DEPENDS mendfs_protocol)
+mendfs_library(protocol lib/protocol LAYERS common meta block control DEPENDS mendfs_block mendfs_rpc)
+mendfs_library(client lib/client LAYERS base session cache state read write ops DEPENDS mendfs_protocol)
 mendfs_library(cli lib/cli DEPENDS mendfs_env CLI11::CLI11)
 target_compile_definitions(mendfs_cli PRIVATE MENDFS_VERSION="${PROJECT_VERSION}")
 mendfs_library(program lib/program DEPENDS mendfs_cli mendfs_kv mendfs_posix)
@@ -120,9 +124,8 @@ mendfs_library(program lib/program DEPENDS mendfs_cli mendfs_kv mendfs_posix)
 mendfs_library(namespace metaserver/namespace DEPENDS mendfs_protocol)
 mendfs_library(log metaserver/log DEPENDS mendfs_env mendfs_block)
 mendfs_library(raft metaserver/raft DEPENDS mendfs_protocol mendfs_log)
-mendfs_library(membership metaserver/membership DEPENDS mendfs_namespace)
-mendfs_library(metaservice metaserver/service DEPENDS mendfs_membership mendfs_namespace mendfs_raft mendfs_log
-  mendfs_client)
+mendfs_library(metaservice metaserver LAYERS group commit cluster placement recovery sessions migrate health api service
+  DEPENDS mendfs_namespace mendfs_raft mendfs_log mendfs_client)
 mendfs_library(store dataserver/store DEPENDS mendfs_protocol)
 mendfs_library(replication dataserver/replication DEPENDS mendfs_store)
 mendfs_library(rebuild dataserver/rebuild DEPENDS mendfs_replication)
@@ -132,8 +135,8 @@ mendfs_library(corrupt corrupt DEPENDS mendfs_protocol mendfs_cli nlohmann_json:
 mendfs_library(mend mend DEPENDS mendfs_protocol mendfs_cli nlohmann_json::nlohmann_json)
 mendfs_library(http gateway/http DEPENDS mendfs_env Boost::headers)
 mendfs_library(files gateway/files DEPENDS mendfs_client mendfs_http)
-mendfs_library(gateway gateway/service DEPENDS mendfs_files nlohmann_json::nlohmann_json OpenSSL::Crypto
-  ${CRYPT_LIBRARY})
+mendfs_library(gateway gateway LAYERS site compat dashboard service
+  DEPENDS mendfs_files nlohmann_json::nlohmann_json OpenSSL::Crypto ${CRYPT_LIBRARY})
 include(gateway/web_files.cmake)
 target_sources(mendfs_gateway PRIVATE ${web_source})
 

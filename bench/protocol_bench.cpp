@@ -1,8 +1,8 @@
 // Packing and unpacking of what travels most: attributes, and a write of one server's share of 1 MiB.
 #include <benchmark/benchmark.h>
 
-#include "protocol/meta.h"
-#include "protocol/write_data.h"
+#include "protocol/block/write_data.h"
+#include "protocol/meta/meta.h"
 
 namespace mendfs::protocol {
 namespace {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "env/addresses.h"
-#include "protocol/layout_value.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
+#include "protocol/meta/layout_value.h"
 #include "rpc/arguments.h"
 #include "rpc/client.h"
 

@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::fuse {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "base/error.h"
 #include "client/filesystem.h"
-#include "protocol/meta.h"
+#include "protocol/meta/meta.h"
 
 namespace mendfs::fuse {
 

@@ -8,7 +8,7 @@
 #include <thread>
 #include <utility>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::fuse {
 namespace {

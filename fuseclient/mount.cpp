@@ -5,7 +5,7 @@
 #include "fuseclient/detach.h"
 #include "fuseclient/metrics.h"
 #include "fuseclient/read_ahead.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::fuse {
 

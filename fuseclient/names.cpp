@@ -10,7 +10,7 @@
 #include "fuseclient/process.h"
 #include "fuseclient/requests.h"
 #include "fuseclient/session.h"
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::fuse {
 namespace {

@@ -1,7 +1,7 @@
 #include "fuseclient/requests.h"
 
 #include "fuseclient/process.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::fuse {
 namespace {

@@ -16,8 +16,8 @@
 #include <utility>
 
 #include "base/logger.h"
+#include "client/base/interrupt.h"
 #include "client/filesystem.h"
-#include "client/interrupt.h"
 #include "env/task.h"
 #include "fuseclient/cuts_under_way.h"
 #include "fuseclient/last_lookups.h"

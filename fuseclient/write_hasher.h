@@ -12,7 +12,7 @@
 
 #include "base/buffer.h"
 #include "block/types.h"
-#include "client/prepared_write.h"
+#include "client/base/prepared_write.h"
 #include "env/threads.h"
 
 namespace mendfs::fuse {

@@ -9,8 +9,8 @@
 #include "fuseclient/convert.h"
 #include "fuseclient/operations.h"
 #include "fuseclient/requests.h"
-#include "protocol/mode.h"
-#include "protocol/mount_xattr.h"
+#include "protocol/meta/mode.h"
+#include "protocol/meta/mount_xattr.h"
 
 namespace mendfs::fuse {
 namespace {

@@ -16,7 +16,7 @@ foreach(file ${web_files})
 endforeach()
 set(web_source ${CMAKE_BINARY_DIR}/web_files.cpp)
 file(CONFIGURE OUTPUT ${web_source} @ONLY CONTENT
-"#include \"gateway/service/pages.h\"
+"#include \"gateway/compat/pages.h\"
 
 asm(\".pushsection .rodata\\n\"
 @blobs@    \".popsection\\n\");

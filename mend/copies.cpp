@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "mend/answer.h"
-#include "protocol/layout_value.h"
+#include "protocol/meta/layout_value.h"
 
 namespace mendfs::mend {
 namespace {

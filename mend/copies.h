@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "block/placement.h"
-#include "protocol/check_blocks.h"
+#include "protocol/control/check_blocks.h"
 #include "rpc/value.h"
 
 namespace mendfs::mend {

@@ -11,7 +11,7 @@
 #include "env/future.h"
 #include "mend/answer.h"
 #include "mend/command.h"
-#include "protocol/layout_value.h"
+#include "protocol/meta/layout_value.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::mend {

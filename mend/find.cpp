@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "env/addresses.h"
-#include "protocol/mount_xattr.h"
+#include "protocol/meta/mount_xattr.h"
 
 namespace mendfs::mend {
 namespace {

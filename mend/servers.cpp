@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "mend/answer.h"
-#include "protocol/control_call.h"
+#include "protocol/control/control_call.h"
 #include "rpc/client.h"
 #include "rpc/xml.h"
 

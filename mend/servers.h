@@ -9,8 +9,8 @@
 #include "env/network.h"
 #include "env/task.h"
 #include "mend/find.h"
-#include "protocol/check_blocks.h"
-#include "protocol/metaservers.h"
+#include "protocol/control/check_blocks.h"
+#include "protocol/meta/metaservers.h"
 #include "rpc/value.h"
 
 namespace mendfs::mend {

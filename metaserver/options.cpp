@@ -5,7 +5,7 @@
 #include <charconv>
 
 #include "cli/command_line.h"
-#include "metaserver/membership/cluster_file.h"
+#include "metaserver/group/cluster_file.h"
 
 namespace mendfs::metaserver {
 namespace {

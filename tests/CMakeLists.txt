@@ -16,9 +16,10 @@ function(mendfs_run name label)
     ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt")
 endfunction()
 
-# mendfs_test(name folder libraries...): the sources of a folder of unit tests as one test program.
-function(mendfs_test name folder)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp)
+# mendfs_test(name folders libraries...): the sources of some folders of unit tests as one test program.
+function(mendfs_test name folders)
+  list(TRANSFORM folders APPEND /*.cpp)
+  file(GLOB sources CONFIGURE_DEPENDS ${folders})
   add_executable(${name} ${sources})
   target_link_libraries(${name} PRIVATE mendfs_catch ${ARGN})
   target_compile_options(${name} PRIVATE -O0)
@@ -57,7 +58,9 @@ mendfs_test(unit_log unit/metaserver/log mendfs_log mendfs_simworld)
 mendfs_test(unit_raft unit/metaserver/raft mendfs_raftgroup)
 set_source_files_properties(unit/metaserver/raft/trace_test.cpp PROPERTIES
   COMPILE_DEFINITIONS "MENDFS_TRACES=\"${CMAKE_CURRENT_SOURCE_DIR}/unit/metaserver/raft/traces\"")
-mendfs_test(unit_membership unit/metaserver/membership mendfs_membership mendfs_simworld)
+set(features group commit cluster placement recovery sessions health)
+list(TRANSFORM features PREPEND unit/metaserver/)
+mendfs_test(unit_decisions "${features}" mendfs_metaservice mendfs_simworld)
 mendfs_test(unit_metaservice unit/metaserver/service mendfs_metaservice mendfs_simworld)
 # One more ghost that g++ 12 sees in std::string, in this file alone.
 set_source_files_properties(unit/metaserver/service/recovery_test.cpp PROPERTIES
@@ -74,7 +77,8 @@ mendfs_test(unit_mend unit/mend mendfs_mend mendfs_simworld)
 mendfs_test(unit_fuse unit/fuseclient mendfs_fuse)
 mendfs_test(unit_http unit/gateway/http mendfs_http)
 mendfs_test(unit_files unit/gateway/files mendfs_files mendfs_simworld)
-mendfs_test(unit_gateway unit/gateway/service mendfs_gateway mendfs_simworld)
+mendfs_test(unit_gateway "unit/gateway/site;unit/gateway/compat;unit/gateway/service"
+  mendfs_gateway mendfs_simworld)
 
 # The simulations run in parts, side by side. The last part of each takes all that the others do not name.
 mendfs_library(raftfaults sim/raft DEPENDS mendfs_raftgroup)

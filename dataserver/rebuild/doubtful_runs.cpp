@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "env/future.h"
-#include "protocol/ring_data.h"
-#include "protocol/timing.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::rebuild {
 namespace {

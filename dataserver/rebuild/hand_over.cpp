@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "dataserver/replication/incoming.h"
-#include "protocol/ring_data.h"
-#include "protocol/timing.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::rebuild {
 namespace {

@@ -12,7 +12,7 @@
 #include "dataserver/rebuild/taken_lists.h"
 #include "dataserver/replication/range_pull.h"
 #include "env/future.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::rebuild {
 

@@ -14,7 +14,7 @@
 #include "dataserver/replication/replica.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
-#include "protocol/control.h"
+#include "protocol/control/control.h"
 
 namespace mendfs::rebuild {
 

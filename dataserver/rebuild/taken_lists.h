@@ -5,7 +5,7 @@
 
 #include "block/types.h"
 #include "dataserver/store/superblock.h"
-#include "protocol/control.h"
+#include "protocol/control/control.h"
 
 namespace mendfs::rebuild {
 

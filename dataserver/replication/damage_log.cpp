@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::replication {
 

@@ -7,7 +7,7 @@
 #include "dataserver/replication/node.h"
 #include "dataserver/replication/primaries.h"
 #include "dataserver/replication/write_window.h"
-#include "protocol/serve.h"
+#include "protocol/block/serve.h"
 
 namespace mendfs::replication {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "env/future.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 

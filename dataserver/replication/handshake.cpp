@@ -5,7 +5,7 @@
 
 #include "dataserver/replication/range_pull.h"
 #include "env/future.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 namespace {

@@ -9,7 +9,7 @@
 #include "block/holders.h"
 #include "block/types.h"
 #include "env/loop.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "block/run.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 namespace {

@@ -14,7 +14,7 @@
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
 #include "env/future.h"
-#include "protocol/channel.h"
+#include "protocol/block/channel.h"
 
 namespace mendfs::replication {
 

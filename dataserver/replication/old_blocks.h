@@ -9,7 +9,7 @@
 #include "dataserver/replication/repairer.h"
 #include "dataserver/replication/versions.h"
 #include "env/task.h"
-#include "protocol/data.h"
+#include "protocol/block/data.h"
 
 namespace mendfs::replication {
 

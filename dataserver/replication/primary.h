@@ -31,8 +31,8 @@
 #include "dataserver/replication/write_plan.h"
 #include "dataserver/replication/write_window.h"
 #include "env/future.h"
-#include "protocol/ring_data.h"
-#include "protocol/write_data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/block/write_data.h"
 
 namespace mendfs::replication {
 

@@ -4,7 +4,7 @@
 
 #include "dataserver/replication/primary.h"
 #include "dataserver/replication/range_pull.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "dataserver/replication/primary.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 

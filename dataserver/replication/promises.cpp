@@ -1,6 +1,6 @@
 #include "dataserver/replication/promises.h"
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 

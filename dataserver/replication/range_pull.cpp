@@ -6,7 +6,7 @@
 #include "block/placement.h"
 #include "dataserver/replication/incoming.h"
 #include "env/future.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 namespace {

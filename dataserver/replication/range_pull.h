@@ -13,8 +13,8 @@
 #include "base/error.h"
 #include "dataserver/replication/node.h"
 #include "env/task.h"
-#include "protocol/data.h"
-#include "protocol/ring_data.h"
+#include "protocol/block/data.h"
+#include "protocol/block/ring_data.h"
 
 namespace mendfs::replication {
 

@@ -3,10 +3,10 @@
 
 #include "dataserver/replication/licence.h"
 #include "dataserver/replication/node.h"
-#include "protocol/data.h"
-#include "protocol/map_data.h"
-#include "protocol/ring_data.h"
-#include "protocol/serve.h"
+#include "protocol/block/data.h"
+#include "protocol/block/map_data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/block/serve.h"
 
 namespace mendfs::replication {
 

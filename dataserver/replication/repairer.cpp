@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "dataserver/replication/incoming.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 namespace {

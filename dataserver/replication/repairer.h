@@ -10,8 +10,8 @@
 #include "dataserver/replication/damage_log.h"
 #include "dataserver/replication/node.h"
 #include "env/task.h"
-#include "protocol/data.h"
-#include "protocol/ring_data.h"
+#include "protocol/block/data.h"
+#include "protocol/block/ring_data.h"
 
 namespace mendfs::replication {
 

@@ -10,7 +10,7 @@
 #include "dataserver/replication/repairer.h"
 #include "dataserver/replication/write_window.h"
 #include "env/future.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 

@@ -18,10 +18,10 @@
 #include "dataserver/replication/node.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
-#include "protocol/control.h"
-#include "protocol/data.h"
-#include "protocol/ring_data.h"
-#include "protocol/serve.h"
+#include "protocol/block/data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/block/serve.h"
+#include "protocol/control/control.h"
 
 namespace mendfs::replication {
 

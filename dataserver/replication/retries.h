@@ -9,7 +9,7 @@
 #include "dataserver/replication/node.h"
 #include "dataserver/replication/write_window.h"
 #include "env/task.h"
-#include "protocol/write_data.h"
+#include "protocol/block/write_data.h"
 
 namespace mendfs::replication {
 

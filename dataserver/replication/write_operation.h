@@ -7,7 +7,7 @@
 
 #include "base/error.h"
 #include "env/future.h"
-#include "protocol/write_data.h"
+#include "protocol/block/write_data.h"
 
 namespace mendfs::replication {
 

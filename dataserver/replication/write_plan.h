@@ -8,7 +8,7 @@
 #include "base/buffer.h"
 #include "base/error.h"
 #include "block/run.h"
-#include "protocol/write_data.h"
+#include "protocol/block/write_data.h"
 
 namespace mendfs::replication {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "dataserver/rebuild/taken_lists.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::dataserver {
 namespace {

@@ -13,8 +13,8 @@
 #include "base/error.h"
 #include "dataserver/store/superblock.h"
 #include "env/loop.h"
-#include "protocol/control.h"
-#include "protocol/known_ring.h"
+#include "protocol/control/control.h"
+#include "protocol/control/known_ring.h"
 
 namespace mendfs::dataserver {
 

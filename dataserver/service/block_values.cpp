@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "block/placement.h"
-#include "protocol/layout_value.h"
+#include "protocol/meta/layout_value.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::dataserver {

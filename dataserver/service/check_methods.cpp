@@ -6,7 +6,7 @@
 
 #include "block/placement.h"
 #include "env/future.h"
-#include "protocol/control_call.h"
+#include "protocol/control/control_call.h"
 
 namespace mendfs::dataserver {
 namespace {

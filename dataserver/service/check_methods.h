@@ -1,4 +1,4 @@
-// Tells `mend` and the metaserver how the copies here are (protocol/check_blocks.h). Loop thread only.
+// Tells `mend` and the metaserver how the copies here are (protocol/control/check_blocks.h). Loop thread only.
 #pragma once
 
 #include <string>
@@ -6,7 +6,7 @@
 #include "dataserver/replication/replica.h"
 #include "dataserver/store/block_store.h"
 #include "env/loop.h"
-#include "protocol/check_blocks.h"
+#include "protocol/control/check_blocks.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::dataserver {

@@ -6,9 +6,9 @@
 #include "dataserver/rebuild/taken_lists.h"
 #include "dataserver/service/obedience.h"
 #include "env/addresses.h"
-#include "protocol/control_call.h"
-#include "protocol/metaservers.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/control_call.h"
+#include "protocol/meta/metaservers.h"
 #include "rpc/client.h"
 
 namespace mendfs::dataserver {

@@ -1,4 +1,4 @@
-// The dataserver's side of the metaserver's calls (protocol/control.h): adopts, keeps terms and fences in the
+// The dataserver's side of the metaserver's calls (protocol/control/control.h): adopts, keeps terms and fences in the
 // superblock before it answers, and passes on what they allow. Decisions are adoption.h's. Loop thread only.
 #pragma once
 
@@ -13,10 +13,10 @@
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
 #include "env/mutex.h"
-#include "protocol/control.h"
-#include "protocol/known_cuts.h"
-#include "protocol/known_ring.h"
-#include "protocol/leader.h"
+#include "protocol/control/control.h"
+#include "protocol/control/known_cuts.h"
+#include "protocol/control/known_ring.h"
+#include "protocol/control/leader.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::dataserver {

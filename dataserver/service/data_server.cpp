@@ -16,7 +16,7 @@
 #include "dataserver/service/node_methods.h"
 #include "dataserver/service/scrubber.h"
 #include "env/future.h"
-#include "protocol/serve.h"
+#include "protocol/block/serve.h"
 #include "rpc/client.h"
 #include "rpc/method_table.h"
 #include "rpc/xml.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::dataserver {
 

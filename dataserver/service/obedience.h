@@ -1,5 +1,5 @@
-// Whom a dataserver obeys: one start of one metaserver (protocol/leader.h). Pure: the superblock, requests and times
-// in, answers out.
+// Whom a dataserver obeys: one start of one metaserver (protocol/control/leader.h). Pure: the superblock, requests and
+// times in, answers out.
 #pragma once
 
 #include <optional>
@@ -7,7 +7,7 @@
 #include "base/error.h"
 #include "dataserver/store/superblock.h"
 #include "env/loop.h"
-#include "protocol/leader.h"
+#include "protocol/control/leader.h"
 
 namespace mendfs::dataserver {
 

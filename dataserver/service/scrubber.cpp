@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "dataserver/replication/repairer.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::dataserver {
 namespace {

@@ -12,7 +12,7 @@
 #include "dataserver/store/run_lister.h"
 #include "dataserver/store/run_reader.h"
 #include "dataserver/store/store_parts.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 namespace {

@@ -28,8 +28,8 @@
 #include "dataserver/store/superblock.h"
 #include "env/env.h"
 #include "env/task.h"
-#include "protocol/data.h"
-#include "protocol/ring_data.h"
+#include "protocol/block/data.h"
+#include "protocol/block/ring_data.h"
 
 namespace mendfs::store {
 

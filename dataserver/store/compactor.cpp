@@ -5,7 +5,7 @@
 
 #include "dataserver/store/index_keys.h"
 #include "dataserver/store/run_lister.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 namespace {

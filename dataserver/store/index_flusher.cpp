@@ -1,7 +1,7 @@
 #include "dataserver/store/index_flusher.h"
 
 #include "dataserver/store/index_keys.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "dataserver/store/index_keys.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 namespace {

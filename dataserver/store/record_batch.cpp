@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstring>
 
 #include "block/checksum.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 namespace {

@@ -9,7 +9,7 @@
 //       24     4  meta size            28  4  digest count
 //       32     4  data size            36  4  zero
 //       40     8  checksum64 of the digests
-//       48        meta: the packed struct of the type (protocol/fields.h)
+//       48        meta: the packed struct of the type (protocol/common/fields.h)
 //                 digests, 32 bytes each
 //                 data, guarded by the digests alone
 //                 zeros up to a multiple of 8
@@ -29,9 +29,9 @@
 #include "base/error.h"
 #include "block/run.h"
 #include "block/types.h"
-#include "protocol/data.h"
-#include "protocol/fields.h"
-#include "protocol/ring_data.h"
+#include "protocol/block/data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 

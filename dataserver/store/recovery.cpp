@@ -8,8 +8,8 @@
 #include "dataserver/store/index_keys.h"
 #include "dataserver/store/segment_bytes.h"
 #include "dataserver/store/segment_tail.h"
-#include "protocol/fields.h"
-#include "protocol/timing.h"
+#include "protocol/common/fields.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::store {
 namespace {

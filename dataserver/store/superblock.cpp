@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "block/checksum.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 namespace {
@@ -16,7 +16,7 @@ namespace {
 constexpr std::array<const char*, 2> kFileNames = {"superblock.1", "superblock.2"};
 constexpr const char* kFresh = ".new";
 // docs/disk-format.md, "Superblock": magic, format, checksum64 of the rest, the packed struct, and what each format has
-// added behind it. There will be no more formats: a new field has a level (protocol/fields.h).
+// added behind it. There will be no more formats: a new field has a level (protocol/common/fields.h).
 constexpr std::string_view kMagic = "mendfsS";
 enum Format : char {
   kFirst = '2',

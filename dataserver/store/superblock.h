@@ -12,9 +12,9 @@
 #include "block/types.h"
 #include "env/disk.h"
 #include "env/task.h"
-#include "protocol/control.h"
-#include "protocol/data.h"
-#include "protocol/leader.h"
+#include "protocol/block/data.h"
+#include "protocol/control/control.h"
+#include "protocol/control/leader.h"
 
 namespace mendfs::store {
 
@@ -104,7 +104,7 @@ struct Superblock {
   /// The same of all slots: an old disk cannot know that it was exchanged, but the others do.
   std::vector<ConfirmedStore> stores;
 
-  /// Of metaservers: never obeyed again (protocol/leader.h).
+  /// Of metaservers: never obeyed again (protocol/control/leader.h).
   std::vector<Uuid> refused_groups;
 
   /// Of the program that opened the store last. An older one stops here, before it meets a record that it cannot read.

@@ -7,7 +7,7 @@
 
 #include "base/error.h"
 #include "gateway/http/message.h"
-#include "protocol/meta.h"
+#include "protocol/meta/meta.h"
 
 namespace mendfs::gateway {
 

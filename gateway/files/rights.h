@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/meta.h"
+#include "protocol/meta/meta.h"
 
 namespace mendfs::gateway {
 

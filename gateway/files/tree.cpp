@@ -10,7 +10,7 @@
 
 #include "block/placement.h"
 #include "gateway/files/upload.h"
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::gateway {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "block/checksum.h"
 #include "gateway/files/beside_loop.h"
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::gateway {
 namespace {

@@ -5,13 +5,13 @@
 
 #include "base/metrics_text.h"
 #include "env/addresses.h"
-#include "gateway/service/coordinator_routes.h"
-#include "gateway/service/dashboard_routes.h"
-#include "gateway/service/metrics.h"
-#include "gateway/service/pages.h"
-#include "gateway/service/replies.h"
-#include "gateway/service/store_routes.h"
+#include "gateway/compat/coordinator_routes.h"
+#include "gateway/compat/pages.h"
+#include "gateway/compat/store_routes.h"
+#include "gateway/dashboard/dashboard_routes.h"
 #include "gateway/service/tree_routes.h"
+#include "gateway/site/metrics.h"
+#include "gateway/site/replies.h"
 
 namespace mendfs::gateway {
 namespace {

@@ -5,8 +5,8 @@
 
 #include <utility>
 
-#include "gateway/service/replies.h"
-#include "gateway/service/send_file.h"
+#include "gateway/site/replies.h"
+#include "gateway/site/send_file.h"
 
 namespace mendfs::gateway {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "gateway/files/tree.h"
 #include "gateway/files/upload.h"
-#include "gateway/service/routes.h"
+#include "gateway/site/routes.h"
 
 namespace mendfs::gateway {
 

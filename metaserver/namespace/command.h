@@ -1,7 +1,7 @@
 // Everything that can change the namespace, as the log keeps it. A command carries all that applying it needs: the
 // time, the epoch and every random number are in it, so applying the same log twice gives the same state.
 //
-// What clients ask is logged as it came (protocol/meta.h), with its CallHeader; the rest is the metaserver's own.
+// What clients ask is logged as it came (protocol/meta/meta.h), with its CallHeader; the rest is the metaserver's own.
 // Encoded: format version (u8), tag (u8, the alternative's place in Command::Body), time, epoch, the packed body
 // (docs/disk-format.md, "Commands").
 #pragma once
@@ -17,10 +17,10 @@
 #include "env/loop.h"
 #include "metaserver/namespace/data_commands.h"
 #include "metaserver/namespace/server_commands.h"
-#include "protocol/known_rename.h"
-#include "protocol/locks.h"
-#include "protocol/meta.h"
-#include "protocol/xattr.h"
+#include "protocol/meta/known_rename.h"
+#include "protocol/meta/locks.h"
+#include "protocol/meta/meta.h"
+#include "protocol/meta/xattr.h"
 
 namespace mendfs::metaserver {
 
@@ -130,7 +130,7 @@ struct RecoverSize {
 
 /// The first command of each start since starts have identities; else as StartEpoch.
 struct BeginEpoch {
-  Uuid start;                    // protocol/leader.h
+  Uuid start;                    // protocol/control/leader.h
   std::uint64_t fence_last = 0;  // the greatest that dataservers know: the next ones are above it
   Level level = kFirstLevel;     // of the leader's program
   template <class V>

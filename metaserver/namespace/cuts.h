@@ -3,7 +3,7 @@
 
 #include "metaserver/namespace/context.h"
 #include "metaserver/namespace/inode_record.h"
-#include "protocol/meta.h"
+#include "protocol/meta/meta.h"
 
 namespace mendfs::metaserver {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "block/types.h"
-#include "protocol/meta.h"
+#include "protocol/meta/meta.h"
 
 namespace mendfs::metaserver {
 

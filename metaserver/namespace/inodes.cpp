@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "metaserver/namespace/state_keys.h"
-#include "protocol/times.h"
+#include "protocol/meta/times.h"
 
 namespace mendfs::metaserver {
 

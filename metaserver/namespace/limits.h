@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "protocol/meta_reply.h"
+#include "protocol/meta/meta_reply.h"
 
 namespace mendfs::metaserver {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "metaserver/namespace/context.h"
-#include "protocol/file_locks.h"
+#include "protocol/meta/file_locks.h"
 
 namespace mendfs::metaserver {
 

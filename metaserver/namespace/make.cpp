@@ -6,7 +6,7 @@
 #include "metaserver/namespace/rights.h"
 #include "metaserver/namespace/rings.h"
 #include "metaserver/namespace/writers.h"
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
 

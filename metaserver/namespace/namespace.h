@@ -33,11 +33,11 @@
 #include "metaserver/namespace/session_record.h"
 #include "metaserver/namespace/state.h"
 #include "metaserver/namespace/work_queues.h"
-#include "protocol/control.h"
-#include "protocol/data.h"
-#include "protocol/file_locks.h"
-#include "protocol/meta.h"
-#include "protocol/ring_data.h"
+#include "protocol/block/data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/control/control.h"
+#include "protocol/meta/file_locks.h"
+#include "protocol/meta/meta.h"
 
 namespace mendfs::metaserver {
 

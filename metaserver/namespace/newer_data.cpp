@@ -2,7 +2,7 @@
 #include "metaserver/namespace/inodes.h"
 #include "metaserver/namespace/operations.h"
 #include "metaserver/namespace/state_keys.h"
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
 

@@ -9,7 +9,7 @@
 #include "metaserver/namespace/sessions.h"
 #include "metaserver/namespace/state_keys.h"
 #include "metaserver/namespace/writers.h"
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
 

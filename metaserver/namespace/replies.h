@@ -8,7 +8,7 @@
 
 #include "metaserver/namespace/context.h"
 #include "metaserver/namespace/session_record.h"
-#include "protocol/meta.h"
+#include "protocol/meta/meta.h"
 
 namespace mendfs::metaserver {
 

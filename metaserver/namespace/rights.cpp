@@ -3,7 +3,7 @@
 #include "metaserver/namespace/acl.h"
 #include "metaserver/namespace/inodes.h"
 #include "metaserver/namespace/xattrs.h"
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
 namespace {

@@ -5,7 +5,7 @@
 #include "metaserver/namespace/operations.h"
 #include "metaserver/namespace/rights.h"
 #include "metaserver/namespace/writers.h"
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
 

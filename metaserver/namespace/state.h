@@ -12,7 +12,7 @@
 
 #include "base/error.h"
 #include "env/kv.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::metaserver {
 

@@ -3,7 +3,7 @@
 
 #include "base/error.h"
 #include "metaserver/namespace/state.h"
-#include "protocol/meta.h"
+#include "protocol/meta/meta.h"
 
 namespace mendfs::metaserver {
 

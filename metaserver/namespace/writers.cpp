@@ -9,8 +9,8 @@
 #include "metaserver/namespace/rights.h"
 #include "metaserver/namespace/session_record.h"
 #include "metaserver/namespace/state_keys.h"
-#include "protocol/mode.h"
-#include "protocol/times.h"
+#include "protocol/meta/mode.h"
+#include "protocol/meta/times.h"
 
 namespace mendfs::metaserver {
 

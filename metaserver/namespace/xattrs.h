@@ -1,5 +1,5 @@
 // One inode's extended attributes as they are stored. Its record counts them, and its mode marks some of them
-// (protocol/mode.h): the caller stores the record afterwards.
+// (protocol/meta/mode.h): the caller stores the record afterwards.
 #pragma once
 
 #include <optional>

@@ -1,7 +1,7 @@
 // Keeps what a Raft wants to have stored: its entries in the command log, all else in one small file, "member".
 //
 // A directory without a group becomes a group of one with what it has, unless a configuration file names others. A
-// group of one can be started anywhere, as a backup must (protocol/leader.h says which of two is obeyed).
+// group of one can be started anywhere, as a backup must (protocol/control/leader.h says which of two is obeyed).
 //
 // The directory of a larger group that starts in a new place may be a copy, and must not vote beside the original. So
 // it runs under a new id, which no configuration names. Only when a leader has added that id and sends entries is it

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "block/types.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::raft {
 

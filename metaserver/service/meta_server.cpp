@@ -2,15 +2,15 @@
 
 #include <fmt/format.h>
 
-#include "metaserver/service/checkpoints.h"
-#include "metaserver/service/group_methods.h"
-#include "metaserver/service/group_news.h"
-#include "metaserver/service/group_recovery.h"
+#include "metaserver/api/metrics.h"
+#include "metaserver/group/checkpoints.h"
+#include "metaserver/group/group_methods.h"
+#include "metaserver/group/group_news.h"
+#include "metaserver/group/member.h"
+#include "metaserver/recovery/group_recovery.h"
 #include "metaserver/service/leader_service.h"
-#include "metaserver/service/member.h"
-#include "metaserver/service/metrics.h"
 #include "metaserver/service/surfstore_methods.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "rpc/client.h"
 
 namespace mendfs::metaserver {

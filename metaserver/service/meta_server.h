@@ -1,6 +1,6 @@
 // The metaserver: takes calls over XML-RPC, keeps the namespace behind its log, calls the dataservers each second, and
 // works off what dead sessions and deleted files leave. Decisions are made in metaserver/namespace and
-// metaserver/membership; here they are carried out.
+// the folders of the features; here they are carried out.
 //
 //   MetaServer server(env, {.address = *parse_address("1111")});
 //   if (Result<void> started = co_await server.start(); !started.ok()) ...
@@ -18,8 +18,8 @@
 #include "base/error.h"
 #include "env/env.h"
 #include "env/task.h"
-#include "metaserver/membership/left_open.h"
-#include "metaserver/membership/plan_options.h"
+#include "metaserver/commit/left_open.h"
+#include "metaserver/placement/plan_options.h"
 
 namespace mendfs::metaserver {
 
@@ -27,7 +27,7 @@ struct MetaServerOptions {
   Address address;  // to listen on; port 0 takes a free one
   /// Where others call it; nothing: where it listens.
   std::optional<Address> known_as = {};
-  /// The machine and the directory it runs in (protocol/leader.h).
+  /// The machine and the directory it runs in (protocol/control/leader.h).
   std::string place = {};
   /// The addresses of a new group, as its configuration file has them; none or one: it is alone.
   std::vector<std::string> founders = {};

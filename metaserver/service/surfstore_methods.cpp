@@ -6,8 +6,8 @@
 
 #include "block/checksum.h"
 #include "metaserver/service/leader_service.h"
-#include "protocol/control_call.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/control_call.h"
 #include "rpc/arguments.h"
 #include "rpc/client.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "env/env.h"
-#include "metaserver/service/member.h"
+#include "metaserver/group/member.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::metaserver {

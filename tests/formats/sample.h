@@ -8,7 +8,7 @@
 #include <type_traits>
 #include <vector>
 
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs {
 

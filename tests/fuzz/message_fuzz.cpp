@@ -1,9 +1,9 @@
 #include "block/run.h"
-#include "protocol/control.h"
-#include "protocol/fields.h"
-#include "protocol/meta.h"
-#include "protocol/ring_data.h"
-#include "protocol/write_data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/block/write_data.h"
+#include "protocol/common/fields.h"
+#include "protocol/control/control.h"
+#include "protocol/meta/meta.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace {

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "block/placement.h"
-#include "protocol/control.h"
+#include "protocol/control/control.h"
 #include "rpc/client.h"
 
 namespace mendfs::sim {

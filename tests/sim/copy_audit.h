@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "protocol/channel.h"
-#include "protocol/meta.h"
+#include "protocol/block/channel.h"
+#include "protocol/meta/meta.h"
 #include "tests/sim/cluster.h"
 
 namespace mendfs::sim {

@@ -1,7 +1,7 @@
 // A mount dies, or loses its session, with bytes whose size it has not reported: how long the file is afterwards.
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/sim/small_files.h"
 
 namespace mendfs::sim {

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "env/future.h"
-#include "protocol/metaservers.h"
+#include "protocol/meta/metaservers.h"
 #include "rpc/client.h"
 
 namespace mendfs::sim {

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::sim {
 namespace {

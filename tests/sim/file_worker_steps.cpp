@@ -2,8 +2,8 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
-#include "client/prepared_write.h"
-#include "protocol/mode.h"
+#include "client/base/prepared_write.h"
+#include "protocol/meta/mode.h"
 #include "tests/sim/file_worker.h"
 
 namespace mendfs::sim {

@@ -22,8 +22,8 @@
 #include "block/types.h"
 #include "dataserver/store/block_store.h"
 #include "env/loop.h"
-#include "protocol/ring_data.h"
-#include "protocol/write_data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/block/write_data.h"
 
 namespace mendfs::sim {
 

@@ -2,7 +2,7 @@
 // was ever synced is there, and writes go on.
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/sim/small_files.h"
 
 namespace mendfs::sim {

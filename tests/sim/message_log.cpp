@@ -7,11 +7,11 @@
 #include <type_traits>
 #include <vector>
 
-#include "protocol/data.h"
-#include "protocol/fields.h"
-#include "protocol/map_data.h"
-#include "protocol/ring_data.h"
-#include "protocol/write_data.h"
+#include "protocol/block/data.h"
+#include "protocol/block/map_data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/block/write_data.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::sim {
 namespace {

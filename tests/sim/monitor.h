@@ -11,7 +11,7 @@
 #include "block/types.h"
 #include "env/env.h"
 #include "env/task.h"
-#include "protocol/metaservers.h"
+#include "protocol/meta/metaservers.h"
 #include "rpc/value.h"
 
 namespace mendfs::sim {

@@ -9,7 +9,7 @@
 
 #include "env/env.h"
 #include "env/task.h"
-#include "protocol/metaservers.h"
+#include "protocol/meta/metaservers.h"
 #include "rpc/value.h"
 #include "tests/sim/cluster.h"
 

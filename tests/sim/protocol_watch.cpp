@@ -3,7 +3,7 @@
 #include <cstdlib>
 
 #include "dataserver/replication/replica.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 #include "tests/sim/message_log.h"
 
 namespace mendfs::sim {

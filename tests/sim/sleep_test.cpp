@@ -4,7 +4,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "client/prepared_write.h"
+#include "client/base/prepared_write.h"
 #include "tests/sim/client_program.h"
 #include "tests/sim/cluster.h"
 

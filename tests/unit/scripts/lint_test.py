@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Each check of scripts/lint that runs a tool says no, in a small repository with one fault."""
+"""Each check of scripts/lint that runs a tool or knows the layers says no, in a small repository with one fault."""
 
 import json
 import os
@@ -41,6 +41,19 @@ class Lint(unittest.TestCase):
     def test_nothing_is_found_where_nothing_is_wrong(self):
         self.write("lib/new.cpp", "int twice(int number) { return 2 * number; }\n")
         self.assertEqual(self.lint("format", "shell", "tidy"), (0, ""))
+
+    def test_an_include_that_runs_upwards(self):
+        self.write("CMakeLists.txt", "mendfs_library(client lib/client LAYERS low high DEPENDS fmt)\n"
+                                     "mendfs_library(meta metaserver LAYERS migrate api\n  DEPENDS mendfs_client)\n")
+        self.write("tests/CMakeLists.txt", "")
+        self.write("lib/client/low/a.h", "")
+        for name in ("lib/client/high/b.h", "metaserver/migrate/c.h"):
+            self.write(name, '#include "client/low/a.h"\n')
+        self.assertEqual(self.lint("includes"), (0, ""))
+        self.write("lib/client/low/a.h", '#include "client/high/b.h"\n')
+        self.assert_finds("includes", "lib/client/high is a higher layer")
+        self.write("metaserver/api/d.h", '#include "client/low/a.h"\n')
+        self.assert_finds("includes", "only metaserver/migrate may include")
 
     def test_format(self):
         self.write("lib/new.cpp", "int   number;\n")

@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "metaserver/service/member.h"
+#include "metaserver/group/member.h"
 #include "tests/sim/raft/group/sim_group.h"
 #include "tests/sim/raft/group/sim_wire.h"
 #include "tests/sim/raft/group/skewed_loop.h"

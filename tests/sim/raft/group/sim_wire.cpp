@@ -3,7 +3,7 @@
 #include <deque>
 
 #include "env/future.h"
-#include "protocol/control_call.h"
+#include "protocol/control/control_call.h"
 #include "rpc/xml.h"
 #include "tests/sim/raft/group/sim_member.h"
 

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/dataserver/rebuild/rebuild_fixture.h"
 
 namespace mendfs::test {

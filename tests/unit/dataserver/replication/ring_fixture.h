@@ -13,8 +13,8 @@
 #include "block/checksum.h"
 #include "dataserver/replication/replica.h"
 #include "dataserver/store/block_store.h"
-#include "protocol/channel.h"
-#include "protocol/serve.h"
+#include "protocol/block/channel.h"
+#include "protocol/block/serve.h"
 #include "tests/sim/world/world.h"
 
 namespace mendfs::test {

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::dataserver {
 namespace {

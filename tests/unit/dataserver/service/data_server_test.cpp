@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
-#include "protocol/control_call.h"
-#include "protocol/known_ring.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/control_call.h"
+#include "protocol/control/known_ring.h"
 #include "rpc/client.h"
 #include "tests/sim/hosted.h"
 #include "tests/sim/world/world.h"

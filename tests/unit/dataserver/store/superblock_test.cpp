@@ -1,7 +1,7 @@
 #include "dataserver/store/superblock.h"
 
 #include "block/checksum.h"
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 #include "tests/unit/dataserver/store/store_fixture.h"
 
 namespace mendfs::store::test {

@@ -3,9 +3,9 @@
 
 #include "env/future.h"
 #include "gateway/http/paged_text.h"
-#include "gateway/service/replies.h"
-#include "gateway/service/send_file.h"
-#include "gateway/service/site.h"
+#include "gateway/site/replies.h"
+#include "gateway/site/send_file.h"
+#include "gateway/site/site.h"
 #include "tests/sim/gateway/scripted_client.h"
 #include "tests/sim/world/world.h"
 

@@ -1,9 +1,9 @@
 // Who may append, as one mount sees it. How several share a file: tests/sim/appends_test.cpp.
-#include "client/appends.h"
+#include "client/ops/appends.h"
 
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

@@ -1,4 +1,4 @@
-#include "client/audit_question.h"
+#include "client/read/audit_question.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,12 +1,12 @@
 // When the copies that reads did not give out are checked.
-#include "client/auditor.h"
+#include "client/read/auditor.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <optional>
 #include <utility>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

@@ -1,4 +1,4 @@
-#include "client/byte_set.h"
+#include "client/base/byte_set.h"
 
 #include <catch2/catch.hpp>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "client/copier.h"
+#include "client/ops/copier.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "client/direct_write.h"
+#include "client/write/direct_write.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

@@ -6,9 +6,9 @@
 
 #include "block/placement.h"
 #include "env/future.h"
-#include "protocol/locks.h"
-#include "protocol/mode.h"
-#include "protocol/times.h"
+#include "protocol/meta/locks.h"
+#include "protocol/meta/mode.h"
+#include "protocol/meta/times.h"
 #include "rpc/xml.h"
 #include "tests/unit/lib/client/fake_cluster.h"
 

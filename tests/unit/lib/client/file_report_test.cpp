@@ -1,4 +1,4 @@
-#include "client/file_report.h"
+#include "client/state/file_report.h"
 
 #include <sys/stat.h>
 

@@ -1,4 +1,4 @@
-#include "client/file_writes.h"
+#include "client/state/file_writes.h"
 
 #include <catch2/catch.hpp>
 #include <cstring>
@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::client {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/forgetting.h"
+#include "client/cache/forgetting.h"
 
 #include <catch2/catch.hpp>
 

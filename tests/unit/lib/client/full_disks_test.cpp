@@ -1,4 +1,4 @@
-#include "client/full_disks.h"
+#include "client/write/full_disks.h"
 
 #include <catch2/catch.hpp>
 

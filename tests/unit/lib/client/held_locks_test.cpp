@@ -1,4 +1,4 @@
-#include "client/held_locks.h"
+#include "client/ops/held_locks.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

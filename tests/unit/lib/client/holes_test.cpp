@@ -1,7 +1,7 @@
 #include <algorithm>
 
-#include "client/data_map.h"
-#include "protocol/mode.h"
+#include "client/state/data_map.h"
+#include "protocol/meta/mode.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

@@ -1,10 +1,10 @@
 // Files that the kernel reads from its own pages: what is asked of the servers then.
-#include "client/kept_checks.h"
+#include "client/read/kept_checks.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "block/placement.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "client/meta_cache.h"
+#include "client/cache/meta_cache.h"
 
 namespace mendfs::client {
 

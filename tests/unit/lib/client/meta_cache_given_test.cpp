@@ -1,7 +1,7 @@
 // What the front end keeps of attributes, and when it is told to forget them.
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/meta_cache_fixture.h"
 
 namespace mendfs::client {

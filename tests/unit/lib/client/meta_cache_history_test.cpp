@@ -11,8 +11,8 @@
 #include <variant>
 #include <vector>
 
-#include "client/meta_cache.h"
-#include "protocol/timing.h"
+#include "client/cache/meta_cache.h"
+#include "protocol/common/timing.h"
 #include "tests/sim/world/random.h"
 
 namespace mendfs::client {

@@ -1,8 +1,8 @@
-#include "client/meta_cache.h"
+#include "client/cache/meta_cache.h"
 
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/meta_cache_fixture.h"
 
 namespace mendfs::client {

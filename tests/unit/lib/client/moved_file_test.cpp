@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

@@ -1,7 +1,7 @@
 // New files whose sizes are reported after their close, together or when the metaserver asks.
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

@@ -1,4 +1,4 @@
-#include "client/read_decision.h"
+#include "client/read/read_decision.h"
 
 #include <algorithm>
 #include <array>

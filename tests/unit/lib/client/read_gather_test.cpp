@@ -1,4 +1,4 @@
-#include "client/read_gather.h"
+#include "client/read/read_gather.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

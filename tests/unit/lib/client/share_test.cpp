@@ -1,9 +1,9 @@
-#include "client/share.h"
+#include "client/base/share.h"
 
 #include <catch2/catch.hpp>
 
 #include "block/checksum.h"
-#include "client/prepared_write.h"
+#include "client/base/prepared_write.h"
 
 namespace mendfs::client {
 namespace {

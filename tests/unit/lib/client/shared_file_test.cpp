@@ -1,7 +1,7 @@
 // A file that is open here while another mount changes it.
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

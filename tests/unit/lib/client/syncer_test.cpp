@@ -1,7 +1,7 @@
 // What flush, fsync and rename promise.
 #include <catch2/catch.hpp>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

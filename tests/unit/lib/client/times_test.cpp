@@ -1,10 +1,10 @@
 // Which times files get: those of one clock, never earlier ones, and the same before and after a report.
-#include "protocol/times.h"
+#include "protocol/meta/times.h"
 
 #include <catch2/catch.hpp>
 
-#include "client/metaserver_clock.h"
-#include "protocol/timing.h"
+#include "client/session/metaserver_clock.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

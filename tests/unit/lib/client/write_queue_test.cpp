@@ -1,4 +1,4 @@
-#include "client/write_queue.h"
+#include "client/state/write_queue.h"
 
 #include <catch2/catch.hpp>
 #include <deque>

@@ -3,8 +3,8 @@
 #include <catch2/catch.hpp>
 
 #include "block/placement.h"
-#include "client/interrupt.h"
-#include "protocol/timing.h"
+#include "client/base/interrupt.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
 namespace mendfs::client {

@@ -1,10 +1,10 @@
-#include "protocol/channel.h"
+#include "protocol/block/channel.h"
 
 #include <catch2/catch.hpp>
 
 #include "block/checksum.h"
-#include "protocol/serve.h"
-#include "protocol/timing.h"
+#include "protocol/block/serve.h"
+#include "protocol/common/timing.h"
 #include "tests/sim/world/world.h"
 
 namespace mendfs::protocol {

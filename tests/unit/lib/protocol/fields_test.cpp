@@ -1,17 +1,17 @@
-#include "protocol/fields.h"
+#include "protocol/common/fields.h"
 
 #include <catch2/catch.hpp>
 #include <random>
 #include <string>
 #include <type_traits>
 
-#include "protocol/control.h"
-#include "protocol/map_data.h"
-#include "protocol/meta.h"
-#include "protocol/ring_data.h"
-#include "protocol/session.h"
-#include "protocol/write_data.h"
-#include "protocol/xattr.h"
+#include "protocol/block/map_data.h"
+#include "protocol/block/ring_data.h"
+#include "protocol/block/write_data.h"
+#include "protocol/control/control.h"
+#include "protocol/meta/meta.h"
+#include "protocol/meta/session.h"
+#include "protocol/meta/xattr.h"
 
 namespace mendfs {
 namespace {

@@ -1,4 +1,4 @@
-#include "protocol/file_locks.h"
+#include "protocol/meta/file_locks.h"
 
 #include <algorithm>
 #include <array>

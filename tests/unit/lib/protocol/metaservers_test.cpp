@@ -1,4 +1,4 @@
-#include "protocol/metaservers.h"
+#include "protocol/meta/metaservers.h"
 
 #include <catch2/catch.hpp>
 #include <map>

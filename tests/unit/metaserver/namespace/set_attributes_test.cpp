@@ -1,4 +1,4 @@
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"
 
 namespace mendfs::metaserver {

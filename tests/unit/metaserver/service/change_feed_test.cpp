@@ -1,10 +1,10 @@
-#include "metaserver/service/change_feed.h"
+#include "metaserver/commit/change_feed.h"
 
 #include <catch2/catch.hpp>
 #include <optional>
 
 #include "env/future.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/sim/world/world.h"
 
 namespace mendfs::metaserver {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/service/restore.h"
+#include "metaserver/group/restore.h"
 #include "tests/sim/world/world.h"
 
 namespace mendfs::metaserver {

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "block/placement.h"
-#include "metaserver/service/gone_files.h"
+#include "metaserver/group/gone_files.h"
 #include "tests/unit/metaserver/service/cluster.h"
 
 namespace mendfs::metaserver {

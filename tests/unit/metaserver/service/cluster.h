@@ -9,8 +9,8 @@
 
 #include "env/future.h"
 #include "metaserver/service/meta_server.h"
-#include "protocol/meta.h"
-#include "protocol/session.h"
+#include "protocol/meta/meta.h"
+#include "protocol/meta/session.h"
 #include "rpc/client.h"
 #include "tests/unit/metaserver/service/checkpoint_disk.h"
 #include "tests/unit/metaserver/service/fake_dataserver.h"

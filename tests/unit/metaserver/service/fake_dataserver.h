@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "block/holders.h"
-#include "protocol/control_call.h"
-#include "protocol/known_cuts.h"
-#include "protocol/known_ring.h"
-#include "protocol/leader.h"
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/control_call.h"
+#include "protocol/control/known_cuts.h"
+#include "protocol/control/known_ring.h"
+#include "protocol/control/leader.h"
 #include "rpc/method_table.h"
 #include "tests/sim/world/world.h"
 

@@ -1,7 +1,7 @@
 #include <catch2/catch.hpp>
 
 #include "block/placement.h"
-#include "protocol/xattr.h"
+#include "protocol/meta/xattr.h"
 #include "tests/unit/metaserver/service/cluster.h"
 
 namespace mendfs::metaserver {

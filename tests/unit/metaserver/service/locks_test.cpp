@@ -1,11 +1,11 @@
-#include "protocol/locks.h"
+#include "protocol/meta/locks.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <memory>
 #include <optional>
 
-#include "protocol/timing.h"
+#include "protocol/common/timing.h"
 #include "tests/unit/metaserver/service/cluster.h"
 
 namespace mendfs::metaserver {

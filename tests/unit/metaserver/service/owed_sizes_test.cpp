@@ -1,7 +1,7 @@
 // Files whose maker reports their sizes later: nobody else is told of them before.
 #include <catch2/catch.hpp>
 
-#include "protocol/mode.h"
+#include "protocol/meta/mode.h"
 #include "tests/unit/metaserver/service/cluster.h"
 
 namespace mendfs::metaserver {

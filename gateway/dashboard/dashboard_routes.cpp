@@ -1,0 +1,211 @@
+#include "gateway/dashboard/dashboard_routes.h"
+
+#include <sys/stat.h>
+
+#include <charconv>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "env/future.h"
+#include "gateway/http/text_source.h"
+#include "gateway/site/replies.h"
+
+namespace mendfs::gateway {
+namespace {
+
+constexpr std::uint64_t kBlocksPerPage = 64;
+constexpr std::size_t kLabRequestMax = 8192;
+constexpr std::uint32_t kEventsPerServer = 250;
+constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths takes no more
+
+using Parameters = std::vector<rpc::Value>;
+
+std::uint64_t whole_number(const Json& object, const char* name) {
+  const Json member = member_of(object, name);
+  return member.is_number() ? member.get<std::uint64_t>() : 0;
+}
+
+/// A number in the query; nothing if it is none.
+double number_in_query(const Request& request, std::string_view name) {
+  const std::string text = query_value(request.query, name).value_or("");
+  double value = 0;
+  (void)std::from_chars(text.data(), text.data() + text.size(), value);
+  return value;
+}
+
+/// What the user of the gateway may not see stays unnamed.
+Task<std::string> visible(Tree* tree, std::string path) {
+  if (path.empty()) co_return path;
+  Path names;
+  for (std::size_t begin = 1; begin < path.size();) {
+    const std::size_t end = std::min(path.find('/', begin), path.size());
+    names.push_back(path.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  const Result<protocol::Attributes> found = co_await tree->find(std::move(names));
+  co_return found.ok() ? path : std::string();
+}
+
+Task<Result<Json>> events_of_slot(Cluster* cluster, std::uint32_t slot) {
+  Parameters parameters{rpc::Value("0"), rpc::Value(kEventsPerServer)};
+  return cluster->ask(slot, "events.list", std::move(parameters));
+}
+
+Task<Json> paths_of(Backend* backend, std::set<std::uint64_t> inodes) {
+  Json paths = Json::object();
+  for (auto next = inodes.begin(); next != inodes.end();) {
+    rpc::Array wanted;
+    while (next != inodes.end() && wanted.size() < kPathsAtOnce) wanted.emplace_back(std::to_string(*next++));
+    Parameters parameters;
+    parameters.emplace_back(std::move(wanted));
+    // Without a path, the page shows the inode.
+    const Result<Json> found = co_await backend->cluster.ask_metaserver("ns.paths", std::move(parameters));
+    if (!found) break;
+    for (auto entry = found->begin(); found->is_object() && entry != found->end(); ++entry) {
+      const std::string inode = entry.key();
+      std::string path = co_await visible(&backend->tree, text_in(*found, inode.c_str()));
+      if (!path.empty()) paths[inode] = std::move(path);
+    }
+  }
+  co_return paths;
+}
+
+/// The newest of all dataservers, what their files and finders are called, and who is "silent".
+Answer tell_events(Backend* backend) {
+  Cluster& cluster = backend->cluster;
+  MENDFS_CO_TRY(const std::vector<Address> servers, co_await cluster.dataservers());
+  std::vector<Task<Result<Json>>> questions;
+  for (std::uint32_t slot = 0; slot < servers.size(); ++slot) questions.push_back(events_of_slot(&cluster, slot));
+  const std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
+  Json events = Json::array();
+  Json silent = Json::array();
+  std::set<std::uint64_t> inodes;
+  for (std::uint32_t slot = 0; slot < answers.size(); ++slot) {
+    if (!answers[slot] && servers[slot].port != 0) silent.push_back(slot);
+    if (!answers[slot]) continue;
+    for (Json event : *answers[slot]) {
+      const std::uint64_t inode = whole_number(event, "inode");
+      inodes.insert(inode);
+      event["inode"] = std::to_string(inode);  // more digits than JavaScript's numbers have
+      event["node"] = node_name(slot);
+      if (event.contains("source"))
+        event["source"] = node_name(static_cast<std::uint32_t>(whole_number(event, "source")));
+      events.push_back(std::move(event));
+    }
+  }
+  const Json paths = co_await paths_of(backend, std::move(inodes));
+  const Json answer = {{"events", std::move(events)}, {"paths", paths}, {"silent", std::move(silent)}};
+  co_return json_reply(answer);
+}
+
+/// A page of them: of the files above the inode `after`.
+Answer tell_locks(Backend* backend, std::string after) {
+  Parameters parameters{rpc::Value(std::move(after))};
+  MENDFS_CO_TRY(Json locks, co_await backend->cluster.ask_metaserver("locks.list", std::move(parameters)));
+  for (std::size_t i = 0; i < locks.size(); ++i) {
+    locks[i]["path"] = co_await visible(&backend->tree, text_in(locks[i], "path"));
+    locks[i]["inode"] = std::to_string(whole_number(locks[i], "inode"));
+  }
+  const Json answer = {{"locks", locks}};
+  co_return json_reply(answer);
+}
+
+/// What the metaservers say of their group; null if none answers.
+Answer tell_metadata(Backend* backend) {
+  const Result<Json> status = co_await backend->cluster.ask_metaserver("meta.status");
+  const Json answer = {{"status", status ? *status : Json()}};
+  co_return json_reply(answer);
+}
+
+Answer tell_history(const History* history, double after) {
+  const Json answer = {{"samples", history->tell(after)}};
+  co_return json_reply(answer);
+}
+
+Task<Result<Json>> blocks_on(Cluster* cluster, std::uint32_t slot, InodeNumber inode, BlockIndex first,
+                             std::uint64_t count) {
+  Parameters parameters{rpc::Value(std::to_string(inode)), rpc::Value(std::to_string(first)), rpc::Value(count)};
+  return cluster->ask(slot, "block.list", std::move(parameters));
+}
+
+/// What the answer of a dataserver says of a block; "away" if there is none.
+Json copy_of(const Result<Json>& listed, BlockIndex block, std::uint32_t slot) {
+  Json copy = {{"node", node_name(slot)}, {"state", listed ? "missing" : "away"}};
+  if (!listed) return copy;
+  for (const Json& entry : *listed) {
+    if (whole_number(entry, "block") != block) continue;
+    copy["state"] = text_in(entry, "state");
+    copy["digest"] = text_in(entry, "digest");
+  }
+  return copy;
+}
+
+/// Each copy is read and verified where it lies.
+Answer tell_blocks(Backend* backend, std::uint64_t first, Path path) {
+  MENDFS_CO_TRY(const protocol::Attributes file, co_await backend->tree.find(std::move(path)));
+  if (!S_ISREG(file.mode)) co_return Error{ErrorCode::InvalidArgument, "only files have blocks"};
+  const Layout layout = file.layout;
+  const std::uint64_t all = (file.size + layout.block_size - 1) / layout.block_size;
+  const std::uint64_t count = first < all ? std::min(all - first, kBlocksPerPage) : 0;
+  const std::vector<std::uint32_t> slots =
+      slots_of(*backend, file, first * layout.block_size, count * layout.block_size);
+  std::vector<Task<Result<Json>>> questions;
+  for (const std::uint32_t slot : slots)
+    questions.push_back(blocks_on(&backend->cluster, slot, file.data(), first, count));
+  std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
+  std::map<std::uint32_t, Result<Json>> by_slot;
+  for (std::size_t i = 0; i < slots.size(); ++i) by_slot.emplace(slots[i], std::move(answers[i]));
+  Json blocks = Json::array();
+  for (BlockIndex block = first; block < first + count; ++block) {
+    Json copies = Json::array();
+    for (const Slot slot : holders_of(*backend, block, layout))
+      if (const auto answer = by_slot.find(slot); answer != by_slot.end())  // it may just have become a holder
+        copies.push_back(copy_of(answer->second, block, slot));
+    blocks.push_back({{"block", block}, {"copies", std::move(copies)}});
+  }
+  const Json answer = {{"size", file.size}, {"block_size", layout.block_size}, {"count", all}, {"blocks", blocks}};
+  co_return json_reply(answer);
+}
+
+/// {"path": "/docs/a.txt", "block": 3, "copy": 0, "mode": "flip"}: really damages one copy of a block.
+Answer damage(Exchange& exchange, Backend* backend) {
+  MENDFS_CO_TRY(const std::string body, co_await read_text(exchange, kLabRequestMax));
+  const Json wish = parse_json(body);
+  MENDFS_CO_TRY(Path path, names_in(text_in(wish, "path")));
+  MENDFS_CO_TRY(const protocol::Attributes file, co_await backend->tree.find(std::move(path)));
+  const std::uint64_t block = whole_number(wish, "block");
+  const std::uint64_t copy = whole_number(wish, "copy");
+  const std::vector<Slot> holders = holders_of(*backend, block, file.layout);
+  if (!S_ISREG(file.mode) || block * file.layout.block_size >= file.size || copy >= holders.size())
+    co_return Error{ErrorCode::InvalidArgument, "the file has no such block"};
+  const Slot slot = holders[copy];
+  Parameters parameters{rpc::Value(std::to_string(file.data())), rpc::Value(std::to_string(block)),
+                        rpc::Value(text_in(wish, "mode"))};
+  MENDFS_CO_TRY(Json damage, co_await backend->cluster.ask(slot, "block.corrupt", std::move(parameters)));
+  damage["node"] = node_name(slot);
+  co_return json_reply(damage);
+}
+
+}  // namespace
+
+void add_dashboard_routes(Routes& routes, Backend& backend, const History& history, bool with_lab) {
+  Backend* const shared = &backend;
+  const History* const samples = &history;
+  routes.add("GET", "/api/events", [=](Exchange&, Arguments) { return tell_events(shared); });
+  routes.add("GET", "/api/locks", [=](Exchange& exchange, Arguments) {
+    return tell_locks(shared, query_value(exchange.request().query, "after").value_or("0"));
+  });
+  routes.add("GET", "/api/metadata", [=](Exchange&, Arguments) { return tell_metadata(shared); });
+  routes.add("GET", "/api/history", [=](Exchange& exchange, Arguments) {
+    return tell_history(samples, number_in_query(exchange.request(), "after"));
+  });
+  routes.add("GET", "/api/blocks/**", [=](Exchange& exchange, Arguments path) {
+    const double first = number_in_query(exchange.request(), "first");
+    return tell_blocks(shared, first > 0 ? static_cast<std::uint64_t>(first) : 0, std::move(path));
+  });
+  if (with_lab)
+    routes.add("POST", "/api/lab/damage", [=](Exchange& exchange, Arguments) { return damage(exchange, shared); });
+}
+
+}  // namespace mendfs::gateway

@@ -1,0 +1,179 @@
+#include "gateway/site/access.h"
+
+#include <crypt.h>
+#include <fmt/core.h>
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <memory>
+#include <utility>
+
+#include "base/text.h"
+#include "env/addresses.h"
+#include "gateway/files/beside_loop.h"
+#include "gateway/site/replies.h"
+
+namespace mendfs::gateway {
+namespace {
+
+/// Longer ones are nobody's password, and would only take time.
+constexpr std::size_t kSecretSizeMax = 512;
+
+std::string in_lower_case(std::string text) {
+  std::transform(text.begin(), text.end(), text.begin(), [](unsigned char c) { return std::tolower(c); });
+  return text;
+}
+
+/// Without the port.
+std::string host_in(std::string authority) {
+  const std::size_t bracket = authority.find(']');
+  const std::size_t colon = authority.find(':', bracket == std::string::npos ? 0 : bracket);
+  return in_lower_case(authority.substr(0, colon));
+}
+
+bool is_address(const std::string& host) {
+  return host.starts_with('[') || host.find_first_not_of("0123456789.") == std::string::npos;
+}
+
+bool is_among(const std::string& host, const std::vector<std::string>& names) {
+  return std::any_of(names.begin(), names.end(), [&](const std::string& name) { return in_lower_case(name) == host; });
+}
+
+bool are_equal(const std::string& one, const std::string& other) {
+  return one.size() == other.size() && CRYPTO_memcmp(one.data(), other.data(), one.size()) == 0;
+}
+
+std::string slow_hash(const std::string& secret, const std::string& setting) {
+  const auto memory = std::make_unique<crypt_data>();
+  const char* hash = ::crypt_r(secret.c_str(), setting.c_str(), memory.get());
+  return hash == nullptr || hash[0] == '*' ? "" : hash;
+}
+
+std::optional<std::string> decode_base64(const std::string& text) {
+  if (text.size() % 4 != 0 || text.size() > 2 * kSecretSizeMax) return std::nullopt;
+  // OpenSSL takes "=" anywhere, and counts it as a byte.
+  const std::size_t padding = text.size() - std::min(text.find('='), text.size());
+  if (padding > 2 || text.find_first_not_of('=', text.size() - padding) != std::string::npos) return std::nullopt;
+  std::string bytes(text.size() / 4 * 3, '\0');
+  const int size =
+      ::EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
+                        reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
+  if (size != static_cast<int>(bytes.size())) return std::nullopt;
+  bytes.resize(bytes.size() - padding);
+  return bytes;
+}
+
+}  // namespace
+
+std::optional<std::string> foreign_site(const Request& request, const std::vector<std::string>& own_names) {
+  const std::string authority = request.find("Host").value_or("localhost");
+  const std::string host = host_in(authority);
+  if (host != "localhost" && !is_address(host) && !is_among(host, own_names))
+    return fmt::format("This gateway is not called {}. --host-name {} makes it answer to that name.", host, host);
+  const std::optional<std::string> origin = request.find("Origin");
+  if (!origin) return std::nullopt;
+  const std::size_t scheme = origin->find("://");
+  if (scheme != std::string::npos && in_lower_case(origin->substr(scheme + 3)) == in_lower_case(authority))
+    return std::nullopt;
+  return "Pages of other sites may not use this gateway.";
+}
+
+bool leads_elsewhere(const Request& request, const std::vector<std::string>& own_names) {
+  const std::optional<std::string> authority = split_target(request.find("Destination").value_or("")).authority;
+  if (!authority || equals_in_any_case(*authority, request.find("Host").value_or(""))) return false;
+  const std::string host = host_in(*authority);
+  if (is_among(host, own_names)) return false;  // with any port: a proxy may stand before the gateway
+  const std::string port = host.size() < authority->size() ? authority->substr(host.size() + 1) : "80";
+  const bool is_here = host == "localhost" ? is_loopback(request.own.host) : host == host_in(to_string(request.own));
+  return !is_here || port != std::to_string(request.own.port);
+}
+
+bool is_for_guests(const Request& request) {
+  constexpr std::array<std::string_view, 8> kPaths = {
+      "/health",          "/metrics",      "/api/status",  "/api/cluster/status",
+      "/api/raft/status", "/api/metadata", "/api/history", "/api/time/sync"};
+  return (request.method == "GET" || request.method == "HEAD") &&
+         (request.path.starts_with("/web/") || std::find(kPaths.begin(), kPaths.end(), request.path) != kPaths.end());
+}
+
+std::optional<std::string> secret_in(const Request& request) {
+  const std::string field = request.find("Authorization").value_or("");
+  const std::size_t space = field.find(' ');
+  if (space == std::string::npos) return std::nullopt;
+  const std::string scheme = in_lower_case(field.substr(0, space));
+  const std::string value = field.substr(
+      field.find_first_not_of(' ', space) == std::string::npos ? field.size() : field.find_first_not_of(' ', space));
+  if (scheme == "bearer") return value;
+  if (scheme != "basic") return std::nullopt;
+  const std::optional<std::string> pair = decode_base64(value);
+  if (!pair || pair->find(':') == std::string::npos) return std::nullopt;
+  return pair->substr(pair->find(':') + 1);
+}
+
+Result<std::string> Password::hash_in(std::string_view text) {
+  const std::vector<TextLine> lines = content_lines(text);
+  std::string hash = lines.empty() ? "" : lines.front().text;
+  // Of a hash that is cut short crypt(3) takes the beginning, and no password would ever be right.
+  if (hash.starts_with('$') && slow_hash("", hash).size() == hash.size()) return hash;
+  return Error{ErrorCode::InvalidArgument, "holds no whole hash of a password; openssl passwd -6 prints one"};
+}
+
+Password::Password(Loop& loop, Threads& threads, Random& random, std::string hash)
+    : loop_(loop),
+      threads_(threads),
+      hash_(std::move(hash)),
+      key_(fmt::format("{:016x}{:016x}", random.next(), random.next())),
+      turn_(loop) {}
+
+std::string Password::quick_hash(const std::string& secret) const {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  unsigned size = 0;
+  ::HMAC(::EVP_sha256(), key_.data(), static_cast<int>(key_.size()),
+         reinterpret_cast<const unsigned char*>(secret.data()), secret.size(), digest.data(), &size);
+  return {digest.begin(), digest.begin() + size};
+}
+
+Task<bool> Password::is_right(std::string secret) {
+  if (secret.size() > kSecretSizeMax || secret.find('\0') != std::string::npos) co_return false;
+  const std::string quick = quick_hash(secret);
+  if (!right_.empty() && are_equal(quick, right_)) co_return true;
+  const Mutex::Lock turn = co_await turn_.lock();
+  std::function<std::string()> work = [secret, setting = hash_] { return slow_hash(secret, setting); };
+  const std::string hash = co_await beside_loop(loop_, threads_, std::move(work));
+  const bool is_right = are_equal(hash, hash_);
+  if (is_right) right_ = quick;
+  co_return is_right;
+}
+
+Guard::Guard(Loop& loop, Threads& threads, Random& random, std::vector<std::string> own_names,
+             std::string password_hash)
+    : own_names_(std::move(own_names)) {
+  if (!password_hash.empty()) password_.emplace(loop, threads, random, std::move(password_hash));
+}
+
+Task<std::optional<Reply>> Guard::refuse(Exchange* exchange) {
+  const Request& request = exchange->request();
+  if (const std::optional<std::string> sentence = foreign_site(request, own_names_))
+    co_return error_reply(403, *sentence);
+  if (password_ && request.path != "/health") {
+    const std::optional<std::string> secret = secret_in(request);
+    bool is_right = false;
+    if (secret) is_right = co_await password_->is_right(*secret);
+    if (!is_right)
+      co_return error_reply(401, "This needs a password.").with("WWW-Authenticate", "Basic realm=\"mendfs\"");
+  }
+  if (!password_ && !is_for_guests(request) && exchange->is_from_guest()) {
+    co_return error_reply(403,
+                          "Only users who may read the filesystem's key can do this. To let others in, start the "
+                          "gateway with --password-file.");
+  }
+  if (request.method == "MOVE" && leads_elsewhere(request, own_names_))
+    co_return error_reply(502, "The Destination is on another server. Files are moved within this one only.");
+  co_return std::nullopt;
+}
+
+}  // namespace mendfs::gateway

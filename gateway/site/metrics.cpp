@@ -1,0 +1,66 @@
+#include "gateway/site/metrics.h"
+
+#include "base/metrics_text.h"
+#include "gateway/site/backend.h"
+
+namespace mendfs::gateway {
+namespace {
+
+double number_of_member(const Json& object, const char* name) {
+  const Json member = member_of(object, name);
+  return member.is_number() ? member.get<double>() : 0;
+}
+
+void write_servers(const Json& status, MetricsText& text) {
+  const Json slots = member_of(status, "slots");
+  const auto labels_of = [](const Json& server) {
+    const auto slot = static_cast<std::uint32_t>(number_of_member(server, "slot"));
+    return MetricsText::Labels{{"node_id", node_name(slot)}, {"address", text_in(server, "address")}};
+  };
+  text.begin("mendfs_metaserver_up", "gauge", "Whether the metaserver answers.");
+  text.add(text_in(status, "state") != "down");
+  text.begin("mendfs_dataserver_up", "gauge", "Whether the dataserver answers.");
+  for (const Json& slot : slots) text.add(text_in(slot, "state") != "down", labels_of(slot));
+  text.begin("mendfs_gateway_clock_offset_seconds", "gauge",
+             "How far the dataserver's clock is ahead of the metaserver's, at least.");
+  for (const Json& slot : slots) text.add(number_of_member(slot, "clock_lead_ms") / 1000, labels_of(slot));
+}
+
+void write_gateway(const GatewayState& gateway, MetricsText& text) {
+  text.begin("mendfs_gateway_connections", "gauge", "Open connections of clients.");
+  text.add(static_cast<double>(gateway.connections));
+  text.begin("mendfs_gateway_requests_total", "counter", "Answers by their status of HTTP.");
+  for (const auto& [status, count] : gateway.answers)
+    text.add(static_cast<double>(count), {{"code", std::to_string(status)}});
+  text.begin("mendfs_gateway_blocks_verified_total", "counter", "Blocks read and found right.");
+  text.add(static_cast<double>(gateway.client.blocks_verified));
+  text.begin("mendfs_gateway_blocks_repaired_total", "counter", "Blocks found damaged by reads, and mended.");
+  text.add(static_cast<double>(gateway.client.blocks_mended));
+  text.begin("mendfs_gateway_queued_bytes", "gauge", "Bytes that are not yet on all their copies.");
+  text.add(static_cast<double>(gateway.client.bytes_queued));
+}
+
+/// The names are those that clients of a quorum store look for.
+void write_store(const Json& group, const ClockSync& clock, MetricsText& text) {
+  text.begin("time_drift_ms", "gauge", "Offset of the clock from the right time, as NTP has measured it last.");
+  text.add(clock.offset_ms, {{"node_id", "gateway"}});
+  text.begin("ntp_sync_status", "gauge", "Whether NTP keeps the clock right.");
+  text.add(clock.is_kept_right, {{"node_id", "gateway"}});
+  text.begin("raft_state", "gauge", "0: follower, 1: candidate, 2: leader.");
+  for (const Json& member : member_of(group, "members")) {
+    const std::string address = text_in(member, "address");
+    text.add(address == text_in(group, "leader") ? 2 : 0, {{"node_id", address}});
+  }
+}
+
+}  // namespace
+
+std::string write_metrics(const Json& status, const GatewayState& gateway) {
+  MetricsText text;
+  write_servers(status, text);
+  write_gateway(gateway, text);
+  write_store(member_of(status, "group"), gateway.clock, text);
+  return text.take();
+}
+
+}  // namespace mendfs::gateway

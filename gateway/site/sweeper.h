@@ -1,0 +1,34 @@
+// Takes away the unfinished uploads of gateways that were killed: once after the start, in the whole tree, slowly. Loop
+// thread only.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "env/task.h"
+#include "gateway/files/tree.h"
+#include "gateway/site/cluster.h"
+
+namespace mendfs::gateway {
+
+class Sweeper {
+ public:
+  /// `own`: the mark of this gateway's uploads.
+  Sweeper(Tree& tree, Cluster& cluster, std::string own) : tree_(tree), cluster_(cluster), own_(std::move(own)) {}
+
+  void start() { scope_.spawn(run()); }
+
+ private:
+  Task<void> run();
+  Task<std::vector<Path>> find_drafts();
+  /// Marks of all gateways that are there; an error: the metaserver does not answer.
+  Task<Result<std::set<std::string>>> living();
+
+  Tree& tree_;
+  Cluster& cluster_;
+  const std::string own_;
+  Scope scope_;  // last: its coroutine uses all of the above
+};
+
+}  // namespace mendfs::gateway

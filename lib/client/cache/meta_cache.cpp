@@ -1,0 +1,343 @@
+#include "client/cache/meta_cache.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace mendfs::client {
+namespace {
+
+/// Look-ups in a directory after which the rest of it is fetched as well; more in large ones, so that a directory that
+/// others keep changing is not read again and again for a few names.
+constexpr std::size_t kAskedMin = 4;
+constexpr std::size_t kAskedShare = 8;
+
+}  // namespace
+
+std::uint64_t MetaCache::key_of(InodeNumber inode) { return std::hash<InodeNumber>{}(inode)*0x9e3779b97f4a7c15u; }
+
+/// Two that share a key only make each other ask once more than needed.
+std::uint64_t MetaCache::key_of(InodeNumber parent, const std::string& name) {
+  return std::hash<std::string>{}(name) ^ (key_of(parent) + 1);
+}
+
+/// Of all of them: who heard that others have changed some knows nothing older.
+std::uint64_t MetaCache::key_of_names(InodeNumber directory) { return ~key_of(directory); }
+
+/// A machine that was suspended has heard nothing meanwhile, and timers may be late.
+void MetaCache::look_at_time() {
+  if (is_kept_true_ && hooks_.now() >= trusted_until_) reset();
+}
+
+void MetaCache::note(std::uint64_t key, std::uint64_t index) {
+  std::uint64_t& last = changed_at_[key];
+  if (last >= index) return;
+  last = index;
+  changes_.emplace_back(key, index);
+  while (changes_.size() > limits_.recent) {
+    const auto [old_key, old_index] = changes_.front();
+    changes_.pop_front();
+    floor_ = std::max(floor_, old_index);
+    const auto found = changed_at_.find(old_key);
+    if (found != changed_at_.end() && found->second == old_index) changed_at_.erase(found);
+  }
+}
+
+bool MetaCache::is_fresh(std::uint64_t key, std::uint64_t as_of) const {
+  if (!is_kept_true_ || as_of < floor_) return false;
+  const auto found = changed_at_.find(key);
+  return found == changed_at_.end() || found->second <= as_of;
+}
+
+void MetaCache::begin(std::uint64_t index, Time trusted_until) {
+  look_at_time();
+  if (trusted_until <= hooks_.now()) return;
+  trusted_until_ = trusted_until;
+  if (is_kept_true_) return;
+  is_kept_true_ = true;
+  floor_ = std::max(floor_, index);
+}
+
+void MetaCache::reset() {
+  is_kept_true_ = false;
+  while (!by_use_.empty()) tell_and_erase(by_use_.back());
+}
+
+void MetaCache::forget_before(std::uint64_t index) {
+  floor_ = std::max(floor_, index);
+  while (!by_use_.empty()) tell_and_erase(by_use_.back());
+}
+
+void MetaCache::changed_here(const protocol::Touched& touched, std::uint64_t index) {
+  const Moved moved = moved_by(touched);
+  for (const InodeNumber inode : touched.gone) {
+    note(key_of(inode), index);
+    erase_node(inode);
+  }
+  for (const protocol::Attributes& attributes : touched.inodes) {
+    note(key_of(attributes.inode), index);
+    store(attributes, index);
+    Node* known = find_node(attributes.inode);
+    if (known == nullptr) continue;
+    if (known->as_of < index) known->attributes.reset();
+    // Nobody else has made the file longer or shorter.
+    const bool is_newest = known->attributes && known->attributes->change == attributes.change;
+    if (is_newest && known->given && known->given->size == attributes.size) known->given->change = attributes.change;
+  }
+  for (const protocol::NameState& name : touched.names) {
+    const std::uint64_t key = key_of(name.parent, name.name);
+    note(key, index);
+    Node* parent = find_node(name.parent);
+    Directory* directory = parent == nullptr ? nullptr : parent->directory.get();
+    if (directory != nullptr && !is_fresh(key, index)) {
+      // Overtaken by something later: what the name is now is not known.
+      directory->is_whole = false;
+      directory->listed_up_to.reset();
+    }
+    if (name.inode != 0) {
+      learn_name(name.parent, name.name, name.inode, index);
+      parent = find_node(name.parent);
+      directory = parent == nullptr ? nullptr : parent->directory.get();
+    }
+    if (directory == nullptr) continue;
+    const auto known = directory->names.find(name.name);
+    if (known == directory->names.end()) continue;
+    const bool is_gone = name.inode == 0 && known->second.as_of == index;
+    if (known->second.as_of < index || is_gone) erase_name(name.parent, *directory, name.name);
+  }
+  for (const protocol::NameState& name : touched.names)
+    if (name.inode != 0) take_over(name, moved);
+}
+
+std::vector<InodeNumber> MetaCache::changed_elsewhere(const protocol::ChangesRequest::Answer& changes) {
+  for (const InodeNumber inode : changes.inodes) {
+    note(key_of(inode), changes.newest);
+    Node* known = find_node(inode);
+    if (known == nullptr) continue;
+    if (known->as_of < changes.newest) known->attributes.reset();
+    // An answer may have brought this up to date before, and the front end still keep an older one.
+    if (!known->given || known->given->as_of < changes.newest) outdated(inode, *known);
+  }
+  std::set<InodeNumber> parents;
+  for (const protocol::NameState& name : changes.names) {
+    note(key_of(name.parent, name.name), changes.newest);
+    note(key_of_names(name.parent), changes.newest);
+    Node* parent = find_node(name.parent);
+    if (parent == nullptr || parent->directory == nullptr) continue;
+    parents.insert(name.parent);
+    parent->directory->is_whole = false;
+    parent->directory->is_alone = false;
+    parent->directory->listed_up_to.reset();
+    const auto known = parent->directory->names.find(name.name);
+    if (known == parent->directory->names.end()) continue;
+    take_name(name.parent, name.name, known->second);
+    if (known->second.as_of >= changes.newest) continue;
+    // The inode keeps it, as the name to open it with: the kernel may be on its way by it.
+    parent->directory->names.erase(known);
+    --size_;
+  }
+  std::vector<InodeNumber> kept;
+  for (const InodeNumber parent : parents)
+    if (still_has_names(parent)) kept.push_back(parent);
+  return kept;
+}
+
+/// Others have changed the directory. Its names are dropped if nobody has looked for any since the change before: then
+/// those who go on changing it wait for this client no more.
+bool MetaCache::still_has_names(InodeNumber inode) {
+  Directory& known = *find_node(inode)->directory;
+  const bool was_used = std::exchange(known.is_used, false);
+  if (was_used || known.given_until > hooks_.now()) return true;
+  size_ -= known.names.size();
+  known.names.clear();
+  return false;
+}
+
+/// Keeps what is newer than what was known. Whether that was something else.
+bool MetaCache::store(const protocol::Attributes& attributes, std::uint64_t as_of) {
+  if (!is_fresh(key_of(attributes.inode), as_of)) return false;
+  Node& known = node(attributes.inode);
+  if (known.attributes && known.as_of > as_of) return false;
+  const bool was_other = known.attributes && known.attributes->change != attributes.change;
+  known.attributes = attributes;
+  known.as_of = as_of;
+  make_room();
+  return was_other;
+}
+
+void MetaCache::learn(const protocol::Attributes& attributes, std::uint64_t as_of) {
+  const bool was_other = store(attributes, as_of);
+  Node* known = find_node(attributes.inode);
+  if (known == nullptr) return;
+  const bool is_given_old = known->given && known->attributes && known->given->change != known->attributes->change;
+  if (was_other || is_given_old) outdated(attributes.inode, *known);
+}
+
+void MetaCache::learn_name(InodeNumber parent, const std::string& name, InodeNumber inode, std::uint64_t as_of) {
+  if (!is_fresh(key_of(parent, name), as_of) || !is_fresh(key_of_names(parent), as_of)) return;
+  const Node* named_now = find_node(inode);
+  const bool is_directory = named_now != nullptr && named_now->attributes && S_ISDIR(named_now->attributes->mode);
+  Directory& names = directory(parent);
+  const auto [entry, is_new] = names.names.try_emplace(name, Name{inode, as_of, is_directory});
+  if (is_new) ++size_;
+  // The front end may still have what it was given before.
+  if (!is_new && entry->second.as_of <= as_of)
+    entry->second = {inode, as_of, is_directory, entry->second.given, entry->second.is_asked_again};
+  if (Node* named = find_node(entry->second.inode)) {
+    named->parent = parent;
+    named->name = name;
+  }
+  make_room();
+}
+
+void MetaCache::learn_page(InodeNumber inode, std::uint64_t cookie, const protocol::ReadDirectoryReply& page,
+                           std::uint64_t as_of) {
+  // A change of the directory that the page does not know of may have been a name that it lacks.
+  if (cookie == 0 && is_fresh(key_of(inode), as_of)) directory(inode).listed_up_to = 0;
+  if (Node* listed = find_node(inode); listed != nullptr && listed->directory != nullptr)
+    listed->directory->is_used = true;
+  for (const protocol::Dentry& entry : page.entries) {
+    learn(entry.attributes, as_of);
+    learn_name(inode, entry.name, entry.attributes.inode, as_of);
+  }
+  Node* read = find_node(inode);
+  if (read == nullptr || read->directory == nullptr || read->directory->listed_up_to != cookie) return;
+  Directory& names = *read->directory;
+  names.listed_up_to.reset();
+  if (!is_kept_true_ || as_of < floor_) return;
+  if (page.end) {
+    names.is_whole = true;
+  } else if (!page.entries.empty()) {
+    names.listed_up_to = page.entries.back().cookie;
+  }
+}
+
+void MetaCache::learn_alone(InodeNumber inode, bool is_alone, std::uint64_t as_of) {
+  Node* known = find_node(inode);
+  if (known == nullptr || known->directory == nullptr) return;
+  known->directory->is_alone = is_alone && is_fresh(key_of_names(inode), as_of);
+}
+
+void MetaCache::learn_new_directory(InodeNumber inode, std::uint64_t as_of) {
+  // Others may have made names in it since, and that have been told before it was known here.
+  if (!is_fresh(key_of(inode), as_of) || find_node(inode) == nullptr) return;
+  directory(inode).is_whole = true;
+  directory(inode).is_alone = true;
+}
+
+void MetaCache::drop_name(const protocol::NameState& name) {
+  if (Node* named = find_node(name.inode)) named->parent = 0;
+  Node* known = find_node(name.parent);
+  if (known == nullptr || known->directory == nullptr) return;
+  known->directory->is_whole = false;
+  known->directory->listed_up_to.reset();
+  const auto entry = known->directory->names.find(name.name);
+  if (entry != known->directory->names.end()) take_name(name.parent, name.name, entry->second);
+  erase_name(name.parent, *known->directory, name.name);
+}
+
+void MetaCache::learn_that_it_exists(InodeNumber parent, const std::string& name) {
+  if (find(parent, name) == InodeNumber{0}) drop_name({parent, name, 0});
+}
+
+std::optional<protocol::Attributes> MetaCache::attributes(InodeNumber inode) {
+  look_at_time();
+  Node* known = find_node(inode);
+  if (known == nullptr) return std::nullopt;
+  by_use_.splice(by_use_.begin(), by_use_, known->place);
+  return known->attributes;
+}
+
+std::optional<InodeNumber> MetaCache::find(InodeNumber parent, const std::string& name) {
+  look_at_time();
+  Node* known = find_node(parent);
+  if (known == nullptr || known->directory == nullptr) return std::nullopt;
+  known->directory->is_used = true;
+  by_use_.splice(by_use_.begin(), by_use_, known->place);
+  const auto entry = known->directory->names.find(name);
+  if (entry != known->directory->names.end()) {
+    if (Node* named = find_node(entry->second.inode); named != nullptr && named->name != name) {
+      named->parent = parent;
+      named->name = name;
+    }
+    return entry->second.inode;
+  }
+  if (known->directory->is_whole) return InodeNumber{0};
+  return std::nullopt;
+}
+
+std::optional<protocol::NameState> MetaCache::name_of(InodeNumber inode) const {
+  const Node* known = find_node(inode);
+  if (known == nullptr || known->parent == 0) return std::nullopt;
+  return protocol::NameState{known->parent, known->name, inode};
+}
+
+bool MetaCache::is_worth_reading(InodeNumber inode) {
+  if (!is_kept_true_) return false;
+  Directory& names = directory(inode);
+  if (++names.asked < std::max(kAskedMin, names.names.size() / kAskedShare)) return false;
+  names.asked = 0;
+  return !names.is_whole;
+}
+
+MetaCache::Node* MetaCache::find_node(InodeNumber inode) {
+  const auto found = nodes_.find(inode);
+  return found == nodes_.end() ? nullptr : &found->second;
+}
+
+const MetaCache::Node* MetaCache::find_node(InodeNumber inode) const {
+  const auto found = nodes_.find(inode);
+  return found == nodes_.end() ? nullptr : &found->second;
+}
+
+MetaCache::Node& MetaCache::node(InodeNumber inode) {
+  const auto [found, is_new] = nodes_.try_emplace(inode);
+  if (is_new) {
+    by_use_.push_front(inode);
+    found->second.place = by_use_.begin();
+    ++size_;
+  } else {
+    by_use_.splice(by_use_.begin(), by_use_, found->second.place);
+  }
+  return found->second;
+}
+
+MetaCache::Directory& MetaCache::directory(InodeNumber inode) {
+  Node& known = node(inode);
+  if (known.directory == nullptr) known.directory = std::make_unique<Directory>();
+  return *known.directory;
+}
+
+void MetaCache::erase_name(InodeNumber parent, Directory& directory, const std::string& name) {
+  const auto entry = directory.names.find(name);
+  if (entry == directory.names.end()) return;
+  Node* named = find_node(entry->second.inode);
+  if (named != nullptr && named->parent == parent && named->name == name) named->parent = 0;
+  directory.names.erase(entry);
+  --size_;
+}
+
+void MetaCache::erase_node(InodeNumber inode) {
+  const auto found = nodes_.find(inode);
+  if (found == nodes_.end()) return;
+  if (found->second.directory != nullptr) size_ -= found->second.directory->names.size();
+  by_use_.erase(found->second.place);
+  nodes_.erase(found);
+  --size_;
+}
+
+void MetaCache::tell_and_erase(InodeNumber inode) {
+  Node* known = find_node(inode);
+  forget_given(inode, *known);
+  if (known->directory != nullptr)
+    for (auto& [name, entry] : known->directory->names) take_name(inode, name, entry);
+  erase_node(inode);
+}
+
+void MetaCache::make_room() {
+  while (size_ > limits_.entries && by_use_.size() > 1) tell_and_erase(by_use_.back());
+}
+
+}  // namespace mendfs::client

@@ -1,0 +1,317 @@
+#include "client/ops/file_io.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "protocol/common/timing.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::client {
+namespace {
+
+/// Of a read at the end of a file that becomes longer meanwhile.
+constexpr int kRoundsMax = 4;
+
+Result<void> all_succeeded(const std::vector<Result<void>>& results) {
+  for (const Result<void>& result : results)
+    if (!result) return result;
+  return {};
+}
+
+/// The kernel shows zeros where a read of what it takes to be there brings less. While this mount cuts the file, and
+/// until the thread that asked for that has gone on, the kernel goes by the old size: whoever reads then is answered
+/// when it knows the new one.
+Task<void> until_kernel_knows_cut(Mount* mount, File file, std::uint64_t read_end) {
+  constexpr auto kTakesIn = std::chrono::milliseconds(20);  // for a thread that the front end cannot see
+  constexpr auto kAskEvery = std::chrono::milliseconds(1);
+  Loop& loop = mount->loop;
+  constexpr std::uint64_t kPage = 4096;  // the kernel asks for whole ones; where they are larger, some wait in vain
+  const auto is_too_long = [&] { return read_end > (file->size() + kPage - 1) / kPage * kPage; };
+  while (file->is_being_cut() && is_too_long()) {
+    const Mutex::Lock cutting = co_await file->metadata.lock();
+  }
+  const Time known = file->cut_at() + kTakesIn;
+  if (file->cut_at() > Time{} && loop.now() < known && is_too_long()) co_await sleep_until(loop, known);
+  while (read_end > file->size() && mount->hooks.may_miss_cut(file->inode, file->size()))
+    co_await sleep_for(loop, kAskEvery);
+}
+
+}  // namespace
+
+Task<Result<Buffer>> FileIo::read(HandleId id, std::uint64_t offset, std::uint32_t size) {
+  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
+  const File file = handle->file;
+  if (size == 0) co_return Buffer();
+  mount_.kept_pages.record_read(id, file->inode, offset, size);
+  std::optional<ReadOrder::UnderWay> under_way;
+  Result<Buffer> bytes = Buffer();
+  // The bytes and the size that they are given out by are of the same cut. If not, there would be zeros where the file
+  // was cut, and was written anew while the servers were asked. They also reach to the end that the file has by now:
+  // the kernel may know that already, and would show zeros up to there. Whoever appends all the time keeps no reader
+  // waiting.
+  std::uint64_t end = 0;
+  const auto has_grown = [&] { return end < std::min(offset + size, file->size()); };
+  std::optional<std::uint64_t> cut;
+  for (int rounds = 0; cut != file->attributes().cuts.number() || (has_grown() && rounds < kRoundsMax); ++rounds) {
+    under_way.reset();
+    co_await until_kernel_knows_cut(&mount_, file, offset + size);
+    if (offset >= file->size()) MENDFS_CO_TRY_VOID(co_await mount_.inodes.catch_up(file));
+    if (offset >= file->size()) {
+      co_await file->reads.until_answered();
+      co_return Buffer();
+    }
+    under_way.emplace(file->reads);
+    cut = file->attributes().cuts.number();
+    end = std::min(offset + size, file->size());
+    bytes = co_await read_ahead_.read(handle, offset, static_cast<std::uint32_t>(end - offset));
+    if (!bytes) co_return bytes;
+  }
+  if (!handle->flags.noatime) mount_.read_times.record(file->view());
+  // Bytes were given up meanwhile: nothing beyond the new end is given out.
+  if (offset >= file->size()) co_return Buffer();
+  co_return bytes->slice(0, std::min<std::uint64_t>(bytes->size(), file->size() - offset));
+}
+
+namespace {
+
+/// Whoever writes to a program takes its capabilities away. The kernel sees to that where it writes to its own cache.
+Task<Result<void>> drop_capability(Mount* mount, File file) {
+  protocol::RemoveXattrRequest request;
+  request.inode = file->inode;
+  request.name = protocol::kCapabilityName;
+  const auto removed = co_await mount->meta.call(std::move(request), file->inode);
+  if (!removed && removed.code() != ErrorCode::NoAttribute) co_return removed.error();
+  co_return co_await mount->inodes.refresh_uncut(file);
+}
+
+/// Nothing is set aside for what is allocated, but what cannot be stored is refused. `size`: beyond the file's end.
+Task<Result<void>> check_space(Mount* mount, std::uint64_t size) {
+  if (size == 0) co_return Result<void>{};
+  const auto space = co_await mount->meta.call(protocol::StatFsRequest{});
+  if (!space) co_return space.error();
+  // The metaserver knows nothing of the disks before the dataservers' first reports.
+  const bool is_known = space->reply.total_bytes > 0;
+  if (is_known && size > space->reply.free_bytes)
+    co_return Error{ErrorCode::NoSpace, "more is to be allocated than the dataservers have free"};
+  co_return Result<void>{};
+}
+
+}  // namespace
+
+/// S_ISGID without group execute means something else, and stays.
+Task<Result<void>> FileIo::clear_suid(File file) {
+  const std::uint32_t mode = file->attributes().mode;
+  constexpr std::uint32_t kRunsAsGroup = S_ISGID | S_IXGRP;
+  if ((mode & S_ISUID) == 0 && (mode & kRunsAsGroup) != kRunsAsGroup) co_return Result<void>{};
+  protocol::SetAttributesRequest request;
+  request.inode = file->inode;
+  request.clear_suid = true;
+  const Result<protocol::Attributes> cleared = co_await reporter_.set_attributes(std::move(request));
+  if (!cleared) co_return cleared.error();
+  mount_.cache.forget_given(file->inode);
+  co_return Result<void>{};
+}
+
+/// While the turn lives, the file ends where this mount takes it to end.
+Task<Result<std::shared_ptr<const Appends::Turn>>> FileIo::find_end(File file) {
+  for (;;) {
+    MENDFS_CO_TRY(std::shared_ptr<const Appends::Turn> turn, co_await appends_.take_turn(file->inode));
+    // Who does not append may have made it longer, or cut it.
+    MENDFS_CO_TRY_VOID(co_await mount_.inodes.catch_up(file));
+    MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
+    if (turn->stands()) co_return turn;
+  }
+}
+
+Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, WriteFlags flags) {
+  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
+  const File file = handle->file;
+  if (bytes.data.empty()) co_return std::uint32_t{0};
+  if (const std::optional<Error> loss = handle->loss_for_write()) co_return *loss;
+  const std::shared_ptr<const Error> loss_before = file->use().last_loss;
+  if (flags.by_stranger) MENDFS_CO_TRY_VOID(co_await clear_suid(file));
+  if (!flags.from_page_cache && (file->attributes().mode & protocol::kHasCapability) != 0)
+    MENDFS_CO_TRY_VOID(co_await drop_capability(&mount_, file));
+  co_await writer_.until_room(file);
+  MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
+  const bool is_append = flags.append && !flags.from_page_cache;
+  std::shared_ptr<const Appends::Turn> turn;
+  if (is_append) {
+    MENDFS_CO_TRY(turn, co_await find_end(file));
+  }
+  // The file ends before what was given up meanwhile: these bytes would follow a gap.
+  if (file->use().last_loss != loss_before) co_return handle->loss_for_write().value_or(*file->use().last_loss);
+  const std::uint32_t block_size = file->layout().block_size;
+  const bool is_elsewhere = is_append && bytes.offset != file->size();
+  // The file may have been moved since the handle was opened, to blocks of another size.
+  if (is_elsewhere || bytes.block_size != block_size)
+    bytes = prepare_write(is_elsewhere ? file->size() : bytes.offset, std::move(bytes.data), block_size);
+  if (is_elsewhere) {
+    // The kernel keeps them where it took the end to be.
+    mount_.hooks.invalidate(file->inode);
+    mount_.cache.forget_given(file->inode);
+  }
+  const std::uint64_t size = bytes.data.size();
+  if (bytes.offset > kFileSizeMax || size > kFileSizeMax - bytes.offset)
+    co_return Error{ErrorCode::FileTooBig, "beyond the largest file"};
+  const bool is_blocked = writer_.is_blocked(*file, bytes.offset, size);
+  const Ticket ticket = writer_.write(file, bytes);
+  if (turn != nullptr && flags.may_go_on) turn->expect_rest();
+  turn.reset();
+  reporter_.record_write(file);
+  mount_.cache.extend_given(file->inode, bytes.offset + size);
+  mount_.kept_pages.forget(file->inode);
+  bytes = {};
+  if (mount_.options.sync || handle->flags.sync || flags.sync) {
+    MENDFS_CO_TRY_VOID(co_await fsync(id, true));
+  } else if (is_blocked) {
+    // A server that must hold these bytes is away or full: nothing is promised before it has them.
+    co_await writer_.until_done(file, ticket);
+    if (const std::optional<Error> loss = handle->loss_for_write()) co_return *loss;
+  }
+  if (!flags.from_page_cache) mount_.cache.record_dropped(file->inode);
+  co_return static_cast<std::uint32_t>(size);
+}
+
+Task<Result<void>> FileIo::allocate(HandleId id, AllocateMode mode, std::uint64_t offset, std::uint64_t length) {
+  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
+  const File file = handle->file;
+  if (length == 0) co_return Error{ErrorCode::InvalidArgument, "nothing to allocate"};
+  if (offset > kFileSizeMax || length > kFileSizeMax - offset)
+    co_return Error{ErrorCode::FileTooBig, "beyond the largest file"};
+  const std::uint64_t end = offset + length;
+  MENDFS_CO_TRY_VOID(co_await mount_.inodes.catch_up(file));
+  if (mode != AllocateMode::PunchHole) {
+    const std::uint64_t begin = std::max(offset, file->size());
+    MENDFS_CO_TRY_VOID(co_await check_space(&mount_, end - std::min(begin, end)));
+  }
+  if (mode == AllocateMode::KeepSize) co_return Result<void>{};
+  if (mode != AllocateMode::Extend && offset < file->size())
+    MENDFS_CO_TRY_VOID(co_await make_hole(handle, offset, end));
+  const bool extends = mode == AllocateMode::Extend || mode == AllocateMode::ZeroRange;
+  if (!extends) co_return Result<void>{};
+  Task<Result<void>> work = grow(file, end);
+  co_return co_await mount_.run_detached(std::move(work));
+}
+
+/// Over [offset, end), as far as the file reaches.
+Task<Result<void>> FileIo::make_hole(std::shared_ptr<Handle> handle, std::uint64_t offset, std::uint64_t end) {
+  const File file = handle->file;
+  std::optional<std::uint64_t> moves;
+  // Again if the file was moved meanwhile: what is queued of a hole does not follow it.
+  while (moves != file->writes().move_count()) {
+    MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
+    if (offset >= file->size()) co_return Result<void>{};
+    moves = file->writes().move_count();
+    const Ticket ticket = writer_.write_hole(file, offset, std::min(end, file->size()) - offset);
+    reporter_.record_write(file);
+    mount_.kept_pages.forget(file->inode);
+    co_await writer_.until_done(file, ticket);
+    if (const std::optional<Error> loss = handle->take_loss()) co_return *loss;
+  }
+  co_return Result<void>{};
+}
+
+/// The metaserver is told "at least this many bytes", so what another mount has appended stays.
+Task<Result<void>> FileIo::grow(File file, std::uint64_t end) {
+  // Again if somebody cut it meanwhile.
+  while (file->size() < end) {
+    // A longer file would show what is to be cut off.
+    if (file->writes().has_given_up()) {
+      co_await writer_.until_cut_off(file);
+      continue;
+    }
+    writer_.extend(file, end);
+    reporter_.record_write(file);
+    mount_.cache.extend_given(file->inode, end);
+    // Others see no end behind bytes that are still to come.
+    co_await writer_.until_all_done(file);
+    MENDFS_CO_TRY_VOID(co_await reporter_.report(file));
+  }
+  co_return Result<void>{};
+}
+
+/// Everything written so far through any handle is committed; a loss is reported here, once.
+Task<Result<void>> FileIo::deliver_all(std::shared_ptr<Handle> handle) {
+  const File file = handle->file;
+  co_await writer_.until_all_done(file);
+  co_await writer_.until_cut_off(file);
+  if (const std::optional<Error> loss = handle->take_loss()) co_return *loss;
+  co_return Result<void>{};
+}
+
+Task<Result<void>> FileIo::flush(HandleId id) {
+  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
+  if (!handle->flags.write) co_return Result<void>{};
+  const File file = handle->file;
+  const Result<void> delivered = co_await deliver_all(handle);
+  if (!delivered && !file->is_to_report()) co_return delivered;
+  const Result<void> reported = co_await reporter_.report_for_close(file);
+  if (!delivered) co_return delivered;
+  co_return reported;
+}
+
+Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
+  MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
+  const File file = handle->file;
+  writer_.record_fsync(file);
+  // A longer file is reported once its bytes are there.
+  if (file->size() > file->attributes().size) {
+    MENDFS_CO_TRY_VOID(co_await deliver_all(handle));
+    co_return co_await sync_file(file, data_only, handle.get());
+  }
+  std::vector<Task<Result<void>>> both;
+  both.push_back(deliver_and_sync_bytes(handle));
+  if (reporter_.needs_sync(*file, data_only)) both.push_back(reporter_.sync(file));
+  const std::vector<Result<void>> results = co_await all_of(mount_.loop, std::move(both));
+  MENDFS_CO_TRY_VOID(all_succeeded(results));
+  // Other mounts hear of the write soon, though no fsync waits for that.
+  if (!data_only && file->is_to_report()) reporter_.report_soon(file);
+  // Somebody cut it meanwhile, and these bytes made it longer again.
+  if (file->is_longer_than_reported()) MENDFS_CO_TRY_VOID(co_await sync_file(file, data_only, handle.get()));
+  // Another sync of the same bytes may have found them lost.
+  if (const std::optional<Error> loss = handle->take_loss()) co_return *loss;
+  co_return Result<void>{};
+}
+
+Task<Result<void>> FileIo::deliver_and_sync_bytes(std::shared_ptr<Handle> handle) {
+  MENDFS_CO_TRY_VOID(co_await deliver_all(handle));
+  co_return co_await sync_bytes(handle->file, handle.get());
+}
+
+/// Bytes that were lost are nobody's to sync any more, so all handles have to hear of it.
+Task<Result<void>> FileIo::sync_bytes(File file, const Handle* asking) {
+  const Result<void> synced = co_await syncer_.sync(file);
+  if (synced.code() == ErrorCode::Io) handles_.record_unsynced_loss(file, synced.error(), asking);
+  co_return synced;
+}
+
+/// Data and metadata side by side.
+Task<Result<void>> FileIo::sync_file(File file, bool data_only, const Handle* asking) {
+  std::vector<Task<Result<void>>> both;
+  both.push_back(sync_bytes(file, asking));
+  if (reporter_.needs_sync(*file, data_only)) both.push_back(reporter_.sync(file));
+  const std::vector<Result<void>> results = co_await all_of(mount_.loop, std::move(both));
+  co_return all_succeeded(results);
+}
+
+Task<Result<void>> FileIo::sync_all() {
+  std::vector<File> files;
+  for (const auto& [inode, file] : mount_.inodes.open_files()) files.push_back(file);
+  Result<void> worst;
+  for (const File& file : files) {
+    co_await writer_.until_all_done(file);
+    if (file->is_gone()) continue;
+    const Result<void> synced = co_await sync_file(file, false, nullptr);
+    if (!synced && !file->is_gone()) worst = synced;
+  }
+  co_return worst;
+}
+
+}  // namespace mendfs::client

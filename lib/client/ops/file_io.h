@@ -1,0 +1,59 @@
+// Reading, writing and syncing files through their handles. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "base/buffer.h"
+#include "client/ops/appends.h"
+#include "client/ops/handles.h"
+#include "client/read/read_ahead.h"
+#include "client/state/mount.h"
+#include "client/write/reporter.h"
+#include "client/write/syncer.h"
+#include "client/write/writer.h"
+#include "env/task.h"
+
+namespace mendfs::client {
+
+class FileIo {
+ public:
+  FileIo(Mount& mount, Handles& handles, Writer& writer, Syncer& syncer, Reporter& reporter, ReadAhead& read_ahead,
+         Appends& appends)
+      : mount_(mount),
+        handles_(handles),
+        writer_(writer),
+        syncer_(syncer),
+        reporter_(reporter),
+        read_ahead_(read_ahead),
+        appends_(appends) {}
+
+  // As in Filesystem.
+  Task<Result<Buffer>> read(HandleId id, std::uint64_t offset, std::uint32_t size);
+  Task<Result<std::uint32_t>> write(HandleId id, PreparedWrite bytes, WriteFlags flags);
+  Task<Result<void>> allocate(HandleId id, AllocateMode mode, std::uint64_t offset, std::uint64_t length);
+  Task<Result<void>> flush(HandleId id);
+  Task<Result<void>> fsync(HandleId id, bool data_only);
+  /// fsync of all open files.
+  Task<Result<void>> sync_all();
+
+ private:
+  Task<Result<void>> clear_suid(File file);
+  Task<Result<std::shared_ptr<const Appends::Turn>>> find_end(File file);
+  Task<Result<void>> make_hole(std::shared_ptr<Handle> handle, std::uint64_t offset, std::uint64_t end);
+  Task<Result<void>> grow(File file, std::uint64_t end);
+  Task<Result<void>> deliver_all(std::shared_ptr<Handle> handle);
+  Task<Result<void>> deliver_and_sync_bytes(std::shared_ptr<Handle> handle);
+  Task<Result<void>> sync_bytes(File file, const Handle* asking);
+  Task<Result<void>> sync_file(File file, bool data_only, const Handle* asking);
+
+  Mount& mount_;
+  Handles& handles_;
+  Writer& writer_;
+  Syncer& syncer_;
+  Reporter& reporter_;
+  ReadAhead& read_ahead_;
+  Appends& appends_;
+};
+
+}  // namespace mendfs::client

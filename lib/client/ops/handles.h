@@ -1,0 +1,67 @@
+// What open() and create() give out, until release(). The owner of FileUse. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+
+#include "client/ops/metaserver_watch.h"
+#include "client/ops/names.h"
+#include "client/read/read_ahead.h"
+#include "client/state/handle.h"
+#include "client/state/mount.h"
+#include "client/write/reporter.h"
+#include "env/task.h"
+#include "protocol/meta/meta.h"
+
+namespace mendfs::client {
+
+class Handles {
+ public:
+  Handles(Mount& mount, Names& names, Reporter& reporter, MetaserverWatch& watch, ReadAhead& read_ahead)
+      : mount_(mount), names_(names), reporter_(reporter), watch_(watch), read_ahead_(read_ahead) {}
+
+  /// How the front end has come to an inode: a name that it remembers may lead elsewhere by now.
+  enum class Came { ByName, ByInode };
+
+  // As in Filesystem.
+  Task<Result<Opened>> open(InodeNumber inode, OpenFlags flags, Came came);
+  Task<Result<Opened>> create(protocol::MakeRequest request, OpenFlags flags);
+  void release(HandleId id);
+
+  /// StaleHandle: it is not open, or its file is gone. Io: a lock that was taken through it was lost.
+  Result<std::shared_ptr<Handle>> find(HandleId id) const;
+  /// Whether the file has a handle, or is about to get one.
+  bool is_open(InodeNumber inode) const;
+
+  /// Bytes of the file were given up: every handle hears of it once.
+  void record_loss(const File& file, const Error& error);
+  /// Bytes were lost before they were synced. `asking` hears of it now, and the others that write with their next call.
+  void record_unsynced_loss(const File& file, const Error& error, const Handle* asking);
+  /// A lock that was taken through the handle was lost: find() answers Io for it from now on.
+  void record_lost_lock(HandleId id);
+  /// Gives up read-ahead that nobody is going to use.
+  void forget_old_read_ahead();
+
+ private:
+  /// Keeps an inode from being given up while an open of it is on its way.
+  class Opening;
+  /// Gives a handle back that nobody is left to take.
+  struct Claim;
+
+  Task<Result<Opened>> do_open(InodeNumber inode, OpenFlags flags, Came came, std::shared_ptr<Claim> claim);
+  Task<Result<Opened>> do_create(protocol::MakeRequest request, OpenFlags flags, std::shared_ptr<Claim> claim);
+  Opened add(const File& file, const OpenFlags& flags);
+  Task<void> close(File file);
+
+  Mount& mount_;
+  Names& names_;
+  Reporter& reporter_;
+  MetaserverWatch& watch_;
+  ReadAhead& read_ahead_;
+  std::map<HandleId, std::shared_ptr<Handle>> handles_;
+  std::map<InodeNumber, std::uint32_t> openings_;
+  std::uint64_t next_number_ = 1;
+};
+
+}  // namespace mendfs::client

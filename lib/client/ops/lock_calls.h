@@ -1,0 +1,78 @@
+// What this mount asks the metaserver about locks. After a restart of the metaserver, and in a new session, it first
+// claims all that the mount has; until then no answer about a lock is believed. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "client/session/meta_client.h"
+#include "client/state/mount.h"
+#include "client/write/reporter.h"
+#include "env/future.h"
+#include "env/loop.h"
+#include "env/task.h"
+#include "protocol/meta/locks.h"
+
+namespace mendfs::client {
+
+class LockCalls {
+ public:
+  using News = protocol::AwaitLockRequest::News;
+
+  /// `held`: all locks of this mount.
+  LockCalls(Mount& mount, Reporter& reporter, std::function<std::vector<protocol::ClaimedFile>()> held)
+      : loop_(mount.loop),
+        meta_(mount.meta),
+        reporter_(reporter),
+        held_(std::move(held)),
+        claimed_(mount.loop),
+        long_question_ended_(mount.loop) {}
+
+  /// Has a lock changed, and knows that the change stands.
+  template <class Request>
+  Task<Result<Answered<Request>>> change(Request request);
+
+  /// Waits until it is worth trying to take the lock again, or `is_over` says that nobody wants it any more. Each wait
+  /// has a number of its own.
+  Task<News> wait(protocol::AwaitLockRequest question, std::function<bool()> is_over);
+  /// `is_over` has changed.
+  Task<void> end_wait(std::uint64_t number);
+
+  /// The metaserver may not know which locks this mount has.
+  void claim_all();
+
+ private:
+  class LongQuestion;
+  Task<void> claim();
+
+  Loop& loop_;
+  MetaClient& meta_;
+  Reporter& reporter_;
+  std::function<std::vector<protocol::ClaimedFile>()> held_;
+  bool is_claimed_ = true;
+  std::uint64_t claimed_at_ = 0;  // the log entry in which that was said last
+  bool is_claiming_ = false;
+  Signal claimed_;
+  int long_questions_ = 0;  // under way
+  Signal long_question_ended_;
+  Scope scope_;
+};
+
+template <class Request>
+Task<Result<Answered<Request>>> LockCalls::change(Request request) {
+  for (;;) {
+    Request message = request;
+    auto answer = co_await meta_.call(std::move(message), request.inode);
+    while (!is_claimed_) {
+      auto claimed = claimed_.next();
+      (void)co_await claimed;
+    }
+    // It was done before this mount said which locks it has, and undone by that.
+    const bool is_undone = answer && answer->change.index != 0 && answer->change.index < claimed_at_;
+    if (!is_undone) co_return answer;
+  }
+}
+
+}  // namespace mendfs::client

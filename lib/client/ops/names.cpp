@@ -1,0 +1,275 @@
+#include "client/ops/names.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "env/addresses.h"
+#include "protocol/meta/known_rename.h"
+#include "protocol/meta/mode.h"
+#include "protocol/meta/mount_xattr.h"
+
+namespace mendfs::client {
+
+using namespace protocol;
+
+namespace {
+
+/// A directory is read whole for the sake of its names up to this many pages.
+constexpr std::size_t kWholePagesMax = 16;
+
+/// Whether this mount knows that the inode has no such extended attribute. The kernel looks for a program's
+/// capabilities before each write, which waits for no metaserver, and for ACLs with each file that is not the user's.
+bool is_known_to_lack(Mount& mount, InodeNumber inode, const std::string& xattr) {
+  const std::uint32_t mark = mark_of(xattr);
+  if (mark == 0) return false;
+  if (const std::optional<Attributes> known = mount.cache.attributes(inode)) return (known->mode & mark) == 0;
+  const File file = mount.inodes.find(inode);
+  return file != nullptr && !mount.inodes.is_behind(*file) && (file->attributes().mode & mark) == 0;
+}
+
+}  // namespace
+
+Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
+  if (name.size() > kNameSizeMax) co_return Error{ErrorCode::NameTooLong, "a name has at most 255 bytes"};
+  // Who has a file handle (NFS, open_by_handle_at) asks for these, of files too.
+  if (name == ".") co_return co_await mount_.inodes.get_attributes(parent);
+  const std::optional<InodeNumber> known = name == ".." ? std::nullopt : cache_.find(parent, name);
+  const std::optional<Attributes> attributes = known ? cache_.attributes(*known) : std::nullopt;
+  const bool is_missing = known == InodeNumber{0};
+  // What has no link is under no name any more, whatever is still to be heard of that.
+  const bool is_there = attributes && attributes->link_count > 0;
+  cache_.count_look(is_missing || is_there);
+  if (is_missing) co_return Error{ErrorCode::NotFound, "no such name"};
+  if (is_there) {
+    mount_.inodes.record_name(*known, std::move(name));
+    co_return mount_.inodes.view(*attributes, 0);  // news only if they are newer than what is known
+  }
+  if (cache_.is_worth_reading(parent) && being_read_.insert(parent).second) mount_.background.spawn(read_whole(parent));
+  LookupRequest request;
+  request.parent = parent;
+  request.name = name;
+  auto answer = co_await meta_.call(std::move(request), parent);
+  if (!answer) co_return answer.error();
+  cache_.learn(answer->reply, answer->as_of);
+  cache_.learn_name(parent, name, answer->reply.inode, answer->as_of);
+  cache_.learn_alone(parent, answer->is_alone, answer->as_of);
+  mount_.inodes.record_name(answer->reply.inode, std::move(name));
+  co_return mount_.inodes.view(answer->reply, answer->change.epoch);
+}
+
+Task<Result<Attributes>> Names::make(MakeRequest request) {
+  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  request.open_for_write = false;
+  const auto answer = co_await make_inode(std::move(request));
+  if (!answer) co_return answer.error();
+  co_return answer->reply;
+}
+
+Task<Result<Answered<MakeRequest>>> Names::make_inode(MakeRequest request) {
+  std::string name = request.name;
+  const InodeNumber parent = request.parent;
+  auto answer = co_await meta_.call(std::move(request));
+  if (answer.code() == ErrorCode::Exists) cache_.learn_that_it_exists(parent, name);
+  if (!answer) co_return answer.error();
+  cache_.learn_alone(parent, answer->is_alone, answer->as_of);
+  mount_.inodes.record_name(answer->reply.inode, std::move(name));
+  if (S_ISDIR(answer->reply.mode)) cache_.learn_new_directory(answer->reply.inode, answer->as_of);
+  MENDFS_CO_TRY_VOID(co_await record_change(parent, answer->change));
+  co_return std::move(*answer);
+}
+
+template <class Request>
+Task<Result<void>> Names::change_directory(Request request) {
+  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  std::vector<InodeNumber> parents{request.parent};
+  if constexpr (std::is_base_of_v<RenameRequest, Request>) parents.push_back(request.new_parent);
+  auto answer = co_await meta_.call(std::move(request));
+  if (!answer) co_return answer.error();
+  writer_.expect_space();
+  for (std::size_t i = 0; i < parents.size(); ++i)
+    MENDFS_CO_TRY_VOID(co_await record_change(parents[i], answer->change));
+  co_return Result<void>{};
+}
+
+Task<Result<void>> Names::remove(RemoveRequest request) { return change_directory(std::move(request)); }
+
+Task<Result<Attributes>> Names::link(LinkRequest request) {
+  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  const InodeNumber parent = request.parent;
+  const std::string name = request.name;
+  auto answer = co_await meta_.call(std::move(request));
+  if (answer.code() == ErrorCode::Exists) cache_.learn_that_it_exists(parent, name);
+  if (!answer) co_return answer.error();
+  cache_.learn_alone(parent, answer->is_alone, answer->as_of);
+  MENDFS_CO_TRY_VOID(co_await record_change(parent, answer->change));
+  co_return mount_.inodes.view(answer->reply, answer->change.epoch);
+}
+
+Task<Result<void>> Names::rename(RenameRequest request) {
+  if (!request.no_replace && !request.exchange) MENDFS_CO_TRY_VOID(co_await protect_source(&request));
+  // The kernel moves what it has under the name. If that is not what the metaserver moves, it has to look again.
+  const std::optional<InodeNumber> kept = cache_.kept_name(request.parent, request.name);
+  if (!kept) co_return Error{ErrorCode::StaleHandle, "another mount has just changed the name"};
+  if (*kept == 0) co_return co_await change_directory(std::move(request));
+  const NameState name{request.parent, request.name, *kept};
+  KnownRenameRequest known;
+  static_cast<RenameRequest&>(known) = std::move(request);
+  known.source = *kept;
+  const Result<void> renamed = co_await change_directory(std::move(known));
+  if (renamed.code() == ErrorCode::StaleHandle) cache_.drop_name(name);
+  co_return renamed;
+}
+
+/// Before a file takes another one's place: one copy of each of its blocks is durable, so that a power cut leaves the
+/// old content or the new, not neither.
+Task<Result<void>> Names::protect_source(const RenameRequest* request) {
+  const auto& files = mount_.inodes.open_files();
+  const auto is_unsynced = [](const auto& entry) { return !entry.second->unsynced().empty(); };
+  if (std::none_of(files.begin(), files.end(), is_unsynced)) co_return Result<void>{};
+  const Result<Attributes> target = co_await lookup(request->new_parent, request->new_name);
+  if (!target) co_return Result<void>{};
+  const Result<Attributes> source = co_await lookup(request->parent, request->name);
+  if (!source) co_return Result<void>{};
+  const File file = mount_.inodes.find(source->inode);
+  if (file == nullptr) co_return Result<void>{};
+  co_await writer_.until_all_done(file);
+  co_return co_await syncer_.sync_one_copy(file);
+}
+
+Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::uint64_t cookie,
+                                                       std::uint32_t count_max) {
+  ReadDirectoryRequest request;
+  request.inode = inode;
+  request.cookie = cookie;
+  request.count_max = std::min(count_max, kDirectoryPageMax);
+  auto answer = co_await meta_.call(std::move(request), inode);
+  if (!answer) co_return answer.error();
+  cache_.learn_page(inode, cookie, answer->reply, answer->as_of);
+  cache_.learn_alone(inode, answer->is_alone, answer->as_of);
+  for (Dentry& entry : answer->reply.entries)
+    entry.attributes = mount_.inodes.view(entry.attributes, answer->change.epoch);
+  co_return std::move(answer->reply);
+}
+
+/// Up to kWholePagesMax pages of a directory, for the cache alone. Requires: it is marked as being read.
+Task<void> Names::read_whole(InodeNumber directory) {
+  std::uint64_t cookie = 0;
+  for (std::size_t i = 0; i < kWholePagesMax; ++i) {
+    const Result<ReadDirectoryReply> page = co_await read_directory(directory, cookie, kDirectoryPageMax);
+    if (!page || page->end || page->entries.empty()) break;
+    cookie = page->entries.back().cookie;
+  }
+  being_read_.erase(directory);
+}
+
+/// A name in the directory was made or removed by this mount.
+Task<Result<void>> Names::record_change(InodeNumber directory, Change change) {
+  changed_[{directory, change.epoch}] = change.index;
+  if (!mount_.options.dirsync) co_return Result<void>{};
+  co_return co_await sync(directory);
+}
+
+/// Changes by this mount survive a power cut afterwards. Io, once: some were lost in one.
+Task<Result<void>> Names::sync(InodeNumber directory) {
+  std::vector<Change> changes;
+  const auto first = changed_.lower_bound({directory, 0});
+  for (auto entry = first; entry != changed_.end() && entry->first.first == directory; ++entry)
+    changes.push_back({entry->first.second, entry->second});
+  bool is_lost = false;
+  for (const Change& change : changes) {
+    const Result<void> durable = co_await meta_.make_durable(change);
+    is_lost = is_lost || durable.code() == ErrorCode::Stale;
+    if (!durable && durable.code() != ErrorCode::Stale) co_return durable;
+    const auto entry = changed_.find({directory, change.epoch});
+    if (entry != changed_.end() && entry->second == change.index) changed_.erase(entry);
+  }
+  if (is_lost) co_return lost_in_a_power_cut();
+  co_return Result<void>{};
+}
+
+Task<Result<void>> Names::sync_all() {
+  std::set<InodeNumber> directories;
+  for (const auto& [key, index] : changed_) directories.insert(key.first);
+  Result<void> worst;
+  for (const InodeNumber directory : directories) {
+    const Result<void> durable = co_await sync(directory);
+    if (!durable) worst = durable;
+  }
+  if (!worst) co_return worst;
+  auto answer = co_await meta_.call(SyncMetaRequest{});
+  if (!answer) co_return answer.error();
+  co_return Result<void>{};
+}
+
+Task<Result<void>> Names::sync_directory(InodeNumber inode) {
+  MENDFS_CO_TRY_VOID(co_await sync(inode));
+  // Another mount may have changed it.
+  auto answer = co_await meta_.call(SyncMetaRequest{});
+  if (!answer) co_return answer.error();
+  co_return Result<void>{};
+}
+
+Task<Result<std::string>> Names::read_link(InodeNumber inode) {
+  ReadLinkRequest request;
+  request.inode = inode;
+  auto answer = co_await meta_.call(std::move(request), inode);
+  if (!answer) co_return answer.error();
+  co_return std::move(answer->reply.target);
+}
+
+Task<Result<std::string>> Names::get_xattr(InodeNumber inode, std::string name) {
+  if (name == protocol::kMetaserverXattr) co_return to_string(mount_.meta.metaservers());
+  if (is_known_to_lack(mount_, inode, name)) co_return Error{ErrorCode::NoAttribute, "no such extended attribute"};
+  GetXattrRequest request;
+  request.inode = inode;
+  request.name = std::move(name);
+  auto answer = co_await meta_.call(std::move(request), inode);
+  if (!answer) co_return answer.error();
+  co_return std::move(answer->reply.value);
+}
+
+Task<Result<std::vector<std::string>>> Names::list_xattrs(InodeNumber inode) {
+  ListXattrRequest request;
+  request.inode = inode;
+  auto answer = co_await meta_.call(std::move(request), inode);
+  if (!answer) co_return answer.error();
+  co_return std::move(answer->reply.names);
+}
+
+template <class Request>
+Task<Result<void>> Names::change_xattr(Request request) {
+  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  const InodeNumber inode = request.inode;
+  auto answer = co_await meta_.call(std::move(request), inode);
+  if (!answer) co_return answer.error();
+  if (const File file = mount_.inodes.find(inode)) {
+    reporter_.record_set(file, answer->change);
+    // An ACL is seen in the mode, and who writes has to know of capabilities.
+    MENDFS_CO_TRY_VOID(co_await mount_.inodes.refresh_uncut(file));
+  }
+  co_return Result<void>{};
+}
+
+Task<Result<void>> Names::set_xattr(SetXattrRequest request) { return change_xattr(std::move(request)); }
+
+Task<Result<void>> Names::remove_xattr(InodeNumber inode, std::string name) {
+  RemoveXattrRequest request;
+  request.inode = inode;
+  request.name = std::move(name);
+  return change_xattr(std::move(request));
+}
+
+Task<Result<StatFsReply>> Names::statfs() {
+  auto answer = co_await meta_.call(StatFsRequest{});
+  if (!answer) co_return answer.error();
+  co_return answer->reply;
+}
+
+void Names::forget_durable() {
+  std::erase_if(changed_, [this](const auto& entry) {
+    return meta_.is_durable({.epoch = entry.first.second, .index = entry.second});
+  });
+}
+
+}  // namespace mendfs::client

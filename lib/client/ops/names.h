@@ -1,0 +1,76 @@
+// Names, directories, links and extended attributes: passed to the metaserver, with what this mount knows better put
+// into the answers. Remembers which directories this mount has changed, so that an fsync can make the changes durable.
+// Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/session/meta_client.h"
+#include "client/state/mount.h"
+#include "client/write/reporter.h"
+#include "client/write/syncer.h"
+#include "client/write/writer.h"
+#include "env/task.h"
+#include "protocol/meta/meta.h"
+#include "protocol/meta/session.h"
+#include "protocol/meta/xattr.h"
+
+namespace mendfs::client {
+
+class Names {
+ public:
+  Names(Mount& mount, Writer& writer, Syncer& syncer, Reporter& reporter)
+      : mount_(mount), meta_(mount.meta), cache_(mount.cache), writer_(writer), syncer_(syncer), reporter_(reporter) {}
+
+  // As in Filesystem.
+  Task<Result<protocol::Attributes>> lookup(InodeNumber parent, std::string name);
+  Task<Result<protocol::Attributes>> make(protocol::MakeRequest request);
+  Task<Result<void>> remove(protocol::RemoveRequest request);
+  Task<Result<protocol::Attributes>> link(protocol::LinkRequest request);
+  Task<Result<void>> rename(protocol::RenameRequest request);
+  Task<Result<protocol::ReadDirectoryReply>> read_directory(InodeNumber inode, std::uint64_t cookie,
+                                                            std::uint32_t count_max);
+  Task<Result<std::string>> read_link(InodeNumber inode);
+  Task<Result<std::string>> get_xattr(InodeNumber inode, std::string name);
+  Task<Result<std::vector<std::string>>> list_xattrs(InodeNumber inode);
+  Task<Result<void>> set_xattr(protocol::SetXattrRequest request);
+  Task<Result<void>> remove_xattr(InodeNumber inode, std::string name);
+  Task<Result<protocol::StatFsReply>> statfs();
+  Task<Result<void>> sync_directory(InodeNumber inode);
+
+  /// Makes a name and its inode; with the session's write mark if the request says so. The caller has checked that the
+  /// mount is writable.
+  Task<Result<Answered<protocol::MakeRequest>>> make_inode(protocol::MakeRequest request);
+
+  /// All changes of names survive a power cut afterwards. Io, once: some were lost in one.
+  Task<Result<void>> sync_all();
+  /// Forgets directories whose changes are durable.
+  void forget_durable();
+
+ private:
+  Task<Result<void>> sync(InodeNumber directory);
+  template <class Request>
+  Task<Result<void>> change_xattr(Request request);
+  template <class Request>
+  Task<Result<void>> change_directory(Request request);
+  Task<Result<void>> record_change(InodeNumber directory, Change change);
+  Task<Result<void>> protect_source(const protocol::RenameRequest* request);
+  Task<void> read_whole(InodeNumber directory);
+
+  Mount& mount_;
+  MetaClient& meta_;
+  MetaCache& cache_;
+  Writer& writer_;
+  Syncer& syncer_;
+  Reporter& reporter_;
+  std::set<InodeNumber> being_read_;  // directories, whole
+  /// The last change of each directory by this mount in each start of the metaserver, while it may not be durable.
+  std::map<std::pair<InodeNumber, std::uint64_t>, std::uint64_t> changed_;
+};
+
+}  // namespace mendfs::client

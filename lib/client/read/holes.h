@@ -1,0 +1,46 @@
+// Where files have holes, and how much space they use. Only files that the metaserver has marked may have holes; of
+// these the dataservers are asked. What nobody can tell now counts as data, so no call waits for a server that is away.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <unordered_map>
+
+#include "client/state/data_map.h"
+#include "client/state/handle.h"
+#include "client/state/mount.h"
+#include "client/state/open_file.h"
+#include "client/state/servers.h"
+#include "env/task.h"
+#include "protocol/block/map_data.h"
+
+namespace mendfs::client {
+
+class Holes {
+ public:
+  Holes(Mount& mount, Servers& servers) : mount_(mount), servers_(servers) {}
+
+  // As in Filesystem.
+  Task<std::uint64_t> used_size(protocol::Attributes attributes);
+  Task<Result<std::optional<std::uint64_t>>> seek(std::shared_ptr<Handle> handle, std::uint64_t offset, SeekTo what);
+
+ private:
+  struct Used {
+    ContentMark content;
+    std::uint64_t size = 0;
+  };
+
+  ContentMark content_of(const protocol::Attributes& attributes) const;
+  Task<void> deliver_mapped(InodeNumber inode);
+  Task<DataMap> map(InodeNumber inode, protocol::FileRef file, std::uint64_t offset);
+  Task<std::optional<protocol::MapReply>> ask(Slot slot, protocol::MapRequest request);
+
+  Mount& mount_;
+  Servers& servers_;
+  std::unordered_map<InodeNumber, Used> used_;
+};
+
+}  // namespace mendfs::client

@@ -1,0 +1,323 @@
+#include "client/read/read_gather.h"
+
+#include <algorithm>
+#include <cstring>
+#include <iterator>
+#include <set>
+#include <utility>
+
+#include "block/checksum.h"
+#include "block/placement.h"
+
+namespace mendfs::client {
+namespace {
+
+/// Of larger blocks a part has one.
+constexpr std::uint32_t kPartSize = 256u << 10;
+
+/// For each column the slot that should give the data, so that few servers are asked: neighbouring ranges share one.
+std::vector<Slot> choose_slots(const Layout& layout, const HolderTable& lists, const std::vector<bool>& usable,
+                               std::uint64_t rotation) {
+  std::vector<Slot> chosen(layout.slot_count);
+  std::vector<bool> is_asked(usable.size());
+  for (std::uint32_t i = 0; i < layout.slot_count; ++i) {
+    const auto column = static_cast<std::uint32_t>((rotation + i) % layout.slot_count);
+    const HolderList* list = lists.find(range_at(column, layout.ring));
+    if (list == nullptr) continue;
+    // As a ring begins, the last copy's server is also a holder of the ranges that come next.
+    Slot best = list->holders.back().slot;
+    for (const auto& [slot, since] : list->holders)
+      if (usable[slot] && (is_asked[slot] || !usable[best])) best = slot;
+    chosen[column] = best;
+    is_asked[best] = true;
+  }
+  return chosen;
+}
+
+/// By slot, for all that hold something of this ring.
+std::vector<bool> look_who_is_usable(const Layout& layout, const HolderTable& lists,
+                                     const std::function<bool(Slot)>& is_usable) {
+  std::vector<bool> usable;
+  for (const Range range : all_ranges(layout)) {
+    const HolderList* list = lists.find(range);
+    if (list == nullptr) continue;
+    for (const auto& [slot, since] : list->holders)
+      while (usable.size() <= slot) usable.push_back(is_usable(static_cast<Slot>(usable.size())));
+  }
+  return usable;
+}
+
+bool is_suspect(const CopyView& view) { return view.state == CopyState::Bad || view.state == CopyState::Lost; }
+
+/// Another copy is there, so this one may be lost. Or a write was on its way to it.
+bool is_missing(const CopyView& view, const CopyView& served) {
+  return view.state == CopyState::Absent && served.state != CopyState::Absent;
+}
+
+}  // namespace
+
+ReadGather::ReadGather(protocol::FileRef file, BlockIndex first, std::uint32_t count, const CopySum& sum, Lists lists)
+    : file_(std::move(file)),
+      first_(first),
+      count_(count),
+      sum_(sum),
+      lists_(std::move(lists)),
+      bytes_(Buffer::allocate(std::size_t{count} * file_.layout.block_size)) {
+  MENDFS_ASSERT(count > 0);
+  for (const Range range : all_ranges(file_.layout)) {
+    const BlockRun blocks = share_of(first, count, range, file_.layout);
+    if (blocks.count == 0) continue;
+    const HolderList* list = lists_->find(range);
+    std::vector<Slot> holders = list == nullptr ? std::vector<Slot>() : list->slots();
+    Stretch all;
+    all.count = blocks.count;
+    all.copies.resize(holders.size());
+    shares_.push_back({range, blocks, std::move(holders), {std::move(all)}});
+  }
+}
+
+std::size_t ReadGather::Share::split_at(std::uint32_t index) {
+  const auto after = std::upper_bound(stretches.begin(), stretches.end(), index,
+                                      [](std::uint32_t wanted, const Stretch& known) { return wanted < known.begin; });
+  const auto place = std::prev(after);
+  const auto at = static_cast<std::size_t>(place - stretches.begin());
+  const std::uint32_t before = index - place->begin;
+  if (before == 0) return at;
+  if (before == place->count) return at + 1;
+  Stretch rest = *place;
+  place->count = before;
+  rest.begin = index;
+  rest.count -= before;
+  if (!rest.sums.empty()) {
+    rest.sums.erase(rest.sums.begin(), rest.sums.begin() + before);
+    place->sums.resize(before);
+  }
+  stretches.insert(after, std::move(rest));
+  return at + 1;
+}
+
+ReadGather::Share& ReadGather::share_with(BlockIndex block) {
+  const Range range = range_of(block, file_.layout);
+  const auto found =
+      std::find_if(shares_.begin(), shares_.end(), [range](const Share& share) { return share.range == range; });
+  MENDFS_ASSERT(found != shares_.end());
+  return *found;
+}
+
+std::uint32_t ReadGather::copy_on(const Share& share, Slot slot) {
+  const auto found = std::find(share.holders.begin(), share.holders.end(), slot);
+  MENDFS_ASSERT(found != share.holders.end());
+  return static_cast<std::uint32_t>(found - share.holders.begin());
+}
+
+std::vector<SlotBlocks> ReadGather::next_round(const std::function<bool(Slot)>& is_usable, std::uint64_t rotation) {
+  if (is_served()) return {};
+  const std::vector<bool> usable = look_who_is_usable(file_.layout, *lists_, is_usable);
+  const std::vector<Slot> chosen = choose_slots(file_.layout, *lists_, usable, rotation);
+  BlockCollector wanted;
+  for (Share& share : shares_) {
+    for (Stretch& stretch : share.stretches) {
+      if (stretch.served) continue;
+      std::optional<Slot> target;
+      for (std::uint32_t copy = 0; copy < share.holders.size(); ++copy) {
+        if (stretch.copies[copy].state != CopyState::Unasked) continue;
+        const Slot slot = share.holders[copy];
+        if (!usable[slot])
+          stretch.copies[copy].state = CopyState::NoAnswer;
+        else if (!target || slot == chosen[column_of(share.range)])
+          target = slot;
+      }
+      const ReadDecision decision = decide_read(stretch.copies);
+      if (target && decision.step == ReadStep::Ask) wanted.add(*target, share.blocks_of(stretch));
+      // Absent on one server, and the others have nothing to say.
+      if (decision.step == ReadStep::Serve) serve(share, stretch, decision.copy);
+    }
+  }
+  return wanted.take();
+}
+
+Result<std::vector<ReadGather::Part>> ReadGather::accept(const SlotBlocks& asked, const protocol::ReadReply& reply,
+                                                         ByteView data) {
+  Result<void> fits = check_answer(asked.blocks, reply.runs);
+  std::uint64_t data_size = 0;
+  for (const protocol::ReadRun& run : reply.runs) data_size += run.digests.size() * file_.layout.block_size;
+  if (fits && data_size != data.size())
+    fits = Error{ErrorCode::Malformed, "the server sent other bytes than it speaks of"};
+  if (!fits) {
+    refuse(asked);
+    return fits.error();
+  }
+  const std::uint32_t data_count_max = std::max(kPartSize / file_.layout.block_size, 1u);
+  std::vector<Part> parts;
+  for (const protocol::ReadRun& run : reply.runs) {
+    std::span<const Digest> digests = run.digests;
+    const std::uint32_t count_max = digests.empty() ? run.blocks.count : data_count_max;
+    for (std::uint32_t begin = 0; begin < run.blocks.count; begin += count_max) {
+      const std::uint32_t count = std::min(count_max, run.blocks.count - begin);
+      const std::size_t data_count = digests.empty() ? 0 : count;
+      const std::size_t size = data_count * file_.layout.block_size;
+      parts.push_back({asked.slot,
+                       {run.blocks.at(begin), run.blocks.step, count},
+                       run.state,
+                       run.version,
+                       digests.first(data_count),
+                       data.first(size)});
+      digests = digests.subspan(data_count);
+      data = data.subspan(size);
+    }
+  }
+  return parts;
+}
+
+void ReadGather::take(const Part& part) {
+  Share& share = share_with(part.blocks.first);
+  const std::uint32_t copy = copy_on(share, part.slot);
+  const auto begin = static_cast<std::uint32_t>((part.blocks.first - share.blocks.first) / share.blocks.step);
+  const CopyView view{copy_state_of(part.state), part.version};
+  std::vector<std::uint64_t> sums;
+  if (view.state != CopyState::Data || verify(part.data, part.digests, sums))
+    return note(share, begin, begin + part.blocks.count, copy, {view, part.data, sums});
+  for (std::uint32_t i = 0; i < part.blocks.count; ++i) {
+    const ByteView block = part.data.subspan(std::size_t{i} * file_.layout.block_size, file_.layout.block_size);
+    const bool is_good = sha256(block) == part.digests[i];
+    const CopyView seen{is_good ? CopyState::Data : CopyState::Bad, part.version};
+    note(share, begin + i, begin + i + 1, copy, {seen, block, std::span(sums).subspan(i, 1)});
+  }
+}
+
+/// Whether all blocks are right; also gives the sum of each.
+bool ReadGather::verify(ByteView data, std::span<const Digest> digests, std::vector<std::uint64_t>& sums) const {
+  // The sums come first: they read straight on, which brings the bytes near for the hash, which reads in many places.
+  constexpr std::size_t kPiece = 64;
+  const std::size_t block_size = file_.layout.block_size;
+  bool is_right = true;
+  sums.reserve(digests.size());
+  for (std::size_t first = 0; first < digests.size(); first += kPiece) {
+    const std::size_t end = std::min(first + kPiece, digests.size());
+    for (std::size_t i = first; i < end; ++i)
+      sums.push_back(sum_.of(data.subspan(i * block_size, block_size), digests[i]));
+    const ByteView piece = data.subspan(first * block_size, (end - first) * block_size);
+    is_right = is_right && digests_match(piece, file_.layout.block_size, digests.subspan(first, end - first));
+  }
+  return is_right;
+}
+
+void ReadGather::note(Share& share, std::uint32_t begin, std::uint32_t end, std::uint32_t copy, const Said& said) {
+  const std::size_t block_size = file_.layout.block_size;
+  std::size_t at = share.split_at(begin);
+  const std::size_t after = share.split_at(end);
+  for (; at < after; ++at) {
+    Stretch& stretch = share.stretches[at];
+    stretch.copies[copy] = said.view;
+    if (stretch.served) continue;
+    const ReadDecision decision = decide_read(stretch.copies);
+    if (decision.step != ReadStep::Serve) continue;
+    // A copy with bytes is given out as soon as it is here, so it can only be this one.
+    if (stretch.copies[decision.copy].state == CopyState::Data) {
+      const std::size_t done = stretch.begin - begin;
+      const std::span<const std::uint64_t> sums = said.sums.subspan(done, stretch.count);
+      stretch.sums.assign(sums.begin(), sums.end());
+      const std::byte* source = said.data.data() + done * block_size;
+      std::byte* target = place_of(share.blocks.at(stretch.begin));
+      for (std::uint32_t i = 0; i < stretch.count; ++i, source += block_size, target += block_size * share.blocks.step)
+        std::memcpy(target, source, block_size);
+    }
+    serve(share, stretch, decision.copy);
+  }
+}
+
+void ReadGather::serve(const Share& share, Stretch& stretch, std::uint32_t copy) {
+  if (stretch.copies[copy].state != CopyState::Data)
+    for (std::uint32_t i = 0; i < stretch.count; ++i)
+      std::memset(place_of(share.blocks.at(stretch.begin + i)), 0, file_.layout.block_size);
+  stretch.served = copy;
+  served_count_ += stretch.count;
+}
+
+void ReadGather::refuse(const SlotBlocks& asked) {
+  for (const BlockRun& run : asked.blocks) {
+    Share& share = share_with(run.first);
+    const auto begin = static_cast<std::uint32_t>((run.first - share.blocks.first) / share.blocks.step);
+    std::size_t at = share.split_at(begin);
+    for (const std::size_t after = share.split_at(begin + run.count); at < after; ++at)
+      share.stretches[at].copies[copy_on(share, asked.slot)].state = CopyState::NoAnswer;
+  }
+}
+
+bool ReadGather::is_failed() const {
+  for (const Share& share : shares_)
+    for (const Stretch& stretch : share.stretches)
+      if (!stretch.served && decide_read(stretch.copies).step == ReadStep::Fail) return true;
+  return false;
+}
+
+void ReadGather::forget_silent() {
+  // A copy seen to be bad is asked again too: it may have been mended meanwhile.
+  for (Share& share : shares_)
+    for (Stretch& stretch : share.stretches)
+      if (!stretch.served) stretch.copies.assign(stretch.copies.size(), CopyView{});
+}
+
+std::vector<Slot> ReadGather::silent() const {
+  std::set<Slot> slots;
+  for (const Share& share : shares_) {
+    for (const Stretch& stretch : share.stretches) {
+      if (stretch.served) continue;
+      for (std::uint32_t copy = 0; copy < stretch.copies.size(); ++copy)
+        if (stretch.copies[copy].state == CopyState::NoAnswer || stretch.copies[copy].state == CopyState::Unknown)
+          slots.insert(share.holders[copy]);
+    }
+  }
+  return {slots.begin(), slots.end()};
+}
+
+std::vector<SlotBlocks> ReadGather::suspects() const {
+  BlockCollector wanted;
+  for (const Share& share : shares_) {
+    for (const Stretch& stretch : share.stretches) {
+      for (std::uint32_t copy = 0; copy < stretch.copies.size(); ++copy)
+        if (is_suspect(stretch.copies[copy])) wanted.add(share.holders[copy], share.blocks_of(stretch));
+    }
+  }
+  return wanted.take();
+}
+
+std::vector<AuditQuestion> ReadGather::audit_questions(Audited audited) const {
+  MENDFS_ASSERT(is_served());
+  std::vector<AuditQuestion> questions;
+  for (const Share& share : shares_) {
+    for (std::uint32_t copy = 0; copy < share.holders.size(); ++copy) {
+      const auto is_asked = [copy, audited](const Stretch& stretch) {
+        const CopyView& view = stretch.copies[copy];
+        return is_missing(view, stretch.copies[*stretch.served]) ||
+               (audited == Audited::All && view.state == CopyState::Unasked);
+      };
+      if (std::none_of(share.stretches.begin(), share.stretches.end(), is_asked)) continue;
+      const Slot slot = share.holders[copy];
+      auto question = std::find_if(questions.begin(), questions.end(),
+                                   [slot](const AuditQuestion& known) { return known.slot == slot; });
+      if (question == questions.end()) question = questions.insert(question, {slot, {}});
+      for (const Stretch& stretch : share.stretches)
+        if (is_asked(stretch)) add_given(share, stretch, question->given);
+    }
+  }
+  return questions;
+}
+
+/// As part of the last run if it continues that.
+void ReadGather::add_given(const Share& share, const Stretch& stretch, std::vector<GivenRun>& runs) {
+  const CopyView& view = stretch.copies[*stretch.served];
+  const Slot slot = share.holders[*stretch.served];
+  const BlockRun blocks = share.blocks_of(stretch);
+  const bool continues = !runs.empty() && runs.back().blocks.at(runs.back().blocks.count) == blocks.first &&
+                         runs.back().slot == slot && runs.back().state == view.state &&
+                         runs.back().version == view.version;
+  if (!continues) {
+    runs.push_back({blocks, slot, view.state, view.version, stretch.sums});
+    return;
+  }
+  runs.back().blocks.count += blocks.count;
+  runs.back().sums.insert(runs.back().sums.end(), stretch.sums.begin(), stretch.sums.end());
+}
+
+}  // namespace mendfs::client

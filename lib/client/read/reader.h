@@ -1,0 +1,59 @@
+// Reads verified bytes: from whichever copies give them soonest, then has the other copies checked on their servers,
+// and whatever is bad, missing or old mended. Loop thread only.
+#pragma once
+
+#include <memory>
+
+#include "client/read/auditor.h"
+#include "client/read/read_gather.h"
+#include "client/state/mount.h"
+#include "client/state/open_file.h"
+#include "client/state/servers.h"
+#include "env/future.h"
+#include "env/task.h"
+
+namespace mendfs::client {
+
+struct ReadCounters {
+  std::uint64_t verified = 0;  // blocks given out
+  std::uint64_t hedged = 0;    // requests that another server had to answer
+};
+
+class Reader {
+ public:
+  Reader(Mount& mount, Servers& servers);
+
+  /// Bytes [offset, offset + size) as the servers and this mount's queue have them; zeros where nothing was written.
+  /// Io when a block in it is lost. Requires: size > 0.
+  Task<Result<Buffer>> read(File file, std::uint64_t offset, std::uint32_t size);
+
+  /// The same for whoever can do without: Unavailable when it cannot be had now, without waiting for a server that is
+  /// away or slow.
+  Task<Result<Buffer>> read_at_once(File file, std::uint64_t offset, std::uint32_t size);
+
+  /// Has what was read so far checked, as far as that is possible until then.
+  Task<void> finish_audits(Time deadline) { return auditor_.finish(deadline); }
+
+  Auditor& auditor() { return auditor_; }
+
+  const ReadCounters& counters() const { return counters_; }
+  const AuditCounters& audit_counters() const { return auditor_.counters(); }
+
+ private:
+  using Gather = std::shared_ptr<ReadGather>;
+  enum class Patience { AtOnce, UntilItCanBeHad };
+  Task<Result<Buffer>> read(File file, std::uint64_t offset, std::uint32_t size, Patience patience);
+  Gather begin(const OpenFile& file, std::uint64_t offset, std::uint32_t size) const;
+  Task<Result<Gather>> gather_at_once(File file, std::uint64_t offset, std::uint32_t size);
+  Task<Result<Gather>> gather(File file, std::uint64_t offset, std::uint32_t size);
+  Task<Result<void>> run_rounds(InodeNumber inode, Gather gather, bool only_quick);
+  Task<Result<void>> ask(ReadGather* gather, SlotBlocks request);
+
+  Mount& mount_;
+  Loop& loop_;
+  Servers& servers_;
+  ReadCounters counters_;
+  Auditor auditor_;
+};
+
+}  // namespace mendfs::client

@@ -1,0 +1,55 @@
+// What open() gave out. Loop thread only.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/error.h"
+#include "client/base/types.h"
+#include "client/state/ahead_pieces.h"
+#include "client/state/data_map.h"
+#include "client/state/open_file.h"
+
+namespace mendfs::client {
+
+class Handle {
+ public:
+  Handle(File opened, const OpenFlags& how) : file(std::move(opened)), flags(how) {}
+
+  const File file;
+  const OpenFlags flags;
+  AheadPieces ahead;  // of ReadAhead
+  /// What the dataservers said last of the file's data. Of Holes.
+  struct KnownData {
+    ContentMark content;
+    Time since{};
+    std::uint64_t from = 0;
+    DataMap map;
+  } known_data;
+  /// A lock that was taken through it was lost. Whoever goes on as if they had it gets errors.
+  bool has_lost_lock = false;
+
+  /// Bytes that were taken could not be delivered: the user has to hear of it.
+  void record_loss(const Error& error) {
+    if (!loss_) loss_ = error;
+    failed_writes_ = 0;
+  }
+  /// For fsync and close, which always reach the user: it is reported then.
+  std::optional<Error> take_loss() { return std::exchange(loss_, std::nullopt); }
+  /// For a write, of which the user may not hear: the kernel passes large ones on in parts, and says how many bytes
+  /// went before a part that failed instead of why it did. So two writes fail. Somebody else's may have been lost, who
+  /// shares the descriptor: fsync and close still say so.
+  std::optional<Error> loss_for_write() {
+    constexpr int kFailedWritesMax = 2;
+    if (!loss_ || failed_writes_ == kFailedWritesMax) return std::nullopt;
+    ++failed_writes_;
+    return loss_;
+  }
+
+ private:
+  std::optional<Error> loss_;
+  int failed_writes_ = 0;  // because of it
+};
+
+}  // namespace mendfs::client

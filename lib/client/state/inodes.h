@@ -1,0 +1,68 @@
+// What this mount knows of inodes: attributes as the metaserver or the cache have them, with what open files know
+// better laid over them; and the table of those open files. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <unordered_map>
+
+#include "base/error.h"
+#include "client/cache/meta_cache.h"
+#include "client/session/meta_client.h"
+#include "client/state/open_file.h"
+#include "client/state/untold_reads.h"
+#include "env/loop.h"
+#include "env/task.h"
+#include "protocol/meta/meta.h"
+#include "protocol/meta/session.h"
+
+namespace mendfs::client {
+
+class Inodes {
+ public:
+  Inodes(Loop& loop, MetaClient& meta, MetaCache& cache) : loop_(loop), meta_(meta), cache_(cache) {}
+
+  /// The open file, or null.
+  File find(InodeNumber inode) const;
+  /// The same, made if there is none. `epoch`: the start of the metaserver that gave these attributes, here and below.
+  File open(const protocol::Attributes& attributes, std::uint64_t epoch);
+  const std::unordered_map<InodeNumber, File>& open_files() const { return files_; }
+  /// Forgets the open files for which `is_unused(const OpenFile&)` holds.
+  template <class IsUnused>
+  void forget(IsUnused is_unused) {
+    std::erase_if(files_, [&](const auto& entry) { return is_unused(*entry.second); });
+  }
+
+  /// What the metaserver says, and what this mount knows better.
+  protocol::Attributes view(const protocol::Attributes& attributes, std::uint64_t epoch);
+  /// From the cache, if that has them.
+  Task<Result<protocol::Attributes>> get_attributes(InodeNumber inode);
+
+  /// Asks the metaserver for the attributes of a file. StaleHandle: the file is gone.
+  Task<Result<void>> refresh(File file);
+  /// Not while this mount cuts the file: the number of that cut would be taken for a stranger's.
+  Task<Result<void>> refresh_uncut(File file);
+  /// Before something depends on where the file ends: asks, if another mount has changed it since this one last did.
+  /// The kernel does not ask before it appends.
+  Task<Result<void>> catch_up(File file);
+  /// Whether another mount has changed the file since its attributes were last asked for.
+  static bool is_behind(const OpenFile& file) { return file.changes_known_ < file.changes_heard_; }
+  /// Others have changed files.
+  void hear_of(const protocol::ChangesRequest::Answer& changes);
+
+  /// Of ReadTimes.
+  UntoldReads untold_reads;
+
+  /// Names of files lately seen, for the log.
+  void record_name(InodeNumber inode, std::string name);
+  std::string name_of(InodeNumber inode) const;
+
+ private:
+  Loop& loop_;
+  MetaClient& meta_;
+  MetaCache& cache_;
+  std::unordered_map<InodeNumber, File> files_;
+  std::unordered_map<InodeNumber, std::string> names_;
+};
+
+}  // namespace mendfs::client

@@ -1,0 +1,34 @@
+#include "client/state/metaserver_finder.h"
+
+#include <utility>
+
+#include "env/addresses.h"
+#include "protocol/common/timing.h"
+#include "rpc/client.h"
+
+namespace mendfs::client {
+
+Task<void> MetaserverFinder::run() {
+  for (;;) {
+    co_await sleep_for(loop_, timing::kRetryBackoffMax);
+    for (Slot slot = 0; slot < servers_.count(); ++slot) {
+      if (loop_.now() - meta_.heard() < timing::kCacheTrust) break;
+      if (servers_.channel(slot).address() == Address()) continue;
+      const Result<std::vector<Address>> told = co_await ask(servers_.channel(slot).address());
+      if (told.ok()) meta_.hear_of_metaservers(*told);
+    }
+  }
+}
+
+Task<Result<std::vector<Address>>> MetaserverFinder::ask(Address dataserver) {
+  const Time deadline = loop_.now() + timing::kPeerSilentMax;
+  MENDFS_CO_TRY(const rpc::Value answer,
+                co_await rpc::call(network_, std::move(dataserver), "node.identity", {}, deadline));
+  const auto* members = answer.get<rpc::Struct>();
+  const auto found = members == nullptr ? rpc::Struct::const_iterator() : members->find("metaservers");
+  const auto* text = members == nullptr || found == members->end() ? nullptr : found->second.get<std::string>();
+  if (text == nullptr) co_return Error{ErrorCode::Malformed, "an answer without metaservers"};
+  co_return parse_addresses(*text);
+}
+
+}  // namespace mendfs::client

@@ -1,0 +1,45 @@
+#include "client/state/open_file.h"
+
+#include <utility>
+
+#include "protocol/meta/mode.h"
+
+namespace mendfs::client {
+
+OpenFile::OpenFile(Loop& loop, protocol::Attributes known, std::uint64_t epoch, const SessionId& session)
+    : inode(known.inode),
+      metadata(loop),
+      reads(loop),
+      changed(loop),
+      attributes_(std::move(known)),
+      epoch_(epoch),
+      writes_(attributes_.layout),
+      session_(session) {}
+
+void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {
+  epoch_ = std::max(epoch_, epoch);
+  // What a restarted metaserver has found is durable.
+  if (report_.last_change.epoch < epoch) report_.last_change = {};
+  // A later start of the metaserver knows less: it lost the end of its log in a power cut.
+  const bool is_lost = epoch > attributes_.change >> kEpochShift;
+  if (newer.change < attributes_.change && !is_lost) return;
+  if (newer.data() != attributes_.data()) {
+    // What this mount was promised is older than the bytes there. What is unsynced stays so: a power cut may have taken
+    // it before it was copied, and only the holders of the old place can tell.
+    writes_.move_to(newer.layout);
+    use_.made_after.reset();
+  }
+  const std::uint64_t cut = attributes_.cuts.number();
+  if (newer.cuts.number() > cut) writes_.cut_by_other(newer.cuts.limit_for(cut));
+  attributes_ = newer;
+}
+
+protocol::Attributes OpenFile::view() const {
+  protocol::Attributes seen = attributes_;
+  seen.size = size();
+  if (writes_.has_holes()) seen.mode |= protocol::kMayHaveHoles;
+  report_.unreported.show_in(&seen);
+  return seen;
+}
+
+}  // namespace mendfs::client

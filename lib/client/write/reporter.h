@@ -1,0 +1,123 @@
+// Tells the metaserver what this mount does to files: that it writes them, how long they are, and their times. Loop
+// thread only.
+//
+// A write needs a write mark at the metaserver, so that the size is recovered from the data if this mount dies. What
+// was written is reported later: every second, with an fsync, and when the file is closed, which also removes the mark.
+// Of a file that this mount has made, close(2) need not wait for that (docs/decisions/0023-sizes-on-demand.md).
+//
+// Whatever is set on a file that has something to report goes with that report: untarring ends each file with a chmod,
+// a chown and new times. If it changes mode or owner, others must see it, so the report is made at once.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <vector>
+
+#include "client/session/meta_client.h"
+#include "client/state/mount.h"
+#include "client/state/open_file.h"
+#include "client/write/writer.h"
+#include "env/task.h"
+#include "protocol/meta/meta.h"
+
+namespace mendfs::client {
+
+class Reporter {
+ public:
+  Reporter(Mount& mount, Writer& writer)
+      : mount_(mount), loop_(mount.loop), meta_(mount.meta), cache_(mount.cache), writer_(writer) {}
+
+  // What has happened to a file.
+  void record_write(const File& file);
+  /// It was opened under `session`; if that still stands and the open was for writing, the metaserver has a write mark.
+  void record_open(const File& file, bool for_writing, const SessionId& session, const Change& change);
+  /// While it lives, a file is being made: the metaserver may ask about it before this mount knows it.
+  class Making {
+   public:
+    explicit Making(Reporter& reporter) : reporter_(reporter) { ++reporter_.makes_; }
+    Making(const Making&) = delete;
+    Making& operator=(const Making&) = delete;
+    ~Making();
+
+   private:
+    Reporter& reporter_;
+  };
+  /// It was made, and record_open() called.
+  void record_made(const File& file);
+  /// An attribute was changed, which nobody reports again.
+  void record_set(const File& file, const Change& change);
+  /// The metaserver may have lost the write mark.
+  void forget_mark(const File& file) { file->report_.has_mark = false; }
+
+  /// Before a write: sets the write mark if there is none.
+  Task<Result<void>> ensure_mark(File file);
+  /// Reports what is committed.
+  Task<Result<void>> report(File file);
+  /// The same of all files that were written: a power cut may have taken their sizes. Waits until `deadline` at most.
+  Task<void> report_again(Time deadline);
+  /// The same, for others to see how far the file has come. If it fails, it is due again.
+  Task<void> report_progress(File file);
+  /// The same for a file that an fsync has just left with something to report.
+  void report_soon(const File& file);
+  /// close(2): what was written is reported. The write mark goes with the last handle.
+  Task<Result<void>> report_for_close(File file);
+  /// After the last handle is gone: brings home what is queued, and removes the write mark.
+  Task<void> close(File file);
+  /// Reports the closed files that were to be reported together a moment later, and removes their write marks.
+  Task<void> report_closed();
+  /// Others wait for reports of these files.
+  void report_wanted(const std::vector<InodeNumber>& wanted);
+  /// Whether report_closed() is about to report it.
+  static bool is_told_soon(const OpenFile& file) { return file.report_.is_told_soon; }
+  /// Whether it has something to do for the file.
+  static bool is_busy(const OpenFile& file);
+
+  /// For fsync: size, times and attributes survive a power cut. Io, once: attributes were lost in one.
+  Task<Result<void>> sync(File file);
+  /// Whether that needs any message. `data_only`: times may lag.
+  bool needs_sync(const OpenFile& file, bool data_only) const;
+
+  /// Of any inode. Goes on if nobody waits any more.
+  Task<Result<protocol::Attributes>> set_attributes(protocol::SetAttributesRequest request);
+  /// Bytes were given up: cuts off what may be stored of them, or it would show once the file is longer again.
+  void cut_off_given_up(const File& file);
+
+ private:
+  static WallTime time_of_change(const OpenFile& file, WallTime now);
+  Task<Result<void>> report(File file, bool may_close);
+  Task<void> report_all(std::vector<File> files, Promise<Unit> done);
+  Task<Result<void>> confirm(File file);
+  enum class Asked { ByNobody, ByTheKernel };
+  protocol::ReportRequest make_report(const File& file, bool closes);
+  void take_in(const File& file, const protocol::Attributes& known, const Change& change, const Unreported& reported,
+               Asked asked);
+  Task<Result<void>> send_report(File file, bool closes, Asked asked);
+  Task<void> report_later(File file);
+  bool needs_times_sync(const OpenFile& file) const;
+
+  Task<Result<protocol::Attributes>> set(protocol::SetAttributesRequest request);
+  Task<Result<protocol::Attributes>> set_on_open_file(File file, protocol::SetAttributesRequest request);
+  Task<Result<bool>> add_to_report(File file, const protocol::SetAttributesRequest* request);
+  Task<Result<void>> set_by_itself(File file, protocol::SetAttributesRequest request);
+
+  // reporter_closed.cpp
+  bool may_owe(const OpenFile& file) const;
+  void report_with_others(const File& file);
+  Task<void> report_closed_later();
+  Task<void> report_together(std::vector<File> files);
+  Task<void> report_anyway(File file);
+  Task<void> unmark(protocol::UnmarkRequest request);
+
+  Task<void> cut_off(File file);
+
+  Mount& mount_;
+  Loop& loop_;
+  MetaClient& meta_;
+  MetaCache& cache_;
+  Writer& writer_;
+  std::vector<File> closed_;              // to be reported together
+  std::size_t makes_ = 0;                 // under way
+  std::set<InodeNumber> unmarked_early_;  // while they were being made
+};
+
+}  // namespace mendfs::client

@@ -1,0 +1,166 @@
+#include "client/write/sender.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "client/base/retry.h"
+#include "protocol/common/timing.h"
+
+namespace mendfs::client {
+namespace {
+
+/// Why it is not to be sent any more.
+std::optional<Error> end_of(const Delivery& delivery, const Retry& retry) {
+  const FileWrites& writes = delivery.file->writes();
+  if (writes.give_up_count() != delivery.give_up_count) return Error{ErrorCode::Io, "given up"};
+  if (writes.move_count() != delivery.move_count) return Error{ErrorCode::Stale, "the file was moved"};
+  if (!retry.is_over()) return std::nullopt;
+  return retry.error("not delivered in time", delivery.full_since ? ErrorCode::NoSpace : ErrorCode::Io);
+}
+
+}  // namespace
+
+Delivery::Delivery(File written, Outgoing outgoing)
+    : file(std::move(written)),
+      range(outgoing.range),
+      message(std::move(outgoing.message)),
+      give_up_count(file->writes().give_up_count()),
+      move_count(file->writes().move_count()) {
+  request.id = outgoing.id;
+  request.file = file->ref();
+  request.parts = message.parts;
+  request.durable = file->writes().expects_fsync();
+  request.is_first = outgoing.is_first;
+}
+
+Sender::Sender(Mount& mount, Servers& servers)
+    : mount_(mount),
+      loop_(mount.loop),
+      servers_(servers),
+      full_disks_(attempt_limit(timing::kSpaceWait, mount.options.timeout, Duration::zero())) {}
+
+std::shared_ptr<DirectWrite> Sender::send_directly(const OpenFile& file, const std::vector<Outgoing>& messages) {
+  protocol::DirectWriteRequest common;
+  common.id = messages.front().id;
+  common.answered_below = answered_below();
+  common.file = file.ref();
+  common.is_first = messages.front().is_first;
+  auto direct = std::make_shared<DirectWrite>(loop_, servers_, std::move(common));
+  bool is_used = false;
+  for (const Outgoing& outgoing : messages) {
+    if (!outgoing.promise || !are_all_up(outgoing.range)) continue;
+    if (!outgoing.is_first && !DirectWrite::is_fit(outgoing.message, file.layout())) continue;
+    // With a new list a new term begins: an older version was promised by the primary before it.
+    const HolderList& holders = *servers_.find(outgoing.range);
+    if (outgoing.promise->version.term < holders.number) continue;
+    direct->add(holders, *outgoing.promise, outgoing.message);
+    is_used = true;
+  }
+  if (!is_used) return nullptr;
+  const Duration limit = attempt_limit(timing::kWriteResendAfter, mount_.options.timeout, Duration::zero());
+  direct->send(&on_all_copies_, loop_.now() + limit);
+  return direct;
+}
+
+Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_ptr<DirectWrite> direct) {
+  const OpenFile& file = *delivery->file;
+  protocol::WriteRequest& request = delivery->request;
+  const Range range = delivery->range;
+  std::uint64_t list_number = 0;
+  Retry retry(loop_, &mount_.waits, "write", file.inode, mount_.options.timeout,
+              [this, range](const std::string& reason) { return servers_.blame(servers_.slots_of(range), reason); });
+  if (direct && direct->has(range)) {
+    Result<protocol::WriteReply> reply = co_await direct->answer(range);
+    const HolderList& holders = direct->holders(range);
+    if (reply) on_all_copies_[holders.primary()].push_back({request.id.sequence, range, holders.number});
+    if (reply) co_return reply;
+    request.was_direct = true;
+    request.retry = reply.code() == ErrorCode::OutcomeUnknown;
+    delivery->may_be_stored = true;
+  }
+  for (;;) {
+    if (std::optional<Error> end = end_of(*delivery, retry)) co_return *std::move(end);
+    if (file.session() != mount_.meta.session()) {
+      // A new session: whether these bytes may still be written is being looked up.
+      retry.failed("the session is being renewed");
+      auto changed = delivery->file->changed.next();
+      (void)co_await changed.until(loop_.now() + timing::kRetryBackoffMax);
+      continue;
+    }
+    if (request.id.session != mount_.meta.session()) begin_anew(&request);
+    const HolderList* holders = servers_.find(range);
+    if (holders == nullptr || !servers_.is_up(holders->primary())) {
+      co_await servers_.await_primary(range);
+      continue;
+    }
+    // A new primary is ready soon.
+    if (std::exchange(list_number, holders->number) != holders->number) retry.worked();
+    request.answered_below = answered_below();
+    protocol::WriteRequest copy = request;
+    std::vector<Buffer> data = delivery->message.data;
+    auto answer = co_await servers_.call(holders->primary(), std::move(copy), std::move(data),
+                                         retry.deadline(timing::kWriteResendAfter));
+    if (answer) co_return std::move(answer->reply);
+    request.retry = true;
+    retry.failed(answer.error().message);
+    const bool has_no_space = answer.code() == ErrorCode::NoSpace || answer.code() == ErrorCode::PartlyStored;
+    if (answer.code() != ErrorCode::NoSpace) delivery->may_be_stored = true;
+    if (!has_no_space) delivery->full_since.reset();
+    switch (answer.code()) {
+      case ErrorCode::Unavailable:
+      case ErrorCode::OutcomeUnknown:
+      case ErrorCode::Corruption:
+        break;
+      case ErrorCode::Refused:
+        mount_.meta.hear_of_fence(request.id.session);
+        break;
+      case ErrorCode::Stale:
+      case ErrorCode::StaleHandle: {
+        // Cut, moved or deleted: a server that was told of a move long ago may know no more than that the bytes are
+        // gone.
+        const Result<void> refreshed = co_await mount_.inodes.refresh_uncut(delivery->file);
+        if (!refreshed) co_return refreshed.error();
+        if (file.writes().move_count() != delivery->move_count) continue;
+        if (answer.code() == ErrorCode::Stale && file.attributes().cuts == request.file.cuts) break;
+        co_return answer.error();
+      }
+      default:
+        if (!has_no_space) co_return answer.error();
+        if (is_full(delivery)) co_return Error{ErrorCode::NoSpace, answer.error().message};
+    }
+    co_await retry.pause();
+  }
+}
+
+/// Under a new session it is another write.
+void Sender::begin_anew(protocol::WriteRequest* request) {
+  unanswered_.erase(unanswered_.find(request->id.sequence));
+  request->id = new_id();
+  unanswered_.insert(request->id.sequence);
+  request->retry = false;
+}
+
+/// It was refused for want of space. Whether none is to be expected any more.
+bool Sender::is_full(Delivery* delivery) {
+  const Time now = loop_.now();
+  if (!delivery->full_since) delivery->full_since = now;
+  // Whoever renames files all the time must not keep the others waiting for ever.
+  return full_disks_.refuse(delivery->range, now) || now - *delivery->full_since >= timing::kSpaceWaitMax;
+}
+
+void Sender::end(const Delivery& delivery, bool is_committed) {
+  unanswered_.erase(unanswered_.find(delivery.request.id.sequence));
+  if (is_committed) full_disks_.accept(delivery.range);
+}
+
+bool Sender::is_blocked(Range range) const { return full_disks_.contains(range) || !are_all_up(range); }
+
+bool Sender::are_all_up(Range range) const {
+  const HolderList* list = servers_.find(range);
+  return list != nullptr && list->holders.size() >= list->write_min &&
+         std::all_of(list->holders.begin(), list->holders.end(),
+                     [this](const Holder& holder) { return servers_.is_up(holder.slot); });
+}
+
+}  // namespace mendfs::client

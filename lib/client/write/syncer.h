@@ -1,0 +1,84 @@
+// fsync of files' data: asks every server that holds bytes written since the last one to make them durable. One that
+// lost its un-synced bytes meanwhile (its machine restarted) is waited for until it has caught up. The owner of
+// Unsynced. Loop thread only.
+//
+// A holder that has left its range's list since the write is not waited for, however it went:
+//
+//   it is dead, or hangs    the others have the bytes: all holders of the list acknowledged the write
+//   it was drained          so have they, or a new holder that has fetched them, and counts only once they are durable
+//   it has come back since  it begins with what was durable when it left, and fetches the rest in the same way
+//
+// If no holder that stayed has kept the bytes itself, the servers know whether they are lost: docs/protocol.md,
+// "Durability of data".
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "client/base/wait_log.h"
+#include "client/state/mount.h"
+#include "client/state/open_file.h"
+#include "client/state/servers.h"
+#include "env/task.h"
+
+namespace mendfs::client {
+
+class Syncer {
+ public:
+  Syncer(Mount& mount, Servers& servers) : mount_(mount), loop_(mount.loop), servers_(servers) {}
+
+  /// Bytes of a range were committed; `holders` say where they are in their logs. With `are_durable` they are durable
+  /// there already.
+  void record_committed(const File& file, const WrittenTerm& written,
+                        const std::vector<protocol::HolderPosition>& holders, bool are_durable);
+  /// What was delivered before the call survives a power cut afterwards. Io when some of it is lost; that is said once.
+  Task<Result<void>> sync(File file);
+  /// The same for one copy of each block, of a server that can be reached if there is one. A loss is left for sync() to
+  /// tell, too.
+  Task<Result<void>> sync_one_copy(File file);
+  /// Begins the same as sync() for all these files, as far as the servers can be reached now, and nothing more for
+  /// those of the last call. A loss is left for sync() to tell.
+  void sync_in_background(const std::vector<File>& files);
+
+ private:
+  /// Bytes to be made durable.
+  struct Need {
+    File file;
+    UnsyncedPart part;
+    std::set<Slot> kept = {};  // they are durable there, and were never lost
+  };
+  using Needs = std::vector<Need>;
+  using Positions = std::map<Slot, std::uint64_t>;
+  /// For how long to try, and who is told meanwhile.
+  enum class Patience { Fsync, Rename, Background };
+
+  WaitLog* wait_log(Patience patience) { return patience == Patience::Background ? nullptr : &mount_.waits; }
+  static void add_needs(const File& file, Needs* needs);
+  /// Where the bytes are in the logs of those that still hold them.
+  Positions positions_of(const Need& need) const;
+  bool is_awaited(Slot slot, const Needs& needs) const;
+  static void record_kept(const protocol::SyncReply& reply, Needs* needs);
+
+  Task<Result<void>> sync_logs(Positions positions, Needs* needs, Patience patience);
+  Task<Result<void>> sync_log(Slot slot, std::uint64_t position, Needs* needs, Patience patience);
+  Task<Result<void>> settle(Needs needs, Patience patience);
+  Task<void> settle_quietly(Needs needs);
+  struct Question {
+    Slot slot = 0;
+    bool is_needed = false;             // its answer is waited for
+    std::optional<Generation> kept_by;  // whether it is still this store; otherwise, whether the bytes are lost
+  };
+  static std::optional<Question> next_question(const HolderList& list, const Need& need, const std::set<Slot>& asked,
+                                               bool are_there);
+  Task<Result<bool>> are_restored(const Needs* needs, Patience patience);
+
+  Mount& mount_;
+  Loop& loop_;
+  Servers& servers_;
+  Scope background_;  // last: its coroutine uses all of the above
+};
+
+}  // namespace mendfs::client

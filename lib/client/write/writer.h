@@ -1,0 +1,117 @@
+// Takes written bytes into the queues of their file, decides when they set out, and knows when they are committed. The
+// owner of FileWrites. Loop thread only.
+//
+// Small writes one after another become one message to each primary: the first of them sets out when enough has come
+// together, when somebody waits for it, or a moment later (decision 14).
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "client/base/prepared_write.h"
+#include "client/state/mount.h"
+#include "client/state/open_file.h"
+#include "client/write/sender.h"
+#include "client/write/syncer.h"
+#include "env/future.h"
+#include "env/task.h"
+
+namespace mendfs::client {
+
+class Writer {
+ public:
+  /// Bytes of a file were given up for good. What may be stored of them may have to be cut off: see
+  /// begin_cutting_off().
+  using OnLoss = std::function<void(const File&, const Error&)>;
+
+  Writer(Mount& mount, Sender& sender, Syncer& syncer, OnLoss on_loss)
+      : loop_(mount.loop),
+        first_versions_(mount.first_versions),
+        sender_(sender),
+        syncer_(syncer),
+        on_loss_(std::move(on_loss)),
+        room_(mount.loop) {}
+
+  /// Waits until there is room for more bytes of this file.
+  Task<void> until_room(File file);
+  /// Takes the bytes and sends them on their way, within kWriteGather; the ticket to wait for.
+  Ticket write(const File& file, const PreparedWrite& bytes);
+  /// The same for zeros over [offset, offset + size), which take no memory.
+  Ticket write_hole(const File& file, std::uint64_t offset, std::uint64_t size);
+  /// Makes the file as long as if a byte before `end` had been written and left zero. Requires: it is shorter.
+  void extend(const File& file, std::uint64_t end);
+  /// Whether bytes written here now would have to wait for a server that is away, or be refused for want of space as
+  /// the last ones were.
+  bool is_blocked(const OpenFile& file, std::uint64_t offset, std::uint64_t size) const;
+
+  /// Sends what can be sent, now: somebody waits for it, or seems to have written all there is.
+  void send_now(const File& file);
+  /// Every write up to the ticket is committed, or was given up.
+  Task<void> until_done(File file, Ticket ticket);
+  /// The same for all writes so far.
+  Task<void> until_all_done(File file) { return until_done(file, file->writes().last_ticket()); }
+  /// An fsync begins. Where each write is followed by one, the next write is made durable at once.
+  void record_fsync(const File& file) { file->writes_.record_fsync(); }
+  /// Memory of all that is queued, roughly.
+  std::size_t queued_size() const { return queued_; }
+
+  /// While it lives nothing new of the file is sent: this mount is cutting it, and it is not known yet under which cut
+  /// new bytes would count.
+  class Pause {
+   public:
+    explicit Pause(File file) : file_(std::move(file)) { file_->gathering_.is_paused = true; }
+    Pause(const Pause&) = delete;
+    Pause& operator=(const Pause&) = delete;
+    ~Pause() { file_->gathering_.is_paused = false; }
+
+   private:
+    File file_;
+  };
+  /// This mount is about to cut the file. The metaserver must know of all bytes that there are to cut, or they would
+  /// come back when the file grows: those on their way count as committed.
+  void expect_cut(const File& file) { file->writes_.show_all(); }
+  /// This mount has cut the file: forgets what is queued beyond `size`.
+  void cut(const File& file, std::uint64_t size);
+  /// Files were deleted: writes that are refused for want of space are worth trying again.
+  void expect_space() { sender_.expect_space(); }
+
+  /// Gives up all that is queued of a file. StaleHandle: the file is gone.
+  void drop(const File& file, const Error& why);
+  /// Whether this mount has the right to append to the file. While it has, drop() leaves no part of an append.
+  static void set_appending(const File& file, bool is_appending) { file->writes_.set_appending(is_appending); }
+  /// What may be stored of bytes that were given up has to be cut off. True for one caller, who does it.
+  bool begin_cutting_off(const File& file) { return file->writes_.begin_cutting_off(); }
+  /// It is cut off, or had to stay: writes go on.
+  void end_cutting_off(const File& file);
+  Task<void> until_cut_off(File file);
+  /// Goes on under a new session, in which the file is still as it was.
+  void go_on_under(const File& file, const SessionId& session);
+
+ private:
+  /// Bytes [begin, end) of one write.
+  struct Part {
+    std::size_t begin, end;
+  };
+  void count_queued(const File& file);
+  void add(const File& file, const PreparedWrite& bytes, Part part, Ticket ticket);
+  Task<void> send_gathered(File file);
+  void send_waiting(const File& file);
+  std::shared_ptr<DirectWrite> send_directly(const File& file, std::vector<Outgoing>* messages);
+  Task<void> deliver(File file, Outgoing outgoing, std::shared_ptr<DirectWrite> direct);
+  bool finish(const Delivery& delivery, const Result<protocol::WriteReply>& reply);
+  void commit(const Delivery& delivery, const protocol::WriteReply& reply);
+  void lose(const File& file, const Error& why);
+
+  Loop& loop_;
+  FirstVersions& first_versions_;
+  Sender& sender_;
+  Syncer& syncer_;
+  OnLoss on_loss_;
+  std::size_t queued_ = 0;
+  Signal room_;
+  Scope scope_;
+};
+
+}  // namespace mendfs::client

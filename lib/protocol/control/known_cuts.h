@@ -1,0 +1,35 @@
+// What a metaserver asks dataservers whose metadata is older than their data (metaserver/recovery/newer_data.h). Else
+// as control.h.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "protocol/block/ring_data.h"
+#include "protocol/common/fields.h"
+
+namespace mendfs::protocol {
+
+/// Of those files that were ever cut or deleted, as far as this dataserver has heard.
+struct KnownCutsReply {
+  std::vector<CutRecord> records;
+  template <class V>
+  void fields(V& v) {
+    v("records", records);
+  }
+};
+/// Changes nothing.
+struct KnownCutsRequest {
+  static constexpr const char* kMethod = "node.known_cuts";
+  static constexpr std::size_t kCountMax = 1024;
+  using Reply = KnownCutsReply;
+  ClusterId cluster;
+  std::vector<InodeNumber> inodes;  // kCountMax at most
+  template <class V>
+  void fields(V& v) {
+    v("cluster", cluster);
+    v("inodes", inodes);
+  }
+};
+
+}  // namespace mendfs::protocol

@@ -1,0 +1,370 @@
+#include "metaserver/api/fs_methods.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <type_traits>
+#include <vector>
+
+#include "metaserver/placement/holder_keeper.h"
+#include "protocol/common/timing.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::metaserver {
+
+using namespace protocol;
+
+namespace {
+
+template <class Request>
+constexpr bool kIsOfLocks = std::is_same_v<Request, LockRequest> || std::is_same_v<Request, UnlockRequest> ||
+                            std::is_same_v<Request, ClaimLocksRequest>;
+
+/// Whether the reply has the attributes of the inode that the request is about.
+template <class Request>
+constexpr bool kTellsOfInode = std::is_same_v<Request, GetAttributesRequest> ||
+                               std::is_same_v<Request, SetAttributesRequest> || std::is_same_v<Request, LinkRequest> ||
+                               std::is_same_v<Request, OpenRequest> || std::is_same_v<Request, LockRequest>;
+
+/// The directory in which a request names something; 0 for none.
+template <class Request>
+InodeNumber directory_of(const Request& request) {
+  if constexpr (std::is_same_v<Request, ReadDirectoryRequest>)
+    return request.inode;
+  else if constexpr (requires { request.parent; })
+    return request.parent;
+  else
+    return 0;
+}
+
+/// The inodes that a request names. A refusal tells something of them, too.
+template <class Request>
+std::vector<InodeNumber> named_by(const Request& request) {
+  std::vector<InodeNumber> inodes;
+  if constexpr (requires { request.inode; }) inodes.push_back(request.inode);
+  if constexpr (requires { request.parent; }) inodes.push_back(request.parent);
+  if constexpr (requires { request.new_parent; }) inodes.push_back(request.new_parent);
+  return inodes;
+}
+
+/// The inodes of which an answer tells something that clients cache.
+std::vector<InodeNumber> told_by(const LookupRequest& request, const Attributes& found) {
+  return {request.parent, found.inode};
+}
+std::vector<InodeNumber> told_by(const GetAttributesRequest& request, const Attributes&) { return {request.inode}; }
+std::vector<InodeNumber> told_by(const OpenRequest& request, const OpenRequest::Answer&) { return {request.inode}; }
+std::vector<InodeNumber> told_by(const ReadDirectoryRequest& request, const ReadDirectoryReply& page) {
+  std::vector<InodeNumber> inodes{request.inode};
+  for (const Dentry& entry : page.entries) inodes.push_back(entry.attributes.inode);
+  return inodes;
+}
+template <class Request, class Reply>
+std::vector<InodeNumber> told_by(const Request&, const Reply&) {
+  return {};
+}
+
+/// The attributes that an answer to a look at names tells.
+std::vector<Attributes> found_in(const Attributes& found) { return {found}; }
+std::vector<Attributes> found_in(const ReadDirectoryReply& page) {
+  std::vector<Attributes> found;
+  for (const Dentry& entry : page.entries) found.push_back(entry.attributes);
+  return found;
+}
+
+template <class Reply>
+Result<Outcome> to_outcome(const Result<Reply>& reply) {
+  if (!reply.ok()) return reply.error();
+  Outcome outcome;
+  outcome.body = pack(*reply);
+  return outcome;
+}
+
+}  // namespace
+
+template <class Request>
+void FsMethods::add(rpc::MethodTable& methods, std::string help) {
+  methods.add_packed(Request::kMethod, std::move(help),
+                     [this](std::string packed) { return serve<Request>(std::move(packed)); });
+}
+
+void FsMethods::add_to(rpc::MethodTable& methods) {
+  add<OpenSessionRequest>(methods, "A mount begins: makes or compares the ring, opens a session.");
+  add<RenewRequest>(methods, "Renews a session's lease; asks which unlinked files it has open.");
+  add<ChangesRequest>(methods, "What other sessions have changed since a log entry; waits until there is something.");
+  add<CloseSessionRequest>(methods, "A clean unmount: ends the session.");
+  add<LookupRequest>(methods, "A name in a directory: its attributes.");
+  add<GetAttributesRequest>(methods, "An inode's attributes.");
+  add<SetAttributesRequest>(methods, "Changes mode, owner, size or times.");
+  add<MakeRequest>(methods, "Makes a file, directory, symlink, FIFO, socket or device.");
+  add<RemoveRequest>(methods, "Removes a name: unlink or rmdir.");
+  add<LinkRequest>(methods, "Gives an inode one more name.");
+  add<RenameRequest>(methods, "Moves a name, replacing, refusing to replace, or exchanging.");
+  add<KnownRenameRequest>(methods, "The same, if the name still leads to this inode.");
+  add<ReadLinkRequest>(methods, "A symlink's target.");
+  add<ReadDirectoryRequest>(methods, "A page of a directory, with attributes.");
+  add<OpenRequest>(methods, "Opens an inode; for writing it leaves the session's mark.");
+  add<ReportRequest>(methods, "Size and times that a writer has learnt; drops its mark at close.");
+  add<RecordReadsRequest>(methods, "When inodes were last read.");
+  add<AbandonRequest>(methods, "Cuts off what a writer could not deliver and nobody else counts on.");
+  add<ReportManyRequest>(methods, "The same of many files.");
+  add<UnmarkRequest>(methods, "Drops a session's marks on files that it has closed and has nothing to tell of.");
+  add<SetXattrRequest>(methods, "Sets an extended attribute.");
+  add<RemoveXattrRequest>(methods, "Removes an extended attribute.");
+  add<GetXattrRequest>(methods, "An extended attribute's value.");
+  add<ListXattrRequest>(methods, "The names of an inode's extended attributes.");
+  add<LockRequest>(methods, "Takes a lock on bytes of a file.");
+  add<AwaitLockRequest>(methods, "Waits until a lock could be taken.");
+  add<AwaitAppendersRequest>(methods, "Waits until others want to append where this session alone may.");
+  add<EndWaitRequest>(methods, "Nobody waits any more for a lock.");
+  add<UnlockRequest>(methods, "Gives locked bytes free.");
+  add<TestLockRequest>(methods, "Says which lock would keep another one from being granted.");
+  add<ClaimLocksRequest>(methods, "All locks that a session has, after a restart of the metaserver.");
+  add<StatFsRequest>(methods, "Space and inodes of the filesystem.");
+  add<SyncMetaRequest>(methods, "Waits until a change survives a power cut.");
+}
+
+template <class Request>
+Task<std::string> FsMethods::serve(std::string packed) {
+  Result<Outcome> outcome = Outcome{};
+  Result<Request> request = unpack<Request>(packed);
+  const SessionId session = request.ok() ? request->call.session : SessionId{};
+  const InodeNumber directory = request.ok() ? directory_of(*request) : 0;
+  if (!request.ok()) {
+    outcome = request.error();
+  } else if (core_.submitter.failure()) {
+    outcome = Error{ErrorCode::Unavailable, "the metaserver has stopped: " + core_.submitter.failure()->message};
+  } else if (!std::is_same_v<Request, OpenSessionRequest> && !sessions_.is_open(request->call.session)) {
+    outcome = Error{ErrorCode::Refused, "this session has ended or never began: mount anew"};
+  } else {
+    outcome = co_await answer(std::move(*request));
+  }
+  MetaReply reply;
+  reply.code = outcome.code();
+  reply.epoch = core_.epoch;
+  reply.as_of = core_.names.applied_index();
+  if (outcome.ok()) {
+    reply.code = outcome->code;
+    reply.message = std::move(outcome->message);
+    reply.index = outcome->index;
+    if (outcome->as_of != 0) reply.as_of = outcome->as_of;
+    if (outcome->index != 0) reply.as_of = outcome->index;
+    reply.repeated = outcome->repeated;
+    reply.touched = std::move(outcome->touched);
+    std::erase_if(reply.touched.inodes,
+                  [&](const Attributes& attributes) { return sizes_.is_owed(attributes, session); });
+    reply.body = std::move(outcome->body);
+  } else {
+    reply.message = outcome.error().message;
+  }
+  reply.durable = core_.member.durable();
+  reply.lists = ring_.newest_list_told();
+  reply.time = core_.env.loop.wall_now();
+  if (sessions_.is_open(session)) {
+    Audience& audience = core_.feed.audience();
+    reply.view = audience.view_of(session);
+    reply.is_alone = directory != 0 && audience.is_alone(session, directory, core_.now());
+  }
+  co_return pack(reply);
+}
+
+template <class Request>
+Task<Result<Outcome>> FsMethods::answer(Request request) {
+  if constexpr (kTellsOfInode<Request>) {
+    std::vector<InodeNumber> inodes{request.inode};
+    MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(inodes), request.call.session));
+  }
+  if constexpr (std::is_same_v<Request, RenewRequest>) co_await until_lists_told(&ring_, request.lists, core_.now());
+  if constexpr (std::is_same_v<Request, OpenSessionRequest>) {
+    co_return co_await mount(std::move(request));
+  } else if constexpr (std::is_same_v<Request, CloseSessionRequest>) {
+    MENDFS_CO_TRY_VOID(co_await sessions_.close(request.call.session));
+    co_return Outcome{};
+  } else if constexpr (std::is_same_v<Request, ChangesRequest>) {
+    const ChangesRequest::Answer changes = co_await core_.feed.wait(std::move(request));
+    Outcome outcome;
+    outcome.body = pack(changes);
+    co_return outcome;
+  } else if constexpr (std::is_same_v<Request, SyncMetaRequest>) {
+    if (request.index > 0) {
+      MENDFS_CO_TRY(const bool is_kept, core_.submitter.checked(core_.names.has_kept(request.index, request.epoch)));
+      if (!is_kept || request.index > core_.member.applied())
+        co_return Error{ErrorCode::Stale, "this change was lost with the end of the log in a power cut"};
+    }
+    MENDFS_CO_TRY_VOID(co_await core_.submitter.sync(request.index == 0 ? core_.member.applied() : request.index));
+    co_return Outcome{};
+  } else if constexpr (std::is_same_v<Request, OpenRequest>) {
+    const Result<OpenRequest::Answer> found = read(request);
+    if (!found.ok() || !is_change(request)) co_return co_await tell(std::move(request), found);
+    const InodeNumber inode = request.inode;
+    const Result<Outcome> opened = co_await change(std::move(request));
+    // From now on it stays where it is.
+    MENDFS_CO_TRY_VOID(co_await cuts_.until_moved(inode));
+    co_return opened;
+  } else if constexpr (std::is_same_v<Request, AwaitLockRequest> || std::is_same_v<Request, AwaitAppendersRequest>) {
+    const Result<typename Request::Answer> news = co_await locks_.wait(std::move(request));
+    co_return to_outcome(news);
+  } else if constexpr (kIsOfLocks<Request>) {
+    if (core_.read_only) co_return Error{ErrorCode::ReadOnly, *core_.read_only};
+    co_return co_await locks_.change(std::move(request));
+  } else if constexpr (std::is_same_v<Request, LookupRequest> || std::is_same_v<Request, ReadDirectoryRequest>) {
+    co_return co_await look(std::move(request));
+  } else if constexpr (Request::kMayChange) {
+    co_return co_await change(std::move(request));
+  } else {
+    auto found = read(request);
+    co_return co_await tell(std::move(request), std::move(found));
+  }
+}
+
+template <class Request>
+Task<Result<Outcome>> FsMethods::look(Request request) {
+  const SessionId session = request.call.session;
+  for (;;) {
+    auto reply = read(request);
+    std::vector<InodeNumber> owed;
+    if (reply.ok())
+      for (const Attributes& attributes : found_in(*reply))
+        if (sizes_.is_owed(attributes, session)) owed.push_back(attributes.inode);
+    if (owed.empty()) co_return co_await tell(std::move(request), std::move(reply));
+    // Whoever makes more files here reports them at once from now on, so that this comes to an end.
+    core_.feed.audience().tell(session, directory_of(request), core_.names.applied_index());
+    MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(owed), session));
+  }
+}
+
+template <class Request, class Reply>
+Task<Result<Outcome>> FsMethods::tell(Request request, Result<Reply> reply) {
+  const std::uint64_t as_of = core_.names.applied_index();
+  std::vector<InodeNumber> inodes = named_by(request);
+  if (reply.ok()) {
+    for (const InodeNumber inode : told_by(request, *reply)) {
+      core_.feed.audience().tell(request.call.session, inode, as_of);
+      inodes.push_back(inode);
+    }
+  }
+  Result<Outcome> outcome = to_outcome(reply);
+  if (outcome.ok()) outcome->as_of = as_of;
+  co_await core_.feed.until_seen(request.call.session, std::move(inodes), as_of);
+  co_return outcome;
+}
+
+template <class Request>
+Task<Result<Outcome>> FsMethods::change(Request request) {
+  if (core_.read_only) co_return Error{ErrorCode::ReadOnly, *core_.read_only};
+  if constexpr (std::is_same_v<Request, SetXattrRequest>) {
+    if (RedundancyKeeper::is_attribute(request.name)) co_return co_await redundancy_.set_attribute(std::move(request));
+  }
+  if constexpr (std::is_same_v<Request, MakeRequest>) {
+    // If others look into the directory, they would wait for the size.
+    const bool is_alone = core_.feed.audience().is_alone(request.call.session, request.parent, core_.now());
+    if (request.open_for_write && is_alone) request.mode |= kMayOweSize;
+  }
+  MENDFS_CO_TRY(std::optional<Outcome> known, core_.submitter.checked(core_.names.remembered(request.call)));
+  Result<Outcome> outcome = Outcome{};
+  bool may_be_cut = known.has_value();  // the first time that it was asked for
+  if (known) {
+    outcome = std::move(*known);
+  } else if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
+    outcome = co_await truncates_.submit(request, &may_be_cut);
+  } else {
+    Command::Body body = request;
+    outcome = co_await core_.submitter.submit(std::move(body));
+  }
+  if (outcome.ok()) {
+    const std::uint64_t as_of = outcome->index != 0 ? outcome->index : core_.names.applied_index();
+    co_await core_.feed.until_seen(outcome->index, request.call.session, named_by(request));
+    // The answer, a refusal too, may tell of what somebody else has just done.
+    co_await core_.feed.until_seen(request.call.session, named_by(request), as_of);
+  }
+  if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
+    if (may_be_cut && request.size && outcome.ok() && outcome->code == ErrorCode::Ok) {
+      MENDFS_CO_TRY(Attributes attributes, unpack<Attributes>(outcome->body));
+      MENDFS_CO_TRY_VOID(co_await truncates_.until_safe(std::move(request), std::move(attributes)));
+    }
+  }
+  co_return outcome;
+}
+
+Task<Result<Outcome>> FsMethods::mount(OpenSessionRequest request) {
+  if (request.protocol_version != kProtocolVersion)
+    co_return Error{ErrorCode::Refused,
+                    fmt::format("this metaserver speaks protocol version {}, the mount {}: use programs "
+                                "of one version",
+                                kProtocolVersion, request.protocol_version)};
+  if (request.call.session.is_zero()) co_return Error{ErrorCode::Malformed, "a session has an id that is not zero"};
+  if (request.client_name.size() > kPathSizeMax) co_return Error{ErrorCode::Malformed, "a client's name is too long"};
+  RingKeeper::FirstMount first{
+      .addresses = std::move(request.addresses), .root_uid = request.root_uid, .root_gid = request.root_gid};
+  MENDFS_CO_TRY_VOID(co_await ring_.ensure_ring(std::move(first)));
+  MENDFS_CO_TRY_VOID(co_await sessions_.open(request.call.session, std::move(request.client_name), request.follows));
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, core_.submitter.checked(core_.names.cluster()));
+  OpenSessionRequest::Answer answer;
+  answer.cluster = cluster->cluster;
+  MENDFS_CO_TRY(answer.ring, ring_.info());
+  answer.lease_ms = static_cast<std::uint32_t>(std::chrono::milliseconds(timing::kSessionLease).count());
+  Outcome outcome;
+  outcome.body = pack(answer);
+  co_return outcome;
+}
+
+Result<Attributes> FsMethods::read(const LookupRequest& request) {
+  return core_.submitter.checked(core_.names.lookup(request.parent, request.name));
+}
+
+Result<Attributes> FsMethods::read(const GetAttributesRequest& request) {
+  return core_.submitter.checked(core_.names.attributes(request.inode));
+}
+
+Result<OpenRequest::Answer> FsMethods::read(const OpenRequest& request) {
+  if (sessions_.has_let_go(request.call.session, request.inode))
+    return Error{ErrorCode::StaleHandle, "this file was deleted"};
+  return core_.submitter.checked(core_.names.open(request));
+}
+
+Result<ReadLinkReply> FsMethods::read(const ReadLinkRequest& request) {
+  MENDFS_TRY(std::string target, core_.submitter.checked(core_.names.read_link(request.inode)));
+  return ReadLinkReply{std::move(target)};
+}
+
+Result<ReadDirectoryReply> FsMethods::read(const ReadDirectoryRequest& request) {
+  const std::uint32_t count = std::clamp(request.count_max, 1U, kDirectoryPageMax);
+  return core_.submitter.checked(core_.names.read_directory(request.inode, request.cookie, count));
+}
+
+Result<XattrReply> FsMethods::read(const GetXattrRequest& request) {
+  if (RedundancyKeeper::is_attribute(request.name)) {
+    MENDFS_TRY(std::string words, redundancy_.attribute(request.inode, request.name));
+    return XattrReply{std::move(words)};
+  }
+  MENDFS_TRY(std::string value, core_.submitter.checked(core_.names.xattr(request.inode, request.name)));
+  return XattrReply{std::move(value)};
+}
+
+Result<ListXattrReply> FsMethods::read(const ListXattrRequest& request) {
+  MENDFS_TRY(std::vector<std::string> names, core_.submitter.checked(core_.names.xattr_names(request.inode)));
+  return ListXattrReply{std::move(names)};
+}
+
+/// From the dataservers' last reports: they may be down.
+Result<StatFsReply> FsMethods::read(const StatFsRequest&) {
+  StatFsReply reply;
+  MENDFS_TRY(reply.inode_count, core_.submitter.checked(core_.names.inode_count()));
+  MENDFS_TRY(const std::optional<RingWatch::Space> space, ring_.space());
+  if (!space) return reply;
+  reply.free_bytes = space->free;
+  reply.total_bytes = space->used + space->free;
+  return reply;
+}
+
+Result<RenewRequest::Answer> FsMethods::read(const RenewRequest& request) {
+  RenewRequest::Answer answer;
+  const Duration left = sessions_.lease_left(request.call.session);
+  MENDFS_TRY(answer.unlinked, sessions_.renew(request.call.session, request.not_open));
+  // Before its time: it cannot reach a dataserver, or this one knows newer lists.
+  if (left > timing::kSessionLease - timing::kSessionRenew / 2) ring_.look_now();
+  MENDFS_TRY(answer.ring, ring_.info(request.lists));
+  MENDFS_TRY(answer.broken_locks, locks_.broken(request.call.session));
+  return answer;
+}
+
+}  // namespace mendfs::metaserver

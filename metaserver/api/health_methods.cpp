@@ -1,0 +1,235 @@
+#include "metaserver/api/health_methods.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include "metaserver/health/file_loss.h"
+#include "rpc/arguments.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr auto kMemberSilentAfter = std::chrono::seconds(3);
+constexpr std::uint64_t kCountWaitSecondsMax = 60;
+constexpr std::size_t kWalksMax = 16;
+// Of one answer.
+constexpr std::size_t kDamagedListedMax = 500;
+constexpr std::size_t kPagesForOneAnswer = 64;
+/// Others wait for so many at once.
+constexpr std::size_t kFilesSimulatedAtOnce = 256;
+
+Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& view) {
+  const SlotRecord& record = ring.slots[slot];
+  Health::Dataserver server;
+  server.slot = slot;
+  server.address = ring.cluster.addresses[slot];
+  server.answers = view.reachable;
+  server.is_taken_out = view.trouble.find("node.start") != std::string::npos;
+  server.takes_writes = record.granted_term != 0 && record.confirmed_term == record.granted_term;
+  server.is_leaving = ring.leaving.contains(slot);
+  if (!view.reachable) return server;
+  for (const protocol::RangeProgress& progress : view.last->ranges) {
+    server.is_filling |= !progress.complete;
+    server.blocks_left += progress.complete ? 0 : progress.blocks_left;
+  }
+  server.total_bytes = view.last->total_bytes;
+  server.free_bytes = view.last->free_bytes;
+  server.writes_blocked = view.last->writes_blocked;
+  server.blocked_on = view.last->blocked_on;
+  server.blocked_ms = view.last->blocked_ms;
+  return server;
+}
+
+rpc::Struct describe_verdict(const Verdict& verdict, const Health& health) {
+  rpc::Array findings;
+  for (const Finding& finding : verdict.findings)
+    findings.emplace_back(rpc::Struct{{"level", name_of(finding.level)},
+                                      {"about", finding.about},
+                                      {"title", finding.title},
+                                      {"advice", finding.advice}});
+  return {{"is_well", verdict.is_well()},
+          {"headline", verdict.headline()},
+          {"findings", std::move(findings)},
+          {"unreadable_files", health.unreadable_files}};
+}
+
+const char* reason_of(Harm harm) {
+  if (harm == Harm::Away) return "away";
+  return harm == Harm::Lost ? "lost" : "damaged";
+}
+
+/// Of the files with the same copies and write minimum.
+struct LossTally {
+  std::uint64_t lost = 0;
+  std::uint64_t read_only = 0;
+  std::uint64_t unaffected = 0;
+};
+using LossTallies = std::map<std::pair<std::uint32_t, std::uint32_t>, LossTally>;
+
+void tally_loss(const protocol::Attributes& file, const std::set<Slot>& gone, const RingState& ring,
+                const RingWatch& watch, LossTallies& tallies) {
+  if (!S_ISREG(file.mode) || file.link_count == 0) return;
+  const HolderList* first = ring.lists->find(range_of(0, file.layout));
+  if (first == nullptr) return;
+  const auto left_of = [&](const std::vector<Slot>& slots) {
+    return std::ranges::count_if(slots, [&](Slot slot) { return !gone.contains(slot); });
+  };
+  bool is_lost = false;
+  bool is_read_only = false;
+  for (const FileColumn& column : columns_of(file.layout, file.size)) {
+    const HolderList& list = *ring.lists->find(column.range);
+    is_lost |= left_of(readable_holders(list, watch)) == 0;
+    is_read_only |= left_of(list.slots()) < list.write_min;
+  }
+  LossTally& tally = tallies[{first->copy_count, first->write_min}];
+  if (is_lost)
+    ++tally.lost;
+  else
+    ++(is_read_only ? tally.read_only : tally.unaffected);
+}
+
+}  // namespace
+
+void HealthMethods::add_to(rpc::MethodTable& methods) {
+  methods.add({.name = "ns.damaged",
+               .signature = "S:,S:s",
+               .help =
+                   "ns.damaged([next]): a page of the files that cannot be read, each with a reason: away (its "
+                   "dataservers), lost or damaged. Go on with 'next' until that is empty. Example: ns.damaged() -> "
+                   "{'files': [{'path': '/a', 'inode': '1099511627777', 'size': 12, 'reason': 'lost'}], 'next': ''}",
+               .handler = [this](Parameters parameters) { return damaged(std::move(parameters)); }});
+  methods.add({.name = "ns.loss",
+               .signature = "S:A,S:As",
+               .help =
+                   "ns.loss(slots [, next]): what would become of a page of the files without these dataservers. Go "
+                   "on with 'next' until that is empty, and add up. Example: ns.loss([1, 2]) -> {'kinds': "
+                   "[{'copies': 2, 'write_min': 2, 'lost': 7, 'read_only': 2, 'unaffected': 1}], 'next': ''}",
+               .handler = [this](Parameters parameters) { return loss(std::move(parameters)); }});
+}
+
+Result<Health> HealthMethods::gather() {
+  MENDFS_TRY(const std::optional<RingState> ring, ring_.state());
+  Health found;
+  found.read_only = core_.read_only.value_or("");
+  if (const Result<DiskSpace> space = core_.env.disk.space(); space.ok()) found.free_bytes = space->free_bytes;
+  for (const raft::MemberStatus& member : core_.member.replica()->status().members) {
+    const bool answers = member.is_self || (member.silent_for && *member.silent_for < kMemberSilentAfter);
+    found.metaservers.push_back({member.member.address, answers, member.member.votes, member.is_replaced});
+  }
+  if (!ring) return found;
+  const RingWatch& watch = *ring_.watch();
+  for (Slot slot = 0; slot < ring->slots.size(); ++slot)
+    if (!ring->cluster.addresses[slot].empty()) found.dataservers.push_back(health_of(slot, *ring, watch.view(slot)));
+  for (const auto& [range, list] : ring->lists->lists()) {
+    Health::Copies& copies = found.ranges.emplace_back();
+    copies.holders = list.slots();
+    copies.wanted = list.copy_count;
+    copies.write_min = list.write_min;
+    for (const Slot slot : copies.holders) copies.complete += watch.is_source(slot, list, *ring) ? 1U : 0U;
+    copies.has_no_source = watch.is_without_source(range, *ring);
+  }
+  return found;
+}
+
+Task<Result<rpc::Struct>> HealthMethods::verdict(std::uint64_t seconds) {
+  const std::chrono::seconds wait(static_cast<std::int64_t>(std::min(seconds, kCountWaitSecondsMax)));
+  const DamageSurvey::Count count = co_await survey_.count(core_.now() + wait);
+  MENDFS_CO_TRY(Health found, gather());
+  found.unreadable_files = count.files;
+  found.unchecked = count.unchecked;
+  co_return describe_verdict(judge(found), found);
+}
+
+Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
+  std::optional<TreeWalk> walk;
+  if (parameters.empty()) {
+    MENDFS_CO_TRY(const bool has_suspects, co_await survey_.look_for_suspects());
+    if (has_suspects) walk.emplace(core_.names);
+  } else {
+    MENDFS_CO_TRY(const std::uint64_t next, rpc::as_integer(parameters, 0, "next"));
+    auto kept = walks_.extract(next);
+    if (kept.empty()) co_return Error{ErrorCode::StaleHandle, "this list has been given up: ask from the beginning"};
+    walk.emplace(std::move(kept.mapped()));
+  }
+  rpc::Array listed;
+  for (std::size_t i = 0; walk && !walk->is_done() && i < kPagesForOneAnswer && listed.size() < kDamagedListedMax; ++i)
+    MENDFS_CO_TRY_VOID(co_await list_page(&*walk, &listed));
+  rpc::Struct page;
+  page["files"] = std::move(listed);
+  page["next"] = "";
+  if (walk && !walk->is_done()) {
+    // No other leader has given this number.
+    const std::uint64_t next = (core_.epoch << kEpochShift) + ++last_walk_;
+    if (walks_.size() >= kWalksMax) walks_.erase(walks_.begin());
+    walks_.emplace(next, std::move(*walk));
+    page["next"] = std::to_string(next);
+  }
+  co_return rpc::Value(std::move(page));
+}
+
+Task<Result<void>> HealthMethods::list_page(TreeWalk* walk, rpc::Array* listed) {
+  co_await turn_for_long(core_.env.loop);
+  const Result<std::vector<TreeWalk::Entry>> entries = core_.submitter.checked(walk->next());
+  if (entries.code() == ErrorCode::StaleHandle) co_return Result<void>();
+  if (!entries.ok()) co_return entries.error();
+  std::vector<protocol::Attributes> files;
+  for (const TreeWalk::Entry& entry : *entries) files.push_back(entry.attributes);
+  MENDFS_CO_TRY(const std::vector<Harm> harms, co_await survey_.examine(std::move(files)));
+  for (std::size_t i = 0; i < harms.size(); ++i) {
+    if (harms[i] == Harm::None) continue;
+    const TreeWalk::Entry& entry = (*entries)[i];
+    rpc::Struct file;
+    file["path"] = rpc::text_or_bytes(entry.path);
+    file["inode"] = entry.attributes.inode;
+    file["size"] = entry.attributes.size;
+    file["reason"] = reason_of(harms[i]);
+    listed->emplace_back(std::move(file));
+  }
+  co_return Result<void>();
+}
+
+Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
+  const rpc::Array* slots = parameters.empty() ? nullptr : parameters[0].get<rpc::Array>();
+  if (slots == nullptr) co_return Error{ErrorCode::InvalidArgument, "ns.loss takes a list of slots"};
+  std::set<Slot> gone;
+  for (std::size_t i = 0; i < slots->size(); ++i) {
+    MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(*slots, i, "slot"));
+    gone.insert(static_cast<Slot>(std::min<std::uint64_t>(slot, UINT32_MAX)));
+  }
+  InodeNumber after = 0;
+  if (parameters.size() > 1) {
+    MENDFS_CO_TRY(after, rpc::as_integer(parameters, 1, "next"));
+  }
+  LossTallies tallies;
+  bool is_done = false;
+  for (std::size_t i = 0; i < kPagesForOneAnswer && !is_done; ++i) {
+    co_await turn_for_long(core_.env.loop);
+    MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+    MENDFS_CO_TRY(const std::vector<protocol::Attributes> files,
+                  core_.submitter.checked(core_.names.inodes(after, kFilesSimulatedAtOnce)));
+    is_done = !ring || files.empty();
+    if (is_done) break;
+    after = files.back().inode;
+    for (const protocol::Attributes& file : files) tally_loss(file, gone, *ring, *ring_.watch(), tallies);
+  }
+  rpc::Array kinds;
+  for (const auto& [kind, tally] : tallies) {
+    rpc::Struct told;
+    told["copies"] = kind.first;
+    told["write_min"] = kind.second;
+    told["lost"] = tally.lost;
+    told["read_only"] = tally.read_only;
+    told["unaffected"] = tally.unaffected;
+    kinds.emplace_back(std::move(told));
+  }
+  rpc::Struct page;
+  page["kinds"] = std::move(kinds);
+  page["next"] = is_done ? std::string() : std::to_string(after);
+  co_return rpc::Value(std::move(page));
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,113 @@
+#include "metaserver/api/server_methods.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "env/network.h"
+#include "rpc/arguments.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+Result<Slot> slot_in(const std::vector<rpc::Value>& parameters) {
+  MENDFS_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "slot"));
+  return static_cast<Slot>(std::min<std::uint64_t>(slot, UINT32_MAX));
+}
+
+Result<std::string> address_in(const std::vector<rpc::Value>& parameters, std::size_t index) {
+  MENDFS_TRY(const std::string text, rpc::as_text(parameters, index, "address"));
+  MENDFS_TRY(const Address address, parse_address(text));
+  return to_string(address);
+}
+
+}  // namespace
+
+void ServerMethods::add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help,
+                        Handler handler) {
+  methods.add({.name = std::move(name),
+               .signature = std::move(signature),
+               .help = std::move(help),
+               .handler = [this, handler](Parameters parameters) { return (this->*handler)(std::move(parameters)); },
+               .rights = Rights::All});
+}
+
+void ServerMethods::add_to(rpc::MethodTable& methods) {
+  add(methods, "ring.add_server", "i:s",
+      "ring.add_server(address): a dataserver that was started with --join joins: new files use it at once. Answers "
+      "its "
+      "number. Example: ring.add_server('d5:2222') -> 5",
+      &ServerMethods::add_server);
+  add(methods, "ring.drain_server", "b:i",
+      "ring.drain_server(slot): others get the blocks of this dataserver, and then it leaves for good. Example: "
+      "ring.drain_server(2) -> True",
+      &ServerMethods::drain_server);
+  add(methods, "ring.keep_server", "b:i",
+      "ring.keep_server(slot): ends ring.drain_server. Example: ring.keep_server(2) -> True",
+      &ServerMethods::keep_server);
+  add(methods, "ring.replace_server", "i:is",
+      "ring.replace_server(slot, address): a dataserver that was started with --join takes the place of this one, "
+      "which "
+      "may be dead. Answers its number. Example: ring.replace_server(3, 'd7:2222') -> 5",
+      &ServerMethods::replace_server);
+  add(methods, "ns.set_redundancy", "S:siii,S:6iii",
+      "ns.set_redundancy(path, copies, write_min, block_size): how files in this folder are kept; 0: as it is. What is "
+      "there already follows: 'following' folders have files that are still kept as before, and those in 'waiting' "
+      "could not follow yet. Example: ns.set_redundancy('/thesis', 3, 2, 0) -> {'copies': 3, 'write_min': 2, "
+      "'block_size': 512, 'survives': 'survives the loss of 2 servers for reading, 1 for writing', 'following': 1, "
+      "'waiting': [{'path': '/thesis/log', 'reason': 'it is open for writing'}]}",
+      &ServerMethods::set_redundancy);
+}
+
+Task<Result<rpc::Value>> ServerMethods::add_server(Parameters parameters) {
+  MENDFS_CO_TRY(std::string address, address_in(parameters, 0));
+  MENDFS_CO_TRY(const Slot slot, co_await servers_.add(std::move(address)));
+  co_return rpc::Value(slot);
+}
+
+Task<Result<rpc::Value>> ServerMethods::drain_server(Parameters parameters) {
+  MENDFS_CO_TRY(const Slot slot, slot_in(parameters));
+  MENDFS_CO_TRY_VOID(co_await servers_.drain(slot));
+  co_return rpc::Value(true);
+}
+
+Task<Result<rpc::Value>> ServerMethods::keep_server(Parameters parameters) {
+  MENDFS_CO_TRY(const Slot slot, slot_in(parameters));
+  MENDFS_CO_TRY_VOID(co_await servers_.keep(slot));
+  co_return rpc::Value(true);
+}
+
+Task<Result<rpc::Value>> ServerMethods::replace_server(Parameters parameters) {
+  MENDFS_CO_TRY(const Slot slot, slot_in(parameters));
+  MENDFS_CO_TRY(std::string address, address_in(parameters, 1));
+  MENDFS_CO_TRY(const Slot heir, co_await servers_.replace(slot, std::move(address)));
+  co_return rpc::Value(heir);
+}
+
+Task<Result<rpc::Value>> ServerMethods::set_redundancy(Parameters parameters) {
+  MENDFS_CO_TRY(const std::string path, rpc::as_text(parameters, 0, "path"));
+  RedundancyKeeper::Wanted wanted;
+  MENDFS_CO_TRY(const std::uint64_t copies, rpc::as_integer(parameters, 1, "copies"));
+  MENDFS_CO_TRY(const std::uint64_t write_min, rpc::as_integer(parameters, 2, "write_min"));
+  MENDFS_CO_TRY(const std::uint64_t block_size, rpc::as_integer(parameters, 3, "block_size"));
+  if (copies != 0) wanted.copy_count = copies;
+  if (write_min != 0) wanted.write_min = write_min;
+  if (block_size != 0) wanted.block_size = block_size;
+  const bool is_question = copies == 0 && write_min == 0 && block_size == 0;
+  MENDFS_CO_TRY(const protocol::Attributes found, core_.submitter.checked(core_.names.resolve(path)));
+  Result<Redundancy> redundancy = redundancy_.of(found.inode);
+  if (!is_question && core_.read_only) co_return Error{ErrorCode::ReadOnly, *core_.read_only};
+  if (!is_question) redundancy = co_await redundancy_.set(found.inode, std::move(wanted));
+  if (!redundancy.ok()) co_return redundancy.error();
+  MENDFS_CO_TRY(const Follower::Left left, co_await follower_.left_in(found.inode));
+  rpc::Array waiting;
+  for (const Follower::Left::File& file : left.files)
+    waiting.emplace_back(rpc::Struct{{"path", rpc::text_or_bytes(file.path)}, {"reason", file.reason}});
+  co_return rpc::Value(rpc::Struct{{"copies", redundancy->copy_count},
+                                   {"write_min", redundancy->write_min},
+                                   {"block_size", redundancy->block_size},
+                                   {"survives", survival_of(*redundancy)},
+                                   {"following", left.folder_count},
+                                   {"waiting", std::move(waiting)}});
+}
+
+}  // namespace mendfs::metaserver

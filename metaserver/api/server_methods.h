@@ -1,0 +1,40 @@
+// The methods by which people have dataservers come and go, and say how many copies there are of what.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/commit/core.h"
+#include "metaserver/migrate/follower.h"
+#include "metaserver/placement/redundancy.h"
+#include "metaserver/placement/server_keeper.h"
+#include "rpc/method_table.h"
+
+namespace mendfs::metaserver {
+
+class ServerMethods {
+ public:
+  ServerMethods(Core& core, RingKeeper& ring, Follower& follower)
+      : core_(core), servers_(core, ring), redundancy_(core, ring), follower_(follower) {}
+
+  void add_to(rpc::MethodTable& methods);
+
+ private:
+  using Parameters = std::vector<rpc::Value>;
+  using Handler = Task<Result<rpc::Value>> (ServerMethods::*)(Parameters);
+  void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler);
+
+  Task<Result<rpc::Value>> add_server(Parameters parameters);
+  Task<Result<rpc::Value>> drain_server(Parameters parameters);
+  Task<Result<rpc::Value>> keep_server(Parameters parameters);
+  Task<Result<rpc::Value>> replace_server(Parameters parameters);
+  Task<Result<rpc::Value>> set_redundancy(Parameters parameters);
+
+  Core& core_;
+  ServerKeeper servers_;
+  RedundancyKeeper redundancy_;
+  Follower& follower_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,49 @@
+// Tells every holder what was cut and deleted, again and again until each has recorded it, and logs when all have.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "env/future.h"
+#include "metaserver/cluster/cut_board.h"
+#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/commit/core.h"
+
+namespace mendfs::metaserver {
+
+class CutTeller {
+ public:
+  CutTeller(Core& core, RingKeeper& ring) : core_(core), ring_(ring), work_(core.env.loop), changed_(core.env.loop) {}
+
+  void start() { scope_.spawn(run()); }
+  /// There may be new work.
+  void look_now() { work_.notify_all(); }
+  /// Waits until every holder has recorded the file's newest cut; false when the deadline came first.
+  Task<bool> until_told(InodeNumber inode, Time deadline) { return until_not(&CutTeller::is_pending, inode, deadline); }
+  /// The same for where its bytes are, before somebody writes: other mounts may still read the old ones. Not while a
+  /// dataserver is away: opens and locks tell the new place anyway. Unavailable: it takes longer than a mount waits.
+  Task<Result<void>> until_moved(InodeNumber inode);
+  std::size_t pending_count() const { return board_.size(); }
+
+ private:
+  Task<void> run();
+  Result<void> refill();
+  Result<RingState> refresh_holders();
+  Task<void> tell(Slot slot);
+  Task<void> finish(std::vector<protocol::CutRecord> done);
+  using Question = Result<bool> (CutTeller::*)(InodeNumber);
+  Task<bool> until_not(Question question, InodeNumber inode, Time deadline);
+  Result<bool> is_pending(InodeNumber inode);
+  Result<bool> is_move_awaited(InodeNumber inode);
+
+  Core& core_;
+  RingKeeper& ring_;
+  CutBoard board_;
+  std::map<InodeNumber, InodeNumber> inodes_;  // whose data it is, of all that is on the board
+  Slot told_count_ = 0;                        // dataservers for which tell() runs
+  Signal work_;
+  Signal changed_;  // the board
+  Scope scope_;     // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

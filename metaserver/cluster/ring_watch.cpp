@@ -1,0 +1,215 @@
+#include "metaserver/cluster/ring_watch.h"
+
+#include <algorithm>
+
+#include "env/nobody_listens.h"
+#include "protocol/common/timing.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// What is true under the present list.
+const protocol::RangeProgress* progress_of(const SlotView& view, const HolderList& list) {
+  if (!view.last || !view.reachable) return nullptr;
+  for (const protocol::RangeProgress& progress : view.last->ranges) {
+    if (progress.range == list.range && progress.list == list.number) return &progress;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+std::set<Slot> RingState::holders() const {
+  std::set<Slot> found;
+  for (const auto& [range, list] : lists->lists())
+    for (const Holder& holder : list.holders) found.insert(holder.slot);
+  return found;
+}
+
+RingWatch::RingWatch(std::size_t slot_count, Time now) { grow(slot_count, now); }
+
+void RingWatch::grow(std::size_t slot_count, Time now) {
+  while (slots_.size() < slot_count) {
+    SlotView& view = slots_.emplace_back();
+    view.since = view.answered = now;
+  }
+}
+
+void RingWatch::heard(Slot slot, protocol::HeartbeatReply reply, Time now) {
+  SlotView& view = slots_[slot];
+  if (!view.reachable) view.since = now;
+  view.reachable = true;
+  view.refuses = false;
+  view.answered = now;
+  view.trouble.clear();
+  view.last = std::move(reply);
+}
+
+void RingWatch::missed(Slot slot, const Error& error, Time now) {
+  SlotView& view = slots_[slot];
+  if (view.reachable) view.since = now;
+  view.reachable = false;
+  view.refuses = is_nobody_listening(error);
+  view.trouble = error.message;
+}
+
+std::uint64_t RingWatch::fence_known(Slot slot) const {
+  const SlotView& view = slots_[slot];
+  return view.last ? view.last->fence_synced : 0;
+}
+
+/// Whatever a dataserver was called since, it takes writes no longer than its last answer permits.
+bool RingWatch::fence_enforced(std::uint64_t number, Time now) const {
+  return std::all_of(slots_.begin(), slots_.end(), [&](const SlotView& view) {
+    return (view.last && view.last->fence_synced >= number) || now >= view.answered + timing::kFenceWait;
+  });
+}
+
+std::optional<RingWatch::Space> RingWatch::space(const RingState& ring) const {
+  std::vector<const protocol::HeartbeatReply*> reports;
+  std::map<std::uint64_t, std::uint64_t> sharers;
+  // The last word of one that has left stays as it was.
+  for (const Slot slot : ring.holders()) {
+    const auto& last = slots_[slot].last;
+    if (!last) continue;
+    reports.push_back(&*last);
+    ++sharers[last->disk_id];
+  }
+  if (reports.empty()) return std::nullopt;
+  std::uint64_t used = 0;
+  std::uint64_t least_free = UINT64_MAX;
+  for (const protocol::HeartbeatReply* report : reports) {
+    const std::uint64_t sharer_count = sharers[report->disk_id];
+    used += (report->total_bytes - std::min(report->total_bytes, report->free_bytes)) / sharer_count;
+    least_free = std::min(least_free, report->free_bytes / sharer_count);
+  }
+  return Space{used / ring.copy_count, least_free * reports.size() / ring.copy_count};
+}
+
+protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring, HeartbeatFacts facts) const {
+  const SlotRecord& record = ring.slots[slot];
+  protocol::HeartbeatRequest request;
+  request.cluster = ring.cluster.cluster;
+  request.ring = ring.cluster.ring;
+  request.slot = slot;
+  request.addresses = ring.cluster.addresses;
+  request.metaserver = std::move(facts.metaserver);
+  request.epoch = facts.epoch;
+  request.start = facts.start;
+  request.place = std::move(facts.place);
+  request.durable_index = facts.durable_index;
+  request.inode_high = facts.inode_high;
+  request.confirmed_generation = record.generation;
+  request.confirmed_term = record.confirmed_term;
+  request.complete_at_birth = record.confirmed_term == 0 && !record.born_generation.is_zero();
+  request.term_for = record.granted_to;
+  request.term_granted = record.granted_term;
+  request.term_confirmed = record.granted_term != 0 && record.confirmed_term == record.granted_term;
+  request.fences = std::move(facts.fences);
+  if (const auto& last = slots_[slot].last) {
+    request.heard_start = last->start_id;
+    request.heard_clock = last->clock;
+  }
+  // A dataserver that knows of none may not know those of number 0 either.
+  const std::uint64_t lists_known = slots_[slot].last ? slots_[slot].last->lists_synced : 0;
+  for (const auto& [range, list] : ring.lists->lists())
+    if (lists_known == 0 || list.number > lists_known) request.lists.push_back(list);
+  if (slots_[slot].last) {
+    for (const Range range : slots_[slot].last->left)
+      if (may_forget(slot, range, ring)) request.forget.push_back(range);
+  }
+  for (const LostRange& lost : ring.cluster.lost) {
+    if (!ring.lists->find(lost.range)->has(slot)) continue;
+    request.lost.push_back({.range = lost.range, .inode_high = lost.inode_high, .later_cuts = lost.later_cuts});
+    const bool is_declared_now = std::find(declared_.begin(), declared_.end(), lost.range) != declared_.end();
+    if (is_declared_now) request.lost_now.push_back(lost.range);
+  }
+  return request;
+}
+
+/// Whether others have all copies of it.
+bool RingWatch::may_forget(Slot slot, Range range, const RingState& ring) const {
+  const HolderList* list = ring.lists->find(range);
+  if (list == nullptr || list->has(slot)) return false;
+  const auto count = std::count_if(list->holders.begin(), list->holders.end(),
+                                   [&](const Holder& holder) { return is_source(holder.slot, *list, ring); });
+  return count >= list->copy_count;
+}
+
+std::optional<Command::Body> RingWatch::next_step(Slot slot, const RingState& ring) const {
+  const SlotView& view = slots_[slot];
+  const SlotRecord& record = ring.slots[slot];
+  if (!view.reachable || !view.last) return std::nullopt;
+  const protocol::HeartbeatReply& reply = *view.last;
+  if (reply.start_id != record.granted_to) return GrantTerm{.slot = slot, .start_id = reply.start_id};
+  const Generation& generation = reply.identity.generation;
+  const std::vector<Range> held = ring.lists->ranges_of(slot);
+  if (generation != record.generation &&
+      std::all_of(held.begin(), held.end(), [&](Range range) { return is_complete(slot, *ring.lists->find(range)); }))
+    return ConfirmGeneration{.slot = slot, .generation = generation};
+  if (record.granted_term > record.confirmed_term && reply.term_synced >= record.granted_term &&
+      may_confirm(slot, ring))
+    return ConfirmTerm{.slot = slot, .term = record.granted_term};
+  return std::nullopt;
+}
+
+bool RingWatch::may_confirm(Slot slot, const RingState& ring) const {
+  if (slots_[slot].last->identity.generation == ring.slots[slot].generation) return true;
+  for (const Range range : ring.lists->ranges_of(slot)) {
+    if (!has_complete_holder(range, ring)) return false;
+  }
+  return true;
+}
+
+bool RingWatch::is_complete(Slot slot, const HolderList& list) const {
+  const protocol::RangeProgress* progress = progress_of(slots_[slot], list);
+  return progress != nullptr && progress->complete;
+}
+
+bool RingWatch::is_source(Slot slot, const HolderList& list, const RingState& ring) const {
+  return is_complete(slot, list) && slots_[slot].last->identity.generation == ring.slots[slot].generation;
+}
+
+bool RingWatch::has_complete_holder(Range range, const RingState& ring) const {
+  const HolderList& list = *ring.lists->find(range);
+  return std::any_of(list.holders.begin(), list.holders.end(),
+                     [&](const Holder& holder) { return is_complete(holder.slot, list); });
+}
+
+bool RingWatch::is_without_source(Range range, const RingState& ring) const {
+  const HolderList& list = *ring.lists->find(range);
+  return std::all_of(list.holders.begin(), list.holders.end(), [&](const Holder& holder) {
+    const protocol::RangeProgress* progress = progress_of(slots_[holder.slot], list);
+    return progress != nullptr && !progress->complete && progress->no_source;
+  });
+}
+
+std::vector<Range> RingWatch::newly_lost(const RingState& ring, Time now) {
+  std::vector<Range> lost;
+  for (const auto& [range, list] : ring.lists->lists()) {
+    if (has_complete_holder(range, ring)) std::erase(declared_, range);
+    if (!is_without_source(range, ring)) {
+      sourceless_since_.erase(range);
+      continue;
+    }
+    const Time since = sourceless_since_.emplace(range, now).first->second;
+    if (now < since + timing::kLostRangeWait) continue;
+    if (std::find(declared_.begin(), declared_.end(), range) != declared_.end()) continue;
+    for (Slot other = 0; other < slots_.size(); ++other) {
+      if (list.has(other)) continue;
+      const SlotView& view = slots_[other];
+      if (!view.reachable || view.last->identity.generation != ring.slots[other].generation) continue;
+      lost.push_back(range);
+      break;
+    }
+  }
+  return lost;
+}
+
+void RingWatch::declared_lost(const std::vector<Range>& ranges) {
+  for (const Range range : ranges) {
+    if (std::find(declared_.begin(), declared_.end(), range) == declared_.end()) declared_.push_back(range);
+  }
+}
+
+}  // namespace mendfs::metaserver

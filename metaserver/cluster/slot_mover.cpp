@@ -1,0 +1,84 @@
+#include "metaserver/cluster/slot_mover.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "env/addresses.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/control_call.h"
+
+namespace mendfs::metaserver {
+
+Task<Result<void>> SlotMover::announced(std::string address) {
+  const Result<std::optional<RingState>> ring = ring_.state();
+  if (!ring.ok()) co_return ring.error();
+  if (!*ring) co_return Error{ErrorCode::NotFound, "this metaserver has no ring yet: the first mount makes it"};
+  const std::vector<std::string>& known = (*ring)->cluster.addresses;
+  if (std::find(known.begin(), known.end(), address) != known.end()) {
+    ring_.call_all_now();
+    co_return Result<void>();
+  }
+  Result<protocol::ReserveReply> found = co_await ask(address);
+  if (!found.ok() || found->identity.blank)
+    co_return Error{ErrorCode::NotFound, address + " is not a dataserver of this metaserver's ring"};
+  const Slot slot = found->identity.index;
+  if (slot < known.size() && !known[slot].empty() && is_loopback(parse_address(address)->host)) {
+    // It was started by its port alone. Others may not reach it there: it stays where it was found before, if it is.
+    const Result<protocol::ReserveReply> before = co_await ask(known[slot]);
+    if (before.ok() && before->start_id == found->start_id) {
+      ring_.call_all_now();
+      co_return Result<void>();
+    }
+  }
+  SlotMove moved{.slot = slot, .address = std::move(address), .by_hand = false};
+  co_return co_await move(std::move(moved), std::move(*found));
+}
+
+Task<Result<void>> SlotMover::move(Slot slot, std::string address) {
+  Result<protocol::ReserveReply> found = co_await ask(address);
+  if (!found.ok()) co_return found.error();
+  SlotMove moved{.slot = slot, .address = std::move(address), .by_hand = true};
+  co_return co_await move(std::move(moved), std::move(*found));
+}
+
+Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) {
+  const Result<std::optional<RingState>> ring = ring_.state();
+  if (!ring.ok()) co_return ring.error();
+  if (!*ring) co_return Error{ErrorCode::Unavailable, "there is no ring yet: the first mount makes it"};
+  if (move.slot >= (*ring)->slots.size())
+    co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no dataserver {}: the ring has 0 to {}",
+                                                            move.slot, (*ring)->slots.size() - 1)};
+  const std::string before = (*ring)->cluster.addresses[move.slot];
+  // Not to an empty one: it would take the place.
+  if (before.empty() && !found.identity.blank) ring_.tell_left(move.slot, move.address);
+  if (before.empty())
+    co_return Error{ErrorCode::Refused, fmt::format("dataserver {} has left this filesystem for good: start it with "
+                                                    "--join and an empty --dir, and add it with: mend server add {}",
+                                                    move.slot, move.address)};
+  if (before == move.address) co_return Result<void>();
+  MENDFS_CO_TRY_VOID(check_move(move, **ring, ring_.watch()->view(move.slot), found));
+  Command::Body body = MoveSlot{.slot = move.slot, .address = move.address};
+  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  core_.env.log.info("a dataserver has moved slot={} address={} before={}", move.slot, move.address, before);
+  ring_.call_all_now();
+  co_return Result<void>();
+}
+
+Task<Result<protocol::ReserveReply>> SlotMover::ask(std::string address) {
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, core_.submitter.checked(core_.names.cluster()));
+  if (!cluster) co_return Error{ErrorCode::Unavailable, "there is no ring yet: the first mount makes it"};
+  MENDFS_CO_TRY(Address server, parse_address(address));
+  protocol::ReserveRequest request;
+  request.cluster = cluster->cluster;
+  Result<protocol::ReserveReply> found = co_await protocol::call_control<protocol::ReserveRequest>(
+      core_.env.network, std::move(server), std::move(request), core_.now() + timing::kHeartbeatTimeout);
+  if (found.code() == ErrorCode::NotFound)
+    co_return Error{ErrorCode::Refused, fmt::format("the server at {} is no dataserver", address)};
+  if (!found.ok())
+    co_return Error{found.code(), fmt::format("the dataserver at {}: {}", address, found.error().message)};
+  co_return std::move(*found);
+}
+
+}  // namespace mendfs::metaserver

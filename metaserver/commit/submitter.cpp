@@ -1,0 +1,181 @@
+#include "metaserver/commit/submitter.h"
+
+#include <utility>
+
+#include "protocol/common/timing.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// Bounds of one batch: more would only delay its first command.
+constexpr std::size_t kBatchCountMax = 256;
+constexpr std::size_t kBatchBytesMax = 2u << 20;
+/// No command of ours is larger: the greatest carries an extended attribute.
+constexpr std::size_t kCommandSizeMax = 1u << 20;
+/// Leaves the rest of kMetaLogSyncMax to the device.
+constexpr auto kSyncDelay = timing::kMetaLogSyncMax / 2;
+
+template <class... Commands>
+bool is_one_of(const Command::Body& body) {
+  return (std::holds_alternative<Commands>(body) || ...);
+}
+
+/// Dataservers are told of it as soon as it is applied, and cannot take back what they have recorded.
+bool must_be_durable_first(const Command::Body& body) {
+  if (is_one_of<StartEpoch, BeginEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, MoveSlot,
+                FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
+    return true;
+  // Where they are, and who holds what.
+  if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing, LimitCopies>(
+          body))
+    return true;
+  const auto* change = std::get_if<SetAttributes>(&body);
+  return change != nullptr && change->may_cut;
+}
+
+/// Whether it changes what other sessions see at once: not who writes a file, nor when it was read.
+bool is_shown(const Command::Body& body) {
+  return !is_one_of<protocol::OpenRequest, protocol::UnmarkRequest, protocol::RecordReadsRequest>(body);
+}
+
+/// The inode whose attributes are in the reply, beside those that were touched; 0 for none.
+InodeNumber answered_inode(const Command::Body& body) {
+  return std::visit(
+      [](const auto& request) -> InodeNumber {
+        if constexpr (requires { request.inode; })
+          return request.inode;
+        else
+          return 0;
+      },
+      body);
+}
+
+}  // namespace
+
+Submitter::Submitter(Loop& loop, Member& member, ChangeFeed& feed, raft::Term term)
+    : loop_(loop), member_(member), feed_(feed), term_(term), arrived_(loop), applied_(loop) {
+  member_.listen(this);
+  scope_.spawn(run());
+}
+
+Error Submitter::unavailable() const {
+  return {ErrorCode::Unavailable, "the metaserver has stopped: " + failure()->message};
+}
+
+Task<Result<Outcome>> Submitter::submit(Command::Body body) {
+  if (failure()) co_return unavailable();
+  auto [promise, future] = make_promise<Result<Outcome>>(loop_);
+  queue_.push_back({std::move(body), promise});
+  arrived_.notify_all();
+  co_return co_await future;
+}
+
+Task<Result<Outcome>> Submitter::submit_durable(Command::Body body) {
+  Result<Outcome> outcome = co_await submit(std::move(body));
+  if (!outcome.ok()) co_return outcome;
+  MENDFS_CO_TRY_VOID(co_await sync(member_.applied()));
+  co_return outcome;
+}
+
+Task<Result<void>> Submitter::sync(LogIndex index) {
+  if (failure()) co_return unavailable();
+  const Result<void> synced = co_await member_.sync(index);
+  if (synced.ok()) co_return synced;
+  fail(synced.error());
+  co_return unavailable();
+}
+
+Task<void> Submitter::run() {
+  for (;;) {
+    if (failure()) {
+      for (const Pending& pending : std::exchange(queue_, {})) pending.answer.set(unavailable());
+    }
+    if (queue_.empty()) {
+      (void)co_await arrived_.next();
+      continue;
+    }
+    // A batch costs the other members the same, however large it is: what has arrived by now comes too.
+    if (!member_.is_alone()) co_await turn_for_long(loop_);
+    Batch batch = take_batch();
+    if (!batch.answers.empty()) co_await commit(std::move(batch));
+  }
+}
+
+Submitter::Batch Submitter::take_batch() {
+  Batch batch;
+  while (!queue_.empty() && batch.answers.size() < kBatchCountMax) {
+    Command command{.time = loop_.wall_now(), .epoch = epoch_, .body = std::move(queue_.front().body)};
+    std::string entry = encode(command);
+    if (entry.size() > kCommandSizeMax) {
+      queue_.front().answer.set(Error{ErrorCode::TooBig, "this request is larger than any can be"});
+      queue_.pop_front();
+      continue;
+    }
+    if (batch.bytes > 0 && batch.bytes + entry.size() > kBatchBytesMax) {
+      queue_.front().body = std::move(command.body);
+      break;
+    }
+    batch.bytes += entry.size();
+    batch.durable_first = batch.durable_first || must_be_durable_first(command.body);
+    batch.sizes.push_back(entry.size());
+    batch.entries.push_back(std::move(entry));
+    batch.answers.push_back(std::move(queue_.front().answer));
+    queue_.pop_front();
+  }
+  return batch;
+}
+
+Task<void> Submitter::commit(Batch batch) {
+  Result<void> refused;
+  if (member_.is_alone()) refused = co_await member_.make_room(std::move(batch.sizes));
+  if (refused.code() == ErrorCode::NoSpace)
+    refused = Error{ErrorCode::NoSpace, "the metaserver's disk is full: " + refused.error().message};
+  else if (!refused.ok())
+    fail(refused.error());
+  // Alone, it may come back before propose() has ended.
+  under_way_ = std::move(batch.answers);
+  if (refused.ok()) {
+    const auto survives = batch.durable_first ? raft::Survives::PowerCut : raft::Survives::Kill;
+    const Result<LogIndex> proposed = member_.propose(std::move(batch.entries), survives);
+    if (!proposed.ok()) refused = proposed.error();
+  }
+  if (failure()) refused = unavailable();
+  while (refused.ok() && !under_way_.empty()) {
+    (void)co_await applied_.next();
+    if (failure()) refused = unavailable();
+  }
+  for (const Answer& answer : std::exchange(under_way_, {})) answer.set(refused.error());
+}
+
+/// While this metaserver leads, all commands come from here, one batch after the other.
+void Submitter::on_applied(raft::EntryId entry, const Command& command, Outcome outcome) {
+  if (entry.term != term_ || under_way_.empty()) return;  // another one leads
+  tell_feed(entry.index, command, outcome);
+  under_way_.front().set(std::move(outcome));
+  under_way_.pop_front();
+  if (!under_way_.empty()) return;
+  applied_.notify_all();
+  if (!sync_planned_ && member_.durable() < member_.applied()) scope_.spawn(sync_soon());
+}
+
+void Submitter::on_failed() {
+  arrived_.notify_all();
+  applied_.notify_all();
+}
+
+void Submitter::tell_feed(LogIndex index, const Command& command, const Outcome& outcome) {
+  const protocol::CallHeader* call = call_of(command);
+  const SessionId origin = call != nullptr ? call->session : SessionId{};
+  feed_.add(index, origin, outcome.touched, !origin.is_zero() && is_shown(command.body));
+  const InodeNumber inode = answered_inode(command.body);
+  if (call != nullptr && inode != 0) feed_.audience().tell(origin, inode, index);
+}
+
+Task<void> Submitter::sync_soon() {
+  sync_planned_ = true;
+  co_await sleep_for(loop_, kSyncDelay);
+  sync_planned_ = false;
+  if (!failure()) (void)co_await sync(member_.applied());
+}
+
+}  // namespace mendfs::metaserver

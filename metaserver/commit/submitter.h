@@ -1,0 +1,87 @@
+// Group commit: commands that arrive together become one batch of the log. Exists while this metaserver leads.
+//
+//   submit -> queue -> Member::propose -> (on the devices of a majority) -> on_applied -> answer
+//
+// A metaserver that is alone answers before it syncs its log, which it does in the background a moment later. It syncs
+// first before a command is applied that dataservers will be told of (a term, a fence, a shrink), since what they have
+// recorded cannot be taken back; and for submit_durable() before the answer. A failure of log or store is final:
+// everything is answered Unavailable from then on.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "env/future.h"
+#include "env/loop.h"
+#include "metaserver/commit/change_feed.h"
+#include "metaserver/group/member.h"
+
+namespace mendfs::metaserver {
+
+class Submitter final : private Member::Listener {
+ public:
+  /// `term`: in which this metaserver leads. All three outlive it.
+  Submitter(Loop& loop, Member& member, ChangeFeed& feed, raft::Term term);
+  Submitter(const Submitter&) = delete;
+  ~Submitter() override { member_.listen(nullptr); }
+
+  /// Of this start: goes into every command.
+  void set_epoch(std::uint64_t epoch) { epoch_ = epoch; }
+
+  /// Answered once the command is logged and applied. Errors: NoSpace; Unavailable: nothing has happened.
+  Task<Result<Outcome>> submit(Command::Body body);
+  /// The same, and it survives a power cut.
+  Task<Result<Outcome>> submit_durable(Command::Body body);
+  /// Waits until entries up to `index` survive a power cut.
+  Task<Result<void>> sync(LogIndex index);
+
+  /// The server cannot go on. The first error counts.
+  void fail(Error error) { member_.fail(std::move(error)); }
+  /// Reports an error of the store behind a read, and passes the result on.
+  template <class T>
+  Result<T> checked(Result<T> result) {
+    if (result.code() == ErrorCode::Corruption || result.code() == ErrorCode::Io) fail(result.error());
+    return result;
+  }
+  const std::optional<Error>& failure() const { return member_.failure(); }
+
+ private:
+  using Answer = Promise<Result<Outcome>>;
+  struct Pending {
+    Command::Body body;
+    Answer answer;
+  };
+  struct Batch {
+    std::vector<std::string> entries;
+    std::vector<std::size_t> sizes;
+    std::deque<Answer> answers;
+    std::size_t bytes = 0;
+    bool durable_first = false;
+  };
+
+  Task<void> run();
+  Batch take_batch();
+  Task<void> commit(Batch batch);
+  void on_applied(raft::EntryId entry, const Command& command, Outcome outcome) override;
+  void on_failed() override;
+  void tell_feed(LogIndex index, const Command& command, const Outcome& outcome);
+  Task<void> sync_soon();
+  Error unavailable() const;
+
+  Loop& loop_;
+  Member& member_;
+  ChangeFeed& feed_;
+  raft::Term term_;
+  std::uint64_t epoch_ = 0;
+  std::deque<Pending> queue_;
+  Signal arrived_;
+  std::deque<Answer> under_way_;  // of the batch that is being logged
+  Signal applied_;
+  bool sync_planned_ = false;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,56 @@
+// Copies of the metadata, each as of one moment: one now and then, and the "checkpoint.*" methods for people. Every
+// member has its own. Most share their files with the state, and so its damage. One a day shares nothing, and stays
+// until there is a newer one of its kind. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "env/env.h"
+#include "env/future.h"
+#include "env/mutex.h"
+#include "metaserver/group/member.h"
+#include "rpc/method_table.h"
+
+namespace mendfs::metaserver {
+
+class Checkpoints {
+ public:
+  /// The newest `kept` stay. `on_restore`: the metaserver ends at once, and its next start restores a checkpoint.
+  Checkpoints(Env& env, Member& member, std::size_t kept, std::function<void()> on_restore)
+      : env_(env), member_(member), kept_(kept), on_restore_(std::move(on_restore)), turn_(env.loop) {}
+
+  void add_to(rpc::MethodTable& methods);
+  /// Never ends.
+  Task<void> keep_making(Duration every);
+
+ private:
+  using Parameters = std::vector<rpc::Value>;
+  Task<Result<std::string>> make();
+  /// Requires: the caller has its turn. `needed`: stays, however old it is.
+  Task<Result<std::string>> make_in_turn(std::string needed);
+  Task<Result<void>> make_daily(std::string name);
+  /// Sorted: the oldest is the first.
+  Result<std::vector<std::string>> names();
+  Result<void> remove_unfinished();
+  Result<void> remove_old(const std::set<std::string>& needed);
+  Task<Result<rpc::Value>> create();
+  Task<Result<rpc::Value>> list();
+  Task<Result<rpc::Value>> daily();
+  Task<Result<rpc::Value>> restore(Parameters parameters);
+  Task<Result<std::string>> save_present(std::string wanted);
+  Task<Result<rpc::Value>> gone(Parameters parameters);
+  Result<void> check_alone(const std::string& name);
+  Task<void> start_anew(std::string name, Mutex::Lock turn);
+
+  Env& env_;
+  Member& member_;
+  std::size_t kept_;
+  std::function<void()> on_restore_;
+  Mutex turn_;   // one checkpoint at a time is made, removed or restored
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

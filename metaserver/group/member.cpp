@@ -1,0 +1,227 @@
+#include "metaserver/group/member.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "metaserver/group/restore.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// Whoever is further behind gets the state: a member whose disk is full must not fill those of the others.
+constexpr std::size_t kSegmentsKeptMax = 16;
+/// A state of which more is in memory is left to the next start, which replays the log.
+constexpr std::size_t kQuickSaveSize = 16u << 20;
+/// Whether what is applied has reached the log on this device is looked at so often.
+constexpr auto kLogLookEvery = std::chrono::milliseconds(1);
+
+/// Nothing for an entry that is no command.
+Result<std::optional<std::pair<Command, Outcome>>> apply_entry(Namespace& names, LogIndex index,
+                                                               const raft::Entry& entry) {
+  using Applied = std::optional<std::pair<Command, Outcome>>;
+  if (entry.kind != raft::EntryKind::Command) {
+    names.skip(index, entry.kind == raft::EntryKind::Start);
+    return Applied();
+  }
+  Result<Command> command = decode_command(entry.bytes);
+  if (!command.ok())
+    return Error{ErrorCode::Corruption,
+                 fmt::format("entry {} of the command log is no command: {}", index, command.error().message)};
+  MENDFS_TRY(Outcome outcome, names.apply(index, *command));
+  return Applied(std::in_place, std::move(*command), std::move(outcome));
+}
+
+}  // namespace
+
+Member::Member(Env& env, MemberOptions options)
+    : env_(env),
+      options_(std::move(options)),
+      state_(env, options_.piece_size),
+      peers_(env, {.receive = [this](raft::Message message) { receive(std::move(message)); },
+                   .address_of = [this](const raft::MemberId& member) { return address_of(member); }}),
+      changed_(env.loop),
+      idle_(env.loop) {}
+
+Member::~Member() = default;
+
+void Member::fail(Error error) {
+  if (failure_) return;
+  env_.log.error("the metaserver stops: {}", error.message);
+  failure_ = std::move(error);
+  changed_.notify_all();
+  if (listener_ != nullptr) listener_->on_failed();
+}
+
+void Member::listen(Listener* listener) {
+  listener_ = listener;
+  if (listener == nullptr) idle_.notify_all();
+}
+
+Task<Result<void>> Member::make_room(std::vector<std::size_t> sizes) { return replica_->make_room(std::move(sizes)); }
+
+Result<LogIndex> Member::propose(std::vector<std::string> commands, raft::Survives survives) {
+  return replica_->propose(std::move(commands), survives);
+}
+
+Task<Result<void>> Member::confirm_leading(raft::Proof proof) {
+  if (is_alone()) co_return Result<void>();
+  co_return co_await replica_->read(proof);
+}
+
+bool Member::is_alone() const {
+  return member_count_ == 1 && replica_ && replica_->configuration().members.size() == 1;
+}
+
+LogIndex Member::durable() { return member_count_ == 1 ? std::min(applied(), log_->durable()) : applied(); }
+
+Task<Result<void>> Member::sync(LogIndex index) {
+  if (member_count_ != 1) co_return Result<void>();
+  co_return co_await log_->sync(std::min(index, log_->accepted()));
+}
+
+void Member::on_standing(const raft::Standing& standing) {
+  standing_ = standing;
+  changed_.notify_all();
+}
+
+void Member::apply(raft::Apply committed) {
+  LogIndex index = committed.first;
+  for (const raft::Entry& entry : committed.entries) {
+    if (failure_) return;
+    const Result<void> applied = apply_one(index++, entry);
+    if (!applied.ok()) return fail(applied.error());
+  }
+  if (!is_saving_) scope_.spawn(save_when_due());
+}
+
+Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
+  bytes_since_save_ += entry.bytes.size();
+  if (entry.kind == raft::EntryKind::Members) {
+    MENDFS_TRY(const std::vector<raft::Member> members, unpack<std::vector<raft::Member>>(entry.bytes));
+    member_count_ = members.size();
+    changed_.notify_all();
+  }
+  MENDFS_TRY(auto applied, apply_entry(names(), index, entry));
+  if (applied && listener_ != nullptr)
+    listener_->on_applied({entry.term, index}, applied->first, std::move(applied->second));
+  return names().commit_if_due();
+}
+
+/// They are never committed, so the store sees nothing of them.
+Result<std::unique_ptr<Namespace>> Member::names_with_whole_log() {
+  MENDFS_TRY_VOID(names().commit());
+  auto whole = std::make_unique<Namespace>(state_.kv());
+  MENDFS_TRY_VOID(whole->load());
+  for (;;) {
+    MENDFS_TRY(const std::vector<raft::Entry> entries,
+               store_->read(whole->applied_index() + 1, replica_->stored_through()));
+    if (entries.empty()) return whole;
+    for (const raft::Entry& entry : entries) MENDFS_TRY_VOID(apply_entry(*whole, whole->applied_index() + 1, entry));
+  }
+}
+
+Task<void> Member::save_when_due() {
+  if (state_.kv().unflushed_size() < options_.checkpoint_bytes && bytes_since_save_ < options_.checkpoint_bytes)
+    co_return;
+  const Result<void> saved = co_await save();
+  if (saved.code() == ErrorCode::NoSpace) {
+    // All of it is in the log, and in memory.
+    env_.log.warn("the namespace could not be flushed: {}", saved.error().message);
+  } else if (!saved.ok()) {
+    fail(saved.error());
+  }
+}
+
+Task<Result<void>> Member::save_at_end() {
+  if (failure_) co_return *failure_;
+  MENDFS_CO_TRY_VOID(co_await sync(applied()));
+  if (state_.kv().unflushed_size() > kQuickSaveSize) co_return Result<void>();
+  co_return co_await save();
+}
+
+Task<Result<void>> Member::save() {
+  if (is_saving_ || !replica_) co_return Result<void>();
+  is_saving_ = true;
+  state_.forget_outgoing();
+  Result<void> done = co_await until_logged();
+  if (done.ok()) done = names().commit();
+  const LogIndex saved = applied();
+  bytes_since_save_ = 0;
+  if (done.ok()) done = co_await state_.kv().checkpoint();
+  if (done.ok()) done = co_await replica_->trim(trimmed_through(saved));
+  is_saving_ = false;
+  idle_.notify_all();
+  co_return done;
+}
+
+Task<Result<void>> Member::copy_state(std::string name, Sharing sharing) {
+  while (is_saving_) (void)co_await idle_.next();
+  MENDFS_CO_TRY_VOID(co_await save());
+  auto* copyable = dynamic_cast<CopyableKv*>(&state_.kv());
+  if (copyable == nullptr) co_return Error{ErrorCode::Unavailable, "this store cannot be copied"};
+  is_copying_ = true;
+  const Result<void> copied = co_await copyable->copy_to(std::move(name), sharing);
+  is_copying_ = false;
+  idle_.notify_all();
+  co_return copied;
+}
+
+Task<Result<void>> Member::end_restore() {
+  restored_over_ = 0;
+  is_recovering_ = false;
+  co_return co_await forget_restore(env_.disk);
+}
+
+/// The state on the device must not be ahead of the log there. The log's length does not tell: a follower applies
+/// entries while its device still has those of an old leader in their places.
+Task<Result<void>> Member::until_logged() {
+  for (;;) {
+    if (is_alone()) {
+      // Most of the log goes to the device while requests go on; what came meanwhile is little, and must not grow again
+      // before the store fixes what it will flush.
+      MENDFS_CO_TRY_VOID(co_await log_->sync(log_->accepted()));
+      if (is_alone()) MENDFS_CO_TRY_VOID(log_->sync_now());
+    }
+    if (applied() <= std::min(log_->durable(), replica_->stored_through())) co_return Result<void>();
+    // The log begins anew behind a snapshot, and no start uses this state any more.
+    if (is_installing_) co_return Result<void>();
+    co_await sleep_for(env_.loop, kLogLookEvery);
+  }
+}
+
+LogIndex Member::trimmed_through(LogIndex saved) const {
+  if (is_alone()) return saved;
+  const LogIndex wanted = std::min(saved - std::min(saved, options_.entries_kept), replica_->needed_from() - 1);
+  return std::max(wanted, std::min(saved, log_->first_of_last(kSegmentsKeptMax) - 1));
+}
+
+Task<Result<void>> Member::install(raft::SnapshotMark mark) {
+  is_installing_ = true;
+  while (listener_ != nullptr || is_saving_ || is_copying_) (void)co_await idle_.next();
+  is_installing_ = false;
+  MENDFS_CO_TRY_VOID(state_.install());
+  member_count_ = mark.configuration.members.size();
+  if (applied() == mark.last.index) co_return Result<void>();
+  co_return Error{ErrorCode::Corruption, fmt::format("another metaserver sent the state as of change {} instead of {}",
+                                                     applied(), mark.last.index)};
+}
+
+Result<raft::Raft::SnapshotPiece> Member::read_piece(const raft::PieceWanted& wanted) {
+  Result<raft::Raft::SnapshotPiece> piece = state_.read_piece(wanted);
+  if (!piece.ok()) fail(piece.error());
+  return piece;
+}
+
+void Member::receive(raft::Message message) {
+  is_called_ = true;
+  if (replica_ && !failure_) replica_->receive(std::move(message));
+}
+
+std::string Member::address_of(const raft::MemberId& member) const {
+  const raft::Member* found = replica_ ? replica_->configuration().find(member) : nullptr;
+  return found == nullptr ? std::string() : found->address;
+}
+
+}  // namespace mendfs::metaserver

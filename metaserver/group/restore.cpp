@@ -1,0 +1,188 @@
+#include "metaserver/group/restore.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <memory>
+#include <sstream>
+#include <utility>
+
+#include "env/future.h"
+#include "env/kv_copy.h"
+#include "metaserver/group/gone_files.h"
+#include "metaserver/namespace/namespace.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// In the file: the checkpoint is in place.
+constexpr const char* kInPlace = "-";
+/// In the file: the group is to be left, and has been.
+constexpr const char* kRecover = "recover";
+constexpr const char* kRecovered = "recovered";
+constexpr const char* kRestoredName = "state";
+constexpr const char* kCopyName = "next.unfinished";  // of the checkpoint, beside it
+constexpr const char* kLogName = "log";
+constexpr const char* kMemberName = "member";
+constexpr std::size_t kRestoreSizeMax = 1u << 20;
+constexpr std::size_t kReadAtOnce = 1000;
+
+Result<void> check_is_there(Disk& disk, const std::string& name) {
+  const Result<std::vector<DirectoryEntry>> checkpoints = disk.list(kCheckpointsName);
+  if (checkpoints.ok() && std::any_of(checkpoints->begin(), checkpoints->end(), [&](const DirectoryEntry& entry) {
+        return entry.is_directory && entry.name == name;
+      }))
+    return {};
+  return Error{ErrorCode::NotFound, fmt::format("there is no checkpoint {}: \"mend checkpoint list\" shows all", name)};
+}
+
+/// Reads all of it: damage is found before anything is replaced.
+Task<Result<void>> read_all(Env& env, Kv* kv) {
+  std::string next;
+  do {
+    std::size_t count = 0;
+    const std::string begin = std::exchange(next, {});
+    MENDFS_CO_TRY_VOID(kv->scan(begin, {}, [&](std::string_view key, std::string_view) {
+      if (++count <= kReadAtOnce) return true;
+      next = key;
+      return false;
+    }));
+    co_await sleep_for(env.loop, Duration(0));
+  } while (!next.empty());
+  co_return Result<void>();
+}
+
+Task<Result<std::unique_ptr<Kv>>> open_checkpoint(Env& env, std::string name) {
+  MENDFS_CO_TRY_VOID(check_is_there(env.disk, name));
+  Result<std::unique_ptr<Kv>> kv = env.kv.open(checkpoint_path(name));
+  Result<void> usable;
+  if (!kv.ok()) usable = kv.error();
+  if (usable.ok()) usable = co_await read_all(env, kv->get());
+  if (usable.ok()) usable = Namespace(**kv).load();
+  if (usable.ok()) co_return kv;
+  std::string why = fmt::format("the checkpoint {} cannot be used: {}", name, usable.error().message);
+  if (const std::string daily = daily_checkpoint(env.disk); !daily.empty() && daily != name)
+    why += fmt::format(" (the checkpoint {} shares no file with it)", daily);
+  co_return Error{usable.code(), std::move(why)};
+}
+
+/// A copy of the checkpoint takes the place of the state. Returns the entry that it is as of.
+Task<Result<LogIndex>> take_state(Env& env, std::string name) {
+  MENDFS_CO_TRY(std::unique_ptr<Kv> kv, co_await open_checkpoint(env, name));
+  auto names = std::make_unique<Namespace>(*kv);
+  MENDFS_CO_TRY_VOID(names->load());
+  const LogIndex index = names->applied_index();
+  names.reset();
+  auto* copyable = dynamic_cast<CopyableKv*>(kv.get());
+  if (copyable == nullptr) co_return Error{ErrorCode::Unavailable, "this store cannot be copied"};
+  // One that was not finished has the name that the copy needs.
+  MENDFS_CO_TRY_VOID(env.kv.destroy(checkpoint_path(kCopyName)));
+  const Sharing sharing = name == daily_checkpoint(env.disk) ? Sharing::Nothing : Sharing::Files;
+  Result<void> copied = co_await copyable->copy_to(kCopyName, sharing);
+  if (copied.code() == ErrorCode::NoSpace && sharing == Sharing::Nothing) {
+    // The next checkpoint becomes the daily one.
+    MENDFS_CO_TRY_VOID(env.disk.remove_now(kDailyName));
+    copied = co_await copyable->copy_to(kCopyName, Sharing::Files);
+  }
+  MENDFS_CO_TRY_VOID(copied);
+  kv.reset();
+  MENDFS_CO_TRY_VOID(env.kv.replace(checkpoint_path(kCopyName), kRestoredName));
+  co_return index;
+}
+
+Result<void> remove_log(Disk& disk) {
+  const Result<void> removed = disk.remove_now(kMemberName);
+  if (!removed.ok() && removed.code() != ErrorCode::NotFound) return removed;
+  const Result<std::vector<DirectoryEntry>> segments = disk.list(kLogName);
+  if (segments.code() == ErrorCode::NotFound) return {};
+  if (!segments.ok()) return segments.error();
+  for (const DirectoryEntry& segment : *segments)
+    MENDFS_TRY_VOID(disk.remove_now(std::string(kLogName) + "/" + segment.name));
+  return {};
+}
+
+struct Wish {
+  std::string name;
+  Restored restored{.index = 0, .over = 1};  // who writes the file by hand names no epoch
+};
+
+/// NotFound: there is no such file.
+Result<Wish> read_wish(Disk& disk) {
+  MENDFS_TRY(const std::string text, read_small_file(disk, kRestoreName, kRestoreSizeMax));
+  std::istringstream words(text);
+  Wish wish;
+  words >> wish.name;
+  for (std::string word; words >> word;) {
+    if (word.find(':') != std::string::npos)
+      wish.restored.dataservers.push_back(word);
+    else
+      wish.restored.over = std::max<std::uint64_t>(std::strtoull(word.c_str(), nullptr, 10), 1);
+  }
+  return wish;
+}
+
+std::string text_of(const std::string& name, const Restored& restored) {
+  return fmt::format("{} {} {}\n", name, restored.over, fmt::join(restored.dataservers, " "));
+}
+
+}  // namespace
+
+std::string daily_checkpoint(Disk& disk) {
+  const Result<std::string> text = read_small_file(disk, kDailyName, kRestoreSizeMax);
+  std::string name = text.ok() ? text->substr(0, text->find('\n')) : std::string();
+  return check_is_there(disk, name).ok() ? name : std::string();
+}
+
+Task<Result<void>> check_checkpoint(Env& env, std::string name) {
+  MENDFS_CO_TRY_VOID(co_await open_checkpoint(env, std::move(name)));
+  co_return Result<void>();
+}
+
+Task<Result<void>> ask_for_restore(Disk& disk, std::string name, Restored present) {
+  co_return co_await replace_file(disk, kRestoreName, text_of(name, present));
+}
+
+Task<Result<void>> ask_for_recovery(Disk& disk, Restored present) {
+  co_return co_await replace_file(disk, kRestoreName, text_of(kRecover, present));
+}
+
+Result<std::vector<std::string>> named_dataservers(Disk& disk) {
+  MENDFS_TRY(Wish wish, read_wish(disk));
+  return std::move(wish.restored.dataservers);
+}
+
+Task<Result<Restored>> restore_if_asked(Env& env) {
+  Result<Wish> asked = read_wish(env.disk);
+  if (asked.code() == ErrorCode::NotFound) co_return Restored();
+  if (!asked.ok()) co_return asked.error();
+  std::string name = std::move(asked->name);
+  Restored restored = std::move(asked->restored);
+  restored.leaves_group = name == kRecover;
+  restored.is_recovery = restored.leaves_group || name == kRecovered;
+  if (restored.leaves_group) MENDFS_CO_TRY_VOID(forget_gone_files(env.disk));
+  if (name == kInPlace || restored.is_recovery) co_return restored;
+  env.log.warn("the metadata is restored from a checkpoint name={}", name);
+  const Result<LogIndex> index = co_await take_state(env, name);
+  if (!index.ok())
+    co_return Error{index.code(),
+                    fmt::format("{}; the metadata is as it was: write the name of another checkpoint into the file {}, "
+                                "or delete that file",
+                                index.error().message, kRestoreName)};
+  restored.index = *index;
+  MENDFS_CO_TRY_VOID(remove_log(env.disk));
+  MENDFS_CO_TRY_VOID(forget_gone_files(env.disk));
+  co_return restored;
+}
+
+Task<Result<void>> note_restored(Disk& disk, Restored restored) {
+  co_return co_await replace_file(disk, kRestoreName, text_of(restored.is_recovery ? kRecovered : kInPlace, restored));
+}
+
+Task<Result<void>> forget_restore(Disk& disk) {
+  MENDFS_CO_TRY_VOID(disk.remove_now(kRestoreName));
+  co_return co_await disk.sync_directory("");
+}
+
+}  // namespace mendfs::metaserver

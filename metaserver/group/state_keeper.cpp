@@ -1,0 +1,133 @@
+#include "metaserver/group/state_keeper.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr const char* kStateName = "state";
+constexpr const char* kIncomingName = "state.incoming";
+/// What has come of a snapshot is flushed when so much of it is in memory.
+constexpr std::size_t kIncomingSizeMax = 32u << 20;
+/// A member that has not asked for the next piece for so long has given up.
+constexpr auto kOutgoingKept = std::chrono::minutes(1);
+
+struct Record {
+  std::string key;
+  std::string value;
+  template <class V>
+  void fields(V& v) {
+    v("key", key);
+    v("value", value);
+  }
+};
+
+}  // namespace
+
+Result<void> StateKeeper::open(LogIndex base) {
+  MENDFS_TRY_VOID(open_store());
+  if (names_->applied_index() >= base) return {};
+  const LogIndex applied = names_->applied_index();
+  Result<void> installed = install();
+  if (installed.code() != ErrorCode::NotFound) return installed;
+  return Error{ErrorCode::Corruption,
+               fmt::format("the metadata store ends at change {}, but the command log begins at {}: the store is older "
+                           "than the log; restore the whole directory from a backup",
+                           applied, base + 1)};
+}
+
+Result<void> StateKeeper::open_store() {
+  MENDFS_TRY(kv_, env_.kv.open(kStateName));
+  names_ = std::make_unique<Namespace>(*kv_);
+  return names_->load();
+}
+
+Result<void> StateKeeper::renew() {
+  MENDFS_TRY_VOID(names_->commit());
+  names_ = std::make_unique<Namespace>(*kv_);
+  return names_->load();
+}
+
+Result<raft::Raft::SnapshotPiece> StateKeeper::read_piece(const raft::PieceWanted& wanted) {
+  Outgoing& outgoing = outgoing_[wanted.member];
+  outgoing.asked = env_.loop.now();
+  const bool is_known = wanted.offset > 0 && wanted.index == outgoing.last.index;
+  if (is_known && wanted.offset == outgoing.last.offset) return outgoing.last;
+  if (!is_known || !outgoing.view || wanted.offset != outgoing.end()) {
+    MENDFS_TRY_VOID(names_->commit());
+    outgoing.view = kv_->view();
+    outgoing.next_key.clear();
+    outgoing.last = {.index = names_->applied_index()};
+  }
+  MENDFS_TRY_VOID(next_piece(outgoing));
+  return outgoing.last;
+}
+
+Result<void> StateKeeper::next_piece(Outgoing& outgoing) {
+  std::vector<Record> records;
+  std::size_t size = 0;
+  const std::string begin = std::exchange(outgoing.next_key, {});
+  MENDFS_TRY_VOID(outgoing.view->scan(begin, {}, [&](std::string_view key, std::string_view value) {
+    if (size >= piece_size_) {
+      outgoing.next_key = key;
+      return false;
+    }
+    size += key.size() + value.size();
+    records.push_back({std::string(key), std::string(value)});
+    return true;
+  }));
+  outgoing.last = {.index = outgoing.last.index,
+                   .offset = outgoing.end(),
+                   .bytes = pack(records),
+                   .is_last = outgoing.next_key.empty()};
+  if (outgoing.last.is_last) outgoing.view.reset();
+  return {};
+}
+
+void StateKeeper::forget_outgoing() {
+  std::erase_if(outgoing_, [&](const auto& entry) { return entry.second.asked < env_.loop.now() - kOutgoingKept; });
+}
+
+Result<void> StateKeeper::write_piece(raft::Store::Piece piece) {
+  if (piece.offset == 0) {
+    scope_.cancel_all();
+    incoming_.reset();
+    MENDFS_TRY_VOID(env_.kv.destroy(kIncomingName));
+  }
+  if (!incoming_) {
+    MENDFS_TRY(incoming_, env_.kv.open(kIncomingName));
+  }
+  MENDFS_TRY(std::vector<Record> records, unpack<std::vector<Record>>(piece.bytes));
+  KvBatch batch;
+  for (Record& record : records) batch.put(std::move(record.key), std::move(record.value));
+  MENDFS_TRY_VOID(incoming_->apply(batch));
+  if (incoming_->unflushed_size() >= kIncomingSizeMax && !flushing_.is_locked()) scope_.spawn(flush_pieces());
+  return {};
+}
+
+/// An error is met again at the end.
+Task<void> StateKeeper::flush_pieces() {
+  const Mutex::Lock lock = co_await flushing_.lock();
+  (void)co_await incoming_->checkpoint();
+}
+
+Task<Result<void>> StateKeeper::sync_pieces() {
+  const Mutex::Lock lock = co_await flushing_.lock();
+  MENDFS_CO_TRY_VOID(co_await incoming_->checkpoint());
+  incoming_.reset();
+  co_return Result<void>();
+}
+
+Result<void> StateKeeper::install() {
+  outgoing_.clear();
+  names_.reset();
+  kv_.reset();
+  const Result<void> replaced = env_.kv.replace(kIncomingName, kStateName);
+  MENDFS_TRY_VOID(open_store());
+  return replaced;
+}
+
+}  // namespace mendfs::metaserver

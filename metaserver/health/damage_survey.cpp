@@ -1,0 +1,227 @@
+#include "metaserver/health/damage_survey.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "metaserver/health/file_loss.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/control_call.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// Others wait for so many at once.
+constexpr std::size_t kFilesSurveyedAtOnce = 256;
+/// After a count, for each file. An open dashboard must not keep a large filesystem walking all the time.
+constexpr auto kRestForEachFile = std::chrono::microseconds(100);
+
+Error does_not_say(Slot slot, const Error& why) {
+  return {ErrorCode::Unavailable, fmt::format("dataserver {} does not say how its blocks are ({})", slot, why.message)};
+}
+
+}  // namespace
+
+struct DamageSurvey::Doubt {
+  std::size_t file = 0;
+  protocol::CheckPart part;
+  BlockIndex begin = 0;
+  BlockIndex end = 0;
+  std::vector<Slot> holders;
+  bool is_unreadable = false;
+  bool has_bad_copy = false;
+
+  bool is_settled() const { return is_unreadable || part.blocks.count == 0; }
+
+  void hear(std::vector<protocol::CheckedPart> answers) {
+    BlockIndex next = part.blocks.first;
+    for (const std::vector<protocol::CheckedRun>& copies : protocol::side_by_side(std::move(answers))) {
+      is_unreadable = is_unreadable || !is_readable(copies);
+      for (const protocol::CheckedRun& copy : copies) has_bad_copy |= copy.state == protocol::BlockState::Bad;
+      next += std::uint64_t{copies.front().count} * part.blocks.step;
+    }
+    part.blocks = protocol::column_from(next, part.blocks.step, end);
+  }
+};
+
+std::vector<Slot> readable_holders(const HolderList& list, const RingWatch& watch) {
+  std::vector<Slot> slots = list.slots();
+  // Under whatever list: a new one takes a heartbeat to arrive, and no file is unreadable for that.
+  std::erase_if(slots, [&](Slot slot) {
+    const SlotView& view = watch.view(slot);
+    return !view.reachable || std::ranges::none_of(view.last->ranges, [&](const protocol::RangeProgress& progress) {
+      return progress.range == list.range && progress.complete;
+    });
+  });
+  return slots;
+}
+
+Task<DamageSurvey::Count> DamageSurvey::count(Time deadline) {
+  // One that runs may have passed what has just happened.
+  const std::uint64_t wanted = wanted_ = begun_ + 1;
+  if (!std::exchange(is_counting_, true)) scope_.spawn(run_counts());
+  while (ended_ < wanted && core_.now() < deadline) {
+    auto counted = counted_.next();
+    (void)co_await counted.until(deadline);
+  }
+  Count known = last_;
+  known.files = std::max(known.files, found_so_far_);
+  co_return known;
+}
+
+Task<void> DamageSurvey::run_counts() {
+  while (ended_ < wanted_) {
+    ++begun_;
+    const Result<void> done = co_await count_all();
+    last_.files = done.ok() ? found_so_far_ : std::max(last_.files, found_so_far_);
+    last_.unchecked = done.ok() ? "" : done.error().message;
+    found_so_far_ = 0;
+    ++ended_;
+    counted_.notify_all();
+    co_await sleep_for(core_.env.loop, kRestForEachFile * static_cast<std::int64_t>(files_walked_));
+  }
+  is_counting_ = false;
+}
+
+Task<Result<void>> DamageSurvey::count_all() {
+  files_walked_ = 0;
+  MENDFS_CO_TRY(const bool has_suspects, co_await look_for_suspects());
+  if (!has_suspects) co_return Result<void>();
+  std::set<InodeNumber> gone;
+  for (const auto& [number, places] : unmended_) gone.insert(number);
+  for (InodeNumber after = 0;;) {
+    co_await turn_for_long(core_.env.loop);
+    MENDFS_CO_TRY(std::vector<protocol::Attributes> files,
+                  core_.submitter.checked(core_.names.inodes(after, kFilesSurveyedAtOnce)));
+    if (files.empty()) break;
+    after = files.back().inode;
+    files_walked_ += files.size();
+    std::erase_if(files, [](const protocol::Attributes& file) { return file.link_count == 0; });
+    for (const protocol::Attributes& file : files) gone.erase(file.data());
+    MENDFS_CO_TRY(const std::vector<Harm> harms, co_await examine(std::move(files)));
+    for (const Harm harm : harms) found_so_far_ += harm == Harm::None ? 0 : 1;
+  }
+  for (const InodeNumber number : gone) unmended_.erase(number);
+  co_return Result<void>();
+}
+
+Task<Result<bool>> DamageSurvey::look_for_suspects() {
+  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  if (!ring) co_return false;
+  bool has_suspects = !ring->cluster.lost.empty();
+  for (const auto& [range, list] : ring->lists->lists()) has_suspects |= readable_holders(list, *ring_.watch()).empty();
+  std::vector<Task<Result<void>>> questions;
+  for (const Slot slot : ring->holders())
+    if (ring_.watch()->view(slot).reachable) questions.push_back(ask_for_unmended(slot, ring->cluster.addresses[slot]));
+  const std::vector<Result<void>> answers = co_await all_of(core_.env.loop, std::move(questions));
+  for (const Result<void>& answer : answers) MENDFS_CO_TRY_VOID(answer);
+  co_return has_suspects || !unmended_.empty();
+}
+
+Task<Result<void>> DamageSurvey::ask_for_unmended(Slot slot, std::string address) {
+  MENDFS_CO_TRY(Address server, parse_address(address));
+  // What was dropped while it was away may have been damage of its own.
+  const Time since = ring_.watch()->view(slot).since;
+  protocol::UnmendedRequest request;
+  request.after = heard_[slot].since == since ? heard_[slot].last : 0;
+  const Result<protocol::UnmendedReply> reply = co_await protocol::call_control<protocol::UnmendedRequest>(
+      core_.env.network, std::move(server), request, core_.now() + timing::kControlTimeout);
+  if (!reply.ok()) co_return does_not_say(slot, reply.error());
+  for (const protocol::Unmended& place : reply->places) unmended_[place.inode].insert(place.first);
+  heard_[slot] = Heard{since, reply->last};
+  co_return Result<void>();
+}
+
+/// What is sure without asking, or else what is to be asked.
+Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, const RingState& ring,
+                           std::vector<Doubt>& doubts) {
+  const Layout& layout = file.layout;
+  const std::uint64_t block_count = (file.size + layout.block_size - 1) / layout.block_size;
+  const auto holders_of = [&](Range range) {
+    const HolderList* list = ring.lists->find(range);
+    return list == nullptr ? std::vector<Slot>() : readable_holders(*list, *ring_.watch());
+  };
+  const auto doubt = [&](BlockIndex begin, BlockIndex end, bool verifies) {
+    Doubt& added = doubts.emplace_back();
+    added.file = index;
+    added.part = {file.data(), layout, protocol::column_from(begin, layout.slot_count, end), verifies};
+    added.begin = begin;
+    added.end = end;
+    added.holders = holders_of(range_of(begin, layout));
+  };
+  const std::vector<FileColumn> columns = columns_of(layout, file.size);
+  if (std::ranges::any_of(columns, [&](const FileColumn& column) { return holders_of(column.range).empty(); }))
+    return Harm::Away;
+  for (const FileColumn& column : columns) {
+    const auto is_lost = [&](const LostRange& lost) {
+      return lost.range == column.range && file.data() <= lost.inode_high;
+    };
+    if (std::ranges::any_of(ring.cluster.lost, is_lost)) doubt(column.first, block_count, false);
+  }
+  if (const auto places = unmended_.find(file.data()); places != unmended_.end()) {
+    const std::uint64_t span = std::uint64_t{protocol::kUnmendedSpan} * layout.slot_count;
+    for (const BlockIndex first : places->second) doubt(first, std::min(block_count, first + span), true);
+  }
+  return Harm::None;
+}
+
+Task<Result<std::vector<Harm>>> DamageSurvey::examine(std::vector<protocol::Attributes> files) {
+  std::vector<Harm> harms(files.size(), Harm::None);
+  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  std::vector<Doubt> doubts;
+  for (std::size_t i = 0; ring && i < files.size(); ++i)
+    if (S_ISREG(files[i].mode)) harms[i] = suspect(files[i], i, *ring, doubts);
+  for (;;) {
+    for (const Doubt& doubt : doubts) {
+      if (doubt.is_unreadable) harms[doubt.file] = doubt.has_bad_copy ? Harm::Damaged : Harm::Lost;
+      const bool is_mended = doubt.part.verifies && doubt.is_settled() && !doubt.is_unreadable && !doubt.has_bad_copy;
+      const auto places = unmended_.find(doubt.part.inode);
+      if (!is_mended || places == unmended_.end()) continue;
+      places->second.erase(doubt.begin);
+      if (places->second.empty()) unmended_.erase(places);
+    }
+    std::erase_if(doubts, [&](const Doubt& doubt) { return doubt.is_settled() || harms[doubt.file] != Harm::None; });
+    if (doubts.empty()) co_return harms;
+    MENDFS_CO_TRY_VOID(co_await ask_holders(&doubts, &*ring));
+  }
+}
+
+/// One round. The first doubt comes first at all its holders, so it gets further.
+Task<Result<void>> DamageSurvey::ask_holders(std::vector<Doubt>* doubts, const RingState* ring) {
+  const std::size_t count = std::min(doubts->size(), protocol::CheckRequest::kPartsMax);
+  std::map<Slot, protocol::CheckRequest> requests;
+  for (std::size_t i = 0; i < count; ++i)
+    for (const Slot slot : (*doubts)[i].holders) requests[slot].parts.push_back((*doubts)[i].part);
+  std::vector<Task<Result<protocol::CheckReply>>> questions;
+  for (const auto& [slot, request] : requests)
+    questions.push_back(ask_holder(slot, ring->cluster.addresses[slot], request));
+  std::vector<Result<protocol::CheckReply>> replies = co_await all_of(core_.env.loop, std::move(questions));
+  std::map<Slot, std::vector<protocol::CheckedPart>::iterator> next;
+  auto reply = replies.begin();
+  for (const auto& [slot, request] : requests) {
+    if (!reply->ok()) co_return reply->error();
+    next[slot] = (*reply++)->parts.begin();
+  }
+  for (std::size_t i = 0; i < count; ++i) {
+    std::vector<protocol::CheckedPart> answers;
+    for (const Slot slot : (*doubts)[i].holders) answers.push_back(std::move(*next[slot]++));
+    (*doubts)[i].hear(std::move(answers));
+  }
+  co_return Result<void>();
+}
+
+Task<Result<protocol::CheckReply>> DamageSurvey::ask_holder(Slot slot, std::string address,
+                                                            protocol::CheckRequest request) {
+  MENDFS_CO_TRY(Address server, parse_address(address));
+  const std::size_t count = request.parts.size();
+  Result<protocol::CheckReply> reply = co_await protocol::call_control<protocol::CheckRequest>(
+      core_.env.network, std::move(server), std::move(request), core_.now() + timing::kControlTimeout);
+  if (reply.ok() && !protocol::goes_on(*reply, count)) reply = Error{ErrorCode::Malformed, "its answer makes no sense"};
+  if (!reply.ok()) co_return does_not_say(slot, reply.error());
+  co_return reply;
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,79 @@
+// Which files cannot be read. A file is suspect if it has blocks in a range that has no complete holder or was declared
+// lost, or where a dataserver could not mend damage. The holders then say how its blocks are now. So nothing has to be
+// stored, and a file that is deleted or written anew is in order again.
+//
+// It works only when somebody asks, a page of files at a time. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "env/future.h"
+#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/commit/core.h"
+#include "protocol/control/check_blocks.h"
+
+namespace mendfs::metaserver {
+
+enum class Harm {
+  None,
+  Away,     // no dataserver that answers has all of its blocks
+  Lost,     // blocks were given up
+  Damaged,  // all copies of a block that can be had are damaged
+};
+
+/// The holders of a range that answer, and were complete at their last answer.
+std::vector<Slot> readable_holders(const HolderList& list, const RingWatch& watch);
+
+class DamageSurvey {
+ public:
+  DamageSurvey(Core& core, RingKeeper& ring) : core_(core), ring_(ring), counted_(core.env.loop) {}
+
+  struct Count {
+    std::uint64_t files = 0;
+    std::string unchecked = "the first check is under way";  // why there may be more; empty: there are not
+  };
+  /// Counts anew. If that is not done by the deadline it goes on, and the answer is what is known so far.
+  Task<Count> count(Time deadline);
+
+  /// Asks the dataservers for damage that they could not mend. Whether any file is suspect.
+  Task<Result<bool>> look_for_suspects();
+  /// Of each of them, as of the last look for suspects. Unavailable: a holder does not say.
+  Task<Result<std::vector<Harm>>> examine(std::vector<protocol::Attributes> files);
+
+ private:
+  /// Blocks of a suspect file that are still to be asked for.
+  struct Doubt;
+  /// How far the events of a dataserver were read.
+  struct Heard {
+    Time since{};  // SlotView::since
+    std::uint64_t last = 0;
+  };
+
+  Task<void> run_counts();
+  Task<Result<void>> count_all();
+  Task<Result<void>> ask_for_unmended(Slot slot, std::string address);
+  Harm suspect(const protocol::Attributes& file, std::size_t index, const RingState& ring, std::vector<Doubt>& doubts);
+  Task<Result<void>> ask_holders(std::vector<Doubt>* doubts, const RingState* ring);
+  Task<Result<protocol::CheckReply>> ask_holder(Slot slot, std::string address, protocol::CheckRequest request);
+
+  Core& core_;
+  RingKeeper& ring_;
+  std::map<Slot, Heard> heard_;
+  std::map<InodeNumber, std::set<BlockIndex>> unmended_;  // by data number
+  Count last_;
+  std::uint64_t found_so_far_ = 0;  // by the count that runs
+  std::uint64_t begun_ = 0;         // counts
+  std::uint64_t ended_ = 0;
+  std::uint64_t wanted_ = 0;
+  std::uint64_t files_walked_ = 0;  // by the last count
+  bool is_counting_ = false;
+  Signal counted_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

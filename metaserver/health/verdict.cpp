@@ -1,0 +1,176 @@
+#include "metaserver/health/verdict.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace mendfs::metaserver {
+namespace {
+
+/// With less beyond its reserve, a dataserver has writes refused (dataserver/replication/node.cpp).
+constexpr std::uint64_t kDataserverFullBelow = 8u << 20;
+/// The next segment of the command log does not fit.
+constexpr std::uint64_t kMetaserverFullBelow = 16u << 20;
+/// A busy disk makes writes wait for less.
+constexpr std::uint64_t kBlockedMsMax = 10'000;
+
+std::string counted(std::uint64_t count, const char* one, const char* several) {
+  return fmt::format("{} {}", count, count == 1 ? one : several);
+}
+
+class Judge {
+ public:
+  explicit Judge(const Health& health) : health_(health) {}
+
+  std::vector<Finding> findings() && {
+    judge_files();
+    judge_metaservers();
+    for (const Health::Dataserver& server : health_.dataservers) judge_presence(server);
+    for (const Health::Dataserver& server : health_.dataservers) judge_disk(server);
+    for (const Health::Dataserver& server : health_.dataservers) judge_writes(server);
+    judge_copies();
+    if (!health_.unchecked.empty())
+      add(Busy, "files", "Not all files have been checked",
+          fmt::format("Some may be unreadable: {}.", health_.unchecked));
+    if (health_.dataservers.empty())
+      add(Note, "dataservers", "There are no dataservers yet",
+          "The first mount makes the filesystem: fuseclient MOUNTPOINT METASERVER DATASERVER...");
+    std::stable_sort(found_.begin(), found_.end(),
+                     [](const Finding& a, const Finding& b) { return a.level < b.level; });
+    return std::move(found_);
+  }
+
+ private:
+  using enum Finding::Level;
+
+  void add(Finding::Level level, const char* about, std::string title, std::string advice) {
+    found_.push_back({level, about, std::move(title), std::move(advice)});
+  }
+
+  void judge_files() {
+    if (health_.unreadable_files > 0)
+      add(Bad, "files", counted(health_.unreadable_files, "file", "files") + " cannot be read",
+          "`mend damaged` lists them. Bring back the dataservers that are away. If none is, delete the files, and "
+          "restore them from a backup.");
+    if (std::ranges::any_of(health_.ranges, &Health::Copies::has_no_source))
+      add(Bad, "copies", "No dataserver has a complete copy of some blocks",
+          "Start the dataservers with the disks that they had. If those are gone, give the blocks up with `mend "
+          "declare-lost`.");
+  }
+
+  void judge_metaservers() {
+    if (!health_.read_only.empty()) add(Bad, "metaservers", "Nothing can be changed", health_.read_only + ".");
+    if (health_.free_bytes && *health_.free_bytes < kMetaserverFullBelow)
+      add(Bad, "metaservers", "The disk of the metaserver that leads is full",
+          "Changes of names get ENOSPC once its log is full. Make space on that disk.");
+    const auto voters = std::ranges::count_if(health_.metaservers, &Health::Metaserver::votes);
+    const auto present = std::ranges::count_if(health_.metaservers, [](const Health::Metaserver& member) {
+      return member.votes && member.answers && !member.is_replaced;
+    });
+    const auto spare = present - (voters / 2 + 1);
+    for (const Health::Metaserver& member : health_.metaservers) {
+      const std::string name = "The metaserver at " + member.address;
+      if (member.is_replaced)
+        add(Warn, "metaservers", name + " has another directory than before",
+            fmt::format("Add it again with `mend meta add {}`.", member.address));
+      else if (!member.answers)
+        add(Warn, "metaservers", name + " does not answer",
+            "Start it again. The others go on without it, " +
+                (spare > 0 ? fmt::format("and without {} more.", spare) : "but not without another one."));
+      else if (!member.votes)
+        add(Busy, "metaservers", name + " is catching up", "It votes soon. There is nothing to do.");
+    }
+  }
+
+  bool answers(Slot slot) const {
+    return std::ranges::any_of(health_.dataservers,
+                               [&](const Health::Dataserver& server) { return server.slot == slot && server.answers; });
+  }
+
+  bool holds_something(Slot slot) const {
+    return std::ranges::any_of(
+        health_.ranges, [&](const Health::Copies& range) { return std::ranges::count(range.holders, slot) > 0; });
+  }
+
+  void judge_absence(const Health::Dataserver& server) {
+    bool reads_wait = false;
+    bool writes_wait = false;
+    for (const Health::Copies& range : health_.ranges) {
+      if (std::ranges::count(range.holders, server.slot) == 0) continue;
+      const auto present = std::ranges::count_if(range.holders, [&](Slot slot) { return answers(slot); });
+      reads_wait = reads_wait || range.complete == 0;
+      writes_wait = writes_wait || present < range.write_min;
+    }
+    const char* meanwhile = "Reads and writes go on without it.";
+    if (writes_wait) meanwhile = "Files stay readable. Writes to its blocks wait until then.";
+    if (reads_wait)
+      meanwhile = "Until then, some files cannot be read: no other server that is there has their blocks.";
+    const Finding::Level level = reads_wait || writes_wait ? Bad : Warn;
+    if (server.is_taken_out)
+      add(level, "dataservers", fmt::format("Dataserver {} was taken out", server.slot),
+          fmt::format("Take it in again, on the dashboard or with node.start. {}", meanwhile));
+    else
+      add(level, "dataservers", fmt::format("Dataserver {} does not answer", server.slot),
+          fmt::format("Start it again at {}, {}. {}", server.address,
+                      reads_wait ? "with its disk" : "or give its place to a new one with `mend server replace`",
+                      meanwhile));
+  }
+
+  void judge_presence(const Health::Dataserver& server) {
+    const std::string name = fmt::format("Dataserver {}", server.slot);
+    if (!server.answers)
+      judge_absence(server);
+    else if (server.is_filling)
+      add(Busy, "dataservers", name + " is being filled",
+          server.blocks_left > 0 ? counted(server.blocks_left, "block", "blocks") + " to go."
+                                 : "Its blocks are being counted.");
+    else if (server.is_leaving)
+      add(Busy, "dataservers", name + " is being emptied", "It leaves when the others have its blocks.");
+    else if (!server.takes_writes)
+      add(Busy, "dataservers", name + " takes no writes yet", "It has just started.");
+  }
+
+  void judge_disk(const Health::Dataserver& server) {
+    if (!server.answers || server.total_bytes == 0 || !holds_something(server.slot)) return;
+    const std::uint64_t free_percent = server.free_bytes * 100 / server.total_bytes;
+    if (server.free_bytes < kDataserverFullBelow)
+      add(Bad, "dataservers", fmt::format("The disk of dataserver {} is full", server.slot),
+          "Writes get ENOSPC. Delete files, or give the server a larger disk.");
+    else if (free_percent < 10)
+      add(Note, "dataservers", fmt::format("The disk of dataserver {} is {} % full", server.slot, 99 - free_percent),
+          "Delete files, or give the server a larger disk. When one is full, all writes stop.");
+  }
+
+  void judge_writes(const Health::Dataserver& server) {
+    if (!server.answers || server.writes_blocked == 0) return;
+    add(server.blocked_ms < kBlockedMsMax ? Note : Bad, "dataservers",
+        fmt::format("Writes at dataserver {} wait for dataserver {}", server.slot, server.blocked_on),
+        fmt::format("They have waited for {} s. {}", server.blocked_ms / 1000,
+                    answers(server.blocked_on) ? "Look at its disk, and at the network between the two."
+                                               : "They go on when it is back."));
+  }
+
+  void judge_copies() {
+    const auto is_short = [](const Health::Copies& range) { return range.complete < range.wanted; };
+    if (std::ranges::none_of(health_.ranges, is_short)) return;
+    const bool is_under_way = std::ranges::any_of(health_.dataservers, &Health::Dataserver::is_filling);
+    add(is_under_way ? Busy : Warn, "copies", "Some blocks have fewer copies than they should",
+        "Other dataservers make them, if there are enough of them with space.");
+  }
+
+  const Health& health_;
+  std::vector<Finding> found_;
+};
+
+}  // namespace
+
+const char* name_of(Finding::Level level) {
+  if (level == Finding::Level::Bad) return "bad";
+  if (level == Finding::Level::Warn) return "warn";
+  return level == Finding::Level::Busy ? "busy" : "note";
+}
+
+Verdict judge(const Health& health) { return {Judge(health).findings()}; }
+
+}  // namespace mendfs::metaserver

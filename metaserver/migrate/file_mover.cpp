@@ -1,0 +1,155 @@
+#include "metaserver/migrate/file_mover.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "env/network.h"
+#include "protocol/common/timing.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+using client::HandleId;
+using client::OpenFlags;
+
+/// As people see it among the mounts.
+constexpr const char* kMoverName = "the metaserver, which makes files follow \"mend set\"";
+/// For a dataserver. Then the file has to wait, and others are moved.
+constexpr auto kMoverPatience = std::chrono::seconds(30);
+/// Read, hashed and written at once: the names of others wait for no more than that.
+constexpr std::uint64_t kMovedPieceSize = 128u << 10;
+
+bool is_only_zeros(ByteView bytes) {
+  return std::all_of(bytes.begin(), bytes.end(), [](std::byte byte) { return byte == std::byte{0}; });
+}
+
+/// Closes a file at its end.
+class OpenHandle {
+ public:
+  OpenHandle(client::Filesystem& filesystem, HandleId id) : filesystem_(filesystem), id_(id) {}
+  OpenHandle(const OpenHandle&) = delete;
+  OpenHandle& operator=(const OpenHandle&) = delete;
+  ~OpenHandle() { filesystem_.release(id_); }
+
+ private:
+  client::Filesystem& filesystem_;
+  HandleId id_;
+};
+
+}  // namespace
+
+Task<void> FileMover::begin() {
+  const Result<std::vector<OpenSessionInfo>> open = core_.submitter.checked(core_.names.open_sessions());
+  if (!open.ok()) co_return;
+  bool may_write = false;
+  for (const OpenSessionInfo& session : *open) {
+    if (session.client_name == kMoverName)
+      (void)co_await sessions_.close(session.session);
+    else
+      may_write = true;
+  }
+  // A power cut may have taken the news that they have files open for writing. By then they have said it again.
+  if (may_write) co_await sleep_for(core_.env.loop, timing::kSessionLease + timing::kSessionRenew);
+}
+
+Task<Result<void>> FileMover::mount() {
+  if (filesystem_ != nullptr) co_return Result<void>();
+  client::Options options;
+  MENDFS_CO_TRY(Address self, parse_address(core_.self));
+  options.metaservers.push_back(std::move(self));
+  options.client_name = kMoverName;
+  options.timeout = kMoverPatience;
+  options.noatime = true;
+  options.audit = false;
+  Env& env = core_.env;
+  auto filesystem =
+      std::make_unique<client::Filesystem>(env.loop, env.network, env.random, env.log, std::move(options));
+  MENDFS_CO_TRY_VOID(co_await filesystem->mount());
+  filesystem_ = std::move(filesystem);
+  co_return Result<void>();
+}
+
+Task<void> FileMover::rest() {
+  if (filesystem_ == nullptr) co_return;
+  co_await filesystem_->unmount(core_.now() + timing::kUnmountDrain);
+  filesystem_.reset();
+}
+
+Task<Result<std::uint64_t>> FileMover::used_size(protocol::Attributes file) {
+  if (!protocol::may_have_holes(file.mode)) co_return file.size;
+  MENDFS_CO_TRY_VOID(co_await mount());
+  // A new mount is not connected yet, and counts as data what no dataserver tells it of.
+  const Time deadline = core_.now() + timing::kConnectTimeout;
+  for (;;) {
+    const std::uint64_t used = co_await filesystem_->used_size(file);
+    if (used < file.size || core_.now() >= deadline) co_return used;
+    co_await sleep_for(core_.env.loop, timing::kListsLookEvery);
+  }
+}
+
+Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring) {
+  MENDFS_CO_TRY(const std::vector<SessionId> writers, core_.submitter.checked(core_.names.writers(inode)));
+  if (!writers.empty()) co_return Error{ErrorCode::Busy, "it is open for writing"};
+  MENDFS_CO_TRY(const protocol::Attributes before, core_.submitter.checked(core_.names.attributes(inode)));
+  MENDFS_CO_TRY_VOID(co_await mount());
+  Command::Body body = MakeCopy{.of = inode, .ring = ring};
+  // Else a power cut may leave bytes on dataservers that nobody knows.
+  const Result<Outcome> made = co_await core_.submitter.submit_durable(std::move(body));
+  MENDFS_CO_TRY_VOID(refusal_of(made));
+  MENDFS_CO_TRY(const protocol::Attributes target, unpack<protocol::Attributes>(made->body));
+  OpenFlags writing;
+  writing.read = false;
+  writing.write = true;
+  MENDFS_CO_TRY(const client::Opened opened, co_await filesystem_->open_found(target.inode, writing));
+  const OpenHandle handle(*filesystem_, opened.handle);
+  MENDFS_CO_TRY_VOID(co_await copy(inode, opened.handle));
+  body = MoveData{.inode = inode, .copy = target.inode, .change = before.change};
+  const Result<Outcome> moved = co_await core_.submitter.submit(std::move(body));
+  const Result<void> refused = refusal_of(moved);
+  if (refused.code() == ErrorCode::Stale) co_return Error{ErrorCode::Busy, refused.error().message};
+  if (!refused.ok()) co_return refused;
+  sessions_.forget_orphan(target.inode);
+  cuts_.look_now();
+  co_return Result<void>();
+}
+
+/// Durable afterwards, and as long as the file.
+Task<Result<void>> FileMover::copy(InodeNumber from, HandleId to) {
+  OpenFlags reading;
+  reading.noatime = true;
+  MENDFS_CO_TRY(const client::Opened opened, co_await filesystem_->open_found(from, reading));
+  const OpenHandle handle(*filesystem_, opened.handle);
+  const Zeros zeros = protocol::may_have_holes(opened.attributes.mode) ? Zeros::AreHoles : Zeros::AreData;
+  MENDFS_CO_TRY_VOID(co_await copy_data(opened.handle, to, zeros));
+  MENDFS_CO_TRY_VOID(co_await filesystem_->flush(to));
+  co_return co_await filesystem_->fsync(to, true);
+}
+
+/// Holes stay holes. Where a dataserver was too slow to say that there is one, zeros are read.
+Task<Result<void>> FileMover::copy_data(HandleId from, HandleId to, Zeros zeros) {
+  const Error cut{ErrorCode::Busy, "it was cut while it was copied"};
+  for (std::uint64_t at = 0;;) {
+    MENDFS_CO_TRY(const std::optional<std::uint64_t> data, co_await filesystem_->seek(from, at, client::SeekTo::Data));
+    if (!data) co_return Result<void>();
+    MENDFS_CO_TRY(const std::optional<std::uint64_t> end,
+                  co_await filesystem_->seek(from, *data, client::SeekTo::Hole));
+    if (!end) co_return cut;
+    for (at = *data; at < *end;) {
+      const auto size = static_cast<std::uint32_t>(std::min(kMovedPieceSize, *end - at));
+      MENDFS_CO_TRY(Buffer bytes, co_await filesystem_->read(from, at, size));
+      if (bytes.empty()) co_return cut;
+      const std::uint64_t offset = std::exchange(at, at + bytes.size());
+      // The dataservers are asked again: the hole may go on for terabytes.
+      if (zeros == Zeros::AreHoles && is_only_zeros(bytes.view())) break;
+      co_await turn_for_long(core_.env.loop);
+      client::PreparedWrite piece = client::prepare_write(offset, std::move(bytes), client::block_size_of(to));
+      MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));
+    }
+  }
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,40 @@
+// Gives a file's bytes another place while people use it (docs/decisions/0026-data-numbers.md). It copies them as any
+// client does, through a mount of its own that lasts as long as there is something to move. Loop thread only.
+#pragma once
+
+#include <memory>
+
+#include "client/filesystem.h"
+#include "metaserver/cluster/cut_teller.h"
+#include "metaserver/commit/core.h"
+#include "metaserver/sessions/session_keeper.h"
+
+namespace mendfs::metaserver {
+
+class FileMover {
+ public:
+  FileMover(Core& core, CutTeller& cuts, SessionKeeper& sessions) : core_(core), cuts_(cuts), sessions_(sessions) {}
+
+  /// Before anything else. What a start before this one was copying is given free.
+  Task<void> begin();
+  /// The file lies in this ring then, or in the one that has taken its place. Busy: somebody has it open for writing,
+  /// or has changed it meanwhile. StaleHandle: it is gone, or the copy is.
+  Task<Result<void>> move(InodeNumber inode, RingNumber ring);
+  /// How many bytes a copy of the file has: its holes do not count.
+  Task<Result<std::uint64_t>> used_size(protocol::Attributes file);
+  /// There is nothing to move for a while.
+  Task<void> rest();
+
+ private:
+  Task<Result<void>> mount();
+  Task<Result<void>> copy(InodeNumber from, client::HandleId to);
+  enum class Zeros { AreData, AreHoles };
+  Task<Result<void>> copy_data(client::HandleId from, client::HandleId to, Zeros zeros);
+
+  Core& core_;
+  CutTeller& cuts_;
+  SessionKeeper& sessions_;
+  std::unique_ptr<client::Filesystem> filesystem_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,181 @@
+#include "metaserver/migrate/follower.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/common/timing.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+using Folders = std::map<InodeNumber, FollowingRecord>;
+
+constexpr auto kFollowEvery = std::chrono::seconds(1);
+/// A file that could not follow is tried again after so long, and each time after twice as long. Where somebody changes
+/// a large one all the time, copying it in vain takes a third of the time at most.
+constexpr Duration kFirstPause = std::chrono::seconds(1);
+constexpr Duration kLastPause = std::chrono::seconds(15);
+constexpr int kPausePerAttempt = 2;
+/// So much is looked at before others have their turn.
+constexpr std::size_t kFoldersAtOnce = 64;
+constexpr std::uint32_t kNamesAtOnce = 32;
+/// A copy takes space before its file gives some free. The last percents are for people.
+constexpr std::uint64_t kSpaceKeptFree = 20;  // one part in so many
+
+}  // namespace
+
+Task<void> Follower::run() {
+  co_await mover_.begin();
+  while (!core_.submitter.failure()) {
+    bool may_have_more = false;
+    if (!core_.read_only && ring_.watch() != nullptr) may_have_more = co_await follow_all();
+    if (may_have_more) continue;
+    co_await mover_.rest();
+    co_await sleep_for(core_.env.loop, kFollowEvery);
+  }
+}
+
+/// Goes once through all folders. Whether some have followed: those in them may have to follow now.
+Task<bool> Follower::follow_all() {
+  bool have_some_followed = false;
+  for (InodeNumber after = 0;;) {
+    const Result<Folders> folders = core_.submitter.checked(core_.names.following(after, kFoldersAtOnce));
+    if (!folders.ok() || folders->empty()) co_return have_some_followed;
+    for (const auto& [folder, record] : *folders) {
+      const bool has_followed = co_await follow(folder, record);
+      have_some_followed = have_some_followed || has_followed;
+    }
+    after = folders->rbegin()->first;
+  }
+}
+
+Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
+  const std::uint64_t since = record.since;
+  if (folders_[folder].since != since) {
+    folders_[folder] = {};
+    // Files that are renamed meanwhile may have been passed over: once more, until there is nothing left to do.
+    for (std::uint64_t moved_before = UINT64_MAX; moved_before != moved_count_;) {
+      moved_before = moved_count_;
+      std::vector<Redundancy> before = record.before;
+      const Result<void> walked = co_await walk(folder, std::move(before));
+      if (!walked.ok() && walked.code() != ErrorCode::StaleHandle) co_return false;
+    }
+    folders_[folder].since = since;
+  } else {
+    const std::map<InodeNumber, Waiting> files = folders_[folder].files;
+    for (const auto& [inode, file] : files)
+      if (core_.now() >= file.next) co_await follow_as_file(folder, inode, file.name);
+  }
+  if (!folders_[folder].files.empty()) co_return false;
+  folders_.erase(folder);
+  Command::Body body = EndFollowing{.folder = folder, .since = since};
+  const Result<Outcome> ended = co_await core_.submitter.submit(std::move(body));
+  co_return refusal_of(ended).ok();
+}
+
+Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<Redundancy> before) {
+  for (std::uint64_t cookie = 0;;) {
+    MENDFS_CO_TRY(const protocol::ReadDirectoryReply page,
+                  core_.submitter.checked(core_.names.read_directory(folder, cookie, kNamesAtOnce)));
+    for (const protocol::Dentry& entry : page.entries) {
+      const protocol::Attributes& found = entry.attributes;
+      if (S_ISDIR(found.mode)) MENDFS_CO_TRY_VOID(co_await follow_as_folder(folder, found.inode, before));
+      if (S_ISREG(found.mode)) co_await follow_as_file(folder, found.inode, entry.name);
+    }
+    if (page.end || page.entries.empty()) co_return Result<void>();
+    cookie = page.entries.back().cookie;
+    co_await turn_for_long(core_.env.loop);
+  }
+}
+
+/// One that was set as its parent was had inherited that. It is set anew, and then comes to its turn itself.
+Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<Redundancy> before) {
+  const Result<Redundancy> present = redundancy_.of(folder);
+  if (!present.ok() || std::find(before.begin(), before.end(), *present) == before.end()) co_return Result<void>();
+  MENDFS_CO_TRY(const Redundancy wanted, redundancy_.of(parent));
+  RedundancyKeeper::Wanted as_parent;
+  as_parent.block_size = wanted.block_size;
+  as_parent.copy_count = wanted.copy_count;
+  as_parent.write_min = wanted.write_min;
+  MENDFS_CO_TRY_VOID(co_await redundancy_.set(folder, std::move(as_parent)));
+  co_return Result<void>();
+}
+
+Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::string name) {
+  const Result<Redundancy> wanted = redundancy_.of(folder);
+  const Result<Redundancy> present = redundancy_.of(inode);
+  const bool is_to_follow = wanted.ok() && present.ok() && *present != *wanted;
+  Result<void> moved;
+  if (is_to_follow) moved = co_await until_safe();
+  const Time begun = core_.now();
+  if (is_to_follow && moved.ok()) moved = co_await move(folder, inode);
+  std::map<InodeNumber, Waiting>& files = folders_[folder].files;
+  // The copy may be gone, too: then the file is still there.
+  const bool is_gone = core_.submitter.checked(core_.names.attributes(inode)).code() == ErrorCode::StaleHandle;
+  if (moved.ok() || is_gone) {
+    files.erase(inode);
+    co_return;
+  }
+  Waiting& file = files[inode];
+  file.name = std::move(name);
+  file.reason = moved.error().message;
+  const Duration taken = core_.now() - begun;
+  file.pause = std::max(std::clamp(2 * file.pause, kFirstPause, kLastPause), kPausePerAttempt * taken);
+  file.next = core_.now() + file.pause;
+}
+
+Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
+  MENDFS_CO_TRY(const std::optional<RingWatch::Space> space, ring_.space());
+  MENDFS_CO_TRY(const protocol::Attributes file, core_.submitter.checked(core_.names.attributes(inode)));
+  const auto fits = [&space](std::uint64_t size) {
+    return !space || space->free >= size + (space->free + space->used) / kSpaceKeptFree;
+  };
+  if (!fits(file.size)) {
+    MENDFS_CO_TRY(const std::uint64_t used, co_await mover_.used_size(file));
+    if (!fits(used)) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
+  }
+  MENDFS_CO_TRY(const protocol::Attributes directory, core_.submitter.checked(core_.names.attributes(folder)));
+  MENDFS_CO_TRY_VOID(co_await mover_.move(inode, directory.layout.ring));
+  ++moved_count_;
+  co_return Result<void>();
+}
+
+/// Whoever opens a file for writing that was just moved waits until every dataserver has heard of it. And nobody may
+/// be writing that the metadata does not know.
+Task<Result<void>> Follower::until_safe() {
+  for (;;) {
+    if (core_.read_only) co_return Error{ErrorCode::ReadOnly, *core_.read_only};
+    MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+    const std::set<Slot> holders = ring->holders();
+    const bool all_answer =
+        std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return ring_.watch()->view(slot).reachable; });
+    if (all_answer && sessions_.are_lapsed_fenced()) co_return Result<void>();
+    auto changed = ring_.changed().next();
+    (void)co_await changed.until(core_.now() + timing::kHeartbeatEvery);
+  }
+}
+
+Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
+  Left left;
+  const Result<std::string> top = core_.submitter.checked(core_.names.path_of(folder));
+  if (!top.ok()) co_return left;  // a file
+  for (InodeNumber after = 0;;) {
+    MENDFS_CO_TRY(const Folders folders, core_.submitter.checked(core_.names.following(after, kFoldersAtOnce)));
+    if (folders.empty()) co_return left;
+    for (const auto& [inode, record] : folders) {
+      const Result<std::string> path = core_.submitter.checked(core_.names.path_of(inode));
+      if (!path.ok() || !(*path + "/").starts_with(*top + "/")) continue;
+      ++left.folder_count;
+      const auto known = folders_.find(inode);
+      if (known == folders_.end()) continue;
+      for (const auto& [number, file] : known->second.files)
+        left.files.push_back({*path + "/" + file.name, file.reason});
+    }
+    after = folders.rbegin()->first;
+    co_await turn_for_long(core_.env.loop);
+  }
+}
+
+}  // namespace mendfs::metaserver

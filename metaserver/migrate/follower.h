@@ -1,0 +1,72 @@
+// When a folder is kept otherwise from now on (`mend set`), what is in it already follows in the background: files one
+// after the other, and folders that were set as it was. Loop thread only.
+//
+// Which folders are left is in the metadata (FollowingRecord), so the next metaserver that leads goes on with them.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "env/task.h"
+#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/commit/core.h"
+#include "metaserver/migrate/file_mover.h"
+#include "metaserver/placement/redundancy.h"
+
+namespace mendfs::metaserver {
+
+class Follower {
+ public:
+  Follower(Core& core, RingKeeper& ring, CutTeller& cuts, SessionKeeper& sessions)
+      : core_(core), ring_(ring), sessions_(sessions), redundancy_(core, ring), mover_(core, cuts, sessions) {}
+
+  /// Once clients may ask: it is one of them.
+  void start() { scope_.spawn(run()); }
+
+  /// What is still kept as it was set before.
+  struct Left {
+    struct File {
+      std::string path;
+      std::string reason;  // why it has to wait
+    };
+    std::uint64_t folder_count = 0;
+    std::vector<File> files;
+  };
+  /// In this folder and below it.
+  Task<Result<Left>> left_in(InodeNumber folder);
+
+ private:
+  /// A file that could not follow when it was tried.
+  struct Waiting {
+    std::string name;
+    std::string reason;
+    Duration pause{};
+    Time next{};
+  };
+  struct Folder {
+    std::uint64_t since = 0;  // as FollowingRecord, once all files in it were tried; 0: not yet
+    std::map<InodeNumber, Waiting> files;
+  };
+
+  Task<void> run();
+  Task<bool> follow_all();
+  Task<bool> follow(InodeNumber folder, FollowingRecord record);
+  Task<Result<void>> walk(InodeNumber folder, std::vector<Redundancy> before);
+  Task<Result<void>> follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<Redundancy> before);
+  Task<void> follow_as_file(InodeNumber folder, InodeNumber inode, std::string name);
+  Task<Result<void>> move(InodeNumber folder, InodeNumber inode);
+  Task<Result<void>> until_safe();
+
+  Core& core_;
+  RingKeeper& ring_;
+  SessionKeeper& sessions_;
+  RedundancyKeeper redundancy_;
+  FileMover mover_;
+  std::map<InodeNumber, Folder> folders_;  // those with files that wait
+  std::uint64_t moved_count_ = 0;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

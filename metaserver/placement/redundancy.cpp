@@ -1,0 +1,116 @@
+#include "metaserver/placement/redundancy.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <bit>
+#include <charconv>
+#include <utility>
+
+#include "block/placement.h"
+#include "metaserver/placement/server_keeper.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr std::string_view kCopiesName = "user.mendfs.copies";
+constexpr std::string_view kWriteMinName = "user.mendfs.write_min";
+constexpr std::string_view kBlockSizeName = "user.mendfs.block_size";
+constexpr std::string_view kWordsName = "user.mendfs.redundancy";
+
+Error wrong(std::string message) { return {ErrorCode::InvalidArgument, std::move(message)}; }
+
+Result<Redundancy> check(const Redundancy& present, const RedundancyKeeper::Wanted& wanted, std::size_t server_count) {
+  const std::uint64_t copies = wanted.copy_count.value_or(present.copy_count);
+  if (copies < 1 || copies > kCopyCountMax) return wrong(fmt::format("files have 1 to {} copies", kCopyCountMax));
+  if (copies > server_count)
+    return wrong(
+        fmt::format("{} copies need as many dataservers, and there are {}: take fewer, or add one first: mend "
+                    "server add HOST:PORT",
+                    copies, server_count));
+  const bool waits_for_all = present.write_min == present.copy_count;
+  const std::uint64_t as_before = waits_for_all ? copies : std::min<std::uint64_t>(present.write_min, copies);
+  const std::uint64_t write_min = wanted.write_min.value_or(as_before);
+  if (write_min < 1 || write_min > copies)
+    return wrong(
+        fmt::format("writes cannot wait for {} copies where {} are made: take 1 to {}", write_min, copies, copies));
+  const std::uint64_t block_size = wanted.block_size.value_or(present.block_size);
+  if (!std::has_single_bit(block_size) || block_size < kBlockSizeMin || block_size > kBlockSizeMax)
+    return wrong("the block size is 512, 1024, 2048, 4096, ... up to 1048576");
+  return Redundancy{.block_size = static_cast<std::uint32_t>(block_size),
+                    .copy_count = static_cast<std::uint32_t>(copies),
+                    .write_min = static_cast<std::uint32_t>(write_min)};
+}
+
+}  // namespace
+
+std::string survival_of(const Redundancy& redundancy) {
+  const auto lost = [](std::uint32_t count) { return count == 0 ? "none" : std::to_string(count); };
+  const std::uint32_t for_reading = redundancy.copy_count - 1;
+  if (for_reading == 0) return "survives the loss of no server";
+  return fmt::format("survives the loss of {} server{} for reading, {} for writing", lost(for_reading),
+                     for_reading == 1 ? "" : "s", lost(redundancy.copy_count - redundancy.write_min));
+}
+
+Result<Redundancy> RedundancyKeeper::of(InodeNumber inode) {
+  MENDFS_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.attributes(inode)));
+  if (!S_ISREG(attributes.mode) && !S_ISDIR(attributes.mode)) return wrong("only files and folders have copies");
+  MENDFS_TRY(const std::shared_ptr<const HolderTable> lists, core_.submitter.checked(core_.names.lists()));
+  const HolderList& list = lists->lists().at(range_at(0, attributes.layout.ring));
+  return Redundancy{
+      .block_size = attributes.layout.block_size, .copy_count = list.copy_count, .write_min = list.write_min};
+}
+
+Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted) {
+  const Mutex::Lock lock = co_await core_.copies_mutex.lock();
+  MENDFS_CO_TRY(const Redundancy present, of(folder));
+  MENDFS_CO_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.attributes(folder)));
+  if (!S_ISDIR(attributes.mode))
+    co_return wrong("a file is kept as its folder says: set the folder, and its files follow");
+  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  std::vector<Slot> servers = servers_for_new_rings(*ring);
+  MENDFS_CO_TRY(const Redundancy next, check(present, wanted, servers.size()));
+  Command::Body body = SetRedundancy{.directory = folder,
+                                     .block_size = next.block_size,
+                                     .copy_count = next.copy_count,
+                                     .write_min = next.write_min,
+                                     .servers = std::move(servers)};
+  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  std::vector<InodeNumber> changed(1, folder);
+  co_await core_.feed.until_seen(outcome->index, SessionId{}, std::move(changed));
+  ring_.call_all_now();  // dataservers refuse blocks of rings that they do not know
+  co_return next;
+}
+
+bool RedundancyKeeper::is_attribute(std::string_view name) {
+  return name == kCopiesName || name == kWriteMinName || name == kBlockSizeName || name == kWordsName;
+}
+
+Result<std::string> RedundancyKeeper::attribute(InodeNumber inode, std::string_view name) {
+  const Result<Redundancy> redundancy = of(inode);
+  if (redundancy.code() == ErrorCode::InvalidArgument) return Error{ErrorCode::NoAttribute, redundancy.error().message};
+  if (!redundancy.ok()) return redundancy.error();
+  if (name == kCopiesName) return std::to_string(redundancy->copy_count);
+  if (name == kWriteMinName) return std::to_string(redundancy->write_min);
+  if (name == kBlockSizeName) return std::to_string(redundancy->block_size);
+  return fmt::format("{} copies of each block: {}", redundancy->copy_count, survival_of(*redundancy));
+}
+
+Task<Result<Outcome>> RedundancyKeeper::set_attribute(protocol::SetXattrRequest request) {
+  const std::string& name = request.name;
+  const std::string& value = request.value;
+  std::uint64_t number = 0;
+  const auto [rest, error] = std::from_chars(value.data(), value.data() + value.size(), number);
+  if (name == kWordsName || error != std::errc{} || rest != value.data() + value.size())
+    co_return wrong("set user.mendfs.copies, .write_min or .block_size to a number");
+  Wanted wanted;
+  (name == kCopiesName ? wanted.copy_count : name == kWriteMinName ? wanted.write_min : wanted.block_size) = number;
+  MENDFS_CO_TRY_VOID(co_await set(request.inode, std::move(wanted)));
+  Outcome outcome;
+  outcome.body = pack(protocol::Nothing{});
+  co_return outcome;
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,43 @@
+// How many copies files have: set for a folder, and inherited by what is made in it. What is there already follows
+// (follower.h). Loop thread only.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "env/task.h"
+#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/commit/core.h"
+
+namespace mendfs::metaserver {
+
+/// "survives the loss of 2 servers for reading, 1 for writing"
+std::string survival_of(const Redundancy& redundancy);
+
+class RedundancyKeeper {
+ public:
+  RedundancyKeeper(Core& core, RingKeeper& ring) : core_(core), ring_(ring) {}
+
+  /// Of a file, as it is kept now; of a folder, as it is set.
+  Result<Redundancy> of(InodeNumber inode);
+  /// What is not named stays, as far as it can. Setting what is set already has files follow that came from elsewhere.
+  struct Wanted {
+    std::optional<std::uint64_t> block_size = {};
+    std::optional<std::uint64_t> copy_count = {};
+    std::optional<std::uint64_t> write_min = {};
+  };
+  Task<Result<Redundancy>> set(InodeNumber folder, Wanted wanted);
+
+  /// The same as extended attributes: user.mendfs.copies, .write_min and .block_size, and .redundancy in words.
+  static bool is_attribute(std::string_view name);
+  Result<std::string> attribute(InodeNumber inode, std::string_view name);
+  /// Whoever asks twice gets the same.
+  Task<Result<Outcome>> set_attribute(protocol::SetXattrRequest request);
+
+ private:
+  Core& core_;
+  RingKeeper& ring_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,212 @@
+#include "metaserver/recovery/leadership.h"
+
+#include <fmt/format.h>
+
+#include "env/future.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/control_call.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr auto kElectedWait = std::chrono::milliseconds(300);
+
+Error led_by(const protocol::Leader& leader) {
+  return {ErrorCode::Refused,
+          fmt::format("the metaserver at {} leads this filesystem; this one serves nothing: stop that one first, or "
+                      "use it",
+                      leader.address)};
+}
+
+Error group_is_refused() {
+  return {
+      ErrorCode::Refused,
+      "the group of this directory was given up with \"mend meta recover\", and the dataservers refuse it for good: "
+      "start this metaserver with an empty directory, and add it with \"mend meta add\""};
+}
+
+bool has_answers(const Poll& poll, Answers wanted) {
+  if (wanted == Answers::Half || poll.answer_count() == poll.answers.size()) return true;
+  return wanted == Answers::MoreThanHalf && 2 * poll.answer_count() > poll.answers.size();
+}
+
+}  // namespace
+
+Leadership::Leadership(Core& core, RingKeeper& ring) : core_(core), ring_(ring) {
+  ring_.on_disobeyed([this](Slot slot) { return win_over(slot); });
+}
+
+Task<Result<void>> Leadership::take(std::function<void(std::string)> waiting) {
+  const Time begun = core_.now();
+  for (;;) {
+    const Result<Poll> polled = co_await poll(Over::KnownLeader);
+    if (!polled.ok()) co_return polled.error();
+    const Standing standing = polled->standing();
+    if (standing == Standing::Leads) co_return lead();
+    if (standing == Standing::OldBackup) {
+      core_.read_only = fmt::format(
+          "metadata older than data: the dataservers were led by the metaserver at {} last, of which this one does not "
+          "know all; its directory is a copy or an old backup. Restore a newer one, or go on with what there is: "
+          "ring.accept_old_metadata",
+          polled->other_leader()->address);
+      core_.env.log.error("{}", *core_.read_only);
+      co_return Result<void>();
+    }
+    if (standing == Standing::Rival) {
+      const protocol::Leader rival = *polled->other_leader();
+      if (core_.now() >= begun + timing::kRivalWait) co_return led_by(rival);
+      waiting(fmt::format("the metaserver at {} was alive a moment ago", rival.address));
+    } else {
+      waiting(fmt::format("{} of {} dataservers answer, and half of them must obey first", polled->answer_count(),
+                          polled->answers.size()));
+    }
+    co_await sleep_for(core_.env.loop, timing::kLeadAgainAfter);
+  }
+}
+
+Result<void> Leadership::lead() {
+  is_leading_ = true;
+  scope_.spawn(keep_telling());
+  return begin_();
+}
+
+Task<Result<void>> Leadership::accept_old_metadata(Answers wanted, std::vector<std::string> named) {
+  if (!core_.read_only) co_return Error{ErrorCode::InvalidArgument, "this metadata is not older than the data"};
+  // Before they hear from this start what is older than what they know.
+  MENDFS_CO_TRY(std::set<Slot> present, co_await take_newer_ring(core_, ring_, wanted, std::move(named)));
+  const Result<Poll> polled = co_await poll(Over::AnyDeadLeader, present);
+  if (!polled.ok()) co_return polled.error();
+  if (polled->standing() == Standing::Rival) co_return led_by(*polled->other_leader());
+  if (polled->standing() != Standing::Leads || !has_answers(*polled, wanted))
+    co_return Error{ErrorCode::Unavailable, fmt::format("only {} of {} dataservers answer: start the others first",
+                                                        polled->answer_count(), polled->answers.size())};
+  Poll poll = *polled;
+  MENDFS_CO_TRY_VOID(co_await ring_.begin_after_loss(std::move(poll)));
+  const Result<void> used = co_await use_new_servers(core_, ring_, std::move(present));
+  if (!used.ok()) core_.env.log.warn("new files use the dataservers as before error=\"{}\"", used.error().message);
+  if (is_leading_) co_return Result<void>();
+  co_return lead();
+}
+
+Task<Result<Poll>> Leadership::poll(Over over, std::set<Slot> present) {
+  const Result<std::optional<RingState>> ring = ring_.state();
+  if (!ring.ok()) co_return ring.error();
+  Poll polled;
+  if (!*ring) co_return polled;
+  // Those that hold nothing may not have followed anybody.
+  present.merge((*ring)->holders());
+  // One that was away may obey a group that the others refuse. It is asked again once that is known.
+  for (std::optional<std::size_t> known; known != refused_groups_.size();) {
+    known = refused_groups_.size();
+    std::vector<Task<std::optional<protocol::LeadReply>>> questions;
+    for (const Slot slot : present) questions.push_back(ask(slot, (*ring)->cluster.cluster, over));
+    polled.answers = co_await all_of(core_.env.loop, std::move(questions));
+    if (is_refused(core_.member.group())) co_return group_is_refused();
+  }
+  if (over == Over::KnownLeader) co_return polled;
+  absent_.clear();
+  for (std::size_t i = 0; const Slot slot : present)
+    if (!polled.answers[i++]) absent_.insert(slot);
+  co_return polled;
+}
+
+protocol::LeadRequest Leadership::make_request(ClusterId cluster) const {
+  protocol::LeadRequest request;
+  request.cluster = cluster;
+  request.caller = {core_.epoch, core_.start, core_.self, core_.place, core_.member.group()};
+  request.refused_groups.assign(refused_groups_.begin(), refused_groups_.end());
+  request.is_elected = core_.member.replica()->configuration().voter_count() > 1;
+  return request;
+}
+
+/// What only the dataservers can tell a metaserver that has lost its newest metadata.
+Task<void> Leadership::keep_telling() {
+  for (;;) {
+    co_await sleep_for(core_.env.loop, timing::kHeartbeatEvery);
+    const Result<std::optional<RingState>> ring = ring_.state();
+    if (!ring.ok()) co_return;
+    if (!*ring) continue;
+    protocol::LeadRequest request = make_request((*ring)->cluster.cluster);
+    for (const SlotRecord& record : (*ring)->slots)
+      request.stores.push_back({record.generation, record.confirmed_term});
+    std::vector<Task<bool>> calls;
+    for (Slot slot = 0; slot < request.stores.size(); ++slot)
+      if (!(*ring)->cluster.addresses[slot].empty()) calls.push_back(tell(slot, request));
+    (void)co_await all_of(core_.env.loop, std::move(calls));
+  }
+}
+
+/// Whether that was needed.
+Task<bool> Leadership::tell(Slot slot, protocol::LeadRequest request) {
+  const SlotView& view = ring_.watch()->view(slot);
+  if (!view.reachable) co_return false;
+  const std::string news = pack(view.last->start_id) + pack(request);
+  if (told_[slot] == news) co_return false;
+  const Result<protocol::LeadReply> reply =
+      co_await ring_.calls().call<protocol::LeadRequest>(slot, std::move(request), timing::kHeartbeatTimeout);
+  if (reply.ok() && reply->is_obeyed) told_[slot] = news;
+  co_return true;
+}
+
+Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cluster, Over over) {
+  protocol::LeadRequest request = make_request(cluster);
+  // Those that do not answer an elected leader in time are won over later: mounts wait for it.
+  const Duration wait = core_.member.is_alone() ? Duration(timing::kHeartbeatTimeout) : Duration(kElectedWait);
+  std::optional<protocol::LeadReply> answer;
+  for (int round = 0; round < 2; ++round) {
+    protocol::LeadRequest copy = request;
+    Result<protocol::LeadReply> reply = co_await ring_.calls().call<protocol::LeadRequest>(slot, std::move(copy), wait);
+    if (!reply.ok()) co_return std::nullopt;
+    answer = std::move(*reply);
+    refused_groups_.insert(answer->refused_groups.begin(), answer->refused_groups.end());
+    if (answer->is_obeyed || answer->is_calling || is_refused(core_.member.group())) break;
+    // It was away when its group was given up, and with it all that only that group knew.
+    if (over == Over::KnownLeader && is_refused(answer->leader.group) && ring_.is_behind(answer->durable_index)) {
+      const Result<void> accepted = co_await ring_.accept_loss(answer->durable_index);
+      if (!accepted.ok()) co_return std::nullopt;
+    }
+    if (over == Over::KnownLeader && !is_successor(*answer)) break;
+    request.previous = answer->leader.start;
+  }
+  co_return answer;
+}
+
+/// A dataserver that was away when this start began to lead obeys it now. If it obeys a later one, so may the others.
+Task<bool> Leadership::win_over(Slot slot) {
+  const Result<std::optional<RingState>> ring = ring_.state();
+  if (!ring.ok() || !*ring) co_return false;
+  const std::optional<protocol::LeadReply> answer = co_await ask(slot, (*ring)->cluster.cluster, Over::KnownLeader);
+  if (is_refused(core_.member.group())) {
+    core_.submitter.fail(group_is_refused());
+    co_return false;
+  }
+  if (!answer || answer->is_obeyed) co_return answer.has_value();
+  // Old metadata was accepted while it was away. It holds nothing, so nothing that it was told matters.
+  if (is_given_up(answer->leader) && !(*ring)->holders().contains(slot)) {
+    const Result<void> accepted = co_await ring_.accept_loss(answer->durable_index);
+    co_return accepted.ok();
+  }
+  ring_.compare_with_told(slot, answer->durable_index);
+  const Result<Poll> polled = co_await poll(Over::KnownLeader);
+  // Among the members of a group the dataservers do not decide.
+  if (!core_.member.is_alone()) co_return false;
+  if (polled.ok() && 2 * polled->disobeying_count() >= polled->answers.size())
+    core_.submitter.fail(led_by(*polled->other_leader()));
+  co_return false;
+}
+
+/// Whether this metadata goes on from where the dataserver's leader was.
+bool Leadership::is_successor(const protocol::LeadReply& reply) {
+  if (ring_.is_behind(reply.durable_index)) return false;
+  if (is_refused(reply.leader.group)) return true;
+  const Result<std::optional<Uuid>> known = core_.names.start_of(reply.leader.epoch);
+  return (known.ok() && *known == reply.leader.start) || is_given_up(reply.leader);
+}
+
+/// It led before old metadata was accepted.
+bool Leadership::is_given_up(const protocol::Leader& leader) {
+  const Result<AcceptedLoss> accepted = core_.names.accepted_loss();
+  return accepted.ok() && leader.epoch < accepted->epoch;
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,61 @@
+// What the dataservers know better than metadata that is older than their data, as after the restore of a checkpoint.
+// Files that were deleted since lose their names. Files that were cut or written since get the cuts that the
+// dataservers know, or else a read would wait for ever, and the size that their data has. The bytes of some files are
+// at another place now (docs/decisions/0026-data-numbers.md). Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "env/task.h"
+#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/commit/core.h"
+#include "metaserver/namespace/tree_walk.h"
+
+namespace mendfs::metaserver {
+
+class NewerData {
+ public:
+  /// `said`: how far it is, or for which dataserver it waits; a part of a sentence. `absent`: these are not asked.
+  NewerData(Core& core, RingKeeper& ring, std::function<void(std::string)> said, std::set<Slot> absent = {})
+      : core_(core), ring_(ring), say_(std::move(said)), absent_(std::move(absent)) {}
+
+  /// Goes through all files and logs what is news. Ends when all dataservers have answered for all of them. The paths
+  /// of deleted files are listed (gone_files.h). May be done again. Requires: nobody else changes files.
+  Task<Result<void>> take();
+
+ private:
+  struct KnownFile {
+    TreeWalk::Entry entry;
+    DataPlace place;          // of its bytes now
+    CutList cuts;             // those that the dataservers know too
+    bool is_deleted = false;  // and so are its bytes
+    bool is_moved() const { return place.number != entry.attributes.data(); }
+  };
+  using Files = std::vector<KnownFile>;
+  Task<Result<void>> compare(Files files);
+  /// Where their bytes are, and how they were cut.
+  Task<Result<void>> find_bytes(Files* files);
+  /// Answers what is left.
+  Task<Result<Files>> drop_deleted(Files files);
+  Task<Result<void>> take_places(const Files* files);
+  Task<Result<void>> take_sizes(Files files);
+  template <class Request>
+  Task<Result<std::vector<typename Request::Reply>>> ask_all(Request request);
+  template <class Request>
+  Task<Result<std::optional<typename Request::Reply>>> ask(Slot slot, Request request);
+  Task<Result<void>> submit_all(std::vector<Command::Body> changes);
+
+  Core& core_;
+  RingKeeper& ring_;
+  std::function<void(std::string)> say_;
+  std::set<Slot> absent_;
+  std::uint64_t deleted_ = 0;  // names
+  std::uint64_t changed_ = 0;
+};
+
+}  // namespace mendfs::metaserver

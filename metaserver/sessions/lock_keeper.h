@@ -1,0 +1,75 @@
+// File locks as mounts ask for them: who must wait waits here, and what a dead session had goes to others.
+//
+// Locks that somebody has are a part of the namespace. What is here is forgotten in a restart: the queue of those who
+// wait, and which locks an administrator wants to be given up.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "env/future.h"
+#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/commit/core.h"
+#include "metaserver/sessions/lock_queue.h"
+#include "protocol/meta/locks.h"
+
+namespace mendfs::metaserver {
+
+class LockKeeper {
+ public:
+  LockKeeper(Core& core, RingKeeper& ring) : core_(core), ring_(ring), appenders_changed_(core.env.loop) {}
+
+  /// Finds the sessions that lapsed and still have locks.
+  Result<void> load();
+  /// Begins to end their locks. Requires: load(), and that this start leads.
+  void start() { scope_.spawn(run()); }
+
+  // Questions of mounts.
+  Task<Result<Outcome>> change(protocol::LockRequest request);
+  Task<Result<Outcome>> change(protocol::UnlockRequest request);
+  Task<Result<Outcome>> change(protocol::ClaimLocksRequest request);
+  Task<Result<protocol::AwaitLockRequest::Answer>> wait(protocol::AwaitLockRequest request);
+  Task<Result<protocol::AwaitAppendersRequest::Answer>> wait(protocol::AwaitAppendersRequest request);
+  Result<protocol::Nothing> read(const protocol::EndWaitRequest& request);
+  Result<protocol::TestLockRequest::Answer> read(const protocol::TestLockRequest& request);
+
+  /// The session lapsed: its locks stay until `fence` holds, and the sizes of what it was writing are known.
+  void record_lapse(const SessionId& session, std::uint64_t fence) { lapsed_[session] = fence; }
+  /// The session has no locks any more.
+  void record_end(const SessionId& session);
+
+  /// All on the file but the right to append, which no process asks for by itself.
+  Result<FileLocks> locks_of_processes(InodeNumber inode);
+  /// The mounts that have locks on this file are asked to give them up, with their next renewal.
+  Result<void> break_locks(InodeNumber inode);
+  /// The files on which this session is to give up its locks.
+  Result<std::vector<InodeNumber>> broken(const SessionId& session);
+
+  const LockQueue& queue() const { return queue_; }
+
+ private:
+  struct Question;
+
+  Task<void> run();
+  Task<Result<void>> end_lapsed();
+  Task<void> pass_on(InodeNumber inode);
+  Result<FileLocks> locks_on(InodeNumber inode) { return core_.submitter.checked(core_.names.locks(inode)); }
+  Result<bool> is_ready(InodeNumber inode, LockQueue::Place place, const FileLock& wanted);
+  Result<bool> is_others_turn(const protocol::LockRequest& request);
+  Result<std::set<InodeNumber>> awaited_by_appenders(const SessionId& session);
+  void wake(InodeNumber inode);
+  void wake_at(LockQueue::Place place);
+
+  Core& core_;
+  RingKeeper& ring_;
+  LockQueue queue_;
+  std::map<LockQueue::Place, Signal> sleepers_;
+  std::map<SessionId, std::uint64_t> lapsed_;  // perhaps with locks, and the fence to wait for
+  std::map<InodeNumber, WallTime> broken_;     // locks up to this time are to be given up
+  Signal appenders_changed_;                   // somebody waits to append, or may
+  Scope scope_;                                // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,74 @@
+// Sessions and what they leave behind: leases, fences for those that lapse, the sizes of files that a dead session was
+// writing, and files without a name that nobody has open any more.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "env/future.h"
+#include "metaserver/cluster/cut_teller.h"
+#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/commit/core.h"
+#include "metaserver/commit/left_open.h"
+#include "metaserver/sessions/leases.h"
+#include "metaserver/sessions/lock_keeper.h"
+#include "metaserver/sessions/orphan_poll.h"
+#include "metaserver/sessions/recovered_size.h"
+
+namespace mendfs::metaserver {
+
+class SessionKeeper {
+ public:
+  SessionKeeper(Core& core, RingKeeper& ring, CutTeller& cuts, LockKeeper& locks)
+      : core_(core), ring_(ring), cuts_(cuts), locks_(locks) {}
+
+  /// Gives every session a full lease, whenever the metaserver before this one has last heard of it.
+  Result<void> load();
+  /// Begins to end those that lapse, and to work off what they leave. Requires: load(), and that this start leads.
+  void start();
+
+  bool is_open(const SessionId& session) const { return leases_.is_open(session); }
+  /// `follows`: the session of the same client that lapsed, or zero.
+  Task<Result<void>> open(SessionId session, std::string client_name, SessionId follows);
+  Task<Result<void>> close(SessionId session);
+  /// Another lease; answers what the session is to be asked. Refused: it has ended.
+  Result<std::vector<InodeNumber>> renew(const SessionId& session, const std::vector<InodeNumber>& not_open);
+  /// A file without a name was deleted: nobody need be asked for it any more.
+  void forget_orphan(InodeNumber inode) { poll_.forget_inode(inode); }
+  /// The session has said that it will never open this file again.
+  bool has_let_go(const SessionId& session, InodeNumber inode) const { return poll_.has_let_go(session, inode); }
+
+  /// Whether no session that has lapsed can write any more.
+  bool are_lapsed_fenced() const { return ring_.fence_enforced(newest_fence_); }
+
+  std::size_t open_count() const { return leases_.count(); }
+  Duration lease_left(const SessionId& session) const { return leases_.left(session, core_.now()); }
+
+ private:
+  Task<void> run();
+  Task<void> watch_time();
+  void notice_standstill();
+  Task<void> end_lapsed();
+  std::vector<InodeNumber> may_have_open(const SessionId& session);
+  void keep_left_open(const LeftOpenInfo& left);
+  Task<void> give_up_left_open();
+  Task<void> recover_sizes();
+  Result<DeadWritersFile> known_of(InodeNumber inode);
+  Task<void> delete_orphans();
+
+  Core& core_;
+  RingKeeper& ring_;
+  CutTeller& cuts_;
+  LockKeeper& locks_;
+  Leases leases_;
+  OrphanPoll poll_;
+  LeftOpen left_open_;
+  Time started_at_{};
+  Time awake_at_{};  // when this process was last seen to run
+  std::uint64_t newest_fence_ = 0;
+  std::map<SessionId, InodeNumber> asked_up_to_;  // where each session's questions go on
+  InodeNumber deleted_up_to_ = 0;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

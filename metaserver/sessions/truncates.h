@@ -1,0 +1,27 @@
+// Changes of attributes, and what one that sets a size has to wait for, before and after. Loop thread only.
+#pragma once
+
+#include "metaserver/cluster/cut_teller.h"
+#include "metaserver/commit/core.h"
+#include "protocol/meta/meta.h"
+
+namespace mendfs::metaserver {
+
+class Truncates {
+ public:
+  Truncates(Core& core, CutTeller& cuts) : core_(core), cuts_(cuts) {}
+
+  /// Logs the change, and says whether it may have cut bytes off. Unavailable: the mount has to ask again.
+  Task<Result<Outcome>> submit(protocol::SetAttributesRequest request, bool* may_be_cut);
+  /// Before one is answered that may have. `attributes`: what it has left. Unavailable as above.
+  Task<Result<void>> until_safe(protocol::SetAttributesRequest request, protocol::Attributes attributes);
+
+ private:
+  Result<bool> may_lack_sizes(const SessionId& asking);
+  Task<Result<void>> until_sizes_are_back(SessionId asking);
+
+  Core& core_;
+  CutTeller& cuts_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,113 @@
+#include "metaserver/health/verdict.h"
+
+#include <catch2/catch.hpp>
+
+namespace mendfs::metaserver {
+namespace {
+
+using Catch::Contains;
+
+/// Dataserver 0 has left. Each range is on two of the others.
+struct WellCluster {
+  Health health;
+
+  WellCluster() {
+    for (Slot slot = 1; slot <= 3; ++slot) {
+      health.dataservers.push_back({.slot = slot,
+                                    .address = "d" + std::to_string(slot) + ":1",
+                                    .total_bytes = 1u << 30,
+                                    .free_bytes = 1u << 29});
+      health.ranges.push_back({.holders = {slot, slot % 3 + 1}, .wanted = 2, .write_min = 2, .complete = 2});
+    }
+    health.metaservers = {{.address = "m0:1"}, {.address = "m1:1"}, {.address = "m2:1"}};
+    health.free_bytes = 1u << 30;
+  }
+  Health::Dataserver& server(Slot slot) { return health.dataservers[slot - 1]; }
+  void lose(Slot slot) {
+    server(slot).answers = false;
+    for (Health::Copies& range : health.ranges)
+      if (range.holders[0] == slot || range.holders[1] == slot) --range.complete;
+  }
+  /// Of a verdict that must say no.
+  Finding worst() const {
+    const Verdict verdict = judge(health);
+    REQUIRE_FALSE(verdict.is_well());
+    CHECK(verdict.headline() == verdict.findings.front().title);
+    return verdict.findings.front();
+  }
+};
+
+TEST_CASE_METHOD(WellCluster, "all is well after a drain, and before the first mount", "[verdict]") {
+  CHECK(judge(health).findings.empty());
+  CHECK(judge(health).headline() == "All is well");
+  CHECK(judge(Health()).is_well());
+  CHECK(judge(Health()).findings.at(0).title == "There are no dataservers yet");
+}
+
+TEST_CASE_METHOD(WellCluster, "a dataserver that is away is named by its number, with what follows", "[verdict]") {
+  lose(3);
+  CHECK(worst().title == "Dataserver 3 does not answer");
+  CHECK_THAT(worst().advice, Contains("d3:1") && Contains("Files stay readable. Writes"));
+  for (Health::Copies& range : health.ranges) range.write_min = 1;
+  CHECK_THAT(worst().advice, Contains("Reads and writes go on"));
+  lose(2);
+  CHECK_THAT(worst().advice, Contains("with its disk") && Contains("some files cannot be read"));
+  server(2).is_taken_out = true;
+  CHECK(worst().title == "Dataserver 2 was taken out");
+}
+
+TEST_CASE_METHOD(WellCluster, "files that cannot be read come before all else", "[verdict]") {
+  health.unreadable_files = 1;
+  CHECK(worst().title == "1 file cannot be read");
+  health.unreadable_files = 7;
+  lose(1);
+  CHECK(worst().title == "7 files cannot be read");
+}
+
+TEST_CASE_METHOD(WellCluster, "files that could not be checked are not taken for well", "[verdict]") {
+  health.unchecked = "dataserver 2 does not say";
+  CHECK_THAT(worst().advice, Contains("dataserver 2 does not say"));
+}
+
+TEST_CASE_METHOD(WellCluster, "a full disk is not well, and a nearly full one is a note", "[verdict]") {
+  server(2).free_bytes = 50u << 20;
+  CHECK(judge(health).is_well());
+  CHECK(judge(health).findings.at(0).title == "The disk of dataserver 2 is 95 % full");
+  server(2).free_bytes = 7u << 20;
+  CHECK(worst().title == "The disk of dataserver 2 is full");
+  health.free_bytes = 0;
+  CHECK(worst().title == "The disk of the metaserver that leads is full");
+}
+
+TEST_CASE_METHOD(WellCluster, "copies that lack are not well, although all servers answer", "[verdict]") {
+  health.ranges[0].complete = 1;
+  CHECK(worst().title == "Some blocks have fewer copies than they should");
+  server(1).is_filling = true;
+  CHECK(worst().title == "Dataserver 1 is being filled");
+  health.ranges[0].has_no_source = true;
+  CHECK_THAT(worst().advice, Contains("mend declare-lost"));
+}
+
+TEST_CASE_METHOD(WellCluster, "writes that wait for long are not well", "[verdict]") {
+  server(1).writes_blocked = 3;
+  server(1).blocked_on = 2;
+  server(1).blocked_ms = 1500;
+  CHECK(judge(health).is_well());
+  server(1).blocked_ms = 10'000;
+  CHECK(worst().title == "Writes at dataserver 1 wait for dataserver 2");
+}
+
+TEST_CASE_METHOD(WellCluster, "each trouble of the metaservers is named", "[verdict]") {
+  health.metaservers[2].votes = false;
+  CHECK(worst().title == "The metaserver at m2:1 is catching up");
+  health.metaservers[2] = {.address = "m2:1", .answers = false};
+  CHECK(worst().title == "The metaserver at m2:1 does not answer");
+  CHECK_THAT(worst().advice, Contains("but not without another one"));
+  health.metaservers[2].is_replaced = true;
+  CHECK_THAT(worst().advice, Contains("mend meta add m2:1"));
+  health.read_only = "metadata older than data";
+  CHECK(worst().title == "Nothing can be changed");
+}
+
+}  // namespace
+}  // namespace mendfs::metaserver

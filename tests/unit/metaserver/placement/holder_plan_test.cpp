@@ -1,0 +1,245 @@
+#include "metaserver/placement/holder_plan.h"
+
+#include <catch2/catch.hpp>
+#include <random>
+
+#include "tests/unit/metaserver/placement/holder_model.h"
+
+namespace mendfs::metaserver {
+
+using namespace std::chrono_literals;
+using State = HolderModel::Server::State;
+
+TEST_CASE("a cluster that is well keeps its lists", "[plan]") {
+  HolderModel model(4, 2, 2);
+  CHECK(model.run(1h) == 0);
+}
+
+TEST_CASE("with the defaults, writes wait for a server until others take its place after 10 minutes", "[plan]") {
+  HolderModel model(4, 2, 2);
+  model.servers[1].state = State::Dead;
+  CHECK(model.run(9min) == 0);
+  CHECK(model.run(2min) == 2);
+  CHECK(model.holders(0).front() == 0);
+  CHECK(model.lists.ranges_of(1).empty());
+  CHECK(model.is_whole());
+  model.servers[1].state = State::Up;
+  CHECK(model.run(1h) == 0);
+}
+
+TEST_CASE("writes go on without a dead server, and it comes back at the end of the list", "[plan]") {
+  HolderModel model(4, 3, 2);
+  model.servers[1].state = State::Dead;
+  CHECK(model.run(2s) == 3);
+  CHECK(model.holders(1) == std::vector<Slot>{2, 3});
+  model.servers[1].state = State::Up;
+  CHECK(model.run(10s) == 3);
+  CHECK(model.holders(1) == std::vector<Slot>{2, 3, 1});
+  CHECK(model.is_whole());
+}
+
+TEST_CASE("a silent server leaves when it cannot answer reads any more, and not sooner", "[plan]") {
+  HolderModel model(3, 2, 1);
+  model.run(5s);
+  model.servers[1].state = State::Hangs;
+  CHECK(model.run(2500ms) == 0);
+  CHECK(model.run(1s) == 2);
+}
+
+TEST_CASE("a server that blocks writes is not called until it may leave, and pauses longer each time", "[plan]") {
+  HolderModel model(3, 2, 1);
+  model.run(5s);
+  model.servers[1].state = State::Blocks;
+  CHECK(model.run(1s) == 0);
+  CHECK(model.plan.not_to_be_called() == std::set<Slot>{1});
+  CHECK(model.run(3s) == 2);
+  CHECK(model.plan.not_to_be_called().empty());
+  // It comes and goes less and less.
+  const std::size_t first = model.run(10min);
+  const std::size_t second = model.run(10min);
+  CHECK(first > second);
+  CHECK(second <= 4);
+}
+
+TEST_CASE("of two servers that cannot reach each other one leaves, and after a short time none", "[plan]") {
+  HolderModel model(3, 3, 1);
+  model.run(5s);
+  model.cut_off = {1, 2};
+  CHECK(model.run(2s) == 0);
+  SECTION("for a short time") {
+    model.cut_off.clear();
+    CHECK(model.run(1min) == 0);
+  }
+  SECTION("for long") {
+    CHECK(model.run(4s) == 2);
+    CHECK(model.lists.ranges_of(1).size() == 1);  // its primary reaches both
+    CHECK(model.lists.ranges_of(2).size() == 3);
+  }
+}
+
+TEST_CASE("the last complete holder stays, whatever happens to it", "[plan]") {
+  HolderModel model(3, 2, 1);
+  model.servers[0].state = State::Dead;
+  model.run(5s);
+  REQUIRE(model.holders(0) == std::vector<Slot>{1});
+  model.servers[1].state = State::Dead;
+  model.servers[0].state = State::Up;
+  model.run(1h);
+  CHECK(model.holders(0) == std::vector<Slot>{1});
+}
+
+TEST_CASE("an emptied server's ranges are filled elsewhere first", "[plan]") {
+  HolderModel model(5, 2, 2);
+  model.ring.leaving[2] = {};
+  std::size_t changes = 0;
+  while (!model.lists.ranges_of(2).empty() && ++changes < 100) {
+    model.step();
+    for (const auto& [range, list] : model.lists.lists()) REQUIRE(list.holders.size() >= 2);
+  }
+  CHECK(changes < 100);
+  CHECK(model.is_whole());
+  CHECK(model.run(1h) == 0);
+}
+
+TEST_CASE("a server that is to be emptied and just starts again keeps its copies until others have them", "[plan]") {
+  HolderModel model(4, 2, 2);
+  model.run(2s);
+  model.servers[1].state = State::Dead;
+  model.ring.leaving[1] = {};
+  CHECK(model.run(9min) == 0);
+  SECTION("it is back") {
+    model.servers[1].state = State::Up;
+    while (!model.lists.ranges_of(1).empty()) {
+      model.step();
+      for (const auto& [range, list] : model.lists.lists()) REQUIRE(list.holders.size() >= 2);
+    }
+  }
+  SECTION("it stays away") {
+    model.run(2min);
+    CHECK(model.lists.ranges_of(1).empty());
+  }
+  CHECK(model.is_whole());
+}
+
+TEST_CASE("a dead server's heir takes its place, or others do if it leaves, too", "[plan]") {
+  HolderModel model(4, 2, 2);
+  model.add_server();
+  model.run(2s);
+  model.servers[1].state = State::Dead;
+  model.run(2s);
+  model.ring.leaving[1] = {.heir = 4};
+  SECTION("in all lists at once") {
+    model.run(2s);
+    CHECK(model.holders(0) == std::vector<Slot>{0, 4});
+    CHECK(model.holders(1) == std::vector<Slot>{2, 4});
+  }
+  SECTION("it leaves, too") {
+    model.ring.leaving[4] = {};
+    model.run(1min);
+    CHECK(model.lists.ranges_of(1).empty());
+    CHECK(model.lists.ranges_of(4).empty());
+    CHECK(model.is_whole());
+  }
+}
+
+TEST_CASE("a dead server is given up though the others lost power, once a person says so", "[plan]") {
+  HolderModel model(4, 2, 2);
+  model.run(2s);
+  model.servers[1].state = State::Dead;
+  for (const Slot slot : {0u, 2u, 3u}) model.cut_power(slot);
+  const auto change = model.run(1h);
+  CHECK(change == 0);
+  SECTION("it is replaced") {
+    model.add_server();
+    model.ring.leaving[1] = {.heir = 4};
+    model.run(10s);
+    CHECK(model.holders(0) == std::vector<Slot>{0, 4});
+    CHECK(model.holders(1) == std::vector<Slot>{2, 4});
+  }
+  SECTION("it was to be emptied") {
+    model.ring.leaving[1] = {};
+    model.run(10s);
+    CHECK(model.lists.ranges_of(1).empty());
+  }
+  CHECK(model.is_whole());
+}
+
+TEST_CASE("a server that is replaced has some time to come back while the others are behind", "[plan]") {
+  HolderModel model(4, 2, 2);
+  model.ring.leaving[1] = {.heir = 3};
+  model.servers[1].state = State::Dead;
+  model.cut_power(0);
+  CHECK(model.run(25s) == 1);  // its other range has a complete holder
+  CHECK(model.holders(0) == std::vector<Slot>{0, 1});
+  model.servers[1].state = State::Up;
+  model.run(20s);
+  CHECK(model.holders(0) == std::vector<Slot>{0, 3});
+  CHECK(model.is_whole());
+}
+
+TEST_CASE("servers that fail one after the other lead as many ranges as before, some minutes later", "[plan]") {
+  HolderModel model(4, 2, 1);
+  for (const Slot slot : {0u, 1u, 2u}) {
+    model.servers[slot].state = State::Dead;
+    model.run(10s);
+    model.servers[slot].state = State::Up;
+    model.run(30s);
+  }
+  model.run(5min);
+  CHECK(model.is_whole());
+  std::map<Slot, int> counts;
+  for (const auto& [range, list] : model.lists.lists()) ++counts[list.primary()];
+  for (const auto& [slot, count] : counts) CHECK(count <= 2);
+  CHECK(counts.size() >= 3);
+  CHECK(model.run(2h) == 0);
+}
+
+TEST_CASE("nobody waits for a copy whose server has left for good", "[plan]") {
+  HolderModel model(4, 3, 2);
+  model.servers[1].state = State::Dead;
+  while (!model.lists.ranges_of(1).empty()) model.step();
+  CHECK_FALSE(model.is_whole());
+  model.ring.cluster.addresses[1].clear();
+  model.run(10s);
+  CHECK(model.is_whole());
+}
+
+TEST_CASE("a server that was away comes back at once if one copy is left, however often it was", "[plan]") {
+  HolderModel model(3, 2, 1);
+  for (int i = 0; i < 6; ++i) {
+    const Slot slot = i % 3 == 2 ? 0 : 1;
+    model.servers[slot].state = i % 2 == 0 ? State::Dead : State::Hangs;
+    model.run(4s);
+    CHECK(model.lists.ranges_of(slot).empty());
+    model.servers[slot].state = State::Up;
+    model.run(6s);
+    CHECK(model.is_whole());
+  }
+}
+
+TEST_CASE("whatever fails in whatever order, a complete holder stays, and it settles", "[plan]") {
+  for (std::uint32_t seed = 0; seed < 300; ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    const auto below = [&](std::uint32_t end) { return static_cast<std::uint32_t>(random() % end); };
+    const Slot count = 2 + below(6);
+    const std::uint32_t copies = 1 + below(std::min(count, 5U));
+    HolderModel model(count, copies, 1 + below(copies));
+    for (int i = 0; i < 400; ++i) {
+      if (below(10) == 0) model.servers[below(count)].state = static_cast<State>(below(4));
+      if (below(100) == 0) model.now += std::chrono::minutes(below(12));
+      if (const Slot slot = below(count); below(20) == 0 && model.servers[slot].state == State::Up)
+        model.cut_power(slot);
+      if (below(200) == 0) model.ring.leaving[below(count)] = {};
+      if (below(100) == 0) model.ring.leaving.clear();
+      model.step();
+    }
+    model.ring.leaving.clear();
+    for (HolderModel::Server& server : model.servers) server.state = State::Up;
+    model.run(30min);
+    CHECK(model.is_whole());
+    CHECK(model.run(2h) == 0);
+  }
+}
+
+}  // namespace mendfs::metaserver
