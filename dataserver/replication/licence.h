@@ -15,7 +15,7 @@ namespace mendfs::replication {
 
 class Licence {
  public:
-  /// Renewed by each call of the metaserver (docs/protocol.md, "Terms and adoption").
+  /// Renewed by each call of the metaserver (docs/internals/protocol.md, "Terms and adoption").
   void grant_until(Time until) { until_ = until; }
   /// Takes no write of this session any more. Idempotent.
   void fence(const SessionId& session) { fenced_.insert(session); }

@@ -1,5 +1,5 @@
 // The block store of one dataserver: append-only segments of self-describing records are the truth, an index covers
-// them and is rebuilt from them when lost (docs/design.md, "A dataserver's store").
+// them and is rebuilt from them when lost (docs/internals/design.md, "A dataserver's store").
 //
 // What is quick is a plain call (it touches the kernel's page cache and the index); what may wait for the device is a
 // Task. append() and find() are plain, so "read, merge, version, append" has no gap after its read.

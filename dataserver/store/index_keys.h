@@ -1,4 +1,5 @@
-// The keys of the index; all integers in them are big-endian, so that they sort (docs/disk-format.md, "Index").
+// The keys of the index; all integers in them are big-endian, so that they sort (docs/internals/disk-format.md,
+// "Index").
 //
 //   "r" inode residue unit   StoredRun        "c" inode     CutEntry
 //   "s" segment              SegmentSummary   "t" inode     nothing: runs beyond its cuts are to be dropped

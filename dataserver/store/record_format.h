@@ -1,4 +1,4 @@
-// The bytes of a segment (docs/disk-format.md): records one after the other, each self-describing, none ever
+// The bytes of a segment (docs/internals/disk-format.md): records one after the other, each self-describing, none ever
 // overwritten.
 //
 //   offset  size

@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::array<const char*, 2> kFileNames = {"superblock.1", "superblock.2"};
 constexpr const char* kFresh = ".new";
-// docs/disk-format.md, "Superblock": magic, format, checksum64 of the rest, the packed struct, and what each format has
-// added behind it. There will be no more formats: a new field has a level (protocol/common/fields.h).
+// docs/internals/disk-format.md, "Superblock": magic, format, checksum64 of the rest, the packed struct, and what each
+// format has added behind it. There will be no more formats: a new field has a level (protocol/common/fields.h).
 constexpr std::string_view kMagic = "mendfsS";
 enum Format : char {
   kFirst = '2',

@@ -71,7 +71,7 @@ struct Superblock {
   std::vector<std::string> addresses;
   std::string metaserver;  // addresses of all (env/addresses.h), the one first that called last
 
-  // Terms of this slot (docs/design.md, "Order and versions").
+  // Terms of this slot (docs/internals/design.md, "Order and versions").
   std::uint64_t term_granted = 0;
   Uuid term_for;  // the start it was granted to
   std::uint64_t term_confirmed = 0;

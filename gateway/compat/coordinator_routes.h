@@ -1,4 +1,4 @@
-// A coordinator and its storage nodes, as clients of such systems expect them (docs/gateway.md, "Coordinator and
+// A coordinator and its storage nodes, as clients of such systems expect them (docs/using/gateway.md, "Coordinator and
 // nodes"): files by their IDs, and one port for each dataserver.
 #pragma once
 

@@ -1,4 +1,5 @@
-// A quorum store with keys and files in chunks, as clients of such systems expect it (docs/gateway.md, "Quorum store").
+// A quorum store with keys and files in chunks, as clients of such systems expect it (docs/using/gateway.md, "Quorum
+// store").
 #pragma once
 
 #include <string>

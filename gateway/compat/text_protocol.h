@@ -1,4 +1,4 @@
-// The requests of a master and its chunk servers, as clients of such systems send them (docs/gateway.md, "Text
+// The requests of a master and its chunk servers, as clients of such systems send them (docs/using/gateway.md, "Text
 // protocol"). Loop thread only.
 #pragma once
 

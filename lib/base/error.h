@@ -14,7 +14,7 @@
 
 namespace mendfs {
 
-/// The number of each code is part of the wire protocol (docs/protocol.md): append, never renumber.
+/// The number of each code is part of the wire protocol (docs/internals/protocol.md): append, never renumber.
 enum class ErrorCode : std::uint8_t {
   Ok = 0,
   // Refusals of POSIX.

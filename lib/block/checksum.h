@@ -1,6 +1,6 @@
 // SHA-256 of blocks, the only hash that says whether a block is right. Runs of blocks are hashed several at a time
 // where the CPU can (sha256_lanes.h), single ones by OpenSSL; its low-level calls are three times as fast on 512 bytes
-// as the one-shot call (docs/performance.md). Pure; any thread.
+// as the one-shot call (docs/internals/costs.md). Pure; any thread.
 #pragma once
 
 #include <cstdint>

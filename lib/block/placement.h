@@ -7,7 +7,7 @@
 //
 // All blocks of a column are one *range*. The blocks of a range have the same holders, which holders.h lists; so
 // completeness, handshakes and rebuilds are counted by range. Ranges are numbered through all rings of a filesystem.
-// Changing the rule strands every block already written (docs/disk-format.md). Pure; any thread.
+// Changing the rule strands every block already written (docs/internals/disk-format.md). Pure; any thread.
 #pragma once
 
 #include <string_view>

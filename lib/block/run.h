@@ -1,5 +1,5 @@
 // A run: one server's share of a range of one file as it is stored and forwarded. Self-describing, so that files can be
-// salvaged from the segments alone. The bytes of a record are in docs/disk-format.md.
+// salvaged from the segments alone. The bytes of a record are in docs/internals/disk-format.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The identities that everything is built from (docs/design.md, "Identities and placement").
+// The identities that everything is built from (docs/internals/design.md, "Identities and placement").
 #pragma once
 
 #include <array>
@@ -28,7 +28,7 @@ constexpr std::uint32_t kBlockSizeDefault = 512;
 constexpr std::uint32_t kBlockSizeMin = 512;
 constexpr std::uint32_t kBlockSizeMax = 1u << 20;
 constexpr std::uint32_t kCopyCountMax = 5;
-constexpr std::uint32_t kCopyCountDefault = 2;  // of new rings (docs/contributing.md, "number of copies")
+constexpr std::uint32_t kCopyCountDefault = 2;  // of new rings
 constexpr std::uint32_t kSlotCountMax = 256;
 /// Files end below this offset, as on Linux (loff_t).
 constexpr std::uint64_t kFileSizeMax = 0x7fff'ffff'ffff'ffffULL - 0xfff;

@@ -13,7 +13,7 @@
 namespace mendfs {
 
 /// To be called behind each call of XXH3. Debian's leaves the upper halves of the vector registers in use, and as long
-/// as they are, SSE instructions wait for each other: SHA-256 takes twice as long (docs/performance.md).
+/// as they are, SSE instructions wait for each other: SHA-256 takes twice as long (docs/internals/costs.md).
 #ifdef __x86_64__
 __attribute__((target("avx"))) inline void zero_upper_halves() { _mm256_zeroupper(); }
 inline std::uint64_t after_xxh3(std::uint64_t sum) {

@@ -1,4 +1,4 @@
-// The fixed prefix of a frame on the wire (docs/protocol.md, "Frames"). Pure; any thread.
+// The fixed prefix of a frame on the wire (docs/internals/protocol.md, "Frames"). Pure; any thread.
 //
 //   offset  size
 //     0      4   magic "MFR1": protocol and version of the framing; "MFS1" for a frame in shared memory

@@ -2,7 +2,7 @@
 // late, repeated and reordered messages, in tests/sim.
 //
 // One port serves both: HTTP/1.1 requests (XML-RPC, /health), and frames after an HTTP Upgrade to "mendfs".
-// A frame is an opaque header and opaque data; this layer frames, bounds and checks them (docs/protocol.md,
+// A frame is an opaque header and opaque data; this layer frames, bounds and checks them (docs/internals/protocol.md,
 // "Frames") but does not know what they say. Loop thread only.
 #pragma once
 

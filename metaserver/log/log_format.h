@@ -1,4 +1,4 @@
-// The bytes of the command log on disk (docs/disk-format.md, "Command log"). Pure; any thread.
+// The bytes of the command log on disk (docs/internals/disk-format.md, "Command log"). Pure; any thread.
 //
 // The log is a folder of segments, files of one size fixed at their birth, filled with zeros beyond what is written:
 //

@@ -12,7 +12,7 @@ namespace {
 
 constexpr const char* kWhatToDo =
     "; entries that were promised to be safe are lost: restore the metaserver's directory from a backup, or see "
-    "docs/fault-model.md, \"A damaged command log\"";
+    "docs/operating/runbook.md, \"A damaged command log\"";
 
 }  // namespace
 

@@ -3,7 +3,7 @@
 //
 // What clients ask is logged as it came (protocol/meta/meta.h), with its CallHeader; the rest is the metaserver's own.
 // Encoded: format version (u8), tag (u8, the alternative's place in Command::Body), time, epoch, the packed body
-// (docs/disk-format.md, "Commands").
+// (docs/internals/disk-format.md, "Commands").
 #pragma once
 
 #include <cstdint>

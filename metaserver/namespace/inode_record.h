@@ -1,4 +1,4 @@
-// Inodes, names and counters as they are stored (docs/disk-format.md, "State").
+// Inodes, names and counters as they are stored (docs/internals/disk-format.md, "State").
 #pragma once
 
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-// The cluster, its ring and each slot's terms as they are stored (docs/disk-format.md, "State").
+// The cluster, its ring and each slot's terms as they are stored (docs/internals/disk-format.md, "State").
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Sessions as they are stored (docs/disk-format.md, "State").
+// Sessions as they are stored (docs/internals/disk-format.md, "State").
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The keys of the metadata store, all of them. Numbers are big-endian, so their order is that of the bytes
-// (docs/disk-format.md, "State").
+// (docs/internals/disk-format.md, "State").
 //
 //   m version | counters | cluster | applied     one of each
 //   m accepted                                    see AcceptLoss

@@ -76,7 +76,8 @@ class Run:
         while len(cluster.mounts) < mounts:
             cluster.mount()
         (cluster.mnt / "names").mkdir()
-        # Of full length: a kernel may learn late that another mount has made a file longer (docs/fault-model.md).
+        # Of full length: a kernel may learn late that another mount has made a file longer
+        # (docs/operating/fault-model.md).
         (cluster.mnt / "areas").write_bytes(bytes(AREA_COUNT * AREA_SIZE))
         for path in [*UNITS, LOG]:
             (cluster.mnt / path).touch()

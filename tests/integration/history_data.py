@@ -132,7 +132,7 @@ def judge_units(events: list[Event]) -> list[Fault]:
 
 def _judged_units(read: Event, changes: list[Event]) -> int:
     """Not the empty end of a read while its own mount changes the file: a kernel that is told a new size just then
-    ignores it (docs/fault-model.md)."""
+    ignores it (docs/operating/fault-model.md)."""
     if any(change.mount == read.mount and change.begin < read.end and change.end > read.begin for change in changes):
         return max((unit + 1 for unit, value in enumerate(read.answer) if value != EMPTY), default=0)
     return len(read.answer)

@@ -1,6 +1,6 @@
 """Judges the names and modes of a history: which file did each name lead to, and when?
 
-A call that has returned is seen on all mounts. One case is excused (docs/fault-model.md): while a change is under way,
+A call that has returned is seen on all mounts. One case is excused (docs/operating/fault-model.md): while a change is under way,
 the kernel of the mount that makes it may show what was there before, for `lag` longer than other mounts.
 """
 
@@ -21,7 +21,7 @@ def parent_of(path: str) -> str:
 class Names:
     """The state is what each path leads to: an inode number, DIRECTORY or None. The root is the path ''.
 
-    A rename of `twins` may also have found that another one had done its work (docs/fault-model.md).
+    A rename of `twins` may also have found that another one had done its work (docs/operating/fault-model.md).
     """
 
     def __init__(self, paths: Iterable[str], twins: set[Event]) -> None:
@@ -56,7 +56,7 @@ class Names:
                 return [(parent_of(event.path), None)]
             case ("unlink" | "rmdir"), "ENOENT":
                 return [(event.path, None)]
-            case "rename", "ESTALE":  # it has lost against another mount twice (docs/posix.md)
+            case "rename", "ESTALE":  # it has lost against another mount twice (docs/using/posix.md)
                 return [(event.path, None)]
             case "rename", "ENOENT":
                 return [(event.path, None), (parent_of(event.other), None)]

@@ -1,4 +1,4 @@
-"""The promises of docs/design.md, by their numbers, that the design parameters do not show already."""
+"""The promises of docs/internals/design.md, by their numbers, that the design parameters do not show already."""
 
 import errno
 import hashlib

@@ -1,5 +1,5 @@
 // The invariants of the block protocol: what is true after every step, whatever is killed, late, lost or damaged. The
-// sentences below are its specification in short; docs/design.md says how they are kept.
+// sentences below are its specification in short; docs/internals/design.md says how they are kept.
 //
 // A step is one event of the scheduler. After each of them, ProtocolWatch shows this class the dataserver in which the
 // event happened, and the answers that it gave. Whole files are compared only when a server becomes complete for a

@@ -1,4 +1,4 @@
-// What a namespace may be found to be after a power cut: the oracle of promise 7 (docs/design.md). Pure.
+// What a namespace may be found to be after a power cut: the oracle of promise 7 (docs/internals/design.md). Pure.
 //
 // One user changes names, one change at a time. The states after each change are kept from the last one that surely
 // survives; a power cut leaves one of them, and nothing else.

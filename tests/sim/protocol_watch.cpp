@@ -87,7 +87,7 @@ void ProtocolWatch::see_server(Slot slot) {
   view.durable = store->durable();
   if (invariants_.lists().lists().empty() || superblock.lists.newest() > invariants_.lists().newest()) {
     // A mount does not know what a new holder has of earlier writes. So fsync may say that they are lost when all
-    // others have lost their un-synced bytes (docs/protocol.md, "Durability of data").
+    // others have lost their un-synced bytes (docs/internals/protocol.md, "Durability of data").
     for (const HolderList& list : superblock.lists.above(invariants_.lists().newest()))
       for (const Holder& holder : list.holders)
         if (holder.since == list.number && invariants_.lists().find(list.range)) journal_.reset(holder.slot);

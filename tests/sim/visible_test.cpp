@@ -69,7 +69,7 @@ class Mount {
         ++tree_.from_kernel;
         tree_.check_name("a kernel", place, *inode, now);
       }
-    // Until its own change has returned, it may show what was there before (docs/fault-model.md).
+    // Until its own change has returned, it may show what was there before (docs/operating/fault-model.md).
     if (chmods_under_way_ > 0) return;
     for (const auto& [inode, kept] : kernel_.modes())
       if (const auto mode = kernel_.find(kernel_.modes(), inode); mode && tree_.modes.contains(inode)) {

@@ -1,8 +1,8 @@
 // What this client remembers of attributes and names, and what its kernel may therefore remember too.
 //
-// It is kept true by the metaserver's feed of changes (docs/protocol.md, "Changes"). Every answer says as of which log
-// entry it is; it is kept only if nothing known here happened to that inode or name since. What is dropped here the
-// front end must drop as well: so the kernel never holds more than this does.
+// It is kept true by the metaserver's feed of changes (docs/internals/protocol.md, "Changes"). Every answer says as of
+// which log entry it is; it is kept only if nothing known here happened to that inode or name since. What is dropped
+// here the front end must drop as well: so the kernel never holds more than this does.
 //
 // All of it is trusted until a certain time, which the feed moves on. Others wait no longer for this client to hear of
 // their changes, so the kernel, too, is given nothing for longer.

@@ -8,8 +8,8 @@
 //   it was drained          so have they, or a new holder that has fetched them, and counts only once they are durable
 //   it has come back since  it begins with what was durable when it left, and fetches the rest in the same way
 //
-// If no holder that stayed has kept the bytes itself, the servers know whether they are lost: docs/protocol.md,
-// "Durability of data".
+// If no holder that stayed has kept the bytes itself, the servers know whether they are lost:
+// docs/internals/protocol.md, "Durability of data".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Reading an open file: out of the page cache what it has; what comes from the device goes through the cache, or past
-// it when it is much, in order, and the device is quick (docs/performance.md, "What data costs").
+// it when it is much, in order, and the device is quick (docs/internals/costs.md, "What data costs").
 //
 // The ring reads while the loop goes on. Where the kernel has none, or something is amiss, a thread reads.
 #pragma once

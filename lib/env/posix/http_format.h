@@ -1,4 +1,4 @@
-// What both ends of our HTTP agree on (docs/protocol.md, "HTTP").
+// What both ends of our HTTP agree on (docs/internals/protocol.md, "HTTP").
 #pragma once
 
 #include <chrono>

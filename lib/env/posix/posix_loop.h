@@ -19,9 +19,9 @@ class PosixLoop final : public Loop {
  public:
   /// `look_for`: before its thread sleeps it looks for news for so long, and lets anybody else have the core meanwhile:
   /// waking a thread whose core has halted takes as long, in a virtual machine longer, than an answer from another
-  /// process (docs/performance.md, "Looking before sleeping"). Not while others have to wait for a core: one that looks
-  /// for news is not idle, so the kernel brings nobody there from a crowded one.
-  /// Ignores SIGPIPE from now on: a broken connection is an error of its own, not the end of the process.
+  /// process (docs/internals/costs.md, "Looking before sleeping"). Not while others have to wait for a core: one that
+  /// looks for news is not idle, so the kernel brings nobody there from a crowded one. Ignores SIGPIPE from now on: a
+  /// broken connection is an error of its own, not the end of the process.
   explicit PosixLoop(Duration look_for = Duration::zero());
   ~PosixLoop() override;
 

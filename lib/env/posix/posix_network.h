@@ -1,5 +1,6 @@
-// TCP: HTTP/1.1 with kept connections, and frames after an Upgrade (docs/protocol.md); under TLS if there is a key.
-// Everything is bounded: sizes (env/network.h), the number of connections, and the time a request may take to arrive.
+// TCP: HTTP/1.1 with kept connections, and frames after an Upgrade (docs/internals/protocol.md); under TLS if there is
+// a key. Everything is bounded: sizes (env/network.h), the number of connections, and the time a request may take to
+// arrive.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
 // Memory that both ends of a connection within one machine see. Large frames are put there instead of
-// into the socket: one copy instead of two, and none of the kernel's work on packets (docs/performance.md, "Shared
+// into the socket: one copy instead of two, and none of the kernel's work on packets (docs/internals/costs.md, "Shared
 // memory").
 //
 // Who connects makes it and offers it with the Upgrade; who cannot open it, as on another machine, says nothing, and

@@ -1,8 +1,7 @@
 // Whether a little that was written is made durable sooner by the loop's own thread than by another one, which has to
-// be woken and to wake the loop in turn: on a quick device that takes as long (docs/performance.md, "What small writes
-// cost"). Nothing else goes on in the loop meanwhile, so a device that was slow lately, or had much to do, is left to
-// the threads.
-// Pure; one thread.
+// be woken and to wake the loop in turn: on a quick device that takes as long (docs/internals/costs.md, "What small
+// writes cost"). Nothing else goes on in the loop meanwhile, so a device that was slow lately, or had much to do, is
+// left to the threads. Pure; one thread.
 #pragma once
 
 #include <chrono>

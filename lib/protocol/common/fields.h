@@ -6,8 +6,8 @@
 //
 // Packed: little-endian fixed-width integers, bool as one byte, strings and vectors with a 32-bit count before them,
 // std::optional with a byte before it, Digest as its 32 bytes; no names, no padding. The log, the block protocol and
-// the hot XML-RPC methods use it (docs/protocol.md, "Packed values"). Unpacking trusts nothing: a count that cannot fit
-// in what is left, a value outside an enum with a max, or bytes left over are Malformed. Pure; any thread.
+// the hot XML-RPC methods use it (docs/internals/protocol.md, "Packed values"). Unpacking trusts nothing: a count that
+// cannot fit in what is left, a value outside an enum with a max, or bytes left over are Malformed. Pure; any thread.
 //
 // A new field says since which level it exists: v.since(17, "label", label). That works anywhere in a struct, also in
 // nested ones and lists. A packed value begins with a mark that names the level of its newest field. Without a mark it

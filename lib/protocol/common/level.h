@@ -1,4 +1,5 @@
-// Levels: the one version number of all that mendfs stores and sends (docs/disk-format.md, "Levels"). Pure; any thread.
+// Levels: the one version number of all that mendfs stores and sends (docs/internals/disk-format.md, "Levels"). Pure;
+// any thread.
 #pragma once
 
 #include <cstdint>

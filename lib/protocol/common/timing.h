@@ -1,5 +1,5 @@
 // The times that programs expect of each other, or that a user may notice, and the bounds of queues
-// (docs/fault-model.md, "Times").
+// (docs/operating/fault-model.md, "Times").
 //
 // Not here: the short pauses within one algorithm, which stand beside it, and what sockets, locks and a stopping
 // process wait for, which stands in lib/env/posix and lib/program.

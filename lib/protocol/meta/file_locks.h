@@ -1,6 +1,6 @@
 // The locks on one file: who has which bytes, and whom that keeps out. As fcntl(2) and flock(2) want it. Pure.
 //
-// The right to append is a lock, too: of a mount, not of a process (docs/design.md, "Appends").
+// The right to append is a lock, too: of a mount, not of a process (docs/internals/design.md, "Appends").
 //
 // What one owner has is in pieces that neither overlap nor, with the same type, touch. Locks of different owners can
 // exclude each other for a moment: after a restart each mount says what it has, and some have not yet heard that they

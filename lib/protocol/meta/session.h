@@ -106,7 +106,8 @@ struct RenewRequest {
 };
 
 /// What other sessions changed after log entry `since`: answered as soon as there is something, or after
-/// timing::kChangesWaitMax. Asked again and again, it keeps a client's cache true (docs/protocol.md, "Changes").
+/// timing::kChangesWaitMax. Asked again and again, it keeps a client's cache true (docs/internals/protocol.md,
+/// "Changes").
 ///
 /// It also says that the client has dropped what changed up to `since`. Others' calls wait for that.
 struct ChangesRequest {
