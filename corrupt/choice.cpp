@@ -20,7 +20,7 @@ bool fits(const StoredBlock& stored, const LocatedFile& file, const Wish& wish) 
 }  // namespace
 
 Error explain_absence(const LocatedFile& file, Slot slot, const Wish& wish) {
-  const std::string server = fmt::format("slot {} ({})", slot, file.addresses.at(slot));
+  const std::string server = fmt::format("dataserver {} ({})", slot, file.addresses.at(slot));
   if (file.size == 0) return {ErrorCode::NotFound, "the file is empty: there is nothing to damage"};
   if (wish.block && *wish.block >= file.block_count()) {
     return {ErrorCode::NotFound,
@@ -30,8 +30,8 @@ Error explain_absence(const LocatedFile& file, Slot slot, const Wish& wish) {
     std::string holders;
     std::uint32_t copy = 0;
     for (const Slot holder : file.holders_of(*wish.block)) {
-      holders +=
-          fmt::format("{}copy {} is on slot {} ({})", copy == 0 ? "" : ", ", copy, holder, file.addresses.at(holder));
+      holders += fmt::format("{}copy {} is on dataserver {} ({})", copy == 0 ? "" : ", ", copy, holder,
+                             file.addresses.at(holder));
       ++copy;
     }
     return {ErrorCode::NotFound, fmt::format("{} has no such copy of block {}: {}", server, *wish.block, holders)};

@@ -16,8 +16,8 @@ std::string print(const Json& json) { return json.dump(2, ' ', false, Json::erro
 
 std::string describe(const Damaged& damaged) {
   const std::uint64_t offset = damaged.block.block * damaged.block_size + damaged.byte;
-  std::string text = fmt::format("{}: block {} (copy {} of it) on slot {} ({}): ", damaged.path, damaged.block.block,
-                                 damaged.block.copy, damaged.slot, damaged.server);
+  std::string text = fmt::format("{}: block {} (copy {} of it) on dataserver {} ({}): ", damaged.path,
+                                 damaged.block.block, damaged.block.copy, damaged.slot, damaged.server);
   if (damaged.mode == "flip") {
     text += fmt::format("byte {} (offset {} of the file) was 0x{:02x}, is 0x{:02x}", damaged.byte, offset,
                         damaged.old_value, damaged.new_value);
@@ -48,13 +48,13 @@ std::string describe_as_json(const Damaged& damaged) {
 
 std::string list_blocks(const std::string& path, const LocatedFile& file) {
   const Layout& layout = file.layout;
-  std::string text = fmt::format("{}: inode {}, {} bytes, {} blocks of {}, x = {}, {} slots\n", path, file.inode,
+  std::string text = fmt::format("{}: inode {}, {} bytes, {} blocks of {}, x = {}, {} columns\n", path, file.inode,
                                  file.size, file.block_count(), layout.block_size, layout.start, layout.slot_count);
   for (BlockIndex block = 0; block < file.block_count(); ++block) {
     text += fmt::format("{:>10}", block);
     std::uint32_t copy = 0;
     for (const Slot slot : file.holders_of(block))
-      text += fmt::format("   copy {}: slot {} {}", copy++, slot, file.addresses.at(slot));
+      text += fmt::format("   copy {}: dataserver {} {}", copy++, slot, file.addresses.at(slot));
     text += '\n';
   }
   return text;

@@ -67,9 +67,9 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   cli::CommandLine line("dataserver", "Keeps blocks of a mendfs filesystem, each with its checksum.");
   std::string first;
   line.app()
-      .add_option(
-          "index", first,
-          "Which of the ports is this dataserver's own, counted from 0; with --join, its own port, or host:port")
+      .add_option("index", first,
+                  "This dataserver's ID: which of the ports is its own, counted from 0; with --join, its own port, or "
+                  "host:port")
       ->required();
   cli::add_addresses(line.app(), "ports", server.addresses,
                      "Ports, or host:port, of all dataservers that the filesystem began with, in order");

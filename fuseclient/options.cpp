@@ -33,8 +33,8 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
                         "Port, or host:port, of the metaserver; of a group any members, as in m0:1111,m1:1111")
       ->required();
   cli::add_addresses(app, "dataservers", options.dataservers,
-                     "Port, or host:port, of each dataserver, in the order of their indices: the first mount makes the "
-                     "ring of them, later ones compare or leave them away");
+                     "Port, or host:port, of each dataserver, in the order of their IDs. Needed for the first mount "
+                     "only, which creates the filesystem. Later they are optional, and must match");
   app.add_option("-o", lists, kMountOptionsHelp)->allow_extra_args(false);
   app.add_flag("-f,--foreground", options.foreground, "Stay in the foreground and log to standard error");
   app.add_option("--pid-file", options.pid_file, "Write the process id here before returning")->type_name("FILE");

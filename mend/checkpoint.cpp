@@ -96,7 +96,7 @@ void add_checkpoint(CLI::App& app, Choice& choice) {
   auto name = std::make_shared<std::string>();
   CLI::App& back =
       add_command(group, "restore",
-                  "Has the metaserver start anew from a checkpoint. All later changes of names are lost, but a "
+                  "Restarts the metaserver from a checkpoint. All later changes of names are lost, but a "
                   "checkpoint of them is made first: its name is printed, and restoring it is the way back. Prints "
                   "the paths of files whose data is gone, since they were deleted later.",
                   choice);

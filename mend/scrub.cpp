@@ -55,7 +55,7 @@ std::string describe_scrub(const ServerScrub& state) {
   if (state.scrub.empty()) return who + "does not answer: mend status says more\n";
   if (state.is_cut_short) return who + "did not get to the end: its log says why\n";
   const bool is_running = flag(state.scrub, "running");
-  if (!is_running && number(state.scrub, "passes") == 0) return who + "not scrubbed since its start\n";
+  if (!is_running && number(state.scrub, "passes") == 0) return who + "not scrubbed since it was started\n";
   const std::string found =
       fmt::format("{} damaged, {} mended", number(state.scrub, "blocks_bad"), number(state.scrub, "blocks_mended"));
   return fmt::format("{}{} {} blocks{}, {}\n", who, is_running ? "scrubbing:" : "scrubbed",

@@ -94,9 +94,7 @@ Task<Outcome> replace(Servers* servers, ServerChange change) {
 }
 
 void add_slot(CLI::App& app, ServerChange& change) {
-  app.add_option("slot", change.slot, "The dataserver's number, as in `mend server list`")
-      ->required()
-      ->type_name("SLOT");
+  app.add_option("slot", change.slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("SLOT");
 }
 
 void run_on_choice(CLI::App& app, Choice& choice, std::shared_ptr<ServerChange> change,

@@ -42,10 +42,9 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
                   number(*kept, "write_min"), size_text(number(*kept, "block_size")), text(*kept, "survives"));
   const std::uint64_t following = number(*kept, "following");
   if (wanted.copies || wanted.write_min || wanted.block_size)
-    lines +=
-        "Files that are there already follow in the background. Without options, this command says how far that is.\n";
+    lines += "Existing files are migrated in the background. Without options, this command shows the progress.\n";
   else if (following > 0)
-    lines += fmt::format("still following: {}\n", count_of(following, "folder", "folders"));
+    lines += fmt::format("still migrating: {}\n", count_of(following, "folder", "folders"));
   for (const rpc::Struct& file : structs(*kept, "waiting"))
     lines += fmt::format("kept as before: {}: {}\n", text(file, "path"), text(file, "reason"));
   co_return Outcome{kExitDone, std::move(lines), ""};
@@ -56,8 +55,8 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
 void add_set(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<SetOptions>();
   CLI::App& app = add_command(group, "set",
-                              "Sets how the files in a folder are kept, and says which losses they survive. Files that "
-                              "are there already follow in the background. What is not named stays as it is.",
+                              "Sets how the files in a folder are kept, and says which losses they survive. Existing "
+                              "files are migrated in the background. What is not named stays as it is.",
                               choice);
   cli::add_redundancy(app, options->wanted);
   app.add_flag("--json", options->as_json, "Print JSON");

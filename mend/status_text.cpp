@@ -113,8 +113,8 @@ std::string describe_leaving(const rpc::Struct& status, const rpc::Struct& slot)
     left += number(other, "blocks_left");
     rate += number(other, "blocks_per_second");
   }
-  std::string said = fmt::format("dataserver {} is being emptied: {} of its ranges to go", number(slot, "slot"),
-                                 number(slot, "range_count"));
+  std::string said = fmt::format("dataserver {} is being emptied: {} of its placement groups to go",
+                                 number(slot, "slot"), number(slot, "range_count"));
   if (left > 0) said += fmt::format(", {} blocks being copied", grouped(left));
   if (left > 0 && rate > 0)
     said += fmt::format(", {}/s, {} for these", grouped(rate),
@@ -134,7 +134,7 @@ std::string describe(const std::string& metaserver, const rpc::Struct& status) {
     if (flag(slot, "leaving")) lines += describe_leaving(status, slot);
   const std::vector<rpc::Struct> lists = structs(status, "lists");
   if (const std::size_t count = count_short(lists))
-    lines += fmt::format("copies: {} of {} ranges of blocks have fewer than they should\n", count, lists.size());
+    lines += fmt::format("copies: {} of {} placement groups have fewer than they should\n", count, lists.size());
   if (const rpc::Array& lost = list(status, "lost_ranges"); !lost.empty()) {
     std::vector<std::uint64_t> ranges;
     for (const rpc::Value& range : lost) ranges.push_back(number({{"range", range}}, "range"));

@@ -57,7 +57,7 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   cli::add_redundancy(line.app(), options.redundancy);
   line.app()
       .add_option("--replace-after", options.replace_after,
-                  "When a dataserver was away for so long, others make the copies that it had (600)")
+                  "Re-replicate a dataserver's blocks after it has been down this many seconds (600)")
       ->type_name("SECONDS");
   line.app()
       .add_option("--checkpoint-minutes", options.checkpoint_minutes,

@@ -206,7 +206,7 @@ Result<void> Node::admit_cuts(const protocol::FileRef& file) {
   if (known.moved_to.number != 0) return Error{ErrorCode::Stale, "the file's bytes were moved: fetch its inode anew"};
   if (known.deleted) return Error{ErrorCode::StaleHandle, "the file is deleted"};
   if (known.cuts.number() > theirs.number())
-    return Error{ErrorCode::Stale, "the file has been cut since: fetch its inode anew"};
+    return Error{ErrorCode::Stale, "the file has been truncated since: fetch its inode anew"};
   CutList merged = known.cuts;
   if (!merged.merge(theirs)) return {};
   Result<store::Position> recorded = store.add_cuts({file.inode, merged, false});

@@ -28,7 +28,7 @@ Task<Result<OldBlock>> OldBlocks::read(FileRef file, BlockRun block) {
     // What is here may be older than what a complete holder has.
     MENDFS_CO_TRY(mended, co_await repairer_.repair(file.inode, range_, block, Finder()));
     if (!mended.complete_answered)
-      co_return Error{ErrorCode::Unavailable, "being rebuilt, and no complete holder answers"};
+      co_return Error{ErrorCode::Unavailable, "being rebuilt, and no complete replica answers"};
     others_asked = true;
   }
   for (;;) {
@@ -77,7 +77,7 @@ Result<OldBlock> OldBlocks::of_bad(const FileRef& file, const store::ReadPiece& 
   if (bad.version > committed)
     return Error{ErrorCode::Unavailable, "the copy here is bad, and the other one may still be on its way"};
   if (!mended.all_answered)
-    return Error{ErrorCode::Unavailable, "the copy here is bad, and another holder does not answer"};
+    return Error{ErrorCode::Unavailable, "the copy here is bad, and another replica does not answer"};
   // What a complete holder never had was never acknowledged: its own version is right.
   for (const Run& run : mended.older) {
     if (run.header.kind == RunKind::Lost) break;

@@ -87,7 +87,7 @@ Result<void> Primary::check_ready() const {
   MENDFS_TRY_VOID(licence_.check_granted(node_.env.loop.now()));
   if (holders_.size() + 1 < write_min_)
     return Error{ErrorCode::Unavailable,
-                 "waiting for " + std::to_string(write_min_) + " dataservers to hold this range"};
+                 "waiting for " + std::to_string(write_min_) + " replicas of this placement group"};
   bool source = false;
   for (const auto& holder : holders_) {
     if (!holder->handshake.was_done())
@@ -99,14 +99,14 @@ Result<void> Primary::check_ready() const {
     case Completeness::Complete:
       return {};
     case Completeness::Behind:
-      return Error{ErrorCode::Unavailable, "catching up with the other holders"};
+      return Error{ErrorCode::Unavailable, "catching up with the other replicas"};
     case Completeness::NoSource:
-      return Error{ErrorCode::Unavailable, "no complete copy of this range is left"};
+      return Error{ErrorCode::Unavailable, "no complete replica of this placement group is left"};
     case Completeness::Incomplete:
       break;
   }
   if (source) return {};
-  return Error{ErrorCode::Unavailable, "this range is being rebuilt"};
+  return Error{ErrorCode::Unavailable, "this replica is being rebuilt"};
 }
 
 Task<Result<void>> Primary::until_ready() {

@@ -74,7 +74,7 @@ Result<void> check_has_all(const Node& node, std::uint64_t lists, Range range) {
   if (!node.holds(range)) return Error{ErrorCode::Unavailable, "this dataserver holds no copy of the range"};
   const Completeness completeness = node.completeness(range);
   if (completeness == Completeness::Complete || completeness == Completeness::NoSource) return {};
-  return Error{ErrorCode::Unavailable, "catching up with the other holders"};
+  return Error{ErrorCode::Unavailable, "catching up with the other replicas"};
 }
 
 /// From another holder of the range, about blocks of one file.
@@ -273,7 +273,7 @@ ServedTask<SyncRequest> Replica::Impl::sync(SyncRequest request, Caller caller) 
     // the ranges of its file: others may be without a source for long.
     const bool is_catching_up = node.completeness(range) == Completeness::Behind && !node.has_returned(range);
     if (is_catching_up && caller.role != Role::Client)
-      co_return Error{ErrorCode::Unavailable, "catching up with the other holders after a reboot"};
+      co_return Error{ErrorCode::Unavailable, "catching up with the other replicas after a reboot"};
   }
   Result<HolderPosition> synced = co_await node.sync(request.position);
   if (!synced) co_return synced.error();

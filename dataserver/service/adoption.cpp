@@ -28,7 +28,7 @@ bool is_kept_for_other(const std::optional<Reservation>& reservation, const Clus
 Error kept_for_other(const Reservation& reservation, Time now) {
   const auto seconds = std::chrono::ceil<std::chrono::seconds>(reservation.until - now).count();
   return refused(
-      fmt::format("another metaserver is making its ring with this dataserver (cluster {}): try again in {} s",
+      fmt::format("another metaserver is creating its filesystem with this dataserver (cluster {}): try again in {} s",
                   to_string(reservation.cluster), seconds));
 }
 

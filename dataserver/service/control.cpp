@@ -199,7 +199,7 @@ Task<Result<protocol::LeadReply>> Control::handle(protocol::LeadRequest request)
   protocol::LeadReply reply =
       answer_lead(superblock, request, {.started = started_, .heard = heard_}, parts_.env.loop.now());
   if (superblock.leader != before) {
-    parts_.env.log.info("obeys another start of the metaserver address={} epoch={}", superblock.leader.address,
+    parts_.env.log.info("accepted a new metaserver instance address={} epoch={}", superblock.leader.address,
                         superblock.leader.epoch);
   }
   if (superblock.leader != before || std::pair(superblock.refused_groups, superblock.stores) != facts_before) {
@@ -324,8 +324,10 @@ Task<void> Control::watch_for_silence() {
     if (heard_) since = std::max(since, *heard_);
     const bool is_silent = now >= since + timing::kMetaserverSilentMax;
     if (is_silent && !silent)
-      parts_.env.log.warn("the metaserver does not call: writes wait, reads go on metaserver={}",
-                          superblock.metaserver);
+      parts_.env.log.warn(
+          "the metaserver does not call: writes wait, and so do reads of files whose write minimum is below their "
+          "copies metaserver={}",
+          superblock.metaserver);
     if (!is_silent && silent) parts_.env.log.info("the metaserver calls again metaserver={}", superblock.metaserver);
     silent = is_silent;
   }

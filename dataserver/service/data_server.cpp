@@ -152,7 +152,7 @@ Task<Result<rpc::Value>> DataServer::Parts::ask_to_stop() {
 Task<void> DataServer::Parts::stop_soon() {
   co_await sleep_for(env.loop, Duration(0));  // the answer goes out first
   if (!service) co_return;
-  env.log.warn("taken out of the ring on request: node.start takes it in again");
+  env.log.warn("taken out of service on request: node.start takes it in again");
   is_stopped = true;
   options.listen = listener->address();
   listener.reset();

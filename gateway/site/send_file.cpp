@@ -66,7 +66,7 @@ Answer send_file(Exchange& exchange, Tree& tree, OpenFile file, std::string file
   while (sent < size && exchange.wants_body()) {
     const auto piece_size = static_cast<std::uint32_t>(std::min<std::uint64_t>(kSentPieceSize, size - sent));
     MENDFS_CO_TRY(const Buffer piece, co_await tree.read(&file, begin + sent, piece_size));
-    if (piece.empty()) co_return Error{ErrorCode::Stale, "the file was cut meanwhile"};
+    if (piece.empty()) co_return Error{ErrorCode::Stale, "the file was truncated meanwhile"};
     // What cannot be read at all is told with a status; later the client sees that the body is too short.
     if (!exchange.has_begun()) exchange.begin(status, fields, size);
     MENDFS_CO_TRY_VOID(co_await exchange.write(piece));

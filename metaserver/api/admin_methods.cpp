@@ -112,9 +112,9 @@ void AdminMethods::add_to(rpc::MethodTable& methods) {
       &AdminMethods::status_with_verdict, Rights::Status);
   health_.add_to(methods);
   add(methods, "ring.declare_lost", "b:i",
-      "ring.declare_lost(range): gives up the blocks of one range (as in ring.status()['lists']) that no "
+      "ring.declare_lost(range): gives up the blocks of one placement group (as in ring.status()['lists']) that no "
       "server has "
-      "any more: they read as errors instead of waiting. Only when every holder has answered and none is complete. "
+      "any more: they read as errors instead of waiting. Only when every replica has answered and none is complete. "
       "Example: "
       "ring.declare_lost(2) -> True",
       &AdminMethods::declare_lost);
@@ -323,7 +323,8 @@ Task<Result<Value>> AdminMethods::status_with_verdict(Parameters parameters) {
 
 Task<Result<Value>> AdminMethods::declare_lost(Parameters parameters) {
   MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "range"));
-  if (slot > UINT32_MAX) co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no range {}", slot)};
+  if (slot > UINT32_MAX)
+    co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no placement group {}", slot)};
   std::vector<Range> ranges{Range{static_cast<Slot>(slot)}};
   MENDFS_CO_TRY_VOID(co_await ring_.declare_lost(std::move(ranges)));
   co_return Value(true);

@@ -51,8 +51,8 @@ void ServerMethods::add_to(rpc::MethodTable& methods) {
       &ServerMethods::replace_server);
   add(methods, "ns.set_redundancy", "S:siii,S:6iii",
       "ns.set_redundancy(path, copies, write_min, block_size): how files in this folder are kept; 0: as it is. What is "
-      "there already follows: 'following' folders have files that are still kept as before, and those in 'waiting' "
-      "could not follow yet. Example: ns.set_redundancy('/thesis', 3, 2, 0) -> {'copies': 3, 'write_min': 2, "
+      "there already is migrated: 'following' folders have files that are still kept as before, and those in 'waiting' "
+      "could not be migrated yet. Example: ns.set_redundancy('/thesis', 3, 2, 0) -> {'copies': 3, 'write_min': 2, "
       "'block_size': 512, 'survives': 'survives the loss of 2 servers for reading, 1 for writing', 'following': 1, "
       "'waiting': [{'path': '/thesis/log', 'reason': 'it is open for writing'}]}",
       &ServerMethods::set_redundancy);

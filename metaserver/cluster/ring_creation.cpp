@@ -53,8 +53,8 @@ Result<std::vector<std::string>> normalise_addresses(const std::vector<std::stri
     return Error{ErrorCode::InvalidArgument,
                  "a filesystem needs at least two dataservers, since every block is kept on two of them"};
   if (addresses.size() > kSlotCountMax)
-    return Error{ErrorCode::InvalidArgument,
-                 fmt::format("{} dataservers are more than a ring can have ({})", addresses.size(), kSlotCountMax)};
+    return Error{ErrorCode::InvalidArgument, fmt::format("{} dataservers are more than a filesystem can have ({})",
+                                                         addresses.size(), kSlotCountMax)};
   std::vector<std::string> normal;
   std::set<std::string> seen;
   for (const std::string& text : addresses) {
@@ -96,7 +96,8 @@ Result<void> check_candidates(const std::vector<Candidate>& candidates) {
     if (index == i) continue;
     const std::string difference = fmt::format(
         "dataserver {} was started with index {}, but the mount names it in place {}", candidates[i].address, index, i);
-    if (const auto order = own_order(candidates)) return refused_ring(difference + "; mount with: " + mount_line(*order));
+    if (const auto order = own_order(candidates))
+      return refused_ring(difference + "; mount with: " + mount_line(*order));
     return refused_ring(difference + "; start it with: " + dataserver_line(i, addresses));
   }
   return {};

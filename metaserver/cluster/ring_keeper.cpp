@@ -282,21 +282,23 @@ Task<void> RingKeeper::find_lost_ranges() {
 Task<Result<void>> RingKeeper::declare_lost(std::vector<Range> ranges) {
   const Result<std::optional<RingState>> ring = state();
   if (!ring.ok()) co_return ring.error();
-  if (!*ring) co_return Error{ErrorCode::NotFound, "there is no ring yet"};
+  if (!*ring) co_return Error{ErrorCode::NotFound, "there is no filesystem yet"};
   for (const Range range : ranges) {
     const auto number = static_cast<std::uint32_t>(range);
     if ((*ring)->lists->find(range) == nullptr)
-      co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no range {}", number)};
+      co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no placement group {}", number)};
     if (!watch_->is_without_source(range, **ring))
-      co_return Error{ErrorCode::Refused,
-                      fmt::format("range {} is not lost: a holder is complete, still looking, or down", number)};
+      co_return Error{
+          ErrorCode::Refused,
+          fmt::format("placement group {} is not lost: a replica is complete, still looking, or down", number)};
   }
   Command::Body body = DeclareLost{.ranges = ranges};
   const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   for (const Range range : ranges)
-    core_.env.log.error("a range is declared lost: blocks that none of its holders has read as errors range={}",
-                        static_cast<std::uint32_t>(range));
+    core_.env.log.error(
+        "a placement group is declared lost: blocks that none of its replicas has read as errors range={}",
+        static_cast<std::uint32_t>(range));
   watch_->declared_lost(ranges);
   call_all_now();
   co_return Result<void>();

@@ -13,7 +13,7 @@ namespace mendfs::metaserver {
 Task<Result<void>> SlotMover::announced(std::string address) {
   const Result<std::optional<RingState>> ring = ring_.state();
   if (!ring.ok()) co_return ring.error();
-  if (!*ring) co_return Error{ErrorCode::NotFound, "this metaserver has no ring yet: the first mount makes it"};
+  if (!*ring) co_return Error{ErrorCode::NotFound, "this metaserver has no filesystem yet: the first mount makes it"};
   const std::vector<std::string>& known = (*ring)->cluster.addresses;
   if (std::find(known.begin(), known.end(), address) != known.end()) {
     ring_.call_all_now();
@@ -21,7 +21,7 @@ Task<Result<void>> SlotMover::announced(std::string address) {
   }
   Result<protocol::ReserveReply> found = co_await ask(address);
   if (!found.ok() || found->identity.blank)
-    co_return Error{ErrorCode::NotFound, address + " is not a dataserver of this metaserver's ring"};
+    co_return Error{ErrorCode::NotFound, address + " is not a dataserver of this filesystem"};
   const Slot slot = found->identity.index;
   if (slot < known.size() && !known[slot].empty() && is_loopback(parse_address(address)->host)) {
     // It was started by its port alone. Others may not reach it there: it stays where it was found before, if it is.
@@ -45,10 +45,10 @@ Task<Result<void>> SlotMover::move(Slot slot, std::string address) {
 Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) {
   const Result<std::optional<RingState>> ring = ring_.state();
   if (!ring.ok()) co_return ring.error();
-  if (!*ring) co_return Error{ErrorCode::Unavailable, "there is no ring yet: the first mount makes it"};
+  if (!*ring) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   if (move.slot >= (*ring)->slots.size())
-    co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no dataserver {}: the ring has 0 to {}",
-                                                            move.slot, (*ring)->slots.size() - 1)};
+    co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no dataserver {}: the IDs are 0 to {}", move.slot,
+                                                            (*ring)->slots.size() - 1)};
   const std::string before = (*ring)->cluster.addresses[move.slot];
   // Not to an empty one: it would take the place.
   if (before.empty() && !found.identity.blank) ring_.tell_left(move.slot, move.address);
@@ -68,7 +68,7 @@ Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) 
 
 Task<Result<protocol::ReserveReply>> SlotMover::ask(std::string address) {
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, core_.submitter.checked(core_.names.cluster()));
-  if (!cluster) co_return Error{ErrorCode::Unavailable, "there is no ring yet: the first mount makes it"};
+  if (!cluster) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   MENDFS_CO_TRY(Address server, parse_address(address));
   protocol::ReserveRequest request;
   request.cluster = cluster->cluster;

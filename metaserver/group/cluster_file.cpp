@@ -69,7 +69,8 @@ Result<std::vector<std::string>> parse_cluster_file(std::string_view text) {
     return Error{ErrorCode::InvalidArgument,
                  "the first line has to say how many metaservers there are, as in \"M: 3\""};
   const std::optional<std::size_t> count = number_of(lines.front().value);
-  if (!count || *count == 0) return wrong_line(lines.front(), "\"{}\" is no number of metaservers", lines.front().value);
+  if (!count || *count == 0)
+    return wrong_line(lines.front(), "\"{}\" is no number of metaservers", lines.front().value);
   std::vector<std::string> addresses;
   for (auto line = lines.begin() + 1; line != lines.end(); ++line) {
     const std::string expected = fmt::format("{}{}", kMemberWord, addresses.size());

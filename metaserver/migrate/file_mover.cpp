@@ -17,7 +17,7 @@ using client::HandleId;
 using client::OpenFlags;
 
 /// As people see it among the mounts.
-constexpr const char* kMoverName = "the metaserver, which makes files follow \"mend set\"";
+constexpr const char* kMoverName = "the metaserver, which migrates files after \"mend set\"";
 /// For a dataserver. Then the file has to wait, and others are moved.
 constexpr auto kMoverPatience = std::chrono::seconds(30);
 /// Read, hashed and written at once: the names of others wait for no more than that.
@@ -131,7 +131,7 @@ Task<Result<void>> FileMover::copy(InodeNumber from, HandleId to) {
 
 /// Holes stay holes. Where a dataserver was too slow to say that there is one, zeros are read.
 Task<Result<void>> FileMover::copy_data(HandleId from, HandleId to, Zeros zeros) {
-  const Error cut{ErrorCode::Busy, "it was cut while it was copied"};
+  const Error cut{ErrorCode::Busy, "it was truncated while it was copied"};
   for (std::uint64_t at = 0;;) {
     MENDFS_CO_TRY(const std::optional<std::uint64_t> data, co_await filesystem_->seek(from, at, client::SeekTo::Data));
     if (!data) co_return Result<void>();

@@ -41,7 +41,7 @@ Result<void> check_epoch(State& state, const Command& command) {
   if (std::holds_alternative<StartEpoch>(command.body) || std::holds_alternative<BeginEpoch>(command.body)) return {};
   MENDFS_TRY(const Counters counters, load_counters(state));
   if (command.epoch != counters.epoch)
-    return Error{ErrorCode::Unavailable, "another start of the metaserver has taken over"};
+    return Error{ErrorCode::Unavailable, "another instance of the metaserver has taken over"};
   return {};
 }
 

@@ -63,7 +63,7 @@ Body apply_body(Context& context, const protocol::SetAttributesRequest& request)
 /// A read is no change of the inode: it moves no ctime, and what is kept of the file stays good.
 Body apply_body(Context& context, const protocol::RecordReadsRequest& request) {
   if (request.reads.size() > protocol::RecordReadsRequest::kCountMax)
-    return Error{ErrorCode::Malformed, "times of reads are told in portions of at most 256"};
+    return Error{ErrorCode::Malformed, "a request has at most 256 access times"};
   for (const protocol::RecordReadsRequest::Read& read : request.reads) {
     Result<InodeRecord> record = load_inode(context.state, read.inode);
     if (record.code() == ErrorCode::StaleHandle) continue;

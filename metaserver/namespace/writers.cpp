@@ -79,7 +79,7 @@ Result<bool> settle(Context& context, InodeRecord& record, const protocol::Settl
     if (!record.is_file()) return Error{ErrorCode::InvalidArgument, "only files have a size to settle"};
     if (*request.size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
     if (request.cut != attributes.cuts.number())
-      return Error{ErrorCode::Stale, "the file was cut meanwhile: fetch its attributes anew"};
+      return Error{ErrorCode::Stale, "the file was truncated meanwhile: fetch its attributes anew"};
   }
   const bool grows = request.size && *request.size > attributes.size;
   if (grows) attributes.size = *request.size;
@@ -181,7 +181,7 @@ Body apply_body(Context& context, const RecoverSize& command) {
   if (!record.recovery) return done();
   protocol::Attributes& attributes = record.attributes;
   if (command.cut != attributes.cuts.number())
-    return Error{ErrorCode::Stale, "the file was cut meanwhile: ask its holders again"};
+    return Error{ErrorCode::Stale, "the file was truncated meanwhile: ask its holders again"};
   if (command.size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
   if (command.size > attributes.size) {
     attributes.size = command.size;

@@ -71,7 +71,7 @@ Task<bool> HolderKeeper::change_lists(const RingState* ring) {
     co_return true;
   }
   for (const SetHolders::Change& change : changes)
-    core_.env.log.info("a range has other holders range={} before=\"{}\" now=\"{}\"",
+    core_.env.log.info("a placement group has other replicas range={} before=\"{}\" now=\"{}\"",
                        static_cast<std::uint32_t>(change.range),
                        fmt::join(ring->lists->find(change.range)->slots(), " "), fmt::join(change.holders, " "));
   ring_.call_all_now();

@@ -67,7 +67,7 @@ Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted
   MENDFS_CO_TRY(const Redundancy present, of(folder));
   MENDFS_CO_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.attributes(folder)));
   if (!S_ISDIR(attributes.mode))
-    co_return wrong("a file is kept as its folder says: set the folder, and its files follow");
+    co_return wrong("a file is kept as its folder says: set the folder, and its files are migrated");
   MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
   std::vector<Slot> servers = servers_for_new_rings(*ring);
   MENDFS_CO_TRY(const Redundancy next, check(present, wanted, servers.size()));

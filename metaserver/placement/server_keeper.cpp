@@ -154,7 +154,7 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
       co_return refused(fmt::format(
           "{} needs {} dataserver{} for its copies, and {} would be left. Add one first (mend server add HOST:PORT), "
           "or keep fewer "
-          "copies (mend set --copies N FOLDER) and wait until the files have followed",
+          "copies (mend set --copies N FOLDER) and wait until the files are migrated",
           what, copies, copies == 1 ? "" : "s", server_count));
     }
     after = inodes.back().inode;

@@ -57,8 +57,8 @@ Task<Result<void>> Leadership::take(std::function<void(std::string)> waiting) {
       if (core_.now() >= begun + timing::kRivalWait) co_return led_by(rival);
       waiting(fmt::format("the metaserver at {} was alive a moment ago", rival.address));
     } else {
-      waiting(fmt::format("{} of {} dataservers answer, and half of them must obey first", polled->answer_count(),
-                          polled->answers.size()));
+      waiting(fmt::format("{} of {} dataservers answer, and half of them must accept this metaserver first",
+                          polled->answer_count(), polled->answers.size()));
     }
     co_await sleep_for(core_.env.loop, timing::kLeadAgainAfter);
   }

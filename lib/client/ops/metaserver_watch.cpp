@@ -58,7 +58,7 @@ Task<void> MetaserverWatch::look_at(File file, bool is_new_session) {
   if (!refreshed)
     writer_.drop(file, refreshed.error());
   else if (is_new_session && file->attributes().cuts.number() != cut)
-    writer_.drop(file, Error{ErrorCode::Io, "the file was cut while the session was lost"});
+    writer_.drop(file, Error{ErrorCode::Io, "the file was truncated while the session was lost"});
   // A restarted metaserver may have lost the mark. Where nothing is to be written any more, the report is enough.
   const bool is_written = file->use().writer_count > 0 || file->writes().has_queued();
   if (is_new_session || is_written) reporter_.forget_mark(file);

@@ -77,7 +77,7 @@ TEST_CASE("when there is nothing to damage, the message says where the blocks ar
   };
   CHECK_THAT(refusal(0, 1, {}), Catch::Contains("empty"));
   CHECK_THAT(refusal(100, 0, {}), Catch::Contains("127.0.0.1:3333") && Catch::Contains("127.0.0.1:4444"));
-  CHECK_THAT(refusal(1000, 1, {.block = 1, .copy = {}}), Catch::Contains("copy 0 is on slot 2"));
+  CHECK_THAT(refusal(1000, 1, {.block = 1, .copy = {}}), Catch::Contains("copy 0 is on dataserver 2"));
   CHECK_THAT(refusal(1000, 1, {.block = 2, .copy = {}}), Catch::Contains("2 blocks"));
   CHECK_THAT(refusal(512, 1, {.block = {}, .copy = 1}), Catch::Contains("copy 1"));
 }

@@ -24,7 +24,7 @@ Damaged flipped() {
 }  // namespace
 
 TEST_CASE("the sentence names block, copy, server, byte, old and new value", "[corrupt]") {
-  CHECK_THAT(describe(flipped()), Catch::Contains("block 3 (copy 1 of it) on slot 1 (127.0.0.1:3333)") &&
+  CHECK_THAT(describe(flipped()), Catch::Contains("block 3 (copy 1 of it) on dataserver 1 (127.0.0.1:3333)") &&
                                       Catch::Contains("byte 7 (offset 1543 of the file) was 0x41, is 0x43"));
 }
 
@@ -50,5 +50,5 @@ TEST_CASE("the list goes round robin over the columns from x", "[corrupt]") {
   CHECK(json["x"] == 1);
   CHECK(json["blocks"] == nlohmann::json::parse("[[1,2],[2,3],[0,1]]"));
   CHECK_THAT(list_blocks("/f", file),
-             Catch::Contains("x = 1") && Catch::Contains("copy 0: slot 1 b   copy 1: slot 2 c"));
+             Catch::Contains("x = 1") && Catch::Contains("copy 0: dataserver 1 b   copy 1: dataserver 2 c"));
 }
