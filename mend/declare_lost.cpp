@@ -22,7 +22,7 @@ Task<Outcome> declare_lost(Servers* servers, bool is_sure) {
                       "(mend status)"};
   if (!is_sure)
     co_return Outcome{kExitNotWell,
-                      fmt::format("no dataserver has a complete copy of the ranges {}\n", fmt::join(ranges, ", ")),
+                      fmt::format("no dataserver has a complete copy of the placement groups {}\n", fmt::join(ranges, ", ")),
                       "nothing was done. mend damaged lists the files. If the dataservers run in the right directories "
                       "and their old disks are gone, add --yes: it cannot be undone"};
   Outcome outcome;
@@ -30,7 +30,7 @@ Task<Outcome> declare_lost(Servers* servers, bool is_sure) {
     std::vector<rpc::Value> parameters{ranges[i]};
     const auto answer = co_await servers->change("ring.declare_lost", std::move(parameters));
     if (!answer.ok()) co_return Outcome{exit_code_of(answer.error()), outcome.output, answer.error().message};
-    outcome.output += fmt::format("range {} is given up\n", ranges[i]);
+    outcome.output += fmt::format("placement group {} is given up\n", ranges[i]);
   }
   outcome.output += "writes go on; mend damaged lists the files to restore or delete\n";
   co_return outcome;

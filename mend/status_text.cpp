@@ -138,7 +138,7 @@ std::string describe(const std::string& metaserver, const rpc::Struct& status) {
   if (const rpc::Array& lost = list(status, "lost_ranges"); !lost.empty()) {
     std::vector<std::uint64_t> ranges;
     for (const rpc::Value& range : lost) ranges.push_back(number({{"range", range}}, "range"));
-    lines += fmt::format("once given up as lost: the ranges {}\n", fmt::join(ranges, ", "));
+    lines += fmt::format("once given up as lost: the placement groups {}\n", fmt::join(ranges, ", "));
   }
   // Gateways have no mountpoint, and neither has the metaserver, which moves files that follow "mend set".
   for (const rpc::Struct& session : structs(status, "sessions")) {

@@ -1,7 +1,7 @@
 """Judges the names and modes of a history: which file did each name lead to, and when?
 
-A call that has returned is seen on all mounts. One case is excused (docs/operating/fault-model.md): while a change is under way,
-the kernel of the mount that makes it may show what was there before, for `lag` longer than other mounts.
+A call that has returned is seen on all mounts. One case is excused (docs/operating/fault-model.md): while a change is
+under way, the kernel of the mount that makes it may show what was there before, for `lag` longer than other mounts.
 """
 
 from bisect import bisect_left, bisect_right

@@ -85,7 +85,7 @@ TEST_CASE("the page has a line for everything", "[mend]") {
         "dataserver 1 127.0.0.1:3333        up\n"
         "             2,048 blocks, 3 mended, 15.0 GiB free\n"
         "             7 writes blocked on dataserver 2 for 5 s\n"
-        "once given up as lost: the ranges 0, 2\n"
+        "once given up as lost: the placement groups 0, 2\n"
         "mount        box:12:/mnt/a?b\n"
         "client       box:13:gateway on box:5000\n");
 }

@@ -150,5 +150,30 @@ TEST_CASE_METHOD(NamespaceFixture, "lost ranges remember the greatest inode of t
   CHECK(names->cluster()->value().lost[1].inode_high == *names->inode_high());
 }
 
+TEST_CASE_METHOD(NamespaceFixture, "cuts tell whether they came after a loss, but not in a log of level 16",
+                 "[namespace]") {
+  const InodeNumber inode = file(kRootInode, "f");
+  const auto next_cut = [&] {
+    expect_ok(set_size(inode, 100));
+    return expect_ok(set_size(inode, 0)).cuts.number();
+  };
+  const auto declare_lost = [&] {
+    REQUIRE(apply(DeclareLost{{Range{1}}}).code == ErrorCode::Ok);
+    return names->cluster()->value().lost.at(0).later_cuts;
+  };
+  CHECK(declare_lost() == 0);
+  CHECK(next_cut() == 1);
+
+  ++epoch;
+  apply(BeginEpoch{.start = {1, 2}, .level = 17});
+  std::uint64_t cut = next_cut();
+  for (int loss = 0; loss < 2; ++loss) {
+    const std::uint64_t later_cuts = declare_lost();
+    CHECK(cut <= later_cuts);
+    cut = next_cut();
+    CHECK(cut > later_cuts);
+  }
+}
+
 }  // namespace
 }  // namespace mendfs::metaserver
