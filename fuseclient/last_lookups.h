@@ -34,7 +34,9 @@ class LastLookups {
     const Found& last = known.last;
     const bool follows = last.inode == found.inode && (last.parent != found.parent || last.name != found.name);
     // The second attempt has looked up all names itself. If a file has several, it has to succeed now.
-    const bool is_first_attempt = known.refused != found.inode;
+    // If the source was refused, the target comes right after it, and a second ESTALE would reach the program.
+    const bool follows_refused = known.refused != 0 && last.inode == known.refused && found.parent != known.refused;
+    const bool is_first_attempt = known.refused != found.inode && !follows_refused;
     const bool is_twice = is_first_attempt ? follows || found.was_kept_under_other_name : follows && found.has_one_name;
     known.last = std::move(found);
     return is_twice;

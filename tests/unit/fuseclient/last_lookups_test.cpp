@@ -43,4 +43,24 @@ TEST_CASE("the second attempt of a rename is refused only if it loses, too", "[f
   CHECK(lookups.is_found_twice(kThread, source) == source.has_one_name);
 }
 
+TEST_CASE("a rename is refused only once if both of its files had other names a moment ago", "[fuse]") {
+  LastLookups lookups;
+  const LastLookups::Found source{1, "x", 7, true, true};
+  const LastLookups::Found target{1, "y", 8, true, true};
+  CHECK(lookups.is_found_twice(kThread, source));
+  lookups.record_refusal(kThread);
+  CHECK_FALSE(lookups.is_found_twice(kThread, source));
+  CHECK_FALSE(lookups.is_found_twice(kThread, target));
+}
+
+TEST_CASE("a refused folder does not excuse a name in it", "[fuse]") {
+  LastLookups lookups;
+  const LastLookups::Found folder{1, "cur", 2, true, true};
+  const LastLookups::Found target{2, "job", 7, true, true};
+  CHECK(lookups.is_found_twice(kThread, folder));
+  lookups.record_refusal(kThread);
+  CHECK_FALSE(lookups.is_found_twice(kThread, folder));
+  CHECK(lookups.is_found_twice(kThread, target));
+}
+
 }  // namespace mendfs::fuse
