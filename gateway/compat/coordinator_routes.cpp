@@ -14,7 +14,8 @@ namespace {
 
 using Urls = std::vector<std::string>;
 
-/// Where each node is, as whoever asks can reach it: its own port of the gateway, or the dataserver.
+/// Where each node is, as whoever asks can reach it: its own port of the gateway, or the dataserver. By slot: "" for
+/// one that has left.
 Task<Result<Urls>> node_urls(const Request* request, Backend* backend) {
   MENDFS_CO_TRY(const std::vector<Address> servers, co_await backend->cluster.dataservers());
   const std::string authority = request->find("Host").value_or("127.0.0.1");
@@ -25,7 +26,7 @@ Task<Result<Urls>> node_urls(const Request* request, Backend* backend) {
     const bool has_port = slot < backend->node_ports.size();
     const std::string place =
         has_port ? fmt::format("{}:{}", host, backend->node_ports[slot]) : to_string(servers[slot]);
-    urls.push_back("http://" + place);
+    urls.push_back(servers[slot].port == 0 ? std::string() : "http://" + place);
   }
   co_return urls;
 }
@@ -33,7 +34,7 @@ Task<Result<Urls>> node_urls(const Request* request, Backend* backend) {
 Json urls_of(const Backend& backend, const protocol::Attributes& file, const Urls& nodes) {
   Json urls = Json::array();
   for (const std::uint32_t slot : slots_of(backend, file, 0, file.size))
-    if (slot < nodes.size()) urls.push_back(nodes[slot]);
+    if (slot < nodes.size() && !nodes[slot].empty()) urls.push_back(nodes[slot]);
   return urls;
 }
 
@@ -76,7 +77,9 @@ Answer tell_files(Exchange& exchange, Backend* backend) {
     file["nodes"] = urls_of(*backend, item.attributes, nodes);
     return as_member(item, file);
   };
-  FileList list(backend->files, fmt::format(R"({{"nodes":{},"files":{{)", write_json(nodes)), describe, "}}\n");
+  Urls present = nodes;
+  std::erase(present, std::string());
+  FileList list(backend->files, fmt::format(R"({{"nodes":{},"files":{{)", write_json(present)), describe, "}}\n");
   co_return co_await send_json(exchange, list);
 }
 

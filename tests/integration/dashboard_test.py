@@ -67,6 +67,7 @@ class Dashboard(WithGateway):
         self.assertEqual({(copy["node"], copy["state"]) for block in blocks for copy in block["copies"]},
                          {("node2", "data"), ("node3", "data")})
         self.assertEqual(set(self.gateway.json("GET", "/api/cluster/status")[1]), {"node2", "node3"})
+        self.assertEqual(len(self.gateway.json("GET", "/status")[1]["nodes"]), 2)
         self.system.dataserver(2).kill()
         page.wait_for("Dataserver 2 does not answer")
         self.assertNotIn("node", page.text())
