@@ -20,19 +20,6 @@ bool is_one_of(const Command::Body& body) {
   return (std::holds_alternative<Commands>(body) || ...);
 }
 
-/// Dataservers are told of it as soon as it is applied, and cannot take back what they have recorded.
-bool must_be_durable_first(const Command::Body& body) {
-  if (is_one_of<StartEpoch, BeginEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, MoveSlot,
-                FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
-    return true;
-  // Where they are, and who holds what.
-  if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing, LimitCopies>(
-          body))
-    return true;
-  const auto* change = std::get_if<SetAttributes>(&body);
-  return change != nullptr && change->may_cut;
-}
-
 /// Whether it changes what other sessions see at once: not who writes a file, nor when it was read.
 bool is_shown(const Command::Body& body) {
   return !is_one_of<protocol::OpenRequest, protocol::UnmarkRequest, protocol::RecordReadsRequest>(body);
@@ -51,6 +38,19 @@ InodeNumber answered_inode(const Command::Body& body) {
 }
 
 }  // namespace
+
+bool must_be_durable_first(const Command::Body& body) {
+  if (is_one_of<StartEpoch, BeginEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, MoveSlot,
+                FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
+    return true;
+  // Where they are, and who holds what.
+  if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing, LimitCopies>(
+          body))
+    return true;
+  if (const auto* recovered = std::get_if<RecoverSize>(&body)) return recovered->has_strays;  // they may be cut off
+  const auto* change = std::get_if<SetAttributes>(&body);
+  return change != nullptr && change->may_cut;
+}
 
 Submitter::Submitter(Loop& loop, Member& member, ChangeFeed& feed, raft::Term term)
     : loop_(loop), member_(member), feed_(feed), term_(term), arrived_(loop), applied_(loop) {

@@ -21,6 +21,9 @@
 
 namespace mendfs::metaserver {
 
+/// Dataservers are told of it as soon as it is applied, and cannot take back what they have recorded.
+bool must_be_durable_first(const Command::Body& body);
+
 class Submitter final : private Member::Listener {
  public:
   /// `term`: in which this metaserver leads. All three outlive it.
