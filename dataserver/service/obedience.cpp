@@ -65,6 +65,12 @@ Result<void> refuse_group(store::Superblock& superblock, const Uuid& group, cons
   protocol::Leader& leader = superblock.leader;
   if (superblock.adopted && calls.may_be_alive(now))
     return Error{ErrorCode::Busy, fmt::format("the metaserver at {} may still lead", leader.address)};
+  // Who was left over from a group that was given up has older names than the group that came after it.
+  if (is_refused(superblock, group) && !leader.group.is_zero() && !is_refused(superblock, leader.group))
+    return Error{ErrorCode::Exists,
+                 fmt::format("this metaserver's group was given up before, and a newer one has led since, last at {}: "
+                             "start or recover that one",
+                             leader.address)};
   if (!leader.start.is_zero() && leader.group.is_zero()) leader.group = group;
   refuse_all(superblock, {group, leader.group});
   return {};

@@ -111,6 +111,8 @@ Task<Result<void>> GroupRecovery::give_up_group(const Findings* findings) {
     present.dataservers.push_back(answer.address);
   }
   const std::vector<Result<protocol::RefuseGroupReply>> replies = co_await all_of(env_.loop, std::move(calls));
+  for (const Result<protocol::RefuseGroupReply>& reply : replies)
+    if (reply.code() == ErrorCode::Exists) co_return Error{ErrorCode::Refused, reply.error().message};
   for (std::size_t i = 0; i < replies.size(); ++i)
     if (!replies[i].ok())
       co_return Error{

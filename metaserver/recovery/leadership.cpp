@@ -22,7 +22,8 @@ Error group_is_refused() {
   return {
       ErrorCode::Refused,
       "the group of this directory was given up with \"mend meta recover\", and the dataservers refuse it for good: "
-      "start this metaserver with an empty directory, and add it with \"mend meta add\""};
+      "if a new group serves, start this metaserver with an empty directory, and add it with \"mend meta add\". If "
+      "none does, keep this directory, start this metaserver alone, and run \"mend meta recover\" again"};
 }
 
 bool has_answers(const Poll& poll, Answers wanted) {

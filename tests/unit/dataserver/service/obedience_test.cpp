@@ -46,6 +46,9 @@ TEST_CASE("a group that is given up is never obeyed again, whatever its epoch", 
   request.caller = {6, kSecond, "n:1111", "there", {8, 8}};
   CHECK(answer_lead(follower.superblock, request, follower.calls, kNow).is_obeyed);
   CHECK(check_leader(follower.superblock, kSecond).ok());
+
+  CHECK(refuse_group(follower.superblock, kOld, follower.calls, kNow + 5s).code() == ErrorCode::Exists);
+  CHECK(check_leader(follower.superblock, kSecond).ok());
 }
 
 TEST_CASE("the next start in the same place is obeyed at once, if it knows the one before", "[control]") {
