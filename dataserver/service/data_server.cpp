@@ -189,6 +189,7 @@ Task<Result<void>> DataServer::Parts::open() {
 
   std::function<void(Error)> fail = [promise = failure.first](Error error) { promise.set(std::move(error)); };
   service = std::make_unique<Service>(env, std::move(store), settings, std::move(fail));
+  service->table.measure(env.loop);
   service->table.add({"node.stop", "b:",
                       "Takes this dataserver out, as if its process was killed, to see what happens then. It answers "
                       "nothing until node.start, or another start of the process, takes it in again.",

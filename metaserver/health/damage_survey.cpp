@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "metaserver/health/file_loss.h"
@@ -18,6 +19,10 @@ namespace {
 constexpr std::size_t kFilesSurveyedAtOnce = 256;
 /// After a count, for each file. An open dashboard must not keep a large filesystem walking all the time.
 constexpr auto kRestForEachFile = std::chrono::microseconds(100);
+/// For a dataserver to name its damage, however little time the caller has.
+constexpr Duration kLookPatienceMin = std::chrono::seconds(1);
+/// Not for ever: an old file can grow a hole into a lost range, and no dataserver reports that.
+constexpr auto kHarmlessLossesRest = std::chrono::hours(1);
 
 Error does_not_say(Slot slot, const Error& why) {
   return {ErrorCode::Unavailable, fmt::format("dataserver {} does not say how its blocks are ({})", slot, why.message)};
@@ -30,6 +35,8 @@ struct DamageSurvey::Doubt {
   protocol::CheckPart part;
   BlockIndex begin = 0;
   BlockIndex end = 0;
+  BlockIndex file_end = 0;  // as far as the metaserver knows: a writer may be further
+  std::uint64_t news = 0;   // when its holders were not yet asked
   std::vector<Slot> holders;
   bool is_unreadable = false;
   bool has_bad_copy = false;
@@ -39,8 +46,10 @@ struct DamageSurvey::Doubt {
   void hear(std::vector<protocol::CheckedPart> answers) {
     BlockIndex next = part.blocks.first;
     for (const std::vector<protocol::CheckedRun>& copies : protocol::side_by_side(std::move(answers))) {
-      is_unreadable = is_unreadable || !is_readable(copies);
-      for (const protocol::CheckedRun& copy : copies) has_bad_copy |= copy.state == protocol::BlockState::Bad;
+      const bool is_bad = std::ranges::count(copies, protocol::BlockState::Bad, &protocol::CheckedRun::state) > 0;
+      has_bad_copy |= is_bad;
+      // Beyond the end only a damaged copy shows that a block was written.
+      if (next < file_end || is_bad) is_unreadable = is_unreadable || !is_readable(copies);
       next += std::uint64_t{copies.front().count} * part.blocks.step;
     }
     part.blocks = protocol::column_from(next, part.blocks.step, end);
@@ -60,6 +69,9 @@ std::vector<Slot> readable_holders(const HolderList& list, const RingWatch& watc
 }
 
 Task<DamageSurvey::Count> DamageSurvey::count(Time deadline) {
+  // A count that runs or rests hears of no new damage.
+  const Duration patience = std::clamp<Duration>(deadline - core_.now(), kLookPatienceMin, timing::kControlTimeout);
+  const Result<bool> looked = co_await look(patience);
   // One that runs may have passed what has just happened.
   const std::uint64_t wanted = wanted_ = begun_ + 1;
   if (!std::exchange(is_counting_, true)) scope_.spawn(run_counts());
@@ -69,6 +81,11 @@ Task<DamageSurvey::Count> DamageSurvey::count(Time deadline) {
   }
   Count known = last_;
   known.files = std::max(known.files, found_so_far_);
+  if (ended_ >= wanted) co_return known;
+  if (!looked.ok())
+    known.unchecked = looked.error().message;
+  else if (news_counted_ != news_)
+    known.unchecked = "blocks were found damaged or given up, and their files are being looked for";
   co_return known;
 }
 
@@ -88,8 +105,12 @@ Task<void> DamageSurvey::run_counts() {
 
 Task<Result<void>> DamageSurvey::count_all() {
   files_walked_ = 0;
-  MENDFS_CO_TRY(const bool has_suspects, co_await look_for_suspects());
-  if (!has_suspects) co_return Result<void>();
+  MENDFS_CO_TRY(const bool has_suspects, co_await look(timing::kControlTimeout));
+  const std::uint64_t news = news_;
+  if (!has_suspects && (losses_.empty() || core_.now() < losses_rest_until_)) {
+    news_counted_ = news;
+    co_return Result<void>();
+  }
   std::set<InodeNumber> gone;
   for (const auto& [number, places] : unmended_) gone.insert(number);
   for (InodeNumber after = 0;;) {
@@ -105,32 +126,47 @@ Task<Result<void>> DamageSurvey::count_all() {
     for (const Harm harm : harms) found_so_far_ += harm == Harm::None ? 0 : 1;
   }
   for (const InodeNumber number : gone) unmended_.erase(number);
+  news_counted_ = news;
+  if (found_so_far_ == 0 && news == news_) losses_rest_until_ = core_.now() + kHarmlessLossesRest;
   co_return Result<void>();
 }
 
 Task<Result<bool>> DamageSurvey::look_for_suspects() {
+  MENDFS_CO_TRY(const bool has_suspects, co_await look(timing::kControlTimeout));
+  co_return has_suspects || !losses_.empty();
+}
+
+Task<Result<bool>> DamageSurvey::look(Duration patience) {
   MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
   if (!ring) co_return false;
-  bool has_suspects = !ring->cluster.lost.empty();
+  Losses losses;
+  for (const LostRange& lost : ring->cluster.lost) losses.emplace_back(lost.range, lost.inode_high, lost.later_cuts);
+  if (losses != losses_) {
+    losses_ = std::move(losses);
+    losses_rest_until_ = Time::min();
+    ++news_;
+  }
+  bool has_suspects = false;
   for (const auto& [range, list] : ring->lists->lists()) has_suspects |= readable_holders(list, *ring_.watch()).empty();
   std::vector<Task<Result<void>>> questions;
   for (const Slot slot : ring->holders())
-    if (ring_.watch()->view(slot).reachable) questions.push_back(ask_for_unmended(slot, ring->cluster.addresses[slot]));
+    if (ring_.watch()->view(slot).reachable)
+      questions.push_back(ask_for_unmended(slot, ring->cluster.addresses[slot], core_.now() + patience));
   const std::vector<Result<void>> answers = co_await all_of(core_.env.loop, std::move(questions));
   for (const Result<void>& answer : answers) MENDFS_CO_TRY_VOID(answer);
   co_return has_suspects || !unmended_.empty();
 }
 
-Task<Result<void>> DamageSurvey::ask_for_unmended(Slot slot, std::string address) {
+Task<Result<void>> DamageSurvey::ask_for_unmended(Slot slot, std::string address, Time deadline) {
   MENDFS_CO_TRY(Address server, parse_address(address));
   // What was dropped while it was away may have been damage of its own.
   const Time since = ring_.watch()->view(slot).since;
   protocol::UnmendedRequest request;
   request.after = heard_[slot].since == since ? heard_[slot].last : 0;
   const Result<protocol::UnmendedReply> reply = co_await protocol::call_control<protocol::UnmendedRequest>(
-      core_.env.network, std::move(server), request, core_.now() + timing::kControlTimeout);
+      core_.env.network, std::move(server), request, deadline);
   if (!reply.ok()) co_return does_not_say(slot, reply.error());
-  for (const protocol::Unmended& place : reply->places) unmended_[place.inode].insert(place.first);
+  for (const protocol::Unmended& place : reply->places) unmended_[place.inode][place.first] = ++news_;
   heard_[slot] = Heard{since, reply->last};
   co_return Result<void>();
 }
@@ -150,6 +186,8 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
     added.part = {file.data(), layout, protocol::column_from(begin, layout.slot_count, end), verifies};
     added.begin = begin;
     added.end = end;
+    added.file_end = block_count;
+    added.news = news_;
     added.holders = holders_of(range_of(begin, layout));
   };
   const std::vector<FileColumn> columns = columns_of(layout, file.size);
@@ -163,7 +201,9 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
   }
   if (const auto places = unmended_.find(file.data()); places != unmended_.end()) {
     const std::uint64_t span = std::uint64_t{protocol::kUnmendedSpan} * layout.slot_count;
-    for (const BlockIndex first : places->second) doubt(first, std::min(block_count, first + span), true);
+    const std::uint64_t block_count_max = (kFileSizeMax + layout.block_size - 1) / layout.block_size;
+    for (const auto& [first, news] : places->second)
+      if (!holders_of(range_of(first, layout)).empty()) doubt(first, std::min(block_count_max, first + span), true);
   }
   return Harm::None;
 }
@@ -177,16 +217,22 @@ Task<Result<std::vector<Harm>>> DamageSurvey::examine(std::vector<protocol::Attr
   for (;;) {
     for (const Doubt& doubt : doubts) {
       if (doubt.is_unreadable) harms[doubt.file] = doubt.has_bad_copy ? Harm::Damaged : Harm::Lost;
-      const bool is_mended = doubt.part.verifies && doubt.is_settled() && !doubt.is_unreadable && !doubt.has_bad_copy;
-      const auto places = unmended_.find(doubt.part.inode);
-      if (!is_mended || places == unmended_.end()) continue;
-      places->second.erase(doubt.begin);
-      if (places->second.empty()) unmended_.erase(places);
+      if (harms[doubt.file] == Harm::Lost) losses_rest_until_ = Time::min();
+      if (doubt.part.verifies && doubt.is_settled() && !doubt.is_unreadable && !doubt.has_bad_copy) forget(doubt);
     }
     std::erase_if(doubts, [&](const Doubt& doubt) { return doubt.is_settled() || harms[doubt.file] != Harm::None; });
     if (doubts.empty()) co_return harms;
     MENDFS_CO_TRY_VOID(co_await ask_holders(&doubts, &*ring));
   }
+}
+
+/// Unless the place was reported again while its holders were asked.
+void DamageSurvey::forget(const Doubt& mended) {
+  const auto places = unmended_.find(mended.part.inode);
+  if (places == unmended_.end()) return;
+  const auto place = places->second.find(mended.begin);
+  if (place != places->second.end() && place->second <= mended.news) places->second.erase(place);
+  if (places->second.empty()) unmended_.erase(places);
 }
 
 /// One round. The first doubt comes first at all its holders, so it gets further.

@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "env/future.h"
@@ -37,7 +37,9 @@ class DamageSurvey {
     std::uint64_t files = 0;
     std::string unchecked = "the first check is under way";  // why there may be more; empty: there are not
   };
-  /// Counts anew. If that is not done by the deadline it goes on, and the answer is what is known so far.
+  /// Counts anew. If that is not done by the deadline it goes on, and the answer is what is known so far:
+  /// `unchecked` if there are suspects that no finished count has seen. The dataservers always get a second to name
+  /// them.
   Task<Count> count(Time deadline);
 
   /// Asks the dataservers for damage that they could not mend. Whether any file is suspect.
@@ -54,9 +56,15 @@ class DamageSurvey {
     std::uint64_t last = 0;
   };
 
+  /// The range, inode_high and later_cuts of each declared loss.
+  using Losses = std::vector<std::tuple<Range, InodeNumber, std::uint64_t>>;
+
+  /// Whether any file is suspect for another reason than a declared loss.
+  Task<Result<bool>> look(Duration patience);
   Task<void> run_counts();
   Task<Result<void>> count_all();
-  Task<Result<void>> ask_for_unmended(Slot slot, std::string address);
+  Task<Result<void>> ask_for_unmended(Slot slot, std::string address, Time deadline);
+  void forget(const Doubt& mended);
   Harm suspect(const protocol::Attributes& file, std::size_t index, const RingState& ring, std::vector<Doubt>& doubts);
   Task<Result<void>> ask_holders(std::vector<Doubt>* doubts, const RingState* ring);
   Task<Result<protocol::CheckReply>> ask_holder(Slot slot, std::string address, protocol::CheckRequest request);
@@ -64,7 +72,11 @@ class DamageSurvey {
   Core& core_;
   RingKeeper& ring_;
   std::map<Slot, Heard> heard_;
-  std::map<InodeNumber, std::set<BlockIndex>> unmended_;  // by data number
+  std::map<InodeNumber, std::map<BlockIndex, std::uint64_t>> unmended_;  // by data number; news_ when last heard of
+  Losses losses_;
+  Time losses_rest_until_ = Time::min();  // they have harmed no file, and are no reason to walk
+  std::uint64_t news_ = 0;                // grows with each report of damage and each change of the losses
+  std::uint64_t news_counted_ = 0;        // as of the beginning of the last whole count
   Count last_;
   std::uint64_t found_so_far_ = 0;  // by the count that runs
   std::uint64_t begun_ = 0;         // counts

@@ -116,6 +116,11 @@ sys.stdin.readline()
 
 
 class Losses(WithMend):
+    def checks(self):
+        """How often the dataservers were asked how their blocks are."""
+        return sum(int(server.rpc.system.calls().get("node.check", {"count": 0})["count"])
+                   for server in self.system.dataservers)
+
     def test_a_file_without_a_good_copy_is_listed_until_it_is_deleted_or_written_anew(self):
         self.system = self.cluster(options=["noauto_cache"])
         for name in ("deleted", "rewritten", "whole"):
@@ -138,6 +143,34 @@ class Losses(WithMend):
         self.assertEqual(self.damaged(), {"/rewritten": "damaged"})
         self.write("rewritten", os.urandom(5000))
         self.assertEqual(self.damaged(), {})
+        self.wait_for(0, "All is well")
+
+    def test_new_damage_is_not_well_before_its_files_are_counted(self):
+        self.system = self.cluster(options=["noauto_cache"])
+        self.write("file", os.urandom(5000))
+        self.wait_for(0, "All is well")
+
+        def is_well_without_waiting():
+            return self.system.metaserver.rpc.ring.health(0)["verdict"]["is_well"]
+        eventually(is_well_without_waiting, "an unfinished count without suspects is well")
+        self.wait_for(0, "All is well")  # no count runs any more
+        for copy in (0, 1):
+            self.damage("/file", 4, copy)
+        self.assertEqual(self.mend("scrub", "--wait")[0], 1)
+        self.assertFalse(is_well_without_waiting())
+
+    def test_damage_counts_before_the_metaserver_knows_the_new_size(self):
+        self.system = self.cluster()
+        self.write("file", os.urandom(5120))
+        located = self.system.locate("/file")
+        primary = self.system.dataserver(located["holders"][(located["start"] + 10) % located["slot_count"]][0])
+        primary.rpc.block.put(str(located["data_number"]), "10", os.urandom(512), located)
+        for copy in (0, 1):
+            self.damage("/file", 10, copy)
+        self.assertEqual(self.mend("scrub", "--wait")[0], 1)
+        self.assertEqual(self.damaged(), {"/file": "damaged"})
+        self.wait_for(1, "1 file cannot be read")
+        os.truncate(self.system.mnt / "file", 512)
         self.wait_for(0, "All is well")
 
     def test_lost_blocks_are_given_up_and_told_in_files(self):
@@ -180,7 +213,15 @@ class Losses(WithMend):
             self.system.restart_servers()
             eventually(lambda: self.mend("declare-lost", "--yes")[0] == 0, "the blocks are given up")
             eventually(self.system.is_whole, "the servers go on")
+            self.assertFalse(self.system.metaserver.rpc.ring.health(0)["verdict"]["is_well"])
+            self.wait_for(1, "1 file cannot be read")
             self.assertEqual(self.damaged(), {"/file": "lost"})
+            self.write("file", b"anew")
+            self.wait_for(0, "All is well")
+            checks = self.checks()
+            self.assertGreater(checks, 0)
+            self.wait_for(0, "All is well")
+            self.assertEqual(self.checks(), checks, "a loss that harms no file is no reason to walk")
 
     def test_a_simulated_loss_is_the_real_one(self):
         self.system = self.cluster(dataservers=4)
