@@ -88,10 +88,17 @@ Task<Result<Value>> tell_help(const Methods* methods, std::vector<Value> paramet
 
 Task<Result<Value>> tell_calls(const CallTable* calls) { co_return Value(describe(*calls)); }
 
-/// Whether the method is known to change nothing: by its verb, or since everybody on the host may call it.
+/// Whether the method is known to change nothing: by its verb, by its name, or since everybody on the host may call it.
+/// A mount's lookups are not among them: the metaserver notes what each mount was told.
 bool only_reads(const Method& method) {
   constexpr std::array<std::string_view, 9> kVerbs{".get",  ".list",   ".locate", ".paths",  ".readlink",
                                                    ".stat", ".status", ".verify", ".members"};
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"checkpoint.daily", "checkpoint.gone", "node.calls", "node.check", "node.known_cuts", "node.known_ring",
+       "node.pass_on", "node.unmended", "ns.damaged", "ns.loss", "surfstore.hasblocks", "surfstore.isCrashed",
+       "surfstore.iscrashed", "surfstore.isLeader", "surfstore.isleader", "surfstore.ping",
+       "surfstore.tester_getversion"});
+  if (std::ranges::count(kNames, std::string_view(method.name)) > 0) return true;
   const auto is_its_verb = [&method](std::string_view verb) { return method.name.ends_with(verb); };
   return method.rights == Rights::Status || method.name.starts_with("system.") ||
          method.name.starts_with("surfstore.get") || std::any_of(kVerbs.begin(), kVerbs.end(), is_its_verb);

@@ -25,6 +25,15 @@ TEST_CASE("an exception ends a call that only reads, and the process if a change
   CHECK(ask("block.get", {Value(7)}).value() == Value(7));
   CHECK(ask("block.put", {Value(7)}).value() == Value(7));
   CHECK(ends_process([&] { (void)ask("block.put", {}); }));
+  for (const char* name : {"ns.damaged", "ns.loss", "node.check", "node.unmended", "node.known_ring",
+                           "checkpoint.daily", "checkpoint.gone", "surfstore.hasblocks", "surfstore.isLeader"}) {
+    INFO(name);
+    table.add({name, "i:i", "Reads.", first_parameter});
+    REQUIRE_FALSE(ends_process([&] { (void)ask(name, {}); }));
+    CHECK(ask(name, {}).code() == ErrorCode::Internal);
+  }
+  table.add({"node.extents", "i:i", "Records cuts, too.", first_parameter});
+  CHECK(ends_process([&] { (void)ask("node.extents", {}); }));
 }
 
 }  // namespace
