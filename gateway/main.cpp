@@ -72,9 +72,9 @@ int main(int argc, char** argv) {
 
   int exit_code = cli::kExitOk;
   // The gateway acts with the key, so it does not act for those who may not read it.
-  Result<std::optional<Key>> key = options.is_for_everybody ? std::optional<Key>() : Key::find(options.key_file);
-  if (!key) return cli::report("gateway", key.error());
-  PosixByteNetwork byte_network(loop, log, std::move(*key));
+  std::optional<Key> key;
+  if ((*world)->has_key() && !options.is_for_everybody) key = *(*world)->key();
+  PosixByteNetwork byte_network(loop, log, std::move(key));
   gateway::Gateway gateway((*world)->env(), byte_network, (*world)->threads(), std::move(options.gateway));
   Scope scope;
   bool stopping = false;

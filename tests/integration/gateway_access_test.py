@@ -3,6 +3,8 @@
 import crypt
 import os
 import secrets
+import signal
+import socket
 import subprocess
 import sys
 import unittest
@@ -21,7 +23,9 @@ os.setgid({NOBODY})
 os.setuid({NOBODY})
 with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as connection:
     connection.sendall(sys.argv[2].encode())
-    print(connection.recv(1024).decode())
+    if "leaves" not in sys.argv:
+        connection.shutdown(socket.SHUT_WR)
+        print(connection.recv(1024).decode())
 """
 HASH = crypt.crypt("open sesame", crypt.METHOD_SHA512)
 
@@ -69,9 +73,9 @@ class OtherUsers(Scenario):
                                "--text-ports", ",".join(map(str, self.text_ports)))
         self.addCleanup(self.gateway.kill)
 
-    def nobody_says(self, port, text):
-        return subprocess.run([sys.executable, "-c", AS_NOBODY, str(port), text], check=True, capture_output=True,
-                              text=True, timeout=DEADLINE).stdout.strip()
+    def nobody_says(self, port, text, *how):
+        return subprocess.run([sys.executable, "-c", AS_NOBODY, str(port), text, *how], check=True,
+                              capture_output=True, text=True, timeout=DEADLINE).stdout.strip()
 
     def nobody_asks(self, request, fields=""):
         return int(self.nobody_says(self.gateway.port, f"{request} HTTP/1.0\r\n{fields}\r\n").split()[1])
@@ -97,6 +101,26 @@ class OtherUsers(Scenario):
         os.chown(self.key, NOBODY, 0)
         self.start()
         self.assert_nobody_may_do_all()
+
+    def test_who_has_ended_sending_is_still_known_but_who_has_left_is_not(self):
+        self.start()
+        self.gateway.signal(signal.SIGSTOP)  # it looks only after both have ended
+        self.nobody_says(self.text_ports[1], "CREATE_FILE:stranger", "leaves")
+        with socket.create_connection(("127.0.0.1", self.text_ports[1]), timeout=DEADLINE) as connection:
+            connection.sendall(b"CREATE_FILE:root")
+            connection.shutdown(socket.SHUT_WR)
+            self.gateway.signal(signal.SIGCONT)
+            self.assertEqual(connection.recv(1024).strip(), b"FILE_CREATED")
+        self.assertEqual([entry["name"] for entry in self.gateway.json("GET", "/fs/files/")[1]["entries"]], ["root"])
+
+    def test_the_key_may_come_from_a_pipe(self):
+        self.start()
+        self.gateway.kill()
+        command = [word for word in self.gateway.command if word not in ("--key", str(self.key))]
+        self.gateway.command = ["bash", "-c", 'exec "$@" --key <(cat "$0")', str(self.key), *command]
+        self.gateway.start()
+        self.assertEqual(self.gateway.ask("PUT", "/fs/file", b"x")[0], 201)
+        self.assertEqual(self.nobody_asks("GET /fs/file"), 403)
 
     def test_without_a_key_everybody_may(self):
         self.start(with_key=False)

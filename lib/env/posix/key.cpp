@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 #include <grp.h>
+#include <netinet/tcp.h>
 #include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -80,15 +81,19 @@ std::string in_kernel_table(const Tcp::endpoint& endpoint) {
   return text + fmt::format(":{:04X}", endpoint.port());
 }
 
-/// Whose socket is connected from `peer` to `own`, among those of their family.
+/// Whose socket is connected from `peer` to `own`, among those of their family. It may have ended its sending. One that
+/// no process has open is nobody's: the table says inode 0, and may say user 0.
 std::optional<uid_t> user_in_table(const Tcp::endpoint& peer, const Tcp::endpoint& own) {
-  const std::string established = fmt::format(" {} {} 01 ", in_kernel_table(peer), in_kernel_table(own));
+  const std::string ends = fmt::format(" {} {} ", in_kernel_table(peer), in_kernel_table(own));
   std::ifstream table(peer.address().is_v4() ? "/proc/net/tcp" : "/proc/net/tcp6");
   for (std::string line; std::getline(table, line);) {
-    const std::size_t at = line.find(established);
+    const std::size_t at = line.find(ends);
+    if (at == std::string::npos) continue;
+    unsigned state = 0;
     uid_t user = 0;
-    if (at != std::string::npos && std::sscanf(line.c_str() + at + established.size(), "%*s %*s %*s %u", &user) == 1)
-      return user;
+    unsigned long inode = 0;
+    if (std::sscanf(line.c_str() + at + ends.size(), "%x %*s %*s %*s %u %*s %lu", &state, &user, &inode) != 3) continue;
+    if (inode != 0 && (state == TCP_ESTABLISHED || state == TCP_FIN_WAIT1 || state == TCP_FIN_WAIT2)) return user;
   }
   return std::nullopt;
 }
@@ -178,8 +183,8 @@ std::optional<Person> person_behind(const Socket& socket) {
   const Tcp::endpoint peer = to_tcp(far);
   const Tcp::endpoint own = to_tcp(near);
   if (!peer.address().is_loopback() && peer.address() != own.address()) return std::nullopt;
-  // The table says 0 for a socket that its process has closed. It is not established any more then, so the second look
-  // proves the first.
+  // A socket that is closed while its line is written may show user 0 beside its inode. It has no inode after that, so
+  // the second look proves the first.
   const std::optional<uid_t> user = user_at(peer, own);
   if (!user || user_at(peer, own) != user) return std::nullopt;
   return Person{*user, is_privileged(*user) ? std::vector<gid_t>() : groups_of(*user)};

@@ -29,8 +29,8 @@ Result<std::unique_ptr<PosixWorld>> PosixWorld::make(const WorldOptions& options
   access.open_address = options.open_address;
   MENDFS_TRY(std::optional<Key> key,
              options.is_server ? Key::find_for_server(options.key_file) : Key::find(options.key_file));
-  world->has_key_ = key.has_value();
-  if (key) access.tls = std::make_shared<TlsContext>(std::move(*key));
+  if (key) world->tls_ = std::make_shared<TlsContext>(std::move(*key));
+  access.tls = world->tls_;
   world->network_ = std::make_unique<PosixNetwork>(*world->loop_, *world->log_, std::move(access));
   world->no_kv_ = std::make_unique<RefusingKvFactory>();
   world->readiness_ = std::make_unique<PosixReadiness>(*world->loop_);
@@ -51,6 +51,8 @@ void PosixWorld::trim_memory_later() {
 }
 
 PosixWorld::~PosixWorld() = default;
+
+const Key* PosixWorld::key() const { return tls_ ? &tls_->key() : nullptr; }
 
 Env PosixWorld::env(KvFactory& kv) { return Env{*loop_, *network_, *disk_, kv, *random_, *log_}; }
 Env PosixWorld::env() { return env(*no_kv_); }

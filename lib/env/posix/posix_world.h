@@ -13,6 +13,9 @@
 
 namespace mendfs {
 
+class Key;
+class TlsContext;
+
 struct WorldOptions {
   LogLevel log_level = LogLevel::Info;
   std::string log_file;                  // empty: standard error
@@ -32,7 +35,9 @@ class PosixWorld {
   PosixLoop& loop() { return *loop_; }
   Logger& log() { return *log_; }
   /// Others have to show the same one.
-  bool has_key() const { return has_key_; }
+  bool has_key() const { return tls_ != nullptr; }
+  /// Null if there is none. Its file may be a pipe, which cannot be read again.
+  const Key* key() const;
   /// `kv` keeps its stores under the same directory and outlives the Env.
   Env env(KvFactory& kv);
   /// For programs that keep nothing.
@@ -46,7 +51,7 @@ class PosixWorld {
   PosixWorld() = default;
   void trim_memory_later();
 
-  bool has_key_ = false;
+  std::shared_ptr<TlsContext> tls_;
 
   // Destroyed from the last to the first: the disk's threads post to the loop until they have ended.
   std::unique_ptr<Logger> log_;
