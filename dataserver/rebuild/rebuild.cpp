@@ -29,7 +29,7 @@ std::uint32_t number_of(Range range) { return static_cast<std::uint32_t>(range);
 class Rebuild::Impl {
  public:
   Impl(Env& env, store::BlockStore& store, replication::Replica& replica)
-      : forgetter(replica.node()), env_(env), store_(store), node_(replica.node()) {
+      : forgetter(replica.node()), env_(env), store_(store), node_(replica.node()), events_(replica.events()) {
     scope_.spawn(run());
   }
 
@@ -83,10 +83,12 @@ class Rebuild::Impl {
     return std::find(lost_now_.begin(), lost_now_.end(), range) != lost_now_.end();
   }
   Task<bool> finish(Range range, Lack lack, std::optional<std::uint64_t> lost_below);
+  void report_losses(const RangePull& pull);
 
   Env& env_;
   store::BlockStore& store_;
   Node& node_;
+  replication::DamageLog& events_;
   bool is_start_known_ = false;
   std::vector<Range> lost_now_;         // that nobody is complete for them is known and accepted
   std::set<Range> kept_;                // a coroutine sees to each
@@ -202,6 +204,7 @@ Task<void> Rebuild::Impl::make_complete(Range range, Lack lack) {
     if (is_settled) {
       std::optional<std::uint64_t> lost_below;
       for (const auto& [slot, source] : sources) {
+        report_losses(source->pull);
         if (!source->reached_end || !source->pull.source_was_complete()) continue;
         // What one of them has is here now.
         lost_below = std::min(lost_below.value_or(UINT64_MAX), source->pull.lost_below());
@@ -213,6 +216,26 @@ Task<void> Rebuild::Impl::make_complete(Range range, Lack lack) {
     }
     node_.set_no_source(range, verdict == Verdict::NoSource);
     co_await sleep_for(env_.loop, timing::kSourceLookEvery);
+  }
+}
+
+/// What no source had a good copy of. The leader's verdict goes by these events, and nobody may read the file for
+/// years.
+void Rebuild::Impl::report_losses(const RangePull& pull) {
+  for (const protocol::FetchPart& part : pull.without_copy()) {
+    const Result<std::vector<store::Piece>> pieces = store_.find(part.inode, part.blocks);
+    if (!pieces) return node_.stop_if_store_failed(pieces.error());
+    for (const store::Piece& piece : *pieces) {
+      if (piece.state != store::BlockState::Lost) continue;
+      replication::DamageEvent event;
+      event.found = env_.loop.wall_now();
+      event.finder.how = "rebuild";
+      event.inode = part.inode;
+      event.first = piece.blocks.first;
+      event.count = piece.blocks.count;
+      event.what = "missing";
+      events_.add(std::move(event));
+    }
   }
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "block/placement.h"
+#include "dataserver/replication/damage_log.h"
 #include "dataserver/replication/incoming.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
@@ -78,7 +79,7 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
     cursor_ = 0;
     blocks_listed_ = 0;
     source_was_complete_ = true;
-    source_is_damaged_ = false;
+    without_copy_.clear();
     return Error{ErrorCode::Unavailable, "the source of a rebuild has become another store"};
   }
   generation_ = reply.generation;
@@ -107,7 +108,7 @@ Result<std::vector<RangePull::Batch>> RangePull::lacking(const std::vector<RunSu
         RunHeader good = part;
         good.kind = RunKind::Data;
         MENDFS_TRY(const bool is_lost_here, is_lacking(good));
-        source_is_damaged_ = source_is_damaged_ || is_lost_here;
+        if (is_lost_here) note_without_copy(part.inode, part.blocks);
       }
       if (!is_needed) continue;
       if (batches.empty() || !batches.back().has_room_for(part)) batches.emplace_back();
@@ -168,7 +169,7 @@ Result<void> RangePull::mark_lost(const Batch& batch, const protocol::FetchMiss&
     const bool has_some = own.front().state != store::BlockState::Absent;
     const bool has_as_new = own.front().version >= listed->version && own.front().cut >= listed->cut;
     if (has_as_new && own.front().state != store::BlockState::Lost) continue;
-    source_is_damaged_ = true;
+    note_without_copy(listed->inode, miss.part.blocks);
     if (has_as_new || (has_some && unverifiable_ == Unverifiable::KeepOlder)) continue;
     ++lost_count;
     if (!lost.empty() && lost.back().header.blocks.at(lost.back().header.blocks.count) == block) {
@@ -188,6 +189,12 @@ Result<void> RangePull::mark_lost(const Batch& batch, const protocol::FetchMiss&
       "blocks are lost unless another holder has them: the source is damaged inode={} first={} blocks={} source={}",
       listed->inode, lost.front().header.blocks.first, lost_count, source_);
   return store_runs(lost);
+}
+
+void RangePull::note_without_copy(InodeNumber inode, const BlockRun& blocks) {
+  const bool is_noted = !without_copy_.empty() && without_copy_.back().inode == inode &&
+                        without_copy_.back().blocks.first == blocks.first;
+  if (!is_noted && without_copy_.size() < DamageLog::kCountMax) without_copy_.push_back({inode, blocks});
 }
 
 Result<void> RangePull::store_runs(const std::vector<Run>& runs) const {

@@ -47,7 +47,9 @@ class RangePull {
   /// The source was complete in each of its answers, and the same store throughout.
   bool source_was_complete() const { return source_was_complete_ && pages_ > 0; }
   /// Of some block it has no good copy, and neither has this server: another holder may have.
-  bool source_is_damaged() const { return source_is_damaged_; }
+  bool source_is_damaged() const { return !without_copy_.empty(); }
+  /// The first runs that have such blocks.
+  const std::vector<protocol::FetchPart>& without_copy() const { return without_copy_; }
   /// Up to here everything was committed when the first page came: at the end it is stored here, too.
   Version watermark() const { return watermark_; }
   /// The source's last word on what it may lack itself: see protocol::SyncReply.
@@ -74,6 +76,7 @@ class RangePull {
   Result<bool> is_lacking(const RunHeader& header) const;
   Task<Result<void>> pull_batch(Batch batch);
   Result<void> mark_lost(const Batch& batch, const protocol::FetchMiss& miss);
+  void note_without_copy(InodeNumber inode, const BlockRun& blocks);
   Result<void> store_runs(const std::vector<Run>& runs) const;
 
   Node& node_;
@@ -93,7 +96,7 @@ class RangePull {
   std::uint64_t lost_below_ = 0;
   bool source_was_complete_ = true;
   bool source_is_rebuilding_ = false;
-  bool source_is_damaged_ = false;
+  std::vector<protocol::FetchPart> without_copy_;
   std::uint64_t blocks_listed_ = 0;
   std::uint64_t blocks_pulled_ = 0;
   std::uint64_t blocks_total_ = 0;

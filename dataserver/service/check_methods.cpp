@@ -83,7 +83,10 @@ Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart
     MENDFS_CO_TRY(const std::vector<store::Piece> pieces, store_.find(part.inode, blocks));
     for (const store::Piece& piece : pieces) checked.runs.push_back({piece.blocks.count, piece.state, piece.version});
   }
+  // Without any complete holder nothing of the range is read, whatever is stored here: it may be out of date.
+  const bool has_no_source = node.completeness(range) == replication::Completeness::NoSource;
   for (protocol::CheckedRun& run : checked.runs) {
+    if (has_no_source) run.state = protocol::BlockState::Unknown;
     if (run.state != protocol::BlockState::Absent) continue;
     if (!was_complete || !node.is_complete(range))
       run.state = protocol::BlockState::Unknown;

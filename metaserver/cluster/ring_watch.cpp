@@ -195,7 +195,8 @@ std::vector<Range> RingWatch::newly_lost(const RingState& ring, Time now) {
     const Time since = sourceless_since_.emplace(range, now).first->second;
     if (now < since + timing::kLostRangeWait) continue;
     if (std::find(declared_.begin(), declared_.end(), range) != declared_.end()) continue;
-    for (Slot other = 0; other < slots_.size(); ++other) {
+    // One that has left is called no more, so what it said last proves nothing.
+    for (const Slot other : ring.holders()) {
       if (list.has(other)) continue;
       const SlotView& view = slots_[other];
       if (!view.reachable || view.last->identity.generation != ring.slots[other].generation) continue;

@@ -49,11 +49,14 @@ class Judge {
   }
 
   void judge_files() {
+    const bool has_no_source = std::ranges::any_of(health_.ranges, &Health::Copies::has_no_source);
     if (health_.unreadable_files > 0)
       add(Bad, "files", counted(health_.unreadable_files, "file", "files") + " cannot be read",
-          "`mend damaged` lists them. Bring back the dataservers that are away. If none is, delete the files, and "
-          "restore them from a backup.");
-    if (std::ranges::any_of(health_.ranges, &Health::Copies::has_no_source))
+          has_no_source ? "`mend damaged` lists them. Delete none yet: their blocks may come back, as said below."
+                        : "`mend damaged` lists them. Bring back the dataservers that are away, also those that were "
+                          "drained or replaced meanwhile. If none is, delete the files, and restore them from a "
+                          "backup.");
+    if (has_no_source)
       add(Bad, "copies", "No dataserver has a complete copy of some blocks",
           "Start the dataservers with the disks that they had. If those are gone, give the blocks up with `mend "
           "declare-lost`.");

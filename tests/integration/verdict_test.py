@@ -202,6 +202,41 @@ class Losses(WithMend):
             (self.system.mnt / name).unlink()
         self.wait_for(0, "All is well")
 
+    def test_a_block_that_a_rebuild_cannot_copy_is_told_before_anybody_reads_it(self):
+        self.system = self.cluster(dataservers=4, options=["noauto_cache"])
+        content = os.urandom(5000)
+        self.write("file", content)
+        located = self.system.locate("/file")
+        good = located["holders"][(located["start"] + 4) % located["slot_count"]][0]
+        self.system.dataserver(good).kill()
+        self.damage("/file", 4, 1)
+        self.assertEqual(self.mend("server", "drain", good, "--wait")[0], 0)
+        self.wait_for(1, "1 file cannot be read")
+        self.assertEqual(list(self.damaged()), ["/file"])
+        self.system.dataserver(good).start(wait=False)
+        self.wait_for(0, "All is well")
+        self.assertEqual((self.system.mnt / "file").read_bytes(), content)
+
+    def test_blocks_that_no_read_would_get_are_not_called_good(self):
+        self.system = self.cluster(dataservers=2, options=["noauto_cache"])
+        content = os.urandom(5000)
+        self.write("file", content)
+        for directory in ("wrong", "right"):
+            for server in self.system.dataservers:
+                server.kill()
+                if directory == "wrong":
+                    server.store.rename(f"{server.store}.right")
+                else:
+                    server.wipe()
+                    server.store.with_name(f"{server.store.name}.right").rename(server.store)
+            self.system.restart_servers()
+            eventually(lambda: all(held["no_source"] for held in self.system.status()["lists"]), "nobody is complete")
+            eventually(lambda: self.mend("verify", "/file")[0] == 1, "verify says no")
+            self.assertIn("Delete none yet", self.mend("status")[1])
+            eventually(lambda: self.mend("declare-lost", "--yes")[0] == 0, "what is there is accepted")
+            eventually(self.system.is_whole, "the servers go on")
+        self.assertEqual((self.system.mnt / "file").read_bytes(), content)
+
     def test_a_file_that_was_rewritten_after_a_loss_is_lost_by_the_next_one(self):
         self.system = self.cluster(dataservers=2)
         for content in (b"first", b"second"):

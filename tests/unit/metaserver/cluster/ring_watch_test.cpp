@@ -253,6 +253,19 @@ TEST_CASE("nothing is lost by itself when no server has its confirmed store", "[
   for (const auto& [range, list] : ring.lists->lists()) CHECK(watch.is_without_source(range, ring));
 }
 
+TEST_CASE("nor does the store of a server that has left count for that", "[membership]") {
+  RingState ring = steady_ring(4);
+  std::map<Slot, Says> wiped;
+  for (Slot slot = 0; slot < 3; ++slot) wiped[slot] = new_store(false);
+  RingWatch watch = watch_of(4, wiped);
+  HolderTable lists;
+  for (const Range range : {Range{0}, Range{1}}) lists.update(*ring.lists->find(range));
+  ring.lists = std::make_shared<const HolderTable>(std::move(lists));
+  (void)watch.newly_lost(ring, kStart);
+  CHECK(watch.is_without_source(Range{0}, ring));
+  CHECK(watch.newly_lost(ring, kStart + 60s).empty());
+}
+
 TEST_CASE("a declared range is told to its holders only, and whether one has been complete since", "[membership]") {
   RingState ring = steady_ring(4);
   ring.cluster.lost.push_back({.range = Range{1}, .inode_high = 1000});
