@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "base/error.h"
 #include "env/task.h"
 
 namespace mendfs {
