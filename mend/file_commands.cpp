@@ -23,6 +23,11 @@ constexpr const char* kUnknown = "; some copies are on servers that do not answe
 /// The state of the copies as an exit code, and the next step as a complaint.
 Outcome judge_file(const CheckedFile& checked, std::string output) {
   const CopyCounts counts = count_copies(checked);
+  if (counts.blocks_bad > 0)
+    return {kExitNotWell, std::move(output),
+            fmt::format("{} has {} with no good copy on any server that answers: start every dataserver that is down. "
+                        "If that does not help, restore the file from a backup",
+                        checked.file.path, count_of(counts.blocks_bad, "block", "blocks"))};
   if (counts.wrong > 0)
     return {kExitNotWell, std::move(output),
             fmt::format("{} has {}: mend heal {} mends that", checked.file.path,

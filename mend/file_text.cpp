@@ -60,6 +60,7 @@ CopyCounts count_copies(const CheckedFile& checked) {
     }
     if (std::ranges::all_of(run.copies, [](CopyState state) { return state == CopyState::Unknown; }))
       counts.blocks_unknown += count;
+    if (run.is_wrong() && std::ranges::count(run.copies, CopyState::Good) == 0) counts.blocks_bad += count;
   }
   return counts;
 }

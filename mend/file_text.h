@@ -11,6 +11,7 @@ namespace mendfs::mend {
 struct CopyCounts {
   std::uint64_t blocks = 0;          // without holes
   std::uint64_t blocks_unknown = 0;  // nobody says anything of them
+  std::uint64_t blocks_bad = 0;      // with a wrong copy, and no good one to mend it from
   std::uint64_t good = 0;
   std::uint64_t wrong = 0;     // damaged, missing or old
   std::uint64_t unknown = 0;   // their server does not answer, or is still being filled

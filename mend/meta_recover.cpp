@@ -32,6 +32,11 @@ Task<Outcome> recover(Servers* servers, RecoverOptions options) {
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(options.is_meant);
   const auto answer = co_await servers->ask_server(options.address, "meta.recover", std::move(parameters));
+  if (answer.code() == ErrorCode::NotSupported) {
+    const auto members = co_await servers->glance_at(options.address, "meta.members");
+    if (members.code() == ErrorCode::NotSupported)
+      co_return complain({ErrorCode::Refused, fmt::format("the server at {} is no metaserver", address)});
+  }
   if (!answer.ok()) co_return complain(answer.error());
   const rpc::Struct* findings = answer->get<rpc::Struct>();
   if (findings == nullptr)
@@ -70,7 +75,7 @@ std::string describe_recovery(const std::string& address, const rpc::Struct& fin
   else
     page +=
         "files that were made in lost changes are gone, and renames are undone. Later writes, cuts and deletions are "
-        "taken from the dataservers\n";
+        "taken from the dataservers. A file whose deletion had not reached them comes back\n";
   if (!dataservers.empty())
     page += fmt::format("what only these dataservers know is left out, as they do not answer: {}\n", dataservers);
   return page;

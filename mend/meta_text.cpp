@@ -17,6 +17,13 @@ bool answers(const rpc::Struct& member) {
   return member.contains("silent_ms") && number(member, "silent_ms") < kSilentAfterMs;
 }
 
+/// Followers hear the leader only, so one of them knows nothing of the others.
+bool is_unheard(const rpc::Struct& member, const rpc::Struct& status) {
+  const std::string leader = text(status, "leader");
+  return text(status, "role") == "follower" && !leader.empty() && text(member, "address") != leader &&
+         !flag(member, "is_self");
+}
+
 std::string state_of_member(const rpc::Struct& member, std::uint64_t last, bool is_leader) {
   if (is_leader) return "leads";
   if (flag(member, "is_replaced")) return "has another directory than before: add it again with \"mend meta add\"";
@@ -55,7 +62,7 @@ std::string describe_followers(const rpc::Struct& status) {
   std::string lines;
   for (const rpc::Struct& member : members) {
     const std::string address = text(member, "address");
-    if (address == text(status, "leader")) continue;
+    if (address == text(status, "leader") || is_unheard(member, status)) continue;
     lines += fmt::format("metaserver   {:<21} {}\n", address, state_beside_dataservers(member));
     if (flag(member, "is_replaced"))
       lines += fmt::format("             add it again: mend meta add {}\n", address);
@@ -71,13 +78,18 @@ std::string describe_group(const rpc::Struct& status) {
                                     : fmt::format("{} leads, term {}\n", leader, text(status, "term"));
   for (const rpc::Struct& member : structs(status, "members")) {
     const std::string address = text(member, "address");
-    page += fmt::format("  {}: {}\n", address, state_of_member(member, number(status, "last"), address == leader));
+    page +=
+        fmt::format("  {}: {}\n", address,
+                    is_unheard(member, status) ? "only the leader knows how it is"
+                                               : state_of_member(member, number(status, "last"), address == leader));
   }
   return page;
 }
 
 std::string trouble_in_group(const rpc::Struct& status) {
   if (text(status, "leader").empty()) return "no metaserver leads: " + text(status, "why_no_leader");
+  if (text(status, "role") == "follower")
+    return fmt::format("the leader at {} could not be asked: try again", text(status, "leader"));
   for (const rpc::Struct& member : structs(status, "members")) {
     const std::string address = text(member, "address");
     if (flag(member, "is_replaced"))

@@ -24,7 +24,7 @@ class Servers {
   Loop& loop() { return loop_; }
 
   /// Asks the metaserver that leads what it knows, which takes a moment. Unavailable: nobody answers. Refused: it
-  /// answers no, and says why.
+  /// answers no, and says why. NotSupported: it is of an older version, which lacks the method.
   Task<Result<rpc::Value>> ask(std::string method, std::vector<rpc::Value> parameters = {});
   /// Has the metaserver change something, which may take as long as other servers need. Errors as above; also
   /// OutcomeUnknown: it may have been done.

@@ -71,6 +71,11 @@ Task<Outcome> show_why_down(Servers* servers, Error error, bool as_json) {
 
 Task<Outcome> show_status(Servers* servers, bool as_json) {
   auto status = co_await ask_status(servers);
+  if (status.code() == ErrorCode::NotSupported) {
+    const nlohmann::ordered_json json{{"state", "unknown"}, {"error", status.error().message}};
+    co_return Outcome{kExitNoAnswer, as_json ? print(json) : "The metaserver is of an older version\n",
+                      status.error().message};
+  }
   if (!status.ok()) co_return co_await show_why_down(servers, status.error(), as_json);
   const std::string trouble = trouble_in(*status);
   const int exit_code = trouble.empty() ? kExitDone : kExitNotWell;
@@ -104,7 +109,7 @@ void add_status(CLI::App& group, Choice& choice) {
   app.add_flag("--json", *as_json, "Print JSON");
   app.footer(
       "Exit code: 0 all is well; 1 degraded (files cannot be read, a disk is full, copies lack, a server is down);\n"
-      "2 down (no metaserver answers).");
+      "2 down (no metaserver answers), or the metaserver is of an older version.");
   app.callback(
       [as_json, &choice] { choice.run = [as_json](Servers& servers) { return show_status(&servers, *as_json); }; });
 }

@@ -1,0 +1,72 @@
+"""What mend and the logs tell an operator to do is what helps."""
+
+import json
+import os
+import subprocess
+import threading
+import xmlrpc.client
+import xmlrpc.server
+
+import cluster
+from cluster import BIN, Scenario, eventually
+from processes import DEADLINE
+
+NOT_FOUND = 2  # the code of a fault
+
+
+def mend(metaserver, *arguments):
+    """Its exit code, output and complaint."""
+    done = subprocess.run([BIN / "mend", "--metaserver", str(metaserver), *map(str, arguments)], capture_output=True,
+                          text=True, timeout=DEADLINE)
+    return done.returncode, done.stdout, done.stderr
+
+
+class Advice(Scenario):
+    def test_a_group_that_waits_for_its_dataservers(self):
+        system = self.cluster(metaservers=3)
+        system.kill_all()
+        for server in system.metaservers:
+            server.start(wait=False)
+        for server in system.metaservers:
+            with self.subTest(asked=server.name):
+                eventually(lambda: mend(server.port, "meta", "status")[0] == 0, "all members are seen to run")
+                eventually(lambda: "dataserver" in mend(server.port, "status")[2], "it names the reason")
+                eventually(lambda: mend(server.port, "status")[1].count(" up\n") == 2, "both followers are up")
+
+    def test_heal_is_advised_only_if_there_is_a_good_copy(self):
+        system = self.cluster(dataservers=2)
+        port = system.metaserver.port
+        (system.mnt / "file").write_bytes(os.urandom(100))
+        os.sync()
+        system.corrupt(0, "/file")
+        self.assertIn("mend heal /file", mend(port, "verify", "/file")[2])
+        system.corrupt(1, "/file")
+        for command in ("verify", "info"):
+            complaint = mend(port, command, "/file")[2]
+            self.assertIn("1 block with no good copy", complaint)
+            self.assertNotIn("mend heal", complaint)
+
+    def test_a_metaserver_of_an_older_version(self):
+        class Older:
+            def _dispatch(self, method, _):
+                if method == "meta.members":
+                    return {"leads": True, "epoch": "1", "members": []}
+                raise xmlrpc.client.Fault(NOT_FOUND, f"there is no method '{method}': system.listMethods lists those")
+
+        server = xmlrpc.server.SimpleXMLRPCServer(("127.0.0.1", 0), logRequests=False)
+        server.register_instance(Older())
+        self.addCleanup(server.server_close)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        port = server.server_address[1]
+        for command in (["status"], ["damaged"], ["meta", "recover", port]):
+            with self.subTest(command=command):
+                code, output, complaint = mend(port, *command)
+                self.assertEqual(code, 2)
+                self.assertNotIn("No metaserver", output)
+                self.assertIn("runs an older version of mendfs than this mend: restart the servers", complaint)
+        self.assertEqual(json.loads(mend(port, "status", "--json")[1])["state"], "unknown")
+
+
+if __name__ == "__main__":
+    cluster.main()
