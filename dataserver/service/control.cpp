@@ -1,11 +1,13 @@
 #include "dataserver/service/control.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "dataserver/rebuild/taken_lists.h"
 #include "dataserver/service/obedience.h"
 #include "env/addresses.h"
+#include "env/future.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 #include "protocol/meta/metaservers.h"
@@ -16,9 +18,19 @@ namespace {
 
 constexpr const char* kWaiting = "waiting for a metaserver: mount once, or pass --metaserver";
 
-constexpr const char* kHasLeft =
-    "this dataserver has left its filesystem for good and can be stopped; to use the machine again, start it with an "
-    "empty --dir and --join";
+constexpr auto kHandOverLookEvery = std::chrono::seconds(1);
+
+/// Its directory may have the only good copy of a block until all is handed over.
+Task<void> tell_of_leaving(Env* env, const store::Superblock* superblock) {
+  if (!rebuild::left_ranges(*superblock).empty())
+    env->log.warn(
+        "this dataserver has left its filesystem for good, but may have the only good copy of a block: leave it "
+        "running, and keep its directory, until it has handed over what it holds");
+  while (!rebuild::left_ranges(*superblock).empty()) co_await sleep_for(env->loop, kHandOverLookEvery);
+  env->log.warn(
+      "this dataserver has left its filesystem for good and can be stopped; to use the machine again, start it with "
+      "an empty --dir and --join");
+}
 
 bool may_be_passed_on(const std::string& method) {
   return method == protocol::HeartbeatRequest::kMethod || method == protocol::LeadRequest::kMethod ||
@@ -49,7 +61,7 @@ void Control::start() {
   } else if (settings_.metaservers.empty()) {
     parts_.env.log.info("{}", kWaiting);
   }
-  if (has_left(superblock)) parts_.env.log.warn("{}", kHasLeft);
+  if (has_left(superblock)) scope_.spawn(tell_of_leaving(&parts_.env, &superblock));
   scope_.spawn(announce_until_called());
   scope_.spawn(watch_for_silence());
 }
@@ -109,7 +121,7 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
   MENDFS_CO_TRY_VOID(co_await parts_.rebuild.handle_heartbeat(request));
   const bool had_left = has_left(superblock);
   const HeartbeatEffects effects = apply_heartbeat(superblock, request, start_id_);
-  if (has_left(superblock) && !had_left) parts_.env.log.warn("{}", kHasLeft);
+  if (has_left(superblock) && !had_left) scope_.spawn(tell_of_leaving(&parts_.env, &superblock));
   // Refused from now on, and known to be refused before a write is taken after the next start.
   for (const SessionId& session : effects.fenced) parts_.replica.fence(session);
   // Kept beside a save that fails, as `unsaved_` is.

@@ -53,9 +53,12 @@ Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) 
   // Not to an empty one: it would take the place.
   if (before.empty() && !found.identity.blank) ring_.tell_left(move.slot, move.address);
   if (before.empty())
-    co_return Error{ErrorCode::Refused, fmt::format("dataserver {} has left this filesystem for good: start it with "
-                                                    "--join and an empty --dir, and add it with: mend server add {}",
-                                                    move.slot, move.address)};
+    co_return Error{
+        ErrorCode::Refused,
+        fmt::format(
+            "dataserver {} has left this filesystem for good. Keep its directory until its log says that it can be "
+            "stopped. Only then start it with --join and an empty --dir, and add it with: mend server add {}",
+            move.slot, move.address)};
   if (before == move.address) co_return Result<void>();
   MENDFS_CO_TRY_VOID(check_move(move, **ring, ring_.watch()->view(move.slot), found));
   Command::Body body = MoveSlot{.slot = move.slot, .address = move.address};

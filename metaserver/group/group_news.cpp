@@ -36,8 +36,9 @@ Task<std::string> GroupNews::news() {
   if (lonely_looks_ > kLonelyLooks) co_await ask_another();
   if (other_leader_.empty()) co_return methods_.who_leads();
   co_return fmt::format(
-      "the metaserver at {} leads, and this directory does not belong to its group: it was removed, or is a copy. This "
-      "metaserver can be stopped, or added with: mend meta add {}",
+      "the metaserver at {} leads, and this directory does not belong to its group: it was removed, is a copy, or is "
+      "from before a recovery. This metaserver can be stopped. To use it again, start it with --join in an empty "
+      "directory, and add it with: mend meta add {}",
       other_leader_, member_.introduce().address);
 }
 

@@ -32,8 +32,10 @@ Result<void> check_new_server(const std::string& address, const protocol::NodeId
                     address, to_string(found.cluster)));
   const bool has_left = found.index < ring.slots.size() && ring.cluster.addresses[found.index].empty();
   if (has_left)
-    return refused(fmt::format(
-        "the dataserver at {} has left this filesystem for good: start it with an empty --dir and --join", address));
+    return refused(
+        fmt::format("the dataserver at {} has left this filesystem for good. Keep its directory until its log says "
+                    "that it can be stopped. Only then start it with an empty --dir and --join",
+                    address));
   return refused(
       fmt::format("the dataserver at {} is dataserver {} of this filesystem: say where it is now with \"mend server "
                   "move {} {}\", or start it with an empty --dir and --join",
