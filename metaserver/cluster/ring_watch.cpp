@@ -42,6 +42,9 @@ void RingWatch::heard(Slot slot, protocol::HeartbeatReply reply, Time now) {
   view.refuses = false;
   view.answered = now;
   view.trouble.clear();
+  // Writes go on from here, so the next loss needs a declaration of its own, however soon it comes.
+  for (const protocol::RangeProgress& progress : reply.ranges)
+    if (progress.complete) std::erase(declared_, progress.range);
   view.last = std::move(reply);
 }
 
@@ -187,7 +190,6 @@ bool RingWatch::is_without_source(Range range, const RingState& ring) const {
 std::vector<Range> RingWatch::newly_lost(const RingState& ring, Time now) {
   std::vector<Range> lost;
   for (const auto& [range, list] : ring.lists->lists()) {
-    if (has_complete_holder(range, ring)) std::erase(declared_, range);
     if (!is_without_source(range, ring)) {
       sourceless_since_.erase(range);
       continue;

@@ -279,7 +279,6 @@ TEST_CASE("a declared range is told to its holders only, and whether one has bee
   }
   CHECK(watch.heartbeat(1, ring, {}).lost[0].inode_high == 1000);
   watch.heard(1, reply_of(1, 4, new_store(true)), kStart);
-  (void)watch.newly_lost(ring, kStart);
   CHECK(watch.heartbeat(2, ring, {}).lost_now.empty());
   CHECK(watch.heartbeat(2, ring, {}).lost.size() == 1);
 }
