@@ -246,14 +246,13 @@ Result<std::vector<LogEntry>> SegmentedLog::read(LogIndex from, std::size_t size
 }
 
 Task<Result<void>> SegmentedLog::trim(LogIndex below) {
-  bool removed = false;
   while (segments_.size() > 1 && std::next(segments_.begin())->second.header.first <= below) {
     MENDFS_CO_TRY_VOID(world_.disk.remove_now(path_of(segments_.begin()->first)));
     segments_.erase(segments_.begin());
-    removed = true;
+    // Each by itself: a power cut may keep any of the removals, and a gap between segments counts as a loss.
+    MENDFS_CO_TRY_VOID(co_await world_.disk.sync_directory(options_.directory));
   }
-  if (!removed) co_return Result<void>();
-  co_return co_await world_.disk.sync_directory(options_.directory);
+  co_return Result<void>();
 }
 
 /// Final, but for a full disk: that has cost a segment without a name, or one that nothing was written to.

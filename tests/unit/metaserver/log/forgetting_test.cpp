@@ -51,4 +51,23 @@ TEST_CASE("a log goes on behind a checkpoint that it does not reach", "[log]") {
   CHECK(fixture.entries() == std::vector<std::string>{"a", "b"});
 }
 
+TEST_CASE("a power cut while several segments are trimmed leaves no gap", "[log]") {
+  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    LogFixture fixture(seed);
+    REQUIRE(fixture.open().ok());
+    for (std::size_t i = 1; i <= 100; ++i) REQUIRE(fixture.append(texts(i, 1)).ok());
+    REQUIRE(fixture.sync().ok());
+    fixture.disk().set_fault([](sim::DiskOperation operation, const std::string& /*name*/) -> std::optional<Error> {
+      if (operation != sim::DiskOperation::SyncDirectory) return std::nullopt;
+      return Error{ErrorCode::Io, "the power goes"};
+    });
+    CHECK_FALSE(sim::run(fixture.world(), fixture.log().trim(100)).ok());
+    fixture.disk().set_fault({});
+    fixture.cut_power();
+    REQUIRE(fixture.open().ok());
+    const std::size_t first = fixture.log().first();
+    CHECK(fixture.entries() == texts(first, 101 - first));
+  }
+}
+
 }  // namespace mendfs::metaserver
