@@ -64,7 +64,7 @@ class Follow(cluster.Scenario):
         self.addCleanup(busy.close)
         busy.write(b"first ")
 
-        self.assertIn("follow", self.mend("set", "--copies", "3", self.top))
+        self.assertIn("are migrated", self.mend("set", "--copies", "3", self.top))
         for path in files:
             eventually(lambda path=path: self.is_kept(path, 3, 512), f"{path} follows", deadline=FOLLOW_MAX)
         eventually(lambda: [file["path"] for file in self.left()["waiting"]] == ["/top/busy"], "one file is named",

@@ -66,7 +66,7 @@ TEST_CASE("a superblock from before the confirmed store was noted has none", "[s
   Packer lists;
   lists.put(first_lists(old.ring, {0, 1, 2, 3}, 2, 1));
   for (RangeState state : old.ranges) state.later_fields(lists);
-  write_old(disk, "mendfsS4", pack(old) + pack(old.leader) + pack(old.durable) + lists.take(), world);
+  write_old(disk, "mendfsS4", pack(old, 16) + pack(old.leader, 16) + pack(old.durable) + lists.take(), world);
   const Result<Superblock> loaded = load_superblock(disk);
   REQUIRE(loaded);
   CHECK(pack(*loaded) == pack(old));
@@ -88,10 +88,10 @@ TEST_CASE("superblocks from before there were lists of holders have the first on
   Disk& disk = world.process("dataserver").env().disk;
   const Superblock old = second_of_four();
   SECTION("with a leader") {
-    write_old(disk, "mendfsS3", pack(old) + pack(old.leader) + pack(old.durable), world);
+    write_old(disk, "mendfsS3", pack(old, 16) + pack(old.leader, 16) + pack(old.durable), world);
     CHECK(load_superblock(disk)->leader.epoch == 9);
   }
-  SECTION("without one") { write_old(disk, "mendfsS2", pack(old), world); }
+  SECTION("without one") { write_old(disk, "mendfsS2", pack(old, 16), world); }
   const Result<Superblock> loaded = load_superblock(disk);
   REQUIRE(loaded);
   CHECK(pack(*loaded) == pack(old));
@@ -105,7 +105,7 @@ TEST_CASE("superblocks from before there were lists of holders have the first on
 TEST_CASE("a store that belongs to nobody yet has no lists", "[superblock]") {
   sim::SimWorld world(1);
   Disk& disk = world.process("dataserver").env().disk;
-  write_old(disk, "mendfsS2", pack(Superblock()), world);
+  write_old(disk, "mendfsS2", pack(Superblock(), 16), world);
   CHECK(load_superblock(disk)->lists.lists().empty());
 }
 

@@ -96,8 +96,10 @@ TEST_CASE("a whole cluster started in the wrong folder costs nothing", "[ring]")
   REQUIRE(cluster);
   const protocol::RingInfo before = ring_of(*cluster);
   std::vector<std::shared_ptr<FakeStore>> right;
+  for (std::size_t i = 0; i < 3; ++i) cluster->kill_node(i);
+  // Until it has missed them, the metaserver takes the first for a wiped one whose sources are there.
+  cluster->live(kSessionA, 2s);
   for (std::size_t i = 0; i < 3; ++i) {
-    cluster->kill_node(i);
     right.push_back(cluster->store(i));
     cluster->store(i) = Cluster::blank_store(static_cast<Slot>(i), 3);
     cluster->start_node(i);
