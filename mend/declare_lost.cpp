@@ -21,10 +21,11 @@ Task<Outcome> declare_lost(Servers* servers, bool is_sure) {
                       "nothing can be given up: each block has a complete holder, or one that is away or still looking "
                       "(mend status)"};
   if (!is_sure)
-    co_return Outcome{kExitNotWell,
-                      fmt::format("no dataserver has a complete copy of the placement groups {}\n", fmt::join(ranges, ", ")),
-                      "nothing was done. mend damaged lists the files. If the dataservers run in the right directories "
-                      "and their old disks are gone, add --yes: it cannot be undone"};
+    co_return Outcome{
+        kExitNotWell,
+        fmt::format("no dataserver has a complete copy of the placement groups {}\n", fmt::join(ranges, ", ")),
+        "nothing was done. mend damaged lists the files. If the dataservers run in the right directories "
+        "and their old disks are gone, add --yes: it cannot be undone"};
   Outcome outcome;
   for (std::size_t i = 0; i < ranges.size(); ++i) {
     std::vector<rpc::Value> parameters{ranges[i]};

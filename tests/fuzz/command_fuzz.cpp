@@ -26,7 +26,9 @@ void apply_to_fresh_namespace(const Command& command) {
   for (const Command& before :
        {Command{0, 1, StartEpoch{}}, Command{0, 1, cluster}, Command{0, 1, OpenSession{session, ""}}})
     MENDFS_ASSERT(names.apply(++index, before).ok());
-  MENDFS_ASSERT(names.apply(++index, command).ok());
+  const auto* begun = std::get_if<BeginEpoch>(&command.body);
+  const bool is_too_new = begun != nullptr && begun->level > kLevel;
+  MENDFS_ASSERT(names.apply(++index, command).ok() != is_too_new);
   MENDFS_ASSERT(names.commit().ok());
 }
 
@@ -38,7 +40,10 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view bytes = mendfs::fuzz::text_from(data, size);
   mendfs::Result<Command> command = decode_command(bytes);
   if (!command.ok()) return 0;
-  MENDFS_ASSERT(encode(*command) == bytes);
+  // A command of an earlier level gains the newer fields.
+  const std::string again = encode(*command);
+  if (mendfs::Unpacker(again).level() == mendfs::Unpacker(bytes).level()) MENDFS_ASSERT(again == bytes);
+  MENDFS_ASSERT(encode(*decode_command(again)) == again);
   // As if this start of the metaserver had logged it.
   command->epoch = 1;
   apply_to_fresh_namespace(*command);

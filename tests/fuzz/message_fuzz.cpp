@@ -13,7 +13,12 @@ using namespace mendfs;
 template <class Message>
 void check(std::string_view bytes) {
   const Result<Message> message = unpack<Message>(bytes);
-  if (message.ok()) MENDFS_ASSERT(pack(*message) == bytes);
+  if (!message.ok()) return;
+  // A mark may name a higher level than the fields need.
+  const std::string packed = pack(*message, take_level_mark(bytes));
+  std::string_view again = packed;
+  take_level_mark(again);
+  MENDFS_ASSERT(again == bytes);
 }
 
 void check_runs(std::string_view bytes) {

@@ -235,6 +235,7 @@ class Losses(WithMend):
             self.assertIn("Delete none yet", self.mend("status")[1])
             eventually(lambda: self.mend("declare-lost", "--yes")[0] == 0, "what is there is accepted")
             eventually(self.system.is_whole, "the servers go on")
+            self.write(f"in the {directory} directories", content)  # only a write makes the others out of date
         self.assertEqual((self.system.mnt / "file").read_bytes(), content)
 
     def test_a_file_that_was_rewritten_after_a_loss_is_lost_by_the_next_one(self):
