@@ -54,7 +54,7 @@ Task<Result<void>> look_at_holder(Node& node, Range range, Slot holder) {
     request.range = range;
     request.cursor = cursor;
     const Time deadline = node.env.loop.now() + timing::kPeerCallTimeout;
-    auto page = co_await node.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline);
+    auto page = co_await node.channel(holder).call(request, std::vector<Buffer>(), deadline);
     if (!page) co_return page.error();
     if (!page->reply.complete) co_return Error{ErrorCode::Unavailable, "a holder is not complete"};
     for (const RunSummary& run : page->reply.runs) {

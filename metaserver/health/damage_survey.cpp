@@ -153,7 +153,8 @@ Task<Result<bool>> DamageSurvey::look(Duration patience) {
     if (ring_.watch()->view(slot).reachable)
       questions.push_back(ask_for_unmended(slot, ring->cluster.addresses[slot], core_.now() + patience));
   const std::vector<Result<void>> answers = co_await all_of(core_.env.loop, std::move(questions));
-  for (const Result<void>& answer : answers) MENDFS_CO_TRY_VOID(answer);
+  for (const Result<void>& answer : answers)
+    if (!answer.ok()) co_return answer;
   co_return has_suspects || !unmended_.empty();
 }
 
@@ -242,6 +243,7 @@ Task<Result<void>> DamageSurvey::ask_holders(std::vector<Doubt>* doubts, const R
   for (std::size_t i = 0; i < count; ++i)
     for (const Slot slot : (*doubts)[i].holders) requests[slot].parts.push_back((*doubts)[i].part);
   std::vector<Task<Result<protocol::CheckReply>>> questions;
+  questions.reserve(requests.size());
   for (const auto& [slot, request] : requests)
     questions.push_back(ask_holder(slot, ring->cluster.addresses[slot], request));
   std::vector<Result<protocol::CheckReply>> replies = co_await all_of(core_.env.loop, std::move(questions));

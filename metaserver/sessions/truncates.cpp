@@ -40,13 +40,13 @@ Task<Result<Outcome>> Truncates::submit(SetAttributesRequest request, bool* may_
   if (request.size) MENDFS_CO_TRY_VOID(co_await until_sizes_are_back(request.call.session));
   const Result<bool> needs_cut = core_.submitter.checked(core_.names.needs_cut(request));
   *may_be_cut = needs_cut.ok() && *needs_cut;
-  SetAttributes command{std::move(request), *may_be_cut};
+  SetAttributes command{request, *may_be_cut};
   Command::Body body = command;
   const Result<Outcome> outcome = co_await core_.submitter.submit(std::move(body));
   if (command.may_cut || !outcome.ok() || outcome->code != ErrorCode::Unavailable) co_return outcome;
   // The file has grown meanwhile.
   *may_be_cut = command.may_cut = true;
-  body = std::move(command);
+  body = command;
   co_return co_await core_.submitter.submit(std::move(body));
 }
 

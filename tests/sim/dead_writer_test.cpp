@@ -24,7 +24,8 @@ struct DeadWriter : SmallFiles {
     client::WriteFlags flags;
     flags.append = !offset;
     auto prepared = client::prepare_write(offset.value_or(0), Buffer::copy_of(bytes_of(bytes)), kBlockSizeDefault);
-    REQUIRE(run(world, writer.write(to, std::move(prepared), flags)).ok());
+    const auto written = run(world, writer.write(to, std::move(prepared), flags));
+    REQUIRE(written.ok());
   }
   void write_at(std::uint64_t offset, const std::string& bytes) { put(*filesystem, handle, offset, bytes); }
   void append(const std::string& bytes) { put(*filesystem, handle, std::nullopt, bytes); }
@@ -108,7 +109,7 @@ TEST_CASE("a size ends before a part that did not arrive, until the writer comes
   scenario.write_at(0, record('a'));
   scenario.lose_session();
   const std::string found = scenario.content();
-  CHECK(found.size() < kServers * kBlockSizeDefault);
+  CHECK(found.size() < std::size_t{kServers} * kBlockSizeDefault);
   CHECK(found == record('a', found.size()));
   scenario.world.network().heal_all();
   CHECK(scenario.sync().ok());

@@ -34,7 +34,8 @@ TEST_CASE("truncated bytes do not come back though a power cut took the news of 
   REQUIRE(opened.ok());
   const std::string bytes(SmallFiles::kSize, 'a');
   client::PreparedWrite prepared = client::prepare_write(0, Buffer::copy_of(bytes_of(bytes)), kBlockSizeDefault);
-  REQUIRE(run(world, mounts.other->write(opened->handle, std::move(prepared))).ok());
+  const auto written = run(world, mounts.other->write(opened->handle, std::move(prepared)));
+  REQUIRE(written.ok());
   REQUIRE(run(world, mounts.other->flush(opened->handle)).ok());
   world.network().block_both_ways(mounts.machine.id(), mounts.cluster.meta().id());
   mounts.cluster.meta().power_cut();

@@ -42,7 +42,7 @@ struct SmallSite {
   SmallSite() {
     site.routes().add("PUT", "/echo", &echo);
     site.routes().add("GET", "/fails", &send_failing_text);
-    site.routes().add("GET", "/throws", [this](Exchange&, Arguments) { return throw_later(&process.loop()); });
+    site.routes().add("GET", "/throws", [this](Exchange&, const Arguments&) { return throw_later(&process.loop()); });
   }
   std::string talk(std::string bytes, std::size_t piece_size = 1 << 20) {
     std::string heard;

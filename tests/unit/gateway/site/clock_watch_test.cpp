@@ -23,7 +23,7 @@ TEST_CASE("A time server is asked less often, or no more, when it says so", "[ga
   std::map<std::string, std::vector<std::int64_t>> minutes;
   ClockOptions options;
   options.time_servers = {{"denies", 123}, {"brakes", 123}, {"away", 123}, {"answers", 123}};
-  options.ask_server = [&](Address server) {
+  options.ask_server = [&](const Address& server) {
     minutes[server.host].push_back(std::chrono::duration_cast<std::chrono::minutes>(world.now()).count());
     return answer_of(server);
   };

@@ -26,8 +26,8 @@ Task<int> throwing(Pause* pause, std::shared_ptr<int> held) {
 }
 
 Task<void> passing_on(Pause* pause, std::shared_ptr<int> held) {
-  const std::shared_ptr<int> local = held;
-  (void)co_await throwing(pause, held);
+  const std::shared_ptr<int> local = std::move(held);
+  (void)co_await throwing(pause, local);
 }
 
 Task<void> catching(Task<void> task, Error* caught) {
