@@ -154,7 +154,7 @@ Task<Result<bool>> DamageSurvey::look(Duration patience) {
       questions.push_back(ask_for_unmended(slot, ring->cluster.addresses[slot], core_.now() + patience));
   const std::vector<Result<void>> answers = co_await all_of(core_.env.loop, std::move(questions));
   for (const Result<void>& answer : answers)
-    if (!answer.ok()) co_return answer;
+    if (!answer.ok()) co_return answer.error();
   co_return has_suspects || !unmended_.empty();
 }
 

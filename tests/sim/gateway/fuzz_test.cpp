@@ -1,4 +1,6 @@
 // MENDFS_FIRST_SEED and MENDFS_SEEDS choose other seeds, or more.
+#include <fmt/core.h>
+
 #include <catch2/catch.hpp>
 #include <cstdlib>
 
