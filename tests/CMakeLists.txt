@@ -58,9 +58,12 @@ mendfs_test(unit_log unit/metaserver/log mendfs_log mendfs_simworld)
 mendfs_test(unit_raft unit/metaserver/raft mendfs_raftgroup)
 set_source_files_properties(unit/metaserver/raft/trace_test.cpp PROPERTIES
   COMPILE_DEFINITIONS "MENDFS_TRACES=\"${CMAKE_CURRENT_SOURCE_DIR}/unit/metaserver/raft/traces\"")
-set(features group commit cluster placement recovery sessions health)
+set(features group commit cluster recovery sessions health)
 list(TRANSFORM features PREPEND unit/metaserver/)
 mendfs_test(unit_decisions "${features}" mendfs_metaservice mendfs_simworld)
+# Its model of the holders runs many seeds.
+mendfs_simulation(unit_placement unit/metaserver/placement mendfs_metaservice mendfs_simworld)
+mendfs_run(unit_placement unit unit_placement)
 mendfs_test(unit_metaservice unit/metaserver/service mendfs_metaservice mendfs_simworld)
 # One more ghost that g++ 12 sees in std::string, in this file alone.
 set_source_files_properties(unit/metaserver/service/recovery_test.cpp PROPERTIES
