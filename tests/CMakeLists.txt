@@ -94,6 +94,8 @@ foreach(first RANGE 1 200 40)
   mendfs_run(sim_seeds_from_${first} sim ${CMAKE_COMMAND} -E env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=40
     $<TARGET_FILE:sim> [seeds])
 endforeach()
+# A dataserver gets the request of a killed metaserver between two calls of the next one.
+mendfs_run(sim_seed_2338 sim ${CMAKE_COMMAND} -E env MENDFS_SEED=2338 $<TARGET_FILE:sim> [seeds])
 set(others "~[seeds]")
 foreach(tag drain goes_on leaders locks lost restore visible)
   mendfs_run(sim_${tag} sim sim [${tag}])

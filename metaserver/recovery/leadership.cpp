@@ -154,7 +154,9 @@ Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cl
   // Those that do not answer an elected leader in time are won over later: mounts wait for it.
   const Duration wait = core_.member.is_alone() ? Duration(timing::kHeartbeatTimeout) : Duration(kElectedWait);
   std::optional<protocol::LeadReply> answer;
-  for (int round = 0; round < 2; ++round) {
+  // A question and a request. But between them, a late request of a killed start can change whom it obeys.
+  constexpr int kRoundsMax = 5;
+  for (int round = 0; round < kRoundsMax; ++round) {
     protocol::LeadRequest copy = request;
     Result<protocol::LeadReply> reply = co_await ring_.calls().call<protocol::LeadRequest>(slot, std::move(copy), wait);
     if (!reply.ok()) co_return std::nullopt;
