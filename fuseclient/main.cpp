@@ -8,11 +8,11 @@
 
 #include "cli/command_line.h"
 #include "env/posix/posix_world.h"
-#include "fuseclient/background.h"
-#include "fuseclient/log_place.h"
 #include "fuseclient/mount.h"
 #include "fuseclient/options.h"
-#include "fuseclient/preflight.h"
+#include "fuseclient/system/background.h"
+#include "fuseclient/system/log_place.h"
+#include "fuseclient/system/preflight.h"
 
 namespace {
 

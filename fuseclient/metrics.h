@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/filesystem.h"
-#include "fuseclient/kernel_calls.h"
+#include "fuseclient/requests/kernel_calls.h"
 
 namespace mendfs::fuse {
 

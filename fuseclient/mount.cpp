@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "fuseclient/detach.h"
 #include "fuseclient/metrics.h"
-#include "fuseclient/read_ahead.h"
+#include "fuseclient/system/detach.h"
+#include "fuseclient/system/read_ahead.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::fuse {

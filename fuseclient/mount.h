@@ -14,12 +14,12 @@
 #include "env/readiness.h"
 #include "env/task.h"
 #include "env/threads.h"
-#include "fuseclient/invalidator.h"
-#include "fuseclient/kernel_calls.h"
 #include "fuseclient/metrics_port.h"
-#include "fuseclient/mount_options.h"
-#include "fuseclient/requests.h"
-#include "fuseclient/session.h"
+#include "fuseclient/requests/invalidator.h"
+#include "fuseclient/requests/kernel_calls.h"
+#include "fuseclient/requests/requests.h"
+#include "fuseclient/requests/session.h"
+#include "fuseclient/system/mount_options.h"
 
 namespace mendfs::fuse {
 

@@ -7,7 +7,7 @@
 
 #include "base/logger.h"
 #include "env/network.h"
-#include "fuseclient/mount_options.h"
+#include "fuseclient/system/mount_options.h"
 
 namespace mendfs::fuse {
 

@@ -6,11 +6,11 @@
 #include <variant>
 
 #include "cli/command_line.h"
-#include "env/posix/byte_server.h"
-#include "env/posix/kernel_clock.h"
+#include "env/posix/network/byte_server.h"
 #include "env/posix/posix_world.h"
-#include "env/posix/service_manager.h"
-#include "env/posix/time_client.h"
+#include "env/posix/sockets/time_client.h"
+#include "env/posix/system/kernel_clock.h"
+#include "env/posix/system/service_manager.h"
 #include "gateway/options.h"
 #include "gateway/service/gateway.h"
 

@@ -4,7 +4,7 @@
 
 #include "cli/command_line.h"
 #include "env/posix/posix_world.h"
-#include "mend/commands.h"
+#include "mend/base/commands.h"
 
 namespace {
 

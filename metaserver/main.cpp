@@ -1,7 +1,7 @@
 #include <unistd.h>
 
-#include "env/posix/place.h"
-#include "env/posix/service_manager.h"
+#include "env/posix/system/place.h"
+#include "env/posix/system/service_manager.h"
 #include "metaserver/options.h"
 #include "metaserver/service/meta_server.h"
 #include "program/server_program.h"

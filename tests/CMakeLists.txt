@@ -51,7 +51,7 @@ mendfs_test(unit_block unit/lib/block mendfs_block mendfs_protocol)
 mendfs_test(unit_kv unit/lib/kv mendfs_kv mendfs_posix)
 mendfs_test(unit_rpc unit/lib/rpc mendfs_rpc mendfs_simworld)
 mendfs_test(unit_protocol unit/lib/protocol mendfs_protocol mendfs_simworld)
-mendfs_test(unit_client unit/lib/client mendfs_client mendfs_simworld)
+mendfs_test(unit_client "unit/lib/client;unit/lib/client/*" mendfs_client mendfs_simworld)
 mendfs_test(unit_cli unit/lib/cli mendfs_cli)
 mendfs_test(unit_namespace unit/metaserver/namespace mendfs_namespace mendfs_simworld)
 mendfs_test(unit_log unit/metaserver/log mendfs_log mendfs_simworld)
@@ -88,7 +88,8 @@ mendfs_library(raftfaults sim/raft DEPENDS mendfs_raftgroup)
 mendfs_simulation(sim_raft sim/raft mendfs_raftfaults)
 mendfs_run(sim_raft sim sim_raft)
 
-mendfs_library(simcluster sim DEPENDS mendfs_simworld mendfs_client mendfs_metaservice mendfs_dataservice)
+mendfs_library(simcluster sim LAYERS models cluster
+  DEPENDS mendfs_simworld mendfs_client mendfs_metaservice mendfs_dataservice)
 mendfs_simulation(sim sim mendfs_simcluster)
 foreach(first RANGE 1 200 40)
   mendfs_run(sim_seeds_from_${first} sim ${CMAKE_COMMAND} -E env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=40

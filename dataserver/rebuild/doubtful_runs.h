@@ -5,7 +5,7 @@
 
 #include "base/error.h"
 #include "block/types.h"
-#include "dataserver/replication/node.h"
+#include "dataserver/replication/base/node.h"
 #include "env/task.h"
 
 namespace mendfs::rebuild {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "dataserver/replication/node.h"
+#include "dataserver/replication/base/node.h"
 #include "env/task.h"
 
 namespace mendfs::rebuild {

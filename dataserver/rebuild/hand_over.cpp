@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "dataserver/replication/incoming.h"
+#include "dataserver/replication/base/incoming.h"
 #include "protocol/block/ring_data.h"
 #include "protocol/common/timing.h"
 

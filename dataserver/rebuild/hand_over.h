@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/error.h"
-#include "dataserver/replication/node.h"
+#include "dataserver/replication/base/node.h"
 #include "env/task.h"
 
 namespace mendfs::rebuild {

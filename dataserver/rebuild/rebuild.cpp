@@ -10,7 +10,7 @@
 #include "dataserver/rebuild/forgetter.h"
 #include "dataserver/rebuild/rebuild_plan.h"
 #include "dataserver/rebuild/taken_lists.h"
-#include "dataserver/replication/range_pull.h"
+#include "dataserver/replication/repair/range_pull.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "block/types.h"
-#include "dataserver/replication/node.h"
-#include "dataserver/store/superblock.h"
+#include "dataserver/replication/base/node.h"
+#include "dataserver/store/format/superblock.h"
 #include "protocol/control/control.h"
 
 namespace mendfs::rebuild {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "block/types.h"
-#include "dataserver/store/superblock.h"
+#include "dataserver/store/format/superblock.h"
 #include "protocol/control/control.h"
 
 namespace mendfs::rebuild {

@@ -1,8 +1,8 @@
 // Reader: answers what others want to see of this server's copies. It waits for the local disk only. Loop thread only.
 #pragma once
 
-#include "dataserver/replication/licence.h"
-#include "dataserver/replication/node.h"
+#include "dataserver/replication/base/licence.h"
+#include "dataserver/replication/base/node.h"
 #include "protocol/block/data.h"
 #include "protocol/block/map_data.h"
 #include "protocol/block/ring_data.h"

@@ -2,13 +2,13 @@
 
 #include <utility>
 
-#include "dataserver/replication/direct_writes.h"
-#include "dataserver/replication/incoming.h"
-#include "dataserver/replication/licence.h"
-#include "dataserver/replication/primaries.h"
+#include "dataserver/replication/base/incoming.h"
+#include "dataserver/replication/base/licence.h"
+#include "dataserver/replication/base/write_window.h"
+#include "dataserver/replication/primary/direct_writes.h"
+#include "dataserver/replication/primary/primaries.h"
 #include "dataserver/replication/reader.h"
-#include "dataserver/replication/repairer.h"
-#include "dataserver/replication/write_window.h"
+#include "dataserver/replication/repair/repairer.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
 

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/error.h"
-#include "dataserver/replication/damage_log.h"
-#include "dataserver/replication/node.h"
+#include "dataserver/replication/base/damage_log.h"
+#include "dataserver/replication/base/node.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
 #include "protocol/block/data.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "dataserver/store/superblock.h"
+#include "dataserver/store/format/superblock.h"
 #include "env/loop.h"
 #include "protocol/control/control.h"
 #include "protocol/control/known_ring.h"

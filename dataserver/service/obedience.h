@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "base/error.h"
-#include "dataserver/store/superblock.h"
+#include "dataserver/store/format/superblock.h"
 #include "env/loop.h"
 #include "protocol/control/leader.h"
 

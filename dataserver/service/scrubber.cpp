@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "dataserver/replication/repairer.h"
+#include "dataserver/replication/repair/repairer.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::dataserver {

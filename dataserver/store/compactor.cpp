@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "dataserver/store/index_keys.h"
+#include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/run_lister.h"
 #include "protocol/common/fields.h"
 

@@ -1,6 +1,6 @@
 #include "dataserver/store/index_flusher.h"
 
-#include "dataserver/store/index_keys.h"
+#include "dataserver/store/format/index_keys.h"
 #include "protocol/common/fields.h"
 
 namespace mendfs::store {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "dataserver/store/index_keys.h"
+#include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/segment_bytes.h"
 #include "dataserver/store/segment_tail.h"
 #include "protocol/common/fields.h"

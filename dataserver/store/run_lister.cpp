@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "block/placement.h"
-#include "dataserver/store/index_keys.h"
+#include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/run_reader.h"
 
 namespace mendfs::store {

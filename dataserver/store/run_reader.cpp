@@ -5,7 +5,7 @@
 
 #include "block/checksum.h"
 #include "block/placement.h"
-#include "dataserver/store/record_part.h"
+#include "dataserver/store/format/record_part.h"
 #include "dataserver/store/segment_bytes.h"
 
 namespace mendfs::store {

@@ -9,7 +9,7 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
-#include "dataserver/store/record_format.h"
+#include "dataserver/store/format/record_format.h"
 #include "dataserver/store/store_parts.h"
 #include "env/disk.h"
 #include "env/task.h"

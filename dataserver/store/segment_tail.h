@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "base/error.h"
-#include "dataserver/store/record_format.h"
+#include "dataserver/store/format/record_format.h"
 #include "dataserver/store/segment_reader.h"
 #include "dataserver/store/store_parts.h"
 #include "env/disk.h"

@@ -10,7 +10,7 @@
 #include <memory>
 #include <vector>
 
-#include "env/posix/free_space.h"
+#include "env/posix/disk/free_space.h"
 #include "kv/rocks_view.h"
 
 namespace mendfs {

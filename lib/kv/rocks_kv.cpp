@@ -14,8 +14,8 @@
 
 #include "env/future.h"
 #include "env/kv_copy.h"
-#include "env/posix/free_space.h"
-#include "env/posix/thread_pool.h"
+#include "env/posix/disk/free_space.h"
+#include "env/posix/system/thread_pool.h"
 #include "kv/rocks_files.h"
 #include "kv/rocks_view.h"
 

@@ -11,7 +11,7 @@
 #include "cli/command_line.h"
 #include "env/future.h"
 #include "env/posix/posix_world.h"
-#include "env/posix/service_manager.h"
+#include "env/posix/system/service_manager.h"
 #include "kv/rocks_kv.h"
 
 namespace mendfs {

@@ -18,8 +18,8 @@
 
 #include "block/holders.h"
 #include "env/loop.h"
-#include "metaserver/namespace/command.h"
-#include "metaserver/namespace/ring_record.h"
+#include "metaserver/namespace/records/command.h"
+#include "metaserver/namespace/records/ring_record.h"
 #include "protocol/control/control.h"
 
 namespace mendfs::metaserver {

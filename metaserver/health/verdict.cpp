@@ -8,7 +8,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// With less beyond its reserve, a dataserver has writes refused (dataserver/replication/node.cpp).
+/// With less beyond its reserve, a dataserver has writes refused (dataserver/replication/base/node.cpp).
 constexpr std::uint64_t kDataserverFullBelow = 8u << 20;
 /// The next segment of the command log does not fit.
 constexpr std::uint64_t kMetaserverFullBelow = 16u << 20;

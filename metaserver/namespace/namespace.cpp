@@ -1,10 +1,10 @@
 #include "metaserver/namespace/namespace.h"
 
-#include "metaserver/namespace/inodes.h"
-#include "metaserver/namespace/operations.h"
-#include "metaserver/namespace/replies.h"
-#include "metaserver/namespace/state_keys.h"
-#include "metaserver/namespace/touched.h"
+#include "metaserver/namespace/commands/replies.h"
+#include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/records/touched.h"
+#include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/operations.h"
 
 namespace mendfs::metaserver {
 

@@ -1,14 +1,14 @@
 // What the namespace answers without changing.
 #include <algorithm>
 
-#include "metaserver/namespace/cuts.h"
-#include "metaserver/namespace/dentries.h"
-#include "metaserver/namespace/inodes.h"
+#include "metaserver/namespace/commands/cuts.h"
+#include "metaserver/namespace/commands/sessions.h"
+#include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/namespace.h"
-#include "metaserver/namespace/rings.h"
-#include "metaserver/namespace/sessions.h"
-#include "metaserver/namespace/state_keys.h"
-#include "metaserver/namespace/writers.h"
+#include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/dentries.h"
+#include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/rings.h"
 #include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {

@@ -1,8 +1,8 @@
 // A map of names to versions with lists of hashes, for clients of another kind (docs/internals/protocol.md,
 // "surfstore"). It has nothing to do with the files of the namespace.
 #include "metaserver/namespace/namespace.h"
-#include "metaserver/namespace/operations.h"
-#include "metaserver/namespace/state_keys.h"
+#include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/operations.h"
 
 namespace mendfs::metaserver {
 

@@ -11,7 +11,7 @@
 #include "block/holders.h"
 #include "env/loop.h"
 #include "metaserver/cluster/ring_watch.h"
-#include "metaserver/namespace/command.h"
+#include "metaserver/namespace/records/command.h"
 
 namespace mendfs::metaserver {
 

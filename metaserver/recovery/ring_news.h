@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "metaserver/cluster/ring_watch.h"
-#include "metaserver/namespace/server_commands.h"
+#include "metaserver/namespace/records/server_commands.h"
 #include "protocol/control/known_ring.h"
 
 namespace mendfs::metaserver {

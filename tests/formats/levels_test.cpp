@@ -1,7 +1,7 @@
 #include <catch2/catch.hpp>
 
-#include "dataserver/store/superblock.h"
-#include "metaserver/namespace/state_keys.h"
+#include "dataserver/store/format/superblock.h"
+#include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/raft/message.h"
 #include "tests/sim/world/world.h"
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"

@@ -8,14 +8,14 @@
 #include <set>
 #include <utility>
 
-#include "dataserver/replication/damage_log.h"
-#include "dataserver/replication/write_window.h"
+#include "dataserver/replication/base/damage_log.h"
+#include "dataserver/replication/base/write_window.h"
 #include "dataserver/store/store_parts.h"
-#include "metaserver/namespace/command.h"
-#include "metaserver/namespace/inode_record.h"
-#include "metaserver/namespace/locked_files.h"
-#include "metaserver/namespace/ring_record.h"
-#include "metaserver/namespace/session_record.h"
+#include "metaserver/namespace/commands/locked_files.h"
+#include "metaserver/namespace/records/command.h"
+#include "metaserver/namespace/records/inode_record.h"
+#include "metaserver/namespace/records/ring_record.h"
+#include "metaserver/namespace/records/session_record.h"
 #include "metaserver/raft/member_file.h"
 #include "tests/formats/sample.h"
 

@@ -2,8 +2,8 @@
 // which can be applied.
 #include <memory>
 
-#include "metaserver/namespace/command.h"
 #include "metaserver/namespace/namespace.h"
+#include "metaserver/namespace/records/command.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/sim/world/sim_kv.h"
 

@@ -1,4 +1,4 @@
-#include "dataserver/store/record_format.h"
+#include "dataserver/store/format/record_format.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace {

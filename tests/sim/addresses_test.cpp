@@ -3,8 +3,8 @@
 
 #include <catch2/catch.hpp>
 
-#include "tests/sim/client_program.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/client_program.h"
+#include "tests/sim/cluster/cluster.h"
 
 namespace mendfs::sim {
 namespace {

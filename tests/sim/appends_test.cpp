@@ -4,9 +4,9 @@
 
 #include <catch2/catch.hpp>
 
-#include "tests/sim/client_program.h"
-#include "tests/sim/cluster.h"
-#include "tests/sim/small_files.h"
+#include "tests/sim/cluster/client_program.h"
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
 namespace {

@@ -10,7 +10,7 @@
 #include <catch2/catch.hpp>
 #include <cstdlib>
 
-#include "tests/sim/simulation.h"
+#include "tests/sim/cluster/simulation.h"
 
 namespace mendfs::sim {
 namespace {

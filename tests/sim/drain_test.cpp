@@ -1,7 +1,7 @@
 // Dataservers are emptied: what mounts read meanwhile, and who waits for whom.
 #include <catch2/catch.hpp>
 
-#include "tests/sim/small_files.h"
+#include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
 namespace {

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 #include <cerrno>
 
-#include "tests/sim/small_files.h"
+#include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
 

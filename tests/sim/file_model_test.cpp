@@ -1,4 +1,4 @@
-#include "tests/sim/file_model.h"
+#include "tests/sim/models/file_model.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,7 @@
 // One copy of a block is damaged, and others take the place of the dataserver with the good one while it is away.
 #include <catch2/catch.hpp>
 
-#include "tests/sim/small_files.h"
+#include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
 namespace {

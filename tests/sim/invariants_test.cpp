@@ -1,5 +1,5 @@
 // Each invariant can fail: a cluster that is well, and one step that must not happen.
-#include "tests/sim/invariants.h"
+#include "tests/sim/models/invariants.h"
 
 #include <catch2/catch.hpp>
 

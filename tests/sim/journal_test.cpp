@@ -1,4 +1,4 @@
-#include "tests/sim/journal.h"
+#include "tests/sim/models/journal.h"
 
 #include <catch2/catch.hpp>
 

@@ -5,8 +5,8 @@
 #include <catch2/catch.hpp>
 #include <cstring>
 
-#include "tests/sim/client_program.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/client_program.h"
+#include "tests/sim/cluster/cluster.h"
 
 namespace mendfs::sim {
 namespace {

@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "protocol/common/timing.h"
-#include "tests/sim/small_files.h"
+#include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
 namespace {

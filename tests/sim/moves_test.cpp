@@ -1,7 +1,7 @@
 // A dataserver dies while a file follows "mend set".
 #include <catch2/catch.hpp>
 
-#include "tests/sim/small_files.h"
+#include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
 

@@ -1,4 +1,4 @@
-#include "tests/sim/name_history.h"
+#include "tests/sim/models/name_history.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,7 @@
 // A metaserver restarts while one mount is cut off or stands still, and other mounts go on.
 #include <catch2/catch.hpp>
 
-#include "tests/sim/small_files.h"
+#include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
 namespace {

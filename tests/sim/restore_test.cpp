@@ -7,9 +7,9 @@
 #include <cstdlib>
 
 #include "rpc/client.h"
-#include "tests/sim/client_program.h"
-#include "tests/sim/cluster.h"
-#include "tests/sim/operator.h"
+#include "tests/sim/cluster/client_program.h"
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/operator.h"
 
 namespace mendfs::sim {
 namespace {

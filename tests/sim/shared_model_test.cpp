@@ -1,4 +1,4 @@
-#include "tests/sim/shared_model.h"
+#include "tests/sim/models/shared_model.h"
 
 #include <catch2/catch.hpp>
 

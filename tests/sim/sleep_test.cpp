@@ -5,8 +5,8 @@
 #include <catch2/catch.hpp>
 
 #include "client/base/prepared_write.h"
-#include "tests/sim/client_program.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/client_program.h"
+#include "tests/sim/cluster/cluster.h"
 
 namespace mendfs::sim {
 namespace {

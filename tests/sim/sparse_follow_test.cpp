@@ -1,7 +1,7 @@
 // A file follows `mend set` if there is space for its data, however long it is.
 #include <catch2/catch.hpp>
 
-#include "tests/sim/small_files.h"
+#include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
 

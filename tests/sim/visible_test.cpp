@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
-#include "tests/sim/cluster.h"
-#include "tests/sim/kernel_cache.h"
-#include "tests/sim/register_model.h"
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/models/kernel_cache.h"
+#include "tests/sim/models/register_model.h"
 
 namespace mendfs::sim {
 namespace {

@@ -3,14 +3,14 @@
 #include <chrono>
 
 #include "base/large_blocks.h"
-#include "env/posix/open_files.h"
-#include "env/posix/posix_disk.h"
-#include "env/posix/posix_network.h"
-#include "env/posix/posix_random.h"
-#include "env/posix/posix_readiness.h"
-#include "env/posix/posix_threads.h"
-#include "env/posix/refusing.h"
-#include "env/posix/spdlog_logger.h"
+#include "env/posix/disk/posix_disk.h"
+#include "env/posix/network/posix_network.h"
+#include "env/posix/sockets/refusing.h"
+#include "env/posix/system/open_files.h"
+#include "env/posix/system/posix_random.h"
+#include "env/posix/system/posix_readiness.h"
+#include "env/posix/system/posix_threads.h"
+#include "env/posix/system/spdlog_logger.h"
 
 namespace mendfs {
 namespace {

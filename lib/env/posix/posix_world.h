@@ -7,7 +7,7 @@
 #include <string>
 
 #include "env/env.h"
-#include "env/posix/posix_loop.h"
+#include "env/posix/system/posix_loop.h"
 #include "env/readiness.h"
 #include "env/threads.h"
 

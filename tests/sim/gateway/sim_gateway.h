@@ -7,7 +7,7 @@
 #include <string>
 
 #include "gateway/service/gateway.h"
-#include "tests/sim/cluster.h"
+#include "tests/sim/cluster/cluster.h"
 #include "tests/sim/gateway/requests.h"
 #include "tests/sim/gateway/scripted_client.h"
 

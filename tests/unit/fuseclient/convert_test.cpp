@@ -1,4 +1,4 @@
-#include "fuseclient/convert.h"
+#include "fuseclient/system/convert.h"
 
 #include <fcntl.h>
 #include <linux/falloc.h>

@@ -1,4 +1,4 @@
-#include "fuseclient/cuts_under_way.h"
+#include "fuseclient/requests/cuts_under_way.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "fuseclient/inode_calls.h"
+#include "fuseclient/requests/inode_calls.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

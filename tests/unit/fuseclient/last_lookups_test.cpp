@@ -1,4 +1,4 @@
-#include "fuseclient/last_lookups.h"
+#include "fuseclient/requests/last_lookups.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "fuseclient/log_place.h"
+#include "fuseclient/system/log_place.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "fuseclient/mount_options.h"
+#include "fuseclient/system/mount_options.h"
 
 #include <catch2/catch.hpp>
 

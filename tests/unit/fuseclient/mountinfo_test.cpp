@@ -1,4 +1,4 @@
-#include "fuseclient/mountinfo.h"
+#include "fuseclient/system/mountinfo.h"
 
 #include <catch2/catch.hpp>
 

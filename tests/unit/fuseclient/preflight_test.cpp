@@ -1,4 +1,4 @@
-#include "fuseclient/preflight.h"
+#include "fuseclient/system/preflight.h"
 
 #include <catch2/catch.hpp>
 #include <string>

@@ -1,4 +1,4 @@
-#include "fuseclient/process.h"
+#include "fuseclient/system/process.h"
 
 #include <sys/syscall.h>
 #include <unistd.h>

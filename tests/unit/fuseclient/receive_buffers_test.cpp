@@ -1,10 +1,10 @@
-#include "fuseclient/receive_buffers.h"
+#include "fuseclient/requests/receive_buffers.h"
 
 #include <catch2/catch.hpp>
 #include <cstdlib>
 #include <cstring>
 
-#include "fuseclient/convert.h"
+#include "fuseclient/system/convert.h"
 
 namespace mendfs::fuse {
 namespace {

@@ -1,4 +1,4 @@
-#include "fuseclient/second_opens.h"
+#include "fuseclient/requests/second_opens.h"
 
 #include <catch2/catch.hpp>
 

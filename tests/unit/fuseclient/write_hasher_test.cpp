@@ -1,4 +1,4 @@
-#include "fuseclient/write_hasher.h"
+#include "fuseclient/requests/write_hasher.h"
 
 #include <catch2/catch.hpp>
 #include <string>

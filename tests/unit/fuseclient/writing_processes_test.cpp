@@ -1,4 +1,4 @@
-#include "fuseclient/writing_processes.h"
+#include "fuseclient/system/writing_processes.h"
 
 #include <catch2/catch.hpp>
 #include <map>

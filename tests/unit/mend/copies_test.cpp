@@ -1,8 +1,8 @@
-#include "mend/copies.h"
+#include "mend/files/copies.h"
 
 #include <catch2/catch.hpp>
 
-#include "mend/file_text.h"
+#include "mend/files/file_text.h"
 
 namespace mendfs::mend {
 namespace {

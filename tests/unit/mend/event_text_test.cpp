@@ -1,4 +1,4 @@
-#include "mend/event_text.h"
+#include "mend/cluster/event_text.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "mend/find.h"
+#include "mend/base/find.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "mend/loss.h"
+#include "mend/files/loss.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,10 +1,10 @@
-#include "mend/status.h"
+#include "mend/cluster/status.h"
 
 #include <catch2/catch.hpp>
 
-#include "mend/answer.h"
-#include "mend/command.h"
-#include "mend/status_text.h"
+#include "mend/base/answer.h"
+#include "mend/base/command.h"
+#include "mend/cluster/status_text.h"
 
 using namespace mendfs;
 using namespace mendfs::mend;

@@ -1,4 +1,4 @@
-#include "dataserver/replication/block_mutex.h"
+#include "dataserver/replication/base/block_mutex.h"
 
 #include <catch2/catch.hpp>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "dataserver/replication/damage_log.h"
+#include "dataserver/replication/base/damage_log.h"
 
 #include <catch2/catch.hpp>
 

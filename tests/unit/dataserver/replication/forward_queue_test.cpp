@@ -1,4 +1,4 @@
-#include "dataserver/replication/forward_queue.h"
+#include "dataserver/replication/primary/forward_queue.h"
 
 #include <catch2/catch.hpp>
 #include <map>

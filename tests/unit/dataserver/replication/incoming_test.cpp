@@ -1,4 +1,4 @@
-#include "dataserver/replication/incoming.h"
+#include "dataserver/replication/base/incoming.h"
 
 #include <catch2/catch.hpp>
 

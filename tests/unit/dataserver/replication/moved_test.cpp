@@ -1,7 +1,7 @@
 // Files whose bytes are under another number now (docs/decisions/0026-data-numbers.md).
 #include <catch2/catch.hpp>
 
-#include "dataserver/replication/range_pull.h"
+#include "dataserver/replication/repair/range_pull.h"
 #include "tests/unit/dataserver/replication/ring_fixture.h"
 
 namespace mendfs::test {

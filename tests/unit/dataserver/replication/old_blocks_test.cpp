@@ -1,4 +1,4 @@
-#include "dataserver/replication/old_blocks.h"
+#include "dataserver/replication/repair/old_blocks.h"
 
 #include <catch2/catch.hpp>
 

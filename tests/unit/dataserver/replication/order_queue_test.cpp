@@ -1,4 +1,4 @@
-#include "dataserver/replication/order_queue.h"
+#include "dataserver/replication/base/order_queue.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-#include "dataserver/replication/promises.h"
+#include "dataserver/replication/primary/promises.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "dataserver/replication/repairer.h"
+#include "dataserver/replication/repair/repairer.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "dataserver/replication/retries.h"
+#include "dataserver/replication/primary/retries.h"
 
 #include <catch2/catch.hpp>
 

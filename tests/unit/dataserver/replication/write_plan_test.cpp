@@ -1,4 +1,4 @@
-#include "dataserver/replication/write_plan.h"
+#include "dataserver/replication/base/write_plan.h"
 
 #include <catch2/catch.hpp>
 #include <cstring>

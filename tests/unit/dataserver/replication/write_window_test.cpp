@@ -1,8 +1,8 @@
-#include "dataserver/replication/write_window.h"
+#include "dataserver/replication/base/write_window.h"
 
 #include <catch2/catch.hpp>
 
-#include "dataserver/replication/versions.h"
+#include "dataserver/replication/base/versions.h"
 
 namespace mendfs::replication {
 namespace {

@@ -7,7 +7,7 @@
 #include "protocol/control/control_call.h"
 #include "protocol/control/known_ring.h"
 #include "rpc/client.h"
-#include "tests/sim/hosted.h"
+#include "tests/sim/cluster/hosted.h"
 #include "tests/sim/world/world.h"
 
 namespace mendfs::dataserver {

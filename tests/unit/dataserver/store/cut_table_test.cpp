@@ -1,4 +1,4 @@
-#include "dataserver/store/cut_table.h"
+#include "dataserver/store/tables/cut_table.h"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
-#include "dataserver/store/record_format.h"
+#include "dataserver/store/format/record_format.h"
 
 #include <catch2/catch.hpp>
 
-#include "dataserver/store/record_batch.h"
+#include "dataserver/store/format/record_batch.h"
 #include "tests/unit/dataserver/store/store_fixture.h"
 
 namespace mendfs::store::test {

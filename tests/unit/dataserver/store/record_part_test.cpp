@@ -1,4 +1,4 @@
-#include "dataserver/store/record_part.h"
+#include "dataserver/store/format/record_part.h"
 
 #include "tests/unit/dataserver/store/store_fixture.h"
 

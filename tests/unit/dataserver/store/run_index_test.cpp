@@ -1,9 +1,9 @@
-#include "dataserver/store/run_index.h"
+#include "dataserver/store/tables/run_index.h"
 
 #include <catch2/catch.hpp>
 #include <map>
 
-#include "dataserver/store/cut_table.h"
+#include "dataserver/store/tables/cut_table.h"
 #include "tests/sim/world/world.h"
 
 namespace mendfs::store {

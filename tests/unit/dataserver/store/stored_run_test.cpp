@@ -1,4 +1,4 @@
-#include "dataserver/store/stored_run.h"
+#include "dataserver/store/format/stored_run.h"
 
 #include <catch2/catch.hpp>
 #include <map>

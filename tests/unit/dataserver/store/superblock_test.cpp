@@ -1,4 +1,4 @@
-#include "dataserver/store/superblock.h"
+#include "dataserver/store/format/superblock.h"
 
 #include "block/checksum.h"
 #include "protocol/common/fields.h"

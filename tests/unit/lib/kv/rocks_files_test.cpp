@@ -7,7 +7,7 @@
 #include <fstream>
 
 #include "env/kv_copy.h"
-#include "env/posix/file_descriptor.h"
+#include "env/posix/system/file_descriptor.h"
 #include "kv/rocks_kv.h"
 #include "tests/unit/lib/env/posix/real_world.h"
 

@@ -1,4 +1,4 @@
-#include "metaserver/namespace/command.h"
+#include "metaserver/namespace/records/command.h"
 
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"
 

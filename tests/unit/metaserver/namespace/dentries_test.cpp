@@ -1,4 +1,4 @@
-#include "metaserver/namespace/dentries.h"
+#include "metaserver/namespace/tables/dentries.h"
 
 #include <algorithm>
 #include <map>

@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "metaserver/namespace/inode_record.h"
-#include "metaserver/namespace/limits.h"
 #include "metaserver/namespace/namespace.h"
-#include "metaserver/namespace/state_keys.h"
+#include "metaserver/namespace/records/inode_record.h"
+#include "metaserver/namespace/records/limits.h"
+#include "metaserver/namespace/records/state_keys.h"
 #include "tests/sim/world/sim_kv.h"
 
 namespace mendfs::metaserver {

@@ -1,4 +1,4 @@
-#include "metaserver/namespace/rings.h"
+#include "metaserver/namespace/tables/rings.h"
 
 #include "block/placement.h"
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"

@@ -1,4 +1,4 @@
-#include "metaserver/namespace/state.h"
+#include "metaserver/namespace/records/state.h"
 
 #include <map>
 

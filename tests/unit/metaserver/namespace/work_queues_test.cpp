@@ -1,10 +1,10 @@
-#include "metaserver/namespace/work_queues.h"
+#include "metaserver/namespace/records/work_queues.h"
 
 #include <catch2/catch.hpp>
 #include <map>
 #include <set>
 
-#include "metaserver/namespace/state_keys.h"
+#include "metaserver/namespace/records/state_keys.h"
 #include "tests/sim/world/random.h"
 
 namespace mendfs::metaserver {

@@ -1,4 +1,4 @@
-#include "env/posix/core_demand.h"
+#include "env/posix/system/core_demand.h"
 
 #include <catch2/catch.hpp>
 

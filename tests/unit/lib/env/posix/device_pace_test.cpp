@@ -1,4 +1,4 @@
-#include "env/posix/device_pace.h"
+#include "env/posix/disk/device_pace.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "env/posix/free_space.h"
+#include "env/posix/disk/free_space.h"
 
 #include <catch2/catch.hpp>
 

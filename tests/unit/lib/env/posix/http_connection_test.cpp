@@ -1,4 +1,4 @@
-#include "env/posix/http_connection.h"
+#include "env/posix/network/http_connection.h"
 
 #include <sys/socket.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "env/posix/key.h"
+#include "env/posix/sockets/key.h"
 
 #include <sys/stat.h>
 
@@ -6,7 +6,7 @@
 #include <fstream>
 
 #include "env/guests.h"
-#include "env/posix/posix_network.h"
+#include "env/posix/network/posix_network.h"
 #include "tests/unit/lib/env/posix/real_world.h"
 #include "tests/unit/lib/env/posix/relay.h"
 

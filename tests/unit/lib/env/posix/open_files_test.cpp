@@ -1,4 +1,4 @@
-#include "env/posix/open_files.h"
+#include "env/posix/system/open_files.h"
 
 #include <sys/resource.h>
 

@@ -1,4 +1,4 @@
-#include "env/posix/page_cache.h"
+#include "env/posix/disk/page_cache.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -7,7 +7,7 @@
 #include <tuple>
 #include <vector>
 
-#include "env/posix/file_descriptor.h"
+#include "env/posix/system/file_descriptor.h"
 #include "tests/unit/lib/env/posix/real_world.h"
 
 namespace mendfs {

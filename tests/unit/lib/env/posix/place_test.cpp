@@ -1,4 +1,4 @@
-#include "env/posix/place.h"
+#include "env/posix/system/place.h"
 
 #include <catch2/catch.hpp>
 #include <filesystem>

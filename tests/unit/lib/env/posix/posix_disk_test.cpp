@@ -1,4 +1,4 @@
-#include "env/posix/posix_disk.h"
+#include "env/posix/disk/posix_disk.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-#include "env/posix/posix_loop.h"
+#include "env/posix/system/posix_loop.h"
 
 #include <fcntl.h>
 #include <sched.h>
@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "env/posix/file_descriptor.h"
+#include "env/posix/system/file_descriptor.h"
 #include "tests/unit/lib/env/posix/real_world.h"
 
 namespace mendfs {

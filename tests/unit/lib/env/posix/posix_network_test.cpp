@@ -1,4 +1,4 @@
-#include "env/posix/posix_network.h"
+#include "env/posix/network/posix_network.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>
@@ -13,7 +13,7 @@
 #include <thread>
 
 #include "env/frame_format.h"
-#include "env/posix/file_descriptor.h"
+#include "env/posix/system/file_descriptor.h"
 #include "tests/unit/lib/env/posix/real_world.h"
 
 namespace mendfs {

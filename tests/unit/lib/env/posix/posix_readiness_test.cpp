@@ -1,12 +1,12 @@
-#include "env/posix/posix_readiness.h"
+#include "env/posix/system/posix_readiness.h"
 
 #include <unistd.h>
 
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "env/posix/file_descriptor.h"
-#include "env/posix/posix_loop.h"
+#include "env/posix/system/file_descriptor.h"
+#include "env/posix/system/posix_loop.h"
 
 namespace mendfs {
 namespace {

@@ -1,9 +1,9 @@
-#include "env/posix/posix_threads.h"
+#include "env/posix/system/posix_threads.h"
 
 #include <catch2/catch.hpp>
 #include <thread>
 
-#include "env/posix/posix_loop.h"
+#include "env/posix/system/posix_loop.h"
 
 namespace mendfs {
 namespace {

@@ -1,4 +1,4 @@
-#include "env/posix/read_around.h"
+#include "env/posix/disk/read_around.h"
 
 #include <catch2/catch.hpp>
 #include <random>

@@ -1,4 +1,4 @@
-#include "env/posix/read_ring.h"
+#include "env/posix/disk/read_ring.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>

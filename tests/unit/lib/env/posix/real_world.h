@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "env/future.h"
-#include "env/posix/posix_loop.h"
-#include "env/posix/spdlog_logger.h"
+#include "env/posix/system/posix_loop.h"
+#include "env/posix/system/spdlog_logger.h"
 
 namespace mendfs {
 

@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "env/posix/file_descriptor.h"
+#include "env/posix/system/file_descriptor.h"
 
 namespace mendfs {
 

@@ -1,4 +1,4 @@
-#include "env/posix/service_manager.h"
+#include "env/posix/system/service_manager.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -8,7 +8,7 @@
 #include <cstring>
 #include <string>
 
-#include "env/posix/file_descriptor.h"
+#include "env/posix/system/file_descriptor.h"
 #include "tests/unit/lib/env/posix/real_world.h"
 
 namespace mendfs {

@@ -1,4 +1,4 @@
-#include "env/posix/shared_memory.h"
+#include "env/posix/sockets/shared_memory.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

@@ -1,11 +1,11 @@
-#include "env/posix/storage_life.h"
+#include "env/posix/disk/storage_life.h"
 
 #include <fcntl.h>
 
 #include <catch2/catch.hpp>
 #include <fstream>
 
-#include "env/posix/file_descriptor.h"
+#include "env/posix/system/file_descriptor.h"
 #include "tests/unit/lib/env/posix/real_world.h"
 
 namespace mendfs {

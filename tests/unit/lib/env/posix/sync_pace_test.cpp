@@ -1,4 +1,4 @@
-#include "env/posix/sync_pace.h"
+#include "env/posix/disk/sync_pace.h"
 
 #include <catch2/catch.hpp>
 

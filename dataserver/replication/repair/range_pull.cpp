@@ -1,0 +1,210 @@
+#include "dataserver/replication/repair/range_pull.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "block/placement.h"
+#include "dataserver/replication/base/damage_log.h"
+#include "dataserver/replication/base/incoming.h"
+#include "env/future.h"
+#include "protocol/common/timing.h"
+
+namespace mendfs::replication {
+namespace {
+
+constexpr std::uint32_t kRunsPerPage = 1024;
+constexpr std::uint64_t kBatchSizeMax = 2u << 20;
+constexpr std::size_t kBatchRunsMax = 256;
+/// With kBatchSizeMax: 8 MiB in flight, whatever there is to pull.
+constexpr std::size_t kBatchesInFlight = 4;
+
+/// What one fetch may ask for at most of a run, from its block `begin` on.
+RunHeader fetchable_part(const RunHeader& whole, std::uint32_t begin) {
+  RunHeader part = whole;
+  part.blocks.first = whole.blocks.at(begin);
+  part.blocks.count = std::min(whole.blocks.count - begin, protocol::FetchRequest::kBlocksMax);
+  return part;
+}
+
+}  // namespace
+
+bool RangePull::Batch::has_room_for(const RunHeader& header) const {
+  return size + header.data_size() <= kBatchSizeMax && headers.size() < kBatchRunsMax &&
+         block_count + header.blocks.count <= protocol::FetchRequest::kBlocksMax;
+}
+
+void RangePull::Batch::add(RunHeader header) {
+  size += header.data_size();
+  block_count += header.blocks.count;
+  headers.push_back(std::move(header));
+}
+
+Task<Result<bool>> RangePull::step() {
+  protocol::ListRequest request;
+  request.lists = node_.list_number(range_);
+  request.range = range_;
+  request.above = above_;
+  request.cursor = cursor_;
+  request.run_count_max = kRunsPerPage;
+  request.withdrawn = withdrawn_;
+  request.all_cuts = all_cuts_;
+  const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
+  auto listed = co_await node_.channel(source_).call(std::move(request), std::vector<Buffer>(), deadline);
+  if (!listed) co_return listed.error();
+  const protocol::ListReply& page = listed->reply;
+  Result<void> noted = record_answer(page);
+  if (!noted) co_return noted.error();
+  Result<std::vector<Batch>> batches = lacking(page.runs);
+  if (!batches) co_return batches.error();
+  for (std::size_t begin = 0; begin < batches->size(); begin += kBatchesInFlight) {
+    std::vector<Task<Result<void>>> pulls;
+    for (std::size_t i = begin; i < std::min(begin + kBatchesInFlight, batches->size()); ++i)
+      pulls.push_back(pull_batch(std::move((*batches)[i])));
+    std::vector<Result<void>> pulled = co_await all_of(node_.env.loop, std::move(pulls));
+    for (const Result<void>& result : pulled)
+      if (!result) co_return result.error();
+  }
+  for (const RunSummary& run : page.runs) {
+    blocks_listed_ += run.header.blocks.count;
+    on_listed_(run);
+  }
+  cursor_ = page.cursor;
+  co_return page.end;
+}
+
+Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
+  if (pages_ > 0 && reply.generation != generation_) {
+    // Its positions mean nothing in another store.
+    pages_ = 0;
+    cursor_ = 0;
+    blocks_listed_ = 0;
+    source_was_complete_ = true;
+    without_copy_.clear();
+    return Error{ErrorCode::Unavailable, "the source of a rebuild has become another store"};
+  }
+  generation_ = reply.generation;
+  if (pages_ == 0) watermark_ = reply.watermark;
+  pages_ += 1;
+  source_was_complete_ = source_was_complete_ && reply.complete;
+  source_is_rebuilding_ = reply.rebuilding;
+  lost_below_ = reply.lost_below;
+  blocks_total_ = reply.blocks_total;
+  Result<store::Position> recorded = node_.store.add_cuts(reply.cuts);
+  if (recorded) return {};
+  node_.stop_if_store_failed(recorded.error());
+  return recorded.error();
+}
+
+Result<std::vector<RangePull::Batch>> RangePull::lacking(const std::vector<RunSummary>& listed) {
+  std::vector<Batch> batches;
+  for (const RunSummary& run : listed) {
+    const RunHeader& header = run.header;
+    MENDFS_TRY_VOID(check_listed(node_, range_, header));
+    for (std::uint32_t begin = 0; begin < header.blocks.count;) {
+      RunHeader part = fetchable_part(header, begin);
+      begin += part.blocks.count;
+      MENDFS_TRY(const bool is_needed, is_lacking(part));
+      if (part.kind == RunKind::Lost) {
+        RunHeader good = part;
+        good.kind = RunKind::Data;
+        MENDFS_TRY(const bool is_lost_here, is_lacking(good));
+        if (is_lost_here) note_without_copy(part.inode, part.blocks);
+      }
+      if (!is_needed) continue;
+      if (batches.empty() || !batches.back().has_room_for(part)) batches.emplace_back();
+      batches.back().add(std::move(part));
+    }
+  }
+  return batches;
+}
+
+/// Some block of the run is older or missing here.
+Result<bool> RangePull::is_lacking(const RunHeader& header) const {
+  MENDFS_TRY(std::vector<store::Piece> pieces, node_.store.find(header.inode, header.blocks));
+  return std::any_of(pieces.begin(), pieces.end(), [&](const store::Piece& piece) {
+    if (piece.cut != header.cut) return piece.cut < header.cut;
+    if (piece.version != header.version) return piece.version < header.version;
+    return piece.state == store::BlockState::Lost && header.kind != RunKind::Lost;
+  });
+}
+
+Task<Result<void>> RangePull::pull_batch(Batch batch) {
+  protocol::FetchRequest request;
+  request.lists = node_.list_number(range_);
+  request.range = range_;
+  for (const RunHeader& header : batch.headers) request.parts.push_back({header.inode, header.blocks});
+  const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
+  auto answer = co_await node_.channel(source_).call(std::move(request), std::vector<Buffer>(), deadline);
+  if (!answer) co_return answer.error();
+  Result<std::vector<Run>> runs = take_runs(node_, range_, std::move(answer->reply.runs), answer->data);
+  if (!runs) co_return runs.error();
+  MENDFS_CO_TRY_VOID(verify_runs(*runs));
+  Result<void> stored = store_runs(*runs);
+  if (!stored) co_return stored;
+  for (const Run& run : *runs) {
+    blocks_pulled_ += run.header.blocks.count;
+    on_pulled_(run);
+  }
+  for (const protocol::FetchMiss& miss : answer->reply.misses) {
+    // Absent now: cut or overwritten since the listing; what is current comes later in it.
+    if (miss.state != protocol::BlockState::Bad) continue;
+    Result<void> marked = mark_lost(batch, miss);
+    if (!marked) co_return marked;
+  }
+  co_return Result<void>();
+}
+
+Result<void> RangePull::mark_lost(const Batch& batch, const protocol::FetchMiss& miss) {
+  auto listed = std::find_if(batch.headers.begin(), batch.headers.end(), [&](const RunHeader& header) {
+    return header.inode == miss.part.inode && header.version == miss.version &&
+           header.blocks.contains(miss.part.blocks.first);
+  });
+  if (listed == batch.headers.end()) return {};
+  std::vector<Run> lost;
+  std::uint32_t lost_count = 0;
+  for (std::uint32_t i = 0; i < miss.part.blocks.count; ++i) {
+    const BlockIndex block = miss.part.blocks.at(i);
+    if (!listed->blocks.contains(block)) return {};
+    MENDFS_TRY(std::vector<store::Piece> own, node_.store.find(listed->inode, BlockRun{block, listed->blocks.step, 1}));
+    const bool has_some = own.front().state != store::BlockState::Absent;
+    const bool has_as_new = own.front().version >= listed->version && own.front().cut >= listed->cut;
+    if (has_as_new && own.front().state != store::BlockState::Lost) continue;
+    note_without_copy(listed->inode, miss.part.blocks);
+    if (has_as_new || (has_some && unverifiable_ == Unverifiable::KeepOlder)) continue;
+    ++lost_count;
+    if (!lost.empty() && lost.back().header.blocks.at(lost.back().header.blocks.count) == block) {
+      ++lost.back().header.blocks.count;
+      continue;
+    }
+    Run run;
+    run.header = *listed;
+    run.header.kind = RunKind::Lost;
+    run.header.last_size = 0;
+    run.header.copy = node_.copy_of(range_, node_.slot());
+    run.header.blocks = {block, listed->blocks.step, 1};
+    lost.push_back(std::move(run));
+  }
+  if (lost.empty()) return {};
+  node_.env.log.error(
+      "blocks are lost unless another holder has them: the source is damaged inode={} first={} blocks={} source={}",
+      listed->inode, lost.front().header.blocks.first, lost_count, source_);
+  return store_runs(lost);
+}
+
+void RangePull::note_without_copy(InodeNumber inode, const BlockRun& blocks) {
+  const bool is_noted = !without_copy_.empty() && without_copy_.back().inode == inode &&
+                        without_copy_.back().blocks.first == blocks.first;
+  if (!is_noted && without_copy_.size() < DamageLog::kCountMax) without_copy_.push_back({inode, blocks});
+}
+
+Result<void> RangePull::store_runs(const std::vector<Run>& runs) const {
+  if (runs.empty()) return {};
+  Result<store::Position> stored = node_.store.append(runs, store::SpaceUse::Copies);
+  if (!stored) {
+    node_.stop_if_store_failed(stored.error());
+    return stored.error();
+  }
+  return {};
+}
+
+}  // namespace mendfs::replication

@@ -1,0 +1,55 @@
+// Repairer: mends this server's copies of blocks from other holders. It installs exactly what another holder has, where
+// its own copy is bad, missing or older; it never makes a version. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "base/error.h"
+#include "dataserver/replication/base/block_mutex.h"
+#include "dataserver/replication/base/damage_log.h"
+#include "dataserver/replication/base/node.h"
+#include "env/task.h"
+#include "protocol/block/data.h"
+#include "protocol/block/ring_data.h"
+
+namespace mendfs::replication {
+
+struct RepairOutcome {
+  std::uint64_t repaired = 0;      // blocks really mended
+  bool all_answered = true;        // every other holder told what it has
+  bool complete_answered = false;  // one of them is complete for the range
+  // What complete holders have of blocks that are bad here, where it is older than what this server's index names (a
+  // hole: nothing at all). Not installed.
+  std::vector<Run> older;
+  Version newest_bad;  // of what complete holders have damaged
+};
+
+class Repairer {
+ public:
+  explicit Repairer(Node& node) : node_(node), blocks_(node.env.loop) {}
+
+  /// Looks at the blocks here and at the other holders. Repairs of the same blocks go one after the other, so what is
+  /// reported twice is mended and counted once. Requires: the blocks were checked, and count <= kBlocksMax.
+  Task<Result<RepairOutcome>> repair(InodeNumber inode, Range range, BlockRun blocks, Finder finder);
+  /// Mends what is lost or damaged here with the copies that a former holder has sent.
+  Task<Result<void>> take_offer(protocol::OfferRequest offer, Buffer data, Slot source);
+  DamageLog& events() { return events_; }
+
+  static constexpr std::uint32_t kBlocksMax = 1u << 15;
+
+ private:
+  Task<Result<void>> repair_chunk(Range range, BlockRun blocks, DamageEvent event, RepairOutcome* outcome);
+  /// Adds what was mended to `event`.
+  Result<void> install(Range range, const std::vector<store::ReadPiece>& own, const std::vector<Run>& fetched,
+                       DamageEvent& event);
+  Task<Result<void>> log_unmended(BlockRun blocks, DamageEvent event, Time begun);
+  static void keep_older(const std::vector<store::ReadPiece>& own, std::vector<Run> fetched,
+                         const std::vector<protocol::FetchMiss>& misses, std::vector<Run>* older);
+
+  Node& node_;
+  BlockMutex blocks_;
+  DamageLog events_;
+};
+
+}  // namespace mendfs::replication

@@ -1,0 +1,42 @@
+#include "dataserver/store/tables/space_guard.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace mendfs::store {
+namespace {
+
+constexpr std::uint64_t kAskEvery = 4u << 20;
+/// Sooner when little is left: servers that share a disk would use it up together.
+constexpr std::uint64_t kAskEveryPart = 16;
+
+}  // namespace
+
+Result<void> SpaceGuard::admit(std::uint64_t size, std::uint64_t left) {
+  const std::uint64_t needed = size + left;
+  if (ask_again_after_ == 0 || free_bytes_ < needed) {
+    MENDFS_TRY(const DiskSpace space, disk_.space());
+    free_bytes_ = space.free_bytes;
+    ask_again_after_ = std::min(kAskEvery, free_bytes_ / kAskEveryPart);
+  }
+  if (free_bytes_ >= needed) return {};
+  return Error{ErrorCode::NoSpace,
+               fmt::format("no space left on {}: {} KiB free, and the last {} KiB are kept for repairs; "
+                           "delete files or give it a larger disk",
+                           owner_, free_bytes_ >> 10, left >> 10)};
+}
+
+SpaceGuard::Room SpaceGuard::room() {
+  const Result<DiskSpace> space = disk_.space();
+  if (!space) return Room::Ample;
+  if (space->free_bytes < 2 * reserve_size_) return Room::Scarce;
+  return space->free_bytes < space->total_bytes / 4 ? Room::Low : Room::Ample;
+}
+
+void SpaceGuard::written(std::uint64_t size) {
+  free_bytes_ -= std::min(free_bytes_, size);
+  ask_again_after_ -= std::min(ask_again_after_, size);
+}
+
+}  // namespace mendfs::store

@@ -1,0 +1,193 @@
+#include "env/posix/sockets/key.h"
+
+#include <fmt/core.h>
+#include <grp.h>
+#include <netinet/tcp.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <climits>
+#include <cstring>
+#include <fstream>
+
+#include "base/text.h"
+#include "block/checksum.h"
+
+namespace mendfs {
+namespace {
+
+constexpr std::size_t kNameSize = 8;
+constexpr std::size_t kLineCountMax = 16;
+constexpr std::size_t kKeyFileSizeMax = 64u << 10;
+/// A new key would shut this host out, and may take the place of the only copy.
+constexpr const char* kCopyAdvice = "copy the file from a host that has the filesystem's key";
+
+/// Nothing if it is no line of a key.
+std::optional<std::string> decode(std::string_view line) {
+  std::string bytes;
+  if (line.size() != 2 * Key::kSecretSize) return std::nullopt;
+  for (std::size_t i = 0; i < line.size(); i += 2) {
+    unsigned char byte = 0;
+    const auto [end, error] = std::from_chars(line.data() + i, line.data() + i + 2, byte, 16);
+    if (error != std::errc{} || end != line.data() + i + 2) return std::nullopt;
+    bytes.push_back(static_cast<char>(byte));
+  }
+  return bytes;
+}
+
+std::string name_of(const std::string& secret) {
+  const Digest digest = sha256(bytes_of("the name of a key of mendfs: " + secret));
+  std::string name;
+  for (std::size_t i = 0; i < kNameSize; ++i) name += fmt::format("{:02x}", static_cast<unsigned>(digest[i]));
+  return name;
+}
+
+Error wrong(std::string sentence) { return {ErrorCode::InvalidArgument, std::move(sentence)}; }
+
+std::optional<Person> person_at(int unix_socket) {
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  if (::getsockopt(unix_socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) return std::nullopt;
+  Person person;
+  person.user = peer.uid;
+  constexpr std::size_t kGroupsFew = 64;
+  person.groups.resize(kGroupsFew);
+  size = static_cast<socklen_t>(person.groups.size() * sizeof(gid_t));
+  int failed = ::getsockopt(unix_socket, SOL_SOCKET, SO_PEERGROUPS, person.groups.data(), &size);
+  if (failed != 0 && errno == ERANGE) {
+    person.groups.resize(size / sizeof(gid_t));
+    failed = ::getsockopt(unix_socket, SOL_SOCKET, SO_PEERGROUPS, person.groups.data(), &size);
+  }
+  person.groups.resize(failed == 0 ? size / sizeof(gid_t) : 0);
+  person.groups.push_back(peer.gid);
+  return person;
+}
+
+/// As in proc(5), /proc/net/tcp: words of 32 bits, each as the machine has it.
+std::string in_kernel_table(const Tcp::endpoint& endpoint) {
+  std::string text;
+  const auto add = [&text](const auto& bytes) {
+    for (std::size_t i = 0; i < bytes.size(); i += 4) {
+      std::uint32_t word = 0;
+      std::memcpy(&word, bytes.data() + i, sizeof word);
+      text += fmt::format("{:08X}", word);
+    }
+  };
+  endpoint.address().is_v4() ? add(endpoint.address().to_v4().to_bytes()) : add(endpoint.address().to_v6().to_bytes());
+  return text + fmt::format(":{:04X}", endpoint.port());
+}
+
+/// Whose socket is connected from `peer` to `own`, among those of their family. It may have ended its sending. One that
+/// no process has open is nobody's: the table says inode 0, and may say user 0.
+std::optional<uid_t> user_in_table(const Tcp::endpoint& peer, const Tcp::endpoint& own) {
+  const std::string ends = fmt::format(" {} {} ", in_kernel_table(peer), in_kernel_table(own));
+  std::ifstream table(peer.address().is_v4() ? "/proc/net/tcp" : "/proc/net/tcp6");
+  for (std::string line; std::getline(table, line);) {
+    const std::size_t at = line.find(ends);
+    if (at == std::string::npos) continue;
+    unsigned state = 0;
+    uid_t user = 0;
+    unsigned long inode = 0;
+    if (std::sscanf(line.c_str() + at + ends.size(), "%x %*s %*s %*s %u %*s %lu", &state, &user, &inode) != 3) continue;
+    if (inode != 0 && (state == TCP_ESTABLISHED || state == TCP_FIN_WAIT1 || state == TCP_FIN_WAIT2)) return user;
+  }
+  return std::nullopt;
+}
+
+Tcp::endpoint as_mapped(const Tcp::endpoint& v4) {
+  return {boost::asio::ip::make_address_v6(boost::asio::ip::v4_mapped, v4.address().to_v4()), v4.port()};
+}
+
+/// A socket of IPv6 can call an address of IPv4, as Java's do.
+std::optional<uid_t> user_at(const Tcp::endpoint& peer, const Tcp::endpoint& own) {
+  const std::optional<uid_t> user = user_in_table(peer, own);
+  if (user || !peer.address().is_v4() || !own.address().is_v4()) return user;
+  return user_in_table(as_mapped(peer), as_mapped(own));
+}
+
+/// Those that the user gets at a login.
+std::vector<gid_t> groups_of(uid_t user) {
+  passwd entry{};
+  passwd* found = nullptr;
+  std::vector<char> strings(16u << 10);
+  if (::getpwuid_r(user, &entry, strings.data(), strings.size(), &found) != 0 || found == nullptr) return {};
+  std::vector<gid_t> groups(NGROUPS_MAX);
+  int count = static_cast<int>(groups.size());
+  if (::getgrouplist(entry.pw_name, entry.pw_gid, groups.data(), &count) < 0) return {};
+  return {groups.begin(), groups.begin() + count};
+}
+
+/// Root and the user of this process, who has the key in any case.
+bool is_privileged(uid_t user) { return user == 0 || user == ::geteuid(); }
+
+}  // namespace
+
+Result<Key> Key::read(const std::string& file) {
+  std::ifstream stream(file);
+  struct stat status {};
+  if (!stream || ::stat(file.c_str(), &status) != 0)
+    return wrong(fmt::format("the key {} cannot be read: {}", file, std::strerror(errno)));
+  if (S_ISREG(status.st_mode) && (status.st_mode & (S_IROTH | S_IWOTH)) != 0)
+    return wrong(fmt::format("everybody can read or change the key {0}: chmod o= {0}", file));
+  std::string content(kKeyFileSizeMax, '\0');
+  stream.read(content.data(), static_cast<std::streamsize>(content.size()));
+  if (stream.bad()) return wrong(fmt::format("the key {} cannot be read: {}", file, std::strerror(errno)));
+  content.resize(static_cast<std::size_t>(stream.gcount()));
+  Key key;
+  key.readers_ = Readers::of(file);
+  for (const TextLine& line : content_lines(content)) {
+    if (key.secrets_.size() == kLineCountMax) break;
+    const std::optional<std::string> bytes = decode(line.text);
+    if (!bytes)
+      return wrong(fmt::format("line {} of {} is no key, which has {} hexadecimal digits: mend the line, or {}",
+                               line.number, file, 2 * kSecretSize, kCopyAdvice));
+    key.secrets_.push_back({name_of(*bytes), *bytes});
+  }
+  if (key.secrets_.empty())
+    return wrong(fmt::format("{} has no key: {}. For the first key, see mend key new --help", file, kCopyAdvice));
+  return key;
+}
+
+Result<std::optional<Key>> Key::find(const std::string& file) {
+  if (file.empty() && ::access(kKeyFile, R_OK) != 0) return std::optional<Key>();
+  MENDFS_TRY(Key key, read(file.empty() ? kKeyFile : file));
+  return std::optional<Key>(std::move(key));
+}
+
+Result<std::optional<Key>> Key::find_for_server(const std::string& file) {
+  struct stat status {};
+  // Behind a closed folder or a broken link, a key was meant to be.
+  const bool is_absent = ::lstat(kKeyFile, &status) != 0 && (errno == ENOENT || errno == ENOTDIR);
+  if (!file.empty() || is_absent || ::access(kKeyFile, R_OK) == 0) return find(file);
+  return wrong(fmt::format("the key {} cannot be read: {}. Let this user read it, or name another one with --key",
+                           kKeyFile, std::strerror(errno)));
+}
+
+const Key::Secret* Key::secret_of(std::string_view name) const {
+  const auto found = std::find_if(secrets_.begin(), secrets_.end(), [&](const Secret& s) { return s.name == name; });
+  return found == secrets_.end() ? nullptr : &*found;
+}
+
+bool Key::is_for(const Person& person) const { return is_privileged(person.user) || readers_.include(person); }
+
+std::optional<Person> person_behind(const Socket& socket) {
+  if (is_local(socket)) return person_at(const_cast<Socket&>(socket).native_handle());
+  boost::system::error_code error;
+  const auto far = socket.remote_endpoint(error);
+  const auto near = error ? far : socket.local_endpoint(error);
+  if (error) return std::nullopt;
+  const Tcp::endpoint peer = to_tcp(far);
+  const Tcp::endpoint own = to_tcp(near);
+  if (!peer.address().is_loopback() && peer.address() != own.address()) return std::nullopt;
+  // A socket that is closed while its line is written may show user 0 beside its inode. It has no inode after that, so
+  // the second look proves the first.
+  const std::optional<uid_t> user = user_at(peer, own);
+  if (!user || user_at(peer, own) != user) return std::nullopt;
+  return Person{*user, is_privileged(*user) ? std::vector<gid_t>() : groups_of(*user)};
+}
+
+}  // namespace mendfs

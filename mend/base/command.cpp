@@ -1,0 +1,54 @@
+#include "mend/base/command.h"
+
+namespace mendfs::mend {
+
+int exit_code_of(const Error& error) { return error.code == ErrorCode::Refused ? kExitNotWell : kExitNoAnswer; }
+
+Outcome complain(const Error& error) { return {exit_code_of(error), "", error.message}; }
+
+Error about(const std::string& path, const Error& error) {
+  return error.code == ErrorCode::Refused ? Error{error.code, path + ": " + error.message} : error;
+}
+
+Task<Outcome> run_choice(Choice* choice, Servers* servers) {
+  if (choice->path != nullptr) {
+    const std::string mount = mount_around(*choice->path);
+    if (!mount.empty()) {
+      const auto answer = co_await servers->ask("ring.status");
+      if (!answer.ok()) co_return complain(answer.error());
+    }
+    *choice->path = path_from_root(*choice->path, mount);
+  }
+  co_return co_await choice->run(*servers);
+}
+
+void add_clues(CLI::App& app, Choice& choice) {
+  CLI::Option* metaserver = cli::add_address_list(
+      app, "--metaserver", choice.clues.metaservers,
+      "Port, or host:port, of the metaserver to ask; of a group any members, as in m0:1111,m1:1111");
+  metaserver->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
+  app.add_option("--at", choice.clues.path, "Ask the metaserver of the mount that this file or folder lies in")
+      ->type_name("PATH")
+      ->excludes(metaserver);
+}
+
+CLI::Option* add_path(CLI::App& app, const std::string& name, std::string& target, const std::string& description,
+                      Choice& choice) {
+  return app
+      .add_option_function<std::string>(
+          name,
+          [&target, &choice](const std::string& path) {
+            target = path;
+            choice.path = &target;
+          },
+          description)
+      ->type_name("PATH");
+}
+
+CLI::App& add_command(CLI::App& group, const std::string& name, const std::string& description, Choice& choice) {
+  CLI::App& app = *group.add_subcommand(name, description);
+  add_clues(app, choice);
+  return app;
+}
+
+}  // namespace mendfs::mend

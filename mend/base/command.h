@@ -1,0 +1,60 @@
+// What the subcommands of `mend` have in common. Each is a file with one function, which declares the subcommand and
+// says what to run when it is chosen; commands.h lists them all:
+//
+//   void add_server_move(CLI::App& group, Choice& choice) {
+//     auto options = std::make_shared<MoveOptions>();
+//     CLI::App& app = add_command(group, "move", "Tells ...", choice);
+//     app.add_option("slot", options->slot, "...")->required();
+//     app.callback([options, &choice] { choice.run = [options](Servers& servers) { return move(&servers, *options); };
+//     });
+//   }
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "cli/command_line.h"
+#include "env/task.h"
+#include "mend/base/find.h"
+#include "mend/base/mounted_path.h"
+#include "mend/base/servers.h"
+
+namespace mendfs::mend {
+
+// Exit codes of all subcommands.
+constexpr int kExitDone = 0;      // done; of `status`: all is well
+constexpr int kExitNotWell = 1;   // a server refused, and said why; of `status`: degraded
+constexpr int kExitNoAnswer = 2;  // no metaserver answers, or the command line is wrong
+
+int exit_code_of(const Error& error);
+
+struct Outcome {
+  int exit_code = kExitDone;
+  std::string output;     // for standard output
+  std::string complaint;  // a sentence for standard error
+};
+Outcome complain(const Error& error);
+/// The same, but a refusal names the file or folder that it is about.
+Error about(const std::string& path, const Error& error);
+
+/// What the command line asks for.
+struct Choice {
+  Clues clues;
+  std::function<Task<Outcome>(Servers&)> run;
+  std::function<Outcome()> run_alone;  // instead: it asks no server
+  std::string* path = nullptr;         // what add_path() has found; run() gets it as the metaserver knows it
+};
+
+/// Finds the path that was named, and runs the command. Says so if no metaserver leads: the mount would only wait.
+Task<Outcome> run_choice(Choice* choice, Servers* servers);
+
+/// The options that say to which metaserver: before a subcommand or behind it.
+void add_clues(CLI::App& app, Choice& choice);
+/// What a command is about: a file or folder, in a mount or from the root of the filesystem. A mount also says
+/// which metaserver to ask. `target` outlives the choice.
+CLI::Option* add_path(CLI::App& app, const std::string& name, std::string& target, const std::string& description,
+                      Choice& choice);
+/// A subcommand that talks to a metaserver, with the options that say to which.
+CLI::App& add_command(CLI::App& group, const std::string& name, const std::string& description, Choice& choice);
+
+}  // namespace mendfs::mend

@@ -1,0 +1,150 @@
+#include "mend/base/servers.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "env/future.h"
+#include "mend/base/answer.h"
+#include "protocol/control/control_call.h"
+#include "rpc/client.h"
+#include "rpc/xml.h"
+
+namespace mendfs::mend {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration kAskTimeout = 2s;
+constexpr Duration kChangeTimeout = 30s;
+/// Of servers that run, on a busy machine. One that does not run is known at once by its closed port.
+constexpr Duration kLeaderTimeout = 15s;
+constexpr Duration kDataserverTimeout = 30s;
+
+bool lacks_method(const Error& error) {
+  return error.code == ErrorCode::NotFound && error.message.starts_with("there is no method '");
+}
+
+Error older_version(const std::string& server) {
+  return {ErrorCode::NotSupported,
+          fmt::format("the server at {} runs an older version of mendfs than this mend: restart the servers with the "
+                      "new version, or use the mend of theirs",
+                      server)};
+}
+
+/// The server has answered, and the answer is no.
+bool is_declined(const Result<rpc::Value>& answer) {
+  return answer.code() == ErrorCode::Refused || answer.code() == ErrorCode::NotSupported;
+}
+
+/// What the metaservers say while none of them serves.
+struct Election {
+  std::optional<Address> winner;
+  std::string why_no_leader;
+};
+
+Task<Election> ask_who_is_elected(Servers* servers, std::vector<Address> members) {
+  std::vector<Task<Result<rpc::Value>>> questions;
+  for (const Address& member : members) questions.push_back(servers->glance_at(member, "meta.status"));
+  const std::vector<Result<rpc::Value>> answers = co_await all_of(servers->loop(), std::move(questions));
+  Election election;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const Result<rpc::Struct> status = members_of(answers[i]);
+    if (!status.ok()) continue;
+    const Result<Address> named = parse_address(text(*status, "leader"));
+    if (text(*status, "role") == "leader") election.winner = members[i];
+    if (!election.winner && named.ok()) election.winner = *named;
+    if (election.why_no_leader.empty()) election.why_no_leader = text(*status, "why_no_leader");
+  }
+  co_return election;
+}
+
+}  // namespace
+
+Servers::Servers(Loop& loop, Network& network, Found found)
+    : loop_(loop),
+      network_(network),
+      metaservers_(loop, network, std::move(found.addresses)),
+      source_(std::move(found.source)) {}
+
+std::string Servers::metaserver() const { return to_string(metaservers_.leader()); }
+
+Task<Result<rpc::Value>> Servers::call(Address server, std::string method, std::vector<rpc::Value> parameters,
+                                       Duration timeout) {
+  const rpc::Call called{std::move(method), std::move(parameters)};
+  const Time deadline = loop_.now() + timeout;
+  MENDFS_CO_TRY(const std::string reply,
+                co_await network_.post(server, rpc::kTarget, rpc::write_call(called), deadline));
+  Result<rpc::Value> answer = rpc::parse_reply(reply);
+  if (!answer.ok() && lacks_method(answer.error())) co_return older_version(to_string(server));
+  // A fault may have any code; what came before it is known to be of the network.
+  if (!answer.ok()) co_return Error{ErrorCode::Refused, answer.error().message};
+  co_return answer;
+}
+
+Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vector<rpc::Value> parameters,
+                                                  Duration timeout) {
+  const protocol::Search search = co_await metaservers_.find_leader(loop_.now() + kAskTimeout);
+  std::vector<Address> able{metaservers_.leader()};
+  Election election;
+  if (search == protocol::Search::NoLeader) {
+    able = metaservers_.all();
+    election = co_await ask_who_is_elected(this, able);
+  }
+  // Only the one that is elected hears all members, and knows why it does not serve. Without it, any that answers.
+  if (election.winner) {
+    std::erase(able, *election.winner);
+    able.insert(able.begin(), *election.winner);
+  }
+  if (search == protocol::Search::Found) timeout = std::max(timeout, kLeaderTimeout);
+  Result<rpc::Value> answer = co_await call(able.front(), method, parameters, timeout);
+  for (std::size_t i = 1; i < able.size() && answer.code() == ErrorCode::Unavailable; ++i) {
+    Result<rpc::Value> next = co_await call(able[i], method, parameters, timeout);
+    if (!election.winner || next.code() != ErrorCode::Unavailable) answer = std::move(next);
+  }
+  // A metaserver says who its members are, even if it was too slow to say so in time.
+  if (search == protocol::Search::NoAnswer && is_declined(answer)) {
+    const Result<rpc::Value> members = co_await call(able.front(), "meta.members", {}, kAskTimeout);
+    if (is_declined(members))
+      co_return Error{ErrorCode::Unavailable,
+                      fmt::format("the server at {} is no metaserver ({})", metaserver(), source_)};
+  }
+  if (answer.ok() || is_declined(answer)) co_return answer;
+  if (answer.code() == ErrorCode::Unavailable && !election.winner && !election.why_no_leader.empty())
+    co_return Error{ErrorCode::Unavailable, "no metaserver leads: " + election.why_no_leader};
+  const bool may_be_done = answer.code() == ErrorCode::OutcomeUnknown;
+  co_return Error{may_be_done ? ErrorCode::OutcomeUnknown : ErrorCode::Unavailable,
+                  fmt::format("no metaserver: {} ({})", answer.error().message, source_)};
+}
+
+Task<Result<rpc::Value>> Servers::ask(std::string method, std::vector<rpc::Value> parameters) {
+  return call_metaserver(std::move(method), std::move(parameters), kAskTimeout);
+}
+
+Task<Result<rpc::Value>> Servers::change(std::string method, std::vector<rpc::Value> parameters) {
+  return call_metaserver(std::move(method), std::move(parameters), kChangeTimeout);
+}
+
+Task<Result<rpc::Value>> Servers::ask_server(Address server, std::string method, std::vector<rpc::Value> parameters) {
+  co_return co_await call(std::move(server), std::move(method), std::move(parameters), kDataserverTimeout);
+}
+
+Task<Result<rpc::Value>> Servers::glance_at(Address server, std::string method) {
+  return call(std::move(server), std::move(method), {}, kAskTimeout);
+}
+
+Task<Result<protocol::CheckReply>> Servers::check(std::string address, protocol::CheckRequest request) {
+  MENDFS_CO_TRY(Address server, parse_address(address));
+  const std::size_t count = request.parts.size();
+  Result<protocol::CheckReply> reply = co_await protocol::call_control<protocol::CheckRequest>(
+      network_, std::move(server), std::move(request), loop_.now() + kDataserverTimeout);
+  if (!reply.ok() && lacks_method(reply.error())) co_return older_version(address);
+  if (reply.ok() && !protocol::goes_on(*reply, count))
+    co_return Error{ErrorCode::Malformed, "its answer makes no sense"};
+  co_return reply;
+}
+
+}  // namespace mendfs::mend

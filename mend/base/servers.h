@@ -1,0 +1,50 @@
+// Calls to the servers of the filesystem that was found. Loop thread only.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "env/loop.h"
+#include "env/network.h"
+#include "env/task.h"
+#include "mend/base/find.h"
+#include "protocol/control/check_blocks.h"
+#include "protocol/meta/metaservers.h"
+#include "rpc/value.h"
+
+namespace mendfs::mend {
+
+class Servers {
+ public:
+  Servers(Loop& loop, Network& network, Found found);
+
+  /// The one that leads, once it was asked.
+  std::string metaserver() const;
+  Loop& loop() { return loop_; }
+
+  /// Asks the metaserver that leads what it knows, which takes a moment. Unavailable: nobody answers. Refused: it
+  /// answers no, and says why. NotSupported: it is of an older version, which lacks the method.
+  Task<Result<rpc::Value>> ask(std::string method, std::vector<rpc::Value> parameters = {});
+  /// Has the metaserver change something, which may take as long as other servers need. Errors as above; also
+  /// OutcomeUnknown: it may have been done.
+  Task<Result<rpc::Value>> change(std::string method, std::vector<rpc::Value> parameters);
+  /// Asks any server, and waits as long as a busy one may need.
+  Task<Result<rpc::Value>> ask_server(Address server, std::string method, std::vector<rpc::Value> parameters = {});
+  /// The same, for what one can do without: it waits for a moment only.
+  Task<Result<rpc::Value>> glance_at(Address server, std::string method);
+  /// Asks a dataserver how its copies are. A reply has a part for each, and tells something of the first.
+  Task<Result<protocol::CheckReply>> check(std::string address, protocol::CheckRequest request);
+
+ private:
+  Task<Result<rpc::Value>> call(Address server, std::string method, std::vector<rpc::Value> parameters,
+                                Duration timeout);
+  Task<Result<rpc::Value>> call_metaserver(std::string method, std::vector<rpc::Value> parameters, Duration timeout);
+
+  Loop& loop_;
+  Network& network_;
+  protocol::Metaservers metaservers_;
+  const std::string source_;  // Found::source
+};
+
+}  // namespace mendfs::mend

@@ -1,0 +1,107 @@
+// `mend checkpoint`: copies of the metadata, and the way back to one.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "mend/base/answer.h"
+#include "mend/base/commands.h"
+#include "mend/cluster/new_start.h"
+
+namespace mendfs::mend {
+namespace {
+
+Task<Outcome> create(Servers* servers) {
+  const auto made = co_await servers->change("checkpoint.create", {});
+  if (!made.ok()) co_return complain(made.error());
+  const std::string* name = made->get<std::string>();
+  co_return Outcome{kExitDone, fmt::format("{}\n", name == nullptr ? "" : *name), ""};
+}
+
+std::vector<std::string> texts_of(const rpc::Array* values) {
+  std::vector<std::string> texts;
+  for (std::size_t i = 0; values != nullptr && i < values->size(); ++i)
+    if (const std::string* text = (*values)[i].get<std::string>()) texts.push_back(*text);
+  return texts;
+}
+
+/// A line for each checkpoint of that member.
+Task<Result<std::vector<std::string>>> list_at(Servers* servers, std::string member) {
+  MENDFS_CO_TRY(const Address address, parse_address(member));
+  MENDFS_CO_TRY(const rpc::Value names, co_await servers->ask_server(address, "checkpoint.list"));
+  MENDFS_CO_TRY(const rpc::Value daily, co_await servers->ask_server(address, "checkpoint.daily"));
+  std::vector<std::string> lines = texts_of(names.get<rpc::Array>());
+  for (std::string& line : lines) line += fmt::format("  on {}{}", member, daily == rpc::Value(line) ? ", daily" : "");
+  co_return lines;
+}
+
+Task<Outcome> list(Servers* servers) {
+  const auto group = co_await servers->ask("meta.members");
+  if (!group.ok()) co_return complain(group.error());
+  const rpc::Struct* answer = group->get<rpc::Struct>();
+  const std::vector<std::string> members = texts_of(answer == nullptr ? nullptr : &rpc::list(*answer, "members"));
+  Outcome outcome;
+  std::vector<std::string> lines;
+  if (members.size() <= 1) {
+    const auto names = co_await servers->ask("checkpoint.list");
+    if (!names.ok()) co_return complain(names.error());
+    lines = texts_of(names->get<rpc::Array>());
+  }
+  for (std::size_t i = 0; members.size() > 1 && i < members.size(); ++i) {
+    const Result<std::vector<std::string>> found = co_await list_at(servers, members[i]);
+    if (found.ok()) {
+      lines.insert(lines.end(), found->begin(), found->end());
+      continue;
+    }
+    outcome.exit_code = kExitNotWell;
+    outcome.complaint += fmt::format("{}the checkpoints on {} are not listed: {}",
+                                     outcome.complaint.empty() ? "" : "; ", members[i], found.error().message);
+  }
+  std::ranges::sort(lines);
+  for (const std::string& line : lines) outcome.output += line + "\n";
+  if (lines.empty() && outcome.complaint.empty()) outcome.output = "there is no checkpoint yet\n";
+  co_return outcome;
+}
+
+Task<Outcome> restore(Servers* servers, std::string name) {
+  const std::uint64_t epoch = (co_await ask_epoch(servers)).value_or(0);
+  std::vector<rpc::Value> parameters{name};
+  const auto answer = co_await servers->change("checkpoint.restore", std::move(parameters));
+  if (!answer.ok()) co_return complain(answer.error());
+  if (const std::string* saved = answer->get<std::string>(); saved != nullptr && !saved->empty())
+    fmt::print("the metadata of now is saved, and \"mend checkpoint restore {}\" brings it back\n", *saved);
+  fmt::print("the metaserver starts anew from the checkpoint {}\n", name);
+  std::fflush(stdout);
+  co_await await_start(servers, epoch);
+  const Result<void> printed = co_await print_gone(servers);
+  if (!printed.ok()) co_return complain(printed.error());
+  co_return Outcome{};
+}
+
+}  // namespace
+
+void add_checkpoint(CLI::App& app, Choice& choice) {
+  CLI::App& group = *app.add_subcommand("checkpoint", "Copies of the metadata, to go back to");
+  group.require_subcommand(1);
+  add_command(group, "create", "Copies the metadata as it is now, and prints the name of the copy.", choice)
+      .callback([&choice] { choice.run = [](Servers& servers) { return create(&servers); }; });
+  add_command(group, "list",
+              "Shows all checkpoints, the oldest first. Their names are their times (UTC). In a group, each lies on "
+              "one metaserver, which is named.",
+              choice)
+      .callback([&choice] { choice.run = [](Servers& servers) { return list(&servers); }; });
+  auto name = std::make_shared<std::string>();
+  CLI::App& back =
+      add_command(group, "restore",
+                  "Restarts the metaserver from a checkpoint. All later changes of names are lost, but a "
+                  "checkpoint of them is made first: its name is printed, and restoring it is the way back. Prints "
+                  "the paths of files whose data is gone, since they were deleted later.",
+                  choice);
+  back.add_option("name", *name, "As \"mend checkpoint list\" shows it")->required();
+  back.callback([name, &choice] { choice.run = [name](Servers& servers) { return restore(&servers, *name); }; });
+}
+
+}  // namespace mendfs::mend

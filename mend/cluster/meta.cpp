@@ -1,0 +1,68 @@
+#include <fmt/core.h>
+
+#include <memory>
+#include <utility>
+
+#include "mend/base/answer.h"
+#include "mend/base/commands.h"
+#include "mend/cluster/meta_recover.h"
+#include "mend/cluster/meta_text.h"
+
+namespace mendfs::mend {
+namespace {
+
+Task<Outcome> show_group(Servers* servers, bool as_json) {
+  auto answer = co_await servers->ask("meta.status");
+  if (!answer.ok()) co_return complain(answer.error());
+  const rpc::Struct* status = answer->get<rpc::Struct>();
+  if (status == nullptr)
+    co_return complain({ErrorCode::Unavailable, "the metaserver gave no status: another version?"});
+  const std::string trouble = trouble_in_group(*status);
+  co_return Outcome{trouble.empty() ? kExitDone : kExitNotWell,
+                    as_json ? print(to_json(*answer)) : describe_group(*status), trouble};
+}
+
+struct Change {
+  const char* method = "";
+  const char* done = "";
+  Address address;
+};
+
+Task<Outcome> change_group(Servers* servers, Change change) {
+  std::vector<rpc::Value> parameters{to_string(change.address)};
+  const auto answer = co_await servers->change(change.method, std::move(parameters));
+  if (!answer.ok()) co_return complain(answer.error());
+  co_return Outcome{kExitDone, fmt::format("{} {}\n", to_string(change.address), change.done), ""};
+}
+
+void add_change(CLI::App& group, Choice& choice, const std::string& name, const std::string& description,
+                const Change& what) {
+  auto change = std::make_shared<Change>(what);
+  CLI::App& app = add_command(group, name, description, choice);
+  cli::add_address(app, "address", change->address, "The metaserver, as the others call it")->required();
+  app.callback(
+      [change, &choice] { choice.run = [change](Servers& servers) { return change_group(&servers, *change); }; });
+}
+
+}  // namespace
+
+void add_meta(CLI::App& app, Choice& choice) {
+  CLI::App& group = *app.add_subcommand("meta", "The metaservers of the filesystem");
+  group.require_subcommand(1);
+  auto as_json = std::make_shared<bool>(false);
+  CLI::App& status = add_command(group, "status",
+                                 "Shows which metaserver leads, or why none does, and how far the others are.", choice);
+  status.add_flag("--json", *as_json, "Print JSON");
+  status.callback(
+      [as_json, &choice] { choice.run = [as_json](Servers& servers) { return show_group(&servers, *as_json); }; });
+  add_change(group, choice, "add",
+             "Makes a metaserver a member of the group. Start it with --join in an empty directory first.",
+             {.method = "meta.add", .done = "is a member, and votes once it has caught up", .address = {}});
+  add_change(group, choice, "remove", "Ends the membership of a metaserver.",
+             {.method = "meta.remove", .done = "is no member any more", .address = {}});
+  add_change(group, choice, "transfer", "Lets another metaserver lead.",
+             {.method = "meta.transfer", .done = "leads", .address = {}});
+  add_meta_recover(group, choice);
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,99 @@
+#include "mend/cluster/meta_recover.h"
+
+#include <fmt/core.h>
+
+#include <cstdio>
+#include <memory>
+#include <utility>
+
+#include "mend/base/answer.h"
+#include "mend/cluster/new_start.h"
+
+namespace mendfs::mend {
+namespace {
+
+struct RecoverOptions {
+  Address address;
+  bool is_meant = false;
+};
+
+std::string in_a_row(const rpc::Array& values) {
+  std::string row;
+  for (const rpc::Value& value : values) {
+    const auto* slot = value.get<std::int64_t>();
+    const rpc::Struct named{{"name", slot != nullptr ? rpc::Value(std::to_string(*slot)) : value}};
+    row += (row.empty() ? "" : ", ") + text(named, "name");
+  }
+  return row;
+}
+
+Task<Outcome> recover(Servers* servers, RecoverOptions options) {
+  const std::string address = to_string(options.address);
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(options.is_meant);
+  const auto answer = co_await servers->ask_server(options.address, "meta.recover", std::move(parameters));
+  if (answer.code() == ErrorCode::NotSupported) {
+    const auto members = co_await servers->glance_at(options.address, "meta.members");
+    if (members.code() == ErrorCode::NotSupported)
+      co_return complain({ErrorCode::Refused, fmt::format("the server at {} is no metaserver", address)});
+  }
+  if (!answer.ok()) co_return complain(answer.error());
+  const rpc::Struct* findings = answer->get<rpc::Struct>();
+  if (findings == nullptr)
+    co_return complain({ErrorCode::Unavailable, "the metaserver gave no answer: another version?"});
+  const std::string page = describe_recovery(address, *findings);
+  if (!options.is_meant)
+    co_return Outcome{kExitDone,
+                      page + fmt::format("nothing was changed. To go on, type: mend meta recover {} --yes\n", address),
+                      ""};
+  fmt::print("{}the dataservers refuse the old group from now on, and {} starts anew\n", page, address);
+  std::fflush(stdout);
+  co_await await_start(servers, 0);
+  const Result<void> printed = co_await print_gone(servers);
+  if (!printed.ok()) co_return complain(printed.error());
+  co_return Outcome{kExitDone,
+                    fmt::format("{} is the only metaserver now. Start each of the others with an empty directory, and "
+                                "type: mend meta add HOST:PORT\n",
+                                address),
+                    ""};
+}
+
+}  // namespace
+
+std::string describe_recovery(const std::string& address, const rpc::Struct& findings) {
+  const std::uint64_t last = number(findings, "last");
+  const std::uint64_t told = number(findings, "told");
+  const std::string metaservers = in_a_row(list(findings, "missing_metaservers"));
+  const std::string dataservers = in_a_row(list(findings, "missing_dataservers"));
+  std::string page = fmt::format("{} has the log up to change {}\n", address, last);
+  if (told > last)
+    page += fmt::format("the dataservers know of change {}, so this loses at least {}\n", told,
+                        count_of(told - last, "change", "changes"));
+  if (!metaservers.empty()) page += fmt::format("what only the old directories of {} had may be lost\n", metaservers);
+  if (told <= last && metaservers.empty())
+    page += "no member has more: nothing is lost\n";
+  else
+    page +=
+        "files that were made in lost changes are gone, and renames are undone. Later writes, cuts and deletions are "
+        "taken from the dataservers. A file whose deletion had not reached them comes back\n";
+  if (!dataservers.empty())
+    page += fmt::format("what only these dataservers know is left out, as they do not answer: {}\n", dataservers);
+  return page;
+}
+
+void add_meta_recover(CLI::App& group, Choice& choice) {
+  auto options = std::make_shared<RecoverOptions>();
+  CLI::App& app =
+      add_command(group, "recover",
+                  "For a group that has lost most of its directories for good: makes one metaserver the only member of "
+                  "a new group, with all that its log has. Without --yes it only says what may be lost.",
+                  choice);
+  cli::add_address(app, "address", options->address, "The metaserver to go on with")->required();
+  app.add_flag("--yes", options->is_meant, "Do it. The dataservers refuse the old group for ever");
+  app.callback([options, &choice] {
+    choice.clues.metaservers = {options->address};
+    choice.run = [options](Servers& servers) { return recover(&servers, *options); };
+  });
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,15 @@
+// `mend meta recover`: a group of metaservers that has lost its majority goes on with one of its members.
+#pragma once
+
+#include <string>
+
+#include "mend/base/command.h"
+
+namespace mendfs::mend {
+
+void add_meta_recover(CLI::App& group, Choice& choice);
+
+/// What may be lost, by the answer of meta.recover(). Pure.
+std::string describe_recovery(const std::string& address, const rpc::Struct& findings);
+
+}  // namespace mendfs::mend

@@ -1,0 +1,103 @@
+#include "mend/cluster/meta_text.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "mend/base/answer.h"
+
+namespace mendfs::mend {
+namespace {
+
+constexpr std::uint64_t kSilentAfterMs = 3000;
+
+bool answers(const rpc::Struct& member) {
+  if (flag(member, "is_self")) return true;
+  return member.contains("silent_ms") && number(member, "silent_ms") < kSilentAfterMs;
+}
+
+/// Followers hear the leader only, so one of them knows nothing of the others.
+bool is_unheard(const rpc::Struct& member, const rpc::Struct& status) {
+  const std::string leader = text(status, "leader");
+  return text(status, "role") == "follower" && !leader.empty() && text(member, "address") != leader &&
+         !flag(member, "is_self");
+}
+
+std::string state_of_member(const rpc::Struct& member, std::uint64_t last, bool is_leader) {
+  if (is_leader) return "leads";
+  if (flag(member, "is_replaced")) return "has another directory than before: add it again with \"mend meta add\"";
+  if (!answers(member)) {
+    if (!member.contains("silent_ms")) return "does not answer";
+    return fmt::format("has not answered for {} s", number(member, "silent_ms") / 1000);
+  }
+  const std::uint64_t has = number(member, "has");
+  const std::string behind =
+      member.contains("has") && has < last ? fmt::format(", {} behind", count_of(last - has, "change", "changes")) : "";
+  return (flag(member, "votes") ? "follows" : "catches up, and does not vote yet") + behind;
+}
+
+std::string state_beside_dataservers(const rpc::Struct& member) {
+  if (flag(member, "is_replaced")) return "up, with another directory than before";
+  if (!answers(member))
+    return member.contains("silent_ms") ? fmt::format("down for {} s", number(member, "silent_ms") / 1000) : "down";
+  return flag(member, "votes") ? "up" : "up, catching up";
+}
+
+/// What follows from it that some members are away.
+std::string consequence(const std::vector<rpc::Struct>& members) {
+  const auto votes = [](const rpc::Struct& member) { return flag(member, "votes"); };
+  const auto is_there = [&](const rpc::Struct& member) { return votes(member) && answers(member); };
+  const auto left = std::count_if(members.begin(), members.end(), is_there);
+  const auto needed = std::count_if(members.begin(), members.end(), votes) / 2 + 1;
+  if (left < needed) return fmt::format("until {} of them are there, names cannot be looked up", needed);
+  if (left == needed) return "the others go on without it, but not without another one";
+  return fmt::format("the others go on without it, and without {} more", left - needed);
+}
+
+}  // namespace
+
+std::string describe_followers(const rpc::Struct& status) {
+  const std::vector<rpc::Struct> members = structs(status, "members");
+  std::string lines;
+  for (const rpc::Struct& member : members) {
+    const std::string address = text(member, "address");
+    if (address == text(status, "leader") || is_unheard(member, status)) continue;
+    lines += fmt::format("metaserver   {:<21} {}\n", address, state_beside_dataservers(member));
+    if (flag(member, "is_replaced"))
+      lines += fmt::format("             add it again: mend meta add {}\n", address);
+    else if (!answers(member))
+      lines += fmt::format("             start it again: {}\n", consequence(members));
+  }
+  return lines;
+}
+
+std::string describe_group(const rpc::Struct& status) {
+  const std::string leader = text(status, "leader");
+  std::string page = leader.empty() ? fmt::format("no leader: {}\n", text(status, "why_no_leader"))
+                                    : fmt::format("{} leads, term {}\n", leader, text(status, "term"));
+  for (const rpc::Struct& member : structs(status, "members")) {
+    const std::string address = text(member, "address");
+    page +=
+        fmt::format("  {}: {}\n", address,
+                    is_unheard(member, status) ? "only the leader knows how it is"
+                                               : state_of_member(member, number(status, "last"), address == leader));
+  }
+  return page;
+}
+
+std::string trouble_in_group(const rpc::Struct& status) {
+  if (text(status, "leader").empty()) return "no metaserver leads: " + text(status, "why_no_leader");
+  if (text(status, "role") == "follower")
+    return fmt::format("the leader at {} could not be asked: try again", text(status, "leader"));
+  for (const rpc::Struct& member : structs(status, "members")) {
+    const std::string address = text(member, "address");
+    if (flag(member, "is_replaced"))
+      return fmt::format("the metaserver at {} has another directory than before: mend meta add {}", address, address);
+    if (!answers(member)) return fmt::format("the metaserver at {} does not answer: start it again", address);
+    if (!flag(member, "votes")) return fmt::format("the metaserver at {} is catching up: it votes soon", address);
+  }
+  return "";
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,62 @@
+#include "mend/cluster/new_start.h"
+
+#include <fmt/core.h>
+
+#include <chrono>
+#include <cstdio>
+#include <utility>
+
+#include "env/future.h"
+#include "mend/base/answer.h"
+
+namespace mendfs::mend {
+namespace {
+
+constexpr auto kServesEvery = std::chrono::milliseconds(200);
+constexpr auto kSayEvery = std::chrono::seconds(5);
+
+}  // namespace
+
+Task<std::optional<std::uint64_t>> ask_epoch(Servers* servers) {
+  const auto answer = co_await servers->ask("meta.members");
+  const rpc::Struct* members = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
+  if (members == nullptr || !flag(*members, "leads")) co_return std::nullopt;
+  co_return number(*members, "epoch");
+}
+
+Task<void> await_start(Servers* servers, std::uint64_t epoch_before) {
+  std::string said;
+  Time next = servers->loop().now() + kSayEvery;
+  for (;;) {
+    const std::optional<std::uint64_t> epoch = co_await ask_epoch(servers);
+    if (epoch && *epoch > epoch_before) co_return;
+    if (servers->loop().now() >= next) {
+      next = servers->loop().now() + kSayEvery;
+      const auto why_not = co_await servers->ask("ring.status");
+      const std::string reason = why_not.ok() ? std::string() : why_not.error().message;
+      if (reason != std::exchange(said, reason) && !reason.empty()) fmt::print(stderr, "mend: {}\n", reason);
+    }
+    co_await sleep_for(servers->loop(), kServesEvery);
+  }
+}
+
+Task<Result<void>> print_gone(Servers* servers) {
+  bool is_first = true;
+  std::uint64_t next = 0;
+  do {
+    std::vector<rpc::Value> parameters;
+    parameters.emplace_back(std::to_string(next));
+    MENDFS_CO_TRY(const rpc::Value answer, co_await servers->ask("checkpoint.gone", std::move(parameters)));
+    const rpc::Struct* page = answer.get<rpc::Struct>();
+    if (page == nullptr) break;
+    for (const rpc::Struct& file : structs(*page, "files")) {
+      if (std::exchange(is_first, false)) fmt::print("these files were deleted since, and their data is gone:\n");
+      fmt::print("{}\n", text(file, "path"));
+    }
+    next = number(*page, "next");
+  } while (next != 0);
+  if (is_first) fmt::print("all its files have their data\n");
+  co_return Result<void>();
+}
+
+}  // namespace mendfs::mend

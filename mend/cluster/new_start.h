@@ -1,0 +1,18 @@
+// A metaserver starts anew with metadata that is older than the data: after a restore, or a recovery.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "mend/base/servers.h"
+
+namespace mendfs::mend {
+
+/// The epoch in which a metaserver serves; nothing while none does.
+Task<std::optional<std::uint64_t>> ask_epoch(Servers* servers);
+/// Until it serves again. What it waits for may need somebody's hands, so that is said meanwhile.
+Task<void> await_start(Servers* servers, std::uint64_t epoch_before);
+/// The files that it has found deleted. They may be many, so they are printed as they come.
+Task<Result<void>> print_gone(Servers* servers);
+
+}  // namespace mendfs::mend

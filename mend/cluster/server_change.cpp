@@ -1,0 +1,144 @@
+// `mend server add`, `drain` and `replace`: dataservers come and go.
+#include <fmt/core.h>
+
+#include <chrono>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "env/future.h"
+#include "mend/base/answer.h"
+#include "mend/base/commands.h"
+#include "mend/cluster/status_text.h"
+
+namespace mendfs::mend {
+namespace {
+
+constexpr Duration kAskAgainAfter = std::chrono::seconds(1);
+
+struct ServerChange {
+  std::uint32_t slot = 0;
+  Address address;
+  bool is_to_stay = false;
+  bool waits = false;
+};
+
+/// The dataserver's part of ring.status; nothing once it has left.
+Task<Result<std::optional<rpc::Struct>>> find_slot(Servers* servers, std::uint32_t slot, rpc::Struct* status) {
+  MENDFS_CO_TRY(*status, members_of(co_await servers->ask("ring.status")));
+  for (rpc::Struct& found : structs(*status, "slots"))
+    if (number(found, "slot") == slot) co_return std::optional(std::move(found));
+  co_return std::optional<rpc::Struct>();
+}
+
+/// Prints how far it is until the dataserver has left.
+Task<Outcome> wait_until_empty(Servers* servers, std::uint32_t slot) {
+  std::string said;
+  bool is_up = true;
+  for (;;) {
+    rpc::Struct status;
+    const auto found = co_await find_slot(servers, slot, &status);
+    // A metaserver may be away for a while.
+    if (found.ok() && !*found) {
+      const char* what = is_up ? "is empty and has left: it can be stopped" : "has left, and others have its blocks";
+      co_return Outcome{kExitDone, fmt::format("dataserver {} {}\n", slot, what), ""};
+    }
+    if (found.ok() && !flag(**found, "leaving"))
+      co_return Outcome{kExitNotWell, "", fmt::format("dataserver {} stays after all", slot)};
+    if (found.ok()) {
+      is_up = text(**found, "state") != "down";
+      const std::string line = describe_leaving(status, **found);
+      if (line != said) std::fputs(line.c_str(), stdout);
+      if (std::fflush(stdout) != 0) co_return Outcome{};  // nobody reads on
+      said = line;
+    }
+    co_await sleep_for(servers->loop(), kAskAgainAfter);
+  }
+}
+
+Task<Outcome> add_to_ring(Servers* servers, ServerChange change) {
+  std::vector<rpc::Value> parameters{to_string(change.address)};
+  const auto answer = co_await servers->change("ring.add_server", std::move(parameters));
+  if (!answer.ok()) co_return complain(answer.error());
+  co_return Outcome{kExitDone,
+                    fmt::format("{} is dataserver {}: new files use it, and some of the old ones move there\n",
+                                to_string(change.address), number({{"slot", *answer}}, "slot")),
+                    ""};
+}
+
+Task<Outcome> drain(Servers* servers, ServerChange change) {
+  std::vector<rpc::Value> parameters{change.slot};
+  const auto answer =
+      co_await servers->change(change.is_to_stay ? "ring.keep_server" : "ring.drain_server", std::move(parameters));
+  if (!answer.ok()) co_return complain(answer.error());
+  if (change.is_to_stay) co_return Outcome{kExitDone, fmt::format("dataserver {} stays\n", change.slot), ""};
+  if (change.waits) co_return co_await wait_until_empty(servers, change.slot);
+  co_return Outcome{
+      kExitDone,
+      fmt::format("dataserver {} is being emptied, and leaves then: mend status says how far it is\n", change.slot),
+      ""};
+}
+
+Task<Outcome> replace(Servers* servers, ServerChange change) {
+  std::vector<rpc::Value> parameters{change.slot, to_string(change.address)};
+  const auto answer = co_await servers->change("ring.replace_server", std::move(parameters));
+  if (!answer.ok()) co_return complain(answer.error());
+  if (change.waits) co_return co_await wait_until_empty(servers, change.slot);
+  co_return Outcome{
+      kExitDone,
+      fmt::format("{} is dataserver {}, and takes the place of dataserver {}: mend status says how far it "
+                  "is\n",
+                  to_string(change.address), number({{"slot", *answer}}, "slot"), change.slot),
+      ""};
+}
+
+void add_slot(CLI::App& app, ServerChange& change) {
+  app.add_option("slot", change.slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("SLOT");
+}
+
+void run_on_choice(CLI::App& app, Choice& choice, std::shared_ptr<ServerChange> change,
+                   Task<Outcome> (*run)(Servers*, ServerChange)) {
+  app.callback([change = std::move(change), run, &choice] {
+    choice.run = [change, run](Servers& servers) { return run(&servers, *change); };
+  });
+}
+
+}  // namespace
+
+void add_server_add(CLI::App& group, Choice& choice) {
+  auto change = std::make_shared<ServerChange>();
+  CLI::App& app =
+      add_command(group, "add",
+                  "Adds a dataserver. Start it with --join in an empty directory first. New files use it at "
+                  "once.",
+                  choice);
+  cli::add_address(app, "address", change->address, "Where it is")->required();
+  run_on_choice(app, choice, change, add_to_ring);
+}
+
+void add_server_drain(CLI::App& group, Choice& choice) {
+  auto change = std::make_shared<ServerChange>();
+  CLI::App& app =
+      add_command(group, "drain",
+                  "Gives the blocks of a dataserver to the others, while files are in use. Then it leaves.", choice);
+  add_slot(app, *change);
+  app.add_flag("--wait", change->waits, "Return when it is empty, and print how far it is");
+  app.add_flag("--stop", change->is_to_stay, "It stays after all, with what it still has")->excludes("--wait");
+  run_on_choice(app, choice, change, drain);
+}
+
+void add_server_replace(CLI::App& group, Choice& choice) {
+  auto change = std::make_shared<ServerChange>();
+  CLI::App& app =
+      add_command(group, "replace",
+                  "Gives the blocks of a dataserver to a new one, also if the old one is dead. Start the new "
+                  "one with --join in an empty directory first.",
+                  choice);
+  add_slot(app, *change);
+  cli::add_address(app, "address", change->address, "Where the new one is")->required();
+  app.add_flag("--wait", change->waits, "Return when it has everything, and print how far it is");
+  run_on_choice(app, choice, change, replace);
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,37 @@
+#include <fmt/core.h>
+
+#include <memory>
+#include <utility>
+
+#include "mend/base/answer.h"
+#include "mend/base/commands.h"
+#include "mend/cluster/status_text.h"
+
+namespace mendfs::mend {
+namespace {
+
+Task<Outcome> list_servers(Servers* servers, bool as_json) {
+  auto answer = co_await servers->ask("ring.status");
+  if (!answer.ok()) co_return complain(answer.error());
+  const rpc::Struct* status = answer->get<rpc::Struct>();
+  if (status == nullptr)
+    co_return complain({ErrorCode::Unavailable, "the metaserver gave no status: another version?"});
+  if (as_json) co_return Outcome{kExitDone, print(to_json(list(*status, "slots"))), ""};
+  Outcome outcome;
+  for (const rpc::Struct& slot : structs(*status, "slots"))
+    outcome.output += fmt::format("{} {} {}\n", number(slot, "slot"), text(slot, "address"), state_of(slot));
+  co_return outcome;
+}
+
+}  // namespace
+
+void add_server_list(CLI::App& group, Choice& choice) {
+  auto as_json = std::make_shared<bool>(false);
+  CLI::App& app =
+      add_command(group, "list", "Prints a line for each dataserver: its ID, its address and its state.", choice);
+  app.add_flag("--json", *as_json, "Print JSON");
+  app.callback(
+      [as_json, &choice] { choice.run = [as_json](Servers& servers) { return list_servers(&servers, *as_json); }; });
+}
+
+}  // namespace mendfs::mend

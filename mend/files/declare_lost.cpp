@@ -1,0 +1,53 @@
+// `mend declare-lost`: gives up the blocks of which no dataserver has a complete copy.
+#include <fmt/format.h>
+
+#include <memory>
+#include <utility>
+
+#include "mend/base/answer.h"
+#include "mend/base/commands.h"
+
+namespace mendfs::mend {
+namespace {
+
+Task<Outcome> declare_lost(Servers* servers, bool is_sure) {
+  const Result<rpc::Struct> status = members_of(co_await servers->ask("ring.status"));
+  if (!status.ok()) co_return complain(status.error());
+  std::vector<std::uint64_t> ranges;
+  for (const rpc::Struct& range : structs(*status, "lists"))
+    if (flag(range, "no_source")) ranges.push_back(number(range, "range"));
+  if (ranges.empty())
+    co_return Outcome{kExitNotWell, "",
+                      "nothing can be given up: each block has a complete holder, or one that is away or still looking "
+                      "(mend status)"};
+  if (!is_sure)
+    co_return Outcome{
+        kExitNotWell,
+        fmt::format("no dataserver has a complete copy of the placement groups {}\n", fmt::join(ranges, ", ")),
+        "nothing was done. mend damaged lists the files. If the dataservers run in the right directories "
+        "and their old disks are gone, add --yes: it cannot be undone"};
+  Outcome outcome;
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    std::vector<rpc::Value> parameters{ranges[i]};
+    const auto answer = co_await servers->change("ring.declare_lost", std::move(parameters));
+    if (!answer.ok()) co_return Outcome{exit_code_of(answer.error()), outcome.output, answer.error().message};
+    outcome.output += fmt::format("placement group {} is given up\n", ranges[i]);
+  }
+  outcome.output += "writes go on; mend damaged lists the files to restore or delete\n";
+  co_return outcome;
+}
+
+}  // namespace
+
+void add_declare_lost(CLI::App& group, Choice& choice) {
+  auto is_sure = std::make_shared<bool>(false);
+  CLI::App& app = add_command(group, "declare-lost",
+                              "Gives up the blocks of which no dataserver has a complete copy. Writes go on then, and "
+                              "reads of these blocks fail until they are written again.",
+                              choice);
+  app.add_flag("--yes", *is_sure, "Do it. Without this it only says what would be given up");
+  app.callback(
+      [is_sure, &choice] { choice.run = [is_sure](Servers& servers) { return declare_lost(&servers, *is_sure); }; });
+}
+
+}  // namespace mendfs::mend

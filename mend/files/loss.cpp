@@ -1,0 +1,91 @@
+#include "mend/files/loss.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "mend/base/answer.h"
+
+namespace mendfs::mend {
+namespace {
+
+std::size_t count_left(const rpc::Struct& list_of_holders, const std::string& name,
+                       const std::set<std::uint64_t>& lost) {
+  const rpc::Array& slots = list(list_of_holders, name);
+  return static_cast<std::size_t>(std::count_if(slots.begin(), slots.end(), [&](const rpc::Value& slot) {
+    return !lost.contains(number({{"slot", slot}}, "slot"));
+  }));
+}
+
+}  // namespace
+
+std::vector<LossOfFiles> simulate_loss(const rpc::Struct& status, const std::set<std::uint64_t>& lost) {
+  std::map<std::pair<std::uint64_t, std::uint64_t>, LossOfFiles> losses;
+  for (const rpc::Struct& range : structs(status, "lists")) {
+    const std::uint64_t copies = number(range, "copies");
+    const std::uint64_t write_min = number(range, "write_min");
+    LossOfFiles& loss = losses[{copies, write_min}];
+    loss.copies = copies;
+    loss.write_min = write_min;
+    if (count_left(range, "complete", lost) == 0)
+      ++loss.lost;
+    else if (count_left(range, "holders", lost) < write_min)
+      ++loss.read_only;
+    else
+      ++loss.unaffected;
+  }
+  std::vector<LossOfFiles> all;
+  for (const auto& [kind, loss] : losses) all.push_back(loss);
+  return all;
+}
+
+void add_files(std::vector<LossOfFiles>& losses, const rpc::Struct& page) {
+  for (const rpc::Struct& kind : structs(page, "kinds")) {
+    const std::uint64_t copies = number(kind, "copies");
+    const std::uint64_t write_min = number(kind, "write_min");
+    auto loss = std::ranges::find_if(
+        losses, [&](const LossOfFiles& known) { return known.copies == copies && known.write_min == write_min; });
+    if (loss == losses.end()) loss = losses.insert(loss, {.copies = copies, .write_min = write_min});
+    loss->files_lost += number(kind, "lost");
+    loss->files_read_only += number(kind, "read_only");
+    loss->files_unaffected += number(kind, "unaffected");
+  }
+}
+
+std::string describe(const std::vector<LossOfFiles>& losses) {
+  std::string lines;
+  for (const LossOfFiles& loss : losses) {
+    const std::uint64_t count = loss.files_lost + loss.files_read_only + loss.files_unaffected;
+    if (count == 0) continue;
+    lines +=
+        fmt::format("{} with copies {}, write-min {}: {} lost, {} read-only until others have copies, {} unaffected\n",
+                    count_of(count, "file", "files"), loss.copies, loss.write_min, loss.files_lost,
+                    loss.files_read_only, loss.files_unaffected);
+  }
+  return lines.empty() ? "there are no files\n" : lines;
+}
+
+Result<std::set<std::uint64_t>> find_servers(const rpc::Struct& status, const std::vector<std::string>& names) {
+  std::set<std::uint64_t> found;
+  const std::vector<rpc::Struct> slots = structs(status, "slots");
+  for (const std::string& name : names) {
+    bool is_known = false;
+    bool is_new = false;
+    for (const rpc::Struct& slot : slots) {
+      const std::string address = text(slot, "address");
+      const bool is_meant =
+          name == std::to_string(number(slot, "slot")) || name == address || address.starts_with(name + ":");
+      is_known = is_known || is_meant;
+      if (is_meant) is_new = found.insert(number(slot, "slot")).second || is_new;
+    }
+    if (!is_known)
+      return Error{ErrorCode::InvalidArgument,
+                   fmt::format("there is no dataserver {}: mend server list shows all", name)};
+    if (!is_new) return Error{ErrorCode::InvalidArgument, fmt::format("dataserver {} is named twice", name)};
+  }
+  return found;
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,68 @@
+// `mend simulate loss`: what would be lost without some dataservers.
+#include <memory>
+#include <utility>
+
+#include "mend/base/answer.h"
+#include "mend/base/commands.h"
+#include "mend/files/loss.h"
+
+namespace mendfs::mend {
+namespace {
+
+struct LossOptions {
+  std::vector<std::string> servers;
+  bool as_json = false;
+};
+
+nlohmann::ordered_json json_of(const std::vector<LossOfFiles>& losses) {
+  auto json = nlohmann::ordered_json::array();
+  for (const LossOfFiles& loss : losses)
+    json.push_back({{"copies", loss.copies},
+                    {"write_min", loss.write_min},
+                    {"ranges_lost", loss.lost},
+                    {"ranges_read_only", loss.read_only},
+                    {"ranges_unaffected", loss.unaffected},
+                    {"files_lost", loss.files_lost},
+                    {"files_read_only", loss.files_read_only},
+                    {"files_unaffected", loss.files_unaffected}});
+  return json;
+}
+
+Task<Outcome> show_loss(Servers* servers, LossOptions options) {
+  const auto answer = co_await servers->ask("ring.status");
+  if (!answer.ok()) co_return complain(answer.error());
+  const rpc::Struct* status = answer->get<rpc::Struct>();
+  if (status == nullptr)
+    co_return complain({ErrorCode::Unavailable, "the metaserver gave no status: another version?"});
+  const auto lost = find_servers(*status, options.servers);
+  if (!lost.ok()) co_return complain(lost.error());
+  std::vector<LossOfFiles> losses = simulate_loss(*status, *lost);
+  const rpc::Array slots(lost->begin(), lost->end());
+  for (std::string next = "0"; !next.empty();) {
+    std::vector<rpc::Value> parameters{slots, next};
+    const Result<rpc::Struct> page = members_of(co_await servers->ask("ns.loss", std::move(parameters)));
+    if (!page.ok()) co_return complain(page.error());
+    add_files(losses, *page);
+    next = text(*page, "next");
+  }
+  co_return Outcome{kExitDone, options.as_json ? print(json_of(losses)) : describe(losses), ""};
+}
+
+}  // namespace
+
+void add_simulate(CLI::App& app, Choice& choice) {
+  CLI::App& group = *app.add_subcommand("simulate", "Says what would happen, and does nothing");
+  group.require_subcommand(1);
+  auto options = std::make_shared<LossOptions>();
+  CLI::App& loss =
+      add_command(group, "loss",
+                  "Says how many files would be lost, read-only or unaffected if these dataservers were gone.", choice);
+  loss.add_option("servers", options->servers, "Their numbers, hosts or addresses, as in `mend server list`")
+      ->required()
+      ->type_name("SERVER...");
+  loss.add_flag("--json", options->as_json, "Print JSON");
+  loss.callback(
+      [options, &choice] { choice.run = [options](Servers& servers) { return show_loss(&servers, *options); }; });
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,40 @@
+#include "metaserver/namespace/commands/cuts.h"
+
+#include <algorithm>
+
+#include "metaserver/namespace/records/limits.h"
+#include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/cluster.h"
+#include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/operations.h"
+
+namespace mendfs::metaserver {
+
+Result<void> cut(Context& context, InodeRecord& record, std::uint64_t size) {
+  CutList& cuts = record.attributes.cuts;
+  CutList longer = cuts;
+  std::uint64_t before = cuts.number();
+  MENDFS_TRY(const ClusterRecord cluster, load_cluster(context.state));
+  for (const LostRange& lost : cluster.lost) before = std::max(before, lost.later_cuts);
+  longer.add({before + 1, size});
+  if (longer.cuts().size() > kCutCountMax)
+    return Error{ErrorCode::Unavailable, "a dataserver that is down must first learn how the file was truncated"};
+  cuts = std::move(longer);
+  context.queues.add(context.state, keys::kCutTag, record.inode());
+  return {};
+}
+
+Body apply_body(Context& context, const AcknowledgeCuts& command) {
+  MENDFS_TRY(InodeRecord record, load_inode(context.state, command.inode));
+  CutList& cuts = record.attributes.cuts;
+  if (command.number > cuts.number()) return Error{ErrorCode::InvalidArgument, "the file has no cut of that number"};
+  CutList unknown;
+  for (const Cut& each : cuts.cuts())
+    if (each.number >= command.number) unknown.add(each);
+  cuts = std::move(unknown);
+  if (command.number == cuts.number()) context.queues.remove(context.state, keys::kCutTag, command.inode);
+  store_inode(context.state, record);
+  return done();
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,15 @@
+// What happens to an inode that loses a name.
+#pragma once
+
+#include "metaserver/namespace/records/inode_record.h"
+#include "metaserver/namespace/tables/context.h"
+
+namespace mendfs::metaserver {
+
+/// One name fewer, or, for a directory, none. Without any the inode queues up as an orphan. The caller stores it.
+void drop_name(Context& context, InodeRecord& record);
+
+/// Whether a directory may be removed: NotEmpty otherwise.
+Result<void> check_empty(const InodeRecord& directory);
+
+}  // namespace mendfs::metaserver

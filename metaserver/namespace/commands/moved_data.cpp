@@ -1,0 +1,108 @@
+// Files whose bytes are moved to another data number, because their folder's settings have changed.
+#include <algorithm>
+
+#include "metaserver/namespace/commands/writers.h"
+#include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/rings.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+Error changed() { return {ErrorCode::Stale, "the file was changed while it was copied"}; }
+
+/// Nothing is on its way to it, and all that was cut off is known.
+Result<bool> is_at_rest(State& state, const InodeRecord& file) {
+  if (!file.is_file() || size_is_unsure(file)) return false;
+  MENDFS_TRY(const std::optional<std::string> cut, state.get(keys::queued(keys::kCutTag, file.inode())));
+  return !cut;
+}
+
+/// A checkpoint that was made while the file was being copied knows the copy as a file without a name. These bytes are
+/// the file's now, so no dataserver may hear that they are gone.
+Result<void> forget_copy(Context& context, InodeNumber copy) {
+  const Result<InodeRecord> found = load_inode(context.state, copy);
+  if (found.code() == ErrorCode::StaleHandle) return {};
+  if (!found.ok()) return found.error();
+  MENDFS_TRY_VOID(apply_body(context, DeleteInode{.inode = copy}));
+  MENDFS_TRY_VOID(apply_body(context, ForgetInode{.inode = copy}));
+  return {};
+}
+
+}  // namespace
+
+Body apply_body(Context& context, const MakeCopy& command) {
+  MENDFS_TRY(const InodeRecord file, load_inode(context.state, command.of));
+  if (!file.is_file()) return Error{ErrorCode::InvalidArgument, "only files have bytes"};
+  MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(context.state));
+  const auto ring =
+      std::find_if(rings.begin(), rings.end(), [&](const RingRecord& each) { return each.number == command.ring; });
+  if (ring == rings.end()) return Error{ErrorCode::InvalidArgument, "there is no such ring"};
+  MENDFS_TRY(Counters counters, load_counters(context.state));
+  InodeRecord copy;
+  MENDFS_TRY(copy.attributes.inode, next_inode_number(counters));
+  ++counters.inode_count;
+  store_counters(context.state, counters);
+  copy.attributes.mode = S_IFREG;
+  MENDFS_TRY(copy.attributes.layout, layout_for_new(context.state, layout_of(*ring)));
+  copy.attributes.layout.start = file.attributes.layout.start % copy.attributes.layout.slot_count;
+  touch_content(context, copy);
+  store_inode(context.state, copy);
+  context.queues.add(context.state, keys::kOrphanTag, copy.inode());
+  return pack(copy.attributes);
+}
+
+Body apply_body(Context& context, const MoveData& command) {
+  MENDFS_TRY(InodeRecord file, load_inode(context.state, command.inode));
+  MENDFS_TRY(InodeRecord copy, load_inode(context.state, command.copy));
+  MENDFS_TRY(const bool is_file_at_rest, is_at_rest(context.state, file));
+  if (!is_file_at_rest || file.attributes.change != command.change) return changed();
+  // A hole at the end makes no copy longer.
+  const bool is_as_long =
+      copy.attributes.size == file.attributes.size || protocol::may_have_holes(file.attributes.mode);
+  if (!copy.is_file() || !copy.is_orphan() || copy.attributes.cuts.number() != 0 || !is_as_long)
+    return Error{ErrorCode::InvalidArgument, "this is no whole copy"};
+  const std::uint64_t cut = file.attributes.cuts.number();
+  copy.moved_to = {copy.attributes.data(), copy.attributes.layout};
+  copy.attributes.moved_data = file.attributes.data();
+  std::swap(copy.attributes.layout, file.attributes.layout);
+  std::swap(copy.attributes.cuts, file.attributes.cuts);
+  // Mounts see by this number whether a file was cut, and so does a restore: it does not fall. No byte of the copy lies
+  // beyond this cut.
+  if (cut > 0) {
+    file.attributes.cuts.add({cut, file.attributes.size});
+    context.queues.add(context.state, keys::kCutTag, command.inode);
+  }
+  file.attributes.moved_data = copy.moved_to.number;
+  raise_change(context, file);
+  store_inode(context.state, file);
+  store_inode(context.state, copy);
+  return apply_body(context, DeleteInode{.inode = command.copy});
+}
+
+Body apply_body(Context& context, const TakePlace& command) {
+  MENDFS_TRY(InodeRecord file, load_inode(context.state, command.inode));
+  if (!file.is_file()) return Error{ErrorCode::InvalidArgument, "only files have bytes"};
+  MENDFS_TRY_VOID(forget_copy(context, command.place.number));
+  file.attributes.moved_data = command.place.number;
+  file.attributes.layout = command.place.layout;
+  file.attributes.cuts = {};
+  file.attributes.mode |= protocol::kMayHaveHoles;
+  context.queues.remove(context.state, keys::kCutTag, command.inode);
+  raise_change(context, file);
+  store_inode(context.state, file);
+  return done();
+}
+
+Body apply_body(Context& context, const EndFollowing& command) {
+  const std::string key = keys::following(command.folder);
+  MENDFS_TRY(const std::optional<FollowingRecord> record, context.state.get_record<FollowingRecord>(key));
+  if (!record) return done();
+  if (record->since != command.since) return Error{ErrorCode::Stale, "the folder was set anew meanwhile"};
+  context.state.remove(key);
+  return done();
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,88 @@
+// Each command's part of apply(): checks everything first, changes the state, returns the packed reply. A returned
+// refusal has its changes discarded by the caller.
+#pragma once
+
+#include <string>
+
+#include "metaserver/namespace/records/command.h"
+#include "metaserver/namespace/tables/context.h"
+
+namespace mendfs::metaserver {
+
+using Body = Result<std::string>;
+
+// make.cpp
+Body apply_body(Context& context, const protocol::MakeRequest& request);
+// links.cpp
+Body apply_body(Context& context, const protocol::LinkRequest& request);
+Body apply_body(Context& context, const protocol::RemoveRequest& request);
+// rename.cpp
+Body apply_body(Context& context, const protocol::RenameRequest& request);
+Body apply_body(Context& context, const protocol::KnownRenameRequest& request);
+// set_attributes.cpp
+Body apply_body(Context& context, const protocol::SetAttributesRequest& request);
+Body apply_body(Context& context, const SetAttributes& command);
+Body apply_body(Context& context, const protocol::RecordReadsRequest& request);
+// writers.cpp
+Body apply_body(Context& context, const protocol::OpenRequest& request);
+Body apply_body(Context& context, const protocol::SettleRequest& request);
+Body apply_body(Context& context, const protocol::ReportRequest& request);
+Body apply_body(Context& context, const protocol::ReportManyRequest& request);
+Body apply_body(Context& context, const protocol::AbandonRequest& request);
+Body apply_body(Context& context, const protocol::UnmarkRequest& request);
+Body apply_body(Context& context, const RecoverSize& command);
+// locked_files.cpp
+Body apply_body(Context& context, const protocol::LockRequest& request);
+Body apply_body(Context& context, const protocol::UnlockRequest& request);
+Body apply_body(Context& context, const protocol::ClaimLocksRequest& request);
+Body apply_body(Context& context, const EndLocks& command);
+// xattrs.cpp
+Body apply_body(Context& context, const protocol::SetXattrRequest& request);
+Body apply_body(Context& context, const protocol::RemoveXattrRequest& request);
+// sessions.cpp
+Body apply_body(Context& context, const OpenSession& command);
+Body apply_body(Context& context, const CloseSession& command);
+Body apply_body(Context& context, const LapseSession& command);
+Body apply_body(Context& context, const FenceSession& command);
+// deletion.cpp
+Body apply_body(Context& context, const DeleteInode& command);
+Body apply_body(Context& context, const ForgetInode& command);
+// cuts.cpp
+Body apply_body(Context& context, const AcknowledgeCuts& command);
+// ring.cpp
+Body apply_body(Context& context, const StartEpoch& command);
+Body apply_body(Context& context, const BeginEpoch& command);
+Body apply_body(Context& context, const CreateCluster& command);
+Body apply_body(Context& context, const MakeCluster& command);
+Body apply_body(Context& context, const GrantTerm& command);
+Body apply_body(Context& context, const ConfirmTerm& command);
+Body apply_body(Context& context, const ConfirmGeneration& command);
+Body apply_body(Context& context, const DeclareLost& command);
+Body apply_body(Context& context, const MoveSlot& command);
+Body apply_body(Context& context, const AcceptLoss& command);
+// newer_data.cpp
+Body apply_body(Context& context, const DropDeleted& command);
+Body apply_body(Context& context, const TakeData& command);
+// servers.cpp
+Body apply_body(Context& context, const AddServer& command);
+Body apply_body(Context& context, const SetLeaving& command);
+Body apply_body(Context& context, const RemoveServer& command);
+// rings.cpp
+Body apply_body(Context& context, const SetHolders& command);
+Body apply_body(Context& context, const RenewRings& command);
+Body apply_body(Context& context, const SetRedundancy& command);
+Body apply_body(Context& context, const TakeRing& command);
+Body apply_body(Context& context, const LimitCopies& command);
+// moved_data.cpp
+Body apply_body(Context& context, const MakeCopy& command);
+Body apply_body(Context& context, const MoveData& command);
+Body apply_body(Context& context, const TakePlace& command);
+Body apply_body(Context& context, const EndFollowing& command);
+// version_map.cpp
+Body apply_body(Context& context, const UpdateVersion& command);
+Body apply_body(Context& context, const KeepBytes& command);
+
+/// The reply of commands that answer nothing but that they were done.
+inline Body done() { return std::string(); }
+
+}  // namespace mendfs::metaserver

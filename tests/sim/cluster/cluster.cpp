@@ -1,0 +1,215 @@
+#include "tests/sim/cluster/cluster.h"
+
+#include <fmt/core.h>
+
+#include <numeric>
+
+namespace mendfs::sim {
+
+namespace {
+
+// Old news in a report: the last heartbeat's reply, and the time to notice that
+// there is none any more.
+constexpr auto kReportAgeMax = 4s;
+
+}  // namespace
+
+Cluster::Cluster(SimWorld& world, std::uint32_t slot_count, std::size_t member_count)
+    : Cluster(world, slot_count, member_count, Redundancy()) {}
+
+Cluster::Cluster(SimWorld& world, std::uint32_t slot_count, std::size_t member_count, Redundancy redundancy)
+    : world_(world),
+      first_count_(slot_count),
+      redundancy_(redundancy),
+      data_ports_(slot_count),
+      meta_(member_count),
+      meta_hosts_(member_count),
+      data_hosts_(slot_count),
+      start_counts_(slot_count),
+      monitor_(world.process("monitor").env(), meta_addresses()) {
+  for (std::size_t member = 0; member < member_count; ++member)
+    meta_[member] = &world.process(member == 0 ? "meta" : fmt::format("meta{}", member));
+  std::iota(data_ports_.begin(), data_ports_.end(), std::uint16_t{2000});
+  for (Slot slot = 0; slot < slot_count; ++slot) data_.push_back(&world.process(fmt::format("data{}", slot)));
+}
+
+void Cluster::start_all() {
+  for (std::size_t member = 0; member < meta_.size(); ++member)
+    if (const MetaHost* host = meta_host(member); host == nullptr || !host->ended().empty()) start(*meta_[member]);
+  for (Slot slot = 0; slot < slot_count(); ++slot)
+    if (const DataHost* host = data_host(slot); host == nullptr || !host->ended().empty()) start(*data_[slot]);
+}
+
+Slot Cluster::add_data() {
+  const Slot slot = slot_count();
+  data_.push_back(&world_.process(fmt::format("data{}", slot)));
+  data_ports_.push_back(static_cast<std::uint16_t>(data_ports_.front() + slot));
+  data_hosts_.emplace_back();
+  start_counts_.push_back(0);
+  start(*data_[slot]);
+  return slot;
+}
+
+void Cluster::retire(Slot slot) {
+  retired_.insert(slot);
+  data_[slot]->kill();
+}
+
+void Cluster::start(SimProcess& process) {
+  for (const Slot slot : retired_)
+    if (&process == data_[slot]) return;
+  process.kill();
+  started_at_ = world_.now();
+  for (std::size_t member = 0; member < meta_.size(); ++member)
+    if (&process == meta_[member]) start_meta(member);
+  for (Slot slot = 0; slot < slot_count(); ++slot) {
+    if (&process != data_[slot]) continue;
+    ++start_counts_[slot];
+    process.start([this, slot](Env& env) {
+      auto host = std::make_shared<DataHost>(env, data_options(slot));
+      data_hosts_[slot] = host;
+      return host;
+    });
+  }
+}
+
+void Cluster::start_meta(std::size_t member) {
+  meta_[member]->start([this, member](Env& env) {
+    auto host = std::make_shared<MetaHost>(env, meta_options(member));
+    meta_hosts_[member] = host;
+    return host;
+  });
+}
+
+std::vector<Address> Cluster::meta_addresses() const {
+  std::vector<Address> addresses;
+  for (std::size_t member = 0; member < meta_.size(); ++member) addresses.push_back(meta_address(member));
+  return addresses;
+}
+
+metaserver::MetaServerOptions Cluster::meta_options(std::size_t member) const {
+  metaserver::MetaServerOptions options;
+  options.address = meta_address(member);
+  options.place = meta_[member]->name();
+  if (meta_.size() > 1)
+    for (const Address& founder : meta_addresses()) options.founders.push_back(to_string(founder));
+  options.log_segment_size = 64 << 10;
+  options.checkpoint_bytes = 16 << 10;
+  options.copy_count = redundancy_.copy_count;
+  options.write_min = redundancy_.write_min;
+  options.plan.replace_after = redundancy_.replace_after;
+  // Longer than any fault, and short enough that a run can see the end of it.
+  options.keep_left_open = 40s;
+  return options;
+}
+
+dataserver::DataServerOptions Cluster::data_options(Slot slot) const {
+  dataserver::DataServerOptions options;
+  if (slot < first_count_) {
+    options.index = slot;
+    for (Slot other = 0; other < first_count_; ++other) options.addresses.push_back(data_address(other));
+  } else {
+    options.joins = true;
+    options.addresses.push_back(data_address(slot));
+    options.metaservers = meta_addresses();
+  }
+  // Small, so that a short run fills, closes, flushes and compacts many.
+  options.store.segment_size = 256 << 10;
+  options.store.reserve_size = 256 << 10;
+  options.store.index_flush_size = 32 << 10;
+  options.store.replay_size_max = 1 << 20;
+  options.store.cached_runs_max = 100;
+  return options;
+}
+
+RingNumber Cluster::ring() {
+  for (Slot slot = 0; slot < slot_count(); ++slot) {
+    DataHost* host = data_host(slot);
+    store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+    if (store != nullptr && store->superblock().adopted) return store->superblock().ring;
+  }
+  return 0;
+}
+
+HolderTable Cluster::complete_holders() {
+  HolderTable complete;
+  const HolderTable all = lists();
+  for (const auto& [range, list] : all.lists()) {
+    HolderList good = list;
+    std::erase_if(good.holders, [&, range = range](const Holder& holder) {
+      DataHost* host = data_host(holder.slot);
+      store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+      // One that is down has all if nobody can write without it.
+      if (store == nullptr) return list.write_min < list.copy_count;
+      const store::RangeState* state = store->superblock().range_state(range);
+      return state == nullptr || !state->complete || state->behind || state->since < holder.since;
+    });
+    complete.update(std::move(good));
+  }
+  return complete;
+}
+
+HolderTable Cluster::lists() {
+  HolderTable newest;
+  for (Slot slot = 0; slot < slot_count(); ++slot) {
+    DataHost* host = data_host(slot);
+    store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+    if (store == nullptr) continue;
+    for (const auto& [range, list] : store->superblock().lists.lists()) newest.update(list);
+  }
+  return newest;
+}
+
+std::size_t Cluster::count_fenced(const std::string& client) {
+  for (Slot slot = 0; slot < slot_count(); ++slot) {
+    DataHost* host = data_host(slot);
+    store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+    if (store == nullptr) continue;
+    for (const SessionId& session : store->superblock().fenced) fenced_.insert(to_string(session));
+  }
+  std::size_t count = 0;
+  for (const std::string& session : monitor_.sessions_of(client)) count += fenced_.count(session);
+  return count;
+}
+
+bool Cluster::healthy() {
+  for (std::size_t member = 0; member < meta_.size(); ++member) {
+    const MetaHost* host = meta_host(member);
+    if (host == nullptr || !host->serving() || meta_[member]->loop().paused()) return false;
+  }
+  for (Slot slot = 0; slot < slot_count(); ++slot) {
+    if (is_retired(slot)) continue;
+    const DataHost* host = data_host(slot);
+    if (host == nullptr || !host->serving() || data_[slot]->loop().paused()) return false;
+  }
+  const std::optional<Time> all_up = monitor_.all_up_at();
+  return all_up && *all_up > started_at_ + kReportAgeMax && *all_up + 2s > world_.now();
+}
+
+std::string Cluster::describe() {
+  std::string text;
+  const auto describe_host = [&](SimProcess& process, const auto* host) {
+    if (host == nullptr) {
+      text += process.name() + " is dead, ";
+    } else if (!host->ended().empty()) {
+      text += fmt::format("{} ended ({}), ", process.name(), host->ended());
+    } else if (!host->serving()) {
+      text += process.name() + " is starting, ";
+    }
+  };
+  for (std::size_t member = 0; member < meta_.size(); ++member) describe_host(*meta_[member], meta_host(member));
+  for (Slot slot = 0; slot < slot_count(); ++slot) describe_host(*data_[slot], data_host(slot));
+  return text + "ring.status:" + monitor_.text();
+}
+
+SimProcess& Cluster::new_client() { return world_.process(fmt::format("client{}", client_count_++)); }
+
+client::Options Cluster::mount_options(const SimProcess& client) const {
+  client::Options options;
+  options.metaservers = {meta_address()};  // which names the others
+  for (Slot slot = 0; slot < first_count_; ++slot) options.dataservers.push_back(data_address(slot));
+  options.client_name = client.name();
+  return options;
+}
+
+}  // namespace mendfs::sim

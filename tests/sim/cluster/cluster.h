@@ -1,0 +1,117 @@
+// A whole cluster in one simulated world: one metaserver or a group of them, N
+// dataservers and some clients, each on a machine of its own.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "block/holders.h"
+#include "client/filesystem.h"
+#include "dataserver/service/data_server.h"
+#include "metaserver/service/meta_server.h"
+#include "tests/sim/cluster/hosted.h"
+#include "tests/sim/cluster/monitor.h"
+#include "tests/sim/world/world.h"
+
+namespace mendfs::sim {
+
+class Cluster {
+ public:
+  using MetaHost = Hosted<metaserver::MetaServer>;
+  using DataHost = Hosted<dataserver::DataServer>;
+
+  /// How many copies its files have, and how many of them a write must reach.
+  struct Redundancy {
+    std::uint32_t copy_count = kCopyCountDefault;
+    std::uint32_t write_min = kCopyCountDefault;
+    /// Others take the place of a dataserver that is away for so long.
+    Duration replace_after = std::chrono::minutes(10);
+  };
+
+  Cluster(SimWorld& world, std::uint32_t slot_count, std::size_t member_count = 1);
+  Cluster(SimWorld& world, std::uint32_t slot_count, std::size_t member_count, Redundancy redundancy);
+
+  Cluster(const Cluster&) = delete;
+  Cluster& operator=(const Cluster&) = delete;
+
+  SimWorld& world() { return world_; }
+  std::uint32_t slot_count() const { return static_cast<std::uint32_t>(data_.size()); }
+  const Redundancy& redundancy() const { return redundancy_; }
+  std::size_t member_count() const { return meta_.size(); }
+  SimProcess& meta(std::size_t member = 0) { return *meta_[member]; }
+  SimProcess& data(Slot slot) { return *data_[slot]; }
+  /// The program in it, if it is alive.
+  MetaHost* meta_host(std::size_t member = 0) {
+    return meta_[member]->alive() ? meta_hosts_[member].lock().get() : nullptr;
+  }
+  DataHost* data_host(Slot slot) { return data_[slot]->alive() ? data_hosts_[slot].lock().get() : nullptr; }
+
+  /// Starts whatever is dead, and whatever has ended by itself anew.
+  void start_all();
+  /// Starts one server; what still runs in it is killed.
+  void start(SimProcess& process);
+  /// How often a dataserver's program was started.
+  std::uint64_t start_count(Slot slot) const { return start_counts_[slot]; }
+  /// One more dataserver runs, without a place in the filesystem yet.
+  Slot add_data();
+  /// It has left for good: it is not started again.
+  void retire(Slot slot);
+  bool is_retired(Slot slot) const { return retired_.contains(slot); }
+
+  /// Another machine, for a client that lives on it alone.
+  SimProcess& new_client();
+  client::Options mount_options(const SimProcess& client) const;
+
+  Address meta_address(std::size_t member = 0) const {
+    return {"127.0.0.1", static_cast<std::uint16_t>(meta_port_ + member)};
+  }
+  std::vector<Address> meta_addresses() const;
+  Address data_address(Slot slot) const { return {"127.0.0.1", data_ports_[slot]}; }
+  /// From the next start on, the server has another address. Nobody is told.
+  void move_meta() { meta_port_ += 1000; }
+  void move_data(Slot slot) { data_ports_[slot] += 1000; }
+
+  /// The newest lists of holders that any dataserver knows.
+  HolderTable lists();
+  /// Of these, only holders that have all that was acknowledged.
+  HolderTable complete_holders();
+  /// As the metaserver made it; zero before the first mount.
+  ClusterId cluster_id() const { return monitor_.cluster(); }
+  /// The first one's number, as dataservers were told.
+  RingNumber ring();
+  /// Every server runs, and the metaserver has heard since the last one started
+  /// that all dataservers are complete and take writes.
+  bool healthy();
+  /// See Monitor.
+  bool is_recovered(const std::string& client, Time since) const { return monitor_.is_recovered(client, since); }
+  /// How many sessions of this client are fenced, as far as a dataserver has said so.
+  std::size_t count_fenced(const std::string& client);
+  /// What is not, for messages.
+  std::string describe();
+
+ private:
+  void start_meta(std::size_t member);
+  metaserver::MetaServerOptions meta_options(std::size_t member) const;
+  dataserver::DataServerOptions data_options(Slot slot) const;
+
+  SimWorld& world_;
+  const std::uint32_t first_count_;  // of dataservers
+  const Redundancy redundancy_;
+  std::uint16_t meta_port_ = 1111;
+  std::vector<std::uint16_t> data_ports_;
+  std::vector<SimProcess*> meta_;
+  std::vector<SimProcess*> data_;
+  std::vector<std::weak_ptr<MetaHost>> meta_hosts_;
+  std::vector<std::weak_ptr<DataHost>> data_hosts_;
+  std::vector<std::uint64_t> start_counts_;
+  std::set<Slot> retired_;
+  std::set<std::string> fenced_;
+  std::uint32_t client_count_ = 0;
+  Time started_at_{0};  // the last server that was
+  Monitor monitor_;
+};
+
+}  // namespace mendfs::sim

@@ -1,0 +1,97 @@
+#include "tests/sim/cluster/copy_audit.h"
+
+#include <fmt/core.h>
+
+#include "block/placement.h"
+#include "protocol/control/control.h"
+#include "rpc/client.h"
+
+namespace mendfs::sim {
+namespace {
+
+constexpr auto kPatience = 10s;
+constexpr int kDifferencesNamed = 5;
+
+}  // namespace
+
+Task<std::string> CopyAudit::compare(protocol::Attributes attributes) {
+  const Layout layout = attributes.layout;
+  std::string differences;
+  int count = 0;
+  const HolderTable lists = cluster_.lists();
+  for (const Range range : all_ranges(layout)) {
+    const HolderList* list = lists.find(range);
+    if (list == nullptr) co_return fmt::format("nobody knows who holds column {}", column_of(range));
+    if (list->holders.size() != layout.copy_count)
+      co_return fmt::format("column {} has {} holders, not {}", column_of(range), list->holders.size(),
+                            layout.copy_count);
+    std::optional<Copies> first;
+    for (const Slot slot : list->slots()) {
+      std::string unreachable = co_await connect(slot);
+      if (!unreachable.empty()) co_return unreachable;
+      Copies copies;
+      protocol::FileRef file{attributes.data(), layout, attributes.cuts, lists.newest()};
+      std::string failure = co_await read(std::move(file), range, slot, &copies);
+      if (!failure.empty()) co_return failure;
+      if (!first) {
+        first = std::move(copies);
+        continue;
+      }
+      for (const auto& [block, one] : *first) {
+        const Copy& other = copies.at(block);
+        if (one == other || ++count > kDifferencesNamed) continue;
+        differences += fmt::format("block {}: {} on data{}, {} on data{}{}; ", block, describe(one), list->primary(),
+                                   describe(other), slot, one.version == other.version ? ", digests differ" : "");
+      }
+    }
+  }
+  if (count > 0) differences += fmt::format("{} in all", count);
+  co_return differences;
+}
+
+std::string CopyAudit::describe(const Copy& copy) {
+  constexpr const char* kStates[] = {"data", "absent", "a hole", "unknown", "lost", "bad"};
+  return fmt::format("{} of version {}.{}", kStates[static_cast<std::size_t>(copy.state)], copy.version.term,
+                     copy.version.count);
+}
+
+Task<std::string> CopyAudit::connect(Slot slot) {
+  std::unique_ptr<protocol::Channel>& channel = channels_[slot];
+  if (channel == nullptr) {
+    protocol::HelloRequest hello;
+    hello.role = protocol::Role::Tool;
+    hello.cluster = cluster_.cluster_id();
+    hello.ring = cluster_.ring();
+    hello.to_slot = slot;
+    channel = std::make_unique<protocol::Channel>(env_.loop, env_.network, cluster_.data_address(slot),
+                                                  [hello] { return hello; });
+  }
+  const bool up = co_await channel->until_up(env_.loop.now() + kPatience);
+  co_return up ? std::string() : fmt::format("data{} does not answer", slot);
+}
+
+Task<std::string> CopyAudit::read(protocol::FileRef file, Range range, Slot slot, Copies* copies) {
+  constexpr std::uint64_t kBlocksLooked = 128;
+  protocol::ReadPart part;
+  part.mode = protocol::ReadMode::Digest;
+  part.blocks = share_of(0, kBlocksLooked, range, file.layout);
+  protocol::ReadRequest request;
+  request.file = std::move(file);
+  request.parts.push_back(part);
+  std::vector<Buffer> no_data;
+  Result<protocol::Answer<protocol::ReadRequest>> answer =
+      co_await channels_[slot]->call(std::move(request), std::move(no_data), env_.loop.now() + kPatience);
+  if (!answer.ok()) co_return fmt::format("data{}: {}", slot, answer.error().message);
+  for (const protocol::ReadRun& run : answer->reply.runs)
+    for (std::uint32_t i = 0; i < run.blocks.count; ++i) {
+      Copy copy{run.state, run.version, std::nullopt};
+      if (run.state == protocol::BlockState::Data) copy.digest = run.digests.at(i);
+      copies->insert_or_assign(run.blocks.at(i), copy);
+    }
+  for (std::uint32_t i = 0; i < part.blocks.count; ++i)
+    if (!copies->contains(part.blocks.at(i)))
+      co_return fmt::format("data{} says nothing of block {}", slot, part.blocks.at(i));
+  co_return std::string();
+}
+
+}  // namespace mendfs::sim

@@ -1,0 +1,42 @@
+// Asks every holder of every block of a file for its own verified copy, and
+// compares them: version and digest.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "protocol/block/channel.h"
+#include "protocol/meta/meta.h"
+#include "tests/sim/cluster/cluster.h"
+
+namespace mendfs::sim {
+
+class CopyAudit {
+ public:
+  CopyAudit(Env& env, Cluster& cluster) : env_(env), cluster_(cluster) {}
+
+  /// What differs; empty: the copies are the same.
+  Task<std::string> compare(protocol::Attributes attributes);
+
+ private:
+  struct Copy {
+    protocol::BlockState state;
+    Version version;
+    std::optional<Digest> digest;
+    bool operator==(const Copy&) const = default;
+  };
+  static std::string describe(const Copy& copy);
+  using Copies = std::map<BlockIndex, Copy>;
+
+  Task<std::string> connect(Slot slot);
+  /// What `slot` has of a range; a sentence if it cannot tell.
+  Task<std::string> read(protocol::FileRef file, Range range, Slot slot, Copies* copies);
+
+  Env& env_;
+  Cluster& cluster_;
+  std::map<Slot, std::unique_ptr<protocol::Channel>> channels_;
+};
+
+}  // namespace mendfs::sim

@@ -1,0 +1,116 @@
+#include "tests/sim/cluster/operator.h"
+
+#include <set>
+#include <utility>
+
+#include "dataserver/rebuild/taken_lists.h"
+#include "env/future.h"
+#include "rpc/members.h"
+
+namespace mendfs::sim {
+
+using namespace std::chrono_literals;
+
+Operator::Operator(Cluster& cluster)
+    : cluster_(cluster),
+      env_(cluster.world().process("operator").env()),
+      metaservers_(env_.loop, env_.network, cluster.meta_addresses()) {}
+
+void Operator::begin(Task<void> job) {
+  is_busy_ = true;
+  scope_.spawn(run(std::move(job)));
+}
+
+Task<void> Operator::run(Task<void> job) {
+  co_await std::move(job);
+  is_busy_ = false;
+}
+
+void Operator::add() { begin(add_one()); }
+void Operator::drain(Slot slot) { begin(drain_one(slot)); }
+void Operator::replace(Slot slot) { begin(replace_one(slot)); }
+void Operator::set_redundancy(std::uint32_t copies, std::uint32_t block_size) { begin(set_one(copies, block_size)); }
+
+/// The answer to the last attempt; a refusal is an answer.
+Task<Result<rpc::Value>> Operator::ask(std::string method, std::vector<rpc::Value> parameters) {
+  for (;;) {
+    std::string name = method;
+    std::vector<rpc::Value> copy = parameters;
+    const Result<rpc::Value> answer = co_await metaservers_.call(std::move(name), std::move(copy), 10s);
+    if (answer.ok()) co_return answer;
+    env_.log.debug("{}: {}", method, answer.error().message);
+    const bool is_final = answer.code() == ErrorCode::Refused || answer.code() == ErrorCode::InvalidArgument;
+    if (is_final) co_return answer;
+    co_await sleep_for(env_.loop, 1s);
+  }
+}
+
+Task<void> Operator::add_one() {
+  const Slot slot = cluster_.add_data();
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(to_string(cluster_.data_address(slot)));
+  (void)co_await ask("ring.add_server", std::move(parameters));
+}
+
+Task<void> Operator::drain_one(Slot slot) {
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(slot);
+  (void)co_await ask("ring.drain_server", std::move(parameters));
+}
+
+Task<void> Operator::replace_one(Slot slot) {
+  const Slot heir = cluster_.add_data();
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(slot);
+  parameters.emplace_back(to_string(cluster_.data_address(heir)));
+  const Result<rpc::Value> replaced = co_await ask("ring.replace_server", std::move(parameters));
+  if (replaced.ok()) co_return;
+  // The lost one had left already. The new one joins all the same, so that each machine has the number of its slot.
+  std::vector<rpc::Value> address;
+  address.emplace_back(to_string(cluster_.data_address(heir)));
+  (void)co_await ask("ring.add_server", std::move(address));
+}
+
+Task<void> Operator::set_one(std::uint32_t copies, std::uint32_t block_size) {
+  std::vector<rpc::Value> parameters{"/", copies, 0, block_size};
+  (void)co_await ask("ns.set_redundancy", std::move(parameters));
+}
+
+Task<void> Operator::until_followed() {
+  for (;;) {
+    std::vector<rpc::Value> question{"/", 0, 0, 0};
+    const Result<rpc::Value> answer = co_await ask("ns.set_redundancy", std::move(question));
+    const auto* members = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
+    if (members != nullptr && rpc::number(*members, "following") == 0) {
+      kept_ = Kept{rpc::number(*members, "copies"), rpc::number(*members, "block_size")};
+      co_return;
+    }
+    co_await sleep_for(env_.loop, 1s);
+  }
+}
+
+/// Any of them knows: one that was dead when it left has not heard of it itself.
+bool Operator::switch_off_left() {
+  std::set<Slot> left;
+  std::set<Slot> in_use;
+  bool is_done = true;
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
+    Cluster::DataHost* host = cluster_.data_host(slot);
+    store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+    if (host != nullptr && (store == nullptr || !store->superblock().ranges.empty())) in_use.insert(slot);
+    if (store == nullptr || !store->superblock().adopted) continue;
+    is_done = is_done && rebuild::left_ranges(store->superblock()).empty();
+    const std::vector<std::string>& addresses = store->superblock().addresses;
+    for (Slot other = 0; other < addresses.size(); ++other)
+      if (addresses[other].empty()) left.insert(other);
+  }
+  for (const Slot slot : left) {
+    if (in_use.contains(slot))
+      is_done = false;
+    else if (!cluster_.is_retired(slot))
+      cluster_.retire(slot);
+  }
+  return is_done;
+}
+
+}  // namespace mendfs::sim

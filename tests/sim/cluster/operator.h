@@ -1,0 +1,62 @@
+// Whoever looks after the dataservers: adds some, empties some, replaces one whose machine is lost, and has all files
+// kept otherwise. One job at a time, each repeated until the metaserver has answered it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "env/env.h"
+#include "env/task.h"
+#include "protocol/meta/metaservers.h"
+#include "rpc/value.h"
+#include "tests/sim/cluster/cluster.h"
+
+namespace mendfs::sim {
+
+class Operator {
+ public:
+  explicit Operator(Cluster& cluster);
+  Operator(const Operator&) = delete;
+  Operator& operator=(const Operator&) = delete;
+
+  bool is_busy() const { return is_busy_; }
+  void add();
+  /// It leaves when others have all that it has, or is not let go; then it goes on.
+  void drain(Slot slot);
+  /// Requires: it is gone for good.
+  void replace(Slot slot);
+  /// All files have so many copies from now on, and blocks of this size. Those that are there already follow.
+  void set_redundancy(std::uint32_t copies, std::uint32_t block_size);
+  /// Waits until they have.
+  void await_followers() { begin(until_followed()); }
+  /// How they are kept then, as far as the metaserver has said so; nothing before await_followers() was done.
+  struct Kept {
+    std::uint64_t copies = 0;
+    std::uint64_t block_size = 0;
+  };
+  const std::optional<Kept>& kept() const { return kept_; }
+  /// Dataservers that have left with the metaserver's consent are switched off, once they have handed over what they
+  /// had. False: some dataserver that runs has still a range that it has left.
+  bool switch_off_left();
+
+ private:
+  void begin(Task<void> job);
+  Task<void> run(Task<void> job);
+  Task<void> add_one();
+  Task<void> drain_one(Slot slot);
+  Task<void> replace_one(Slot slot);
+  Task<void> set_one(std::uint32_t copies, std::uint32_t block_size);
+  Task<void> until_followed();
+  Task<Result<rpc::Value>> ask(std::string method, std::vector<rpc::Value> parameters);
+
+  Cluster& cluster_;
+  Env& env_;
+  protocol::Metaservers metaservers_;
+  bool is_busy_ = false;
+  std::optional<Kept> kept_;
+  Scope scope_;
+};
+
+}  // namespace mendfs::sim

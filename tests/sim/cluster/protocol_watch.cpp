@@ -1,0 +1,161 @@
+#include "tests/sim/cluster/protocol_watch.h"
+
+#include <cstdlib>
+
+#include "dataserver/replication/replica.h"
+#include "protocol/common/fields.h"
+#include "tests/sim/cluster/message_log.h"
+
+namespace mendfs::sim {
+
+using protocol::MessageType;
+
+namespace {
+
+/// The type is the first byte of a message.
+bool is_of_interest(const Frame& frame) {
+  switch (static_cast<MessageType>(frame.header.front())) {
+    case MessageType::Write:
+    case MessageType::DirectWrite:
+    case MessageType::Read:
+    case MessageType::Sync:
+    case MessageType::Forward:
+    case MessageType::Handshake:
+      return true;
+    default:
+      return false;
+  }
+}
+
+}  // namespace
+
+ProtocolWatch::ProtocolWatch(Cluster& cluster, Journal& journal)
+    : cluster_(cluster),
+      journal_(journal),
+      invariants_([this](Slot slot, InodeNumber inode, const BlockRun& blocks) { return look(slot, inode, blocks); }) {
+  cluster.world().scheduler().set_step_hook([this](const SimLoop* owner) { after_event(owner); });
+  const bool logs_messages = std::getenv("MENDFS_SIM_MESSAGES") != nullptr;
+  cluster.world().network().set_frame_hook(
+      [this, logs_messages](std::uint64_t connection, ProcessId from, ProcessId to, const Frame& frame) {
+        if (logs_messages) log_message(cluster_.world(), from, to, frame);
+        if (is_of_interest(frame)) sent_.push_back({connection, from, frame});
+      });
+}
+
+ProtocolWatch::~ProtocolWatch() {
+  cluster_.world().scheduler().set_step_hook({});
+  cluster_.world().network().set_frame_hook({});
+}
+
+void ProtocolWatch::after_event(const SimLoop* owner) {
+  if (owner == nullptr) return;
+  for (std::size_t member = 0; member < cluster_.member_count(); ++member)
+    if (owner->process() == cluster_.meta(member).id()) see_metaserver(member);
+  if (const std::optional<Slot> slot = slot_of(owner->process())) see_server(*slot);
+  for (const Message& message : std::exchange(sent_, {})) see_message(message);
+  if (!invariants_.violation().empty()) journal_.fail("an invariant is false: " + invariants_.violation());
+}
+
+std::optional<Slot> ProtocolWatch::slot_of(ProcessId process) const {
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
+    if (cluster_.data(slot).id() == process) return slot;
+  return std::nullopt;
+}
+
+void ProtocolWatch::see_metaserver(std::size_t member) {
+  Cluster::MetaHost* host = cluster_.meta_host(member);
+  const std::uint64_t newest = invariants_.newest_fence();
+  if (host != nullptr && newest > 0 && host->server().fence_enforced(newest)) invariants_.see_enforced(newest);
+}
+
+void ProtocolWatch::see_server(Slot slot) {
+  Cluster::DataHost* host = cluster_.data_host(slot);
+  store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+  if (store == nullptr) return;
+  const store::Superblock& superblock = store->superblock();
+  ServerView view;
+  view.slot = slot;
+  view.life = cluster_.start_count(slot);
+  view.generation = superblock.generation;
+  view.boot = superblock.boot;
+  // A start that has been granted one keeps the term of the start before it until its own is confirmed.
+  if (superblock.term_confirmed == superblock.term_granted) view.term = superblock.term_confirmed;
+  view.term_for = superblock.term_for;
+  view.fence = superblock.fence_number;
+  view.takes_writes = host->server().replica()->status().takes_writes;
+  view.position = store->position();
+  view.durable = store->durable();
+  if (invariants_.lists().lists().empty() || superblock.lists.newest() > invariants_.lists().newest()) {
+    // A mount does not know what a new holder has of earlier writes. So fsync may say that they are lost when all
+    // others have lost their un-synced bytes (docs/internals/protocol.md, "Durability of data").
+    for (const HolderList& list : superblock.lists.above(invariants_.lists().newest()))
+      for (const Holder& holder : list.holders)
+        if (holder.since == list.number && invariants_.lists().find(list.range)) journal_.reset(holder.slot);
+    for (const auto& [range, list] : superblock.lists.lists()) invariants_.see(list);
+  }
+  for (const store::RangeState& state : superblock.ranges) {
+    const HolderList* own = superblock.lists.find(state.range);
+    const std::uint64_t number = own == nullptr ? 0 : own->number;
+    view.ranges.push_back({state.range, state.complete && !state.behind, std::max(state.refused_below, number),
+                           store->watermark(state.range), store->newest(state.range), number, state.since});
+  }
+  invariants_.see(view);
+}
+
+std::optional<Held> ProtocolWatch::look(Slot slot, InodeNumber inode, const BlockRun& blocks) {
+  Cluster::DataHost* host = cluster_.data_host(slot);
+  store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+  if (store == nullptr) return std::nullopt;
+  Result<store::FileCuts> cuts = store->cuts(inode);
+  Result<std::vector<store::Piece>> pieces = store->find(inode, blocks);
+  if (!cuts.ok() || !pieces.ok()) return std::nullopt;  // the store has failed: the program is about to end
+  return Held{std::move(*cuts), std::move(*pieces)};
+}
+
+void ProtocolWatch::see_message(const Message& message) {
+  Unpacker unpacker(message.frame.header);
+  protocol::MessageHeader header;
+  unpacker.get(header);
+  const std::pair key{message.connection, header.id};
+  const Time now = cluster_.world().now();
+  if (!header.reply) {
+    if (header.type == MessageType::Forward)
+      if (const auto forward = unpack<protocol::ForwardRequest>(unpacker.rest()); forward.ok())
+        invariants_.see(*forward);
+    questions_.insert_or_assign(key, Question{now, std::string(unpacker.rest())});
+    return;
+  }
+  const auto question = questions_.extract(key);
+  const std::optional<Slot> server = slot_of(message.from);
+  if (header.code != ErrorCode::Ok || question.empty() || !server) return;
+  const Answered answered{*server, question.mapped().asked, now};
+  const ByteView data = message.frame.data.empty() ? ByteView() : message.frame.data.front().view();
+  switch (header.type) {
+    case MessageType::Write:
+      return see_answer<protocol::WriteRequest>(answered, question.mapped(), unpacker.rest(), data);
+    case MessageType::DirectWrite:
+      return see_answer<protocol::DirectWriteRequest>(answered, question.mapped(), unpacker.rest(), data);
+    case MessageType::Read:
+      return see_answer<protocol::ReadRequest>(answered, question.mapped(), unpacker.rest(), data);
+    case MessageType::Sync:
+      return see_answer<protocol::SyncRequest>(answered, question.mapped(), unpacker.rest(), data);
+    case MessageType::Handshake:
+      return see_answer<protocol::HandshakeRequest>(answered, question.mapped(), unpacker.rest(), data);
+    default:
+      return;
+  }
+}
+
+template <class Request>
+void ProtocolWatch::see_answer(const Answered& answered, const Question& question, std::string_view body,
+                               ByteView data) {
+  const Result<Request> request = unpack<Request>(question.body);
+  const Result<typename Request::Reply> reply = unpack<typename Request::Reply>(body);
+  if (!request.ok() || !reply.ok()) return;
+  if constexpr (std::is_same_v<Request, protocol::ReadRequest>)
+    invariants_.see(answered, *request, *reply, data);
+  else
+    invariants_.see(answered, *request, *reply);
+}
+
+}  // namespace mendfs::sim

@@ -1,0 +1,54 @@
+// Shows the invariants what happens in a cluster: after each event the dataserver in which it happened, then the
+// messages of the block protocol that it sent. It changes nothing, except that a store looked into keeps that part of
+// its index in memory.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/models/invariants.h"
+#include "tests/sim/models/journal.h"
+
+namespace mendfs::sim {
+
+class ProtocolWatch {
+ public:
+  /// From now on, a false invariant fails the run. Both outlive it.
+  ProtocolWatch(Cluster& cluster, Journal& journal);
+  ProtocolWatch(const ProtocolWatch&) = delete;
+  ProtocolWatch& operator=(const ProtocolWatch&) = delete;
+  ~ProtocolWatch();
+
+ private:
+  struct Message {
+    std::uint64_t connection = 0;
+    ProcessId from = 0;
+    Frame frame;
+  };
+  struct Question {
+    Time asked{};
+    std::string body;
+  };
+
+  void after_event(const SimLoop* owner);
+  void see_server(Slot slot);
+  void see_metaserver(std::size_t member);
+  void see_message(const Message& message);
+  template <class Request>
+  void see_answer(const Answered& answered, const Question& question, std::string_view body, ByteView data);
+  std::optional<Slot> slot_of(ProcessId process) const;
+  std::optional<Held> look(Slot slot, InodeNumber inode, const BlockRun& blocks);
+
+  Cluster& cluster_;
+  Journal& journal_;
+  Invariants invariants_;
+  std::vector<Message> sent_;                                              // in this event
+  std::map<std::pair<std::uint64_t, std::uint64_t>, Question> questions_;  // by connection and id
+};
+
+}  // namespace mendfs::sim

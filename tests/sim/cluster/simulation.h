@@ -1,0 +1,28 @@
+// One run: a cluster, its users, the faults of one seed, and what must hold at
+// the end.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/fault_plan.h"
+#include "tests/sim/cluster/file_worker.h"
+
+namespace mendfs::sim {
+
+struct Outcome {
+  std::string failure;  // empty: all was well
+  std::uint64_t trace = 0;
+  std::string summary;
+  std::uint64_t checks = 0;                      // of bytes that were read
+  std::map<std::string, std::uint64_t> excused;  // see Journal
+};
+
+/// Everything that happens follows from the seed.
+Outcome simulate(std::uint64_t seed);
+
+}  // namespace mendfs::sim

@@ -1,0 +1,170 @@
+#include "tests/sim/models/file_model.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace mendfs::sim {
+
+void FileModel::change(std::uint64_t cell, std::size_t begin, std::string_view bytes) {
+  Cell& changed = cells_[cell];
+  changed.now.resize(cell_size_);
+  changed.now.replace(begin, bytes.size(), bytes);
+  changed.changes.push_back({last_, begin, std::string(bytes)});
+}
+
+void FileModel::write(std::uint64_t offset, std::string_view bytes) {
+  ++last_;
+  if (offset > size()) last_gap_ = last_;
+  sizes_[last_] = std::max(size(), offset + bytes.size());
+  while (!bytes.empty()) {
+    const std::size_t begin = offset % cell_size_;
+    const std::size_t count = std::min(bytes.size(), cell_size_ - begin);
+    change(offset / cell_size_, begin, bytes.substr(0, count));
+    bytes.remove_prefix(count);
+    offset += count;
+  }
+}
+
+void FileModel::truncate(std::uint64_t size) {
+  ++last_;
+  sizes_[last_] = size;
+  for (auto cell = cells_.lower_bound(size / cell_size_); cell != cells_.end(); ++cell) {
+    const std::size_t keep = size - std::min(size, cell->first * cell_size_);
+    change(cell->first, keep, std::string(cell_size_ - keep, '\0'));
+  }
+}
+
+void FileModel::settle(Mark mark) {
+  settle_bytes(mark);
+  settle_size(mark);
+}
+
+void FileModel::lose_told_size(Mark known) { size_settled_ = std::max(durable_, std::min(size_settled_, known)); }
+
+void FileModel::change_writer() {
+  report_loss();
+  others_until_ = last_;
+}
+
+void FileModel::lose_writer() {
+  change_writer();
+  lost_.push_back({settled_, last_, false, true});
+  lost_.push_back({size_settled_, last_, true, true});
+}
+
+void FileModel::give_up() {
+  lose_writer();
+  lost_.push_back({settled_, last_, false, true, size_bounds(size_settled_).first});
+}
+
+void FileModel::lose_power() {
+  if (durable_ < others_until_) lost_.push_back({durable_, others_until_, false, true});
+  lost_.push_back({std::max(durable_, others_until_), last_, false, false});
+}
+
+void FileModel::report_loss() {
+  for (Lost& lost : lost_) lost.for_good = true;
+}
+
+std::optional<std::string> FileModel::adopt_size(std::uint64_t size) {
+  const auto [least, most] = size_bounds(size_settled_);
+  if (size < least || size > most) return fmt::format("{} bytes, not {} to {}", size, least, most);
+  sizes_[++last_] = size;
+  return std::nullopt;
+}
+
+void FileModel::make_durable(Mark mark) {
+  durable_ = std::max(durable_, mark);
+  for (Lost& lost : lost_)
+    if (!lost.for_good) lost.after = std::max(lost.after, mark);
+  settle(mark);
+}
+
+std::pair<std::uint64_t, std::uint64_t> FileModel::size_bounds(Mark seen, Losses losses) const {
+  auto size = std::prev(sizes_.upper_bound(seen));
+  while (losses == Losses::Counted && !is_certain_size(size->first, seen) && size != sizes_.begin()) --size;
+  std::uint64_t least = size->second;
+  std::uint64_t most = size->second;
+  for (; size != sizes_.end(); ++size) {
+    least = std::min(least, size->second);
+    most = std::max(most, size->second);
+  }
+  return {least, most};
+}
+
+bool FileModel::may_be(std::uint64_t offset, std::string_view bytes, Mark seen, Losses losses) const {
+  const auto found = cells_.find(offset / cell_size_);
+  if (found == cells_.end()) return bytes.find_first_not_of('\0') == std::string_view::npos;
+  if (std::string_view(found->second.now).substr(offset % cell_size_, bytes.size()) == bytes) return true;
+  // The reader may not have seen the newest changes.
+  for (std::span<const Change> changes = found->second.changes;; changes = changes.first(changes.size() - 1)) {
+    if (is_left_by(changes, offset, bytes, losses)) return true;
+    if (changes.empty() || changes.back().mark <= seen) return false;
+  }
+}
+
+/// From the newest change back: each explains the bytes that no later one has, or it must be one that may be lost.
+bool FileModel::is_left_by(std::span<const Change> changes, std::uint64_t offset, std::string_view bytes,
+                           Losses losses) const {
+  const std::size_t begin = offset % cell_size_;
+  std::vector<char> is_explained(bytes.size(), 0);
+  for (auto change = changes.rbegin(); change != changes.rend(); ++change) {
+    const std::size_t from = std::max(begin, change->begin);
+    const std::size_t to = std::min(begin + bytes.size(), change->begin + change->bytes.size());
+    std::size_t same = from;
+    while (same < to && (is_explained[same - begin] != 0 || bytes[same - begin] == change->bytes[same - change->begin]))
+      ++same;
+    if (same < to) {
+      const std::optional<std::uint64_t> cut_from = losses == Losses::Counted ? loss_of(change->mark) : std::nullopt;
+      if (!cut_from) return false;
+      if (offset - begin + same < *cut_from) continue;
+    }
+    for (std::size_t i = from; i < same; ++i) is_explained[i - begin] = 1;
+  }
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    if (is_explained[i] == 0 && bytes[i] != '\0') return false;
+  return true;
+}
+
+std::optional<std::uint64_t> FileModel::loss_of(Mark mark) const {
+  std::optional<std::uint64_t> cut_from;
+  for (const Lost& lost : lost_)
+    if (!lost.sizes && lost.after < mark && mark <= lost.last)
+      cut_from = std::min(cut_from.value_or(UINT64_MAX), lost.cut_from);
+  return cut_from;
+}
+
+bool FileModel::is_certain_size(Mark mark, Mark seen) const {
+  const auto has = [mark](const Lost& lost) { return lost.sizes && lost.after < mark && mark <= lost.last; };
+  return mark <= seen && std::none_of(lost_.begin(), lost_.end(), has);
+}
+
+std::optional<std::string> FileModel::check(std::uint64_t offset, std::uint64_t asked, std::string_view bytes,
+                                            Seen seen) const {
+  const auto [least, most] = size_bounds(seen.size);
+  const std::uint64_t end = offset + bytes.size();
+  if (bytes.size() > asked) return fmt::format("{} bytes for {}", bytes.size(), asked);
+  if (!bytes.empty() && end > most) return fmt::format("bytes up to {} of a file of at most {}", end, most);
+  if (bytes.size() < asked && end < least)
+    return fmt::format("an end at {} in a file of at least {} bytes", end, least);
+  ++counts_.checks;
+  const auto [sure_least, sure_most] = size_bounds(seen.size, Losses::Ignored);
+  if ((!bytes.empty() && end > sure_most) || (bytes.size() < asked && end < sure_least)) ++counts_.excused_sizes;
+  bool is_excused = false;
+  while (!bytes.empty()) {
+    const std::size_t count = std::min<std::size_t>(bytes.size(), cell_size_ - offset % cell_size_);
+    is_excused = is_excused || !may_be(offset, bytes.substr(0, count), seen.bytes, Losses::Ignored);
+    if (is_excused && !may_be(offset, bytes.substr(0, count), seen.bytes, Losses::Counted)) {
+      const bool zeros = bytes.substr(0, count).find_first_not_of('\0') == std::string_view::npos;
+      return fmt::format("block {}: {} that no write since change {} (of {}; durable {}, settled {}) has left there",
+                         offset / 512, zeros ? "zeros" : "bytes", seen.bytes, last_, durable_, settled_);
+    }
+    bytes.remove_prefix(count);
+    offset += count;
+  }
+  if (is_excused) ++counts_.excused_bytes;
+  return std::nullopt;
+}
+
+}  // namespace mendfs::sim
