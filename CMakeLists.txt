@@ -11,6 +11,8 @@ set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 set(MENDFS_SANITIZE "" CACHE STRING "Sanitizers for every target, as for -fsanitize=")
 option(MENDFS_TESTS "Build the tests" ON)
 option(MENDFS_UNITY "Compile the files of a library together, unless there is a ccache" OFF)
+set(MENDFS_BATCH_SIZE 28 CACHE STRING "How many files are compiled together at most")
+option(MENDFS_PRECOMPILE "Read the standard headers once, if files are compiled together" ON)
 option(MENDFS_FUZZ "Build the fuzz targets (clang; see tests/fuzz/run)" OFF)
 
 find_program(CCACHE ccache)
@@ -62,6 +64,19 @@ if(MENDFS_UNITY AND NOT CCACHE)
   target_compile_options(mendfs_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endif()
 
+# mendfs_use_headers(target): it takes the standard headers precompiled, from mendfs_base.
+function(mendfs_use_headers target)
+  if(NOT compile_together OR NOT MENDFS_PRECOMPILE)
+    return()
+  elseif(target STREQUAL mendfs_base)
+    target_precompile_headers(${target} PRIVATE <algorithm> <array> <charconv> <chrono> <coroutine> <deque> <functional>
+      <list> <map> <memory> <optional> <set> <span> <string> <unordered_map> <unordered_set> <variant> <vector>
+      <fmt/format.h>)
+  else()
+    target_precompile_headers(${target} REUSE_FROM mendfs_base)
+  endif()
+endfunction()
+
 # mendfs_library(name folder [LAYERS ...] DEPENDS ...): a folder, without main.cpp and tests, as the library
 # mendfs_<name>. LAYERS are folders in it, lowest first: each may include those before it.
 # These lines are the one list of who may include whom; scripts/lint compares the #include graph with it.
@@ -83,7 +98,12 @@ function(mendfs_library name folder)
   add_library(mendfs_${name} STATIC ${sources})
   target_include_directories(mendfs_${name} PUBLIC ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR})
   target_link_libraries(mendfs_${name} PUBLIC mendfs_flags ${ARG_DEPENDS})
-  set_target_properties(mendfs_${name} PROPERTIES UNITY_BUILD "${compile_together}" UNITY_BUILD_BATCH_SIZE 12)
+  # Batches of one size, so that none is left with a few files and all the headers.
+  list(LENGTH sources count)
+  math(EXPR batches "(${count} + ${MENDFS_BATCH_SIZE} - 1) / ${MENDFS_BATCH_SIZE}")
+  math(EXPR size "(${count} + ${batches} - 1) / ${batches}")
+  set_target_properties(mendfs_${name} PROPERTIES UNITY_BUILD "${compile_together}" UNITY_BUILD_BATCH_SIZE ${size})
+  mendfs_use_headers(mendfs_${name})
 endfunction()
 
 function(mendfs_program name folder)
@@ -96,6 +116,8 @@ function(mendfs_program name folder)
   endif()
   add_executable(${name} ${sources})
   target_link_libraries(${name} PRIVATE ${ARGN})
+  set_target_properties(${name} PROPERTIES UNITY_BUILD "${compile_together}")
+  mendfs_use_headers(${name})
   # tcmalloc and mimalloc are as fast. Link-time optimisation gives 0 to 5 % and takes four times as long to build.
   if(NOT MENDFS_SANITIZE)  # which have their own malloc
     target_link_libraries(${name} PRIVATE ${JEMALLOC_LIBRARY})
@@ -139,6 +161,10 @@ mendfs_library(gateway gateway LAYERS site compat dashboard service
   DEPENDS mendfs_files nlohmann_json::nlohmann_json OpenSSL::Crypto ${CRYPT_LIBRARY})
 include(gateway/web_files.cmake)
 target_sources(mendfs_gateway PRIVATE ${web_source})
+# Nobody waits for this code: it reads command lines, and prints what servers answer.
+foreach(library cli corrupt mend)
+  target_compile_options(mendfs_${library} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+endforeach()
 
 mendfs_program(metaserver metaserver mendfs_metaservice mendfs_program)
 mendfs_program(dataserver dataserver mendfs_dataservice mendfs_program)

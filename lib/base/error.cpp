@@ -4,6 +4,15 @@
 #include <cstring>
 
 namespace mendfs {
+
+Error::Error() = default;
+Error::Error(ErrorCode its_code, std::string sentence) : code(its_code), message(std::move(sentence)) {}
+Error::Error(const char* sentence, ErrorCode its_code) : code(its_code), message(sentence) {}
+Error::Error(const Error& other) = default;
+Error::Error(Error&& other) noexcept = default;
+Error& Error::operator=(const Error& other) = default;
+Error& Error::operator=(Error&& other) noexcept = default;
+Error::~Error() = default;
 namespace {
 
 struct Row {

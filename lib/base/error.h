@@ -6,11 +6,12 @@
 
 #include <cstdint>
 #include <cstdlib>
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
-#include <variant>
 
 namespace mendfs {
 
@@ -54,10 +55,23 @@ enum class ErrorCode : std::uint8_t {
 /// The code's name as written above, for logs and messages.
 std::string_view to_string(ErrorCode code);
 
-/// A code and a sentence a user can act on.
+/// A code and a sentence a user can act on. Nearly every function passes errors on, so their members are not inline.
 struct Error {
+  Error();
+  Error(ErrorCode its_code, std::string sentence);
+  template <std::size_t kSize>
+  Error(ErrorCode its_code, const char (&sentence)[kSize]) : Error(sentence, its_code) {}
+  Error(const Error& other);
+  Error(Error&& other) noexcept;
+  Error& operator=(const Error& other);
+  Error& operator=(Error&& other) noexcept;
+  ~Error();
+
   ErrorCode code = ErrorCode::Internal;
   std::string message;
+
+ private:
+  Error(const char* sentence, ErrorCode its_code);
 };
 
 /// An Error made from an errno of the operating system; `what` names the operation and the object.
@@ -66,13 +80,29 @@ Error error_from_errno(int error_number, std::string_view what);
 /// The one mapping to errno values, for FUSE replies. Codes of ours become EIO, except Stale (ESTALE).
 int to_errno(ErrorCode code);
 
+/// A union, and no std::variant: that would be a hundred more functions to compile for each of hundreds of types.
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}
+  Result(T value) : value_(std::move(value)), ok_(true) {}
+  Result(const Error& error) : error_(error), ok_(false) {}
+  Result(Error&& error) : error_(std::move(error)), ok_(false) {}
+  Result(const Result& other) requires std::is_copy_constructible_v<T> : ok_(other.ok_) {
+    if (ok_) {
+      new (&value_) T(other.value_);
+    } else {
+      new (&error_) Error(other.error_);
+    }
+  }
+  Result(Result&& other) noexcept { take(other); }
+  Result& operator=(Result other) noexcept {
+    destroy();
+    take(other);
+    return *this;
+  }
+  ~Result() { destroy(); }
 
-  bool ok() const { return state_.index() == 0; }
+  bool ok() const { return ok_; }
   explicit operator bool() const { return ok(); }
 
   /// Requires: ok().
@@ -86,16 +116,38 @@ class [[nodiscard]] Result {
   const T* operator->() const { return const_cast<Result*>(this)->checked(); }
 
   /// Requires: !ok().
-  const Error& error() const { return *std::get_if<1>(&state_); }
-  ErrorCode code() const { return ok() ? ErrorCode::Ok : error().code; }
+  const Error& error() const {
+    if (ok_) std::abort();
+    return error_;
+  }
+  ErrorCode code() const { return ok_ ? ErrorCode::Ok : error_.code; }
 
  private:
   T* checked() {
-    T* value = std::get_if<0>(&state_);
-    if (value == nullptr) std::abort();
-    return value;
+    if (!ok_) std::abort();
+    return &value_;
   }
-  std::variant<T, Error> state_;
+  void take(Result& other) {
+    ok_ = other.ok_;
+    if (ok_) {
+      new (&value_) T(std::move(other.value_));
+    } else {
+      new (&error_) Error(std::move(other.error_));
+    }
+  }
+  void destroy() {
+    if (ok_) {
+      value_.~T();
+    } else {
+      error_.~Error();
+    }
+  }
+
+  union {
+    T value_;
+    Error error_;
+  };
+  bool ok_;
 };
 
 template <>

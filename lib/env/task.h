@@ -51,13 +51,24 @@ struct TaskPromiseBase {
 
 template <class T>
 struct TaskPromise : TaskPromiseBase {
-  std::optional<T> value;
+  TaskPromise() {}
+  TaskPromise(const TaskPromise&) = delete;
+  ~TaskPromise() {
+    if (has_value) value.~T();
+  }
   Task<T> get_return_object();
   template <class U>
   void return_value(U&& result) {
-    value.emplace(std::forward<U>(result));
+    new (&value) T(std::forward<U>(result));
+    has_value = true;
   }
-  T take() { return std::move(*value); }
+  T take() { return std::move(value); }
+
+  // Not std::optional, which takes far longer to compile.
+  union {
+    T value;
+  };
+  bool has_value = false;
 };
 
 template <>

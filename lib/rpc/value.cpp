@@ -26,6 +26,22 @@ bool is_clean(std::uint32_t code_point) {
 
 }  // namespace
 
+Value::Value() : any_(std::int64_t{0}) {}
+Value::Value(std::int64_t number) : any_(number) {}
+Value::Value(bool flag) : any_(flag) {}
+Value::Value(double number) : any_(number) {}
+Value::Value(std::string text) : any_(std::move(text)) {}
+Value::Value(const char* text) : any_(std::string(text)) {}
+Value::Value(Bytes bytes) : any_(std::move(bytes)) {}
+Value::Value(Array array) : any_(std::move(array)) {}
+Value::Value(Struct members) : any_(std::move(members)) {}
+Value::Value(const Value& other) = default;
+Value::Value(Value&& other) noexcept = default;
+Value& Value::operator=(const Value& other) = default;
+Value& Value::operator=(Value&& other) noexcept = default;
+Value::~Value() = default;
+bool Value::operator==(const Value& other) const { return any_ == other.any_; }
+
 Value::Value(std::uint64_t number) : any_(std::int64_t{0}) {
   if (number > static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max())) {
     any_ = std::to_string(number);

@@ -31,18 +31,24 @@ class Value {
   /// takes both forms (as_integer in rpc/arguments.h).
   using Any = std::variant<std::int64_t, bool, double, std::string, Bytes, Array, Struct>;
 
-  Value() : any_(std::int64_t{0}) {}
-  Value(std::int64_t number) : any_(number) {}
+  // Not inline: each of them is a switch over all kinds, or brings one with it.
+  Value();
+  Value(std::int64_t number);
   Value(std::uint64_t number);  // above INT64_MAX: a decimal string
-  Value(int number) : any_(std::int64_t{number}) {}
-  Value(std::uint32_t number) : any_(std::int64_t{number}) {}
-  Value(bool flag) : any_(flag) {}
-  Value(double number) : any_(number) {}
-  Value(std::string text) : any_(std::move(text)) {}  // travels as base64 unless is_clean_text()
-  Value(const char* text) : any_(std::string(text)) {}
-  Value(Bytes bytes) : any_(std::move(bytes)) {}
-  Value(Array array) : any_(std::move(array)) {}
-  Value(Struct members) : any_(std::move(members)) {}
+  Value(int number) : Value(std::int64_t{number}) {}
+  Value(std::uint32_t number) : Value(std::int64_t{number}) {}
+  Value(bool flag);
+  Value(double number);
+  Value(std::string text);  // travels as base64 unless is_clean_text()
+  Value(const char* text);
+  Value(Bytes bytes);
+  Value(Array array);
+  Value(Struct members);
+  Value(const Value& other);
+  Value(Value&& other) noexcept;
+  Value& operator=(const Value& other);
+  Value& operator=(Value&& other) noexcept;
+  ~Value();
 
   const Any& any() const { return any_; }
   Any& any() { return any_; }
@@ -50,7 +56,7 @@ class Value {
   const T* get() const {
     return std::get_if<T>(&any_);
   }
-  bool operator==(const Value&) const = default;
+  bool operator==(const Value& other) const;
 
  private:
   Any any_;

@@ -10,19 +10,20 @@ constexpr std::uint8_t kCommandVersion = 1;
 using Tag = std::uint8_t;
 static_assert(std::variant_size_v<Command::Kinds> <= 256);
 
-template <std::size_t kTag = 0>
-void unpack_body(std::size_t tag, Unpacker& unpacker, Command::Body& body) {
-  if constexpr (kTag < std::variant_size_v<Command::Kinds>) {
-    if (tag == kTag)
-      unpacker.get(body.emplace<kTag>());
-    else
-      unpack_body<kTag + 1>(tag, unpacker, body);
-  }
+/// Requires: there is a kind with this tag. It has its defaults.
+template <class... All>
+void become(std::variant<All...>& body, std::size_t tag) {
+  std::size_t place = 0;
+  (void)((place++ == tag && (body.template emplace<All>(), true)) || ...);
 }
 
 }  // namespace
 
 Command::Body::Body() = default;
+Command::Body::Body(std::size_t place, void* kind) {
+  become(*this, place);
+  std::visit([kind]<class Kind>(Kind& body) { body = std::move(*static_cast<Kind*>(kind)); }, *this);
+}
 Command::Body::Body(const Body& other) = default;
 Command::Body::Body(Body&& other) noexcept = default;
 Command::Body& Command::Body::operator=(const Body& other) = default;
@@ -63,7 +64,8 @@ Result<Command> decode_command(std::string_view bytes) {
   if (!unpacker.ok()) return Error{ErrorCode::Malformed, "a command is cut short"};
   if (version != kCommandVersion || tag >= std::variant_size_v<Command::Kinds>)
     return Error{ErrorCode::Malformed, "a command was written by another version of the metaserver"};
-  unpack_body(tag, unpacker, command.body);
+  become(command.body, tag);
+  std::visit([&](auto& body) { unpacker.get(body); }, command.body);
   if (!unpacker.finished()) return Error{ErrorCode::Malformed, "a command is cut short, too long or impossible"};
   return command;
 }

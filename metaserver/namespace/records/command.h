@@ -246,6 +246,16 @@ struct TakeData {
   }
 };
 
+/// The place of `Kind` among the alternatives of a variant. Their number, if it is none of them.
+template <class Kind, class Variant>
+constexpr std::size_t kPlaceIn = 0;
+template <class Kind, class... All>
+constexpr std::size_t kPlaceIn<Kind, std::variant<All...>> = [] {
+  std::size_t place = 0;
+  (void)((!std::is_same_v<Kind, All> && ++place > 0) && ...);
+  return place;
+}();
+
 struct Command {
   WallTime time = 0;
   std::uint64_t epoch = 0;  // of the metaserver that logged it; refused once a later one has begun
@@ -261,18 +271,20 @@ struct Command {
       UpdateVersion, KeepBytes, SetAttributes, FenceSession, protocol::KnownRenameRequest, protocol::ReportManyRequest,
       AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer, SetLeaving, RemoveServer, RenewRings,
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies>;
-  /// One of the kinds. Its special members are compiled once: each of them is a switch over all kinds.
+  /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();
     template <class Kind>
-    requires(!std::is_same_v<Kind, Body> && std::is_constructible_v<Kinds, std::in_place_type_t<Kind>, Kind>)
-        Body(Kind kind)
-        : Kinds(std::in_place_type<Kind>, std::move(kind)) {}
+    requires(kPlaceIn<Kind, Kinds> < std::variant_size_v<Kinds>) Body(Kind kind) : Body(kPlaceIn<Kind, Kinds>, &kind) {}
     Body(const Body& other);
     Body(Body&& other) noexcept;
     Body& operator=(const Body& other);
     Body& operator=(Body&& other) noexcept;
     ~Body();
+
+   private:
+    /// Moves from `kind`, which is of the alternative at `place`.
+    Body(std::size_t place, void* kind);
   };
   Body body;
 };
