@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/error.h"
+#include "block/location.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
 #include "env/task.h"
@@ -34,6 +35,7 @@ struct DataServerOptions {
   std::optional<Address> listen;     // instead of at its own of `addresses`
   std::vector<Address> metaservers;  // to call first, any of the group; none: waits to be called
   std::string directory = ".";       // for sentences
+  Location location;
   store::StoreOptions store;
 };
 

@@ -12,6 +12,7 @@
 
 #include "base/error.h"
 #include "block/holders.h"
+#include "block/location.h"
 #include "block/types.h"
 #include "protocol/block/data.h"
 #include "protocol/block/ring_data.h"
@@ -57,10 +58,18 @@ struct NodeIdentity {
 struct ReserveReply {
   NodeIdentity identity;
   Uuid start_id;  // random, of this process
+  Location location = {};
+  std::uint64_t total_bytes = 0;
+  std::uint64_t free_bytes = 0;
+  std::uint64_t disk_id = 0;
   template <class V>
   void fields(V& v) {
     v("identity", identity);
     v("start_id", start_id);
+    v.since(17, "location", location);
+    v.since(17, "total_bytes", total_bytes);
+    v.since(17, "free_bytes", free_bytes);
+    v.since(17, "disk_id", disk_id);
   }
 };
 /// Before a ring is created, or its dataserver is moved here: the server keeps itself for this cluster for 30 s.
@@ -82,9 +91,10 @@ struct RangeProgress {
   bool complete = false;
   std::uint64_t blocks_left = 0;
   std::uint64_t blocks_per_second = 0;
-  bool no_source = false;  // every other holder has answered and none is complete: data is lost until declared
-  std::uint64_t list = 0;  // number of the range's list that this is true under
-  bool behind = false;     // not complete, but it was: it has all that was acknowledged until it lost power
+  bool no_source = false;   // every other holder has answered and none is complete: data is lost until declared
+  std::uint64_t list = 0;   // number of the range's list that this is true under
+  bool behind = false;      // not complete, but it was: it has all that was acknowledged until it lost power
+  std::uint64_t bytes = 0;  // what this server's copy of the range takes on its disk, without dead records
   template <class V>
   void fields(V& v) {
     v("range", range);
@@ -94,6 +104,7 @@ struct RangeProgress {
     v("no_source", no_source);
     v("list", list);
     v("behind", behind);
+    v.since(17, "bytes", bytes);
   }
 };
 
@@ -118,6 +129,8 @@ struct HeartbeatReply {
   // The greatest ever told by heartbeats, as kept in the superblock: a metaserver behind them is an old backup.
   std::uint64_t durable_index = 0;
   InodeNumber inode_high = 0;
+  Location location = {};
+  std::uint64_t stored_bytes = 0;  // of all its copies, also of those in `left`, without dead records
   template <class V>
   void fields(V& v) {
     v("identity", identity);
@@ -139,6 +152,8 @@ struct HeartbeatReply {
     v("left", left);
     v("durable_index", durable_index);
     v("inode_high", inode_high);
+    v.since(17, "location", location);
+    v.since(17, "stored_bytes", stored_bytes);
   }
 };
 
