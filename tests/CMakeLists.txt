@@ -118,10 +118,10 @@ else()
   set_tests_properties(fuzz PROPERTIES LABELS fuzz TIMEOUT 3000)
 endif()
 
-# mendfs_scenarios(folder): each *_test.py of it, with real processes and real mounts, is a test of its own.
+# mendfs_scenarios(folder): each *_test.py below it, with real processes and real mounts, is a test of its own.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 function(mendfs_scenarios folder)
-  file(GLOB scenarios CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.py)
+  file(GLOB_RECURSE scenarios CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.py)
   foreach(scenario ${scenarios})
     get_filename_component(name ${scenario} NAME_WE)
     string(REGEX REPLACE "_test$" "" name ${name})

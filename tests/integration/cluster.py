@@ -26,11 +26,15 @@ import tempfile
 import unittest
 import xmlrpc.client
 
-from processes import DEADLINE, Mount, Server, User, eventually, is_mounted
+# Each folder of tests has a link to this file. Who imports it finds the other shared modules too.
+SHARED = pathlib.Path(__file__).resolve().parent
+sys.path.append(str(SHARED))
+
+from processes import DEADLINE, Mount, Server, User, eventually, is_mounted  # noqa: E402
 
 __all__ = ["BIN", "Cluster", "Scenario", "eventually", "is_mounted", "main"]
 
-BIN = pathlib.Path(os.environ.get("MENDFS_BIN", pathlib.Path(__file__).parents[2] / "build" / "bin"))
+BIN = pathlib.Path(os.environ.get("MENDFS_BIN", SHARED.parents[1] / "build" / "bin"))
 SKIPPED = 77  # what ctest takes for "cannot be run here"
 # A ring keeps the addresses of its dataservers for ever, so the stores in tests/compat need these.
 OLD_STORES_PORTS = range(21001, 21004)

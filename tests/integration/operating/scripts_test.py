@@ -13,7 +13,7 @@ import cluster
 from cluster import BIN, Ports, Scenario, eventually, is_mounted
 from processes import LONG_DEADLINE
 
-SCRIPTS = pathlib.Path(__file__).parents[2] / "scripts"
+SCRIPTS = pathlib.Path(__file__).parents[3] / "scripts"
 
 
 class Scripts(Scenario):

@@ -10,7 +10,7 @@ import unittest
 import cluster
 from processes import DEADLINE
 
-PACKAGING = pathlib.Path(__file__).parents[2] / "packaging"
+PACKAGING = pathlib.Path(__file__).parents[3] / "packaging"
 
 
 def options_of(program):

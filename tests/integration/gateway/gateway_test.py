@@ -11,10 +11,10 @@ import stat
 import subprocess
 
 import cluster
+from acls import ACCESS, DEFAULT, FOR_NOBODY
 from cluster import BIN, Scenario, eventually
 from full_disk_test import ON_SMALL_DISK
 from gateway import Gateway, WithGateway, encode
-from rights_test import ACCESS, DEFAULT, FOR_NOBODY
 
 AWKWARD = ['with "quotes"', "<b>bold", "two\nlines", "emoji 🎉", "100%", "a&b=c?d#e", "x" * 255]
 

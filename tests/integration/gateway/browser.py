@@ -8,7 +8,8 @@ import signal
 import subprocess
 import tempfile
 
-from processes import DEADLINE, eventually
+from cluster import eventually
+from processes import DEADLINE
 
 # The name of an element in answers, as the protocol fixes it.
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
