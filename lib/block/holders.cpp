@@ -30,10 +30,15 @@ std::vector<HolderList> first_lists(RingNumber ring, const std::vector<Slot>& se
 }
 
 bool HolderTable::update(HolderList list) {
-  const auto known = lists_.find(list.range);
-  if (known != lists_.end() && known->second.number >= list.number) return false;
+  for (std::map<Range, HolderList>* table : {&lists_, &ended_}) {
+    const auto known = table->find(list.range);
+    if (known != table->end() && known->second.number >= list.number) return false;
+  }
+  const Range range = list.range;
+  const bool ends = list.holders.empty();
   newest_ = std::max(newest_, list.number);
-  lists_[list.range] = std::move(list);
+  (ends ? lists_ : ended_).erase(range);
+  (ends ? ended_ : lists_)[range] = std::move(list);
   return true;
 }
 
@@ -56,10 +61,20 @@ std::vector<Range> HolderTable::ranges_of(Slot slot) const {
   return ranges;
 }
 
+std::vector<HolderList> HolderTable::all() const {
+  std::vector<HolderList> all;
+  all.reserve(lists_.size() + ended_.size());
+  for (const std::map<Range, HolderList>* table : {&lists_, &ended_})
+    for (const auto& [range, list] : *table) all.push_back(list);
+  return all;
+}
+
 std::vector<HolderList> HolderTable::above(std::uint64_t number) const {
   std::vector<HolderList> newer;
-  for (const auto& [range, list] : lists_)
-    if (list.number > number) newer.push_back(list);
+  if (number >= newest_) return newer;
+  for (const std::map<Range, HolderList>* table : {&lists_, &ended_})
+    for (const auto& [range, list] : *table)
+      if (list.number > number) newer.push_back(list);
   return newer;
 }
 

@@ -4,6 +4,7 @@
 //   range 2, number 0    slots 2, 3       as its ring began
 //   range 2, number 71   slots 3          slot 2 does not answer: 3 is primary now, and may take writes alone
 //   range 2, number 90   slots 3, 2       it is back: it is given what it has missed
+//   range 2, number 95   nobody           its ring has ended: no file is left in it, and none will be made there
 //
 // Pure; any thread.
 #pragma once
@@ -36,7 +37,7 @@ struct HolderList {
   std::uint64_t number = 0;
   std::uint32_t copy_count = kCopyCountDefault;  // so many are wanted: R of the layout, or fewer (LimitCopies)
   std::uint32_t write_min = kCopyCountDefault;   // with fewer holders, writes wait; 1 .. R
-  std::vector<Holder> holders;                   // the first is the primary; never empty
+  std::vector<Holder> holders;                   // the first is the primary; none: the ring has ended
 
   Slot primary() const { return holders.front().slot; }
   const Holder* find(Slot slot) const;
@@ -62,20 +63,26 @@ class HolderTable {
  public:
   /// Takes a list over if it is newer than the known one. Whether it was.
   bool update(HolderList list);
-  /// Nullptr: a range that nobody has told of.
+  /// Nullptr: a range that nobody has told of, or whose ring has ended.
   const HolderList* find(Range range) const;
+  /// Whoever asks for such a range has an old layout: the file was moved or deleted.
+  bool has_ended(Range range) const { return ended_.contains(range); }
   /// The greatest number of all lists. Whoever knows it knows all lists up to it.
   std::uint64_t newest() const { return newest_; }
   /// How many columns the ring of this range has: N.
   std::uint32_t column_count(Range range) const;
   /// The ranges of which `slot` has a copy, or is being given one, ascending.
   std::vector<Range> ranges_of(Slot slot) const;
+  /// Without those of rings that have ended.
   const std::map<Range, HolderList>& lists() const { return lists_; }
-  /// The lists above `number`.
+  /// To store or to tell: also the last lists of rings that have ended.
+  std::vector<HolderList> all() const;
+  /// Those of all() above `number`.
   std::vector<HolderList> above(std::uint64_t number) const;
 
  private:
   std::map<Range, HolderList> lists_;
+  std::map<Range, HolderList> ended_;
   std::uint64_t newest_ = 0;
 };
 
