@@ -74,6 +74,7 @@ void ProtocolWatch::see_server(Slot slot) {
   if (store == nullptr) return;
   const store::Superblock& superblock = store->superblock();
   ServerView view;
+  view.ranges.reserve(superblock.ranges.size());
   view.slot = slot;
   view.life = cluster_.start_count(slot);
   view.generation = superblock.generation;

@@ -15,7 +15,7 @@ constexpr std::uint64_t kApartMaxUs = 400;
 constexpr Duration kClosedEvery = 800ms;
 constexpr Duration kClosedFor = 250ms;
 
-std::string random_bytes(SimRandom& random, std::size_t size) {
+std::string any_bytes(SimRandom& random, std::size_t size) {
   std::string bytes(size, '\0');
   for (char& byte : bytes) byte = static_cast<char>(random.next());
   return bytes;
@@ -80,7 +80,7 @@ Task<bool> SharedProgram::make() {
   Descriptor first;
   const Result<client::Opened> opened = co_await filesystem_->create(std::move(request), flags);
   if (!opened.ok()) co_return failed(&first, "creation", opened.error());
-  const std::string content = random_bytes(random_, Journal::Shared::kSize);
+  const std::string content = any_bytes(random_, Journal::Shared::kSize);
   client::PreparedWrite prepared =
       client::prepare_write(0, Buffer::copy_of(bytes_of(content)), client::block_size_of(opened->handle));
   const Result<std::uint32_t> written = co_await filesystem_->write(opened->handle, std::move(prepared));
@@ -171,7 +171,7 @@ Task<bool> SharedProgram::write(Descriptor* descriptor, bool aligned) {
   std::uint64_t offset = random_.below(Journal::Shared::kSize - size);
   if (random_.one_in(3)) offset = offset / 128 * 128;
   if (aligned) offset = offset / kBlockSizeDefault * kBlockSizeDefault;
-  std::string bytes = random_bytes(random_, size);
+  std::string bytes = any_bytes(random_, size);
   doing_ = fmt::format("writing {}+{}", offset, size);
   Buffer data = Buffer::copy_of(bytes_of(bytes));
   client::PreparedWrite prepared =

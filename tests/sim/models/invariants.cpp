@@ -31,6 +31,9 @@ void Invariants::fail(const char* sentence, const std::string& values) {
 void Invariants::see(const ServerView& now) {
   const auto [found, is_new] = servers_.try_emplace(now.slot);
   Server& server = found->second;
+  check_fence(now);
+  // All else depends only on what this server has, and most steps change nothing of it.
+  if (!is_new && server.view == now) return;
   const ServerView before = std::exchange(server.view, now);
   if (!is_new && (before.boot != now.boot || before.generation != now.generation)) {
     forget_unsynced(before, now);
@@ -40,9 +43,8 @@ void Invariants::see(const ServerView& now) {
   }
   newest_fence_ = std::max(newest_fence_, now.fence);
   check_term(now);
-  check_versions(now);
+  check_versions(now, before);
   check_refusals(server);
-  check_fence(now);
   check_watermarks(server, before);
   check_completeness(server, before);
 }
@@ -63,7 +65,8 @@ void Invariants::check_term(const ServerView& now) {
     fail(invariant::kTermOfOneStart, fmt::format("two starts of data{} have term {}", now.slot, now.term));
 }
 
-void Invariants::check_versions(const ServerView& now) {
+void Invariants::check_versions(const ServerView& now, const ServerView& before) {
+  if (now.ranges == before.ranges) return;
   for (const RangeView& held : now.ranges) known_terms_.insert(held.list);
   for (const RangeView& held : now.ranges)
     if (!held.newest.is_zero() && !known_terms_.contains(held.newest.term))
@@ -109,11 +112,12 @@ void Invariants::check_watermarks(Server& server, const ServerView& before) {
 /// A store that has become complete, or was opened so, is compared with all that was acknowledged.
 void Invariants::check_completeness(Server& server, const ServerView& before) {
   const ServerView& now = server.view;
+  if (before.life == now.life && before.ranges == now.ranges) return;
   for (const RangeView& held : now.ranges) {
     const auto was = std::find_if(before.ranges.begin(), before.ranges.end(),
                                   [&](const RangeView& range) { return range.range == held.range; });
     const bool was_complete = before.life == now.life && was != before.ranges.end() && was->is_complete;
-    if (!has_all(now.slot, held) || was_complete) continue;
+    if (was_complete || !has_all(now.slot, held)) continue;
     for (auto& [key, share] : shares_) {
       if (key.first != held.range || share.blocks.empty()) continue;
       const std::uint32_t step = share.layout.slot_count;

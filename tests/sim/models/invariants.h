@@ -65,6 +65,7 @@ struct RangeView {
   Version newest;
   std::uint64_t list = 0;   // number of the last list of its holders that the server knows
   std::uint64_t since = 0;  // what it has is true of a holder that came in then
+  bool operator==(const RangeView&) const = default;
 };
 struct ServerView {
   Slot slot = 0;
@@ -78,6 +79,7 @@ struct ServerView {
   store::Position position = 0;
   store::Position durable = 0;
   std::vector<RangeView> ranges;
+  bool operator==(const ServerView&) const = default;
 };
 
 /// What a store has of some blocks.
@@ -159,7 +161,7 @@ class Invariants {
   bool has_all(Slot slot, const RangeView& held) const;
   bool have_all_taken(Range range, std::uint64_t term, const std::map<Slot, protocol::HolderPosition>& holders) const;
   void check_term(const ServerView& now);
-  void check_versions(const ServerView& now);
+  void check_versions(const ServerView& now, const ServerView& before);
   void check_refusals(const Server& server);
   void check_fence(const ServerView& now);
   void check_watermarks(Server& server, const ServerView& before);

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <set>
+#include <map>
 #include <utility>
 
 namespace mendfs::sim {
@@ -11,6 +11,8 @@ namespace mendfs::sim {
 SharedModel::SharedModel(std::string content, std::uint32_t block_size) : block_size_(block_size) {
   of_block_.resize((content.size() + block_size - 1) / block_size, {0});
   seen_.resize(of_block_.size());
+  for (std::uint64_t begin = 0; begin < content.size(); begin += block_size)
+    ends_.push_back({begin, std::min<std::uint64_t>(begin + block_size, content.size())});
   writes_.push_back({0, 0, std::move(content), 0, 0, 0, 0, true});
 }
 
@@ -22,8 +24,14 @@ void SharedModel::Order::add(Write earlier, Write later) {
 
 SharedModel::Write SharedModel::begin(Mount mount, std::uint64_t offset, std::string bytes) {
   const Write write = writes_.size();
-  for (std::uint64_t block = offset / block_size_; block * block_size_ < offset + bytes.size(); ++block)
+  for (std::uint64_t block = offset / block_size_; block * block_size_ < offset + bytes.size(); ++block) {
     of_block_[block].push_back(write);
+    std::vector<std::uint64_t>& ends = ends_[block];
+    for (const std::uint64_t place : {offset, offset + bytes.size()}) {
+      const auto next = std::lower_bound(ends.begin(), ends.end(), place);
+      if (next != ends.begin() && next != ends.end() && *next != place) ends.insert(next, place);
+    }
+  }
   writes_.push_back({mount, offset, std::move(bytes), now(), losses_});
   return write;
 }
@@ -55,57 +63,69 @@ std::optional<std::string> SharedModel::check(std::string_view bytes, Moment sin
   return std::nullopt;
 }
 
-/// Where writes begin and end within the block, and where it does.
-std::vector<std::uint64_t> SharedModel::ends_in(std::uint64_t begin, std::uint64_t end) const {
-  std::set<std::uint64_t> ends{begin, end};
-  for (const Write write : of_block_[begin / block_size_])
-    for (const std::uint64_t place : {writes_[write].offset, writes_[write].offset + writes_[write].bytes.size()})
-      if (place > begin && place < end) ends.insert(place);
-  return {ends.begin(), ends.end()};
+std::vector<SharedModel::Stretch> SharedModel::stretches_of(std::uint64_t begin, std::string_view bytes) const {
+  const std::vector<std::uint64_t>& ends = ends_[begin / block_size_];
+  std::vector<Stretch> stretches;
+  stretches.reserve(ends.size());
+  for (std::size_t i = 0; i + 1 < ends.size(); ++i) stretches.push_back({ends[i], ends[i + 1]});
+  for (const Write write : of_block_[begin / block_size_]) {
+    const Written& written = writes_[write];
+    const std::uint64_t offset = written.offset;
+    const std::uint64_t end = written.end();
+    const std::string_view own = written.bytes;
+    auto stretch = stretches.begin() + (std::lower_bound(ends.begin(), ends.end(), offset) - ends.begin());
+    for (; stretch != stretches.end() && stretch->to <= end; ++stretch) {
+      if (own[stretch->from - offset] != bytes[stretch->from - begin]) continue;
+      if (!bytes.substr(stretch->from - begin).starts_with(written.at(stretch->from, stretch->to))) continue;
+      ++stretch->candidates;
+      stretch->shown = write;
+    }
+  }
+  return stretches;
 }
 
 std::optional<std::string> SharedModel::check_block(std::uint64_t begin, std::string_view bytes, Moment since,
                                                     Mount own) {
   const std::uint64_t block = begin / block_size_;
-  const std::vector<std::uint64_t> ends = ends_in(begin, begin + bytes.size());
-  std::vector<Stretch> stretches;
-  std::set<Write> applied;
-  const auto is_own_news = [&](Write write) { return writes_[write].mount == own && writes_[write].settled > since; };
-  for (std::size_t i = 0; i + 1 < ends.size(); ++i) {
-    Stretch stretch{ends[i], ends[i + 1], std::nullopt};
-    const std::string_view found = bytes.substr(stretch.from - begin, stretch.to - stretch.from);
-    std::size_t candidates = 0;
-    for (const Write write : of_block_[block]) {
-      const Written& written = writes_[write];
-      if (!written.covers(stretch.from, stretch.to)) continue;
-      const std::string_view there = written.at(stretch.from, stretch.to);
-      if (there.front() != found.front() || there != found) continue;
-      ++candidates;
-      stretch.shown = write;
-    }
-    if (candidates == 0)
+  std::vector<Stretch> shown;  // neighbours that show the same write are one
+  std::vector<bool> is_shown(writes_.size());
+  for (const Stretch& stretch : stretches_of(begin, bytes)) {
+    if (stretch.candidates == 0)
       return fmt::format("block {}: bytes {} to {} that nobody wrote there", block, stretch.from, stretch.to);
-    if (candidates > 1) stretch.shown.reset();
-    if (stretch.shown && !is_own_news(*stretch.shown)) applied.insert(*stretch.shown);
-    stretches.push_back(stretch);
+    const bool is_own_news = writes_[stretch.shown].mount == own && writes_[stretch.shown].settled > since;
+    if (stretch.candidates > 1 || is_own_news) continue;
+    is_shown[stretch.shown] = true;
+    if (!shown.empty() && shown.back().shown == stretch.shown && shown.back().to == stretch.from)
+      shown.back().to = stretch.to;
+    else
+      shown.push_back(stretch);
   }
-  for (const Write write : of_block_[block])
-    if (writes_[write].settled <= since) applied.insert(write);
+  std::vector<std::pair<Write, Write>> found;  // the earlier and the later one
+  for (const Write earlier : of_block_[block]) {
+    const Written& written = writes_[earlier];
+    if (!is_shown[earlier] && written.settled > since) continue;
+    for (const Stretch& stretch : shown)
+      if (stretch.shown != earlier && stretch.from < written.end() && written.offset < stretch.to)
+        found.emplace_back(earlier, stretch.shown);
+  }
+  return check_order(block, std::move(found), since);
+}
 
+std::optional<std::string> SharedModel::check_order(std::uint64_t block, std::vector<std::pair<Write, Write>> found,
+                                                    Moment since) {
+  const auto is_known = [&](const auto& pair) { return seen_[block].has(pair.first, pair.second); };
+  if (std::all_of(found.begin(), found.end(), is_known)) return std::nullopt;
   // Of this reading only: the order of writes that are not acknowledged yet is open, and may change with a server's
   // fate.
   Order here;
-  std::set<std::pair<Write, Write>> news;
-  for (const Stretch& stretch : stretches) {
-    if (!stretch.shown || is_own_news(*stretch.shown)) continue;
-    for (const Write earlier : applied) {
-      if (earlier == *stretch.shown || !writes_[earlier].covers(stretch.from, stretch.to)) continue;
-      here.add(earlier, *stretch.shown);
-      if (!seen_[block].has(earlier, *stretch.shown)) news.emplace(earlier, *stretch.shown);
-    }
-  }
-  for (const auto& [earlier, later] : news) {
-    if (is_before(block, later, earlier, here, since))
+  for (const auto& [earlier, later] : found) here.add(earlier, later);
+  std::sort(found.begin(), found.end());
+  std::map<Write, std::vector<bool>> after;
+  for (const auto& [earlier, later] : found) {
+    if (seen_[block].has(earlier, later)) continue;
+    std::vector<bool>& follows = after[later];
+    if (follows.empty()) follows = all_after(block, later, here, since);
+    if (follows[earlier])
       return fmt::format("block {}: bytes of {}, though {} came after it", block, describe(later), describe(earlier));
     if (writes_[earlier].settled <= since && writes_[later].settled <= since) seen_[block].add(earlier, later);
   }
@@ -113,26 +133,26 @@ std::optional<std::string> SharedModel::check_block(std::uint64_t begin, std::st
 }
 
 /// By what was seen, by what was acknowledged before the other one began, or by the order within one mount.
-bool SharedModel::is_before(std::uint64_t block, Write a, Write b, const Order& here, Moment since) const {
-  std::set<Write> reached{a};
-  std::vector<Write> next{a};
+std::vector<bool> SharedModel::all_after(std::uint64_t block, Write first, const Order& here, Moment since) const {
+  std::vector<bool> reached(writes_.size());
+  std::vector<Write> next{first};
   while (!next.empty()) {
     const Write write = next.back();
     next.pop_back();
-    if (write == b) return true;
     const Written& written = writes_[write];
     for (const Write later : of_block_[block]) {
+      if (reached[later]) continue;
       const Written& other = writes_[later];
       // Of two that do not overlap, the mount may send the later one first.
       const bool is_same_mount = written.mount == other.mount && written.taken < other.begun && written.overlaps(other);
       // Who began to read before both were acknowledged may have been answered while their order was open.
       const bool was_closed = written.settled <= since && other.settled <= since;
       const bool is_seen = (was_closed && seen_[block].has(write, later)) || here.has(write, later);
-      const bool follows = written.settled < other.begun || is_same_mount || is_seen;
-      if (follows && reached.insert(later).second) next.push_back(later);
+      reached[later] = written.settled < other.begun || is_same_mount || is_seen;
+      if (reached[later]) next.push_back(later);
     }
   }
-  return false;
+  return reached;
 }
 
 std::string SharedModel::describe(Write write) const {

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace mendfs::sim {
@@ -59,20 +60,21 @@ class SharedModel {
     Moment settled = UINT64_MAX;  // not, or not any more
     bool is_durable = false;
 
-    bool covers(std::uint64_t from, std::uint64_t to) const { return offset <= from && to <= offset + bytes.size(); }
-    bool overlaps(const Written& other) const {
-      return offset < other.offset + other.bytes.size() && other.offset < offset + bytes.size();
-    }
+    std::uint64_t end() const { return offset + bytes.size(); }
+    bool overlaps(const Written& other) const { return offset < other.end() && other.offset < end(); }
     std::string_view at(std::uint64_t from, std::uint64_t to) const {
       return std::string_view(bytes).substr(from - offset, to - from);
     }
   };
   /// A stretch of a block between two ends of writes, and what was found there.
   struct Stretch {
-    std::uint64_t from, to;
-    std::optional<Write> shown;  // nothing: more than one could be meant
+    std::uint64_t from = 0;
+    std::uint64_t to = 0;
+    std::size_t candidates = 0;  // so many writes have put these bytes there
+    Write shown = 0;             // the last of them
   };
-  std::vector<std::uint64_t> ends_in(std::uint64_t begin, std::uint64_t end) const;
+  std::vector<Stretch> stretches_of(std::uint64_t begin, std::string_view bytes) const;
+  std::optional<std::string> check_order(std::uint64_t block, std::vector<std::pair<Write, Write>> found, Moment since);
   std::optional<std::string> check_block(std::uint64_t begin, std::string_view bytes, Moment since, Mount own);
   /// Of one block: which write came before which.
   class Order {
@@ -85,15 +87,17 @@ class SharedModel {
    private:
     std::vector<std::vector<bool>> before_;  // by the later write
   };
-  bool is_before(std::uint64_t block, Write a, Write b, const Order& here, Moment since) const;
+  /// Of each write, whether it comes after this one.
+  std::vector<bool> all_after(std::uint64_t block, Write first, const Order& here, Moment since) const;
   std::string describe(Write write) const;
 
   std::uint32_t block_size_;
   Moment clock_ = 0;
   std::uint64_t losses_ = 0;
   std::vector<Written> writes_;
-  std::vector<std::vector<Write>> of_block_;  // those that touch it
-  std::vector<Order> seen_;                   // by block: of writes that were settled when they were seen
+  std::vector<std::vector<Write>> of_block_;      // those that touch it
+  std::vector<std::vector<std::uint64_t>> ends_;  // by block, ascending: where it and its writes begin and end
+  std::vector<Order> seen_;                       // by block: of writes that were settled when they were seen
 };
 
 }  // namespace mendfs::sim

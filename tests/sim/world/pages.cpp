@@ -23,10 +23,9 @@ void Pages::write(std::uint64_t offset, ByteView bytes, std::set<std::uint64_t>&
     const std::uint64_t index = offset / kPageSize;
     const std::size_t place = offset % kPageSize;
     const std::size_t part = std::min(bytes.size(), kPageSize - place);
-    const PagePointer old = page(index);
-    auto fresh = std::make_shared<Page>(old ? *old : Page{});
-    std::copy_n(bytes.begin(), part, fresh->begin() + static_cast<std::ptrdiff_t>(place));
-    pages_[index] = std::move(fresh);
+    PagePointer& kept = pages_[index];
+    if (kept.use_count() != 1) kept = kept ? std::make_shared<Page>(*kept) : std::make_shared<Page>();
+    std::copy_n(bytes.begin(), part, std::const_pointer_cast<Page>(kept)->begin() + static_cast<std::ptrdiff_t>(place));
     touched.insert(index);
     bytes = bytes.subspan(part);
     offset += part;

@@ -1,5 +1,7 @@
 #include "tests/sim/world/scheduler.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 
 namespace mendfs::sim {
@@ -12,65 +14,85 @@ constexpr WallTime kWallStart = 1'767'225'600'000'000'000;
 // More events without any passing of time are a loop that never waits.
 constexpr std::uint64_t kEventsAtOnceMax = 2'000'000;
 constexpr auto kPausedLookAgain = 10ms;
+constexpr std::uint64_t kPlacesMax = 1 << 24;
 
 }  // namespace
 
 Scheduler::EventId Scheduler::add(Time when, SimLoop* owner, std::function<void()> work) {
   if (closed_) return 0;
-  const EventId id = next_id_++;
-  const Time due = std::max(when, now_);
-  events_.emplace(Key{due, id}, Event{owner, std::move(work)});
-  times_.emplace(id, due);
-  return id;
+  if (free_places_.empty()) {
+    MENDFS_ASSERT(events_.size() < kPlacesMax);
+    free_places_.push_back(events_.size());
+    events_.emplace_back();
+  }
+  Event& event = events_[free_places_.back()];
+  event.key = {std::max(when, now_), ++arrivals_ * kPlacesMax + free_places_.back()};
+  event.owner = owner;
+  event.work.swap(work);
+  free_places_.pop_back();
+  queue_.push(event.key);
+  return event.key.second;
+}
+
+Scheduler::Event* Scheduler::find(EventId id) {
+  const std::size_t place = id % kPlacesMax;
+  return id != 0 && place < events_.size() && events_[place].key.second == id ? &events_[place] : nullptr;
+}
+
+std::function<void()> Scheduler::take(Event& event) {
+  free_places_.push_back(std::exchange(event.key.second, 0) % kPlacesMax);
+  std::function<void()> work;
+  work.swap(event.work);
+  return work;
 }
 
 void Scheduler::cancel(EventId event) {
-  const auto time = times_.find(event);
-  if (time == times_.end()) return;
-  // Out of the map before it is destroyed: what it holds may call back here.
-  const auto unwanted = events_.extract(Key{time->second, event});
-  times_.erase(time);
+  if (Event* unwanted = find(event)) (void)take(*unwanted);
+}
+
+/// All are out before the first is destroyed, and the last to be due goes first.
+template <class Predicate>
+void Scheduler::drop_if(const Predicate& is_dropped) {
+  std::vector<std::pair<Key, std::function<void()>>> dropped;
+  for (Event& event : events_) {
+    const Key key = event.key;
+    if (key.second != 0 && is_dropped(event)) dropped.emplace_back(key, take(event));
+  }
+  std::sort(dropped.begin(), dropped.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+  while (!dropped.empty()) dropped.pop_back();
 }
 
 void Scheduler::drop(const SimLoop& owner) {
-  std::map<Key, Event> dropped;
-  for (auto event = events_.begin(); event != events_.end();) {
-    const auto next = std::next(event);
-    if (event->second.owner == &owner) {
-      times_.erase(event->first.second);
-      dropped.insert(events_.extract(event));
-    }
-    event = next;
-  }
+  drop_if([&owner](const Event& event) { return event.owner == &owner; });
 }
 
 void Scheduler::close() {
   closed_ = true;
-  times_.clear();
-  const auto dropped = std::exchange(events_, {});
+  drop_if([](const Event&) { return true; });
 }
 
 bool Scheduler::step(Time limit) {
-  if (events_.empty() || events_.begin()->first.first > limit) {
+  while (!queue_.empty() && find(queue_.top().second) == nullptr) queue_.pop();
+  if (queue_.empty() || queue_.top().first > limit) {
     now_ = std::max(now_, limit);
     return false;
   }
-  auto event = events_.extract(events_.begin());
-  const auto [when, id] = event.key();
+  const auto [when, id] = queue_.top();
+  queue_.pop();
   if (when > now_) events_at_now_ = 0;
   MENDFS_ASSERT(++events_at_now_ < kEventsAtOnceMax);
   now_ = when;
-  SimLoop* owner = event.mapped().owner;
+  Event& event = events_[id % kPlacesMax];
+  const SimLoop* owner = event.owner;
   if (owner != nullptr && owner->paused()) {
     // The same number keeps the order, and cancel() working.
-    event.key().first = now_ + kPausedLookAgain;
-    times_[id] = event.key().first;
-    events_.insert(std::move(event));
+    event.key.first = now_ + kPausedLookAgain;
+    queue_.push(event.key);
     return true;
   }
-  times_.erase(id);
   record(static_cast<std::uint64_t>(when.count()) * 64 + (owner != nullptr ? owner->process() + 1 : 0));
-  event.mapped().work();
+  const std::function<void()> work = take(event);
+  work();
   if (step_hook_) step_hook_(owner);
   return true;
 }

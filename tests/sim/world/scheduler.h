@@ -6,8 +6,9 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
+#include <queue>
 #include <utility>
+#include <vector>
 
 #include "env/loop.h"
 
@@ -31,7 +32,7 @@ class Scheduler {
 
   /// Runs the next event if it is due by `limit`; otherwise moves the time to `limit` and answers false.
   bool step(Time limit);
-  bool idle() const { return events_.empty(); }
+  bool idle() const { return free_places_.size() == events_.size(); }
   /// Called after each event, with its owner.
   void set_step_hook(std::function<void(const SimLoop* owner)> hook) { step_hook_ = std::move(hook); }
 
@@ -39,16 +40,26 @@ class Scheduler {
   void record(std::uint64_t value);
 
  private:
+  using Key = std::pair<Time, EventId>;
   struct Event {
-    SimLoop* owner;
+    Key key{};  // id 0: the place is free
+    SimLoop* owner = nullptr;
     std::function<void()> work;
   };
-  using Key = std::pair<Time, EventId>;
 
-  std::map<Key, Event> events_;
-  std::map<EventId, Time> times_;
+  /// Null: it has run, or was cancelled.
+  Event* find(EventId id);
+  /// Frees its place. What the work holds may call back here when it is destroyed.
+  std::function<void()> take(Event& event);
+  template <class Predicate>
+  void drop_if(const Predicate& is_dropped);
+
+  // An id is a count of arrivals, and below it the event's place in `events_`. A cancelled event stays in the queue.
+  std::vector<Event> events_;
+  std::vector<std::size_t> free_places_;
+  std::priority_queue<Key, std::vector<Key>, std::greater<>> queue_;
   Time now_{0};
-  EventId next_id_ = 1;
+  std::uint64_t arrivals_ = 0;
   std::uint64_t events_at_now_ = 0;
   std::uint64_t trace_ = 0;
   bool closed_ = false;

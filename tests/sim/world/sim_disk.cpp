@@ -43,7 +43,7 @@ class SimFile : public File {
     if (auto error = disk_.fault(DiskOperation::Write, name_)) return *error;
     std::uint64_t end = offset;
     for (const ByteView piece : pieces) end += piece.size();
-    disk_.note(fmt::format("write {} {}+{}", name_, offset, end - offset));
+    if (disk_.recording_) disk_.note(fmt::format("write {} {}+{}", name_, offset, end - offset));
     const Result<void> fits = check_space(offset, end);
     // A full disk takes the pages for which there is space.
     if (!fits) end = std::max(offset, last_to_fit(offset));

@@ -110,9 +110,10 @@ void SimNetwork::request_sent(std::uint64_t id, const Address& server, HttpReque
     answer_later(id, broken(server), delay(*owner, client));
     return;
   }
-  scheduler_.add(
-      scheduler_.now() + delay(client, *owner), nullptr,
-      [this, id, client, server, request = std::move(request)] { request_arrived(id, client, server, request); });
+  scheduler_.add(scheduler_.now() + delay(client, *owner), nullptr,
+                 [this, id, client, server, request = std::move(request)]() mutable {
+                   request_arrived(id, client, server, std::move(request));
+                 });
 }
 
 void SimNetwork::request_arrived(std::uint64_t id, ProcessId client, const Address& server, HttpRequest request) {
@@ -126,10 +127,10 @@ void SimNetwork::request_arrived(std::uint64_t id, ProcessId client, const Addre
   }
   if (const auto exchange = exchanges_.find(id); exchange != exchanges_.end()) exchange->second.arrived = true;
   scheduler_.record(checksum64(bytes_of(request.body)));
-  nodes_[owner].loop->post([this, id, client, owner, server, request = std::move(request)] {
+  nodes_[owner].loop->post([this, id, client, owner, server, request = std::move(request)]() mutable {
     // The listener may have gone since.
     const Service* now = service_at(server);
-    if (now != nullptr) now->scope->spawn(serve(this, now->handler, id, client, owner, request));
+    if (now != nullptr) now->scope->spawn(serve(this, now->handler, id, client, owner, std::move(request)));
   });
 }
 
@@ -149,20 +150,21 @@ void SimNetwork::reply_sent(std::uint64_t id, ProcessId client, ProcessId server
   Result<std::string> result = Error{ErrorCode::Malformed, "not an answer of ours"};
   if (reply.status == 200 && reply.body.size() <= kHttpBodySizeMax) result = std::move(reply.body);
   if (reply.status == 503) result = Error{ErrorCode::Unavailable, reply.body};
-  scheduler_.add(scheduler_.now() + delay(server, client), nullptr, [this, id, client, server, result] {
-    before_delivery(server, client);
-    if (!reachable(server, client)) return;
-    if (result.ok()) scheduler_.record(checksum64(bytes_of(*result)));
-    answer_later(id, result, Duration(0));
-  });
+  scheduler_.add(scheduler_.now() + delay(server, client), nullptr,
+                 [this, id, client, server, result = std::move(result)]() mutable {
+                   before_delivery(server, client);
+                   if (!reachable(server, client)) return;
+                   if (result.ok()) scheduler_.record(checksum64(bytes_of(*result)));
+                   answer_later(id, std::move(result), Duration(0));
+                 });
 }
 
 void SimNetwork::answer_later(std::uint64_t id, Result<std::string> result, Duration delay) {
   const auto exchange = exchanges_.find(id);
   if (exchange == exchanges_.end()) return;
   const Promise<Result<std::string>> answer = exchange->second.answer;
-  nodes_[exchange->second.client].loop->call_at(scheduler_.now() + delay,
-                                                [answer, result = std::move(result)] { answer.set(result); });
+  nodes_[exchange->second.client].loop->call_at(
+      scheduler_.now() + delay, [answer, result = std::move(result)]() mutable { answer.set(std::move(result)); });
 }
 
 void SimNetwork::block_both_ways(ProcessId a, ProcessId b) {

@@ -123,8 +123,9 @@ void SimNetwork::transmit(const std::shared_ptr<Link>& link, int side, std::opti
   }
   to.last_arrival = std::max(to.last_arrival, scheduler_.now() + delay(from.process, to.process));
   // std::function wants a copyable closure; a frame is a string and a shared buffer.
-  scheduler_.add(to.last_arrival, nullptr,
-                 [this, link, side, frame = std::move(frame)] { frame_arrived(link, side, frame); });
+  scheduler_.add(to.last_arrival, nullptr, [this, link, side, frame = std::move(frame)]() mutable {
+    frame_arrived(link, side, std::move(frame));
+  });
 }
 
 void SimNetwork::frame_arrived(const std::shared_ptr<Link>& link, int side, std::optional<Frame> frame) {
