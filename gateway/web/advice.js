@@ -40,10 +40,11 @@ export function blocksByCopies({ slots: present = [], lists = [] }) {
   // Those that have left are not among them.
   const slots = Object.fromEntries(present.map((slot) => [slot.slot, slot]));
   const matrix = {};
-  const rangesOf = (number) => lists.filter((list) => list.holders.includes(number)).length;
+  const rangeCounts = {};
+  for (const number of lists.flatMap((list) => list.holders)) rangeCounts[number] = (rangeCounts[number] ?? 0) + 1;
   for (const { range, copies, holders, complete } of lists) {
     const known = holders.map((number) => slots[number]?.ranges?.find((one) => one.range === range));
-    const guess = (number) => Math.round((slots[number]?.blocks ?? 0) / rangesOf(number));
+    const guess = (number) => Math.round((slots[number]?.blocks ?? 0) / rangeCounts[number]);
     const told = known.filter(Boolean).map((one) => one.blocks + one.blocks_left);
     const all = Math.max(...(told.length > 0 ? told : holders.map(guess)));
     const lacking = holders.map((number, i) => {

@@ -44,7 +44,8 @@ function facts(status, events) {
   const used = size > 0 ? 1 - free / size : 0;
   return el("section", { class: "facts", "aria-label": "Facts" },
     card("#servers", "Dataservers", `${slots.length - away.length} of ${slots.length}`,
-      away.length === 0 ? "are there" : `${away.join(", ")} ${away.length === 1 ? "is" : "are"} away`),
+      away.length === 0 ? `are there, on ${plural(status.host_count ?? 1, "host")}`
+        : `${away.length > 3 ? away.length : away.join(", ")} ${away.length === 1 ? "is" : "are"} away`),
     card("#blocks", "Blocks", short(all), lacking === 0 ? "with all their copies" : `${count(lacking)} lack a copy`),
     card("#servers", "Space for files", bytes(free), `free of ${bytes(size)}`,
       el("meter", { value: used, max: 1, high: 0.9, "aria-label": "used" }, `${Math.round(used * 100)} %`)),

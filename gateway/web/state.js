@@ -45,12 +45,14 @@ function server(slot, refresh) {
   const used = slot.total_bytes > 0 ? 1 - slot.free_bytes / slot.total_bytes : 0;
   const state = isOut(slot) ? "taken out" : slot.state;
   return el("section", { class: `card server ${STATES[slot.state] ?? "warn"}` },
-    el("h2", {}, name, " ", el("span", { class: "badge" }, state)),
+    el("h3", {}, name, " ", el("span", { class: "badge" }, state)),
     slot.state === "rebuilding" && rebuild(slot),
     el("p", {}, el("meter", { value: used, max: 1, high: 0.9, "aria-label": "disk space used" }),
       `${bytes(slot.free_bytes ?? 0)} free of ${bytes(slot.total_bytes ?? 0)}`),
     pairs([
       ["Address", slot.address],
+      slot.stored_bytes !== undefined && ["Stored", bytes(slot.stored_bytes)],
+      slot.volatile && ["Store", "volatile: a restart empties it"],
       ["Blocks", count(slot.blocks)],
       ["Mended", plural(slot.blocks_mended ?? 0, "block")],
       slot.blocks_not_mended > 0 && ["Not mended", plural(slot.blocks_not_mended, "block")],
@@ -67,11 +69,23 @@ function server(slot, refresh) {
         }, refresh)));
 }
 
+/** [title, slots] for each host, by rack and name. */
+function byHost(slots) {
+  const hosts = new Map();
+  for (const slot of slots) {
+    const title = `${slot.rack ? `Rack ${slot.rack}, host` : "Host"} ${slot.host || "not known yet"}`;
+    if (!hosts.has(title)) hosts.set(title, []);
+    hosts.get(title).push(slot);
+  }
+  return [...hosts].sort(([a], [b]) => a.localeCompare(b, "en", { numeric: true }));
+}
+
 export const servers = {
   title: "Servers",
   async show({ status, refresh }) {
     return [
-      el("div", { class: "cards" }, (status.slots ?? []).map((slot) => server(slot, refresh))),
+      byHost(status.slots ?? []).map(([title, slots]) => el("section", {}, el("h2", {}, title),
+        el("div", { class: "cards" }, slots.map((slot) => server(slot, refresh))))),
       el("p", {}, action("Checkpoint", async () => {
         const { nodes } = await post("/checkpoint");
         return Object.entries(nodes).map(([id, text]) => `${nameOfNode(id)}: ${text}`).join("; ");

@@ -1,15 +1,17 @@
 // `mend server add`, `drain` and `replace`: dataservers come and go.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <cstdio>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "env/future.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
+#include "mend/base/server_names.h"
 #include "mend/cluster/status_text.h"
 
 namespace mendfs::mend {
@@ -19,13 +21,14 @@ constexpr Duration kAskAgainAfter = std::chrono::seconds(1);
 
 struct ServerChange {
   std::uint32_t slot = 0;
+  std::vector<std::string> names;  // of those to drain
   Address address;
   bool is_to_stay = false;
   bool waits = false;
 };
 
 /// The dataserver's part of ring.status; nothing once it has left.
-Task<Result<std::optional<rpc::Struct>>> find_slot(Servers* servers, std::uint32_t slot, rpc::Struct* status) {
+Task<Result<std::optional<rpc::Struct>>> find_slot(Servers* servers, std::uint64_t slot, rpc::Struct* status) {
   MENDFS_CO_TRY(*status, members_of(co_await servers->ask("ring.status")));
   for (rpc::Struct& found : structs(*status, "slots"))
     if (number(found, "slot") == slot) co_return std::optional(std::move(found));
@@ -33,7 +36,7 @@ Task<Result<std::optional<rpc::Struct>>> find_slot(Servers* servers, std::uint32
 }
 
 /// Prints how far it is until the dataserver has left.
-Task<Outcome> wait_until_empty(Servers* servers, std::uint32_t slot) {
+Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
   std::string said;
   bool is_up = true;
   for (;;) {
@@ -68,16 +71,27 @@ Task<Outcome> add_to_ring(Servers* servers, ServerChange change) {
 }
 
 Task<Outcome> drain(Servers* servers, ServerChange change) {
-  std::vector<rpc::Value> parameters{change.slot};
+  const Result<rpc::Struct> status = members_of(co_await servers->ask("ring.status"));
+  if (!status.ok()) co_return complain(status.error());
+  const Result<std::set<std::uint64_t>> slots = find_servers(*status, change.names);
+  if (!slots.ok()) co_return Outcome{kExitNotWell, "", slots.error().message};
+  std::vector<rpc::Value> parameters;
+  if (slots->size() == 1)
+    parameters.emplace_back(*slots->begin());
+  else
+    parameters.emplace_back(rpc::Array(slots->begin(), slots->end()));
   const auto answer =
       co_await servers->change(change.is_to_stay ? "ring.keep_server" : "ring.drain_server", std::move(parameters));
   if (!answer.ok()) co_return complain(answer.error());
-  if (change.is_to_stay) co_return Outcome{kExitDone, fmt::format("dataserver {} stays\n", change.slot), ""};
-  if (change.waits) co_return co_await wait_until_empty(servers, change.slot);
-  co_return Outcome{
-      kExitDone,
-      fmt::format("dataserver {} is being emptied, and leaves then: mend status says how far it is\n", change.slot),
-      ""};
+  const char* what = change.is_to_stay ? "stays" : "is being emptied, and leaves then: mend status says how far it is";
+  Outcome all;
+  for (const std::uint64_t slot : *slots) {
+    Outcome one{kExitDone, fmt::format("dataserver {} {}\n", slot, what), ""};
+    if (change.waits) one = co_await wait_until_empty(servers, slot);
+    all.output += one.output;
+    if (one.exit_code != kExitDone) co_return Outcome{one.exit_code, all.output, one.complaint};
+  }
+  co_return all;
 }
 
 Task<Outcome> replace(Servers* servers, ServerChange change) {
@@ -91,10 +105,6 @@ Task<Outcome> replace(Servers* servers, ServerChange change) {
                   "is\n",
                   to_string(change.address), number({{"slot", *answer}}, "slot"), change.slot),
       ""};
-}
-
-void add_slot(CLI::App& app, ServerChange& change) {
-  app.add_option("slot", change.slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("SLOT");
 }
 
 void run_on_choice(CLI::App& app, Choice& choice, std::shared_ptr<ServerChange> change,
@@ -119,10 +129,13 @@ void add_server_add(CLI::App& group, Choice& choice) {
 
 void add_server_drain(CLI::App& group, Choice& choice) {
   auto change = std::make_shared<ServerChange>();
-  CLI::App& app =
-      add_command(group, "drain",
-                  "Gives the blocks of a dataserver to the others, while files are in use. Then it leaves.", choice);
-  add_slot(app, *change);
+  CLI::App& app = add_command(group, "drain",
+                              "Gives the blocks of a dataserver, or of all on a host, to the others, while files are "
+                              "in use. Then it leaves. Refused if the others lack the space.",
+                              choice);
+  app.add_option("servers", change->names, "Their IDs, hosts or addresses, as in `mend server list`")
+      ->required()
+      ->type_name("SERVER...");
   app.add_flag("--wait", change->waits, "Return when it is empty, and print how far it is");
   app.add_flag("--stop", change->is_to_stay, "It stays after all, with what it still has")->excludes("--wait");
   run_on_choice(app, choice, change, drain);
@@ -135,7 +148,7 @@ void add_server_replace(CLI::App& group, Choice& choice) {
                   "Gives the blocks of a dataserver to a new one, also if the old one is dead. Start the new "
                   "one with --join in an empty directory first.",
                   choice);
-  add_slot(app, *change);
+  app.add_option("slot", change->slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("SLOT");
   cli::add_address(app, "address", change->address, "Where the new one is")->required();
   app.add_flag("--wait", change->waits, "Return when it has everything, and print how far it is");
   run_on_choice(app, choice, change, replace);

@@ -5,6 +5,7 @@
 
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
+#include "mend/base/server_names.h"
 #include "mend/cluster/status_text.h"
 
 namespace mendfs::mend {
@@ -19,7 +20,8 @@ Task<Outcome> list_servers(Servers* servers, bool as_json) {
   if (as_json) co_return Outcome{kExitDone, print(to_json(list(*status, "slots"))), ""};
   Outcome outcome;
   for (const rpc::Struct& slot : structs(*status, "slots"))
-    outcome.output += fmt::format("{} {} {}\n", number(slot, "slot"), text(slot, "address"), state_of(slot));
+    outcome.output += fmt::format("{} {} {}{}\n", number(slot, "slot"), text(slot, "address"), state_of(slot),
+                                  host_suffix(text(slot, "host"), number(*status, "host_count")));
   co_return outcome;
 }
 
@@ -27,8 +29,10 @@ Task<Outcome> list_servers(Servers* servers, bool as_json) {
 
 void add_server_list(CLI::App& group, Choice& choice) {
   auto as_json = std::make_shared<bool>(false);
-  CLI::App& app =
-      add_command(group, "list", "Prints a line for each dataserver: its ID, its address and its state.", choice);
+  CLI::App& app = add_command(
+      group, "list",
+      "Prints a line for each dataserver: its ID, its address, its state and, if there are several hosts, its host.",
+      choice);
   app.add_flag("--json", *as_json, "Print JSON");
   app.callback(
       [as_json, &choice] { choice.run = [as_json](Servers& servers) { return list_servers(&servers, *as_json); }; });

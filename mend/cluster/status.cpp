@@ -88,7 +88,7 @@ Task<Outcome> show_status(Servers* servers, bool as_json) {
 }  // namespace
 
 void refresh(rpc::Struct& slot, const rpc::Struct& now) {
-  for (const char* name : {"blocks", "blocks_mended", "free_bytes", "total_bytes"})
+  for (const char* name : {"blocks", "blocks_mended", "free_bytes", "total_bytes", "stored_bytes"})
     if (now.contains(name)) slot[name] = now.at(name);
   for (const char* name : {"writes_blocked", "blocked_on", "blocked_ms"}) slot.erase(name);
   if (number(now, "writes_blocked") == 0) return;
@@ -102,13 +102,14 @@ void refresh(rpc::Struct& slot, const rpc::Struct& now) {
 void add_status(CLI::App& group, Choice& choice) {
   auto as_json = std::make_shared<bool>(false);
   CLI::App& app = add_command(group, "status",
-                              "Says in its first line whether all is well, then what to do. Shows each metaserver and "
-                              "dataserver (up, rebuilding with blocks left, "
-                              "rate and time left, down), blocks mended, writes that wait and on whom, mounts.",
+                              "Says in its first line whether all is well, then what to do. Shows each metaserver, and "
+                              "the dataservers by host (up, rebuilding with blocks left, rate and time left, down), "
+                              "their disks, blocks mended, writes that wait and on whom, mounts.",
                               choice);
   app.add_flag("--json", *as_json, "Print JSON");
   app.footer(
-      "Exit code: 0 all is well; 1 degraded (files cannot be read, a disk is full, copies lack, a server is down);\n"
+      "Exit code: 0 all is well; 1 degraded (files cannot be read, a disk is full, copies lack or share a host,\n"
+      "a server is down); "
       "2 down (no metaserver answers), or the metaserver is of an older version.");
   app.callback(
       [as_json, &choice] { choice.run = [as_json](Servers& servers) { return show_status(&servers, *as_json); }; });

@@ -8,6 +8,7 @@
 
 #include "env/clock_sync.h"
 #include "mend/base/answer.h"
+#include "mend/cluster/host_text.h"
 #include "mend/cluster/meta_text.h"
 
 namespace mendfs::mend {
@@ -15,6 +16,9 @@ namespace {
 
 /// Bytes beyond the reserve: the other dataservers refuse writes on behalf of one that has less.
 constexpr std::uint64_t kFullBelow = 8u << 20;
+/// With more dataservers than this, each gets one line.
+constexpr std::size_t kDetailedSlotsMax = 16;
+constexpr std::size_t kFindingsShownMax = 8;
 
 /// With a comma before each three digits.
 std::string grouped(std::uint64_t number) {
@@ -47,12 +51,13 @@ std::string rebuild_of(const rpc::Struct& slot) {
   return said;
 }
 
-std::string describe_slot(const rpc::Struct& slot) {
-  constexpr double kGiB = 1u << 30;
+std::string describe_slot(const rpc::Struct& slot, bool is_detailed) {
   std::string lines =
-      fmt::format("dataserver {} {:<21} {}\n", number(slot, "slot"), text(slot, "address"), state_of(slot));
-  lines += fmt::format("             {} blocks, {} mended, {:.1f} GiB free\n", grouped(number(slot, "blocks")),
-                       grouped(number(slot, "blocks_mended")), static_cast<double>(number(slot, "free_bytes")) / kGiB);
+      fmt::format("dataserver {} {:<21} {}", number(slot, "slot"), text(slot, "address"), state_of(slot));
+  lines += is_detailed ? fmt::format("\n             {} blocks, {} mended, ", grouped(number(slot, "blocks")),
+                                     grouped(number(slot, "blocks_mended")))
+                       : "; ";
+  lines += describe_disks({slot}) + (flag(slot, "volatile") ? ", volatile\n" : "\n");
   if (const std::uint64_t blocked = number(slot, "writes_blocked")) {
     lines += fmt::format("             {} blocked on dataserver {} for {}\n", count_of(blocked, "write", "writes"),
                          number(slot, "blocked_on"), duration_of(slot, "blocked_ms"));
@@ -64,6 +69,17 @@ std::string describe_slot(const rpc::Struct& slot) {
   return lines;
 }
 
+/// Under a line for each host, if there are several.
+std::string describe_slots(const std::vector<rpc::Struct>& slots) {
+  const std::vector<HostGroup> groups = group_by_host(slots);
+  std::string lines;
+  for (const HostGroup& group : groups) {
+    if (groups.size() > 1) lines += "\n" + describe_host(group);
+    for (const rpc::Struct& slot : group.slots) lines += describe_slot(slot, slots.size() <= kDetailedSlotsMax);
+  }
+  return groups.size() > 1 ? lines + "\n" : lines;
+}
+
 /// What the metaservers say of each other; nothing if they were not asked.
 const rpc::Struct* group_of(const rpc::Struct& status) {
   const auto found = status.find("group");
@@ -73,8 +89,11 @@ const rpc::Struct* group_of(const rpc::Struct& status) {
 /// The headline, and each finding with its advice.
 std::string describe_verdict(const rpc::Struct& verdict) {
   std::string lines = flag(verdict, "is_well") ? text(verdict, "headline") + "\n" : "";
-  for (const rpc::Struct& finding : structs(verdict, "findings"))
-    lines += fmt::format("{}\n  {}\n", text(finding, "title"), text(finding, "advice"));
+  const std::vector<rpc::Struct> findings = structs(verdict, "findings");
+  for (std::size_t i = 0; i < std::min(findings.size(), kFindingsShownMax); ++i)
+    lines += fmt::format("{}\n  {}\n", text(findings[i], "title"), text(findings[i], "advice"));
+  if (findings.size() > kFindingsShownMax)
+    lines += fmt::format("And {} more\n  `mend status --json` has all.\n", findings.size() - kFindingsShownMax);
   return lines + "\n";
 }
 
@@ -129,7 +148,7 @@ std::string describe(const std::string& metaserver, const rpc::Struct& status) {
   if (!read_only.empty()) lines += fmt::format("             read-only: {}\n", read_only);
   if (const rpc::Struct* group = group_of(status)) lines += describe_followers(*group);
   const std::vector<rpc::Struct> slots = structs(status, "slots");
-  for (const rpc::Struct& slot : slots) lines += describe_slot(slot);
+  lines += describe_slots(slots);
   for (const rpc::Struct& slot : slots)
     if (flag(slot, "leaving")) lines += describe_leaving(status, slot);
   const std::vector<rpc::Struct> lists = structs(status, "lists");

@@ -50,6 +50,8 @@ Result<LocatedFile> read_located(const std::string& path, const rpc::Value& answ
   file.layout = *layout;
   for (const rpc::Value& address : list(*members, "addresses"))
     file.addresses.push_back(text({{"address", address}}, "address"));
+  for (const rpc::Value& host : list(*members, "hosts")) file.hosts.push_back(text({{"host", host}}, "host"));
+  file.host_count = number(*members, "host_count");
   for (const rpc::Value& column : list(*members, "holders")) {
     const auto* holders = column.get<rpc::Array>();
     if (holders == nullptr) return nonsense;

@@ -22,6 +22,9 @@ struct LocatedFile {
   std::vector<std::string> addresses;      // by slot
   std::vector<std::vector<Slot>> holders;  // by column of the layout's ring, the primary first
   std::uint64_t data_number = 0;           // by which dataservers know it
+  std::vector<std::string> hosts = {};     // by slot; empty: not known
+  std::uint64_t host_count = 0;            // of the filesystem
+  std::string host_of(Slot slot) const { return slot < hosts.size() ? hosts[slot] : ""; }
   std::uint64_t block_count() const { return (size + layout.block_size - 1) / layout.block_size; }
   const std::vector<Slot>& holders_of(BlockIndex block) const { return holders[column_of(block, layout)]; }
   /// All that hold a column, ascending.

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <map>
 
+#include "mend/base/server_names.h"
+
 namespace mendfs::mend {
 namespace {
 
@@ -74,7 +76,8 @@ std::string describe(const CheckedFile& checked, bool with_blocks) {
     std::vector<std::string> counts;
     for (const auto& [state, count] : by_state) counts.push_back(fmt::format("{} {}", count, to_text(state)));
     if (counts.empty()) counts.emplace_back(checked.silent.contains(slot) ? "does not answer" : "has none of it");
-    lines += fmt::format("dataserver {} {:<21} {}\n", slot, file.addresses[slot], fmt::join(counts, ", "));
+    lines += fmt::format("dataserver {} {:<21} {}{}\n", slot, file.addresses[slot], fmt::join(counts, ", "),
+                         host_suffix(file.host_of(slot), file.host_count));
   }
   if (with_blocks)
     for (const auto& [block, run] : each_block(checked)) lines += describe_run({block, 1, 1}, *run, file);
@@ -105,7 +108,7 @@ ordered_json to_json(const CheckedFile& checked, bool with_blocks) {
                     {"copies_unplaced", counts.unplaced}};
   ordered_json servers = ordered_json::array();
   for (const auto& [slot, by_state] : count_by_slot(checked)) {
-    ordered_json server{{"slot", slot}, {"address", file.addresses[slot]}};
+    ordered_json server{{"slot", slot}, {"address", file.addresses[slot]}, {"host", file.host_of(slot)}};
     for (const auto& [state, count] : by_state) server[to_text(state)] = count;
     if (checked.silent.contains(slot)) server["error"] = checked.silent.at(slot);
     servers.push_back(std::move(server));

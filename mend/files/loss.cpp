@@ -67,25 +67,4 @@ std::string describe(const std::vector<LossOfFiles>& losses) {
   return lines.empty() ? "there are no files\n" : lines;
 }
 
-Result<std::set<std::uint64_t>> find_servers(const rpc::Struct& status, const std::vector<std::string>& names) {
-  std::set<std::uint64_t> found;
-  const std::vector<rpc::Struct> slots = structs(status, "slots");
-  for (const std::string& name : names) {
-    bool is_known = false;
-    bool is_new = false;
-    for (const rpc::Struct& slot : slots) {
-      const std::string address = text(slot, "address");
-      const bool is_meant =
-          name == std::to_string(number(slot, "slot")) || name == address || address.starts_with(name + ":");
-      is_known = is_known || is_meant;
-      if (is_meant) is_new = found.insert(number(slot, "slot")).second || is_new;
-    }
-    if (!is_known)
-      return Error{ErrorCode::InvalidArgument,
-                   fmt::format("there is no dataserver {}: mend server list shows all", name)};
-    if (!is_new) return Error{ErrorCode::InvalidArgument, fmt::format("dataserver {} is named twice", name)};
-  }
-  return found;
-}
-
 }  // namespace mendfs::mend

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "base/error.h"
 #include "rpc/value.h"
 
 namespace mendfs::mend {
@@ -28,8 +27,5 @@ std::vector<LossOfFiles> simulate_loss(const rpc::Struct& status, const std::set
 void add_files(std::vector<LossOfFiles>& losses, const rpc::Struct& page);
 /// A line for each setting that a file has.
 std::string describe(const std::vector<LossOfFiles>& losses);
-
-/// The slots that are meant by numbers, hosts or addresses. InvalidArgument: there is none of that name.
-Result<std::set<std::uint64_t>> find_servers(const rpc::Struct& status, const std::vector<std::string>& names);
 
 }  // namespace mendfs::mend

@@ -47,6 +47,7 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
     lines += fmt::format("still migrating: {}\n", count_of(following, "folder", "folders"));
   for (const rpc::Struct& file : structs(*kept, "waiting"))
     lines += fmt::format("kept as before: {}: {}\n", text(file, "path"), text(file, "reason"));
+  if (const std::string warning = text(*kept, "warning"); !warning.empty()) lines += "warning: " + warning + "\n";
   co_return Outcome{kExitDone, std::move(lines), ""};
 }
 

@@ -4,6 +4,7 @@
 
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
+#include "mend/base/server_names.h"
 #include "mend/files/loss.h"
 
 namespace mendfs::mend {
@@ -54,9 +55,9 @@ void add_simulate(CLI::App& app, Choice& choice) {
   CLI::App& group = *app.add_subcommand("simulate", "Says what would happen, and does nothing");
   group.require_subcommand(1);
   auto options = std::make_shared<LossOptions>();
-  CLI::App& loss =
-      add_command(group, "loss",
-                  "Says how many files would be lost, read-only or unaffected if these dataservers were gone.", choice);
+  CLI::App& loss = add_command(
+      group, "loss",
+      "Says how many files would be lost, read-only or unaffected if these dataservers or hosts were gone.", choice);
   loss.add_option("servers", options->servers, "Their numbers, hosts or addresses, as in `mend server list`")
       ->required()
       ->type_name("SERVER...");

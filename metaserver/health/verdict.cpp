@@ -3,7 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
+
+#include "metaserver/health/hosts.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -21,7 +25,14 @@ std::string counted(std::uint64_t count, const char* one, const char* several) {
 
 class Judge {
  public:
-  explicit Judge(const Health& health) : health_(health) {}
+  explicit Judge(const Health& health) : health_(health) {
+    for (const Health::Dataserver& server : health.dataservers) {
+      if (server.answers) answering_[server.slot] = &server;
+      if (!server.host.empty()) slots_on_[server.host].push_back(server.slot);
+    }
+    for (const Health::Copies& range : health.ranges)
+      for (const Slot slot : range.holders) ranges_of_[slot].push_back(&range);
+  }
 
   std::vector<Finding> findings() && {
     judge_files();
@@ -30,6 +41,7 @@ class Judge {
     for (const Health::Dataserver& server : health_.dataservers) judge_disk(server);
     for (const Health::Dataserver& server : health_.dataservers) judge_writes(server);
     judge_copies();
+    for (Finding& finding : judge_hosts(health_)) found_.push_back(std::move(finding));
     if (!health_.unchecked.empty())
       add(Busy, "files", "Not all files have been checked",
           fmt::format("Some may be unreadable: {}.", health_.unchecked));
@@ -86,31 +98,55 @@ class Judge {
     }
   }
 
-  bool answers(Slot slot) const {
-    return std::ranges::any_of(health_.dataservers,
-                               [&](const Health::Dataserver& server) { return server.slot == slot && server.answers; });
+  bool answers(Slot slot) const { return answering_.contains(slot); }
+
+  /// The write minimum counts hosts where there are that many.
+  bool takes_writes(const Health::Copies& range) const {
+    std::size_t present = 0;
+    std::set<std::string> hosts;
+    for (const Slot slot : range.holders) {
+      const auto server = answering_.find(slot);
+      if (server == answering_.end()) continue;
+      ++present;
+      hosts.insert(server->second->host);
+    }
+    const std::size_t hosts_needed = std::min<std::size_t>(range.write_min, slots_on_.size());
+    return present >= range.write_min && (hosts.contains("") || hosts.size() >= hosts_needed);
   }
 
-  bool holds_something(Slot slot) const {
-    return std::ranges::any_of(
-        health_.ranges, [&](const Health::Copies& range) { return std::ranges::count(range.holders, slot) > 0; });
+  /// All dataservers of its host, if that is one of several hosts and none of them answers. Else only itself.
+  std::vector<Slot> absent_with(const Health::Dataserver& server) const {
+    const auto host = slots_on_.find(server.host);
+    if (host == slots_on_.end() || slots_on_.size() == 1) return {server.slot};
+    const bool is_alive = std::ranges::any_of(health_.dataservers, [&](const Health::Dataserver& other) {
+      return (other.answers || other.is_taken_out) && other.host == server.host;
+    });
+    return is_alive ? std::vector<Slot>{server.slot} : host->second;
   }
 
   void judge_absence(const Health::Dataserver& server) {
+    const std::vector<Slot> absent = absent_with(server);
+    if (server.slot != absent.front()) return;
     bool reads_wait = false;
     bool writes_wait = false;
-    for (const Health::Copies& range : health_.ranges) {
-      if (std::ranges::count(range.holders, server.slot) == 0) continue;
-      const auto present = std::ranges::count_if(range.holders, [&](Slot slot) { return answers(slot); });
-      reads_wait = reads_wait || range.complete == 0;
-      writes_wait = writes_wait || present < range.write_min;
+    for (const Slot gone : absent) {
+      for (const Health::Copies* range : ranges_of_[gone]) {
+        reads_wait = reads_wait || range->complete == 0;
+        writes_wait = writes_wait || !takes_writes(*range);
+      }
     }
     const char* meanwhile = "Reads and writes go on without it.";
     if (writes_wait) meanwhile = "Files stay readable. Writes to its blocks wait until then.";
     if (reads_wait)
       meanwhile = "Until then, some files cannot be read: no other server that is there has their blocks.";
     const Finding::Level level = reads_wait || writes_wait ? Bad : Warn;
-    if (server.is_taken_out)
+    if (absent.size() > 1)
+      add(level, "dataservers", fmt::format("Host {} does not answer", server.host),
+          fmt::format(
+              "Start its dataservers {} again, {}. {}", fmt::join(absent, ", "),
+              reads_wait ? "with their disks" : fmt::format("or give it up with `mend server drain {}`", server.host),
+              meanwhile));
+    else if (server.is_taken_out)
       add(level, "dataservers", fmt::format("Dataserver {} was taken out", server.slot),
           fmt::format("Take it in again, on the dashboard or with node.start. {}", meanwhile));
     else
@@ -135,14 +171,14 @@ class Judge {
   }
 
   void judge_disk(const Health::Dataserver& server) {
-    if (!server.answers || server.total_bytes == 0 || !holds_something(server.slot)) return;
+    if (!server.answers || server.total_bytes == 0 || ranges_of_[server.slot].empty()) return;
     const std::uint64_t free_percent = server.free_bytes * 100 / server.total_bytes;
     if (server.free_bytes < kDataserverFullBelow)
       add(Bad, "dataservers", fmt::format("The disk of dataserver {} is full", server.slot),
-          "Writes get ENOSPC. Delete files, or give the server a larger disk.");
+          "Writes to its blocks get ENOSPC. Delete files, or add a dataserver.");
     else if (free_percent < 10)
       add(Note, "dataservers", fmt::format("The disk of dataserver {} is {} % full", server.slot, 99 - free_percent),
-          "Delete files, or give the server a larger disk. When one is full, all writes stop.");
+          "Delete files, or add a dataserver. When it is full, writes to its blocks get ENOSPC.");
   }
 
   void judge_writes(const Health::Dataserver& server) {
@@ -163,6 +199,9 @@ class Judge {
   }
 
   const Health& health_;
+  std::map<Slot, const Health::Dataserver*> answering_;
+  std::map<std::string, std::vector<Slot>> slots_on_;  // by host
+  std::map<Slot, std::vector<const Health::Copies*>> ranges_of_;
   std::vector<Finding> found_;
 };
 

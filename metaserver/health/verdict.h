@@ -26,6 +26,9 @@ struct Health {
     std::uint64_t writes_blocked = 0;
     Slot blocked_on = 0;
     std::uint64_t blocked_ms = 0;
+    std::string host = {};  // of host_names(); empty: not known
+    std::string boot = {};  // of its machine; empty: not known
+    bool is_volatile = false;
   };
   /// Who holds a range.
   struct Copies {

@@ -34,6 +34,14 @@ groups:
           summary: Dataserver {{ $labels.slot }} ({{ $labels.address }}) is away
           description: Its blocks have one copy less, and writes to them may wait. Start it again, also with an empty disk.
 
+      - alert: MendfsCopiesShareHost
+        expr: mendfs_metaserver_ranges_sharing_a_host > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Copies of some blocks share a host
+          description: "`mend status` names the host. If the other hosts have no space for them, add a disk there."
+
       - alert: MendfsBlocksNotMended
         expr: increase(mendfs_dataserver_corrupt_blocks_unrepairable_total[1h]) > 0
         labels: { severity: critical }
@@ -62,7 +70,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The disk of {{ $labels.instance }} is nearly full
-          description: All writes stop when one disk is full. Delete files, or give the server a larger disk.
+          description: When it is full, writes to its blocks get ENOSPC. Delete files, or add a dataserver.
 
       - alert: MendfsReadOnly
         expr: max(mendfs_metaserver_is_leader) == 0

@@ -20,7 +20,18 @@ tests:
         values: "0 0 0 0 0 0 1"
       - series: mendfs_metaserver_unreadable_files
         values: "0 0 7 7 7 7 0"
+      - series: mendfs_metaserver_ranges_sharing_a_host
+        values: "3+0x70"
     alert_rule_test:
+      - eval_time: 30m
+        alertname: MendfsCopiesShareHost
+      - eval_time: 61m
+        alertname: MendfsCopiesShareHost
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Copies of some blocks share a host
+              description: "`mend status` names the host. If the other hosts have no space for them, add a disk there."
       - eval_time: 4m
         alertname: MendfsNotWell
       - eval_time: 5m

@@ -36,10 +36,3 @@ TEST_CASE("what would be lost without a dataserver", "[mend]") {
   CHECK(describe(losses) ==
         "20 files with copies 2, write-min 2: 14 lost, 4 read-only until others have copies, 2 unaffected\n");
 }
-
-TEST_CASE("dataservers are named by number, host or address", "[mend]") {
-  CHECK(find_servers(status(), {"0", "d2"}).value() == std::set<std::uint64_t>{0, 2});
-  CHECK(find_servers(status(), {"d1:2222"}).value() == std::set<std::uint64_t>{1});
-  CHECK(find_servers(status(), {"3"}).error().message == "there is no dataserver 3: mend server list shows all");
-  CHECK(find_servers(status(), {"1", "d1"}).error().message == "dataserver d1 is named twice");
-}

@@ -70,6 +70,8 @@ TEST_CASE("the page has a line for everything", "[mend]") {
   slot["blocks"] = 2048;
   slot["blocks_mended"] = 3;
   slot["free_bytes"] = "16106127360";
+  slot["total_bytes"] = "21474836480";
+  slot["stored_bytes"] = 1 << 20;
   slot["writes_blocked"] = 7;
   slot["blocked_on"] = 2;
   slot["blocked_ms"] = 5000;
@@ -81,13 +83,50 @@ TEST_CASE("the page has a line for everything", "[mend]") {
         "All is well\n\n"
         "metaserver   127.0.0.1:1111        up, 1,234,567 inodes\n"
         "dataserver 1 127.0.0.1:3333        up\n"
-        "             0 blocks, 0 mended, 0.0 GiB free\n"
+        "             0 blocks, 0 mended, size not known\n"
         "dataserver 1 127.0.0.1:3333        up\n"
-        "             2,048 blocks, 3 mended, 15.0 GiB free\n"
+        "             2,048 blocks, 3 mended, 15.0 GiB free of 20.0 GiB, 1 MiB stored\n"
         "             7 writes blocked on dataserver 2 for 5 s\n"
         "once given up as lost: the placement groups 0, 2\n"
         "mount        box:12:/mnt/a?b\n"
         "client       box:13:gateway on box:5000\n");
+}
+
+TEST_CASE("dataservers stand under their hosts, and a hundred take a line each", "[mend]") {
+  const auto page_of = [](int count, int finding_count) {
+    rpc::Array slots;
+    for (int i = 0; i < count; ++i) {
+      rpc::Struct slot = slot_in(i == 1 ? "down" : "up");
+      slot["slot"] = i;
+      slot["host"] = "h" + std::to_string(10 - i / 2 % 10);
+      slot["rack"] = "r1";
+      slot["disk"] = i == 3 ? 2 : i;
+      slot["total_bytes"] = 600 << 20;
+      slot["free_bytes"] = 400 << 20;
+      slot["stored_bytes"] = 100 << 20;
+      slot["volatile"] = i == 0;
+      slots.emplace_back(slot);
+    }
+    const rpc::Array findings(static_cast<std::size_t>(finding_count), rpc::Struct{{"title", "It burns"}});
+    return describe("m", {{"slots", slots}, {"verdict", rpc::Struct{{"findings", findings}}}});
+  };
+  CHECK_THAT(page_of(4, 0),
+             Catch::EndsWith("inodes\n\n"
+                             "host h9, rack r1: 2 dataservers, 400 MiB free of 600 MiB, 200 MiB stored\n"
+                             "dataserver 2 127.0.0.1:3333        up\n"
+                             "             0 blocks, 0 mended, 400 MiB free of 600 MiB, 100 MiB stored\n"
+                             "dataserver 3 127.0.0.1:3333        up\n"
+                             "             0 blocks, 0 mended, 400 MiB free of 600 MiB, 100 MiB stored\n\n"
+                             "host h10, rack r1: 2 dataservers (1 down), 800 MiB free of 1.2 GiB, 200 MiB stored\n"
+                             "dataserver 0 127.0.0.1:3333        up\n"
+                             "             0 blocks, 0 mended, 400 MiB free of 600 MiB, 100 MiB stored, volatile\n"
+                             "dataserver 1 127.0.0.1:3333        down for 12 s\n"
+                             "             0 blocks, 0 mended, 400 MiB free of 600 MiB, 100 MiB stored\n\n"));
+  const std::string page = page_of(100, 50);
+  CHECK(std::count(page.begin(), page.end(), '\n') < 145);
+  CHECK_THAT(page,
+             Catch::Contains("And 42 more") &&
+                 Catch::Contains("dataserver 99 127.0.0.1:3333        up; 400 MiB free of 600 MiB, 100 MiB stored\n"));
 }
 
 TEST_CASE("a dataserver knows its numbers better than the metaserver", "[mend]") {

@@ -1,0 +1,58 @@
+#include "mend/base/server_names.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "mend/base/answer.h"
+
+namespace mendfs::mend {
+namespace {
+
+using SlotSet = std::set<std::uint64_t>;
+
+Error bad_name(std::string message) { return {ErrorCode::InvalidArgument, std::move(message)}; }
+
+Result<SlotSet> slots_named(const std::vector<rpc::Struct>& slots, const std::string& name) {
+  SlotSet by_host;
+  SlotSet otherwise;
+  std::set<std::string> namesakes;  // machines with this host name, which the metaserver calls NAME/MACHINE
+  for (const rpc::Struct& slot : slots) {
+    const std::uint64_t id = number(slot, "slot");
+    const std::string address = text(slot, "address");
+    const std::string host = text(slot, "host");
+    if (!host.empty() && host == name) by_host.insert(id);
+    if (host.starts_with(name + "/")) namesakes.insert(host);
+    if (name == std::to_string(id) || name == address || address.starts_with(name + ":")) otherwise.insert(id);
+  }
+  if (by_host.empty() && namesakes.size() > 1)
+    return bad_name(
+        fmt::format("{} hosts are called {}: name one of {}", namesakes.size(), name, fmt::join(namesakes, ", ")));
+  if (by_host.empty() && otherwise.empty())
+    return bad_name(fmt::format("there is no dataserver or host {}: mend server list shows all", name));
+  if (by_host.empty()) return otherwise;
+  if (std::ranges::includes(by_host, otherwise)) return by_host;
+  return bad_name(
+      fmt::format("{} is the host of dataserver {}, but also stands for dataserver {}: name each by its address "
+                  "(mend server list)",
+                  name, fmt::join(by_host, ", "), fmt::join(otherwise, ", ")));
+}
+
+}  // namespace
+
+Result<SlotSet> find_servers(const rpc::Struct& status, const std::vector<std::string>& names) {
+  SlotSet found;
+  const std::vector<rpc::Struct> slots = structs(status, "slots");
+  for (const std::string& name : names) {
+    MENDFS_TRY(const SlotSet meant, slots_named(slots, name));
+    if (std::ranges::includes(found, meant)) return bad_name(fmt::format("dataserver {} is named twice", name));
+    found.insert(meant.begin(), meant.end());
+  }
+  return found;
+}
+
+std::string host_suffix(const std::string& host, std::uint64_t host_count) {
+  return host.empty() || host_count < 2 ? "" : fmt::format(" (host {})", host);
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,21 @@
+// Which dataservers people mean, and how their hosts are named to people. Pure.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "rpc/value.h"
+
+namespace mendfs::mend {
+
+/// The slots that are meant by numbers, hosts or addresses. `status`: ring.status(). InvalidArgument: a name fits
+/// nothing, fits different things, or says nothing new.
+Result<std::set<std::uint64_t>> find_servers(const rpc::Struct& status, const std::vector<std::string>& names);
+
+/// For the end of a line about a dataserver: " (host h1)". Nothing if its host is not known, or if there is no other.
+std::string host_suffix(const std::string& host, std::uint64_t host_count);
+
+}  // namespace mendfs::mend

@@ -1,0 +1,67 @@
+#include "mend/cluster/host_text.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "mend/base/answer.h"
+
+namespace mendfs::mend {
+namespace {
+
+std::string space_text(std::uint64_t bytes) {
+  constexpr double kMiB = 1u << 20;
+  const double mib = static_cast<double>(bytes) / kMiB;
+  return mib < 1024 ? fmt::format("{:.0f} MiB", mib) : fmt::format("{:.1f} GiB", mib / 1024);
+}
+
+/// Sorts a number at the end of a name by its value.
+std::string sort_key(const std::string& name) {
+  constexpr std::size_t kDigitsMax = 20;
+  const std::size_t digits_begin = name.find_last_not_of("0123456789") + 1;
+  return fmt::format("{}{:0>{}} {}", name.substr(0, digits_begin), name.substr(digits_begin), kDigitsMax, name);
+}
+
+}  // namespace
+
+std::vector<HostGroup> group_by_host(const std::vector<rpc::Struct>& slots) {
+  std::map<std::pair<std::string, std::string>, HostGroup> sorted;
+  for (const rpc::Struct& slot : slots) {
+    HostGroup& group = sorted[{sort_key(text(slot, "rack")), sort_key(text(slot, "host"))}];
+    group.rack = text(slot, "rack");
+    group.host = text(slot, "host");
+    group.slots.push_back(slot);
+  }
+  std::vector<HostGroup> groups;
+  groups.reserve(sorted.size());
+  for (auto& [key, group] : sorted) groups.push_back(std::move(group));
+  return groups;
+}
+
+std::string describe_host(const HostGroup& group) {
+  const auto down = std::ranges::count_if(group.slots, [](const auto& slot) { return text(slot, "state") == "down"; });
+  return fmt::format("host {}{}: {}{}, {}\n", group.host.empty() ? "not known yet" : group.host,
+                     group.rack.empty() ? "" : ", rack " + group.rack,
+                     count_of(group.slots.size(), "dataserver", "dataservers"),
+                     down == 0 ? "" : fmt::format(" ({} down)", down), describe_disks(group.slots));
+}
+
+std::string describe_disks(const std::vector<rpc::Struct>& slots) {
+  std::uint64_t free = 0;
+  std::uint64_t total = 0;
+  std::uint64_t stored = 0;
+  std::set<std::uint64_t> disks;
+  for (const rpc::Struct& slot : slots) {
+    stored += number(slot, "stored_bytes");
+    if (slot.contains("disk") && !disks.insert(number(slot, "disk")).second) continue;
+    free += number(slot, "free_bytes");
+    total += number(slot, "total_bytes");
+  }
+  if (total == 0) return "size not known";
+  return fmt::format("{} free of {}, {} stored", space_text(free), space_text(total), space_text(stored));
+}
+
+}  // namespace mendfs::mend

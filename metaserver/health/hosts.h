@@ -1,0 +1,22 @@
+// The hosts of a filesystem, as people are told of them. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "block/location.h"
+#include "metaserver/health/verdict.h"
+
+namespace mendfs::metaserver {
+
+/// A name for the host of each, which no other host has: machines with one host name become NAME/MACHINE, with the
+/// beginning of their machine id. Empty where the host is not known.
+std::vector<std::string> host_names(const std::vector<Location>& locations);
+
+/// How many ranges have copies on fewer hosts than they could: two share a host, and another host has none.
+std::size_t count_sharing_a_host(const Health& health);
+
+/// What would fail together.
+std::vector<Finding> judge_hosts(const Health& health);
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,39 @@
+#include "mend/base/server_names.h"
+
+#include <catch2/catch.hpp>
+
+namespace mendfs::mend {
+namespace {
+
+using Named = std::set<std::uint64_t>;
+
+/// Dataserver i is at the address di:2222.
+rpc::Struct status_on(const std::vector<std::string>& hosts) {
+  rpc::Array slots;
+  for (std::uint64_t slot = 0; slot < hosts.size(); ++slot)
+    slots.emplace_back(
+        rpc::Struct{{"slot", slot}, {"address", "d" + std::to_string(slot) + ":2222"}, {"host", hosts[slot]}});
+  return {{"slots", slots}};
+}
+
+TEST_CASE("dataservers are named by number, host or address", "[mend]") {
+  const rpc::Struct status = status_on({"h1", "h1", "h10", ""});
+  CHECK(find_servers(status, {"0", "d2"}).value() == Named{0, 2});
+  CHECK(find_servers(status, {"d1:2222"}).value() == Named{1});
+  CHECK(find_servers(status, {"h1"}).value() == Named{0, 1});
+  CHECK(find_servers(status, {"4"}).error().message == "there is no dataserver or host 4: mend server list shows all");
+  CHECK_FALSE(find_servers(status, {""}).ok());
+  CHECK(find_servers(status, {"1", "d1"}).error().message == "dataserver d1 is named twice");
+}
+
+TEST_CASE("a name that fits different dataservers is refused", "[mend]") {
+  const rpc::Struct status = status_on({"d0", "d0", "1", "lab/aa", "lab/bb"});
+  CHECK(find_servers(status, {"d0"}).value() == Named{0, 1});
+  CHECK_THAT(find_servers(status, {"1"}).error().message,
+             Catch::StartsWith("1 is the host of dataserver 2, but also stands for dataserver 1"));
+  CHECK(find_servers(status, {"lab"}).error().message == "2 hosts are called lab: name one of lab/aa, lab/bb");
+  CHECK(find_servers(status, {"lab/bb"}).value() == Named{4});
+}
+
+}  // namespace
+}  // namespace mendfs::mend
