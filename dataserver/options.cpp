@@ -1,16 +1,17 @@
 #include "dataserver/options.h"
 
 #include <fmt/core.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <charconv>
 #include <system_error>
 #include <utility>
 
+#include "base/text.h"
 #include "block/types.h"
 #include "cli/command_line.h"
 #include "env/addresses.h"
+#include "env/posix/system/place.h"
 
 namespace mendfs::dataserver {
 namespace {
@@ -28,8 +29,7 @@ Result<void> take_place(DataServerOptions& options, const std::string& first) {
                                       [](const Address& metaserver) { return is_loopback(metaserver.host); });
     if (is_port && !is_local) {
       // The metaserver is elsewhere: others call this machine by its name.
-      char name[256] = "";
-      if (gethostname(name, sizeof name - 1) == 0) self.host = name;
+      if (std::string name = host_name(); !name.empty()) self.host = std::move(name);
       options.listen = Address{"0.0.0.0", self.port};
     }
     options.addresses.push_back(std::move(self));
@@ -59,6 +59,44 @@ Result<void> check(const DataServerOptions& options) {
   return {};
 }
 
+/// Why it is no name; empty: it is one.
+std::string check_name(const std::string& name) {
+  const bool is_plain = as_one_line(name) == name && trimmed(name) == name && !name.starts_with('-');
+  if (is_plain && !name.empty() && name.size() <= Location::kNameSizeMax) return {};
+  return fmt::format("a name has 1 to {} bytes of text in one line, with no space around it and no - in front",
+                     Location::kNameSizeMax);
+}
+
+std::string check_host_name(const std::string& name) {
+  if (name.empty() || name.find_first_not_of("0123456789") != std::string::npos) return check_name(name);
+  return fmt::format("mend would take a number for a dataserver's ID: name it h{}, for example", name);
+}
+
+void add_location(CLI::App& app, DataServerOptions& server) {
+  app.add_option("--host", server.location.host,
+                 "The machine that it runs on: copies are kept on different ones. Containers and virtual machines need "
+                 "it (host name and machine id)")
+      ->check(CLI::Validator(check_host_name, ""))
+      ->type_name("NAME");
+  app.add_option("--rack", server.location.rack,
+                 "The rack or room of that machine: copies are kept in different ones, where there are enough")
+      ->check(CLI::Validator(check_name, ""))
+      ->type_name("NAME");
+  app.add_flag("--allow-unmounted", server.allows_unmounted,
+               "Fill --dir anew, although it was on a disk of its own and that is not mounted now");
+}
+
+void find_location(DataServerOptions& server) {
+  Location& location = server.location;
+  if (location.host.empty()) {
+    location.host = as_one_line(host_name()).substr(0, Location::kNameSizeMax);
+    if (location.host.empty()) location.host = "localhost";
+    location.machine = as_one_line(machine_id().substr(0, Location::kNameSizeMax));
+  }
+  server.full_directory = full_path_of(server.directory);
+  location.mount = mount_point_of(server.directory);
+}
+
 }  // namespace
 
 std::optional<int> parse_options(int argc, const char* const* argv, Options& options) {
@@ -82,6 +120,7 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
       "Where the blocks are kept; made if missing (./datastore<index>, with --join ./datastore<port>)");
   cli::add_address_list(line.app(), "--metaserver", server.metaservers,
                         "Call this metaserver first, instead of waiting to be called; of a group any members");
+  add_location(line.app(), server);
   std::string listen;
   cli::add_listen(line.app(), listen);
   cli::add_plain(line.app(), options.plain);
@@ -98,6 +137,7 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
 
   const std::uint32_t own = server.joins ? server.addresses[0].port : server.index;
   server.directory = directory.empty() ? fmt::format("./datastore{}", own) : directory;
+  find_location(server);
   options.log_level = line.log_level();
   options.log_file = line.log_file();
   options.key_file = line.key_file();

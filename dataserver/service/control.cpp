@@ -41,7 +41,10 @@ bool may_be_passed_on(const std::string& method) {
 }  // namespace
 
 Control::Control(Parts parts, Settings settings)
-    : parts_(parts), settings_(std::move(settings)), started_(parts.env.loop.now()), heartbeats_(parts.env.loop) {
+    : parts_(std::move(parts)),
+      settings_(std::move(settings)),
+      started_(parts_.env.loop.now()),
+      heartbeats_(parts_.env.loop) {
   start_id_.high = parts_.env.random.next();
   start_id_.low = parts_.env.random.next();
 }
@@ -99,7 +102,15 @@ Task<Result<protocol::ReserveReply>> Control::handle(protocol::ReserveRequest re
   const Time now = parts_.env.loop.now();
   MENDFS_CO_TRY_VOID(check_reserve(parts_.store.superblock(), reservation_, request, now));
   reservation_ = Reservation{request.cluster, now + timing::kReserveTimeout};
-  co_return protocol::ReserveReply{identity_of(parts_.store.superblock(), settings_.line), start_id_};
+  MENDFS_CO_TRY(const store::StoreSpace space, parts_.store.space());
+  protocol::ReserveReply reply;
+  reply.identity = identity_of(parts_.store.superblock(), settings_.line);
+  reply.start_id = start_id_;
+  reply.location = settings_.place.location;
+  reply.total_bytes = space.total_bytes;
+  reply.free_bytes = space.free_bytes;
+  reply.disk_id = space.disk_id;
+  co_return reply;
 }
 
 Task<Result<protocol::HeartbeatReply>> Control::handle(protocol::HeartbeatRequest request) {
@@ -115,6 +126,10 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
   // No later start of the metaserver asks a dataserver that has left to obey it.
   const bool is_goodbye = request.addresses[request.slot].empty() && request.epoch > superblock.leader.epoch;
   if (!is_goodbye) MENDFS_CO_TRY_VOID(check_leader(superblock, request.start));
+  if (Result<void> mounted = check_mounted(settings_.place, superblock.generation, request); !mounted) {
+    parts_.stop(mounted.error());
+    co_return mounted;
+  }
   unsaved_ |= record_leader(superblock, request);
   heard_ = now;
   // Judged by the term that the store has come with, before it is given a new one.
@@ -183,6 +198,8 @@ protocol::HeartbeatReply Control::make_reply() const {
     reply.free_bytes = space->free_bytes;
     reply.disk_id = space->disk_id;
     reply.blocks = space->block_count;
+    reply.stored_bytes = space->run_bytes;
+    reply.dead_bytes = space->dead_bytes;
   }
   const replication::ReplicaStatus status = parts_.replica.status();
   reply.blocks_mended = status.blocks_mended;
@@ -190,6 +207,8 @@ protocol::HeartbeatReply Control::make_reply() const {
   reply.blocked_on = status.blocked_on;
   reply.blocked_ms = status.blocked_ms;
   reply.ranges = parts_.rebuild.progress();
+  for (protocol::RangeProgress& range : reply.ranges) range.bytes = parts_.store.run_bytes(range.range);
+  reply.location = settings_.place.location;
   reply.left = rebuild::left_ranges(superblock);
   reply.durable_index = superblock.metadata_index;
   reply.inode_high = superblock.inode_high;

@@ -2,6 +2,7 @@
 // superblock before it answers, and passes on what they allow. Decisions are adoption.h's. Loop thread only.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "dataserver/rebuild/rebuild.h"
 #include "dataserver/replication/replica.h"
 #include "dataserver/service/adoption.h"
+#include "dataserver/service/missing_disk.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
 #include "env/mutex.h"
@@ -28,11 +30,13 @@ class Control {
     store::BlockStore& store;
     replication::Replica& replica;
     rebuild::Rebuild& rebuild;
+    std::function<void(Error)> stop;  // ends the program
   };
   struct Settings {
     OwnLine line;
     Address self;
     std::vector<Address> metaservers;  // to call first
+    StorePlace place;
   };
   Control(Parts parts, Settings settings);
 

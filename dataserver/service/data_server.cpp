@@ -29,9 +29,9 @@ struct Service {
   Service(Env& env, std::unique_ptr<store::BlockStore> opened, const Control::Settings& settings,
           std::function<void(Error)> fail)
       : store(std::move(opened)),
-        replica(env, *store, std::move(fail)),
+        replica(env, *store, fail),
         rebuild(env, *store, replica),
-        control({env, *store, replica, rebuild}, settings),
+        control({env, *store, replica, rebuild, std::move(fail)}, settings),
         node_methods(env, *store, replica, rebuild, control),
         block_methods(env, *store, replica),
         check_methods(env.loop, *store, replica),
@@ -185,6 +185,7 @@ Task<Result<void>> DataServer::Parts::open() {
                    static_cast<std::uint32_t>(options.addresses.size())};
   settings.self = options.addresses.at(options.index);
   settings.metaservers = options.metaservers;
+  settings.place = {options.location, options.full_directory, options.allows_unmounted};
   MENDFS_CO_TRY_VOID(check_store(store->superblock(), settings.line, options.directory));
 
   std::function<void(Error)> fail = [promise = failure.first](Error error) { promise.set(std::move(error)); };

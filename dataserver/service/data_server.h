@@ -36,6 +36,8 @@ struct DataServerOptions {
   std::vector<Address> metaservers;  // to call first, any of the group; none: waits to be called
   std::string directory = ".";       // for sentences
   Location location;
+  std::string full_directory;     // absolute, without links
+  bool allows_unmounted = false;  // missing_disk.h
   store::StoreOptions store;
 };
 

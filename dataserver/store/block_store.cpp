@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "dataserver/store/compactor.h"
 #include "dataserver/store/damage.h"
 #include "dataserver/store/first_gap.h"
+#include "dataserver/store/housekeeper.h"
 #include "dataserver/store/index_flusher.h"
 #include "dataserver/store/range_remover.h"
 #include "dataserver/store/recovery.h"
@@ -13,111 +13,47 @@
 #include "dataserver/store/run_reader.h"
 #include "dataserver/store/store_parts.h"
 #include "protocol/common/fields.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::store {
-namespace {
-
-using namespace std::chrono_literals;
-
-constexpr auto kHousekeepingEvery = 1s;
-/// A disk has room for so many segments at least, unless they would be smaller than this.
-constexpr std::uint64_t kSegmentsMin = 64;
-constexpr std::uint64_t kSegmentSizeMin = 1u << 20;
-/// The reserve has room for some segments being moved, of this server and of others on the same disk.
-constexpr std::uint64_t kReserveMin = 64u << 20;
-constexpr std::uint64_t kReservePart = 16;
-
-}  // namespace
 
 class BlockStore::Impl {
  public:
-  Impl(Env& env, StoreOptions options)
-      : parts(env, std::move(options)),
+  Impl(Env& env, StoreOptions options, std::uint64_t disk_size)
+      : parts(env, std::move(options), disk_size),
         reader(parts),
         lister(parts),
         flusher(parts),
-        compactor(parts, reader, flusher),
         remover(parts),
         damager(parts, reader, flusher),
-        compacting_(env.loop) {}
-
-  void start() { scope.spawn(run_housekeeping()); }
-  Task<Result<void>> compact();
+        housekeeper(parts, reader, flusher) {}
 
   StoreParts parts;
   RunReader reader;
   RunLister lister;
   IndexFlusher flusher;
-  Compactor compactor;
   RangeRemover remover;
   Damager damager;
   Recovery recovery;
-
- private:
-  Task<void> run_housekeeping();
-  Task<void> reclaim();
-  void log_problem(const Result<void>& done, std::string* last_problem);
-
-  Mutex compacting_;
-  std::string flush_problem_;
-  std::string compaction_problem_;
-  Scope scope;
+  Time next_look_at_disk = Time::min();
+  Housekeeper housekeeper;  // last: its coroutines use all of the above
 };
-
-Task<void> BlockStore::Impl::run_housekeeping() {
-  for (;;) {
-    co_await sleep_for(parts.env.loop, kHousekeepingEvery);
-    if (!parts.usable()) co_return;
-    // Beside it: while the store is used, compaction takes its time.
-    if (!compacting_.is_locked()) scope.spawn(reclaim());
-    if (!flusher.due()) continue;
-    const Result<void> flushed = co_await flusher.flush();
-    log_problem(flushed, &flush_problem_);
-  }
-}
-
-Task<void> BlockStore::Impl::reclaim() {
-  const Result<void> done = co_await compact();
-  log_problem(done, &compaction_problem_);
-}
-
-void BlockStore::Impl::log_problem(const Result<void>& done, std::string* last_problem) {
-  std::string problem = done ? std::string() : done.error().message;
-  // On a full disk each round fails alike.
-  if (!problem.empty() && problem != *last_problem)
-    parts.env.log.warn("housekeeping of {}: {}", parts.options.name, problem);
-  *last_problem = std::move(problem);
-}
-
-Task<Result<void>> BlockStore::Impl::compact() {
-  MENDFS_CO_TRY_VOID(parts.usable());
-  if (compacting_.is_locked()) co_return Error{ErrorCode::Busy, "the store is being compacted already"};
-  const Mutex::Lock lock = co_await compacting_.lock();
-  for (;;) {
-    MENDFS_CO_TRY(const bool all_trimmed, co_await compactor.trim());
-    MENDFS_CO_TRY(const std::size_t emptied, co_await compactor.empty_segments());
-    if (emptied > 0) MENDFS_CO_TRY_VOID(co_await flusher.flush());
-    if (emptied == 0 && all_trimmed) co_return Result<void>{};
-  }
-}
 
 BlockStore::BlockStore(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 BlockStore::~BlockStore() = default;
 
 Task<Result<std::unique_ptr<BlockStore>>> BlockStore::open(Env& env, StoreOptions options) {
-  // Space comes back a segment at a time.
   MENDFS_CO_TRY(const DiskSpace disk, env.disk.space());
-  options.segment_size = std::min(options.segment_size, std::max(kSegmentSizeMin, disk.total_bytes / kSegmentsMin));
-  options.reserve_size = std::min(options.reserve_size, std::max(kReserveMin, disk.total_bytes / kReservePart));
   bool index_damaged = false;
   for (;;) {
     StoreOptions copy = options;
-    auto impl = std::make_unique<Impl>(env, std::move(copy));
+    auto impl = std::make_unique<Impl>(env, std::move(copy), disk.total_bytes);
     StoreRecovery recovery(impl->parts, index_damaged);
     Result<Recovery> recovered = co_await recovery.run();
     if (recovered) {
       impl->recovery = std::move(*recovered);
-      impl->start();
+      impl->parts.measure_index();
+      impl->housekeeper.start();
       co_return std::unique_ptr<BlockStore>(new BlockStore(std::move(impl)));
     }
     // Damage in the index may show only when it is used: once more, without it.
@@ -150,6 +86,7 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
   }
   MENDFS_TRY_VOID(parts.write(batch, use));
   for (std::size_t i = 0; i < runs.size(); ++i) MENDFS_TRY_VOID(parts.index_run(runs[i].header, batch.position(i)));
+  impl_->housekeeper.on_appended(batch.size());
   return parts.log.end();
 }
 
@@ -191,11 +128,7 @@ Version BlockStore::watermark(Range range) const {
   return found == impl_->parts.watermarks.end() ? Version{} : found->second;
 }
 
-Version BlockStore::newest(Range range) const {
-  Version newest;
-  for (const auto& [number, summary] : impl_->parts.segments) newest = std::max(newest, summary.newest(range));
-  return newest;
-}
+Version BlockStore::newest(Range range) const { return impl_->parts.segments.newest(range); }
 
 Result<FileCuts> BlockStore::cuts(InodeNumber inode) {
   MENDFS_TRY_VOID(impl_->parts.usable());
@@ -232,13 +165,12 @@ Task<Result<Listed>> BlockStore::list(Range range, Version above, std::uint64_t 
   return impl_->lister.list(range, above, cursor, run_count_max, all_cuts);
 }
 
-std::uint64_t BlockStore::block_count(Range range) const {
-  std::uint64_t count = 0;
-  for (const auto& [number, summary] : impl_->parts.segments)
-    for (const RangeShare& share : summary.ranges)
-      if (share.range == range) count += share.block_count;
-  return count;
+Task<Result<Listed>> BlockStore::list_all(std::uint64_t cursor, std::uint32_t run_count_max) {
+  return impl_->lister.list(std::nullopt, Version{}, cursor, run_count_max, false);
 }
+
+std::uint64_t BlockStore::block_count(Range range) const { return impl_->parts.segments.size_of(range).block_count; }
+std::uint64_t BlockStore::run_bytes(Range range) const { return impl_->parts.segments.size_of(range).bytes; }
 
 Result<std::vector<FileCount>> BlockStore::list_files(InodeNumber after, std::size_t count_max) {
   return impl_->lister.list_files(after, count_max);
@@ -257,17 +189,29 @@ Result<StoreSpace> BlockStore::space() const {
   space.total_bytes = disk.total_bytes;
   space.disk_id = disk.id;
   space.free_bytes = disk.free_bytes - std::min(disk.free_bytes, parts.space.reserve_size());
-  for (const auto& [number, summary] : parts.segments) {
-    space.live_bytes += summary.kept_bytes();
-    space.stored_bytes += summary.size;
-    for (const RangeShare& share : summary.ranges) space.block_count += share.block_count;
-  }
+  space.live_bytes = parts.segments.live_bytes();
+  space.stored_bytes = parts.segments.stored_bytes();
+  space.run_bytes = parts.segments.run_bytes();
+  space.dead_bytes = parts.segments.dead_bytes();
+  space.block_count = parts.segments.block_count();
   return space;
+}
+
+bool BlockStore::is_nearly_full() {
+  StoreParts& parts = impl_->parts;
+  const Time now = parts.env.loop.now();
+  if (now >= impl_->next_look_at_disk) {
+    if (!parts.space.ask_disk()) return false;
+    impl_->next_look_at_disk = now + timing::kFullLookEvery;
+  }
+  return parts.space.free_bytes() < parts.space.reserve_size() + parts.sizes.nearly_full;
 }
 
 void BlockStore::set_flush_blob(std::function<std::string()> make) { impl_->parts.make_blob = std::move(make); }
 Task<Result<void>> BlockStore::flush_index() { return impl_->flusher.flush(); }
-Task<Result<void>> BlockStore::compact() { return impl_->compact(); }
+Task<Result<void>> BlockStore::compact() { return impl_->housekeeper.compact(); }
+bool BlockStore::is_compaction_behind() const { return impl_->housekeeper.is_behind(); }
+Task<void> BlockStore::wait_for_compaction() { return impl_->housekeeper.until_caught_up(); }
 
 Task<Result<RemovedRuns>> BlockStore::remove_runs(std::vector<Range> ranges, std::string cursor) {
   return impl_->remover.remove(std::move(ranges), std::move(cursor));

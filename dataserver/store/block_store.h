@@ -34,9 +34,10 @@
 namespace mendfs::store {
 
 struct StoreOptions {
-  std::string name = "dataserver";            // for sentences: "dataserver 3 (./datastore3)"
-  std::uint64_t segment_size = 64u << 20;     // a segment is closed when it reaches it; less on a small disk
-  std::uint64_t reserve_size = 256u << 20;    // free space that writes of clients leave; less on a small disk
+  std::string name = "dataserver";  // for sentences: "dataserver 3 (./datastore3)"
+  // The next three are less on a small disk (store_sizes.h).
+  std::uint64_t segment_size = 64u << 20;     // a segment is closed when it reaches it
+  std::uint64_t reserve_size = 256u << 20;    // free space that writes of clients leave
   std::uint64_t index_flush_size = 8u << 20;  // of index changes in memory; a start after a kill redoes them
   std::uint64_t replay_size_max = 1u << 30;   // of segments that a restart reads again
   std::size_t cached_runs_max = 200'000;      // index entries in memory, about 150 bytes each
@@ -156,7 +157,9 @@ struct StoreSpace {
   std::uint64_t disk_id = 0;       // see DiskSpace
   std::uint64_t live_bytes = 0;    // of records that count
   std::uint64_t stored_bytes = 0;  // of all segments
-  std::uint64_t block_count = 0;   // of data that counts, roughly
+  std::uint64_t run_bytes = 0;     // of the runs that count: of all ranges together
+  std::uint64_t dead_bytes = 0;    // what compaction could give back
+  std::uint64_t block_count = 0;   // of data that counts
 };
 
 class BlockStore {
@@ -230,8 +233,12 @@ class BlockStore {
   /// its writer and digests may be missing.
   Task<Result<Listed>> list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
                             bool all_cuts = false);
-  /// Blocks of data of the range, roughly: for progress.
+  /// The same for all ranges in one walk, without cuts.
+  Task<Result<Listed>> list_all(std::uint64_t cursor, std::uint32_t run_count_max);
+  /// Blocks of data of the range. What was cut counts until it is trimmed, a moment later.
   std::uint64_t block_count(Range range) const;
+  /// What the range's runs take in the segments, likewise.
+  std::uint64_t run_bytes(Range range) const;
   /// Files with an inode above `after`, at most `count_max`.
   Result<std::vector<FileCount>> list_files(InodeNumber after, std::size_t count_max);
 
@@ -243,6 +250,8 @@ class BlockStore {
   Task<Result<DataBlocks>> list_data(InodeNumber inode, BlockIndex first, std::uint32_t step);
 
   Result<StoreSpace> space() const;
+  /// Little but the reserve is left. Cheap: the disk is asked now and then.
+  bool is_nearly_full();
 
   // Housekeeping, which the store also does by itself when due.
 
@@ -254,6 +263,10 @@ class BlockStore {
   Task<Result<void>> flush_index();
   /// Empties and removes what mostly dead segments there are now.
   Task<Result<void>> compact();
+  /// Writes make dead bytes faster than compaction frees them (tables/dead_bytes.h).
+  bool is_compaction_behind() const;
+  /// Whoever has appended waits for this before it answers, which slows the writer down. Less than a second.
+  Task<void> wait_for_compaction();
 
   /// Forgets some runs of these ranges, from `cursor` (empty: the first) on. It lasts once the index is flushed.
   Task<Result<RemovedRuns>> remove_runs(std::vector<Range> ranges, std::string cursor);

@@ -24,8 +24,10 @@ constexpr std::size_t kEmptiedMax = 16;
 /// Files trimmed before segments are looked at again: the last ones can be emptied long before all files are trimmed.
 constexpr std::size_t kTrimFilesMax = 4096;
 constexpr auto kBreath = 5ms;
-constexpr auto kBreathWhenScarce = 1ms;
+constexpr auto kBreathInHaste = 1ms;
 constexpr auto kPauseMin = 1ms;
+/// While there are too many dead bytes, records are moved so many times as fast.
+constexpr std::uint64_t kHaste = 8;
 
 /// On a disk that is nearly full segments are emptied up to this live share.
 constexpr double kLiveMaxWhenScarce = 0.9;
@@ -137,9 +139,9 @@ void Compactor::look_at_space() {
 /// Emptiest first: their space comes at the lowest price.
 std::vector<SegmentNumber> Compactor::worth_emptying() const {
   // Those begun from here on hold what is being moved.
-  const auto end = parts_.segments.lower_bound(segment_of(parts_.log.end()));
+  const auto end = parts_.segments.all().lower_bound(segment_of(parts_.log.end()));
   std::vector<std::pair<std::uint64_t, SegmentNumber>> found;
-  for (auto segment = parts_.segments.begin(); segment != end; ++segment)
+  for (auto segment = parts_.segments.all().begin(); segment != end; ++segment)
     if (is_worth_emptying(segment->first, segment->second))
       found.emplace_back(segment->second.kept_bytes(), segment->first);
   std::sort(found.begin(), found.end());
@@ -148,14 +150,15 @@ std::vector<SegmentNumber> Compactor::worth_emptying() const {
   return numbers;
 }
 
-Task<Result<std::size_t>> Compactor::empty_segments() {
+Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
   look_at_space();
-  std::size_t emptied = 0;
+  if (dead_.are_too_many()) MENDFS_CO_TRY_VOID(parts_.close_large_segment());
+  Emptied emptied;
   std::uint64_t moved_bytes = 0;
   for (const SegmentNumber number : worth_emptying()) {
-    const std::uint64_t live_bytes = parts_.segments[number].live_bytes;
+    const std::uint64_t live_bytes = parts_.segments.at(number).live_bytes;
     moved_bytes += live_bytes;
-    if (emptied == kEmptiedMax || (emptied > 0 && moved_bytes > parts_.options.segment_size)) break;
+    if (emptied.count == kEmptiedMax || (emptied.count > 0 && moved_bytes > parts_.sizes.segment)) break;
     // Half a segment moved on a full disk would only make it fuller.
     if (live_bytes > 0 && !room_.take(live_bytes)) break;
     const Result<bool> done = co_await empty_segment(number);
@@ -164,7 +167,8 @@ Task<Result<std::size_t>> Compactor::empty_segments() {
     if (!done) co_return done.error();
     if (*done) {
       flusher_.retire(number);
-      ++emptied;
+      const std::uint64_t size = parts_.segments.at(number).size;
+      emptied = {emptied.count + 1, emptied.dead_bytes + size - std::min(size, live_bytes)};
     } else {
       stuck_.insert(number);
     }
@@ -173,10 +177,24 @@ Task<Result<std::size_t>> Compactor::empty_segments() {
 }
 
 Duration Compactor::breath() const {
-  const SpaceGuard::Room room = parts_.space.room();
-  if (room == SpaceGuard::Room::Scarce) return kBreathWhenScarce;
-  if (room == SpaceGuard::Room::Low) return kBreath;
+  return dead_.are_too_many() || parts_.space.room() == SpaceGuard::Room::Scarce ? kBreathInHaste : kBreath;
+}
+
+Duration Compactor::pause() const {
+  if (dead_.are_too_many() || parts_.space.room() != SpaceGuard::Room::Ample) return breath();
   return std::max<Duration>(kBreath, parts_.clients.pause_of(BackgroundWork::Compaction));
+}
+
+Duration Compactor::time_for(std::uint64_t size) const {
+  const std::uint64_t per_second = parts_.options.compaction_bytes_per_second * (dead_.are_too_many() ? kHaste : 1);
+  return std::chrono::nanoseconds(size * 1'000'000'000 / per_second);
+}
+
+Task<void> Compactor::rest(Duration duration) {
+  const Time end = parts_.env.loop.now() + duration;
+  do {
+    co_await sleep_until(parts_.env.loop, std::min<Time>(end, parts_.env.loop.now() + 4 * kBreath));
+  } while (parts_.env.loop.now() < end && !dead_.are_too_many());
 }
 
 /// False when something in it counts that cannot be read.
@@ -184,7 +202,7 @@ Task<Result<bool>> Compactor::empty_segment(SegmentNumber number) {
   const Result<std::shared_ptr<File>> file = parts_.log.file(number);
   if (file.code() == ErrorCode::NotFound) co_return false;
   if (!file) co_return file.error();
-  SegmentReader segment(parts_, *file, number, parts_.segments[number].size);
+  SegmentReader segment(parts_, *file, number, parts_.segments.at(number).size);
   bool all_moved = true;
   bool all_intact = true;
   std::size_t records = 0;
@@ -195,8 +213,7 @@ Task<Result<bool>> Compactor::empty_segment(SegmentNumber number) {
     MENDFS_CO_TRY(std::optional<FoundRecord> record, co_await segment.at(offset));
     if (!record) break;
     offset += record->size;
-    if (++records % kRecordsMax == 0 || owed >= kPauseMin)
-      co_await sleep_for(parts_.env.loop, std::max(std::exchange(owed, {}), breath()));
+    if (++records % kRecordsMax == 0 || owed >= kPauseMin) co_await rest(std::max(std::exchange(owed, {}), pause()));
     if (!record->intact) {
       all_intact = false;
     } else if (record->prefix.type == RecordType::Cuts) {
@@ -209,13 +226,12 @@ Task<Result<bool>> Compactor::empty_segment(SegmentNumber number) {
       const Position before = parts_.log.end();
       MENDFS_CO_TRY(const bool moved, co_await move_run(*file, *record));
       all_moved = all_moved && moved;
-      if (parts_.log.end() != before)
-        owed += std::chrono::nanoseconds(record->size * 1'000'000'000 / parts_.options.compaction_bytes_per_second);
+      if (parts_.log.end() != before) owed += time_for(record->size);
     }
     MENDFS_CO_TRY_VOID(parts_.usable());
   }
   // What cannot be read may have been a part of what counts.
-  if (!all_moved || (!all_intact && parts_.segments[number].kept_bytes() > deletion_bytes)) co_return false;
+  if (!all_moved || (!all_intact && parts_.segments.at(number).kept_bytes() > deletion_bytes)) co_return false;
   MENDFS_CO_TRY_VOID(co_await move_deletions(std::move(deleted)));
   co_return true;
 }
@@ -228,7 +244,7 @@ Task<Result<void>> Compactor::move_deletions(std::vector<InodeNumber> inodes) {
     MENDFS_CO_TRY_VOID(parts_.write_deletions(some));
     parts_.moved_end = parts_.log.end();
     if (!stretch.is_over()) continue;
-    co_await sleep_for(parts_.env.loop, breath());
+    co_await rest(pause());
     MENDFS_CO_TRY_VOID(parts_.usable());
     stretch.begin();
   }

@@ -15,25 +15,36 @@
 #include "dataserver/store/run_reader.h"
 #include "dataserver/store/segment_reader.h"
 #include "dataserver/store/store_parts.h"
+#include "dataserver/store/tables/dead_bytes.h"
 #include "env/task.h"
 
 namespace mendfs::store {
 
 class Compactor {
  public:
-  Compactor(StoreParts& parts, RunReader& reader, IndexFlusher& flusher)
-      : parts_(parts), reader_(reader), flusher_(flusher), room_(parts) {}
+  Compactor(StoreParts& parts, RunReader& reader, IndexFlusher& flusher, const DeadBytes& dead)
+      : parts_(parts), reader_(reader), flusher_(flusher), dead_(dead), room_(parts) {}
 
   /// Drops index entries of some thousand files with unprocessed cuts. False: there are more.
   Task<Result<bool>> trim();
+  struct Emptied {
+    std::size_t count = 0;
+    std::uint64_t dead_bytes = 0;
+  };
   /// Retires segments that are worth it, which the next index flush removes, until so much has been moved that their
-  /// space should be freed first. Answers how many.
-  Task<Result<std::size_t>> empty_segments();
+  /// space should be freed first.
+  Task<Result<Emptied>> empty_segments();
 
  private:
   void look_at_space();
-  /// How long to leave the loop and the device to others.
+  /// How long to leave the loop to others.
   Duration breath() const;
+  /// The same after records were moved, for the device too.
+  Duration pause() const;
+  /// What moving so many bytes adds to the pauses.
+  Duration time_for(std::uint64_t size) const;
+  /// Ends early when there are too many dead bytes.
+  Task<void> rest(Duration duration);
   Task<Result<void>> trim_files(std::vector<InodeNumber> inodes);
   Result<std::string> trim_runs(InodeNumber inode, const CutEntry& cut, const std::string& cursor);
   bool is_worth_emptying(SegmentNumber number, const SegmentSummary& summary) const;
@@ -46,6 +57,7 @@ class Compactor {
   StoreParts& parts_;
   RunReader& reader_;
   IndexFlusher& flusher_;
+  const DeadBytes& dead_;
   RoomToMove room_;
   double live_max_ = 0;
   std::set<SegmentNumber> stuck_;  // with live records that cannot be read

@@ -8,10 +8,10 @@ namespace mendfs::store {
 bool IndexFlusher::due() const {
   const Position end = parts_.log.end();
   // The first flush comes soon: without one a missing segment is not noticed.
-  if (parts_.flushed == 0) return !parts_.segments.empty();
+  if (parts_.flushed == 0) return !parts_.segments.all().empty();
   const std::uint64_t replay_segments = segment_of(end) - segment_of(parts_.flushed);
-  return parts_.kv->unflushed_size() >= parts_.options.index_flush_size ||
-         replay_segments * parts_.options.segment_size >= parts_.options.replay_size_max;
+  return parts_.kv->unflushed_size() >= parts_.sizes.index_flush ||
+         replay_segments * parts_.sizes.segment >= parts_.options.replay_size_max;
 }
 
 Task<Result<void>> IndexFlusher::flush() {
@@ -32,9 +32,10 @@ Task<Result<void>> IndexFlusher::flush() {
 /// Belongs to the store, not to whoever asked, who may be let go.
 Task<void> IndexFlusher::run_flush() {
   const Result<void> done = co_await flush_once();
+  const bool had_no_space = last_.code() == ErrorCode::NoSpace;
   last_ = done;
   if (!done && done.code() == ErrorCode::NoSpace) {
-    parts_.env.log.warn("the index could not be flushed: {}", done.error().message);
+    if (!had_no_space) parts_.env.log.warn("the index could not be flushed: {}", done.error().message);
   } else if (!done) {
     parts_.fail(done.error(), done.code() == ErrorCode::Corruption);
   }
@@ -57,6 +58,7 @@ Task<Result<void>> IndexFlusher::flush_once() {
   MENDFS_CO_TRY_VOID(apply_checkpoint(retired));
   MENDFS_CO_TRY_VOID(co_await parts_.kv->checkpoint());
   parts_.flushed = position;
+  parts_.measure_index();
   for (const SegmentNumber number : retired) {
     retired_.erase(number);
     // One that stays behind is found and removed at the next start.
@@ -66,14 +68,32 @@ Task<Result<void>> IndexFlusher::flush_once() {
   co_return Result<void>{};
 }
 
+/// Each Sync record has all watermarks.
+void IndexFlusher::forget_former_ranges() {
+  if (!parts_.superblock.adopted) return;
+  std::set<Range> former;
+  for (const std::map<Range, Version>* const versions : {&parts_.committed, &parts_.watermarks})
+    for (const auto& [range, version] : *versions)
+      if (parts_.superblock.range_state(range) == nullptr && parts_.segments.size_of(range).bytes == 0)
+        former.insert(range);
+  for (const Range range : former) {
+    parts_.committed.erase(range);
+    parts_.watermarks.erase(range);
+    parts_.segments.forget(range);
+  }
+}
+
 Result<void> IndexFlusher::apply_checkpoint(const std::set<SegmentNumber>& retired) {
   MENDFS_TRY_VOID(parts_.complete_index());
   for (const SegmentNumber number : retired) parts_.segments.erase(number);
   if (!retired.empty()) parts_.moved_end = parts_.log.end();
+  forget_former_ranges();
   KvBatch batch;
   for (const SegmentNumber number : retired) batch.remove(keys::numbered(keys::kSegment, number));
-  for (const auto& [number, summary] : parts_.segments)
-    batch.put(keys::numbered(keys::kSegment, number), pack(summary));
+  for (const SegmentNumber number : parts_.segments.changed())
+    batch.put(keys::numbered(keys::kSegment, number), pack(parts_.segments.at(number)));
+  parts_.segments.clear_changed();
+  batch.remove(std::string(keys::kRunsChanged));
   Checkpoint checkpoint;
   checkpoint.generation = parts_.superblock.generation;
   checkpoint.position = parts_.log.end();
@@ -81,7 +101,7 @@ Result<void> IndexFlusher::apply_checkpoint(const std::set<SegmentNumber>& retir
   if (parts_.make_blob) checkpoint.blob = parts_.make_blob();
   batch.put(std::string(keys::kCheckpoint), pack(checkpoint));
   batch.put(std::string(keys::kEnd), pack(checkpoint.position));
-  return parts_.kv->apply(batch);
+  return parts_.checked(parts_.kv->apply(batch));
 }
 
 }  // namespace mendfs::store

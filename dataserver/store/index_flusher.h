@@ -24,10 +24,12 @@ class IndexFlusher {
   /// Nothing of it counts any more, or it has been written anew: the next flush removes it.
   void retire(SegmentNumber number) { retired_.insert(number); }
   bool is_retired(SegmentNumber number) const { return retired_.contains(number); }
+  bool has_retired() const { return !retired_.empty(); }
 
  private:
   Task<void> run_flush();
   Task<Result<void>> flush_once();
+  void forget_former_ranges();
   Result<void> apply_checkpoint(const std::set<SegmentNumber>& retired);
 
   StoreParts& parts_;

@@ -16,7 +16,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr const char* kIndexName = "index";
 // Records in the page cache are read without waiting; others want the loop too.
 constexpr std::uint64_t kRecordsPerBreath = 512;
 
@@ -37,6 +36,7 @@ Task<Result<Recovery>> StoreRecovery::run() {
   }
   MENDFS_CO_TRY_VOID(adopt_summaries());
   MENDFS_CO_TRY_VOID(co_await replay());
+  if (are_counts_stale_) MENDFS_CO_TRY_VOID(co_await count_runs());
   MENDFS_CO_TRY_VOID(co_await judge_gaps());
   MENDFS_CO_TRY_VOID(co_await finish());
   co_return std::move(recovery_);
@@ -112,6 +112,7 @@ Result<void> StoreRecovery::reset_index(std::string_view why) {
   recovery_.index_rebuilt = true;
   recovery_.blob.clear();
   known_.clear();
+  are_counts_stale_ = false;
   gaps_.clear();
   replay_from_ = 0;
   parts_.index_end = 0;
@@ -121,9 +122,9 @@ Result<void> StoreRecovery::reset_index(std::string_view why) {
 Result<void> StoreRecovery::read_checkpoint() {
   MENDFS_TRY(const std::optional<std::string> end, parts_.kv->get(keys::kEnd));
   MENDFS_TRY(const std::optional<std::string> saved, parts_.kv->get(keys::kCheckpoint));
-  if (end) {
-    MENDFS_TRY(parts_.index_end, unpack<Position>(*end));
-  }
+  MENDFS_TRY(parts_.index_end, end ? unpack<Position>(*end) : Result<Position>(Position{0}));
+  MENDFS_TRY(const std::optional<std::string> changed, parts_.kv->get(keys::kRunsChanged));
+  are_counts_stale_ = changed || parts_.superblock.level == kFirstLevel;
   if (!saved) {
     // Either nothing was ever flushed, then no segment was ever removed either; or what was flushed is gone.
     MENDFS_TRY(const std::optional<std::string> anew, parts_.kv->get(keys::kBuiltAnew));
@@ -162,16 +163,17 @@ Result<void> StoreRecovery::adopt_summaries() {
     const auto [number, size] = *segment;
     const auto known = known_.find(number);
     if (known != known_.end()) {
-      parts_.segments[number] = known->second;
+      are_counts_stale_ = are_counts_stale_ || !known->second.has_bytes_of_ranges();
+      parts_.segments.adopt(number, known->second);
       // Behind a segment that was closed zeros may be left.
-      if (number >= segment_of(replay_from_)) parts_.segments[number].size = size;
+      if (number >= segment_of(replay_from_)) parts_.segments.set_size(number, size);
     } else if (number < segment_of(replay_from_)) {
       // Emptied before, and the kill came before its removal.
       MENDFS_TRY_VOID(parts_.env.disk.remove_now(segment_file_name(number)));
       segment = sizes_.erase(segment);
       continue;
     } else {
-      parts_.segments[number].size = size;
+      parts_.segments.set_size(number, size);
     }
     ++segment;
   }
@@ -321,7 +323,7 @@ Task<Result<void>> StoreRecovery::close_gap(Gap gap) {
   const std::uint64_t end = offset + gap.size;
   if (gap.size < kPrefixSize || (end == size && number == sizes_.rbegin()->first)) {
     size = offset;
-    parts_.segments[number].size = size;
+    parts_.segments.set_size(number, size);
     co_return file->truncate(offset);
   }
   const std::string head =
@@ -330,7 +332,7 @@ Task<Result<void>> StoreRecovery::close_gap(Gap gap) {
   MENDFS_CO_TRY_VOID(file->write(offset, pieces));
   if (end <= size) co_return Result<void>{};
   size = end;
-  parts_.segments[number].size = size;
+  parts_.segments.set_size(number, size);
   co_return file->truncate(end);
 }
 

@@ -52,6 +52,7 @@ class StoreRecovery {
   Task<Result<void>> replay();
   Task<Result<void>> replay_segment(SegmentNumber number);
   Task<Result<void>> replay_run(SegmentReader* reader, FoundRecord record);
+  Task<Result<void>> count_runs();
   Result<void> replay_cuts(const FoundRecord& record);
   Result<void> replay_deletions(const FoundRecord& record);
   bool is_torn(const Gap& gap) const;
@@ -70,6 +71,7 @@ class StoreRecovery {
   Recovery recovery_;
   std::map<SegmentNumber, std::uint64_t> sizes_;   // of the files there are, without the zeros behind the last record
   std::map<SegmentNumber, SegmentSummary> known_;  // as of the index's last flush
+  bool are_counts_stale_ = false;                  // those of known_ are not those of the runs in the index
   Position replay_from_ = 0;
   Position durable_ = 0;                           // newest known sync point
   Position last_intact_ = 0;                       // position of the last intact record

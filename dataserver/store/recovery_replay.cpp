@@ -1,8 +1,10 @@
 // The second reading of the log's tail: what it says is brought into the index.
 #include <algorithm>
 
+#include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/recovery.h"
 #include "dataserver/store/run_lister.h"
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 namespace {
@@ -31,7 +33,7 @@ Task<Result<void>> StoreRecovery::replay_segment(SegmentNumber number) {
     if (record->prefix.type == RecordType::Cuts) MENDFS_CO_TRY_VOID(replay_cuts(*record));
     if (record->prefix.type == RecordType::Deletions) MENDFS_CO_TRY_VOID(replay_deletions(*record));
     if (record->prefix.type == RecordType::Run) MENDFS_CO_TRY_VOID(co_await replay_run(&reader, std::move(*record)));
-    if (parts_.kv->unflushed_size() < parts_.options.index_flush_size) continue;
+    if (parts_.kv->unflushed_size() < parts_.sizes.index_flush) continue;
     // Memory stays bounded. The remembered position stays as well: a start after a crash now replays the same again.
     MENDFS_CO_TRY_VOID(co_await file->sync());
     MENDFS_CO_TRY_VOID(parts_.complete_index());
@@ -63,22 +65,40 @@ Task<Result<void>> StoreRecovery::replay_run(SegmentReader* reader, FoundRecord 
   MENDFS_CO_TRY(const std::vector<StoredRun> already, live_parts(parts_, *header, record.position));
   if (already.empty()) co_return parts_.index_run(*header, record.position);
   // The index came back from after its last flush; only the counts are older.
-  SegmentSummary& summary = parts_.segments[segment_of(record.position)];
-  summary.add_version(run.range, run.version);
-  for (const StoredRun& part : already) summary.add_live(part);
+  parts_.segments.add_version(run);
+  co_return Result<void>{};
+}
+
+/// A walk over the whole index: after an upgrade, or a crash during a replay.
+Task<Result<void>> StoreRecovery::count_runs() {
+  MENDFS_CO_TRY_VOID(parts_.complete_index());
+  parts_.segments.clear_runs();
+  for (std::string cursor(1, keys::kRun); !cursor.empty();) {
+    std::string next;
+    const auto visit = [&](std::string_view key, std::string_view value) {
+      const Result<StoredRun> run = unpack<StoredRun>(value);
+      if (!run || run->block_bits > 31) return true;  // whoever needs it finds it damaged
+      parts_.segments.add_live(*run);
+      if (log_progress("counted", segment_of(run->position))) next = std::string(key) + '\0';
+      return next.empty();
+    };
+    MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->scan(cursor, keys::end_of(keys::kRun), visit)));
+    cursor = std::move(next);
+    if (!cursor.empty()) co_await sleep_for(parts_.env.loop, 1us);
+  }
   co_return Result<void>{};
 }
 
 Result<void> StoreRecovery::replay_cuts(const FoundRecord& record) {
   MENDFS_TRY(const CutsMeta stored, decode_meta<CutsMeta>(record.prefix, record.head));
   MENDFS_TRY(const CutEntry* const found, parts_.checked(parts_.cuts->get(stored.inode)));
-  parts_.segments[segment_of(record.position)].has_cuts = true;
+  parts_.segments.add_live_cuts(record.position, 0);
   CutEntry entry = *found;
   const bool is_news = entry.merge(stored);
   if (entry.is_said_by(stored)) entry.position = std::max(entry.position, record.position);
   if (!is_news && entry.position == found->position) {
     // As for runs: only the counts are older than the index.
-    if (entry.position == record.position) parts_.segments[segment_of(record.position)].add_live_cuts(record.size);
+    if (entry.position == record.position) parts_.segments.add_live_cuts(record.position, record.size);
     return {};
   }
   return parts_.index_cuts(stored.inode, std::move(entry), record.position);
@@ -86,7 +106,7 @@ Result<void> StoreRecovery::replay_cuts(const FoundRecord& record) {
 
 Result<void> StoreRecovery::replay_deletions(const FoundRecord& record) {
   MENDFS_TRY(const DeletionsMeta stored, decode_meta<DeletionsMeta>(record.prefix, record.head));
-  parts_.segments[segment_of(record.position)].add_live_cuts(record.size);
+  parts_.segments.add_live_cuts(record.position, record.size);
   std::vector<InodeNumber> news;
   for (const InodeNumber inode : stored.inodes) {
     MENDFS_TRY(const CutEntry* const found, parts_.checked(parts_.cuts->get(inode)));
@@ -101,7 +121,7 @@ bool StoreRecovery::note_ranges() {
   Superblock& superblock = parts_.superblock;
   const std::size_t known = superblock.ranges.size();
   if (!superblock.adopted) return false;
-  for (const auto& [number, summary] : parts_.segments)
+  for (const auto& [number, summary] : parts_.segments.all())
     for (const RangeShare& share : summary.ranges)
       if (share.block_count > 0 && superblock.range_state(share.range) == nullptr)
         superblock.ranges.emplace_back().range = share.range;

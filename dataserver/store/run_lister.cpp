@@ -63,18 +63,19 @@ Result<std::vector<StoredRun>> live_parts(StoreParts& parts, const RunHeader& he
 }
 
 bool RunLister::worth_reading(const SegmentSummary& summary, const Request& request) const {
-  return (summary.has_cuts && request.all_cuts) || summary.newest(request.range) > request.above;
+  if (!request.range) return summary.live_bytes > 0;
+  return (summary.has_cuts && request.all_cuts) || summary.newest(*request.range) > request.above;
 }
 
-Task<Result<Listed>> RunLister::list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
-                                     bool all_cuts) {
+Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, std::uint64_t cursor,
+                                     std::uint32_t run_count_max, bool all_cuts) {
   MENDFS_CO_TRY_VOID(parts_.usable());
   Request request;
   request.range = range;
   request.above = above;
   request.run_count_max = std::max(run_count_max, 1u);
   // A store that is filled anew needs them too. One that is only behind is told those it lacks by the metaserver.
-  request.all_cuts = all_cuts || above.is_zero();
+  request.all_cuts = range && (all_cuts || above.is_zero());
   const Position end = request.end = parts_.log.end();
   std::size_t records = 0;
   const auto is_enough = [&] {
@@ -83,8 +84,8 @@ Task<Result<Listed>> RunLister::list(Range range, Version above, std::uint64_t c
            records >= kRecordsPerCall;
   };
   while (cursor < end && !is_enough()) {
-    const auto segment = parts_.segments.lower_bound(segment_of(cursor));
-    if (segment == parts_.segments.end()) {
+    const auto segment = parts_.segments.all().lower_bound(segment_of(cursor));
+    if (segment == parts_.segments.all().end()) {
       cursor = end;
       break;
     }
@@ -124,10 +125,9 @@ Task<Result<void>> RunLister::list_record(Request* request, SegmentReader* reade
   if (record.prefix.type != RecordType::Run) co_return Result<void>{};
   const Result<RunHeader> header = decode_run(record.prefix, record.head);
   if (!header) co_return co_await list_unreadable(request, std::move(record));
-  if (header->version <= request->above || range_of(header->blocks.first, header->layout) != request->range)
-    co_return Result<void>{};
-  MENDFS_CO_TRY_VOID(
-      list_successors(*request, class_of(header->inode, header->blocks), stored_run(*header, record.position)));
+  const StoredRun whole = stored_run(*header, record.position);
+  if (!request->wants(whole)) co_return Result<void>{};
+  MENDFS_CO_TRY_VOID(list_successors(*request, class_of(header->inode, header->blocks), whole));
   MENDFS_CO_TRY(const std::vector<StoredRun> live, live_parts(parts_, *header, record.position));
   if (live.empty()) co_return Result<void>{};
   // Damaged digests are passed on as they are: fetch() finds that their blocks do not fit.
@@ -167,7 +167,7 @@ Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord dama
     parts_.moved_end = parts_.log.end();
   }
   for (const IndexedRun& indexed : unreadable_[begin]) {
-    if (indexed.run.range != request->range || indexed.run.version <= request->above) continue;
+    if (!request->wants(indexed.run)) continue;
     MENDFS_CO_TRY(const std::vector<StoredRun> current,
                   parts_.checked(parts_.index->overlapping(indexed.key, indexed.run.first, indexed.run.end())));
     for (const StoredRun& run : current)
@@ -205,6 +205,7 @@ Task<Result<std::vector<RunLister::IndexedRun>>> RunLister::find_indexed(Positio
 }
 
 Result<void> RunLister::list_cuts(Request& request, const FoundRecord& record) {
+  if (!request.range) return {};
   MENDFS_TRY(const CutsMeta stored, decode_meta<CutsMeta>(record.prefix, record.head));
   MENDFS_TRY(const CutEntry* const entry, parts_.checked(parts_.cuts->get(stored.inode)));
   if (entry->position == record.position || entry->position >= request.end)

@@ -22,20 +22,22 @@ class RunLister {
  public:
   explicit RunLister(StoreParts& parts) : parts_(parts) {}
 
-  Task<Result<Listed>> list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
-                            bool all_cuts);
+  /// No `range`: of all ranges, and no cuts.
+  Task<Result<Listed>> list(std::optional<Range> range, Version above, std::uint64_t cursor,
+                            std::uint32_t run_count_max, bool all_cuts);
   Result<std::vector<FileCount>> list_files(InodeNumber after, std::size_t count_max);
   Result<std::optional<Layout>> find_layout(InodeNumber inode);
   Task<Result<DataBlocks>> list_data(InodeNumber inode, BlockIndex first, std::uint32_t step);
 
  private:
   struct Request {
-    Range range{};
+    std::optional<Range> range;
     Version above;
     std::uint32_t run_count_max = 0;
     bool all_cuts = false;
     Position end = 0;  // of the log, when the call began
     Listed listed;
+    bool wants(const StoredRun& run) const { return run.version > above && (!range || run.range == *range); }
   };
   bool worth_reading(const SegmentSummary& summary, const Request& request) const;
   Task<Result<void>> list_record(Request* request, SegmentReader* reader, FoundRecord record);

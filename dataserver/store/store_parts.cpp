@@ -15,11 +15,12 @@ RecordBatch batch_of(InodeNumber inode, const CutEntry& entry) {
 
 }  // namespace
 
-StoreParts::StoreParts(Env& environment, StoreOptions given)
+StoreParts::StoreParts(Env& environment, StoreOptions given, std::uint64_t disk_size)
     : env(environment),
       options(std::move(given)),
-      log(environment, options.segment_size),
-      space(environment.disk, options.name, options.reserve_size),
+      sizes(sizes_for(options, disk_size)),
+      log(environment, sizes.zeros_ahead),
+      space(environment.disk, segments, options.name, {sizes.reserve, options.reserve_size}),
       clients(environment.loop),
       saving_(environment.loop) {}
 
@@ -57,9 +58,9 @@ std::uint64_t StoreParts::space_left_by(SpaceUse use) const {
     case SpaceUse::Normal:
       return space.reserve_size();
     case SpaceUse::Copies:
-      return space.reserve_size() * 3 / 8;
+      return space.left_by_copies();
     case SpaceUse::Moves:
-      return space.reserve_size() / 8;
+      return space.left_by_moves();
     case SpaceUse::Reserve:
       break;
   }
@@ -78,7 +79,7 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
     sync_point.add(RecordType::Sync, pack(SyncMeta{log.durable(), watermark_list()}));
   const std::uint64_t size = sync_point.size() + batch.size();
   MENDFS_TRY_VOID(space.admit(size, space_left_by(use)));
-  MENDFS_TRY(const Position base, log.prepare(size));
+  MENDFS_TRY(const Position base, log.prepare(size, sizes.segment_for(segments.live_bytes())));
   const Position recorded = log.durable();
   std::vector<ByteView> pieces = sync_point.encode(base);
   const std::vector<ByteView> rest = batch.encode(base + sync_point.size());
@@ -86,15 +87,30 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
   MENDFS_TRY_VOID(log.write(pieces));
   recorded_durable_ = recorded;
   space.written(size);
-  segments[segment_of(base)].size = offset_of(log.end());
+  segments.set_size(segment_of(base), offset_of(log.end()));
   return {};
+}
+
+Result<void> StoreParts::close_large_segment() {
+  const std::uint64_t size_max = sizes.segment_for(segments.live_bytes());
+  if (offset_of(log.end()) <= size_max) return {};
+  MENDFS_TRY(const Position end, log.prepare(0, size_max));
+  segments.set_size(segment_of(end), offset_of(end));
+  return {};
+}
+
+void StoreParts::measure_index() {
+  const Result<std::vector<DirectoryEntry>> files = env.disk.list(kIndexName);
+  if (!files) return;
+  std::uint64_t size = 0;
+  for (const DirectoryEntry& file : *files) size += file.size;
+  space.set_index_size(size);
 }
 
 Result<void> StoreParts::index_run(const RunHeader& header, Position position) {
   const ClassKey key = class_of(header.inode, header.blocks);
   StoredRun run = stored_run(header, position);
-  SegmentSummary& segment = segments[segment_of(position)];
-  segment.add_version(run.range, run.version);
+  segments.add_version(run);
   MENDFS_TRY(const CutEntry* const cut, checked(cuts->get(header.inode)));
   const std::uint32_t count = count_before(key, run, cut->limit_for(run.cut));
   if (count == 0) return {};
@@ -106,9 +122,7 @@ Result<void> StoreParts::index_run(const RunHeader& header, Position position) {
 
 Result<void> StoreParts::release_old_cuts(InodeNumber inode) {
   MENDFS_TRY(const CutEntry* const found, checked(cuts->get(inode)));
-  const auto old_segment = segments.find(segment_of(found->position));
-  if (found->position != 0 && old_segment != segments.end())
-    old_segment->second.remove_live_cuts(batch_of(inode, *found).size());
+  if (found->position != 0) segments.remove_live_cuts(found->position, batch_of(inode, *found).size());
   return {};
 }
 
@@ -121,7 +135,7 @@ Result<void> StoreParts::write_cuts(InodeNumber inode, CutEntry entry) {
 
 Result<void> StoreParts::index_cuts(InodeNumber inode, CutEntry entry, Position position) {
   MENDFS_TRY_VOID(release_old_cuts(inode));
-  if (entry.position != 0) segments[segment_of(entry.position)].add_live_cuts(batch_of(inode, entry).size());
+  if (entry.position != 0) segments.add_live_cuts(entry.position, batch_of(inode, entry).size());
   // The end of the log that the key-value store has seen must not go back.
   MENDFS_TRY_VOID(complete_index());
   return checked(cuts->put(inode, std::move(entry), advance_index_end(position)));
@@ -131,7 +145,7 @@ Result<Position> StoreParts::write_deletions(std::span<const InodeNumber> inodes
   RecordBatch batch;
   batch.add(RecordType::Deletions, pack(DeletionsMeta{{inodes.begin(), inodes.end()}}));
   MENDFS_TRY_VOID(write(batch, SpaceUse::Reserve));
-  segments[segment_of(batch.position(0))].add_live_cuts(batch.size());
+  segments.add_live_cuts(batch.position(0), batch.size());
   return batch.position(0);
 }
 
@@ -147,14 +161,8 @@ Position StoreParts::advance_index_end(Position position) {
 }
 
 void StoreParts::account(const RunChange& change) {
-  const auto segment = [&](const StoredRun& run) {
-    const auto found = segments.find(segment_of(run.position));
-    return found == segments.end() ? nullptr : &found->second;
-  };
-  for (const StoredRun& run : change.removed)
-    if (SegmentSummary* const mine = segment(run)) mine->remove_live(run);
-  for (const StoredRun& run : change.added)
-    if (SegmentSummary* const mine = segment(run)) mine->add_live(run);
+  for (const StoredRun& run : change.removed) segments.remove_live(run);
+  for (const StoredRun& run : change.added) segments.add_live(run);
 }
 
 Task<Result<Position>> StoreParts::sync() {

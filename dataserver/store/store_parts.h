@@ -13,16 +13,20 @@
 #include "dataserver/store/format/record_batch.h"
 #include "dataserver/store/format/segment_summary.h"
 #include "dataserver/store/format/superblock.h"
+#include "dataserver/store/store_sizes.h"
 #include "dataserver/store/tables/client_activity.h"
 #include "dataserver/store/tables/cut_table.h"
 #include "dataserver/store/tables/run_index.h"
 #include "dataserver/store/tables/segment_log.h"
+#include "dataserver/store/tables/segment_table.h"
 #include "dataserver/store/tables/space_guard.h"
 #include "env/env.h"
 #include "env/mutex.h"
 #include "env/task.h"
 
 namespace mendfs::store {
+
+constexpr const char* kIndexName = "index";
 
 /// Saved with each index flush: everything before `position` is durable and in the index.
 struct Checkpoint {
@@ -40,7 +44,7 @@ struct Checkpoint {
 };
 
 struct StoreParts {
-  StoreParts(Env& environment, StoreOptions given);
+  StoreParts(Env& environment, StoreOptions given, std::uint64_t disk_size);
 
   /// The reason of an earlier failure, if any.
   Result<void> usable() const;
@@ -58,6 +62,10 @@ struct StoreParts {
   bool has_room(std::uint64_t size, SpaceUse use) const;
   /// Writes a batch as one; a sync record rides in front when there is news.
   Result<void> write(RecordBatch& batch, SpaceUse use);
+  /// Begins the next segment if the newest is larger than one may be now.
+  Result<void> close_large_segment();
+  /// Tells `space` what the index takes.
+  void measure_index();
   /// Makes a written run current where it prevails and no cut hides it.
   Result<void> index_run(const RunHeader& header, Position position);
   /// Writes what is known of a file's cuts now, in a record of its own.
@@ -80,13 +88,14 @@ struct StoreParts {
 
   Env& env;
   StoreOptions options;
+  StoreSizes sizes;
   Superblock superblock;
   std::unique_ptr<Kv> kv;
   std::unique_ptr<RunIndex> index;
   std::unique_ptr<CutTable> cuts;
   SegmentLog log;
+  SegmentTable segments;
   SpaceGuard space;
-  std::map<SegmentNumber, SegmentSummary> segments;
   std::map<Range, Version> committed;   // as told
   std::map<Range, Version> watermarks;  // durable
   Position index_end = 0;               // the index has seen the log up to here

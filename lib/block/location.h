@@ -13,6 +13,7 @@ struct Location {
   std::string machine = {};  // the machine id, which tells hosts of one name apart; empty with --host
   std::string rack = {};     // --rack; empty: none was named
   bool is_volatile = false;  // its store does not survive a restart of the host
+  std::string mount = {};    // where the filesystem of its directory is mounted; empty: not known
 
   bool is_same_host(const Location& other) const { return host == other.host && machine == other.machine; }
   bool operator==(const Location&) const = default;
@@ -22,6 +23,7 @@ struct Location {
     v("machine", machine);
     v("rack", rack);
     v("is_volatile", is_volatile);
+    v("mount", mount);
   }
 };
 

@@ -6,13 +6,9 @@
 #include <utility>
 
 #include "block/run.h"
-#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 namespace {
-
-// Of what clients may use: room for what primaries have on its way at that moment.
-constexpr std::uint64_t kFullBelow = 8u << 20;
 
 /// A filesystem that meets errors of its disk makes itself read-only.
 bool is_store_failure(ErrorCode code) {
@@ -213,15 +209,6 @@ Result<void> Node::admit_cuts(const protocol::FileRef& file) {
   if (recorded) return {};
   stop_if_store_failed(recorded.error());
   return recorded.error();
-}
-
-bool Node::is_full() {
-  const Time now = env.loop.now();
-  if (full_asked_ != Time::min() && now - full_asked_ < timing::kFullLookEvery) return full_;
-  full_asked_ = now;
-  Result<store::StoreSpace> space = store.space();
-  full_ = space.ok() && space->free_bytes < kFullBelow;
-  return full_;
 }
 
 Task<Result<protocol::HolderPosition>> Node::sync(store::Position position) {

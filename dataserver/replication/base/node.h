@@ -97,8 +97,8 @@ class Node {
   /// bytes have another number now; StaleHandle when the file is deleted. At once, so nothing changes between it and
   /// what follows.
   Result<void> admit_cuts(const protocol::FileRef& file);
-  /// Little but the store's reserve is left. Looked up now and then.
-  bool is_full();
+  /// Little but the store's reserve is left.
+  bool is_full() { return store.is_nearly_full(); }
   /// Makes what lies in the log before `position` durable, at most all there is, and says up to where it is now.
   Task<Result<protocol::HolderPosition>> sync(store::Position position);
   /// This server's position in its log, for fsync.
@@ -117,8 +117,6 @@ class Node {
   HolderTable lists_;
   bool joined_ = false;
   bool stopped_ = false;
-  bool full_ = false;
-  Time full_asked_ = Time::min();
   std::map<Range, bool> no_source_;
   std::map<Slot, std::unique_ptr<protocol::Channel>> channels_;
 };

@@ -5,6 +5,7 @@
 //   "s" segment              SegmentSummary   "t" inode     nothing: runs beyond its cuts are to be dropped
 //   "p"                      Checkpoint       "e"           Position: end of the log that the index has seen
 //   "n"                      nothing: built from the segments; before the first flush nobody knows which were removed
+//   "d"                      nothing: runs have changed since the summaries of the segments were put
 #pragma once
 
 #include <cstdint>
@@ -20,6 +21,7 @@ namespace mendfs::store::keys {
 constexpr std::string_view kCheckpoint = "p";
 constexpr std::string_view kEnd = "e";
 constexpr std::string_view kBuiltAnew = "n";
+constexpr std::string_view kRunsChanged = "d";
 constexpr char kRun = 'r';
 constexpr char kCuts = 'c';
 constexpr char kSegment = 's';

@@ -1,7 +1,6 @@
 // What is kept in memory, and with each index flush in the index, of a segment.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -14,16 +13,18 @@ namespace mendfs::store {
 struct RangeShare {
   Range range{};
   Version newest;                 // of all runs of the range ever written here: a listing above it skips the segment
-  std::uint64_t block_count = 0;  // of data that counts, roughly
+  std::uint64_t block_count = 0;  // of data that counts
+  std::uint64_t live_bytes = 0;   // of runs
   template <class V>
   void fields(V& v) {
     v("range", range);
     v("newest", newest);
     v("block_count", block_count);
+    v.since(17, "live_bytes", live_bytes);
   }
 };
 
-/// The counts guide compaction and progress bars; after a crash they may be a little too high.
+/// Changed by SegmentTable alone.
 struct SegmentSummary {
   std::uint64_t size = 0;
   std::uint64_t live_bytes = 0;  // of runs
@@ -34,31 +35,19 @@ struct SegmentSummary {
   RangeShare& share(Range range) {
     for (RangeShare& known : ranges)
       if (known.range == range) return known;
-    return ranges.emplace_back(RangeShare{range, {}, 0});
+    return ranges.emplace_back(RangeShare{range, {}, 0, 0});
   }
   Version newest(Range range) const {
     for (const RangeShare& known : ranges)
       if (known.range == range) return known.newest;
     return {};
   }
-  void add_version(Range range, Version version) {
-    RangeShare& mine = share(range);
-    mine.newest = std::max(mine.newest, version);
+  /// Not so at level 16.
+  bool has_bytes_of_ranges() const {
+    std::uint64_t sum = 0;
+    for (const RangeShare& known : ranges) sum += known.live_bytes;
+    return sum == live_bytes;
   }
-  void add_live(const StoredRun& run) {
-    live_bytes += footprint(run);
-    if (run.kind == RunKind::Data) share(run.range).block_count += run.count;
-  }
-  void remove_live(const StoredRun& run) {
-    live_bytes -= std::min(live_bytes, footprint(run));
-    std::uint64_t& blocks = share(run.range).block_count;
-    if (run.kind == RunKind::Data) blocks -= std::min<std::uint64_t>(blocks, run.count);
-  }
-  void add_live_cuts(std::uint64_t record_size) {
-    has_cuts = true;
-    cut_bytes += record_size;
-  }
-  void remove_live_cuts(std::uint64_t record_size) { cut_bytes -= std::min(cut_bytes, record_size); }
   /// What emptying the segment has to move.
   std::uint64_t kept_bytes() const { return live_bytes + cut_bytes; }
   template <class V>

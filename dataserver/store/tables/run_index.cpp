@@ -65,6 +65,7 @@ Result<RunChange> RunIndex::insert(const ClassKey& key, const StoredRun& run, Po
 Result<void> RunIndex::write_pending() {
   if (pending_.empty()) return {};
   pending_.put(std::string(keys::kEnd), pack(pending_end_));
+  pending_.put(std::string(keys::kRunsChanged), "");
   const Result<void> written = kv_.apply(pending_);
   pending_.clear();
   return written;

@@ -12,8 +12,7 @@ namespace {
 constexpr std::size_t kOpenFilesMax = 64;
 /// Dirty bytes are handed to the device early, so that a small fsync does not wait for others' hundreds of megabytes.
 constexpr std::uint64_t kWritebackEvery = 1u << 20;
-/// Zeros are written ahead, so much at a time, once two write-outs in a row were smaller than this.
-constexpr std::uint64_t kZerosAhead = 1u << 20;
+/// Zeros are written ahead once two write-outs in a row were smaller than this.
 constexpr std::uint64_t kSmallSync = 32u << 10;
 constexpr Duration kDescriptorPause = std::chrono::milliseconds(100);
 constexpr std::string_view kSuffix = ".segment";
@@ -40,7 +39,8 @@ void SegmentLog::start(const Generation& generation, SegmentNumber next, Positio
   durable_ = end_;
 }
 
-Result<Position> SegmentLog::prepare(std::uint64_t size) {
+Result<Position> SegmentLog::prepare(std::uint64_t size, std::uint64_t segment_size) {
+  segment_size_ = segment_size;
   if (failure_) return *failure_;
   MENDFS_TRY_VOID(cut_left_over());
   if (current_ != nullptr && offset_of(end_) + size > segment_size_) close_current();
@@ -126,7 +126,7 @@ void SegmentLog::extend_with_zeros() {
   small_syncs_ = is_small ? small_syncs_ + 1 : 0;
   const std::uint64_t end = offset_of(end_);
   if (small_syncs_ < 2 || current_ == nullptr || zeros_end_ >= end + kSmallSync) return;
-  const std::uint64_t target = std::min(end + kZerosAhead, segment_size_);
+  const std::uint64_t target = std::min(end + zeros_ahead_, segment_size_);
   if (target <= std::max(end, zeros_end_)) return;
   // Without them it goes on as well.
   if (current_->preallocate(target)) zeros_end_ = target;

@@ -31,13 +31,14 @@ std::optional<SegmentNumber> parse_segment_name(std::string_view name);
 
 class SegmentLog {
  public:
-  SegmentLog(Env& env, std::uint64_t segment_size) : env_(env), segment_size_(segment_size), synced_(env.loop) {}
+  /// `zeros_ahead`: how many are written at a time.
+  SegmentLog(Env& env, std::uint64_t zeros_ahead) : env_(env), zeros_ahead_(zeros_ahead), synced_(env.loop) {}
 
   /// The first append begins segment `next`. `previous_end`: of the segment before it; all up to there is durable.
   void start(const Generation& generation, SegmentNumber next, Position previous_end);
 
-  /// Makes room for `size` bytes at the position it returns, in a new segment if need be.
-  Result<Position> prepare(std::uint64_t size);
+  /// Makes room for `size` bytes at the position it returns, in a new segment if this one would pass `segment_size`.
+  Result<Position> prepare(std::uint64_t size, std::uint64_t segment_size);
   /// Writes at the position prepare() gave. After an error nothing of it counts.
   Result<void> write(std::span<const ByteView> pieces);
   Position end() const { return end_; }
@@ -68,7 +69,8 @@ class SegmentLog {
   void close_current();
 
   Env& env_;
-  std::uint64_t segment_size_;
+  std::uint64_t zeros_ahead_;
+  std::uint64_t segment_size_ = 0;
   Generation generation_;
   Position previous_end_ = 0;
   std::shared_ptr<File> current_;

@@ -15,11 +15,7 @@ constexpr std::uint64_t kAskEveryPart = 16;
 
 Result<void> SpaceGuard::admit(std::uint64_t size, std::uint64_t left) {
   const std::uint64_t needed = size + left;
-  if (ask_again_after_ == 0 || free_bytes_ < needed) {
-    MENDFS_TRY(const DiskSpace space, disk_.space());
-    free_bytes_ = space.free_bytes;
-    ask_again_after_ = std::min(kAskEvery, free_bytes_ / kAskEveryPart);
-  }
+  if (ask_again_after_ == 0 || free_bytes_ < needed) MENDFS_TRY_VOID(ask_disk());
   if (free_bytes_ >= needed) return {};
   return Error{ErrorCode::NoSpace,
                fmt::format("no space left on {}: {} KiB free, and the last {} KiB are kept for repairs; "
@@ -27,10 +23,25 @@ Result<void> SpaceGuard::admit(std::uint64_t size, std::uint64_t left) {
                            owner_, free_bytes_ >> 10, left >> 10)};
 }
 
+Result<void> SpaceGuard::ask_disk() {
+  MENDFS_TRY(const DiskSpace space, disk_.space());
+  free_bytes_ = space.free_bytes;
+  ask_again_after_ = std::min(kAskEvery, free_bytes_ / kAskEveryPart);
+  return {};
+}
+
+std::uint64_t SpaceGuard::for_index() const { return std::min(index_size_, reserve_.max - reserve_.usual); }
+
+std::uint64_t SpaceGuard::reserve_size() const {
+  const std::uint64_t largest = segments_.largest_size();
+  const std::uint64_t for_largest = largest - std::min(largest, reserve_.usual / kSegmentsInReserve);
+  return std::min(reserve_.max, reserve_.usual + for_index() + for_largest);
+}
+
 SpaceGuard::Room SpaceGuard::room() {
   const Result<DiskSpace> space = disk_.space();
   if (!space) return Room::Ample;
-  if (space->free_bytes < 2 * reserve_size_) return Room::Scarce;
+  if (space->free_bytes < 2 * reserve_size()) return Room::Scarce;
   return space->free_bytes < space->total_bytes / 4 ? Room::Low : Room::Ample;
 }
 

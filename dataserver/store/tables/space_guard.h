@@ -1,32 +1,57 @@
-// Keeps the last of the disk for what must go on when it is full: forwards, cuts, repairs, the index itself.
+// Keeps the last of the disk for what must go on when it is full: forwards, cuts, repairs, compaction, the index.
+// Loop thread only.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "base/error.h"
+#include "dataserver/store/tables/segment_table.h"
 #include "env/disk.h"
 
 namespace mendfs::store {
 
+/// The usual reserve has room to move a segment of this part of it.
+constexpr std::uint64_t kSegmentsInReserve = 4;
+
 class SpaceGuard {
  public:
-  SpaceGuard(Disk& disk, std::string owner, std::uint64_t reserve_size)
-      : disk_(disk), owner_(std::move(owner)), reserve_size_(reserve_size) {}
+  struct Reserve {
+    std::uint64_t usual = 0;
+    std::uint64_t max = 0;  // it grows with the index, and while there are segments too large for it
+  };
+  /// `disk` and `segments` outlive it.
+  SpaceGuard(Disk& disk, const SegmentTable& segments, std::string owner, Reserve reserve)
+      : disk_(disk), segments_(segments), owner_(std::move(owner)), reserve_(reserve) {}
 
   /// NoSpace, with a sentence that names the server, when fewer than `size` and `left` bytes are free.
   Result<void> admit(std::uint64_t size, std::uint64_t left);
   /// To be told of every byte that admit() let pass and that was written.
   void written(std::uint64_t size);
+  /// The index needs as much again when it is written anew.
+  void set_index_size(std::uint64_t size) { index_size_ = size; }
+
   enum class Room { Ample, Low, Scarce };
   /// Low: what is dead should go before clients need its space. Scarce: worth gaining at a higher price.
   Room room();
-  std::uint64_t reserve_size() const { return reserve_size_; }
+  /// As the disk said last, less what was written since.
+  std::uint64_t free_bytes() const { return free_bytes_; }
+  Result<void> ask_disk();
+
+  // What stays free after writes of clients, after copies, and after compaction.
+  std::uint64_t reserve_size() const;
+  std::uint64_t left_by_copies() const { return reserve_size() - reserve_.usual * 5 / 8; }
+  std::uint64_t left_by_moves() const { return reserve_.usual / 8 + for_index(); }
 
  private:
+  std::uint64_t for_index() const;
+
   Disk& disk_;
+  const SegmentTable& segments_;
   std::string owner_;
-  std::uint64_t reserve_size_;
+  Reserve reserve_;
+  std::uint64_t index_size_ = 0;
   // The disk is asked again after some megabytes, and whenever it seems full; others may write to it too.
   std::uint64_t free_bytes_ = 0;
   std::uint64_t ask_again_after_ = 0;

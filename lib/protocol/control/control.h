@@ -131,6 +131,7 @@ struct HeartbeatReply {
   InodeNumber inode_high = 0;
   Location location = {};
   std::uint64_t stored_bytes = 0;  // of all its copies, also of those in `left`, without dead records
+  std::uint64_t dead_bytes = 0;    // what compaction could give back
   template <class V>
   void fields(V& v) {
     v("identity", identity);
@@ -154,6 +155,7 @@ struct HeartbeatReply {
     v("inode_high", inode_high);
     v.since(17, "location", location);
     v.since(17, "stored_bytes", stored_bytes);
+    v.since(17, "dead_bytes", dead_bytes);
   }
 };
 
@@ -216,10 +218,11 @@ struct HeartbeatRequest {
   Uuid term_for;
   std::uint64_t term_granted = 0;
   bool term_confirmed = false;
-  std::vector<Fence> fences;    // above the fence_synced it last answered
-  std::vector<LostRange> lost;  // of ring.declare_lost, ever
-  std::vector<Range> lost_now;  // those of which nobody has been complete since
-  std::vector<Range> forget;    // of `left`: others have all copies, so their space may be freed
+  std::vector<Fence> fences;     // above the fence_synced it last answered
+  std::vector<LostRange> lost;   // of ring.declare_lost, ever
+  std::vector<Range> lost_now;   // those of which nobody has been complete since
+  std::vector<Range> forget;     // of `left`: others have all copies, so their space may be freed
+  Location known_location = {};  // of this slot, as the metadata has it: tells a missing disk from an emptied one
   template <class V>
   void fields(V& v) {
     v("protocol_version", protocol_version);
@@ -246,6 +249,7 @@ struct HeartbeatRequest {
     v("lost", lost);
     v("lost_now", lost_now);
     v("forget", forget);
+    v.since(17, "known_location", known_location);
   }
 };
 

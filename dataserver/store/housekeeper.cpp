@@ -1,0 +1,100 @@
+#include "dataserver/store/housekeeper.h"
+
+#include <utility>
+
+namespace mendfs::store {
+namespace {
+
+constexpr auto kHousekeepingEvery = std::chrono::seconds(1);
+/// Or sooner, when this part of the allowance for dead bytes was written.
+constexpr std::uint64_t kLooksPerAllowance = 8;
+/// A write that waits for a second counts as blocked.
+constexpr auto kWriterWaitMax = std::chrono::milliseconds(800);
+
+}  // namespace
+
+Housekeeper::Housekeeper(StoreParts& parts, RunReader& reader, IndexFlusher& flusher)
+    : parts_(parts),
+      flusher_(flusher),
+      dead_(parts.segments, parts.sizes.dead_allowance),
+      compactor_(parts, reader, flusher, dead_),
+      has_work_(parts.env.loop),
+      freed_(parts.env.loop),
+      trimming_(parts.env.loop),
+      compacting_(parts.env.loop) {}
+
+void Housekeeper::on_appended(std::uint64_t size) {
+  dead_.on_written(size);
+  appended_ += size;
+  if (appended_ >= parts_.sizes.dead_allowance / kLooksPerAllowance) has_work_.notify_all();
+}
+
+Task<void> Housekeeper::until_caught_up() {
+  const Time deadline = parts_.env.loop.now() + kWriterWaitMax;
+  while (is_behind() && parts_.env.loop.now() < deadline) {
+    auto freed = freed_.next();
+    (void)co_await freed.until(deadline);
+  }
+}
+
+Task<void> Housekeeper::run() {
+  for (;;) {
+    auto work = has_work_.next();
+    const bool is_early = (co_await work.until(parts_.env.loop.now() + kHousekeepingEvery)).has_value();
+    appended_ = 0;
+    if (!parts_.usable()) co_return;
+    if (!compacting_.is_locked() && (!is_early || dead_.are_too_many())) scope_.spawn(reclaim());
+    if (!trimming_.is_locked()) scope_.spawn(trim_beside());
+    if (!flusher_.due()) continue;
+    const Result<void> flushed = co_await flusher_.flush();
+    log_problem(flushed, &flush_problem_);
+  }
+}
+
+/// Compaction takes its time while the store is used. Only trimming shows that deletions have left it none.
+Task<void> Housekeeper::trim_beside() {
+  const Result<bool> trimmed = co_await trim_some();
+  log_problem(trimmed ? Result<void>() : Result<void>(trimmed.error()), &trim_problem_);
+}
+
+Task<Result<bool>> Housekeeper::trim_some() {
+  const Mutex::Lock lock = co_await trimming_.lock();
+  MENDFS_CO_TRY_VOID(parts_.usable());
+  co_return co_await compactor_.trim();
+}
+
+Task<void> Housekeeper::reclaim() {
+  const Result<void> done = co_await compact();
+  log_problem(done, &compaction_problem_);
+}
+
+Task<Result<void>> Housekeeper::compact() {
+  MENDFS_CO_TRY_VOID(parts_.usable());
+  if (compacting_.is_locked()) co_return Error{ErrorCode::Busy, "the store is being compacted already"};
+  const Mutex::Lock lock = co_await compacting_.lock();
+  Result<void> done = co_await compact_locked();
+  freed_.notify_all();
+  co_return done;
+}
+
+Task<Result<void>> Housekeeper::compact_locked() {
+  for (;;) {
+    MENDFS_CO_TRY(const bool all_trimmed, co_await trim_some());
+    MENDFS_CO_TRY(const Compactor::Emptied emptied, co_await compactor_.empty_segments());
+    // Also for those that a flush without space has left.
+    if (flusher_.has_retired()) MENDFS_CO_TRY_VOID(co_await flusher_.flush());
+    dead_.on_freed(emptied.dead_bytes);
+    freed_.notify_all();
+    if (emptied.count == 0 && all_trimmed) co_return Result<void>{};
+  }
+}
+
+void Housekeeper::log_problem(const Result<void>& done, std::string* last_problem) {
+  std::string problem = done ? std::string() : done.error().message;
+  // On a full disk each round fails alike.
+  if (!problem.empty() && problem != *last_problem)
+    parts_.env.log.warn("housekeeping of {}: {}", parts_.options.name, problem);
+  *last_problem = std::move(problem);
+}
+
+}  // namespace mendfs::store

@@ -1,0 +1,56 @@
+// What a store does by itself: it flushes its index, trims, and compacts, each when it is due and beside the others.
+// Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/error.h"
+#include "dataserver/store/compactor.h"
+#include "dataserver/store/index_flusher.h"
+#include "dataserver/store/store_parts.h"
+#include "dataserver/store/tables/dead_bytes.h"
+#include "env/future.h"
+#include "env/mutex.h"
+#include "env/task.h"
+
+namespace mendfs::store {
+
+class Housekeeper {
+ public:
+  /// All outlive it.
+  Housekeeper(StoreParts& parts, RunReader& reader, IndexFlusher& flusher);
+
+  /// Once the store is open.
+  void start() { scope_.spawn(run()); }
+  void on_appended(std::uint64_t size);
+
+  // See BlockStore.
+  Task<Result<void>> compact();
+  bool is_behind() const { return dead_.must_writers_wait() && compacting_.is_locked(); }
+  Task<void> until_caught_up();
+
+ private:
+  Task<void> run();
+  Task<void> trim_beside();
+  Task<void> reclaim();
+  Task<Result<bool>> trim_some();
+  Task<Result<void>> compact_locked();
+  void log_problem(const Result<void>& done, std::string* last_problem);
+
+  StoreParts& parts_;
+  IndexFlusher& flusher_;
+  DeadBytes dead_;
+  Compactor compactor_;
+  std::uint64_t appended_ = 0;  // since run() has looked
+  Signal has_work_;
+  Signal freed_;
+  Mutex trimming_;
+  Mutex compacting_;
+  std::string flush_problem_;
+  std::string trim_problem_;
+  std::string compaction_problem_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::store

@@ -1,0 +1,75 @@
+// The summaries of all segments, and their sums. Every change passes here, so no question about sizes walks the
+// segments. Pure; one thread.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "dataserver/store/format/segment_summary.h"
+
+namespace mendfs::store {
+
+/// Of one range, over all segments.
+struct RangeSize {
+  std::uint64_t block_count = 0;  // of data
+  std::uint64_t bytes = 0;        // of the records that count
+};
+
+class SegmentTable {
+ public:
+  const std::map<SegmentNumber, SegmentSummary>& all() const { return segments_; }
+  /// Requires: there is such a segment.
+  const SegmentSummary& at(SegmentNumber number) const { return segments_.at(number); }
+
+  /// As the index has it. Requires: the segment is not known yet.
+  void adopt(SegmentNumber number, SegmentSummary summary);
+  /// Makes the segment known if it is not.
+  void set_size(SegmentNumber number, std::uint64_t size);
+  void erase(SegmentNumber number);
+
+  // Each names its segment by a position in it. Segments that are gone are ignored.
+  void add_version(const StoredRun& run);
+  void add_live(const StoredRun& run);
+  void remove_live(const StoredRun& run);
+  void add_live_cuts(Position position, std::uint64_t record_size);
+  void remove_live_cuts(Position position, std::uint64_t record_size);
+  /// No run counts until it is added again.
+  void clear_runs();
+  /// Forgets the versions of a range. Requires: no run of it counts.
+  void forget(Range range);
+
+  /// The segments whose summaries have changed since clear_changed().
+  const std::set<SegmentNumber>& changed() const { return changed_; }
+  void clear_changed() { changed_.clear(); }
+
+  std::uint64_t stored_bytes() const { return stored_bytes_; }
+  /// Of the runs that count.
+  std::uint64_t run_bytes() const { return runs_.bytes; }
+  /// Of those, and of the cuts and deletions that count.
+  std::uint64_t live_bytes() const { return runs_.bytes + cut_bytes_; }
+  std::uint64_t dead_bytes() const { return stored_bytes_ - std::min(stored_bytes_, live_bytes()); }
+  std::uint64_t block_count() const { return runs_.block_count; }
+  RangeSize size_of(Range range) const;
+  /// The greatest version of the range that the segments have had.
+  Version newest(Range range) const;
+  std::uint64_t largest_size() const { return largest_size_; }
+
+ private:
+  /// Nullptr: it is gone.
+  SegmentSummary* to_change(Position position);
+  void add(SegmentSummary& segment, Range range, RangeSize size);
+  void subtract(SegmentSummary& segment, Range range, RangeSize size);
+
+  std::map<SegmentNumber, SegmentSummary> segments_;
+  std::set<SegmentNumber> changed_;
+  std::map<Range, RangeSize> ranges_;  // of which something counts
+  std::map<Range, Version> newest_;
+  RangeSize runs_;
+  std::uint64_t stored_bytes_ = 0;
+  std::uint64_t cut_bytes_ = 0;
+  std::uint64_t largest_size_ = 0;
+};
+
+}  // namespace mendfs::store
