@@ -1,16 +1,19 @@
-// The "ns.*" and "ring.*" methods, for people and tools: named parameters, structs back.
+// How the cluster is, for people and tools: ring.status, ring.health and /health.
 #pragma once
 
 #include <string>
 #include <vector>
 
+#include "env/loop.h"
 #include "metaserver/api/health_methods.h"
+#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/cut_teller.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/cluster/slot_mover.h"
-#include "metaserver/commit/core.h"
-#include "metaserver/recovery/leadership.h"
-#include "metaserver/sessions/owed_sizes.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/group/member.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/session_keeper.h"
 #include "rpc/method_table.h"
 
@@ -18,15 +21,20 @@ namespace mendfs::metaserver {
 
 class AdminMethods {
  public:
-  AdminMethods(Core& core, RingKeeper& ring, Leadership& leadership, SessionKeeper& sessions, CutTeller& cuts)
-      : core_(core),
-        ring_(ring),
-        mover_(core, ring),
-        leadership_(leadership),
-        sessions_(sessions),
+  AdminMethods(Loop& loop, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
+               const ReadOnlyMode& read_only, ClusterMap& map, SlotCalls& calls, CutTeller& cuts,
+               SessionKeeper& sessions, HealthMethods& health)
+      : loop_(loop),
+        member_(member),
+        names_(names),
+        submitter_(submitter),
+        incarnation_(incarnation),
+        read_only_(read_only),
+        map_(map),
+        calls_(calls),
         cuts_(cuts),
-        sizes_(core),
-        health_(core, ring) {}
+        sessions_(sessions),
+        health_(health) {}
 
   void add_to(rpc::MethodTable& methods);
   /// The text of /health.
@@ -38,31 +46,24 @@ class AdminMethods {
   void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler,
            Rights rights = Rights::All);
 
-  Task<Result<rpc::Value>> stat(Parameters parameters);
-  Task<Result<rpc::Value>> list(Parameters parameters);
-  Task<Result<rpc::Value>> locate(Parameters parameters);
-  Task<Result<rpc::Value>> read_link(Parameters parameters);
   Task<Result<rpc::Value>> status(Parameters parameters);
   Task<Result<rpc::Value>> status_with_verdict(Parameters parameters);
-  Task<Result<rpc::Value>> declare_lost(Parameters parameters);
-  Task<Result<rpc::Value>> announce(Parameters parameters);
-  Task<Result<rpc::Value>> move_server(Parameters parameters);
-  Task<Result<rpc::Value>> accept_old_metadata(Parameters parameters);
 
-  /// Once its size is known.
-  Task<Result<protocol::Attributes>> resolve(Parameters parameters);
   Result<rpc::Struct> describe_ring();
   rpc::Struct describe_slot(Slot slot, const RingState& ring) const;
   rpc::Array describe_lists(const RingState& ring) const;
 
-  Core& core_;
-  RingKeeper& ring_;
-  SlotMover mover_;
-  Leadership& leadership_;
-  SessionKeeper& sessions_;
+  Loop& loop_;
+  Member& member_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const Incarnation& incarnation_;
+  const ReadOnlyMode& read_only_;
+  ClusterMap& map_;
+  SlotCalls& calls_;
   CutTeller& cuts_;
-  OwedSizes sizes_;
-  HealthMethods health_;
+  SessionKeeper& sessions_;
+  HealthMethods& health_;
 };
 
 }  // namespace mendfs::metaserver

@@ -1,13 +1,9 @@
 #include "metaserver/api/fs_methods.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <type_traits>
 #include <vector>
 
-#include "metaserver/placement/holder_keeper.h"
-#include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
@@ -131,8 +127,8 @@ Task<std::string> FsMethods::serve(std::string packed) {
   const InodeNumber directory = request.ok() ? directory_of(*request) : 0;
   if (!request.ok()) {
     outcome = request.error();
-  } else if (core_.submitter.failure()) {
-    outcome = Error{ErrorCode::Unavailable, "the metaserver has stopped: " + core_.submitter.failure()->message};
+  } else if (submitter_.failure()) {
+    outcome = Error{ErrorCode::Unavailable, "the metaserver has stopped: " + submitter_.failure()->message};
   } else if (!std::is_same_v<Request, OpenSessionRequest> && !sessions_.is_open(request->call.session)) {
     outcome = Error{ErrorCode::Refused, "this session has ended or never began: mount anew"};
   } else {
@@ -140,8 +136,8 @@ Task<std::string> FsMethods::serve(std::string packed) {
   }
   MetaReply reply;
   reply.code = outcome.code();
-  reply.epoch = core_.epoch;
-  reply.as_of = core_.names.applied_index();
+  reply.epoch = incarnation_.epoch;
+  reply.as_of = names_.applied_index();
   if (outcome.ok()) {
     reply.code = outcome->code;
     reply.message = std::move(outcome->message);
@@ -156,13 +152,13 @@ Task<std::string> FsMethods::serve(std::string packed) {
   } else {
     reply.message = outcome.error().message;
   }
-  reply.durable = core_.member.durable();
-  reply.lists = ring_.newest_list_told();
-  reply.time = core_.env.loop.wall_now();
+  reply.durable = member_.durable();
+  reply.lists = lists_.newest_told();
+  reply.time = loop_.wall_now();
   if (sessions_.is_open(session)) {
-    Audience& audience = core_.feed.audience();
+    Audience& audience = feed_.audience();
     reply.view = audience.view_of(session);
-    reply.is_alone = directory != 0 && audience.is_alone(session, directory, core_.now());
+    reply.is_alone = directory != 0 && audience.is_alone(session, directory, loop_.now());
   }
   co_return pack(reply);
 }
@@ -173,24 +169,25 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     std::vector<InodeNumber> inodes{request.inode};
     MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(inodes), request.call.session));
   }
-  if constexpr (std::is_same_v<Request, RenewRequest>) co_await until_lists_told(&ring_, request.lists, core_.now());
+  if constexpr (std::is_same_v<Request, RenewRequest>) co_await lists_.until_published(request.lists);
   if constexpr (std::is_same_v<Request, OpenSessionRequest>) {
-    co_return co_await mount(std::move(request));
+    const Result<OpenSessionRequest::Answer> opened = co_await mounts_.open(std::move(request));
+    co_return to_outcome(opened);
   } else if constexpr (std::is_same_v<Request, CloseSessionRequest>) {
     MENDFS_CO_TRY_VOID(co_await sessions_.close(request.call.session));
     co_return Outcome{};
   } else if constexpr (std::is_same_v<Request, ChangesRequest>) {
-    const ChangesRequest::Answer changes = co_await core_.feed.wait(std::move(request));
+    const ChangesRequest::Answer changes = co_await feed_.wait(std::move(request));
     Outcome outcome;
     outcome.body = pack(changes);
     co_return outcome;
   } else if constexpr (std::is_same_v<Request, SyncMetaRequest>) {
     if (request.index > 0) {
-      MENDFS_CO_TRY(const bool is_kept, core_.submitter.checked(core_.names.has_kept(request.index, request.epoch)));
-      if (!is_kept || request.index > core_.member.applied())
+      MENDFS_CO_TRY(const bool is_kept, submitter_.checked(names_.has_kept(request.index, request.epoch)));
+      if (!is_kept || request.index > member_.applied())
         co_return Error{ErrorCode::Stale, "this change was lost with the end of the log in a power cut"};
     }
-    MENDFS_CO_TRY_VOID(co_await core_.submitter.sync(request.index == 0 ? core_.member.applied() : request.index));
+    MENDFS_CO_TRY_VOID(co_await submitter_.sync(request.index == 0 ? member_.applied() : request.index));
     co_return Outcome{};
   } else if constexpr (std::is_same_v<Request, OpenRequest>) {
     const Result<OpenRequest::Answer> found = read(request);
@@ -204,7 +201,7 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     const Result<typename Request::Answer> news = co_await locks_.wait(std::move(request));
     co_return to_outcome(news);
   } else if constexpr (kIsOfLocks<Request>) {
-    if (core_.read_only) co_return Error{ErrorCode::ReadOnly, *core_.read_only};
+    MENDFS_CO_TRY_VOID(read_only_.check());
     co_return co_await locks_.change(std::move(request));
   } else if constexpr (std::is_same_v<Request, LookupRequest> || std::is_same_v<Request, ReadDirectoryRequest>) {
     co_return co_await look(std::move(request));
@@ -227,39 +224,39 @@ Task<Result<Outcome>> FsMethods::look(Request request) {
         if (sizes_.is_owed(attributes, session)) owed.push_back(attributes.inode);
     if (owed.empty()) co_return co_await tell(std::move(request), std::move(reply));
     // Whoever makes more files here reports them at once from now on, so that this comes to an end.
-    core_.feed.audience().tell(session, directory_of(request), core_.names.applied_index());
+    feed_.audience().tell(session, directory_of(request), names_.applied_index());
     MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(owed), session));
   }
 }
 
 template <class Request, class Reply>
 Task<Result<Outcome>> FsMethods::tell(Request request, Result<Reply> reply) {
-  const std::uint64_t as_of = core_.names.applied_index();
+  const std::uint64_t as_of = names_.applied_index();
   std::vector<InodeNumber> inodes = named_by(request);
   if (reply.ok()) {
     for (const InodeNumber inode : told_by(request, *reply)) {
-      core_.feed.audience().tell(request.call.session, inode, as_of);
+      feed_.audience().tell(request.call.session, inode, as_of);
       inodes.push_back(inode);
     }
   }
   Result<Outcome> outcome = to_outcome(reply);
   if (outcome.ok()) outcome->as_of = as_of;
-  co_await core_.feed.until_seen(request.call.session, std::move(inodes), as_of);
+  co_await feed_.until_seen(request.call.session, std::move(inodes), as_of);
   co_return outcome;
 }
 
 template <class Request>
 Task<Result<Outcome>> FsMethods::change(Request request) {
-  if (core_.read_only) co_return Error{ErrorCode::ReadOnly, *core_.read_only};
+  MENDFS_CO_TRY_VOID(read_only_.check());
   if constexpr (std::is_same_v<Request, SetXattrRequest>) {
     if (RedundancyKeeper::is_attribute(request.name)) co_return co_await redundancy_.set_attribute(std::move(request));
   }
   if constexpr (std::is_same_v<Request, MakeRequest>) {
     // If others look into the directory, they would wait for the size.
-    const bool is_alone = core_.feed.audience().is_alone(request.call.session, request.parent, core_.now());
+    const bool is_alone = feed_.audience().is_alone(request.call.session, request.parent, loop_.now());
     if (request.open_for_write && is_alone) request.mode |= kMayOweSize;
   }
-  MENDFS_CO_TRY(std::optional<Outcome> known, core_.submitter.checked(core_.names.remembered(request.call)));
+  MENDFS_CO_TRY(std::optional<Outcome> known, submitter_.checked(names_.remembered(request.call)));
   Result<Outcome> outcome = Outcome{};
   bool may_be_cut = known.has_value();  // the first time that it was asked for
   if (known) {
@@ -268,13 +265,13 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     outcome = co_await truncates_.submit(request, &may_be_cut);
   } else {
     Command::Body body = request;
-    outcome = co_await core_.submitter.submit(std::move(body));
+    outcome = co_await submitter_.submit(std::move(body));
   }
   if (outcome.ok()) {
-    const std::uint64_t as_of = outcome->index != 0 ? outcome->index : core_.names.applied_index();
-    co_await core_.feed.until_seen(outcome->index, request.call.session, named_by(request));
+    const std::uint64_t as_of = outcome->index != 0 ? outcome->index : names_.applied_index();
+    co_await feed_.until_seen(outcome->index, request.call.session, named_by(request));
     // The answer, a refusal too, may tell of what somebody else has just done.
-    co_await core_.feed.until_seen(request.call.session, named_by(request), as_of);
+    co_await feed_.until_seen(request.call.session, named_by(request), as_of);
   }
   if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
     if (may_be_cut && request.size && outcome.ok() && outcome->code == ErrorCode::Ok) {
@@ -285,50 +282,28 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
   co_return outcome;
 }
 
-Task<Result<Outcome>> FsMethods::mount(OpenSessionRequest request) {
-  if (request.protocol_version != kProtocolVersion)
-    co_return Error{ErrorCode::Refused,
-                    fmt::format("this metaserver speaks protocol version {}, the mount {}: use programs "
-                                "of one version",
-                                kProtocolVersion, request.protocol_version)};
-  if (request.call.session.is_zero()) co_return Error{ErrorCode::Malformed, "a session has an id that is not zero"};
-  if (request.client_name.size() > kPathSizeMax) co_return Error{ErrorCode::Malformed, "a client's name is too long"};
-  RingKeeper::FirstMount first{
-      .addresses = std::move(request.addresses), .root_uid = request.root_uid, .root_gid = request.root_gid};
-  MENDFS_CO_TRY_VOID(co_await ring_.ensure_ring(std::move(first)));
-  MENDFS_CO_TRY_VOID(co_await sessions_.open(request.call.session, std::move(request.client_name), request.follows));
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, core_.submitter.checked(core_.names.cluster()));
-  OpenSessionRequest::Answer answer;
-  answer.cluster = cluster->cluster;
-  MENDFS_CO_TRY(answer.ring, ring_.info());
-  answer.lease_ms = static_cast<std::uint32_t>(std::chrono::milliseconds(timing::kSessionLease).count());
-  Outcome outcome;
-  outcome.body = pack(answer);
-  co_return outcome;
-}
-
 Result<Attributes> FsMethods::read(const LookupRequest& request) {
-  return core_.submitter.checked(core_.names.lookup(request.parent, request.name));
+  return submitter_.checked(names_.lookup(request.parent, request.name));
 }
 
 Result<Attributes> FsMethods::read(const GetAttributesRequest& request) {
-  return core_.submitter.checked(core_.names.attributes(request.inode));
+  return submitter_.checked(names_.attributes(request.inode));
 }
 
 Result<OpenRequest::Answer> FsMethods::read(const OpenRequest& request) {
   if (sessions_.has_let_go(request.call.session, request.inode))
     return Error{ErrorCode::StaleHandle, "this file was deleted"};
-  return core_.submitter.checked(core_.names.open(request));
+  return submitter_.checked(names_.open(request));
 }
 
 Result<ReadLinkReply> FsMethods::read(const ReadLinkRequest& request) {
-  MENDFS_TRY(std::string target, core_.submitter.checked(core_.names.read_link(request.inode)));
+  MENDFS_TRY(std::string target, submitter_.checked(names_.read_link(request.inode)));
   return ReadLinkReply{std::move(target)};
 }
 
 Result<ReadDirectoryReply> FsMethods::read(const ReadDirectoryRequest& request) {
   const std::uint32_t count = std::clamp(request.count_max, 1U, kDirectoryPageMax);
-  return core_.submitter.checked(core_.names.read_directory(request.inode, request.cookie, count));
+  return submitter_.checked(names_.read_directory(request.inode, request.cookie, count));
 }
 
 Result<XattrReply> FsMethods::read(const GetXattrRequest& request) {
@@ -336,35 +311,13 @@ Result<XattrReply> FsMethods::read(const GetXattrRequest& request) {
     MENDFS_TRY(std::string words, redundancy_.attribute(request.inode, request.name));
     return XattrReply{std::move(words)};
   }
-  MENDFS_TRY(std::string value, core_.submitter.checked(core_.names.xattr(request.inode, request.name)));
+  MENDFS_TRY(std::string value, submitter_.checked(names_.xattr(request.inode, request.name)));
   return XattrReply{std::move(value)};
 }
 
 Result<ListXattrReply> FsMethods::read(const ListXattrRequest& request) {
-  MENDFS_TRY(std::vector<std::string> names, core_.submitter.checked(core_.names.xattr_names(request.inode)));
+  MENDFS_TRY(std::vector<std::string> names, submitter_.checked(names_.xattr_names(request.inode)));
   return ListXattrReply{std::move(names)};
-}
-
-/// From the dataservers' last reports: they may be down.
-Result<StatFsReply> FsMethods::read(const StatFsRequest&) {
-  StatFsReply reply;
-  MENDFS_TRY(reply.inode_count, core_.submitter.checked(core_.names.inode_count()));
-  MENDFS_TRY(const std::optional<RingWatch::Space> space, ring_.space());
-  if (!space) return reply;
-  reply.free_bytes = space->free;
-  reply.total_bytes = space->used + space->free;
-  return reply;
-}
-
-Result<RenewRequest::Answer> FsMethods::read(const RenewRequest& request) {
-  RenewRequest::Answer answer;
-  const Duration left = sessions_.lease_left(request.call.session);
-  MENDFS_TRY(answer.unlinked, sessions_.renew(request.call.session, request.not_open));
-  // Before its time: it cannot reach a dataserver, or this one knows newer lists.
-  if (left > timing::kSessionLease - timing::kSessionRenew / 2) ring_.look_now();
-  MENDFS_TRY(answer.ring, ring_.info(request.lists));
-  MENDFS_TRY(answer.broken_locks, locks_.broken(request.call.session));
-  return answer;
 }
 
 }  // namespace mendfs::metaserver

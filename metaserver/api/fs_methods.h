@@ -3,9 +3,16 @@
 
 #include <string>
 
+#include "env/loop.h"
+#include "metaserver/api/mount_calls.h"
 #include "metaserver/cluster/cut_teller.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/cluster/list_publisher.h"
+#include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/group/member.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/owed_sizes.h"
@@ -20,15 +27,25 @@ namespace mendfs::metaserver {
 
 class FsMethods {
  public:
-  FsMethods(Core& core, RingKeeper& ring, SessionKeeper& sessions, CutTeller& cuts, LockKeeper& locks)
-      : core_(core),
-        ring_(ring),
-        sessions_(sessions),
+  FsMethods(Loop& loop, Member& member, Namespace& names, Submitter& submitter, ChangeFeed& feed,
+            const Incarnation& incarnation, const ReadOnlyMode& read_only, ListPublisher& lists, CutTeller& cuts,
+            LockKeeper& locks, SessionKeeper& sessions, OwedSizes& sizes, Truncates& truncates,
+            RedundancyKeeper& redundancy, MountCalls& mounts)
+      : loop_(loop),
+        member_(member),
+        names_(names),
+        submitter_(submitter),
+        feed_(feed),
+        incarnation_(incarnation),
+        read_only_(read_only),
+        lists_(lists),
         cuts_(cuts),
         locks_(locks),
-        sizes_(core),
-        truncates_(core, cuts),
-        redundancy_(core, ring) {}
+        sessions_(sessions),
+        sizes_(sizes),
+        truncates_(truncates),
+        redundancy_(redundancy),
+        mounts_(mounts) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -48,7 +65,6 @@ class FsMethods {
   Task<Result<Outcome>> tell(Request request, Result<Reply> reply);
   template <class Request>
   Task<Result<Outcome>> change(Request request);
-  Task<Result<Outcome>> mount(protocol::OpenSessionRequest request);
 
   // Reads.
   Result<protocol::Attributes> read(const protocol::LookupRequest& request);
@@ -58,21 +74,28 @@ class FsMethods {
   Result<protocol::ReadDirectoryReply> read(const protocol::ReadDirectoryRequest& request);
   Result<protocol::XattrReply> read(const protocol::GetXattrRequest& request);
   Result<protocol::ListXattrReply> read(const protocol::ListXattrRequest& request);
-  Result<protocol::StatFsReply> read(const protocol::StatFsRequest& request);
+  Result<protocol::StatFsReply> read(const protocol::StatFsRequest&) { return mounts_.stat_fs(); }
   Result<protocol::Nothing> read(const protocol::EndWaitRequest& request) { return locks_.read(request); }
   Result<protocol::TestLockRequest::Answer> read(const protocol::TestLockRequest& request) {
     return locks_.read(request);
   }
-  Result<protocol::RenewRequest::Answer> read(const protocol::RenewRequest& request);
+  Result<protocol::RenewRequest::Answer> read(const protocol::RenewRequest& request) { return mounts_.renew(request); }
 
-  Core& core_;
-  RingKeeper& ring_;
-  SessionKeeper& sessions_;
+  Loop& loop_;
+  Member& member_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ChangeFeed& feed_;
+  const Incarnation& incarnation_;
+  const ReadOnlyMode& read_only_;
+  ListPublisher& lists_;
   CutTeller& cuts_;
   LockKeeper& locks_;
-  OwedSizes sizes_;
-  Truncates truncates_;
-  RedundancyKeeper redundancy_;
+  SessionKeeper& sessions_;
+  OwedSizes& sizes_;
+  Truncates& truncates_;
+  RedundancyKeeper& redundancy_;
+  MountCalls& mounts_;
 };
 
 }  // namespace mendfs::metaserver

@@ -112,16 +112,16 @@ void HealthMethods::add_to(rpc::MethodTable& methods) {
 }
 
 Result<Health> HealthMethods::gather() {
-  MENDFS_TRY(const std::optional<RingState> ring, ring_.state());
+  MENDFS_TRY(const SharedRing ring, map_.state());
   Health found;
-  found.read_only = core_.read_only.value_or("");
-  if (const Result<DiskSpace> space = core_.env.disk.space(); space.ok()) found.free_bytes = space->free_bytes;
-  for (const raft::MemberStatus& member : core_.member.replica()->status().members) {
+  found.read_only = read_only_.reason();
+  if (const Result<DiskSpace> space = env_.disk.space(); space.ok()) found.free_bytes = space->free_bytes;
+  for (const raft::MemberStatus& member : member_.replica()->status().members) {
     const bool answers = member.is_self || (member.silent_for && *member.silent_for < kMemberSilentAfter);
     found.metaservers.push_back({member.member.address, answers, member.member.votes, member.is_replaced});
   }
   if (!ring) return found;
-  const RingWatch& watch = *ring_.watch();
+  const RingWatch& watch = *map_.watch();
   for (Slot slot = 0; slot < ring->slots.size(); ++slot)
     if (!ring->cluster.addresses[slot].empty()) found.dataservers.push_back(health_of(slot, *ring, watch.view(slot)));
   for (const auto& [range, list] : ring->lists->lists()) {
@@ -137,7 +137,7 @@ Result<Health> HealthMethods::gather() {
 
 Task<Result<rpc::Struct>> HealthMethods::verdict(std::uint64_t seconds) {
   const std::chrono::seconds wait(static_cast<std::int64_t>(std::min(seconds, kCountWaitSecondsMax)));
-  const DamageSurvey::Count count = co_await survey_.count(core_.now() + wait);
+  const DamageSurvey::Count count = co_await survey_.count(env_.loop.now() + wait);
   MENDFS_CO_TRY(Health found, gather());
   found.unreadable_files = count.files;
   found.unchecked = count.unchecked;
@@ -148,7 +148,7 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
   std::optional<TreeWalk> walk;
   if (parameters.empty()) {
     MENDFS_CO_TRY(const bool has_suspects, co_await survey_.look_for_suspects());
-    if (has_suspects) walk.emplace(core_.names);
+    if (has_suspects) walk.emplace(names_);
   } else {
     MENDFS_CO_TRY(const std::uint64_t next, rpc::as_integer(parameters, 0, "next"));
     auto kept = walks_.extract(next);
@@ -163,7 +163,7 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
   page["next"] = "";
   if (walk && !walk->is_done()) {
     // No other leader has given this number.
-    const std::uint64_t next = (core_.epoch << kEpochShift) + ++last_walk_;
+    const std::uint64_t next = (incarnation_.epoch << kEpochShift) + ++last_walk_;
     if (walks_.size() >= kWalksMax) walks_.erase(walks_.begin());
     walks_.emplace(next, std::move(*walk));
     page["next"] = std::to_string(next);
@@ -172,8 +172,8 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
 }
 
 Task<Result<void>> HealthMethods::list_page(TreeWalk* walk, rpc::Array* listed) {
-  co_await turn_for_long(core_.env.loop);
-  const Result<std::vector<TreeWalk::Entry>> entries = core_.submitter.checked(walk->next());
+  co_await turn_for_long(env_.loop);
+  const Result<std::vector<TreeWalk::Entry>> entries = submitter_.checked(walk->next());
   if (entries.code() == ErrorCode::StaleHandle) co_return Result<void>();
   if (!entries.ok()) co_return entries.error();
   std::vector<protocol::Attributes> files;
@@ -207,14 +207,14 @@ Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
   LossTallies tallies;
   bool is_done = false;
   for (std::size_t i = 0; i < kPagesForOneAnswer && !is_done; ++i) {
-    co_await turn_for_long(core_.env.loop);
-    MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+    co_await turn_for_long(env_.loop);
+    MENDFS_CO_TRY(const SharedRing ring, map_.state());
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> files,
-                  core_.submitter.checked(core_.names.inodes(after, kFilesSimulatedAtOnce)));
+                  submitter_.checked(names_.inodes(after, kFilesSimulatedAtOnce)));
     is_done = !ring || files.empty();
     if (is_done) break;
     after = files.back().inode;
-    for (const protocol::Attributes& file : files) tally_loss(file, gone, *ring, *ring_.watch(), tallies);
+    for (const protocol::Attributes& file : files) tally_loss(file, gone, *ring, *map_.watch(), tallies);
   }
   rpc::Array kinds;
   for (const auto& [kind, tally] : tallies) {

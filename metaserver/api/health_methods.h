@@ -5,10 +5,15 @@
 #include <map>
 #include <vector>
 
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "env/env.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/group/member.h"
 #include "metaserver/health/damage_survey.h"
 #include "metaserver/health/verdict.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/tree_walk.h"
 #include "rpc/method_table.h"
 
@@ -16,7 +21,16 @@ namespace mendfs::metaserver {
 
 class HealthMethods {
  public:
-  HealthMethods(Core& core, RingKeeper& ring) : core_(core), ring_(ring), survey_(core, ring) {}
+  HealthMethods(Env& env, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
+                const ReadOnlyMode& read_only, ClusterMap& map)
+      : env_(env),
+        member_(member),
+        names_(names),
+        submitter_(submitter),
+        incarnation_(incarnation),
+        read_only_(read_only),
+        map_(map),
+        survey_(env, names, submitter, map) {}
 
   void add_to(rpc::MethodTable& methods);
   /// For ring.health. Waits so long at most for a new count of the files that cannot be read.
@@ -31,8 +45,13 @@ class HealthMethods {
   Result<Health> gather();
   Task<Result<void>> list_page(TreeWalk* walk, rpc::Array* listed);
 
-  Core& core_;
-  RingKeeper& ring_;
+  Env& env_;
+  Member& member_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const Incarnation& incarnation_;
+  const ReadOnlyMode& read_only_;
+  ClusterMap& map_;
   DamageSurvey survey_;
   std::map<std::uint64_t, TreeWalk> walks_;  // of ns.damaged, between two pages
   std::uint64_t last_walk_ = 0;

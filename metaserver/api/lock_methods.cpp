@@ -70,9 +70,9 @@ Task<Result<std::map<InodeNumber, std::string>>> LockMethods::paths_of(std::vect
   std::map<InodeNumber, std::string> paths;
   std::set<InodeNumber> unnamed;
   for (const InodeNumber inode : inodes) {
-    MENDFS_CO_TRY(paths[inode], core_.submitter.checked(core_.names.path_of_locked(inode)));
+    MENDFS_CO_TRY(paths[inode], submitter_.checked(names_.path_of_locked(inode)));
     if (!paths[inode].empty()) continue;
-    const Result<protocol::Attributes> file = core_.submitter.checked(core_.names.attributes(inode));
+    const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(inode));
     if (file.ok() && file->link_count > 0) unnamed.insert(inode);
   }
   if (unnamed.empty()) co_return paths;
@@ -86,15 +86,14 @@ Task<Result<Value>> LockMethods::list(Parameters parameters) {
   if (!parameters.empty()) {
     MENDFS_CO_TRY(after, rpc::as_integer(parameters, 0, "after"));
   }
-  MENDFS_CO_TRY(const std::vector<OpenSessionInfo> open, core_.submitter.checked(core_.names.open_sessions()));
+  MENDFS_CO_TRY(const std::vector<OpenSessionInfo> open, submitter_.checked(names_.open_sessions()));
   std::map<SessionId, std::string> clients;
   for (const OpenSessionInfo& session : open) clients[session.session] = session.client_name;
-  const WallTime now = core_.env.loop.wall_now();
+  const WallTime now = loop_.wall_now();
   Array entries;
   // To some files there is only the right to append, which is not listed.
   while (entries.empty()) {
-    MENDFS_CO_TRY(const std::vector<InodeNumber> inodes,
-                  core_.submitter.checked(core_.names.locked_files(after, kFilesMax)));
+    MENDFS_CO_TRY(const std::vector<InodeNumber> inodes, submitter_.checked(names_.locked_files(after, kFilesMax)));
     if (inodes.empty()) break;
     after = inodes.back();
     MENDFS_CO_TRY(const auto paths, co_await paths_of(inodes));
@@ -123,13 +122,13 @@ Task<Result<Value>> LockMethods::break_locks(Parameters parameters) {
   InodeNumber inode = 0;
   const Result<std::string> path = rpc::as_text(parameters, 0, "file");
   if (path.ok() && path->starts_with('/')) {
-    MENDFS_CO_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.resolve(*path)));
+    MENDFS_CO_TRY(const protocol::Attributes attributes, submitter_.checked(names_.resolve(*path)));
     inode = attributes.inode;
   } else {
     MENDFS_CO_TRY(inode, rpc::as_integer(parameters, 0, "file"));
   }
-  const WallTime asked = core_.env.loop.wall_now();
-  const Time deadline = core_.now() + kBreakMax;
+  const WallTime asked = loop_.wall_now();
+  const Time deadline = loop_.now() + kBreakMax;
   std::optional<std::size_t> count;
   MENDFS_CO_TRY_VOID(locks_.break_locks(inode));
   for (;;) {
@@ -138,11 +137,11 @@ Task<Result<Value>> LockMethods::break_locks(Parameters parameters) {
         std::count_if(locks.begin(), locks.end(), [&](const FileLock& lock) { return lock.since <= asked; }));
     if (!count) count = left;
     if (left == 0) co_return Value(std::uint64_t{*count});
-    if (core_.now() >= deadline)
+    if (loop_.now() >= deadline)
       co_return Error{ErrorCode::Unavailable,
                       "a mount has not given its lock up yet: it does so as soon as it is heard of again, or its locks "
                       "end with its session"};
-    co_await sleep_for(core_.env.loop, kBreakLookEvery);
+    co_await sleep_for(loop_, kBreakLookEvery);
   }
 }
 

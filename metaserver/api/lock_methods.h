@@ -5,8 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "env/loop.h"
 #include "metaserver/api/path_finder.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "rpc/method_table.h"
 
@@ -14,7 +16,8 @@ namespace mendfs::metaserver {
 
 class LockMethods {
  public:
-  LockMethods(Core& core, LockKeeper& locks) : core_(core), locks_(locks), paths_(core) {}
+  LockMethods(Loop& loop, Namespace& names, Submitter& submitter, LockKeeper& locks, PathFinder& paths)
+      : loop_(loop), names_(names), submitter_(submitter), locks_(locks), paths_(paths) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -24,9 +27,11 @@ class LockMethods {
   Task<Result<rpc::Value>> break_locks(Parameters parameters);
   Task<Result<std::map<InodeNumber, std::string>>> paths_of(std::vector<InodeNumber> inodes);
 
-  Core& core_;
+  Loop& loop_;
+  Namespace& names_;
+  Submitter& submitter_;
   LockKeeper& locks_;
-  PathFinder paths_;
+  PathFinder& paths_;
 };
 
 }  // namespace mendfs::metaserver

@@ -28,7 +28,7 @@ void PathFinder::add_to(rpc::MethodTable& methods) {
 }
 
 bool PathFinder::is_right(InodeNumber inode, const std::string& path) {
-  const Result<protocol::Attributes> found = core_.submitter.checked(core_.names.resolve(path));
+  const Result<protocol::Attributes> found = submitter_.checked(names_.resolve(path));
   return found.ok() && found->inode == inode;
 }
 
@@ -54,7 +54,7 @@ Task<std::map<InodeNumber, std::string>> PathFinder::find(std::set<InodeNumber> 
     const InodeNumber inode = inode_of(number);
     const auto known = known_.find(inode);
     const auto missing = missing_.find(inode);
-    const bool is_missing = missing != missing_.end() && core_.now() < missing->second + kMissingFor;
+    const bool is_missing = missing != missing_.end() && loop_.now() < missing->second + kMissingFor;
     if (!is_missing && (known == known_.end() || !is_right(inode, known->second))) wanted.insert(inode);
   }
   co_await search(wanted);
@@ -76,10 +76,10 @@ Task<void> PathFinder::search(std::set<InodeNumber> wanted) {
   if (known_.size() > kKnownMax) known_.clear();
   if (missing_.size() > kKnownMax) missing_.clear();
   if (moved_.size() > kKnownMax) moved_.clear();
-  const Time end = core_.now() + kSearchMax;
-  TreeWalk walk(core_.names);
-  while (!wanted.empty() && !walk.is_done() && core_.now() < end) {
-    Result<std::vector<TreeWalk::Entry>> found = core_.submitter.checked(walk.next());
+  const Time end = loop_.now() + kSearchMax;
+  TreeWalk walk(names_);
+  while (!wanted.empty() && !walk.is_done() && loop_.now() < end) {
+    Result<std::vector<TreeWalk::Entry>> found = submitter_.checked(walk.next());
     if (found.ok())
       for (TreeWalk::Entry& entry : *found) {
         const InodeNumber inode = entry.attributes.inode;
@@ -89,9 +89,9 @@ Task<void> PathFinder::search(std::set<InodeNumber> wanted) {
         if (is_data_wanted) moved_[data] = inode;
         if (is_wanted || is_data_wanted) known_[inode] = std::move(entry.path);
       }
-    co_await sleep_for(core_.env.loop, Duration(0));
+    co_await sleep_for(loop_, Duration(0));
   }
-  for (const InodeNumber inode : wanted) missing_[inode] = core_.now();
+  for (const InodeNumber inode : wanted) missing_[inode] = loop_.now();
 }
 
 }  // namespace mendfs::metaserver

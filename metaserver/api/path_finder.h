@@ -7,15 +7,18 @@
 #include <string>
 #include <vector>
 
+#include "env/loop.h"
 #include "env/mutex.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::metaserver {
 
 class PathFinder {
  public:
-  explicit PathFinder(Core& core) : core_(core), turn_(core.env.loop) {}
+  PathFinder(Loop& loop, Namespace& names, Submitter& submitter)
+      : loop_(loop), names_(names), submitter_(submitter), turn_(loop) {}
 
   void add_to(rpc::MethodTable& methods);
   /// By inode or data number. Without those that were not found within a moment.
@@ -30,7 +33,9 @@ class PathFinder {
   /// Of the file whose data has this number, as far as that is known.
   InodeNumber inode_of(InodeNumber number) const;
 
-  Core& core_;
+  Loop& loop_;
+  Namespace& names_;
+  Submitter& submitter_;
   std::map<InodeNumber, InodeNumber> moved_;  // inodes by data numbers, of files whose bytes were moved
   std::map<InodeNumber, std::string> known_;  // some may have other names by now
   std::map<InodeNumber, Time> missing_;       // when they were searched for in vain

@@ -4,9 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
 #include "metaserver/migrate/follower.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/placement/server_keeper.h"
 #include "rpc/method_table.h"
@@ -15,8 +16,14 @@ namespace mendfs::metaserver {
 
 class ServerMethods {
  public:
-  ServerMethods(Core& core, RingKeeper& ring, Follower& follower)
-      : core_(core), servers_(core, ring), redundancy_(core, ring), follower_(follower) {}
+  ServerMethods(Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, ServerKeeper& servers,
+                RedundancyKeeper& redundancy, Follower& follower)
+      : names_(names),
+        submitter_(submitter),
+        read_only_(read_only),
+        servers_(servers),
+        redundancy_(redundancy),
+        follower_(follower) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -31,9 +38,11 @@ class ServerMethods {
   Task<Result<rpc::Value>> replace_server(Parameters parameters);
   Task<Result<rpc::Value>> set_redundancy(Parameters parameters);
 
-  Core& core_;
-  ServerKeeper servers_;
-  RedundancyKeeper redundancy_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const ReadOnlyMode& read_only_;
+  ServerKeeper& servers_;
+  RedundancyKeeper& redundancy_;
   Follower& follower_;
 };
 

@@ -5,15 +5,30 @@
 #include <vector>
 
 #include "env/future.h"
+#include "env/loop.h"
+#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/cut_board.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/group/member.h"
+#include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
 
 class CutTeller {
  public:
-  CutTeller(Core& core, RingKeeper& ring) : core_(core), ring_(ring), work_(core.env.loop), changed_(core.env.loop) {}
+  CutTeller(Loop& loop, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
+            ClusterMap& map, SlotCalls& calls)
+      : loop_(loop),
+        member_(member),
+        names_(names),
+        submitter_(submitter),
+        incarnation_(incarnation),
+        map_(map),
+        calls_(calls),
+        work_(loop),
+        changed_(loop) {}
 
   void start() { scope_.spawn(run()); }
   /// There may be new work.
@@ -36,8 +51,13 @@ class CutTeller {
   Result<bool> is_pending(InodeNumber inode);
   Result<bool> is_move_awaited(InodeNumber inode);
 
-  Core& core_;
-  RingKeeper& ring_;
+  Loop& loop_;
+  Member& member_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const Incarnation& incarnation_;
+  ClusterMap& map_;
+  SlotCalls& calls_;
   CutBoard board_;
   std::map<InodeNumber, InodeNumber> inodes_;  // whose data it is, of all that is on the board
   Slot told_count_ = 0;                        // dataservers for which tell() runs

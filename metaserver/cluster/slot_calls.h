@@ -10,15 +10,20 @@
 #include <utility>
 
 #include "block/types.h"
+#include "env/env.h"
 #include "env/future.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/group/member.h"
+#include "metaserver/namespace/namespace.h"
 #include "protocol/control/control_call.h"
 
 namespace mendfs::metaserver {
 
 class SlotCalls {
  public:
-  explicit SlotCalls(Core& core) : core_(core) {}
+  SlotCalls(Env& env, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation)
+      : env_(env), member_(member), names_(names), submitter_(submitter), incarnation_(incarnation) {}
 
   /// One attempt: as protocol::call_control(). Requires: there is a ring.
   template <class Request>
@@ -44,7 +49,11 @@ class SlotCalls {
   Task<void> try_direct_way(Slot slot);
   std::optional<Slot> choose_helper(Slot slot) const;
 
-  Core& core_;
+  Env& env_;
+  Member& member_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const Incarnation& incarnation_;
   std::map<Slot, Way> ways_;
   Scope scope_;  // last: its coroutines use all of the above
 };

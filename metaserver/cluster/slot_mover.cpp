@@ -11,12 +11,12 @@
 namespace mendfs::metaserver {
 
 Task<Result<void>> SlotMover::announced(std::string address) {
-  const Result<std::optional<RingState>> ring = ring_.state();
+  const Result<SharedRing> ring = map_.state();
   if (!ring.ok()) co_return ring.error();
   if (!*ring) co_return Error{ErrorCode::NotFound, "this metaserver has no filesystem yet: the first mount makes it"};
   const std::vector<std::string>& known = (*ring)->cluster.addresses;
   if (std::find(known.begin(), known.end(), address) != known.end()) {
-    ring_.call_all_now();
+    heartbeats_.call_all_now();
     co_return Result<void>();
   }
   Result<protocol::ReserveReply> found = co_await ask(address);
@@ -27,7 +27,7 @@ Task<Result<void>> SlotMover::announced(std::string address) {
     // It was started by its port alone. Others may not reach it there: it stays where it was found before, if it is.
     const Result<protocol::ReserveReply> before = co_await ask(known[slot]);
     if (before.ok() && before->start_id == found->start_id) {
-      ring_.call_all_now();
+      heartbeats_.call_all_now();
       co_return Result<void>();
     }
   }
@@ -43,7 +43,7 @@ Task<Result<void>> SlotMover::move(Slot slot, std::string address) {
 }
 
 Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) {
-  const Result<std::optional<RingState>> ring = ring_.state();
+  const Result<SharedRing> ring = map_.state();
   if (!ring.ok()) co_return ring.error();
   if (!*ring) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   if (move.slot >= (*ring)->slots.size())
@@ -51,7 +51,7 @@ Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) 
                                                             (*ring)->slots.size() - 1)};
   const std::string before = (*ring)->cluster.addresses[move.slot];
   // Not to an empty one: it would take the place.
-  if (before.empty() && !found.identity.blank) ring_.tell_left(move.slot, move.address);
+  if (before.empty() && !found.identity.blank) heartbeats_.tell_left(move.slot, move.address);
   if (before.empty())
     co_return Error{
         ErrorCode::Refused,
@@ -60,23 +60,23 @@ Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) 
             "stopped. Only then start it with --join and an empty --dir, and add it with: mend server add {}",
             move.slot, move.address)};
   if (before == move.address) co_return Result<void>();
-  MENDFS_CO_TRY_VOID(check_move(move, **ring, ring_.watch()->view(move.slot), found));
+  MENDFS_CO_TRY_VOID(check_move(move, **ring, map_.watch()->view(move.slot), found));
   Command::Body body = MoveSlot{.slot = move.slot, .address = move.address};
-  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  core_.env.log.info("a dataserver has moved slot={} address={} before={}", move.slot, move.address, before);
-  ring_.call_all_now();
+  env_.log.info("a dataserver has moved slot={} address={} before={}", move.slot, move.address, before);
+  heartbeats_.call_all_now();
   co_return Result<void>();
 }
 
 Task<Result<protocol::ReserveReply>> SlotMover::ask(std::string address) {
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, core_.submitter.checked(core_.names.cluster()));
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, submitter_.checked(names_.cluster()));
   if (!cluster) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   MENDFS_CO_TRY(Address server, parse_address(address));
   protocol::ReserveRequest request;
   request.cluster = cluster->cluster;
   Result<protocol::ReserveReply> found = co_await protocol::call_control<protocol::ReserveRequest>(
-      core_.env.network, std::move(server), std::move(request), core_.now() + timing::kHeartbeatTimeout);
+      env_.network, std::move(server), std::move(request), env_.loop.now() + timing::kHeartbeatTimeout);
   if (found.code() == ErrorCode::NotFound)
     co_return Error{ErrorCode::Refused, fmt::format("the server at {} is no dataserver", address)};
   if (!found.ok())

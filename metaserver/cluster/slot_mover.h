@@ -4,16 +4,20 @@
 
 #include <string>
 
+#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/slot_move.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
 
 class SlotMover {
  public:
-  SlotMover(Core& core, RingKeeper& ring) : core_(core), ring_(ring) {}
+  SlotMover(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats)
+      : env_(env), names_(names), submitter_(submitter), map_(map), heartbeats_(heartbeats) {}
 
   /// A dataserver says that it is at this address, host:port: it is called there from now on if its store proves that
   /// it is one of the ring. NotFound: it is none of ours.
@@ -25,8 +29,11 @@ class SlotMover {
   Task<Result<void>> move(SlotMove move, protocol::ReserveReply found);
   Task<Result<protocol::ReserveReply>> ask(std::string address);
 
-  Core& core_;
-  RingKeeper& ring_;
+  Env& env_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ClusterMap& map_;
+  Heartbeats& heartbeats_;
 };
 
 }  // namespace mendfs::metaserver

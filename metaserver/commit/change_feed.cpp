@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -23,6 +24,7 @@ void ChangeFeed::begin(std::uint64_t epoch, std::uint64_t index) {
 }
 
 void ChangeFeed::add(std::uint64_t index, const SessionId& origin, const protocol::Touched& touched, bool is_shown) {
+  MENDFS_ASSERT(index > last_);  // changes are searched by it
   last_ = index;
   changed_.notify_all();
   Change change;
@@ -54,6 +56,7 @@ void ChangeFeed::add(std::uint64_t index, const SessionId& origin, const protoco
   for (Waiter& waiter : waiters_)
     if (!waiter.wake.is_set()) waiter.seen = index;
   while (cost_ > kCostMax) {
+    MENDFS_ASSERT(!changes_.empty());
     cost_ -= changes_.front().cost;
     base_ = changes_.front().index;
     changes_.pop_front();

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/assert.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -23,6 +24,14 @@ bool is_one_of(const Command::Body& body) {
 /// Whether it changes what other sessions see at once: not who writes a file, nor when it was read.
 bool is_shown(const Command::Body& body) {
   return !is_one_of<protocol::OpenRequest, protocol::UnmarkRequest, protocol::RecordReadsRequest>(body);
+}
+
+/// Whether it leaves the dataservers' records and the lists of holders alone. A kind that is not named here may not.
+bool is_of_files_or_sessions(const Command& command) {
+  return call_of(command) != nullptr ||
+         is_one_of<AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, OpenSession, CloseSession, FenceSession,
+                   EndLocks, UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace,
+                   EndFollowing>(command.body);
 }
 
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.
@@ -126,6 +135,9 @@ Submitter::Batch Submitter::take_batch() {
 }
 
 Task<void> Submitter::commit(Batch batch) {
+  // Outcomes find their callers by their order alone.
+  MENDFS_ASSERT(under_way_.empty());
+  MENDFS_ASSERT(batch.answers.size() == batch.entries.size());
   Result<void> refused;
   if (member_.is_alone()) refused = co_await member_.make_room(std::move(batch.sizes));
   if (refused.code() == ErrorCode::NoSpace)
@@ -149,6 +161,7 @@ Task<void> Submitter::commit(Batch batch) {
 
 /// While this metaserver leads, all commands come from here, one batch after the other.
 void Submitter::on_applied(raft::EntryId entry, const Command& command, Outcome outcome) {
+  if (!is_of_files_or_sessions(command)) ++cluster_version_;
   if (entry.term != term_ || under_way_.empty()) return;  // another one leads
   tell_feed(entry.index, command, outcome);
   under_way_.front().set(std::move(outcome));

@@ -24,6 +24,13 @@ namespace mendfs::metaserver {
 /// Dataservers are told of it as soon as it is applied, and cannot take back what they have recorded.
 bool must_be_durable_first(const Command::Body& body);
 
+/// The error of a submitted command, whether it was refused or could not be logged.
+inline Result<void> refusal_of(const Result<Outcome>& outcome) {
+  if (!outcome.ok()) return outcome.error();
+  if (outcome->code != ErrorCode::Ok) return Error{outcome->code, outcome->message};
+  return {};
+}
+
 class Submitter final : private Member::Listener {
  public:
   /// `term`: in which this metaserver leads. All three outlive it.
@@ -40,6 +47,10 @@ class Submitter final : private Member::Listener {
   Task<Result<Outcome>> submit_durable(Command::Body body);
   /// Waits until entries up to `index` survive a power cut.
   Task<Result<void>> sync(LogIndex index);
+
+  /// Rises with each command that may have changed the dataservers' records or who holds what. What is done to files
+  /// and sessions leaves it as it is.
+  std::uint64_t cluster_version() const { return cluster_version_; }
 
   /// The server cannot go on. The first error counts.
   void fail(Error error) { member_.fail(std::move(error)); }
@@ -79,6 +90,7 @@ class Submitter final : private Member::Listener {
   ChangeFeed& feed_;
   raft::Term term_;
   std::uint64_t epoch_ = 0;
+  std::uint64_t cluster_version_ = 0;
   std::deque<Pending> queue_;
   Signal arrived_;
   std::deque<Answer> under_way_;  // of the batch that is being logged

@@ -70,12 +70,12 @@ std::vector<Slot> readable_holders(const HolderList& list, const RingWatch& watc
 
 Task<DamageSurvey::Count> DamageSurvey::count(Time deadline) {
   // A count that runs or rests hears of no new damage.
-  const Duration patience = std::clamp<Duration>(deadline - core_.now(), kLookPatienceMin, timing::kControlTimeout);
+  const Duration patience = std::clamp<Duration>(deadline - env_.loop.now(), kLookPatienceMin, timing::kControlTimeout);
   const Result<bool> looked = co_await look(patience);
   // One that runs may have passed what has just happened.
   const std::uint64_t wanted = wanted_ = begun_ + 1;
   if (!std::exchange(is_counting_, true)) scope_.spawn(run_counts());
-  while (ended_ < wanted && core_.now() < deadline) {
+  while (ended_ < wanted && env_.loop.now() < deadline) {
     auto counted = counted_.next();
     (void)co_await counted.until(deadline);
   }
@@ -98,7 +98,7 @@ Task<void> DamageSurvey::run_counts() {
     found_so_far_ = 0;
     ++ended_;
     counted_.notify_all();
-    co_await sleep_for(core_.env.loop, kRestForEachFile * static_cast<std::int64_t>(files_walked_));
+    co_await sleep_for(env_.loop, kRestForEachFile * static_cast<std::int64_t>(files_walked_));
   }
   is_counting_ = false;
 }
@@ -107,16 +107,16 @@ Task<Result<void>> DamageSurvey::count_all() {
   files_walked_ = 0;
   MENDFS_CO_TRY(const bool has_suspects, co_await look(timing::kControlTimeout));
   const std::uint64_t news = news_;
-  if (!has_suspects && (losses_.empty() || core_.now() < losses_rest_until_)) {
+  if (!has_suspects && (losses_.empty() || env_.loop.now() < losses_rest_until_)) {
     news_counted_ = news;
     co_return Result<void>();
   }
   std::set<InodeNumber> gone;
   for (const auto& [number, places] : unmended_) gone.insert(number);
   for (InodeNumber after = 0;;) {
-    co_await turn_for_long(core_.env.loop);
+    co_await turn_for_long(env_.loop);
     MENDFS_CO_TRY(std::vector<protocol::Attributes> files,
-                  core_.submitter.checked(core_.names.inodes(after, kFilesSurveyedAtOnce)));
+                  submitter_.checked(names_.inodes(after, kFilesSurveyedAtOnce)));
     if (files.empty()) break;
     after = files.back().inode;
     files_walked_ += files.size();
@@ -127,7 +127,7 @@ Task<Result<void>> DamageSurvey::count_all() {
   }
   for (const InodeNumber number : gone) unmended_.erase(number);
   news_counted_ = news;
-  if (found_so_far_ == 0 && news == news_) losses_rest_until_ = core_.now() + kHarmlessLossesRest;
+  if (found_so_far_ == 0 && news == news_) losses_rest_until_ = env_.loop.now() + kHarmlessLossesRest;
   co_return Result<void>();
 }
 
@@ -137,7 +137,7 @@ Task<Result<bool>> DamageSurvey::look_for_suspects() {
 }
 
 Task<Result<bool>> DamageSurvey::look(Duration patience) {
-  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
   if (!ring) co_return false;
   Losses losses;
   for (const LostRange& lost : ring->cluster.lost) losses.emplace_back(lost.range, lost.inode_high, lost.later_cuts);
@@ -147,12 +147,12 @@ Task<Result<bool>> DamageSurvey::look(Duration patience) {
     ++news_;
   }
   bool has_suspects = false;
-  for (const auto& [range, list] : ring->lists->lists()) has_suspects |= readable_holders(list, *ring_.watch()).empty();
+  for (const auto& [range, list] : ring->lists->lists()) has_suspects |= readable_holders(list, *map_.watch()).empty();
   std::vector<Task<Result<void>>> questions;
   for (const Slot slot : ring->holders())
-    if (ring_.watch()->view(slot).reachable)
-      questions.push_back(ask_for_unmended(slot, ring->cluster.addresses[slot], core_.now() + patience));
-  const std::vector<Result<void>> answers = co_await all_of(core_.env.loop, std::move(questions));
+    if (map_.watch()->view(slot).reachable)
+      questions.push_back(ask_for_unmended(slot, ring->cluster.addresses[slot], env_.loop.now() + patience));
+  const std::vector<Result<void>> answers = co_await all_of(env_.loop, std::move(questions));
   for (const Result<void>& answer : answers)
     if (!answer.ok()) co_return answer.error();
   co_return has_suspects || !unmended_.empty();
@@ -161,11 +161,11 @@ Task<Result<bool>> DamageSurvey::look(Duration patience) {
 Task<Result<void>> DamageSurvey::ask_for_unmended(Slot slot, std::string address, Time deadline) {
   MENDFS_CO_TRY(Address server, parse_address(address));
   // What was dropped while it was away may have been damage of its own.
-  const Time since = ring_.watch()->view(slot).since;
+  const Time since = map_.watch()->view(slot).since;
   protocol::UnmendedRequest request;
   request.after = heard_[slot].since == since ? heard_[slot].last : 0;
-  const Result<protocol::UnmendedReply> reply = co_await protocol::call_control<protocol::UnmendedRequest>(
-      core_.env.network, std::move(server), request, deadline);
+  const Result<protocol::UnmendedReply> reply =
+      co_await protocol::call_control<protocol::UnmendedRequest>(env_.network, std::move(server), request, deadline);
   if (!reply.ok()) co_return does_not_say(slot, reply.error());
   for (const protocol::Unmended& place : reply->places) unmended_[place.inode][place.first] = ++news_;
   heard_[slot] = Heard{since, reply->last};
@@ -179,7 +179,7 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
   const std::uint64_t block_count = (file.size + layout.block_size - 1) / layout.block_size;
   const auto holders_of = [&](Range range) {
     const HolderList* list = ring.lists->find(range);
-    return list == nullptr ? std::vector<Slot>() : readable_holders(*list, *ring_.watch());
+    return list == nullptr ? std::vector<Slot>() : readable_holders(*list, *map_.watch());
   };
   const auto doubt = [&](BlockIndex begin, BlockIndex end, bool verifies) {
     Doubt& added = doubts.emplace_back();
@@ -211,7 +211,7 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
 
 Task<Result<std::vector<Harm>>> DamageSurvey::examine(std::vector<protocol::Attributes> files) {
   std::vector<Harm> harms(files.size(), Harm::None);
-  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
   std::vector<Doubt> doubts;
   for (std::size_t i = 0; ring && i < files.size(); ++i)
     if (S_ISREG(files[i].mode)) harms[i] = suspect(files[i], i, *ring, doubts);
@@ -246,7 +246,7 @@ Task<Result<void>> DamageSurvey::ask_holders(std::vector<Doubt>* doubts, const R
   questions.reserve(requests.size());
   for (const auto& [slot, request] : requests)
     questions.push_back(ask_holder(slot, ring->cluster.addresses[slot], request));
-  std::vector<Result<protocol::CheckReply>> replies = co_await all_of(core_.env.loop, std::move(questions));
+  std::vector<Result<protocol::CheckReply>> replies = co_await all_of(env_.loop, std::move(questions));
   std::map<Slot, std::vector<protocol::CheckedPart>::iterator> next;
   auto reply = replies.begin();
   for (const auto& [slot, request] : requests) {
@@ -266,7 +266,7 @@ Task<Result<protocol::CheckReply>> DamageSurvey::ask_holder(Slot slot, std::stri
   MENDFS_CO_TRY(Address server, parse_address(address));
   const std::size_t count = request.parts.size();
   Result<protocol::CheckReply> reply = co_await protocol::call_control<protocol::CheckRequest>(
-      core_.env.network, std::move(server), std::move(request), core_.now() + timing::kControlTimeout);
+      env_.network, std::move(server), std::move(request), env_.loop.now() + timing::kControlTimeout);
   if (reply.ok() && !protocol::goes_on(*reply, count)) reply = Error{ErrorCode::Malformed, "its answer makes no sense"};
   if (!reply.ok()) co_return does_not_say(slot, reply.error());
   co_return reply;

@@ -43,7 +43,7 @@ class OpenHandle {
 }  // namespace
 
 Task<void> FileMover::begin() {
-  const Result<std::vector<OpenSessionInfo>> open = core_.submitter.checked(core_.names.open_sessions());
+  const Result<std::vector<OpenSessionInfo>> open = submitter_.checked(names_.open_sessions());
   if (!open.ok()) co_return;
   bool may_write = false;
   for (const OpenSessionInfo& session : *open) {
@@ -53,21 +53,20 @@ Task<void> FileMover::begin() {
       may_write = true;
   }
   // A power cut may have taken the news that they have files open for writing. By then they have said it again.
-  if (may_write) co_await sleep_for(core_.env.loop, timing::kSessionLease + timing::kSessionRenew);
+  if (may_write) co_await sleep_for(env_.loop, timing::kSessionLease + timing::kSessionRenew);
 }
 
 Task<Result<void>> FileMover::mount() {
   if (filesystem_ != nullptr) co_return Result<void>();
   client::Options options;
-  MENDFS_CO_TRY(Address self, parse_address(core_.self));
+  MENDFS_CO_TRY(Address self, parse_address(incarnation_.self));
   options.metaservers.push_back(std::move(self));
   options.client_name = kMoverName;
   options.timeout = kMoverPatience;
   options.noatime = true;
   options.audit = false;
-  Env& env = core_.env;
   auto filesystem =
-      std::make_unique<client::Filesystem>(env.loop, env.network, env.random, env.log, std::move(options));
+      std::make_unique<client::Filesystem>(env_.loop, env_.network, env_.random, env_.log, std::move(options));
   MENDFS_CO_TRY_VOID(co_await filesystem->mount());
   filesystem_ = std::move(filesystem);
   co_return Result<void>();
@@ -75,7 +74,7 @@ Task<Result<void>> FileMover::mount() {
 
 Task<void> FileMover::rest() {
   if (filesystem_ == nullptr) co_return;
-  co_await filesystem_->unmount(core_.now() + timing::kUnmountDrain);
+  co_await filesystem_->unmount(env_.loop.now() + timing::kUnmountDrain);
   filesystem_.reset();
 }
 
@@ -83,22 +82,22 @@ Task<Result<std::uint64_t>> FileMover::used_size(protocol::Attributes file) {
   if (!protocol::may_have_holes(file.mode)) co_return file.size;
   MENDFS_CO_TRY_VOID(co_await mount());
   // A new mount is not connected yet, and counts as data what no dataserver tells it of.
-  const Time deadline = core_.now() + timing::kConnectTimeout;
+  const Time deadline = env_.loop.now() + timing::kConnectTimeout;
   for (;;) {
     const std::uint64_t used = co_await filesystem_->used_size(file);
-    if (used < file.size || core_.now() >= deadline) co_return used;
-    co_await sleep_for(core_.env.loop, timing::kListsLookEvery);
+    if (used < file.size || env_.loop.now() >= deadline) co_return used;
+    co_await sleep_for(env_.loop, timing::kListsLookEvery);
   }
 }
 
 Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring) {
-  MENDFS_CO_TRY(const std::vector<SessionId> writers, core_.submitter.checked(core_.names.writers(inode)));
+  MENDFS_CO_TRY(const std::vector<SessionId> writers, submitter_.checked(names_.writers(inode)));
   if (!writers.empty()) co_return Error{ErrorCode::Busy, "it is open for writing"};
-  MENDFS_CO_TRY(const protocol::Attributes before, core_.submitter.checked(core_.names.attributes(inode)));
+  MENDFS_CO_TRY(const protocol::Attributes before, submitter_.checked(names_.attributes(inode)));
   MENDFS_CO_TRY_VOID(co_await mount());
   Command::Body body = MakeCopy{.of = inode, .ring = ring};
   // Else a power cut may leave bytes on dataservers that nobody knows.
-  const Result<Outcome> made = co_await core_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> made = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(made));
   MENDFS_CO_TRY(const protocol::Attributes target, unpack<protocol::Attributes>(made->body));
   OpenFlags writing;
@@ -108,7 +107,7 @@ Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring) {
   const OpenHandle handle(*filesystem_, opened.handle);
   MENDFS_CO_TRY_VOID(co_await copy(inode, opened.handle));
   body = MoveData{.inode = inode, .copy = target.inode, .change = before.change};
-  const Result<Outcome> moved = co_await core_.submitter.submit(std::move(body));
+  const Result<Outcome> moved = co_await submitter_.submit(std::move(body));
   const Result<void> refused = refusal_of(moved);
   if (refused.code() == ErrorCode::Stale) co_return Error{ErrorCode::Busy, refused.error().message};
   if (!refused.ok()) co_return refused;
@@ -145,7 +144,7 @@ Task<Result<void>> FileMover::copy_data(HandleId from, HandleId to, Zeros zeros)
       const std::uint64_t offset = std::exchange(at, at + bytes.size());
       // The dataservers are asked again: the hole may go on for terabytes.
       if (zeros == Zeros::AreHoles && is_only_zeros(bytes.view())) break;
-      co_await turn_for_long(core_.env.loop);
+      co_await turn_for_long(env_.loop);
       client::PreparedWrite piece = client::prepare_write(offset, std::move(bytes), client::block_size_of(to));
       MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));
     }

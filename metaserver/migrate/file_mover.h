@@ -5,15 +5,20 @@
 #include <memory>
 
 #include "client/filesystem.h"
+#include "env/env.h"
 #include "metaserver/cluster/cut_teller.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/session_keeper.h"
 
 namespace mendfs::metaserver {
 
 class FileMover {
  public:
-  FileMover(Core& core, CutTeller& cuts, SessionKeeper& sessions) : core_(core), cuts_(cuts), sessions_(sessions) {}
+  FileMover(Env& env, Namespace& names, Submitter& submitter, const Incarnation& incarnation, CutTeller& cuts,
+            SessionKeeper& sessions)
+      : env_(env), names_(names), submitter_(submitter), incarnation_(incarnation), cuts_(cuts), sessions_(sessions) {}
 
   /// Before anything else. What a start before this one was copying is given free.
   Task<void> begin();
@@ -31,7 +36,10 @@ class FileMover {
   enum class Zeros { AreData, AreHoles };
   Task<Result<void>> copy_data(client::HandleId from, client::HandleId to, Zeros zeros);
 
-  Core& core_;
+  Env& env_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const Incarnation& incarnation_;
   CutTeller& cuts_;
   SessionKeeper& sessions_;
   std::unique_ptr<client::Filesystem> filesystem_;

@@ -28,12 +28,12 @@ constexpr std::uint64_t kSpaceKeptFree = 20;  // one part in so many
 
 Task<void> Follower::run() {
   co_await mover_.begin();
-  while (!core_.submitter.failure()) {
+  while (!submitter_.failure()) {
     bool may_have_more = false;
-    if (!core_.read_only && ring_.watch() != nullptr) may_have_more = co_await follow_all();
+    if (!read_only_.is_on() && map_.watch() != nullptr) may_have_more = co_await follow_all();
     if (may_have_more) continue;
     co_await mover_.rest();
-    co_await sleep_for(core_.env.loop, kFollowEvery);
+    co_await sleep_for(loop_, kFollowEvery);
   }
 }
 
@@ -41,7 +41,7 @@ Task<void> Follower::run() {
 Task<bool> Follower::follow_all() {
   bool have_some_followed = false;
   for (InodeNumber after = 0;;) {
-    const Result<Folders> folders = core_.submitter.checked(core_.names.following(after, kFoldersAtOnce));
+    const Result<Folders> folders = submitter_.checked(names_.following(after, kFoldersAtOnce));
     if (!folders.ok() || folders->empty()) co_return have_some_followed;
     for (const auto& [folder, record] : *folders) {
       const bool has_followed = co_await follow(folder, record);
@@ -66,19 +66,19 @@ Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
   } else {
     const std::map<InodeNumber, Waiting> files = folders_[folder].files;
     for (const auto& [inode, file] : files)
-      if (core_.now() >= file.next) co_await follow_as_file(folder, inode, file.name);
+      if (loop_.now() >= file.next) co_await follow_as_file(folder, inode, file.name);
   }
   if (!folders_[folder].files.empty()) co_return false;
   folders_.erase(folder);
   Command::Body body = EndFollowing{.folder = folder, .since = since};
-  const Result<Outcome> ended = co_await core_.submitter.submit(std::move(body));
+  const Result<Outcome> ended = co_await submitter_.submit(std::move(body));
   co_return refusal_of(ended).ok();
 }
 
 Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<Redundancy> before) {
   for (std::uint64_t cookie = 0;;) {
     MENDFS_CO_TRY(const protocol::ReadDirectoryReply page,
-                  core_.submitter.checked(core_.names.read_directory(folder, cookie, kNamesAtOnce)));
+                  submitter_.checked(names_.read_directory(folder, cookie, kNamesAtOnce)));
     for (const protocol::Dentry& entry : page.entries) {
       const protocol::Attributes& found = entry.attributes;
       if (S_ISDIR(found.mode)) MENDFS_CO_TRY_VOID(co_await follow_as_folder(folder, found.inode, before));
@@ -86,7 +86,7 @@ Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<Redundancy> be
     }
     if (page.end || page.entries.empty()) co_return Result<void>();
     cookie = page.entries.back().cookie;
-    co_await turn_for_long(core_.env.loop);
+    co_await turn_for_long(loop_);
   }
 }
 
@@ -109,11 +109,11 @@ Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::
   const bool is_to_follow = wanted.ok() && present.ok() && *present != *wanted;
   Result<void> moved;
   if (is_to_follow) moved = co_await until_safe();
-  const Time begun = core_.now();
+  const Time begun = loop_.now();
   if (is_to_follow && moved.ok()) moved = co_await move(folder, inode);
   std::map<InodeNumber, Waiting>& files = folders_[folder].files;
   // The copy may be gone, too: then the file is still there.
-  const bool is_gone = core_.submitter.checked(core_.names.attributes(inode)).code() == ErrorCode::StaleHandle;
+  const bool is_gone = submitter_.checked(names_.attributes(inode)).code() == ErrorCode::StaleHandle;
   if (moved.ok() || is_gone) {
     files.erase(inode);
     co_return;
@@ -121,14 +121,14 @@ Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::
   Waiting& file = files[inode];
   file.name = std::move(name);
   file.reason = moved.error().message;
-  const Duration taken = core_.now() - begun;
+  const Duration taken = loop_.now() - begun;
   file.pause = std::max(std::clamp(2 * file.pause, kFirstPause, kLastPause), kPausePerAttempt * taken);
-  file.next = core_.now() + file.pause;
+  file.next = loop_.now() + file.pause;
 }
 
 Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
-  MENDFS_CO_TRY(const std::optional<RingWatch::Space> space, ring_.space());
-  MENDFS_CO_TRY(const protocol::Attributes file, core_.submitter.checked(core_.names.attributes(inode)));
+  MENDFS_CO_TRY(const std::optional<RingWatch::Space> space, space_.measure());
+  MENDFS_CO_TRY(const protocol::Attributes file, submitter_.checked(names_.attributes(inode)));
   const auto fits = [&space](std::uint64_t size) {
     return !space || space->free >= size + (space->free + space->used) / kSpaceKeptFree;
   };
@@ -136,7 +136,7 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
     MENDFS_CO_TRY(const std::uint64_t used, co_await mover_.used_size(file));
     if (!fits(used)) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
   }
-  MENDFS_CO_TRY(const protocol::Attributes directory, core_.submitter.checked(core_.names.attributes(folder)));
+  MENDFS_CO_TRY(const protocol::Attributes directory, submitter_.checked(names_.attributes(folder)));
   MENDFS_CO_TRY_VOID(co_await mover_.move(inode, directory.layout.ring));
   ++moved_count_;
   co_return Result<void>();
@@ -146,26 +146,26 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
 /// be writing that the metadata does not know.
 Task<Result<void>> Follower::until_safe() {
   for (;;) {
-    if (core_.read_only) co_return Error{ErrorCode::ReadOnly, *core_.read_only};
-    MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+    MENDFS_CO_TRY_VOID(read_only_.check());
+    MENDFS_CO_TRY(const SharedRing ring, map_.state());
     const std::set<Slot> holders = ring->holders();
     const bool all_answer =
-        std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return ring_.watch()->view(slot).reachable; });
+        std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return map_.watch()->view(slot).reachable; });
     if (all_answer && sessions_.are_lapsed_fenced()) co_return Result<void>();
-    auto changed = ring_.changed().next();
-    (void)co_await changed.until(core_.now() + timing::kHeartbeatEvery);
+    auto changed = map_.changed().next();
+    (void)co_await changed.until(loop_.now() + timing::kHeartbeatEvery);
   }
 }
 
 Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
   Left left;
-  const Result<std::string> top = core_.submitter.checked(core_.names.path_of(folder));
+  const Result<std::string> top = submitter_.checked(names_.path_of(folder));
   if (!top.ok()) co_return left;  // a file
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(const Folders folders, core_.submitter.checked(core_.names.following(after, kFoldersAtOnce)));
+    MENDFS_CO_TRY(const Folders folders, submitter_.checked(names_.following(after, kFoldersAtOnce)));
     if (folders.empty()) co_return left;
     for (const auto& [inode, record] : folders) {
-      const Result<std::string> path = core_.submitter.checked(core_.names.path_of(inode));
+      const Result<std::string> path = submitter_.checked(names_.path_of(inode));
       if (!path.ok() || !(*path + "/").starts_with(*top + "/")) continue;
       ++left.folder_count;
       const auto known = folders_.find(inode);
@@ -174,7 +174,7 @@ Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
         left.files.push_back({*path + "/" + file.name, file.reason});
     }
     after = folders.rbegin()->first;
-    co_await turn_for_long(core_.env.loop);
+    co_await turn_for_long(loop_);
   }
 }
 

@@ -9,18 +9,32 @@
 #include <string>
 #include <vector>
 
+#include "env/loop.h"
 #include "env/task.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
 #include "metaserver/migrate/file_mover.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
+#include "metaserver/placement/space_meter.h"
+#include "metaserver/sessions/session_keeper.h"
 
 namespace mendfs::metaserver {
 
 class Follower {
  public:
-  Follower(Core& core, RingKeeper& ring, CutTeller& cuts, SessionKeeper& sessions)
-      : core_(core), ring_(ring), sessions_(sessions), redundancy_(core, ring), mover_(core, cuts, sessions) {}
+  Follower(Loop& loop, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map,
+           SpaceMeter& space, SessionKeeper& sessions, RedundancyKeeper& redundancy, FileMover& mover)
+      : loop_(loop),
+        names_(names),
+        submitter_(submitter),
+        read_only_(read_only),
+        map_(map),
+        space_(space),
+        sessions_(sessions),
+        redundancy_(redundancy),
+        mover_(mover) {}
 
   /// Once clients may ask: it is one of them.
   void start() { scope_.spawn(run()); }
@@ -59,11 +73,15 @@ class Follower {
   Task<Result<void>> move(InodeNumber folder, InodeNumber inode);
   Task<Result<void>> until_safe();
 
-  Core& core_;
-  RingKeeper& ring_;
+  Loop& loop_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const ReadOnlyMode& read_only_;
+  ClusterMap& map_;
+  SpaceMeter& space_;
   SessionKeeper& sessions_;
-  RedundancyKeeper redundancy_;
-  FileMover mover_;
+  RedundancyKeeper& redundancy_;
+  FileMover& mover_;
   std::map<InodeNumber, Folder> folders_;  // those with files that wait
   std::uint64_t moved_count_ = 0;
   Scope scope_;  // last: its coroutines use all of the above

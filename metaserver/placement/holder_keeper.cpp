@@ -40,66 +40,54 @@ void HolderKeeper::start(const PlanOptions& options) {
 }
 
 Task<void> HolderKeeper::run() {
-  Time awake_at = core_.now();
-  while (!core_.submitter.failure()) {
-    auto changed = ring_.changed().next();
-    (void)co_await changed.until(core_.now() + kDecideEvery);
-    const Time before = std::exchange(awake_at, core_.now());
+  Time awake_at = env_.loop.now();
+  while (!submitter_.failure()) {
+    auto changed = map_.changed().next();
+    (void)co_await changed.until(env_.loop.now() + kDecideEvery);
+    const Time before = std::exchange(awake_at, env_.loop.now());
     // This process stood still, and everybody seems to be silent: they are asked first.
-    if (awake_at - before > timing::kHeartbeatEvery) co_await sleep_for(core_.env.loop, timing::kHeartbeatEvery);
-    if (core_.read_only || ring_.watch() == nullptr) continue;
-    const Result<std::optional<RingState>> ring = ring_.state();
+    if (awake_at - before > timing::kHeartbeatEvery) co_await sleep_for(env_.loop, timing::kHeartbeatEvery);
+    if (read_only_.is_on() || map_.watch() == nullptr) continue;
+    const Result<SharedRing> ring = map_.state();
     if (!ring.ok() || !*ring) continue;
-    ring_.call_new_servers();
+    heartbeats_.call_new_servers();
     if (!co_await change_lists(&**ring)) co_await let_go(&**ring);
   }
 }
 
 Task<bool> HolderKeeper::change_lists(const RingState* ring) {
-  SetHolders command{plan_->next(*ring, *ring_.watch(), core_.now())};
-  ring_.do_not_call(plan_->not_to_be_called());
+  SetHolders command{plan_->next(*ring, *map_.watch(), env_.loop.now())};
+  heartbeats_.do_not_call(plan_->not_to_be_called());
   if (command.changes.empty())
-    if (auto change = primary_plan_.next(*ring, *ring_.watch(), core_.now())) command.changes.push_back(*change);
+    if (auto change = primary_plan_.next(*ring, *map_.watch(), env_.loop.now())) command.changes.push_back(*change);
   if (command.changes.empty()) co_return false;
   primary_plan_.restart();
   const std::vector<SetHolders::Change> changes = command.changes;
   Command::Body body = std::move(command);
-  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   const Result<void> refused = refusal_of(outcome);
   if (!refused.ok()) {
-    core_.env.log.warn("lists of holders stay as they are error=\"{}\"", refused.error().message);
+    env_.log.warn("lists of holders stay as they are error=\"{}\"", refused.error().message);
     co_return true;
   }
   for (const SetHolders::Change& change : changes)
-    core_.env.log.info("a placement group has other replicas range={} before=\"{}\" now=\"{}\"",
-                       static_cast<std::uint32_t>(change.range),
-                       fmt::join(ring->lists->find(change.range)->slots(), " "), fmt::join(change.holders, " "));
-  ring_.call_all_now();
+    env_.log.info("a placement group has other replicas range={} before=\"{}\" now=\"{}\"",
+                  static_cast<std::uint32_t>(change.range), fmt::join(ring->lists->find(change.range)->slots(), " "),
+                  fmt::join(change.holders, " "));
+  heartbeats_.call_all_now();
   co_return true;
 }
 
 Task<void> HolderKeeper::let_go(const RingState* ring) {
   for (const auto& [slot, leaving] : ring->leaving) {
-    if (!ring->lists->ranges_of(slot).empty() || !are_all_whole(*ring, *ring_.watch())) continue;
-    if (is_handing_over(ring_.watch()->view(slot), *ring)) continue;
+    if (!ring->lists->ranges_of(slot).empty() || !are_all_whole(*ring, *map_.watch())) continue;
+    if (is_handing_over(map_.watch()->view(slot), *ring)) continue;
     Command::Body body = RemoveServer{.slot = slot};
-    const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+    const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
     if (!refusal_of(outcome).ok()) continue;
-    core_.env.log.info("a dataserver is empty and has left slot={} address={}", slot, ring->cluster.addresses[slot]);
+    env_.log.info("a dataserver is empty and has left slot={} address={}", slot, ring->cluster.addresses[slot]);
     // They know it after a restore of older metadata.
-    ring_.call_all_now();
-  }
-}
-
-Task<void> until_lists_told(RingKeeper* ring, std::uint64_t known, Time now) {
-  for (;;) {
-    const Result<std::optional<RingState>> state = ring->state();
-    const Result<protocol::RingInfo> told = ring->info(known);
-    if (!state.ok() || !*state || !told.ok()) co_return;
-    for (const HolderList& list : told->lists) known = std::max(known, list.number);
-    if (known >= (*state)->lists->newest()) co_return;
-    auto changed = ring->changed().next();
-    if (!co_await changed.until(now + timing::kListsLookEvery)) co_return;
+    heartbeats_.call_all_now();
   }
 }
 

@@ -4,9 +4,12 @@
 #include <optional>
 #include <vector>
 
+#include "env/env.h"
 #include "env/future.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
 #include "metaserver/placement/holder_plan.h"
 #include "metaserver/placement/primaries.h"
 
@@ -14,7 +17,8 @@ namespace mendfs::metaserver {
 
 class HolderKeeper {
  public:
-  HolderKeeper(Core& core, RingKeeper& ring) : core_(core), ring_(ring) {}
+  HolderKeeper(Env& env, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map, Heartbeats& heartbeats)
+      : env_(env), submitter_(submitter), read_only_(read_only), map_(map), heartbeats_(heartbeats) {}
 
   void start(const PlanOptions& options);
 
@@ -23,15 +27,14 @@ class HolderKeeper {
   Task<bool> change_lists(const RingState* ring);
   Task<void> let_go(const RingState* ring);
 
-  Core& core_;
-  RingKeeper& ring_;
+  Env& env_;
+  Submitter& submitter_;
+  const ReadOnlyMode& read_only_;
+  ClusterMap& map_;
+  Heartbeats& heartbeats_;
   std::optional<HolderPlan> plan_;
   PrimaryPlan primary_plan_;
   Scope scope_;  // last: its coroutines use all of the above
 };
-
-/// A mount asks before its time when a dataserver knows newer lists of holders than it does. It is told of them once
-/// all dataservers know them. That is awaited here, for as long as the mount would wait before it asked again.
-Task<void> until_lists_told(RingKeeper* ring, std::uint64_t known, Time now);
 
 }  // namespace mendfs::metaserver

@@ -54,21 +54,21 @@ std::string survival_of(const Redundancy& redundancy) {
 }
 
 Result<Redundancy> RedundancyKeeper::of(InodeNumber inode) {
-  MENDFS_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.attributes(inode)));
+  MENDFS_TRY(const protocol::Attributes attributes, submitter_.checked(names_.attributes(inode)));
   if (!S_ISREG(attributes.mode) && !S_ISDIR(attributes.mode)) return wrong("only files and folders have copies");
-  MENDFS_TRY(const std::shared_ptr<const HolderTable> lists, core_.submitter.checked(core_.names.lists()));
+  MENDFS_TRY(const std::shared_ptr<const HolderTable> lists, submitter_.checked(names_.lists()));
   const HolderList& list = lists->lists().at(range_at(0, attributes.layout.ring));
   return Redundancy{
       .block_size = attributes.layout.block_size, .copy_count = list.copy_count, .write_min = list.write_min};
 }
 
 Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted) {
-  const Mutex::Lock lock = co_await core_.copies_mutex.lock();
+  const Mutex::Lock lock = co_await copies_mutex_.lock();
   MENDFS_CO_TRY(const Redundancy present, of(folder));
-  MENDFS_CO_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.attributes(folder)));
+  MENDFS_CO_TRY(const protocol::Attributes attributes, submitter_.checked(names_.attributes(folder)));
   if (!S_ISDIR(attributes.mode))
     co_return wrong("a file is kept as its folder says: set the folder, and its files are migrated");
-  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
   std::vector<Slot> servers = servers_for_new_rings(*ring);
   MENDFS_CO_TRY(const Redundancy next, check(present, wanted, servers.size()));
   Command::Body body = SetRedundancy{.directory = folder,
@@ -76,11 +76,11 @@ Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted
                                      .copy_count = next.copy_count,
                                      .write_min = next.write_min,
                                      .servers = std::move(servers)};
-  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   std::vector<InodeNumber> changed(1, folder);
-  co_await core_.feed.until_seen(outcome->index, SessionId{}, std::move(changed));
-  ring_.call_all_now();  // dataservers refuse blocks of rings that they do not know
+  co_await feed_.until_seen(outcome->index, SessionId{}, std::move(changed));
+  heartbeats_.call_all_now();  // dataservers refuse blocks of rings that they do not know
   co_return next;
 }
 

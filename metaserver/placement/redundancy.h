@@ -6,9 +6,13 @@
 #include <string>
 #include <string_view>
 
+#include "env/mutex.h"
 #include "env/task.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
 
@@ -17,7 +21,15 @@ std::string survival_of(const Redundancy& redundancy);
 
 class RedundancyKeeper {
  public:
-  RedundancyKeeper(Core& core, RingKeeper& ring) : core_(core), ring_(ring) {}
+  /// `copies_mutex`: that of the ServerKeeper.
+  RedundancyKeeper(Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map, Heartbeats& heartbeats,
+                   Mutex& copies_mutex)
+      : names_(names),
+        submitter_(submitter),
+        feed_(feed),
+        map_(map),
+        heartbeats_(heartbeats),
+        copies_mutex_(copies_mutex) {}
 
   /// Of a file, as it is kept now; of a folder, as it is set.
   Result<Redundancy> of(InodeNumber inode);
@@ -36,8 +48,12 @@ class RedundancyKeeper {
   Task<Result<Outcome>> set_attribute(protocol::SetXattrRequest request);
 
  private:
-  Core& core_;
-  RingKeeper& ring_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ChangeFeed& feed_;
+  ClusterMap& map_;
+  Heartbeats& heartbeats_;
+  Mutex& copies_mutex_;
 };
 
 }  // namespace mendfs::metaserver

@@ -53,9 +53,9 @@ std::vector<Slot> servers_for_new_rings(const RingState& ring) {
 }
 
 Result<RingState> ServerKeeper::state() {
-  MENDFS_TRY(std::optional<RingState> ring, ring_.state());
+  MENDFS_TRY(const SharedRing ring, map_.state());
   if (!ring) return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
-  return std::move(*ring);
+  return *ring;
 }
 
 Result<RingState> ServerKeeper::state_with(Slot slot) {
@@ -74,16 +74,16 @@ Task<Result<Slot>> ServerKeeper::add(std::string address) {
 Task<Result<void>> ServerKeeper::renew_rings() {
   MENDFS_CO_TRY(const RingState ring, state());
   Command::Body body = RenewRings{servers_for_new_rings(ring)};
-  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  ring_.call_all_now();
+  heartbeats_.call_all_now();
   co_return Result<void>();
 }
 
 /// It has joined, and nobody has heard that: it was away then, or the metaserver was killed.
 Result<Slot> ServerKeeper::find_unused(const std::string& address) {
   MENDFS_TRY(const RingState ring, state());
-  MENDFS_TRY(const std::vector<RingRecord> rings, core_.submitter.checked(core_.names.rings()));
+  MENDFS_TRY(const std::vector<RingRecord> rings, submitter_.checked(names_.rings()));
   const std::vector<Slot>& used = rings.back().servers;
   for (Slot slot = 0; slot < ring.slots.size(); ++slot) {
     const bool is_unused = !ring.leaving.contains(slot) && std::find(used.begin(), used.end(), slot) == used.end();
@@ -96,17 +96,17 @@ Task<Result<Slot>> ServerKeeper::join(std::string address) {
   Result<Slot> joined = find_unused(address);
   if (!joined.ok()) joined = co_await admit(address);
   if (!joined.ok()) co_return joined;
-  const Time deadline = core_.now() + timing::kRingCreationMax;
+  const Time deadline = env_.loop.now() + timing::kRingCreationMax;
   for (;;) {
     MENDFS_CO_TRY(const RingState ring, state());
     if (ring.slots[*joined].confirmed_term != 0) co_return joined;
-    if (core_.now() >= deadline)
+    if (env_.loop.now() >= deadline)
       co_return Error{
           ErrorCode::Unavailable,
           fmt::format("dataserver {} at {} has joined, and does not answer any more: once it does, have new "
                       "files use it with: mend server add {}",
                       *joined, address, address)};
-    auto changed = ring_.changed().next();
+    auto changed = map_.changed().next();
     (void)co_await changed.until(deadline);
   }
 }
@@ -122,16 +122,16 @@ Task<Result<Slot>> ServerKeeper::admit(std::string address) {
   protocol::ReserveRequest request;
   request.cluster = before.cluster.cluster;
   const Result<protocol::ReserveReply> found = co_await protocol::call_control<protocol::ReserveRequest>(
-      core_.env.network, std::move(server), std::move(request), core_.now() + timing::kHeartbeatTimeout);
+      env_.network, std::move(server), std::move(request), env_.loop.now() + timing::kHeartbeatTimeout);
   if (found.code() == ErrorCode::NotFound) co_return refused(fmt::format("the server at {} is no dataserver", address));
   if (!found.ok()) co_return Error{found.code(), fmt::format("no dataserver joins: {}", found.error().message)};
   MENDFS_CO_TRY_VOID(check_new_server(address, found->identity, before));
 
   Command::Body body = AddServer{{.address = address, .generation = found->identity.generation}};
-  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   MENDFS_CO_TRY(const SlotReply reply, unpack<SlotReply>(outcome->body));
-  core_.env.log.info("a dataserver joins slot={} address={}", reply.slot, address);
+  env_.log.info("a dataserver joins slot={} address={}", reply.slot, address);
   co_return reply.slot;
 }
 
@@ -143,15 +143,15 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   if (std::none_of(ring.lists->lists().begin(), ring.lists->lists().end(), has_more)) co_return Result<void>();
   for (InodeNumber after = 0;;) {
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> inodes,
-                  core_.submitter.checked(core_.names.inodes(after, kInodesAtOnce)));
+                  submitter_.checked(names_.inodes(after, kInodesAtOnce)));
     if (inodes.empty()) break;
     // A dataserver may have joined meanwhile, and with it new rings.
-    MENDFS_CO_TRY(const std::shared_ptr<const HolderTable> lists, core_.submitter.checked(core_.names.lists()));
+    MENDFS_CO_TRY(const std::shared_ptr<const HolderTable> lists, submitter_.checked(names_.lists()));
     for (const protocol::Attributes& found : inodes) {
       if (!S_ISREG(found.mode) && !S_ISDIR(found.mode)) continue;
       const std::uint32_t copies = lists->lists().at(range_at(0, found.layout.ring)).copy_count;
       if (copies <= server_count) continue;
-      const Result<std::string> path = S_ISDIR(found.mode) ? core_.names.path_of(found.inode) : Error{};
+      const Result<std::string> path = S_ISDIR(found.mode) ? names_.path_of(found.inode) : Error{};
       const std::string what = path.ok() ? fmt::format("the folder {}/", *path) : fmt::format("inode {}", found.inode);
       co_return refused(fmt::format(
           "{} needs {} dataserver{} for its copies, and {} would be left. Add one first (mend server add HOST:PORT), "
@@ -160,19 +160,19 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
           what, copies, copies == 1 ? "" : "s", server_count));
     }
     after = inodes.back().inode;
-    co_await turn_for_long(core_.env.loop);
+    co_await turn_for_long(env_.loop);
   }
   Command::Body body = LimitCopies{server_count};
-  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
-  ring_.call_all_now();
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
+  heartbeats_.call_all_now();
   co_return refusal_of(outcome);
 }
 
 Task<Result<void>> ServerKeeper::drain(Slot slot) {
-  const Mutex::Lock lock = co_await core_.copies_mutex.lock();
+  const Mutex::Lock lock = co_await copies_mutex_.lock();
   MENDFS_CO_TRY(const RingState ring, state_with(slot));
   // A new leader has not reached anybody yet.
-  const SlotView& view = ring_.watch()->view(slot);
+  const SlotView& view = map_.watch()->view(slot);
   const bool is_away = !view.reachable && !view.trouble.empty();
   const SetLeaving leaving{
       .slot = slot, .is_leaving = true, .heir = is_away ? LeavingRecord::kAnybodyAtOnce : LeavingRecord::kAnybody};
@@ -183,7 +183,7 @@ Task<Result<void>> ServerKeeper::drain(Slot slot) {
   std::vector<Slot> others = servers_for_new_rings(ring);
   std::erase(others, slot);
   const bool has_space = std::any_of(others.begin(), others.end(), [&](Slot other) {
-    const auto& last = ring_.watch()->view(other).last;
+    const auto& last = map_.watch()->view(other).last;
     return last && last->free_bytes >= last->total_bytes / 10;
   });
   if (!has_space && !others.empty())
@@ -217,9 +217,9 @@ Task<Result<Slot>> ServerKeeper::replace(Slot slot, std::string address) {
 
 Task<Result<void>> ServerKeeper::set_leaving(SetLeaving command) {
   Command::Body body = command;
-  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  ring_.changed().notify_all();
+  map_.changed().notify_all();
   co_return Result<void>();
 }
 

@@ -4,9 +4,13 @@
 #include <string>
 #include <vector>
 
+#include "env/env.h"
+#include "env/mutex.h"
 #include "env/task.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
 
@@ -15,7 +19,16 @@ std::vector<Slot> servers_for_new_rings(const RingState& ring);
 
 class ServerKeeper {
  public:
-  ServerKeeper(Core& core, RingKeeper& ring) : core_(core), ring_(ring) {}
+  /// `copies_mutex`: held by whoever compares the copies of files with the number of dataservers, until what follows is
+  /// logged.
+  ServerKeeper(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats,
+               Mutex& copies_mutex)
+      : env_(env),
+        names_(names),
+        submitter_(submitter),
+        map_(map),
+        heartbeats_(heartbeats),
+        copies_mutex_(copies_mutex) {}
 
   /// The dataserver at this address, host:port, joins: new files use it from now on.
   Task<Result<Slot>> add(std::string address);
@@ -36,8 +49,12 @@ class ServerKeeper {
   Result<RingState> state();
   Result<RingState> state_with(Slot slot);
 
-  Core& core_;
-  RingKeeper& ring_;
+  Env& env_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ClusterMap& map_;
+  Heartbeats& heartbeats_;
+  Mutex& copies_mutex_;
 };
 
 }  // namespace mendfs::metaserver

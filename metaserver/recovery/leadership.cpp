@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/assert.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -33,48 +34,45 @@ bool has_answers(const Poll& poll, Answers wanted) {
 
 }  // namespace
 
-Leadership::Leadership(Core& core, RingKeeper& ring) : core_(core), ring_(ring) {
-  ring_.on_disobeyed([this](Slot slot) { return win_over(slot); });
-}
-
 Task<Result<void>> Leadership::take(std::function<void(std::string)> waiting) {
-  const Time begun = core_.now();
+  const Time begun = env_.loop.now();
   for (;;) {
     const Result<Poll> polled = co_await poll(Over::KnownLeader);
     if (!polled.ok()) co_return polled.error();
     const Standing standing = polled->standing();
     if (standing == Standing::Leads) co_return lead();
     if (standing == Standing::OldBackup) {
-      core_.read_only = fmt::format(
+      read_only_.turn_on(fmt::format(
           "metadata older than data: the dataservers were led by the metaserver at {} last, of which this one does not "
           "know all; its directory is a copy or an old backup. Restore a newer one, or go on with what there is: "
           "ring.accept_old_metadata",
-          polled->other_leader()->address);
-      core_.env.log.error("{}", *core_.read_only);
+          polled->other_leader()->address));
+      env_.log.error("{}", read_only_.reason());
       co_return Result<void>();
     }
     if (standing == Standing::Rival) {
       const protocol::Leader rival = *polled->other_leader();
-      if (core_.now() >= begun + timing::kRivalWait) co_return led_by(rival);
+      if (env_.loop.now() >= begun + timing::kRivalWait) co_return led_by(rival);
       waiting(fmt::format("the metaserver at {} was alive a moment ago", rival.address));
     } else {
       waiting(fmt::format("{} of {} dataservers answer, and half of them must accept this metaserver first",
                           polled->answer_count(), polled->answers.size()));
     }
-    co_await sleep_for(core_.env.loop, timing::kLeadAgainAfter);
+    co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
   }
 }
 
 Result<void> Leadership::lead() {
+  MENDFS_ASSERT(!is_leading_ && begin_);
   is_leading_ = true;
   scope_.spawn(keep_telling());
   return begin_();
 }
 
 Task<Result<void>> Leadership::accept_old_metadata(Answers wanted, std::vector<std::string> named) {
-  if (!core_.read_only) co_return Error{ErrorCode::InvalidArgument, "this metadata is not older than the data"};
+  if (!read_only_.is_on()) co_return Error{ErrorCode::InvalidArgument, "this metadata is not older than the data"};
   // Before they hear from this start what is older than what they know.
-  MENDFS_CO_TRY(std::set<Slot> present, co_await take_newer_ring(core_, ring_, wanted, std::move(named)));
+  MENDFS_CO_TRY(std::set<Slot> present, co_await take_newer_ring(env_, submitter_, map_, wanted, std::move(named)));
   const Result<Poll> polled = co_await poll(Over::AnyDeadLeader, present);
   if (!polled.ok()) co_return polled.error();
   if (polled->standing() == Standing::Rival) co_return led_by(*polled->other_leader());
@@ -82,15 +80,15 @@ Task<Result<void>> Leadership::accept_old_metadata(Answers wanted, std::vector<s
     co_return Error{ErrorCode::Unavailable, fmt::format("only {} of {} dataservers answer: start the others first",
                                                         polled->answer_count(), polled->answers.size())};
   Poll poll = *polled;
-  MENDFS_CO_TRY_VOID(co_await ring_.begin_after_loss(std::move(poll)));
-  const Result<void> used = co_await use_new_servers(core_, ring_, std::move(present));
-  if (!used.ok()) core_.env.log.warn("new files use the dataservers as before error=\"{}\"", used.error().message);
+  MENDFS_CO_TRY_VOID(co_await stale_.begin_after_loss(std::move(poll)));
+  const Result<void> used = co_await use_new_servers(names_, submitter_, map_, std::move(present));
+  if (!used.ok()) env_.log.warn("new files use the dataservers as before error=\"{}\"", used.error().message);
   if (is_leading_) co_return Result<void>();
   co_return lead();
 }
 
 Task<Result<Poll>> Leadership::poll(Over over, std::set<Slot> present) {
-  const Result<std::optional<RingState>> ring = ring_.state();
+  const Result<SharedRing> ring = map_.state();
   if (!ring.ok()) co_return ring.error();
   Poll polled;
   if (!*ring) co_return polled;
@@ -101,10 +99,11 @@ Task<Result<Poll>> Leadership::poll(Over over, std::set<Slot> present) {
     known = refused_groups_.size();
     std::vector<Task<std::optional<protocol::LeadReply>>> questions;
     for (const Slot slot : present) questions.push_back(ask(slot, (*ring)->cluster.cluster, over));
-    polled.answers = co_await all_of(core_.env.loop, std::move(questions));
-    if (is_refused(core_.member.group())) co_return group_is_refused();
+    polled.answers = co_await all_of(env_.loop, std::move(questions));
+    if (is_refused(member_.group())) co_return group_is_refused();
   }
   if (over == Over::KnownLeader) co_return polled;
+  MENDFS_ASSERT(polled.answers.size() == present.size());
   absent_.clear();
   for (std::size_t i = 0; const Slot slot : present)
     if (!polled.answers[i++]) absent_.insert(slot);
@@ -112,19 +111,20 @@ Task<Result<Poll>> Leadership::poll(Over over, std::set<Slot> present) {
 }
 
 protocol::LeadRequest Leadership::make_request(ClusterId cluster) const {
+  MENDFS_ASSERT(incarnation_.epoch > 0 && !incarnation_.start.is_zero());  // zero stands for nobody
   protocol::LeadRequest request;
   request.cluster = cluster;
-  request.caller = {core_.epoch, core_.start, core_.self, core_.place, core_.member.group()};
+  request.caller = {incarnation_.epoch, incarnation_.start, incarnation_.self, incarnation_.place, member_.group()};
   request.refused_groups.assign(refused_groups_.begin(), refused_groups_.end());
-  request.is_elected = core_.member.replica()->configuration().voter_count() > 1;
+  request.is_elected = member_.replica()->configuration().voter_count() > 1;
   return request;
 }
 
 /// What only the dataservers can tell a metaserver that has lost its newest metadata.
 Task<void> Leadership::keep_telling() {
   for (;;) {
-    co_await sleep_for(core_.env.loop, timing::kHeartbeatEvery);
-    const Result<std::optional<RingState>> ring = ring_.state();
+    co_await sleep_for(env_.loop, timing::kHeartbeatEvery);
+    const Result<SharedRing> ring = map_.state();
     if (!ring.ok()) co_return;
     if (!*ring) continue;
     protocol::LeadRequest request = make_request((*ring)->cluster.cluster);
@@ -133,18 +133,19 @@ Task<void> Leadership::keep_telling() {
     std::vector<Task<bool>> calls;
     for (Slot slot = 0; slot < request.stores.size(); ++slot)
       if (!(*ring)->cluster.addresses[slot].empty()) calls.push_back(tell(slot, request));
-    (void)co_await all_of(core_.env.loop, std::move(calls));
+    (void)co_await all_of(env_.loop, std::move(calls));
   }
 }
 
 /// Whether that was needed.
 Task<bool> Leadership::tell(Slot slot, protocol::LeadRequest request) {
-  const SlotView& view = ring_.watch()->view(slot);
+  MENDFS_ASSERT(is_leading_);  // dataservers keep the stores that it names
+  const SlotView& view = map_.watch()->view(slot);
   if (!view.reachable) co_return false;
   const std::string news = pack(view.last->start_id) + pack(request);
   if (told_[slot] == news) co_return false;
   const Result<protocol::LeadReply> reply =
-      co_await ring_.calls().call<protocol::LeadRequest>(slot, std::move(request), timing::kHeartbeatTimeout);
+      co_await calls_.call<protocol::LeadRequest>(slot, std::move(request), timing::kHeartbeatTimeout);
   if (reply.ok() && reply->is_obeyed) told_[slot] = news;
   co_return true;
 }
@@ -152,20 +153,20 @@ Task<bool> Leadership::tell(Slot slot, protocol::LeadRequest request) {
 Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cluster, Over over) {
   protocol::LeadRequest request = make_request(cluster);
   // Those that do not answer an elected leader in time are won over later: mounts wait for it.
-  const Duration wait = core_.member.is_alone() ? Duration(timing::kHeartbeatTimeout) : Duration(kElectedWait);
+  const Duration wait = member_.is_alone() ? Duration(timing::kHeartbeatTimeout) : Duration(kElectedWait);
   std::optional<protocol::LeadReply> answer;
   // A question and a request. But between them, a late request of a killed start can change whom it obeys.
   constexpr int kRoundsMax = 5;
   for (int round = 0; round < kRoundsMax; ++round) {
     protocol::LeadRequest copy = request;
-    Result<protocol::LeadReply> reply = co_await ring_.calls().call<protocol::LeadRequest>(slot, std::move(copy), wait);
+    Result<protocol::LeadReply> reply = co_await calls_.call<protocol::LeadRequest>(slot, std::move(copy), wait);
     if (!reply.ok()) co_return std::nullopt;
     answer = std::move(*reply);
     refused_groups_.insert(answer->refused_groups.begin(), answer->refused_groups.end());
-    if (answer->is_obeyed || answer->is_calling || is_refused(core_.member.group())) break;
+    if (answer->is_obeyed || answer->is_calling || is_refused(member_.group())) break;
     // It was away when its group was given up, and with it all that only that group knew.
-    if (over == Over::KnownLeader && is_refused(answer->leader.group) && ring_.is_behind(answer->durable_index)) {
-      const Result<void> accepted = co_await ring_.accept_loss(answer->durable_index);
+    if (over == Over::KnownLeader && is_refused(answer->leader.group) && stale_.is_behind(answer->durable_index)) {
+      const Result<void> accepted = co_await stale_.accept_loss(answer->durable_index);
       if (!accepted.ok()) co_return std::nullopt;
     }
     if (over == Over::KnownLeader && !is_successor(*answer)) break;
@@ -176,39 +177,39 @@ Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cl
 
 /// A dataserver that was away when this start began to lead obeys it now. If it obeys a later one, so may the others.
 Task<bool> Leadership::win_over(Slot slot) {
-  const Result<std::optional<RingState>> ring = ring_.state();
+  const Result<SharedRing> ring = map_.state();
   if (!ring.ok() || !*ring) co_return false;
   const std::optional<protocol::LeadReply> answer = co_await ask(slot, (*ring)->cluster.cluster, Over::KnownLeader);
-  if (is_refused(core_.member.group())) {
-    core_.submitter.fail(group_is_refused());
+  if (is_refused(member_.group())) {
+    submitter_.fail(group_is_refused());
     co_return false;
   }
   if (!answer || answer->is_obeyed) co_return answer.has_value();
   // Old metadata was accepted while it was away. It holds nothing, so nothing that it was told matters.
   if (is_given_up(answer->leader) && !(*ring)->holders().contains(slot)) {
-    const Result<void> accepted = co_await ring_.accept_loss(answer->durable_index);
+    const Result<void> accepted = co_await stale_.accept_loss(answer->durable_index);
     co_return accepted.ok();
   }
-  ring_.compare_with_told(slot, answer->durable_index);
+  stale_.compare_with_told(slot, answer->durable_index);
   const Result<Poll> polled = co_await poll(Over::KnownLeader);
   // Among the members of a group the dataservers do not decide.
-  if (!core_.member.is_alone()) co_return false;
+  if (!member_.is_alone()) co_return false;
   if (polled.ok() && 2 * polled->disobeying_count() >= polled->answers.size())
-    core_.submitter.fail(led_by(*polled->other_leader()));
+    submitter_.fail(led_by(*polled->other_leader()));
   co_return false;
 }
 
 /// Whether this metadata goes on from where the dataserver's leader was.
 bool Leadership::is_successor(const protocol::LeadReply& reply) {
-  if (ring_.is_behind(reply.durable_index)) return false;
+  if (stale_.is_behind(reply.durable_index)) return false;
   if (is_refused(reply.leader.group)) return true;
-  const Result<std::optional<Uuid>> known = core_.names.start_of(reply.leader.epoch);
+  const Result<std::optional<Uuid>> known = names_.start_of(reply.leader.epoch);
   return (known.ok() && *known == reply.leader.start) || is_given_up(reply.leader);
 }
 
 /// It led before old metadata was accepted.
 bool Leadership::is_given_up(const protocol::Leader& leader) {
-  const Result<AcceptedLoss> accepted = core_.names.accepted_loss();
+  const Result<AcceptedLoss> accepted = names_.accepted_loss();
   return accepted.ok() && leader.epoch < accepted->epoch;
 }
 

@@ -9,19 +9,39 @@
 #include <utility>
 #include <vector>
 
+#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/cluster/stale_metadata.h"
 #include "metaserver/cluster/standing.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/group/member.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/recovery/newer_ring.h"
 
 namespace mendfs::metaserver {
 
 class Leadership {
  public:
-  Leadership(Core& core, RingKeeper& ring);
+  Leadership(Env& env, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
+             ReadOnlyMode& read_only, ClusterMap& map, SlotCalls& calls, StaleMetadata& stale, Heartbeats& heartbeats)
+      : env_(env),
+        member_(member),
+        names_(names),
+        submitter_(submitter),
+        incarnation_(incarnation),
+        read_only_(read_only),
+        map_(map),
+        calls_(calls),
+        stale_(stale) {
+    heartbeats.on_disobeyed([this](Slot slot) { return win_over(slot); });
+  }
 
-  /// Ends once this start leads, or once its metadata turns out to be older than the data: then Core::read_only says
+  /// Ends once this start leads, or once its metadata turns out to be older than the data: then ReadOnlyMode says
   /// so. Refused: another metaserver leads, and is alive. `waiting` is told for what it waits.
   Task<Result<void>> take(std::function<void(std::string)> waiting);
   /// The metadata is an old backup, and its owner wants to go on with it, for ever, with those dataservers that are
@@ -48,8 +68,15 @@ class Leadership {
   bool is_given_up(const protocol::Leader& leader);
   Result<void> lead();
 
-  Core& core_;
-  RingKeeper& ring_;
+  Env& env_;
+  Member& member_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const Incarnation& incarnation_;
+  ReadOnlyMode& read_only_;
+  ClusterMap& map_;
+  SlotCalls& calls_;
+  StaleMetadata& stale_;
   std::function<Result<void>()> begin_;
   bool is_leading_ = false;
   std::set<Slot> absent_;

@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "base/assert.h"
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
 #include "protocol/common/timing.h"
@@ -22,12 +23,12 @@ constexpr std::size_t kFilesAtOnce = protocol::KnownCutsRequest::kCountMax / 2;
 }  // namespace
 
 Task<Result<void>> NewerData::take() {
-  if (ring_.watch() == nullptr) co_return Result<void>();  // there is no data yet
-  TreeWalk walk(core_.names);
+  if (map_.watch() == nullptr) co_return Result<void>();  // there is no data yet
+  TreeWalk walk(names_);
   Files files;
   std::uint64_t compared = 0;
   while (!walk.is_done()) {
-    MENDFS_CO_TRY(std::vector<TreeWalk::Entry> found, core_.submitter.checked(walk.next()));
+    MENDFS_CO_TRY(std::vector<TreeWalk::Entry> found, submitter_.checked(walk.next()));
     for (TreeWalk::Entry& entry : found) {
       if (!S_ISREG(entry.attributes.mode)) continue;
       KnownFile& file = files.emplace_back();
@@ -36,15 +37,15 @@ Task<Result<void>> NewerData::take() {
       file.entry = std::move(entry);
     }
     if (files.size() < kFilesAtOnce && !walk.is_done()) {
-      co_await sleep_for(core_.env.loop, Duration(0));
+      co_await sleep_for(env_.loop, Duration(0));
       continue;
     }
     say_(fmt::format("{} files were compared with their data so far", compared));
     compared += files.size();
     MENDFS_CO_TRY_VOID(co_await compare(std::exchange(files, {})));
   }
-  core_.env.log.warn("the metadata fits the data again files={} deleted={} changed={}", compared, deleted_, changed_);
-  co_return co_await core_.submitter.sync(core_.member.applied());
+  env_.log.warn("the metadata fits the data again files={} deleted={} changed={}", compared, deleted_, changed_);
+  co_return co_await submitter_.sync(member_.applied());
 }
 
 Task<Result<void>> NewerData::compare(Files files) {
@@ -56,7 +57,7 @@ Task<Result<void>> NewerData::compare(Files files) {
 
 /// Bytes may have been moved several times: each time, the number that they had was deleted.
 Task<Result<void>> NewerData::find_bytes(Files* files) {
-  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
   std::vector<KnownFile*> open;
   for (KnownFile& file : *files) open.push_back(&file);
   while (!open.empty()) {
@@ -103,22 +104,24 @@ Task<Result<NewerData::Files>> NewerData::drop_deleted(Files files) {
   }
   deleted_ += gone.size();
   for (const std::string& path : gone)
-    core_.env.log.warn("a file was deleted after the checkpoint, and its data is gone path={}", path);
-  MENDFS_CO_TRY_VOID(co_await add_gone_files(core_.env.disk, std::move(gone)));
+    env_.log.warn("a file was deleted after the checkpoint, and its data is gone path={}", path);
+  MENDFS_CO_TRY_VOID(co_await add_gone_files(env_.disk, std::move(gone)));
   MENDFS_CO_TRY_VOID(co_await submit_all(std::move(changes)));
   co_return left;
 }
 
 Task<Result<void>> NewerData::take_places(const Files* files) {
   std::vector<Command::Body> changes;
-  for (const KnownFile& file : *files)
+  for (const KnownFile& file : *files) {
+    MENDFS_ASSERT(!file.is_deleted);
     if (file.is_moved()) changes.emplace_back(TakePlace{.inode = file.entry.attributes.inode, .place = file.place});
+  }
   co_return co_await submit_all(std::move(changes));
 }
 
 /// The data ends where it ends on any of the dataservers. Beyond that, there may be a hole that was not cut off.
 Task<Result<void>> NewerData::take_sizes(Files files) {
-  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
   protocol::ExtentsRequest request{.cluster = ring->cluster.cluster, .files = {}};
   for (const KnownFile& file : files)
     request.files.push_back({.inode = file.place.number, .layout = file.place.layout, .cuts = file.cuts});
@@ -131,6 +134,7 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
     for (const protocol::ExtentsReply& reply : replies) size = std::max(size, reply.sizes.at(i));
     // Mounts take a lower number for an older state.
     if (cuts.number() < old.cuts.number()) cuts.add({old.cuts.number(), size});
+    MENDFS_ASSERT(cuts.number() >= old.cuts.number());
     // Whoever was to report the size may be gone.
     const bool is_owed = (old.mode & protocol::kSizeIsOwed) != 0;
     if (size == old.size && cuts.number() == old.cuts.number() && !files[i].is_moved() && !is_owed) continue;
@@ -143,12 +147,12 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
 template <class Request>
 Task<Result<std::vector<typename Request::Reply>>> NewerData::ask_all(Request request) {
   using Answer = Result<std::optional<typename Request::Reply>>;
-  MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
   std::vector<Task<Answer>> questions;
   // Those that have left for good never answer.
   for (const Slot slot : ring->holders())
     if (!absent_.contains(slot)) questions.push_back(ask(slot, request));
-  std::vector<Answer> answers = co_await all_of(core_.env.loop, std::move(questions));
+  std::vector<Answer> answers = co_await all_of(env_.loop, std::move(questions));
   std::vector<typename Request::Reply> replies;
   for (Answer& answer : answers) {
     if (!answer.ok()) co_return answer.error();
@@ -162,22 +166,22 @@ Task<Result<std::vector<typename Request::Reply>>> NewerData::ask_all(Request re
 template <class Request>
 Task<Result<std::optional<typename Request::Reply>>> NewerData::ask(Slot slot, Request request) {
   using Reply = typename Request::Reply;
-  while (!core_.submitter.failure()) {
-    MENDFS_CO_TRY(const std::optional<RingState> ring, ring_.state());
+  while (!submitter_.failure()) {
+    MENDFS_CO_TRY(const SharedRing ring, map_.state());
     if (!ring->holders().contains(slot)) co_return std::optional<Reply>();
     Request copy = request;
-    Result<Reply> reply = co_await ring_.calls().call<Request>(slot, std::move(copy), timing::kControlTimeout);
+    Result<Reply> reply = co_await calls_.call<Request>(slot, std::move(copy), timing::kControlTimeout);
     if (reply.ok()) co_return std::optional<Reply>(std::move(*reply));
     say_(fmt::format("dataserver {} must answer first: {}", slot, reply.error().message));
-    co_await sleep_for(core_.env.loop, timing::kLeadAgainAfter);
+    co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
   }
-  co_return *core_.submitter.failure();
+  co_return *submitter_.failure();
 }
 
 Task<Result<void>> NewerData::submit_all(std::vector<Command::Body> changes) {
   std::vector<Task<Result<Outcome>>> commands;
-  for (Command::Body& change : changes) commands.push_back(core_.submitter.submit(std::move(change)));
-  const std::vector<Result<Outcome>> outcomes = co_await all_of(core_.env.loop, std::move(commands));
+  for (Command::Body& change : changes) commands.push_back(submitter_.submit(std::move(change)));
+  const std::vector<Result<Outcome>> outcomes = co_await all_of(env_.loop, std::move(commands));
   for (const Result<Outcome>& outcome : outcomes)
     if (!outcome.ok()) co_return outcome.error();
   co_return Result<void>();

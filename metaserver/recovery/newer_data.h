@@ -11,9 +11,13 @@
 #include <string>
 #include <vector>
 
+#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/group/member.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/tree_walk.h"
 
 namespace mendfs::metaserver {
@@ -21,8 +25,16 @@ namespace mendfs::metaserver {
 class NewerData {
  public:
   /// `said`: how far it is, or for which dataserver it waits; a part of a sentence. `absent`: these are not asked.
-  NewerData(Core& core, RingKeeper& ring, std::function<void(std::string)> said, std::set<Slot> absent = {})
-      : core_(core), ring_(ring), say_(std::move(said)), absent_(std::move(absent)) {}
+  NewerData(Env& env, Member& member, Namespace& names, Submitter& submitter, ClusterMap& map, SlotCalls& calls,
+            std::function<void(std::string)> said, std::set<Slot> absent)
+      : env_(env),
+        member_(member),
+        names_(names),
+        submitter_(submitter),
+        map_(map),
+        calls_(calls),
+        say_(std::move(said)),
+        absent_(std::move(absent)) {}
 
   /// Goes through all files and logs what is news. Ends when all dataservers have answered for all of them. The paths
   /// of deleted files are listed (gone_files.h). May be done again. Requires: nobody else changes files.
@@ -50,8 +62,12 @@ class NewerData {
   Task<Result<std::optional<typename Request::Reply>>> ask(Slot slot, Request request);
   Task<Result<void>> submit_all(std::vector<Command::Body> changes);
 
-  Core& core_;
-  RingKeeper& ring_;
+  Env& env_;
+  Member& member_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ClusterMap& map_;
+  SlotCalls& calls_;
   std::function<void(std::string)> say_;
   std::set<Slot> absent_;
   std::uint64_t deleted_ = 0;  // names

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/placement/server_keeper.h"
@@ -88,26 +89,27 @@ Task<RingSurvey> survey_ring(Env& env, RingState ring, Answers wanted, std::vect
   co_return survey;
 }
 
-Task<Result<std::set<Slot>>> take_newer_ring(Core& core, RingKeeper& ring, Answers wanted,
+Task<Result<std::set<Slot>>> take_newer_ring(Env& env, Submitter& submitter, ClusterMap& map, Answers wanted,
                                              std::vector<std::string> named) {
-  MENDFS_CO_TRY(const std::optional<RingState> known, ring.state());
+  MENDFS_CO_TRY(const SharedRing known, map.state());
   if (!known) co_return std::set<Slot>();
-  RingSurvey survey = co_await survey_ring(core.env, *known, wanted, std::move(named));
+  RingSurvey survey = co_await survey_ring(env, *known, wanted, std::move(named));
   MENDFS_CO_TRY_VOID(survey.has_enough);
   NewerRing& newer = survey.newer;
   if (!newer.is_news) co_return std::move(newer.present);
-  core.env.log.warn("the dataservers know better who holds what ranges={} stores={} dataservers={}",
-                    newer.news.lists.size(), newer.news.stores.size(), newer.holders.size());
+  env.log.warn("the dataservers know better who holds what ranges={} stores={} dataservers={}", newer.news.lists.size(),
+               newer.news.stores.size(), newer.holders.size());
+  MENDFS_ASSERT(newer.news.addresses.empty() || newer.news.addresses.size() >= known->cluster.addresses.size());
   Command::Body body = std::move(newer.news);
-  const Result<Outcome> outcome = co_await core.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   co_return std::move(newer.present);
 }
 
-Task<Result<void>> use_new_servers(Core& core, RingKeeper& ring, std::set<Slot> present) {
-  MENDFS_CO_TRY(const std::optional<RingState> known, ring.state());
+Task<Result<void>> use_new_servers(Namespace& names, Submitter& submitter, ClusterMap& map, std::set<Slot> present) {
+  MENDFS_CO_TRY(const SharedRing known, map.state());
   if (!known) co_return Result<void>();
-  MENDFS_CO_TRY(const std::vector<RingRecord> rings, core.submitter.checked(core.names.rings()));
+  MENDFS_CO_TRY(const std::vector<RingRecord> rings, submitter.checked(names.rings()));
   std::set<Slot> used;  // by new files
   for (const auto& [range, list] : known->lists->lists())
     if (rings.at(ring_index(range)).successor == 0)
@@ -118,7 +120,7 @@ Task<Result<void>> use_new_servers(Core& core, RingKeeper& ring, std::set<Slot> 
   if (std::all_of(servers.begin(), servers.end(), [&](Slot slot) { return used.contains(slot); }))
     co_return Result<void>();
   Command::Body body = RenewRings{std::move(servers)};
-  const Result<Outcome> outcome = co_await core.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter.submit_durable(std::move(body));
   co_return refusal_of(outcome);
 }
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "env/task.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/commit/submitter.h"
 #include "metaserver/recovery/ring_news.h"
 
 namespace mendfs::metaserver {
@@ -26,10 +26,10 @@ Task<RingSurvey> survey_ring(Env& env, RingState ring, Answers wanted, std::vect
 /// Asks them in the same way, and logs what they know better.
 /// Answers who is there. Unavailable: too few answer, and nothing has happened. Those that have left since are
 /// not waited for.
-Task<Result<std::set<Slot>>> take_newer_ring(Core& core, RingKeeper& ring, Answers wanted,
+Task<Result<std::set<Slot>>> take_newer_ring(Env& env, Submitter& submitter, ClusterMap& map, Answers wanted,
                                              std::vector<std::string> named);
 
 /// If some of those that are there have joined since, new files use them, too.
-Task<Result<void>> use_new_servers(Core& core, RingKeeper& ring, std::set<Slot> present);
+Task<Result<void>> use_new_servers(Namespace& names, Submitter& submitter, ClusterMap& map, std::set<Slot> present);
 
 }  // namespace mendfs::metaserver

@@ -6,12 +6,14 @@
 #include "metaserver/api/admin_methods.h"
 #include "metaserver/api/fs_methods.h"
 #include "metaserver/api/lock_methods.h"
+#include "metaserver/api/name_methods.h"
 #include "metaserver/api/path_finder.h"
+#include "metaserver/api/ring_methods.h"
 #include "metaserver/api/server_methods.h"
 #include "metaserver/cluster/cut_teller.h"
-#include "metaserver/cluster/ring_keeper.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/lost_ranges.h"
 #include "metaserver/commit/change_feed.h"
-#include "metaserver/commit/core.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/restore.h"
 #include "metaserver/migrate/follower.h"
@@ -27,45 +29,88 @@ namespace mendfs::metaserver {
 
 /// In the order in which each uses those before it.
 struct LeaderService::Parts {
-  Parts(Env& env, Member& member, raft::Term term)
-      : feed(env.loop),
+  Parts(Env& env, Member& member, raft::Term term, const Options& options)
+      : names(member.names()),
+        incarnation{.self = options.self, .place = options.place},
+        feed(env.loop),
         submitter(env.loop, member, feed, term),
-        core{.env = env, .names = member.names(), .member = member, .submitter = submitter, .feed = feed},
-        ring(core),
-        leadership(core, ring),
-        holders(core, ring),
-        cuts(core, ring),
-        locks(core, ring),
-        sessions(core, ring, cuts, locks),
-        follower(core, ring, cuts, sessions),
-        fs_methods(core, ring, sessions, cuts, locks),
-        admin_methods(core, ring, leadership, sessions, cuts),
-        server_methods(core, ring, follower),
-        lock_methods(core, locks),
-        path_finder(core) {
+        map(env.loop, names, submitter),
+        calls(env, member, names, submitter, incarnation),
+        stale(env, names, submitter, feed, incarnation, read_only, map),
+        heartbeats(env, member, names, submitter, incarnation, map, calls, stale),
+        lists(env.loop, map),
+        lost(env, submitter, map, heartbeats),
+        slot_mover(env, names, submitter, map, heartbeats),
+        cuts(env.loop, member, names, submitter, incarnation, map, calls),
+        space(map),
+        creator(env, names, submitter, map, heartbeats, options.redundancy),
+        holders(env, submitter, read_only, map, heartbeats),
+        copies_mutex(env.loop),
+        servers(env, names, submitter, map, heartbeats, copies_mutex),
+        redundancy(names, submitter, feed, map, heartbeats, copies_mutex),
+        leadership(env, member, names, submitter, incarnation, read_only, map, calls, stale, heartbeats),
+        locks(env.loop, names, submitter, feed, map),
+        sessions(env, names, submitter, feed, map, calls, heartbeats, space, cuts, locks, options.keep_left_open),
+        sizes(env.loop, names, submitter, feed, read_only),
+        truncates(env.loop, member, names, submitter, feed, cuts),
+        mover(env, names, submitter, incarnation, cuts, sessions),
+        follower(env.loop, names, submitter, read_only, map, space, sessions, redundancy, mover),
+        mounts(names, submitter, heartbeats, lists, creator, space, locks, sessions),
+        paths(env.loop, names, submitter),
+        health(env, member, names, submitter, incarnation, read_only, map),
+        fs_methods(env.loop, member, names, submitter, feed, incarnation, read_only, lists, cuts, locks, sessions,
+                   sizes, truncates, redundancy, mounts),
+        name_methods(names, submitter, map, sizes),
+        admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
+        ring_methods(lost, slot_mover, leadership),
+        server_methods(names, submitter, read_only, servers, redundancy, follower),
+        lock_methods(env.loop, names, submitter, locks, paths) {
     methods.measure(env.loop);
     fs_methods.add_to(methods);
+    name_methods.add_to(methods);
     admin_methods.add_to(methods);
+    health.add_to(methods);
+    ring_methods.add_to(methods);
     server_methods.add_to(methods);
     lock_methods.add_to(methods);
-    path_finder.add_to(methods);
+    paths.add_to(methods);
   }
 
+  Namespace& names;
+  Incarnation incarnation;
+  ReadOnlyMode read_only;
   ChangeFeed feed;
   Submitter submitter;
-  Core core;
-  RingKeeper ring;
-  Leadership leadership;
-  HolderKeeper holders;
+  ClusterMap map;
+  SlotCalls calls;
+  StaleMetadata stale;
+  Heartbeats heartbeats;
+  ListPublisher lists;
+  LostRanges lost;
+  SlotMover slot_mover;
   CutTeller cuts;
+  SpaceMeter space;
+  ClusterCreator creator;
+  HolderKeeper holders;
+  Mutex copies_mutex;
+  ServerKeeper servers;
+  RedundancyKeeper redundancy;
+  Leadership leadership;
   LockKeeper locks;
   SessionKeeper sessions;
+  OwedSizes sizes;
+  Truncates truncates;
+  FileMover mover;
   Follower follower;
+  MountCalls mounts;
+  PathFinder paths;
+  HealthMethods health;
   FsMethods fs_methods;
+  NameMethods name_methods;
   AdminMethods admin_methods;
+  RingMethods ring_methods;
   ServerMethods server_methods;
   LockMethods lock_methods;
-  PathFinder path_finder;
   rpc::MethodTable methods;
 };
 
@@ -89,7 +134,7 @@ LeaderService::LeaderService(Env& env, Member& member, raft::Term term, Options 
       member_(member),
       term_(term),
       options_(std::move(options)),
-      parts_(std::make_unique<Parts>(env, member, term)) {
+      parts_(std::make_unique<Parts>(env, member, term, options_)) {
   parts_->methods.add_packed(kSubmitMethod, "For metaservers: a change that another one was asked for.",
                              [this](std::string packed) { return submit(std::move(packed)); });
   parts_->methods.include(options_.methods_of_all);
@@ -114,7 +159,7 @@ Task<void> LeaderService::begin() {
   }
   if (begun.ok()) {
     is_serving_ = true;
-    env_.log.info("the metaserver serves address={} epoch={} index={}", options_.self, parts_->core.epoch,
+    env_.log.info("the metaserver serves address={} epoch={} index={}", options_.self, parts_->incarnation.epoch,
                   member_.applied());
     options_.on_serving();
     parts_->follower.start();
@@ -125,25 +170,24 @@ Task<void> LeaderService::begin() {
 
 /// Nothing is served before the new epoch is on the device: inode numbers are made of it.
 Task<Result<void>> LeaderService::begin_epoch() {
-  Core& core = parts_->core;
-  MENDFS_CO_TRY(const std::uint64_t last_epoch, core.names.epoch());
-  core.epoch = std::max(last_epoch, member_.restored_over()) + 1;
-  core.recovered = member_.applied();
-  core.self = options_.self;
-  core.place = options_.place;
-  core.keep_left_open = options_.keep_left_open;
-  core.redundancy = options_.redundancy;
-  core.start = {env_.random.next(), env_.random.next()};
-  parts_->submitter.set_epoch(core.epoch);
-  parts_->feed.begin(core.epoch, member_.applied());
-  Command::Body body = BeginEpoch{.start = core.start, .level = kLevel};
+  Incarnation& incarnation = parts_->incarnation;
+  MENDFS_CO_TRY(const std::uint64_t last_epoch, parts_->names.epoch());
+  incarnation.epoch = std::max(last_epoch, member_.restored_over()) + 1;
+  incarnation.recovered = member_.applied();
+  incarnation.start = {env_.random.next(), env_.random.next()};
+  parts_->submitter.set_epoch(incarnation.epoch);
+  parts_->feed.begin(incarnation.epoch, member_.applied());
+  Command::Body body = BeginEpoch{.start = incarnation.start, .level = kLevel};
   const Result<Outcome> begun = co_await parts_->submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(begun));
-  MENDFS_CO_TRY_VOID(parts_->ring.load());
+  MENDFS_CO_TRY_VOID(parts_->stale.load());
+  MENDFS_CO_TRY_VOID(parts_->map.state());
   MENDFS_CO_TRY_VOID(parts_->sessions.load());
   MENDFS_CO_TRY_VOID(parts_->locks.load());
   parts_->leadership.on_leading([this]() -> Result<void> {
-    MENDFS_TRY_VOID(parts_->ring.start());
+    MENDFS_TRY_VOID(parts_->lists.start());
+    MENDFS_TRY_VOID(parts_->heartbeats.start());
+    parts_->lost.start();
     parts_->sessions.start();
     parts_->locks.start();
     parts_->cuts.start();
@@ -162,8 +206,8 @@ Task<Result<void>> LeaderService::restore() {
   const auto say = [this, what](const std::string& news) { waits_for_ = what + ": " + news; };
   const Time begun = env_.loop.now();
   MENDFS_CO_TRY(const std::vector<std::string> dataservers, named_dataservers(env_.disk));
-  parts_->core.read_only = what;
-  while (parts_->core.read_only) {
+  parts_->read_only.turn_on(what);
+  while (parts_->read_only.is_on()) {
     std::vector<std::string> named = dataservers;
     const Result<void> accepted = co_await parts_->leadership.accept_old_metadata(wanted, std::move(named));
     if (accepted.ok()) break;
@@ -174,7 +218,8 @@ Task<Result<void>> LeaderService::restore() {
     say(accepted.error().message);
     co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
   }
-  NewerData newer_data(parts_->core, parts_->ring, say, parts_->leadership.absent());
+  NewerData newer_data(env_, member_, parts_->names, parts_->submitter, parts_->map, parts_->calls, say,
+                       parts_->leadership.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
   co_return co_await member_.end_restore();
 }
@@ -209,6 +254,6 @@ std::string LeaderService::health() const { return parts_->admin_methods.health(
 
 const CallTable& LeaderService::calls() const { return parts_->methods.calls(); }
 
-bool LeaderService::fence_enforced(std::uint64_t number) const { return parts_->ring.fence_enforced(number); }
+bool LeaderService::fence_enforced(std::uint64_t number) const { return parts_->map.fence_enforced(number); }
 
 }  // namespace mendfs::metaserver

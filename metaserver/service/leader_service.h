@@ -10,10 +10,10 @@
 
 #include "env/env.h"
 #include "env/future.h"
-#include "metaserver/commit/left_open.h"
 #include "metaserver/group/member.h"
 #include "metaserver/placement/plan_options.h"
 #include "metaserver/raft/types.h"
+#include "metaserver/sessions/left_open.h"
 #include "rpc/method_table.h"
 #include "rpc/xml.h"
 

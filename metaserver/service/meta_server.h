@@ -18,8 +18,8 @@
 #include "base/error.h"
 #include "env/env.h"
 #include "env/task.h"
-#include "metaserver/commit/left_open.h"
 #include "metaserver/placement/plan_options.h"
+#include "metaserver/sessions/left_open.h"
 
 namespace mendfs::metaserver {
 

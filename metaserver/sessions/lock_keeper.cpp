@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/assert.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -26,11 +27,11 @@ constexpr auto kTurnMax = std::chrono::seconds(1);
 /// A question that waits, for as long as it lives.
 struct LockKeeper::Question {
   Question(LockKeeper& owner, const AwaitLockRequest& request, const FileLock& wanted)
-      : keeper(owner), place(keeper.queue_.enter(request.inode, wanted, request.wait, keeper.core_.now())) {}
+      : keeper(owner), place(keeper.queue_.enter(request.inode, wanted, request.wait, keeper.loop_.now())) {}
   Question(const Question&) = delete;
   Question& operator=(const Question&) = delete;
   ~Question() {
-    if (keeper.queue_.pause(place, keeper.core_.now())) keeper.sleepers_.erase(place);
+    if (keeper.queue_.pause(place, keeper.loop_.now())) keeper.sleepers_.erase(place);
   }
 
   LockKeeper& keeper;
@@ -38,8 +39,8 @@ struct LockKeeper::Question {
 };
 
 Result<void> LockKeeper::load() {
-  MENDFS_TRY(const std::vector<SessionId> sessions, core_.submitter.checked(core_.names.sessions_with_locks()));
-  MENDFS_TRY(const std::vector<protocol::Fence> fences, core_.submitter.checked(core_.names.fences_above(0)));
+  MENDFS_TRY(const std::vector<SessionId> sessions, submitter_.checked(names_.sessions_with_locks()));
+  MENDFS_TRY(const std::vector<protocol::Fence> fences, submitter_.checked(names_.fences_above(0)));
   for (const protocol::Fence& fence : fences)
     if (std::find(sessions.begin(), sessions.end(), fence.session) != sessions.end())
       record_lapse(fence.session, fence.number);
@@ -47,9 +48,9 @@ Result<void> LockKeeper::load() {
 }
 
 Task<void> LockKeeper::run() {
-  while (!core_.submitter.failure()) {
+  while (!submitter_.failure()) {
     (void)co_await end_lapsed();
-    co_await sleep_for(core_.env.loop, kLookEvery);
+    co_await sleep_for(loop_, kLookEvery);
   }
 }
 
@@ -57,11 +58,11 @@ Task<void> LockKeeper::run() {
 Task<Result<void>> LockKeeper::end_lapsed() {
   const std::map<SessionId, std::uint64_t> lapsed = lapsed_;
   for (const auto& [session, fence] : lapsed) {
-    if (!ring_.fence_enforced(fence)) continue;
-    MENDFS_CO_TRY(const bool is_unsure, core_.submitter.checked(core_.names.has_unsure_locked_file(session)));
+    if (!map_.fence_enforced(fence)) continue;
+    MENDFS_CO_TRY(const bool is_unsure, submitter_.checked(names_.has_unsure_locked_file(session)));
     if (is_unsure) continue;
     Command::Body command = EndLocks{.session = session};
-    const Result<Outcome> ended = co_await core_.submitter.submit(std::move(command));
+    const Result<Outcome> ended = co_await submitter_.submit(std::move(command));
     MENDFS_CO_TRY_VOID(refusal_of(ended));
     record_end(session);
   }
@@ -75,14 +76,14 @@ void LockKeeper::record_end(const SessionId& session) {
 
 Task<Result<Outcome>> LockKeeper::change(protocol::ClaimLocksRequest request) {
   Command::Body body = std::move(request);
-  co_return co_await core_.submitter.submit(std::move(body));
+  co_return co_await submitter_.submit(std::move(body));
 }
 
 Task<Result<Outcome>> LockKeeper::change(protocol::UnlockRequest request) {
   const InodeNumber inode = request.inode;
   const bool is_of_appender = request.owner.kind == LockKind::Append;
   Command::Body body = std::move(request);
-  Result<Outcome> outcome = co_await core_.submitter.submit(std::move(body));
+  Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
   wake(inode);
   if (is_of_appender) appenders_changed_.notify_all();
   co_return outcome;
@@ -92,8 +93,8 @@ Task<Result<Outcome>> LockKeeper::change(protocol::UnlockRequest request) {
 Result<bool> LockKeeper::is_others_turn(const protocol::LockRequest& request) {
   FileLock wanted = request.lock;
   wanted.owner.session = request.call.session;
-  if (!queue_.is_others_turn(request.inode, wanted, core_.now())) return false;
-  MENDFS_TRY(const std::optional<Outcome> known, core_.submitter.checked(core_.names.remembered(request.call)));
+  if (!queue_.is_others_turn(request.inode, wanted, loop_.now())) return false;
+  MENDFS_TRY(const std::optional<Outcome> known, submitter_.checked(names_.remembered(request.call)));
   return !known;
 }
 
@@ -104,8 +105,9 @@ Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
     taken.body = pack(protocol::LockRequest::Answer{LockResult::Taken, {}, true});
     co_return taken;
   }
+  MENDFS_ASSERT(!request.call.session.is_zero());  // the owner of the lock
   Command::Body body = request;
-  Result<Outcome> outcome = co_await core_.submitter.submit(std::move(body));
+  Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
   if (!outcome.ok() || outcome->code != ErrorCode::Ok) co_return outcome;
   // The state knows the result; the rest is as of this moment.
   protocol::LockRequest::Answer answer;
@@ -117,9 +119,9 @@ Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
     // It may have been exclusive before, and be shared now.
     wake(request.inode);
     if (granted.owner.kind == LockKind::Append) appenders_changed_.notify_all();
-    MENDFS_CO_TRY(answer.attributes, core_.submitter.checked(core_.names.attributes(request.inode)));
+    MENDFS_CO_TRY(answer.attributes, submitter_.checked(names_.attributes(request.inode)));
     answer.is_changed_elsewhere =
-        core_.feed.is_changed_elsewhere(request.call.session, request.inode, request.known_epoch, request.known);
+        feed_.is_changed_elsewhere(request.call.session, request.inode, request.known_epoch, request.known);
   }
   outcome->body = pack(answer);
   co_return outcome;
@@ -127,13 +129,13 @@ Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
 
 Task<Result<AwaitLockRequest::Answer>> LockKeeper::wait(AwaitLockRequest request) {
   using News = AwaitLockRequest::News;
-  const Time deadline = core_.now() + kQuestionMax;
+  const Time deadline = loop_.now() + kQuestionMax;
   FileLock wanted = request.lock;
   wanted.owner.session = request.call.session;
-  wanted.since = core_.env.loop.wall_now();
+  wanted.since = loop_.wall_now();
   const Question question(*this, request, wanted);
   if (wanted.owner.kind == LockKind::Append) appenders_changed_.notify_all();
-  while (core_.now() < deadline && !queue_.has_ended(question.place)) {
+  while (loop_.now() < deadline && !queue_.has_ended(question.place)) {
     // The owner has it by now, through another question.
     if (!queue_.has(question.place)) co_return AwaitLockRequest::Answer{News::Free};
     MENDFS_CO_TRY(const bool is_free, is_ready(request.inode, question.place, wanted));
@@ -144,20 +146,20 @@ Task<Result<AwaitLockRequest::Answer>> LockKeeper::wait(AwaitLockRequest request
     MENDFS_CO_TRY(const bool is_deadlock,
                   queue_.is_deadlock(request.inode, wanted, [this](InodeNumber inode) { return locks_on(inode); }));
     if (is_deadlock) {
-      (void)queue_.end(request.call.session, request.wait, core_.now());
+      (void)queue_.end(request.call.session, request.wait, loop_.now());
       co_return AwaitLockRequest::Answer{News::Deadlock};
     }
-    auto woken = sleepers_.try_emplace(question.place, core_.env.loop).first->second.next();
+    auto woken = sleepers_.try_emplace(question.place, loop_).first->second.next();
     (void)co_await woken.until(deadline);
   }
   co_return AwaitLockRequest::Answer{News::StillTaken};
 }
 
 Task<Result<AwaitAppendersRequest::Answer>> LockKeeper::wait(AwaitAppendersRequest request) {
-  const Time deadline = core_.now() + kQuestionMax;
+  const Time deadline = loop_.now() + kQuestionMax;
   std::set<InodeNumber> known(request.known.begin(), request.known.end());
   AwaitAppendersRequest::Answer answer;
-  while (core_.now() < deadline) {
+  while (loop_.now() < deadline) {
     MENDFS_CO_TRY(const std::set<InodeNumber> awaited, awaited_by_appenders(request.call.session));
     std::set_difference(awaited.begin(), awaited.end(), known.begin(), known.end(), std::back_inserter(answer.inodes));
     if (!answer.inodes.empty()) break;
@@ -183,12 +185,12 @@ Result<std::set<InodeNumber>> LockKeeper::awaited_by_appenders(const SessionId& 
 
 /// Should the one who was told that the lock is free not take it, the next one is told.
 Task<void> LockKeeper::pass_on(InodeNumber inode) {
-  co_await sleep_for(core_.env.loop, kTurnMax);
+  co_await sleep_for(loop_, kTurnMax);
   wake(inode);
 }
 
 Result<bool> LockKeeper::is_ready(InodeNumber inode, LockQueue::Place place, const FileLock& wanted) {
-  if (queue_.is_others_turn(inode, wanted, core_.now())) return false;
+  if (queue_.is_others_turn(inode, wanted, loop_.now())) return false;
   MENDFS_TRY(FileLocks locks, locks_on(inode));
   const std::vector<LockQueue::Place> ready = queue_.ready(inode, std::move(locks));
   return std::find(ready.begin(), ready.end(), place) != ready.end();
@@ -206,7 +208,7 @@ void LockKeeper::wake_at(LockQueue::Place place) {
 }
 
 Result<protocol::Nothing> LockKeeper::read(const protocol::EndWaitRequest& request) {
-  if (const auto place = queue_.end(request.call.session, request.wait, core_.now())) wake_at(*place);
+  if (const auto place = queue_.end(request.call.session, request.wait, loop_.now())) wake_at(*place);
   return protocol::Nothing{};
 }
 
@@ -227,7 +229,7 @@ Result<FileLocks> LockKeeper::locks_of_processes(InodeNumber inode) {
 
 Result<void> LockKeeper::break_locks(InodeNumber inode) {
   MENDFS_TRY(const FileLocks locks, locks_of_processes(inode));
-  if (!locks.empty()) broken_[inode] = core_.env.loop.wall_now();
+  if (!locks.empty()) broken_[inode] = loop_.wall_now();
   return {};
 }
 

@@ -10,8 +10,11 @@
 #include <vector>
 
 #include "env/future.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
+#include "env/loop.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/lock_queue.h"
 #include "protocol/meta/locks.h"
 
@@ -19,7 +22,8 @@ namespace mendfs::metaserver {
 
 class LockKeeper {
  public:
-  LockKeeper(Core& core, RingKeeper& ring) : core_(core), ring_(ring), appenders_changed_(core.env.loop) {}
+  LockKeeper(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map)
+      : loop_(loop), names_(names), submitter_(submitter), feed_(feed), map_(map), appenders_changed_(loop) {}
 
   /// Finds the sessions that lapsed and still have locks.
   Result<void> load();
@@ -55,15 +59,18 @@ class LockKeeper {
   Task<void> run();
   Task<Result<void>> end_lapsed();
   Task<void> pass_on(InodeNumber inode);
-  Result<FileLocks> locks_on(InodeNumber inode) { return core_.submitter.checked(core_.names.locks(inode)); }
+  Result<FileLocks> locks_on(InodeNumber inode) { return submitter_.checked(names_.locks(inode)); }
   Result<bool> is_ready(InodeNumber inode, LockQueue::Place place, const FileLock& wanted);
   Result<bool> is_others_turn(const protocol::LockRequest& request);
   Result<std::set<InodeNumber>> awaited_by_appenders(const SessionId& session);
   void wake(InodeNumber inode);
   void wake_at(LockQueue::Place place);
 
-  Core& core_;
-  RingKeeper& ring_;
+  Loop& loop_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ChangeFeed& feed_;
+  ClusterMap& map_;
   LockQueue queue_;
   std::map<LockQueue::Place, Signal> sleepers_;
   std::map<SessionId, std::uint64_t> lapsed_;  // perhaps with locks, and the fence to wait for

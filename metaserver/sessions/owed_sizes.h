@@ -4,15 +4,20 @@
 
 #include <vector>
 
+#include "env/loop.h"
 #include "env/task.h"
-#include "metaserver/commit/core.h"
+#include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
 #include "protocol/meta/meta.h"
 
 namespace mendfs::metaserver {
 
 class OwedSizes {
  public:
-  explicit OwedSizes(Core& core) : core_(core) {}
+  OwedSizes(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, const ReadOnlyMode& read_only)
+      : loop_(loop), names_(names), submitter_(submitter), feed_(feed), read_only_(read_only) {}
 
   /// Whether others than `asking` have to report this file.
   bool is_owed(const protocol::Attributes& attributes, const SessionId& asking);
@@ -24,7 +29,11 @@ class OwedSizes {
   bool is_owed(InodeNumber inode, const SessionId& asking);
   void ask_for(const std::vector<InodeNumber>& inodes);
 
-  Core& core_;
+  Loop& loop_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ChangeFeed& feed_;
+  const ReadOnlyMode& read_only_;
 };
 
 }  // namespace mendfs::metaserver

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/assert.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 #include "protocol/meta/mode.h"
@@ -16,28 +17,29 @@ constexpr std::size_t kRecoveriesAtOnce = 256;
 }  // namespace
 
 Result<void> SessionKeeper::load() {
-  MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, core_.submitter.checked(core_.names.open_sessions()));
-  for (const OpenSessionInfo& session : sessions) leases_.open(session.session, core_.now());
-  MENDFS_TRY(const std::vector<protocol::Fence> fences, core_.submitter.checked(core_.names.fences_above(0)));
+  MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, submitter_.checked(names_.open_sessions()));
+  for (const OpenSessionInfo& session : sessions) leases_.open(session.session, env_.loop.now());
+  MENDFS_TRY(const std::vector<protocol::Fence> fences, submitter_.checked(names_.fences_above(0)));
   if (!fences.empty()) newest_fence_ = fences.back().number;
-  MENDFS_TRY(const std::vector<LeftOpenInfo> left_open, core_.submitter.checked(core_.names.left_open()));
+  MENDFS_TRY(const std::vector<LeftOpenInfo> left_open, submitter_.checked(names_.left_open()));
   for (const LeftOpenInfo& left : left_open) keep_left_open(left);
   return {};
 }
 
 void SessionKeeper::start() {
-  leases_.renew_all(core_.now());
-  for (const SessionId& session : leases_.all()) core_.feed.audience().expect(session, core_.now());
-  started_at_ = awake_at_ = core_.now();
+  leases_.renew_all(env_.loop.now());
+  for (const SessionId& session : leases_.all()) feed_.audience().expect(session, env_.loop.now());
+  started_at_ = awake_at_ = env_.loop.now();
   scope_.spawn(watch_time());
   scope_.spawn(run());
 }
 
 Task<Result<void>> SessionKeeper::open(SessionId session, std::string client_name, SessionId follows) {
+  MENDFS_ASSERT(!session.is_zero());  // zero stands for the metaserver itself
   Command::Body body = OpenSession{.session = session, .client_name = std::move(client_name), .follows = follows};
-  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  leases_.open(session, core_.now());
+  leases_.open(session, env_.loop.now());
   // Should it lapse before it could answer, they are kept for the next one.
   (void)poll_.ask(session, left_open_.end(follows));
   co_return Result<void>();
@@ -45,31 +47,30 @@ Task<Result<void>> SessionKeeper::open(SessionId session, std::string client_nam
 
 Task<Result<void>> SessionKeeper::close(SessionId session) {
   Command::Body body = CloseSession{.session = session};
-  const Result<Outcome> outcome = co_await core_.submitter.submit(std::move(body));
+  const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   leases_.end(session);
   poll_.end_session(session);
   asked_up_to_.erase(session);
   locks_.record_end(session);
-  core_.feed.audience().end(session);
+  feed_.audience().end(session);
   co_return Result<void>();
 }
 
 Result<std::vector<InodeNumber>> SessionKeeper::renew(const SessionId& session,
                                                       const std::vector<InodeNumber>& not_open) {
-  if (!leases_.renew(session, core_.now()))
+  if (!leases_.renew(session, env_.loop.now()))
     return Error{ErrorCode::Refused, "this session has ended: it did not renew in time, or was closed"};
   poll_.answer(session, not_open);
   InodeNumber& after = asked_up_to_[session];
-  MENDFS_TRY(const std::vector<InodeNumber> orphans,
-             core_.submitter.checked(core_.names.orphans(after, kOrphansPerRenewal)));
+  MENDFS_TRY(const std::vector<InodeNumber> orphans, submitter_.checked(names_.orphans(after, kOrphansPerRenewal)));
   after = orphans.size() < kOrphansPerRenewal ? 0 : orphans.back();
   return poll_.ask(session, orphans);
 }
 
 Task<void> SessionKeeper::watch_time() {
-  while (!core_.submitter.failure()) {
-    co_await sleep_for(core_.env.loop, timing::kSessionLookEvery);
+  while (!submitter_.failure()) {
+    co_await sleep_for(env_.loop, timing::kSessionLookEvery);
     notice_standstill();
   }
 }
@@ -77,46 +78,46 @@ Task<void> SessionKeeper::watch_time() {
 /// A process that stood still (stopped, starved, its machine asleep) has heard no renewal, though all may have been
 /// sent: nobody is fenced for that.
 void SessionKeeper::notice_standstill() {
-  const Time now = core_.now();
+  const Time now = env_.loop.now();
   if (now - awake_at_ > timing::kSessionRenew) {
-    core_.env.log.warn("the metaserver stood still: every session gets a full lease for_ms={}",
-                       std::chrono::duration_cast<std::chrono::milliseconds>(now - awake_at_).count());
+    env_.log.warn("the metaserver stood still: every session gets a full lease for_ms={}",
+                  std::chrono::duration_cast<std::chrono::milliseconds>(now - awake_at_).count());
     leases_.renew_all(now);
   }
   awake_at_ = now;
 }
 
 Task<void> SessionKeeper::run() {
-  while (!core_.submitter.failure()) {
+  while (!submitter_.failure()) {
     co_await end_lapsed();
     co_await recover_sizes();
     co_await give_up_left_open();
     co_await delete_orphans();
-    co_await sleep_for(core_.env.loop, timing::kSessionLookEvery);
+    co_await sleep_for(env_.loop, timing::kSessionLookEvery);
   }
 }
 
 Task<void> SessionKeeper::end_lapsed() {
   notice_standstill();
-  const std::vector<SessionId> lapsed = leases_.lapsed(core_.now());
+  const std::vector<SessionId> lapsed = leases_.lapsed(env_.loop.now());
   for (const SessionId& session : lapsed) {
-    LeftOpenInfo left{.session = session, .since = core_.env.loop.wall_now(), .inodes = may_have_open(session)};
+    LeftOpenInfo left{.session = session, .since = env_.loop.wall_now(), .inodes = may_have_open(session)};
     Command::Body body = FenceSession{.session = session, .left_open = left.inodes};
-    const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+    const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
     if (!outcome.ok()) co_return;
     keep_left_open(left);
     if (outcome->code == ErrorCode::Ok) {
       const Result<FenceReply> fence = unpack<FenceReply>(outcome->body);
       if (fence.ok()) newest_fence_ = std::max(newest_fence_, fence->number);
       if (fence.ok()) locks_.record_lapse(session, fence->number);
-      core_.env.log.warn("a session has lapsed and is fenced session={} fence={} left_open={}", to_string(session),
-                         newest_fence_, left.inodes.size());
+      env_.log.warn("a session has lapsed and is fenced session={} fence={} left_open={}", to_string(session),
+                    newest_fence_, left.inodes.size());
     }
     leases_.end(session);
     poll_.end_session(session);
     asked_up_to_.erase(session);
-    core_.feed.audience().lapse(session);
-    ring_.call_all_now();
+    feed_.audience().lapse(session);
+    heartbeats_.call_all_now();
   }
 }
 
@@ -126,12 +127,12 @@ std::vector<InodeNumber> SessionKeeper::may_have_open(const SessionId& session) 
   std::vector<InodeNumber> orphans;
   for (InodeNumber after = 0; found.size() < kOrphansPerRenewal; after = orphans.back()) {
     Result<std::vector<InodeNumber>> next =
-        core_.submitter.checked(core_.names.orphans(after, kOrphansPerRenewal - found.size()));
+        submitter_.checked(names_.orphans(after, kOrphansPerRenewal - found.size()));
     if (!next.ok() || next->empty()) break;
     orphans = std::move(*next);
     std::copy_if(orphans.begin(), orphans.end(), std::back_inserter(found), [&](InodeNumber inode) {
       if (poll_.has_let_go(session, inode)) return false;
-      return poll_.may_have_open(session, inode) || core_.feed.audience().may_know(session, inode);
+      return poll_.may_have_open(session, inode) || feed_.audience().may_know(session, inode);
     });
   }
   return found;
@@ -140,22 +141,22 @@ std::vector<InodeNumber> SessionKeeper::may_have_open(const SessionId& session) 
 void SessionKeeper::keep_left_open(const LeftOpenInfo& left) {
   LeftOpen::Files files{.since = left.since, .size = 0, .inodes = {left.inodes.begin(), left.inodes.end()}};
   for (const InodeNumber inode : left.inodes) {
-    const Result<protocol::Attributes> attributes = core_.submitter.checked(core_.names.attributes(inode));
+    const Result<protocol::Attributes> attributes = submitter_.checked(names_.attributes(inode));
     if (attributes.ok()) files.size += attributes->size;
   }
   left_open_.keep(left.session, std::move(files));
 }
 
 Task<void> SessionKeeper::give_up_left_open() {
-  const auto kept_for = std::chrono::duration_cast<std::chrono::nanoseconds>(core_.keep_left_open).count();
-  const Result<std::optional<RingWatch::Space>> space = ring_.space();
+  const auto kept_for = std::chrono::duration_cast<std::chrono::nanoseconds>(left_open_for_).count();
+  const Result<std::optional<RingWatch::Space>> space = space_.measure();
   if (!space.ok()) co_return;
   std::optional<std::uint64_t> free_bytes;
   if (*space) free_bytes = (*space)->free;
-  const std::vector<SessionId> sessions = left_open_.to_give_up(core_.env.loop.wall_now() - kept_for, free_bytes);
+  const std::vector<SessionId> sessions = left_open_.to_give_up(env_.loop.wall_now() - kept_for, free_bytes);
   for (const SessionId& session : sessions) {
     Command::Body body = FenceSession{.session = session, .left_open = {}};
-    const Result<Outcome> outcome = co_await core_.submitter.submit(std::move(body));
+    const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
     if (!outcome.ok()) co_return;
     (void)left_open_.end(session);
   }
@@ -163,17 +164,16 @@ Task<void> SessionKeeper::give_up_left_open() {
 
 /// The sizes of files whose writer died: after its fence, from what the dataservers have.
 Task<void> SessionKeeper::recover_sizes() {
-  const Result<std::vector<PendingRecovery>> pending =
-      core_.submitter.checked(core_.names.recoveries(0, kRecoveriesAtOnce));
-  if (!pending.ok() || pending->empty() || ring_.watch() == nullptr) co_return;
-  const Result<std::optional<RingState>> ring = ring_.state();
+  const Result<std::vector<PendingRecovery>> pending = submitter_.checked(names_.recoveries(0, kRecoveriesAtOnce));
+  if (!pending.ok() || pending->empty() || map_.watch() == nullptr) co_return;
+  const Result<SharedRing> ring = map_.state();
   if (!ring.ok()) co_return;
   std::vector<PendingRecovery> ready;
   std::vector<DeadWritersFile> files;
   protocol::ExtentsRequest request;
   request.cluster = (*ring)->cluster.cluster;
   for (const PendingRecovery& recovery : *pending) {
-    if (!ring_.fence_enforced(recovery.fence)) continue;
+    if (!map_.fence_enforced(recovery.fence)) continue;
     const Result<DeadWritersFile> file = known_of(recovery.inode);
     if (!file.ok()) continue;
     ready.push_back(recovery);
@@ -184,11 +184,12 @@ Task<void> SessionKeeper::recover_sizes() {
     request.known_sizes.push_back(file->reported);
   }
   if (ready.empty()) co_return;
+  MENDFS_ASSERT(files.size() == ready.size() && request.files.size() == ready.size());
 
   std::vector<Task<Result<protocol::ExtentsReply>>> questions;
   for (const Slot slot : (*ring)->holders())
-    questions.push_back(ring_.calls().call<protocol::ExtentsRequest>(slot, request, timing::kControlTimeout));
-  const std::vector<Result<protocol::ExtentsReply>> answers = co_await all_of(core_.env.loop, std::move(questions));
+    questions.push_back(calls_.call<protocol::ExtentsRequest>(slot, request, timing::kControlTimeout));
+  const std::vector<Result<protocol::ExtentsReply>> answers = co_await all_of(env_.loop, std::move(questions));
   for (const Result<protocol::ExtentsReply>& answer : answers) {
     // Until then the known sizes count.
     if (!answer.ok() || answer->sizes.size() != files.size() || answer->gaps.size() != files.size()) co_return;
@@ -199,24 +200,26 @@ Task<void> SessionKeeper::recover_sizes() {
   }
   for (std::size_t i = 0; i < ready.size(); ++i) {
     const std::uint64_t size = recovered_size(files[i]);
+    MENDFS_ASSERT(size >= files[i].reported);  // what close or fsync has reported stays
+    MENDFS_ASSERT(size <= std::max(files[i].reported, files[i].stored_end));
     const bool has_strays = files[i].stored_end > size;
     // Those of an append are cut off, unless others write the file. A power cut may have taken their marks, which they
     // have set again by then.
-    const bool is_early = core_.now() < started_at_ + timing::kSessionLease + timing::kSessionRenew;
+    const bool is_early = env_.loop.now() < started_at_ + timing::kSessionLease + timing::kSessionRenew;
     if (has_strays && files[i].was_appended && is_early) continue;
     Command::Body body = RecoverSize{.inode = ready[i].inode,
                                      .cut = ready[i].file.cuts.number(),
                                      .fence = ready[i].fence,
                                      .size = size,
                                      .has_strays = has_strays};
-    const Result<Outcome> outcome = co_await core_.submitter.submit(std::move(body));
+    const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
     if (!outcome.ok()) co_return;
   }
 }
 
 Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
-  MENDFS_TRY(const protocol::Attributes attributes, core_.submitter.checked(core_.names.attributes(inode)));
-  MENDFS_TRY(const protocol::FileLocks locks, core_.submitter.checked(core_.names.locks(inode)));
+  MENDFS_TRY(const protocol::Attributes attributes, submitter_.checked(names_.attributes(inode)));
+  MENDFS_TRY(const protocol::FileLocks locks, submitter_.checked(names_.locks(inode)));
   DeadWritersFile file;
   file.reported = attributes.size;
   file.block_size = attributes.layout.block_size;
@@ -229,9 +232,9 @@ Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
 
 Task<void> SessionKeeper::delete_orphans() {
   // A lapsed session may have one open until its fence holds.
-  if (!ring_.fence_enforced(newest_fence_)) co_return;
+  if (!map_.fence_enforced(newest_fence_)) co_return;
   const Result<std::vector<InodeNumber>> orphans =
-      core_.submitter.checked(core_.names.orphans(deleted_up_to_, kOrphansPerRenewal));
+      submitter_.checked(names_.orphans(deleted_up_to_, kOrphansPerRenewal));
   if (!orphans.ok()) co_return;
   deleted_up_to_ = orphans->size() < kOrphansPerRenewal ? 0 : orphans->back();
   const std::vector<SessionId> sessions = leases_.all();
@@ -240,10 +243,10 @@ Task<void> SessionKeeper::delete_orphans() {
   for (const InodeNumber inode : *orphans) {
     if (!poll_.all_let_go(sessions, inode) || left_open_.has(inode)) continue;
     free.push_back(inode);
-    commands.push_back(core_.submitter.submit(DeleteInode{.inode = inode}));
+    commands.push_back(submitter_.submit(DeleteInode{.inode = inode}));
   }
   if (commands.empty()) co_return;
-  (void)co_await all_of(core_.env.loop, std::move(commands));
+  (void)co_await all_of(env_.loop, std::move(commands));
   // Not before they are gone: a renewal in between would ask anew, about what nobody answers for any more.
   for (const InodeNumber inode : free) poll_.forget_inode(inode);
   cuts_.look_now();

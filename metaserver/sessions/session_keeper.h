@@ -5,12 +5,18 @@
 #include <string>
 #include <vector>
 
+#include "env/env.h"
 #include "env/future.h"
+#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/cut_teller.h"
-#include "metaserver/cluster/ring_keeper.h"
-#include "metaserver/commit/core.h"
-#include "metaserver/commit/left_open.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+#include "metaserver/placement/space_meter.h"
 #include "metaserver/sessions/leases.h"
+#include "metaserver/sessions/left_open.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/orphan_poll.h"
 #include "metaserver/sessions/recovered_size.h"
@@ -19,8 +25,20 @@ namespace mendfs::metaserver {
 
 class SessionKeeper {
  public:
-  SessionKeeper(Core& core, RingKeeper& ring, CutTeller& cuts, LockKeeper& locks)
-      : core_(core), ring_(ring), cuts_(cuts), locks_(locks) {}
+  /// `keep_left_open`: files without a name are kept so long for a client that has lapsed with them open.
+  SessionKeeper(Env& env, Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map, SlotCalls& calls,
+                Heartbeats& heartbeats, SpaceMeter& space, CutTeller& cuts, LockKeeper& locks, Duration keep_left_open)
+      : env_(env),
+        names_(names),
+        submitter_(submitter),
+        feed_(feed),
+        map_(map),
+        calls_(calls),
+        heartbeats_(heartbeats),
+        space_(space),
+        cuts_(cuts),
+        locks_(locks),
+        left_open_for_(keep_left_open) {}
 
   /// Gives every session a full lease, whenever the metaserver before this one has last heard of it.
   Result<void> load();
@@ -39,10 +57,10 @@ class SessionKeeper {
   bool has_let_go(const SessionId& session, InodeNumber inode) const { return poll_.has_let_go(session, inode); }
 
   /// Whether no session that has lapsed can write any more.
-  bool are_lapsed_fenced() const { return ring_.fence_enforced(newest_fence_); }
+  bool are_lapsed_fenced() const { return map_.fence_enforced(newest_fence_); }
 
   std::size_t open_count() const { return leases_.count(); }
-  Duration lease_left(const SessionId& session) const { return leases_.left(session, core_.now()); }
+  Duration lease_left(const SessionId& session) const { return leases_.left(session, env_.loop.now()); }
 
  private:
   Task<void> run();
@@ -56,10 +74,17 @@ class SessionKeeper {
   Result<DeadWritersFile> known_of(InodeNumber inode);
   Task<void> delete_orphans();
 
-  Core& core_;
-  RingKeeper& ring_;
+  Env& env_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ChangeFeed& feed_;
+  ClusterMap& map_;
+  SlotCalls& calls_;
+  Heartbeats& heartbeats_;
+  SpaceMeter& space_;
   CutTeller& cuts_;
   LockKeeper& locks_;
+  Duration left_open_for_;
   Leases leases_;
   OrphanPoll poll_;
   LeftOpen left_open_;

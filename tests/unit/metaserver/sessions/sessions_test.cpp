@@ -1,8 +1,8 @@
 #include <catch2/catch.hpp>
 
 #include "metaserver/cluster/cut_board.h"
-#include "metaserver/commit/left_open.h"
 #include "metaserver/sessions/leases.h"
+#include "metaserver/sessions/left_open.h"
 #include "metaserver/sessions/orphan_poll.h"
 
 namespace mendfs::metaserver {

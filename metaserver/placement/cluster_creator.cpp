@@ -1,22 +1,23 @@
-// RingKeeper: the first mount names the dataservers, and the ring is made of them.
+#include "metaserver/placement/cluster_creator.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "metaserver/cluster/ring_keeper.h"
+#include "base/assert.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 
 namespace mendfs::metaserver {
 
-Task<Result<void>> RingKeeper::ensure_ring(FirstMount mount) {
+Task<Result<void>> ClusterCreator::ensure_cluster(FirstMount mount) {
   std::vector<std::string> named;
   if (!mount.addresses.empty()) {
     MENDFS_CO_TRY(named, normalise_addresses(mount.addresses));
   }
   while (true) {
-    const Result<std::optional<RingState>> ring = state();
+    const Result<SharedRing> ring = map_.state();
     if (!ring.ok()) co_return ring.error();
     if (*ring) {
       if (named.empty()) co_return Result<void>();
@@ -37,40 +38,42 @@ Task<Result<void>> RingKeeper::ensure_ring(FirstMount mount) {
       FirstMount first{.addresses = named, .root_uid = mount.root_uid, .root_gid = mount.root_gid};
       scope_.spawn(run_creation(std::move(first)));
     }
-    while (creating_) (void)co_await changed_.next();
+    while (creating_) (void)co_await attempt_ended_.next();
     if (!creation_.ok()) co_return creation_;
   }
 }
 
 /// Replaces addresses at which dataservers have been.
-Result<void> RingKeeper::follow_moves(const std::vector<std::string>& ring, std::vector<std::string>& named) {
+Result<void> ClusterCreator::follow_moves(const std::vector<std::string>& ring, std::vector<std::string>& named) {
   for (Slot slot = 0; slot < std::min(ring.size(), named.size()); ++slot) {
-    MENDFS_TRY(const FormerAddresses former, core_.submitter.checked(core_.names.former_addresses(slot)));
+    MENDFS_TRY(const FormerAddresses former, submitter_.checked(names_.former_addresses(slot)));
     const auto& known = former.addresses;
     if (std::find(known.begin(), known.end(), named[slot]) != known.end()) named[slot] = ring[slot];
   }
   return {};
 }
 
-Task<void> RingKeeper::run_creation(FirstMount mount) {
+Task<void> ClusterCreator::run_creation(FirstMount mount) {
   creation_ = co_await create(std::move(mount));
   creating_ = false;
-  changed_.notify_all();
+  attempt_ended_.notify_all();
+  map_.changed().notify_all();
 }
 
-Task<Result<void>> RingKeeper::create(FirstMount mount) {
+Task<Result<void>> ClusterCreator::create(FirstMount mount) {
+  MENDFS_ASSERT(creating_ && map_.watch() == nullptr);
   MakeCluster command;
-  command.block_size = core_.redundancy.block_size;
-  command.copy_count = core_.redundancy.copy_count;
-  command.write_min = core_.redundancy.write_min;
+  command.block_size = redundancy_.block_size;
+  command.copy_count = redundancy_.copy_count;
+  command.write_min = redundancy_.write_min;
   if (command.copy_count > mount.addresses.size())
     co_return Error{ErrorCode::Refused,
                     fmt::format("the metaserver was started with --copies {}, which needs as many dataservers, and the "
                                 "mount names {}",
                                 command.copy_count, mount.addresses.size())};
-  if (proposed_cluster_.is_zero()) proposed_cluster_ = {core_.env.random.next(), core_.env.random.next()};
+  if (proposed_cluster_.is_zero()) proposed_cluster_ = {env_.random.next(), env_.random.next()};
   command.cluster = proposed_cluster_;
-  command.name_seed = core_.env.random.next();
+  command.name_seed = env_.random.next();
   command.root_uid = mount.root_uid;
   command.root_gid = mount.root_gid;
   std::vector<std::string> addresses = mount.addresses;
@@ -78,41 +81,42 @@ Task<Result<void>> RingKeeper::create(FirstMount mount) {
   if (!candidates.ok()) co_return candidates.error();
   for (const Candidate& candidate : *candidates)
     command.slots.push_back({.address = candidate.address, .generation = candidate.identity->generation});
-  core_.env.log.info("a new filesystem is made cluster={} dataservers={}", to_string(command.cluster),
-                     command.slots.size());
+  env_.log.info("a new filesystem is made cluster={} dataservers={}", to_string(command.cluster), command.slots.size());
   Command::Body body = std::move(command);
-  const Result<Outcome> outcome = co_await core_.submitter.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  MENDFS_CO_TRY_VOID(begin_calling());
-  co_await until_adopted(core_.now() + timing::kHeartbeatTimeout);
+  MENDFS_CO_TRY_VOID(heartbeats_.start());
+  co_await until_adopted(env_.loop.now() + timing::kHeartbeatTimeout);
   co_return Result<void>();
 }
 
-Task<Result<std::vector<Candidate>>> RingKeeper::reserve_all(std::vector<std::string> addresses, ClusterId cluster) {
-  const Time deadline = core_.now() + timing::kRingCreationMax;
+Task<Result<std::vector<Candidate>>> ClusterCreator::reserve_all(std::vector<std::string> addresses,
+                                                                 ClusterId cluster) {
+  const Time deadline = env_.loop.now() + timing::kRingCreationMax;
   std::vector<Candidate> candidates;
   for (std::string& address : addresses)
     candidates.push_back({.address = std::move(address), .identity = {}, .refusal = {}});
   while (true) {
     std::vector<Task<bool>> calls;
-    const Time until = std::min(deadline, core_.now() + timing::kHeartbeatEvery);
+    const Time until = std::min(deadline, env_.loop.now() + timing::kHeartbeatEvery);
     for (Candidate& candidate : candidates) {
       if (!candidate.identity) calls.push_back(reserve_one(&candidate, cluster, until));
     }
-    (void)co_await all_of(core_.env.loop, std::move(calls));
+    (void)co_await all_of(env_.loop, std::move(calls));
     const Result<void> fit = check_candidates(candidates);
     if (fit.ok()) co_return candidates;
-    if (fit.code() != ErrorCode::Unavailable || core_.now() + timing::kReserveEvery >= deadline) co_return fit.error();
-    co_await sleep_for(core_.env.loop, timing::kReserveEvery);
+    if (fit.code() != ErrorCode::Unavailable || env_.loop.now() + timing::kReserveEvery >= deadline)
+      co_return fit.error();
+    co_await sleep_for(env_.loop, timing::kReserveEvery);
   }
 }
 
-Task<bool> RingKeeper::reserve_one(Candidate* candidate, ClusterId cluster, Time deadline) {
+Task<bool> ClusterCreator::reserve_one(Candidate* candidate, ClusterId cluster, Time deadline) {
   protocol::ReserveRequest request;
   request.cluster = cluster;
   Result<Address> address = parse_address(candidate->address);
   Result<protocol::ReserveReply> reply = co_await protocol::call_control<protocol::ReserveRequest>(
-      core_.env.network, std::move(*address), std::move(request), deadline);
+      env_.network, std::move(*address), std::move(request), deadline);
   if (reply.ok()) {
     candidate->identity = std::move(reply->identity);
   } else if (reply.code() == ErrorCode::Refused) {
@@ -122,16 +126,16 @@ Task<bool> RingKeeper::reserve_one(Candidate* candidate, ClusterId cluster, Time
 }
 
 /// So that a first mount does not begin with a second of waiting.
-Task<void> RingKeeper::until_adopted(Time deadline) {
-  while (core_.now() < deadline) {
-    const Result<std::optional<RingState>> ring = state();
+Task<void> ClusterCreator::until_adopted(Time deadline) {
+  while (env_.loop.now() < deadline) {
+    const Result<SharedRing> ring = map_.state();
     if (!ring.ok()) co_return;
     bool ready = true;
-    for (Slot slot = 0; slot < watch_->slot_count(); ++slot) {
-      ready = ready && watch_->view(slot).reachable && (*ring)->slots[slot].confirmed_term != 0;
+    for (Slot slot = 0; slot < map_.watch()->slot_count(); ++slot) {
+      ready = ready && map_.watch()->view(slot).reachable && (*ring)->slots[slot].confirmed_term != 0;
     }
     if (ready) co_return;
-    (void)co_await changed_.next().until(deadline);
+    (void)co_await map_.changed().next().until(deadline);
   }
 }
 

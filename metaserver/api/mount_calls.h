@@ -1,0 +1,49 @@
+// What a mount asks about no file: to begin, to go on, and how much space there is. Loop thread only.
+#pragma once
+
+#include "env/task.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/list_publisher.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+#include "metaserver/placement/cluster_creator.h"
+#include "metaserver/placement/space_meter.h"
+#include "metaserver/sessions/lock_keeper.h"
+#include "metaserver/sessions/session_keeper.h"
+#include "protocol/meta/meta.h"
+#include "protocol/meta/session.h"
+
+namespace mendfs::metaserver {
+
+class MountCalls {
+ public:
+  MountCalls(Namespace& names, Submitter& submitter, Heartbeats& heartbeats, ListPublisher& lists,
+             ClusterCreator& creator, SpaceMeter& space, LockKeeper& locks, SessionKeeper& sessions)
+      : names_(names),
+        submitter_(submitter),
+        heartbeats_(heartbeats),
+        lists_(lists),
+        creator_(creator),
+        space_(space),
+        locks_(locks),
+        sessions_(sessions) {}
+
+  /// Makes the cluster if there is none, and opens the session.
+  Task<Result<protocol::OpenSessionRequest::Answer>> open(protocol::OpenSessionRequest request);
+  /// Refused: the session has ended.
+  Result<protocol::RenewRequest::Answer> renew(const protocol::RenewRequest& request);
+  /// From the dataservers' last reports: they may be down.
+  Result<protocol::StatFsReply> stat_fs();
+
+ private:
+  Namespace& names_;
+  Submitter& submitter_;
+  Heartbeats& heartbeats_;
+  ListPublisher& lists_;
+  ClusterCreator& creator_;
+  SpaceMeter& space_;
+  LockKeeper& locks_;
+  SessionKeeper& sessions_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,169 @@
+#include "metaserver/api/name_methods.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+
+#include <utility>
+
+#include "block/placement.h"
+#include "protocol/meta/layout_value.h"
+#include "rpc/arguments.h"
+
+namespace mendfs::metaserver {
+
+using rpc::Array;
+using rpc::Struct;
+using rpc::Value;
+
+namespace {
+
+const char* type_of(std::uint32_t mode) {
+  switch (mode & S_IFMT) {
+    case S_IFREG:
+      return "file";
+    case S_IFDIR:
+      return "directory";
+    case S_IFLNK:
+      return "symlink";
+    case S_IFIFO:
+      return "fifo";
+    case S_IFSOCK:
+      return "socket";
+    case S_IFCHR:
+      return "character device";
+    case S_IFBLK:
+      return "block device";
+    default:
+      return "unknown";
+  }
+}
+
+Struct describe(const protocol::Attributes& attributes) {
+  Struct out;
+  out["inode"] = attributes.inode;
+  out["type"] = type_of(attributes.mode);
+  out["mode"] = fmt::format("{:04o}", attributes.mode & 07777);
+  out["links"] = attributes.link_count;
+  out["uid"] = attributes.uid;
+  out["gid"] = attributes.gid;
+  out["size"] = attributes.size;
+  out["atime_ns"] = attributes.atime;
+  out["mtime_ns"] = attributes.mtime;
+  out["ctime_ns"] = attributes.ctime;
+  return out;
+}
+
+Array describe_cuts(const CutList& cuts) {
+  Array out;
+  for (const Cut& cut : cuts.cuts()) out.emplace_back(Struct{{"number", cut.number}, {"size", cut.size}});
+  return out;
+}
+
+}  // namespace
+
+void NameMethods::add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help,
+                      Handler handler) {
+  methods.add({.name = std::move(name),
+               .signature = std::move(signature),
+               .help = std::move(help),
+               .handler = [this, handler](Parameters parameters) { return (this->*handler)(std::move(parameters)); },
+               .rights = Rights::All});
+}
+
+void NameMethods::add_to(rpc::MethodTable& methods) {
+  add(methods, "ns.stat", "S:s,S:6",
+      "ns.stat(path): what stat(2) would say of an absolute path; symlinks are not followed. Integers beyond 31 bits "
+      "are "
+      "decimal strings. Example: ns.stat('/docs/a.txt') -> {'inode': '1099511627777', 'type': 'file', 'size': 12, ...}",
+      &NameMethods::stat);
+  add(methods, "ns.list", "A:s,A:6,A:si,A:6i,A:ss,A:6s",
+      "ns.list(path [, cookie]): names and attributes in a directory, at most 1024 at once; to go on, give the last "
+      "entry's "
+      "cookie. Names that are not clean text come as base64. Example: ns.list('/') -> [{'name': 'docs', 'cookie': "
+      "'77', ...}]",
+      &NameMethods::list);
+  add(methods, "ns.locate", "S:s,S:6",
+      "ns.locate(path): where a file's blocks are: block i is on the slots holders[(start + i) mod slot_count], the "
+      "primary first. Dataservers know the file by its data_number. Example: ns.locate('/a') -> {'inode': ..., "
+      "'data_number': ..., 'start': 3, 'slot_count': 5, 'block_size': 512, 'holders': [[0, 1], [1, 2], ...], "
+      "'addresses': ['127.0.0.1:2222', ...], ...}",
+      &NameMethods::locate);
+  add(methods, "ns.readlink", "s:s,6:s,s:6,6:6",
+      "ns.readlink(path): the target of a symlink. Example: ns.readlink('/link') -> 'docs/a.txt'",
+      &NameMethods::read_link);
+}
+
+Task<Result<protocol::Attributes>> NameMethods::resolve(Parameters parameters) {
+  MENDFS_CO_TRY(const std::string path, rpc::as_text(parameters, 0, "path"));
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, submitter_.checked(names_.cluster()));
+  if (!cluster) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
+  for (;;) {
+    Result<protocol::Attributes> found = submitter_.checked(names_.resolve(path));
+    if (!found.ok() || !sizes_.is_owed(*found, {})) co_return found;
+    std::vector<InodeNumber> owed{found->inode};
+    MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(owed), {}));
+  }
+}
+
+Task<Result<Value>> NameMethods::stat(Parameters parameters) {
+  MENDFS_CO_TRY(const protocol::Attributes attributes, co_await resolve(parameters));
+  co_return Value(describe(attributes));
+}
+
+Task<Result<Value>> NameMethods::list(Parameters parameters) {
+  MENDFS_CO_TRY(const protocol::Attributes attributes, co_await resolve(parameters));
+  std::uint64_t cookie = 0;
+  if (parameters.size() > 1) {
+    MENDFS_CO_TRY(cookie, rpc::as_integer(parameters, 1, "cookie"));
+  }
+  const auto read = [&] {
+    return submitter_.checked(names_.read_directory(attributes.inode, cookie, protocol::kDirectoryPageMax));
+  };
+  MENDFS_CO_TRY(protocol::ReadDirectoryReply page, read());
+  std::vector<InodeNumber> owed;
+  for (const protocol::Dentry& entry : page.entries)
+    if (sizes_.is_owed(entry.attributes, {})) owed.push_back(entry.attributes.inode);
+  if (!owed.empty()) {
+    MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(owed), {}));
+    MENDFS_CO_TRY(page, read());
+  }
+  Array entries;
+  for (const protocol::Dentry& entry : page.entries) {
+    Struct described = describe(entry.attributes);
+    described["name"] = rpc::text_or_bytes(entry.name);
+    described["cookie"] = std::to_string(entry.cookie);
+    entries.emplace_back(std::move(described));
+  }
+  co_return Value(std::move(entries));
+}
+
+Task<Result<Value>> NameMethods::locate(Parameters parameters) {
+  MENDFS_CO_TRY(const protocol::Attributes attributes, co_await resolve(parameters));
+  if (!S_ISREG(attributes.mode)) co_return Error{ErrorCode::InvalidArgument, "only files have blocks"};
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  const Layout& layout = attributes.layout;
+  Struct out = describe(attributes);
+  out["data_number"] = attributes.data();
+  protocol::add_layout(out, layout);
+  out["cuts"] = describe_cuts(attributes.cuts);
+  out["cluster"] = to_string(ring->cluster.cluster);
+  Array addresses;
+  for (const std::string& address : ring->cluster.addresses) addresses.emplace_back(address);
+  out["addresses"] = std::move(addresses);
+  Array holders;
+  for (const Range range : all_ranges(layout)) {
+    Array slots;
+    for (const Slot slot : ring->lists->find(range)->slots()) slots.emplace_back(slot);
+    holders.emplace_back(std::move(slots));
+  }
+  out["holders"] = std::move(holders);
+  co_return Value(std::move(out));
+}
+
+Task<Result<Value>> NameMethods::read_link(Parameters parameters) {
+  MENDFS_CO_TRY(const protocol::Attributes attributes, co_await resolve(parameters));
+  MENDFS_CO_TRY(const std::string target, submitter_.checked(names_.read_link(attributes.inode)));
+  co_return rpc::text_or_bytes(target);
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,41 @@
+// The "ns.*" methods by which people and tools look at a path. Loop thread only.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "env/task.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+#include "metaserver/sessions/owed_sizes.h"
+#include "rpc/method_table.h"
+
+namespace mendfs::metaserver {
+
+class NameMethods {
+ public:
+  NameMethods(Namespace& names, Submitter& submitter, ClusterMap& map, OwedSizes& sizes)
+      : names_(names), submitter_(submitter), map_(map), sizes_(sizes) {}
+
+  void add_to(rpc::MethodTable& methods);
+
+ private:
+  using Parameters = std::vector<rpc::Value>;
+  using Handler = Task<Result<rpc::Value>> (NameMethods::*)(Parameters);
+  void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler);
+
+  Task<Result<rpc::Value>> stat(Parameters parameters);
+  Task<Result<rpc::Value>> list(Parameters parameters);
+  Task<Result<rpc::Value>> locate(Parameters parameters);
+  Task<Result<rpc::Value>> read_link(Parameters parameters);
+  /// Once its size is known.
+  Task<Result<protocol::Attributes>> resolve(Parameters parameters);
+
+  Namespace& names_;
+  Submitter& submitter_;
+  ClusterMap& map_;
+  OwedSizes& sizes_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,76 @@
+#include "metaserver/api/ring_methods.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "rpc/arguments.h"
+
+namespace mendfs::metaserver {
+
+using rpc::Value;
+
+void RingMethods::add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help,
+                      Handler handler) {
+  methods.add({.name = std::move(name),
+               .signature = std::move(signature),
+               .help = std::move(help),
+               .handler = [this, handler](Parameters parameters) { return (this->*handler)(std::move(parameters)); },
+               .rights = Rights::All});
+}
+
+void RingMethods::add_to(rpc::MethodTable& methods) {
+  add(methods, "ring.declare_lost", "b:i",
+      "ring.declare_lost(range): gives up the blocks of one placement group (as in ring.status()['lists']) that no "
+      "server has "
+      "any more: they read as errors instead of waiting. Only when every replica has answered and none is complete. "
+      "Example: "
+      "ring.declare_lost(2) -> True",
+      &RingMethods::declare_lost);
+  add(methods, "ring.announce", "b:s",
+      "ring.announce(address): a dataserver says that it is there. If its store is one of this ring, it is called "
+      "there from now on. Example: ring.announce('127.0.0.1:2222') -> True",
+      &RingMethods::announce);
+  add(methods, "ring.move_server", "b:is",
+      "ring.move_server(slot, address): the dataserver of this slot is at another address from now on. It must answer "
+      "there, with its store or an empty one. Example: ring.move_server(2, 'd7:2222') -> True",
+      &RingMethods::move_server);
+  add(methods, "ring.accept_old_metadata", "b:",
+      "ring.accept_old_metadata(): after the metaserver's directory was restored from a backup: go on with what there "
+      "is; "
+      "changes made since the backup are lost. Example: ring.accept_old_metadata() -> True",
+      &RingMethods::accept_old_metadata);
+}
+
+Task<Result<Value>> RingMethods::declare_lost(Parameters parameters) {
+  MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "range"));
+  if (slot > UINT32_MAX)
+    co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no placement group {}", slot)};
+  std::vector<Range> ranges{Range{static_cast<Slot>(slot)}};
+  MENDFS_CO_TRY_VOID(co_await lost_.declare(std::move(ranges)));
+  co_return Value(true);
+}
+
+Task<Result<Value>> RingMethods::announce(Parameters parameters) {
+  MENDFS_CO_TRY(const std::string text, rpc::as_text(parameters, 0, "address"));
+  MENDFS_CO_TRY(const Address address, parse_address(text));
+  MENDFS_CO_TRY_VOID(co_await slot_mover_.announced(to_string(address)));
+  co_return Value(true);
+}
+
+Task<Result<Value>> RingMethods::move_server(Parameters parameters) {
+  MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "slot"));
+  MENDFS_CO_TRY(const std::string text, rpc::as_text(parameters, 1, "address"));
+  MENDFS_CO_TRY(const Address address, parse_address(text));
+  if (slot >= kSlotCountMax)
+    co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no dataserver {}", slot)};
+  MENDFS_CO_TRY_VOID(co_await slot_mover_.move(static_cast<Slot>(slot), to_string(address)));
+  co_return Value(true);
+}
+
+Task<Result<Value>> RingMethods::accept_old_metadata(Parameters) {
+  MENDFS_CO_TRY_VOID(co_await leadership_.accept_old_metadata());
+  co_return Value(true);
+}
+
+}  // namespace mendfs::metaserver

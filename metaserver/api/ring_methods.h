@@ -1,0 +1,37 @@
+// The "ring.*" methods that say where a dataserver is now, or that something is lost for good. Loop thread only.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "env/task.h"
+#include "metaserver/cluster/lost_ranges.h"
+#include "metaserver/cluster/slot_mover.h"
+#include "metaserver/recovery/leadership.h"
+#include "rpc/method_table.h"
+
+namespace mendfs::metaserver {
+
+class RingMethods {
+ public:
+  RingMethods(LostRanges& lost, SlotMover& slot_mover, Leadership& leadership)
+      : lost_(lost), slot_mover_(slot_mover), leadership_(leadership) {}
+
+  void add_to(rpc::MethodTable& methods);
+
+ private:
+  using Parameters = std::vector<rpc::Value>;
+  using Handler = Task<Result<rpc::Value>> (RingMethods::*)(Parameters);
+  void add(rpc::MethodTable& methods, std::string name, std::string signature, std::string help, Handler handler);
+
+  Task<Result<rpc::Value>> declare_lost(Parameters parameters);
+  Task<Result<rpc::Value>> announce(Parameters parameters);
+  Task<Result<rpc::Value>> move_server(Parameters parameters);
+  Task<Result<rpc::Value>> accept_old_metadata(Parameters parameters);
+
+  LostRanges& lost_;
+  SlotMover& slot_mover_;
+  Leadership& leadership_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,76 @@
+// Calls each dataserver every second (protocol/control/control.h), records the answer in the ClusterMap, and logs what
+// the dataserver waits for: its term, or that its store is confirmed. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "env/env.h"
+#include "env/future.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/cluster/stale_metadata.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/group/member.h"
+#include "metaserver/namespace/namespace.h"
+
+namespace mendfs::metaserver {
+
+class Heartbeats {
+ public:
+  Heartbeats(Env& env, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
+             ClusterMap& map, SlotCalls& calls, StaleMetadata& stale)
+      : env_(env),
+        member_(member),
+        names_(names),
+        submitter_(submitter),
+        incarnation_(incarnation),
+        map_(map),
+        calls_(calls),
+        stale_(stale),
+        poke_(env.loop) {}
+
+  /// `win_over`: called when a dataserver obeys another start of a metaserver; whether it obeys this one afterwards.
+  void on_disobeyed(std::function<Task<bool>(Slot)> win_over) { win_over_ = std::move(win_over); }
+  /// Begins to call the dataservers. Without a cluster it does nothing, and is called again once that is made.
+  Result<void> start();
+
+  /// Something new is to be told: all are called at once.
+  void call_all_now() { poke_.notify_all(); }
+  /// A mount finds a dataserver gone: the same, but not again and again.
+  void look_now();
+  /// Those that have joined since the last ClusterMap::state() are called from now on.
+  void call_new_servers();
+  /// A dataserver that has left for good may not know it.
+  void tell_left(Slot slot, std::string address) { scope_.spawn(say_goodbye(slot, std::move(address))); }
+  /// They may answer reads until they have not been called for a while (holder_plan.h).
+  void do_not_call(std::set<Slot> slots) { not_called_ = std::move(slots); }
+
+ private:
+  Task<void> keep_calling(Slot slot);
+  Task<bool> call_once(Slot slot);
+  Task<void> say_goodbye(Slot slot, std::string address);
+  Time next_call(Slot slot, Time last) const;
+  Result<protocol::HeartbeatRequest> make_heartbeat(Slot slot);
+  Task<bool> handle_heartbeat(Slot slot, const protocol::HeartbeatRequest* request);
+
+  Env& env_;
+  Member& member_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const Incarnation& incarnation_;
+  ClusterMap& map_;
+  SlotCalls& calls_;
+  StaleMetadata& stale_;
+  std::function<Task<bool>(Slot)> win_over_;
+  std::set<Slot> not_called_;
+  Time looked_at_{};
+  Slot called_count_ = 0;  // dataservers for which keep_calling() runs
+  Signal poke_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,39 @@
+// Tells mounts where the dataservers are and who holds what. A dataserver refuses mounts that know a newer list than it
+// does, so the dataservers hear of a list first. One that does not, for a while, is not waited for. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "env/loop.h"
+#include "env/task.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "protocol/meta/session.h"
+
+namespace mendfs::metaserver {
+
+class ListPublisher {
+ public:
+  ListPublisher(Loop& loop, ClusterMap& map) : loop_(loop), map_(map) {}
+
+  /// When this metaserver begins to lead: the one before it may have told all lists there are.
+  Result<void> start();
+  /// For a mount that knows the lists of holders up to this number; nothing: a new one.
+  Result<protocol::RingInfo> info(std::optional<std::uint64_t> lists_known = {});
+  /// No mount knows a newer list of holders, from this metaserver or an earlier one.
+  std::uint64_t newest_told() const { return newest_told_; }
+  /// A mount asks before its time when a dataserver knows newer lists than it does. This waits until info() has them,
+  /// for as long as the mount would wait before it asked again.
+  Task<void> until_published(std::uint64_t lists_known);
+
+ private:
+  std::uint64_t newest_published(const RingState& ring);
+
+  Loop& loop_;
+  ClusterMap& map_;
+  std::uint64_t newest_list_ = 0;
+  Time newest_list_since_{};
+  std::uint64_t newest_told_ = 0;
+};
+
+}  // namespace mendfs::metaserver

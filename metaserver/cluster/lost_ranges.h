@@ -1,0 +1,35 @@
+// Gives up ranges of which no complete copy is left, so that their blocks read as errors and writes go on. Loop thread
+// only.
+#pragma once
+
+#include <vector>
+
+#include "env/env.h"
+#include "env/task.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/commit/submitter.h"
+
+namespace mendfs::metaserver {
+
+class LostRanges {
+ public:
+  LostRanges(Env& env, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats)
+      : env_(env), submitter_(submitter), map_(map), heartbeats_(heartbeats) {}
+
+  /// From now on it declares those lost that RingWatch::newly_lost() names.
+  void start() { scope_.spawn(run()); }
+  /// Refused: a holder of one of them is complete, still looks for a source, or does not answer.
+  Task<Result<void>> declare(std::vector<Range> ranges);
+
+ private:
+  Task<void> run();
+
+  Env& env_;
+  Submitter& submitter_;
+  ClusterMap& map_;
+  Heartbeats& heartbeats_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

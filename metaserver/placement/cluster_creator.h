@@ -1,0 +1,62 @@
+// The first mount names the dataservers, and the cluster is made of them. Later mounts that name some must name the
+// same. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "env/env.h"
+#include "env/future.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/ring_creation.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+
+namespace mendfs::metaserver {
+
+class ClusterCreator {
+ public:
+  /// `redundancy`: of the new filesystem.
+  ClusterCreator(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats,
+                 Redundancy redundancy)
+      : env_(env),
+        names_(names),
+        submitter_(submitter),
+        map_(map),
+        heartbeats_(heartbeats),
+        redundancy_(redundancy),
+        attempt_ended_(env.loop) {}
+
+  struct FirstMount {
+    std::vector<std::string> addresses;
+    std::uint32_t root_uid = 0;
+    std::uint32_t root_gid = 0;
+  };
+  /// There is a cluster, of these dataservers if any are named: made now if there was none.
+  Task<Result<void>> ensure_cluster(FirstMount mount);
+
+ private:
+  Result<void> follow_moves(const std::vector<std::string>& ring, std::vector<std::string>& named);
+  Task<void> run_creation(FirstMount mount);
+  Task<Result<void>> create(FirstMount mount);
+  Task<Result<std::vector<Candidate>>> reserve_all(std::vector<std::string> addresses, ClusterId cluster);
+  Task<bool> reserve_one(Candidate* candidate, ClusterId cluster, Time deadline);
+  Task<void> until_adopted(Time deadline);
+
+  Env& env_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ClusterMap& map_;
+  Heartbeats& heartbeats_;
+  Redundancy redundancy_;
+  /// The same for every attempt, since dataservers keep themselves for it.
+  ClusterId proposed_cluster_;
+  bool creating_ = false;
+  Result<void> creation_;  // how the last attempt ended
+  Signal attempt_ended_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,25 @@
+// How much user data the dataservers have, and how much more they can take, by their last heartbeats. Loop thread only.
+#pragma once
+
+#include <optional>
+
+#include "metaserver/cluster/cluster_map.h"
+
+namespace mendfs::metaserver {
+
+class SpaceMeter {
+ public:
+  explicit SpaceMeter(ClusterMap& map) : map_(map) {}
+
+  /// Nothing before the first reports of dataservers. It goes through all ranges.
+  Result<std::optional<RingWatch::Space>> measure() {
+    MENDFS_TRY(const SharedRing ring, map_.state());
+    if (!ring) return std::optional<RingWatch::Space>();
+    return map_.watch()->space(*ring);
+  }
+
+ private:
+  ClusterMap& map_;
+};
+
+}  // namespace mendfs::metaserver
