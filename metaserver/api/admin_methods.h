@@ -39,6 +39,8 @@ class AdminMethods {
   void add_to(rpc::MethodTable& methods);
   /// The text of /health.
   std::string health() const;
+  /// The answer to ring.status.
+  Result<rpc::Struct> describe_ring();
 
  private:
   using Parameters = std::vector<rpc::Value>;
@@ -49,7 +51,6 @@ class AdminMethods {
   Task<Result<rpc::Value>> status(Parameters parameters);
   Task<Result<rpc::Value>> status_with_verdict(Parameters parameters);
 
-  Result<rpc::Struct> describe_ring();
   rpc::Struct describe_slot(Slot slot, const RingState& ring) const;
   rpc::Array describe_lists(const RingState& ring) const;
 

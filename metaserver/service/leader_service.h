@@ -51,6 +51,8 @@ class LeaderService {
   Task<Result<std::string>> answer(rpc::Call call);
   /// The text of /health.
   std::string health() const;
+  /// The answer to ring.status.
+  Result<rpc::Struct> status();
   /// How long the methods took.
   const CallTable& calls() const;
   bool fence_enforced(std::uint64_t number) const;

@@ -228,6 +228,16 @@ bool MetaServer::fence_enforced(std::uint64_t number) const {
   return parts_->is_serving() && parts_->service->fence_enforced(number);
 }
 
+Task<Result<rpc::Struct>> MetaServer::status() {
+  Parts& parts = *parts_;
+  if (!parts.is_serving()) co_return Error{ErrorCode::Unavailable, parts.not_serving()};
+  Result<rpc::Struct> status = parts.service->status();
+  if (!parts.member->is_alone()) {
+    MENDFS_CO_TRY_VOID(co_await parts.member->confirm_leading());
+  }
+  co_return status;
+}
+
 Task<Error> MetaServer::failed() {
   Member& member = *parts_->member;
   while (!member.failure()) (void)co_await member.changed().next();

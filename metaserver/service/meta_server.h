@@ -20,6 +20,7 @@
 #include "env/task.h"
 #include "metaserver/placement/plan_options.h"
 #include "metaserver/sessions/left_open.h"
+#include "rpc/value.h"
 
 namespace mendfs::metaserver {
 
@@ -73,6 +74,8 @@ class MetaServer {
 
   /// Whether no dataserver takes writes any more of a session that was fenced under this number or a lower one.
   bool fence_enforced(std::uint64_t number) const;
+  /// The answer to ring.status, for a caller in this process. An error unless it leads.
+  Task<Result<rpc::Struct>> status();
 
  private:
   struct Parts;

@@ -25,8 +25,7 @@ Cluster::Cluster(SimWorld& world, std::uint32_t slot_count, std::size_t member_c
       meta_(member_count),
       meta_hosts_(member_count),
       data_hosts_(slot_count),
-      start_counts_(slot_count),
-      monitor_(world.process("monitor").env(), meta_addresses()) {
+      start_counts_(slot_count) {
   for (std::size_t member = 0; member < member_count; ++member)
     meta_[member] = &world.process(member == 0 ? "meta" : fmt::format("meta{}", member));
   std::iota(data_ports_.begin(), data_ports_.end(), std::uint16_t{2000});
@@ -76,6 +75,7 @@ void Cluster::start(SimProcess& process) {
 void Cluster::start_meta(std::size_t member) {
   meta_[member]->start([this, member](Env& env) {
     auto host = std::make_shared<MetaHost>(env, meta_options(member));
+    host->spawn(monitor_.watch(env.loop, host->server()));
     meta_hosts_[member] = host;
     return host;
   });

@@ -29,6 +29,8 @@ class Hosted {
   }
 
   Server& server() { return *server_; }
+  /// Runs something beside it, for as long as it lives.
+  void spawn(Task<void> task) { scope_.spawn(std::move(task)); }
   bool serving() const { return serving_; }
   /// Why a real process would have ended by now; empty: it has not.
   const std::string& ended() const { return ended_; }

@@ -2,41 +2,46 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
+#include "block/placement.h"
 #include "env/future.h"
+#include "rpc/members.h"
 
 namespace mendfs::sim {
 namespace {
 
 using namespace std::chrono_literals;
 
-std::string text_in(const rpc::Struct& members, const char* name) {
-  const auto member = members.find(name);
-  if (member == members.end()) return {};
-  if (const auto* text = member->second.get<std::string>()) return *text;
-  if (const auto* number = member->second.get<std::int64_t>()) return std::to_string(*number);
-  if (const auto* flag = member->second.get<bool>()) return *flag ? "yes" : "no";
-  return {};
+/// A report with more lists is asked for less often.
+constexpr std::size_t kListsOfShortReport = 16;
+
+const rpc::Struct& members_of(const rpc::Value& entry) { return *entry.get<rpc::Struct>(); }
+
+bool is_up(const rpc::Value& entry) {
+  const rpc::Struct& slot = members_of(entry);
+  return rpc::text(slot, "state") == "up" && rpc::flag(slot, "writable") && !rpc::flag(slot, "leaving");
+}
+
+bool is_whole(const rpc::Value& entry) {
+  const rpc::Struct& list = members_of(entry);
+  const std::size_t holders = rpc::list(list, "holders").size();
+  return holders == rpc::number(list, "copies") && holders == rpc::list(list, "complete").size();
 }
 
 }  // namespace
 
-Monitor::Monitor(Env& env, std::vector<Address> metaservers)
-    : env_(env), metaservers_(env.loop, env.network, std::move(metaservers)) {
-  scope_.spawn(watch(this));
-}
-
-Task<void> Monitor::watch(Monitor* self) {
+Task<void> Monitor::watch(Loop& loop, metaserver::MetaServer& server) {
   for (;;) {
-    std::vector<rpc::Value> nothing;
-    const Time asked = self->env_.loop.now();
-    const Result<rpc::Value> status = co_await self->metaservers_.call("ring.status", std::move(nothing), 1s);
-    if (status.ok()) self->take(*status, asked);
-    co_await sleep_for(self->env_.loop, 250ms);
+    co_await sleep_for(loop, rpc::list(status_, "lists").size() > kListsOfShortReport ? 1000ms : 250ms);
+    const Time asked = loop.now();
+    Result<rpc::Struct> status = co_await server.status();
+    if (status.ok() && asked > reported_) take(std::move(*status), asked);
   }
 }
 
 bool Monitor::is_recovered(const std::string& client, Time since) const {
-  return reported_ > since && !sizes_pending_ && !clients_.contains(client);
+  return reported_ > since && rpc::number(status_, "sizes_pending") == 0 && !clients_.contains(client);
 }
 
 std::set<std::string> Monitor::sessions_of(const std::string& client) const {
@@ -44,46 +49,51 @@ std::set<std::string> Monitor::sessions_of(const std::string& client) const {
   return found == sessions_.end() ? std::set<std::string>() : found->second;
 }
 
-void Monitor::take(const rpc::Value& status, Time asked) {
-  const auto* members = status.get<rpc::Struct>();
-  if (members == nullptr || !members->contains("slots")) return;
-  if (const std::string id = text_in(*members, "cluster"); id.size() == 32)
-    cluster_ = {std::stoull(id.substr(0, 16), nullptr, 16), std::stoull(id.substr(16), nullptr, 16)};
+std::set<std::uint32_t> Monitor::rings_for_new_files(std::uint64_t copy_count) const {
+  std::set<std::uint32_t> rings;
+  for (const rpc::Value& entry : rpc::list(status_, "lists")) {
+    const rpc::Struct& list = members_of(entry);
+    if (rpc::flag(list, "takes_files") && rpc::number(list, "copies") == copy_count)
+      rings.insert(ring_index(Range{static_cast<std::uint32_t>(rpc::number(list, "range"))}));
+  }
+  return rings;
+}
+
+void Monitor::take(rpc::Struct status, Time asked) {
+  status_ = std::move(status);
   reported_ = asked;
-  sizes_pending_ = text_in(*members, "sizes_pending") != "0";
+  if (const std::string id = rpc::text(status_, "cluster"); id.size() == 32)
+    cluster_ = {std::stoull(id.substr(0, 16), nullptr, 16), std::stoull(id.substr(16), nullptr, 16)};
   clients_.clear();
-  for (const rpc::Value& session : *members->at("sessions").get<rpc::Array>()) {
-    const rpc::Struct& described = *session.get<rpc::Struct>();
-    clients_.insert(text_in(described, "client"));
-    sessions_[text_in(described, "client")].insert(text_in(described, "session"));
+  for (const rpc::Value& entry : rpc::list(status_, "sessions")) {
+    const std::string client = rpc::text(members_of(entry), "client");
+    clients_.insert(client);
+    sessions_[client].insert(rpc::text(members_of(entry), "session"));
   }
-  const auto* slots = members->at("slots").get<rpc::Array>();
-  if (slots == nullptr || slots->empty()) return;
-  bool all_up = true;
-  text_.clear();
-  for (const rpc::Value& slot : *slots) {
-    const rpc::Struct& described = *slot.get<rpc::Struct>();
-    const std::string state = text_in(described, "state");
-    const std::string writable = text_in(described, "writable");
-    const std::string lost = text_in(described, "no_source");
-    const std::string leaving = text_in(described, "leaving");
-    all_up = all_up && state == "up" && writable == "yes" && leaving != "yes";
-    text_ += fmt::format(" data{}: {}{}{}{} left={} {}", text_in(described, "slot"), state,
-                         writable == "yes" ? "" : " not-writable", lost == "yes" ? " no-source" : "",
-                         leaving == "yes" ? " leaving" : "", text_in(described, "blocks_left"),
-                         text_in(described, "trouble"));
+  const rpc::Array& slots = rpc::list(status_, "slots");
+  const rpc::Array& lists = rpc::list(status_, "lists");
+  const bool is_all_up = !slots.empty() && std::all_of(slots.begin(), slots.end(), is_up);
+  if (is_all_up && std::all_of(lists.begin(), lists.end(), is_whole)) all_up_at_ = asked;
+}
+
+std::string Monitor::text() const {
+  if (status_.empty()) return " no report yet";
+  std::string text;
+  for (const rpc::Value& entry : rpc::list(status_, "slots")) {
+    const rpc::Struct& slot = members_of(entry);
+    text += fmt::format(" data{}: {}{}{}{} left={} {}", rpc::number(slot, "slot"), rpc::text(slot, "state"),
+                        rpc::flag(slot, "writable") ? "" : " not-writable",
+                        rpc::flag(slot, "no_source") ? " no-source" : "", rpc::flag(slot, "leaving") ? " leaving" : "",
+                        rpc::number(slot, "blocks_left"), rpc::text(slot, "trouble"));
   }
-  for (const rpc::Value& list : *members->at("lists").get<rpc::Array>()) {
-    const rpc::Struct& described = *list.get<rpc::Struct>();
-    const std::size_t holders = described.at("holders").get<rpc::Array>()->size();
-    const std::size_t complete = described.at("complete").get<rpc::Array>()->size();
-    const bool is_whole = std::to_string(holders) == text_in(described, "copies") && complete == holders;
-    if (!is_whole)
-      text_ += fmt::format(" range {}: {} of {} holders are complete, {} wanted", text_in(described, "range"), complete,
-                           holders, text_in(described, "copies"));
-    all_up = all_up && is_whole;
+  for (const rpc::Value& entry : rpc::list(status_, "lists")) {
+    const rpc::Struct& list = members_of(entry);
+    if (is_whole(entry)) continue;
+    text +=
+        fmt::format(" range {}: {} of {} holders are complete, {} wanted", rpc::number(list, "range"),
+                    rpc::list(list, "complete").size(), rpc::list(list, "holders").size(), rpc::number(list, "copies"));
   }
-  if (all_up) all_up_at_ = env_.loop.now();
+  return text;
 }
 
 }  // namespace mendfs::sim

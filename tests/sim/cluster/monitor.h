@@ -1,26 +1,25 @@
-// Asks the metaserver that leads for its ring.status again and again, as an
-// operator would.
+// Keeps what the metaserver that leads says in ring.status, several times a second. It asks within the metaserver's
+// process: as XML over the network, these reports would be a quarter of what a run costs.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "block/types.h"
-#include "env/env.h"
+#include "env/loop.h"
 #include "env/task.h"
-#include "protocol/meta/metaservers.h"
+#include "metaserver/service/meta_server.h"
 #include "rpc/value.h"
 
 namespace mendfs::sim {
 
 class Monitor {
  public:
-  Monitor(Env& env, std::vector<Address> metaservers);
-  Monitor(const Monitor&) = delete;
-  Monitor& operator=(const Monitor&) = delete;
+  /// Never ends. To be run in the process of each metaserver.
+  Task<void> watch(Loop& loop, metaserver::MetaServer& server);
 
   /// When the last report came in which every dataserver was up, complete and
   /// writable; the report may be as old as a heartbeat.
@@ -31,23 +30,20 @@ class Monitor {
   bool is_recovered(const std::string& client, Time since) const;
   /// All sessions of this client that any report has named.
   std::set<std::string> sessions_of(const std::string& client) const;
+  /// The indexes of the rings in which new files with so many copies are made.
+  std::set<std::uint32_t> rings_for_new_files(std::uint64_t copy_count) const;
   /// The last report, for messages.
-  const std::string& text() const { return text_; }
+  std::string text() const;
 
  private:
-  static Task<void> watch(Monitor* self);
-  void take(const rpc::Value& status, Time asked);
+  void take(rpc::Struct status, Time asked);
 
-  Env& env_;
-  protocol::Metaservers metaservers_;
+  rpc::Struct status_;
   std::optional<Time> all_up_at_;
   Time reported_{-1};  // when the last report was asked for
   std::set<std::string> clients_;
   std::map<std::string, std::set<std::string>> sessions_;  // by client
-  bool sizes_pending_ = false;
   ClusterId cluster_;
-  std::string text_ = "no report yet";
-  Scope scope_;
 };
 
 }  // namespace mendfs::sim
