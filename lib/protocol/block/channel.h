@@ -1,8 +1,13 @@
-// Channel: one kept connection to one dataserver, for whoever sends it block-protocol requests.
+// Channel: one connection to one dataserver, for whoever sends it block-protocol requests.
 //
 // It connects by itself, says hello, pings, and connects again with back-off when the connection breaks or the server
 // falls silent; those are the only things it decides. It never repeats a request: only the caller knows whether that
 // is right. Many requests are in flight at once; replies are matched by id.
+//
+// It pings only while it is in use: a call is under way, or a Use lives. One that connects on demand does so when it is
+// first wanted, and some seconds after its last use it closes the connection, or stops trying. Then it costs nothing.
+//
+//   idle -> connecting -> up <-> down        from up and from down back to idle
 //
 //   Channel channel(loop, network, address, [&] { return my_hello(); });
 //   if (co_await channel.until_up(deadline)) {
@@ -41,8 +46,29 @@ class Channel {
   /// Asked anew for each connection: identities may change between two.
   using HelloMaker = std::function<HelloRequest()>;
 
-  /// Begins to connect at once.
-  Channel(Loop& loop, Network& network, Address server, HelloMaker make_hello);
+  enum class Connect {
+    Always,    // it is in use from the beginning
+    OnDemand,  // a call waits for the first attempt to connect
+  };
+
+  /// While it lives the channel is kept connected, and a server that falls silent is noticed.
+  class Use {
+   public:
+    explicit Use(Channel& channel) : channel_(&channel) {
+      ++channel.uses_;
+      channel.want();
+    }
+    Use(Use&& other) noexcept : channel_(std::exchange(other.channel_, nullptr)) {}
+    Use& operator=(Use&&) = delete;
+    ~Use() {
+      if (channel_ != nullptr) --channel_->uses_;
+    }
+
+   private:
+    Channel* channel_;
+  };
+
+  Channel(Loop& loop, Network& network, Address server, HelloMaker make_hello, Connect connect = Connect::Always);
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
@@ -53,13 +79,20 @@ class Channel {
   template <class Request>
   Task<Result<Answer<Request>>> call(Request request, std::vector<Buffer> data, Time deadline);
 
-  /// Hello is answered, and the server was heard of in the last kPeerSilentMax.
-  bool is_up() const { return up_; }
-  /// When it went up, or down; the channel begins as down.
+  /// Somebody relies on the server now: the channel connects, or finds out soon whether it still answers.
+  void want();
+
+  /// Hello is answered, and nothing that was sent since has been followed by silence for kPeerSilentMax.
+  bool is_up() const { return state_ == State::Up; }
+  /// The connection broke or could not be made, and it is being tried again.
+  bool is_down() const { return state_ == State::Down; }
+  /// The first attempt after being idle is under way.
+  bool is_connecting() const { return state_ == State::Connecting; }
+  /// When it went up, or down, or began to connect.
   Time since() const { return since_; }
   /// Waits until it is up; false when the deadline came first.
   Task<bool> until_up(Time deadline);
-  /// Notified whenever it goes up, goes down or is refused.
+  /// Notified whenever it begins to connect, goes up, goes down or is refused.
   Signal& changed() { return changed_; }
 
   /// Why it is down: the last attempt's error. After Refused (another cluster, slot or protocol) it is tried on, once a
@@ -83,36 +116,47 @@ class Channel {
     Buffer data;
   };
   using Outcome = Result<RawAnswer>;
+  enum class State { Idle, Connecting, Up, Down };
+  struct Call {
+    Promise<Outcome> done;
+    std::optional<Frame> unsent;  // it waits for the connection
+  };
   /// Forgets the request when its coroutine is destroyed.
   struct InFlight {
-    std::map<std::uint64_t, Promise<Outcome>>& pending;
+    std::map<std::uint64_t, Call>& pending;
     std::uint64_t id;
     ~InFlight() { pending.erase(id); }
   };
 
   Task<Outcome> exchange(MessageType type, std::string body, std::vector<Buffer> data, Time deadline);
-  void send_request(MessageType type, std::uint64_t id, const std::string& body, std::vector<Buffer> data);
+  void send(Frame frame);
+  bool is_wanted();
   Task<void> run();
   Task<Result<void>> serve_one_connection();
   Task<void> keep_alive(std::shared_ptr<FrameStream> stream);
   Result<void> accept_reply(Frame frame);
   Result<void> accept_hello(ErrorCode code, std::string message, std::string_view body);
   void go_down(Error why);
+  void go_idle();
 
   Loop& loop_;
   Network& network_;
   Address server_;
   HelloMaker make_hello_;
+  const Connect connect_;
 
   std::shared_ptr<FrameStream> stream_;
-  bool up_ = false;
+  State state_ = State::Idle;
   Time since_;
-  Time heard_{};  // of this connection: when the last frame came
+  int uses_ = 0;
+  Time wanted_at_{};
+  bool is_unconfirmed_ = false;       // it was wanted after the last frame came
+  std::optional<Time> silent_since_;  // when the first frame was sent after the last one came
   std::optional<Error> last_error_;
   HelloReply peer_;
   Signal changed_;
   std::uint64_t next_id_ = 1;
-  std::map<std::uint64_t, Promise<Outcome>> pending_;
+  std::map<std::uint64_t, Call> pending_;
   Scope scope_;  // last: its coroutines use all of the above
 };
 

@@ -94,12 +94,11 @@ struct Pair {
     server.reset();
     server_process.kill();
   }
-  void connect(RingNumber ring = 1) {
-    channel = std::make_unique<Channel>(client.loop(), client.env().network, kServer, [ring] {
-      HelloRequest hello;
-      hello.ring = ring;
-      return hello;
-    });
+  void connect(RingNumber ring = 1, Channel::Connect when = Channel::Connect::Always) {
+    HelloRequest hello;
+    hello.ring = ring;
+    channel = std::make_unique<Channel>(
+        client.loop(), client.env().network, kServer, [hello] { return hello; }, when);
   }
   Task<Result<Answer<ReadRequest>>> read(BlockIndex block, Duration patience = 10s) {
     ReadRequest request;
@@ -189,6 +188,40 @@ TEST_CASE("a call ends at its deadline, and its late answer harms nobody", "[cha
   pair.world.run_for(1s);
   CHECK(pair.channel->is_up());
   CHECK(sim::run(pair.world, pair.read(2)).ok());
+}
+
+TEST_CASE("a channel on demand connects for a call, and closes without a ping", "[channel]") {
+  Pair pair;
+  int frames = 0;
+  pair.world.network().set_frame_hook([&frames](auto, auto, auto, const Frame&) { ++frames; });
+  pair.connect(1, Channel::Connect::OnDemand);
+  for (int round = 0; round < 2; ++round) {
+    pair.world.run_for(60s);
+    CHECK(frames == 4 * round);  // hello, read, and their answers
+    CHECK_FALSE(pair.channel->is_up());
+    CHECK_FALSE(pair.channel->is_down());
+    CHECK(sim::run(pair.world, pair.read(1)).ok());
+  }
+  // A long call is kept alive by pings.
+  CHECK(sim::run(pair.world, pair.read(25'000, 30s)).ok());
+}
+
+TEST_CASE("a channel on demand finds a silent server down, also after the call has given up", "[channel]") {
+  Pair pair;
+  pair.connect(1, Channel::Connect::OnDemand);
+  REQUIRE(sim::run(pair.world, pair.read(1)).ok());
+  SECTION("on an open connection") { pair.world.run_for(3s); }
+  SECTION("while it connects") { pair.world.run_for(30s); }
+  pair.world.network().block_both_ways(pair.server_process.id(), pair.client.id());
+  CHECK(sim::run(pair.world, pair.read(1, 100ms)).code() == ErrorCode::OutcomeUnknown);
+  REQUIRE(pair.world.run_until([&] { return pair.channel->is_down(); }, timing::kPeerSilentMax + timing::kPingEvery));
+  CHECK(sim::run(pair.world, pair.read(1)).code() == ErrorCode::Unavailable);
+  // Nobody wants it any more.
+  pair.world.run_for(30s);
+  CHECK_FALSE(pair.channel->is_down());
+  pair.world.network().heal_all();
+  CHECK(sim::run(pair.world, pair.read(1)).ok());
+  CHECK(pair.server->service.reads == 2);
 }
 
 TEST_CASE("a stranger is refused with a sentence and goes on trying slowly", "[channel]") {
