@@ -44,7 +44,10 @@ std::string write_metrics(const MountState& mount, const KernelCalls& calls) {
   text.add(1, {{"mountpoint", mount.mountpoint}});
   for (const Metric& metric : kMetrics)
     text.tell(prefix + metric.name, metric.type, metric.help, static_cast<double>(mount.client.*metric.member));
-  text.begin(prefix + "server_up", "gauge", "Whether the mount reaches the server.");
+  text.begin(
+      prefix + "server_up", "gauge",
+      "Whether the mount reaches the server. A dataserver that it is not using is 1 if the metaserver reaches it, "
+      "and else not listed.");
   for (const client::ServerState& server : mount.servers) text.add(server.is_up, labels_of(server));
   text.begin(prefix + "blocked_ops", "gauge", "What has waited for the server for some seconds.");
   for (const client::ServerState& server : mount.servers) {

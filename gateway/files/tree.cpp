@@ -216,9 +216,6 @@ Task<Result<bool>> Tree::move(Path from, Path to, Replace replace, Condition con
 
 bool Tree::is_writable(const Layout& layout, Bytes bytes) const {
   const std::shared_ptr<const HolderTable> lists = filesystem_.lists();
-  std::set<Slot> up;
-  for (const client::ServerState& server : filesystem_.servers())
-    if (server.slot && server.is_up) up.insert(*server.slot);
   const BlockIndex first = bytes.offset / layout.block_size;
   const BlockIndex end = (bytes.offset + bytes.size + layout.block_size - 1) / layout.block_size;
   // After so many blocks the ranges repeat.
@@ -226,7 +223,8 @@ bool Tree::is_writable(const Layout& layout, Bytes bytes) const {
     const HolderList* list = lists->find(range_of(block, layout));
     if (list == nullptr) continue;  // not known yet
     const std::vector<Slot> holders = list->slots();
-    const auto count = std::count_if(holders.begin(), holders.end(), [&](Slot slot) { return up.contains(slot); });
+    const auto count =
+        std::count_if(holders.begin(), holders.end(), [&](Slot slot) { return filesystem_.is_reachable(slot); });
     if (count < list->write_min) return false;
   }
   return true;

@@ -34,8 +34,6 @@
 
 namespace mendfs::client {
 
-struct Mount;
-
 class Filesystem {
  public:
   Filesystem(Loop& loop, Network& network, Random& random, Logger& log, Options options, Hooks hooks = {});
@@ -121,14 +119,16 @@ class Filesystem {
   /// What waits for a server longer than kBlockedLogAfter, longest first.
   std::vector<Blocked> blocked() const;
   Counters counters() const;
-  /// The metaserver, and the dataservers that hold something.
+  /// Whether the dataserver can be expected to answer, by the last that this mount or the metaserver has heard of it.
+  bool is_reachable(Slot slot) const;
+  /// The metaserver, and the dataservers that hold something. One is down only if this mount is trying it in vain. One
+  /// that the mount is not using is up if the metaserver reaches it, and else left out.
   std::vector<ServerState> servers() const;
 
  private:
-  /// What connects the mount to its servers, and does all of the above; from mount() on.
+  /// What does all of the above (parts.h).
   struct Parts;
 
-  std::unique_ptr<Mount> mount_;
   std::unique_ptr<Parts> parts_;
 };
 

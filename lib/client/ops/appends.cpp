@@ -46,20 +46,20 @@ Appends::Turn::Turn(Appends& appends, std::shared_ptr<Right> right) : appends_(a
 }
 
 Appends::Turn::~Turn() {
-  right_->last_used = appends_.mount_.loop.now();
+  right_->last_used = appends_.loop_.now();
   if (--right_->turns == 0) right_->changed.notify_all();
 }
 
 bool Appends::Turn::stands() const { return appends_.locks_.has(right_->inode, kMount); }
 
-void Appends::Turn::expect_rest() const { right_->rest_until = appends_.mount_.loop.now() + kRestMax; }
+void Appends::Turn::expect_rest() const { right_->rest_until = appends_.loop_.now() + kRestMax; }
 
 /// While others wait.
 Time Appends::last_turn_begin(const Right& right) { return std::max(right.granted + kTurnsMax, right.rest_until); }
 
 std::shared_ptr<Appends::Right> Appends::right_to(InodeNumber inode) {
   std::shared_ptr<Right>& right = rights_[inode];
-  if (right == nullptr) right = std::make_shared<Right>(mount_.loop, inode);
+  if (right == nullptr) right = std::make_shared<Right>(loop_, inode);
   return right;
 }
 
@@ -67,9 +67,9 @@ Task<Result<std::shared_ptr<const Appends::Turn>>> Appends::take_turn(InodeNumbe
   const std::shared_ptr<Right> right = right_to(inode);
   for (;;) {
     const bool has_right = locks_.has(inode, kMount);
-    const bool is_over = right->is_awaited && mount_.loop.now() >= last_turn_begin(*right);
+    const bool is_over = right->is_awaited && loop_.now() >= last_turn_begin(*right);
     if (has_right && !right->is_changing && !is_over) {
-      if (const File file = mount_.inodes.find(inode)) Writer::set_appending(file, true);
+      if (const File file = inodes_.find(inode)) Writer::set_appending(file, true);
       co_return std::make_shared<const Turn>(*this, right);
     }
     if (has_right || right->is_changing) {
@@ -78,7 +78,7 @@ Task<Result<std::shared_ptr<const Appends::Turn>>> Appends::take_turn(InodeNumbe
       continue;
     }
     Task<Result<void>> question = ask(right);
-    MENDFS_CO_TRY_VOID(co_await mount_.run_detached(std::move(question)));
+    MENDFS_CO_TRY_VOID(co_await background_.run(std::move(question)));
   }
 }
 
@@ -91,7 +91,7 @@ Task<Result<void>> Appends::ask(std::shared_ptr<Right> right) {
   wish.waits = true;
   const Result<LockOutcome> outcome = co_await locks_.lock(std::move(wish));
   right->is_changing = false;
-  right->granted = right->last_used = mount_.loop.now();
+  right->granted = right->last_used = loop_.now();
   right->changed.notify_all();
   if (!outcome) co_return outcome.error();
   if (!std::exchange(is_listening_, true)) scope_.spawn(hear_of_others());
@@ -103,7 +103,7 @@ Task<void> Appends::finish(std::shared_ptr<Right> right) {
   for (;;) {
     const Time end = std::min(std::max(right->last_used + kPauseMax, right->rest_until), last_turn_begin(*right));
     const bool is_in_use = right->turns > 0 || right->is_changing;
-    if (!is_in_use && mount_.loop.now() >= end) break;
+    if (!is_in_use && loop_.now() >= end) break;
     auto changed = right->changed.next();
     if (is_in_use)
       (void)co_await changed;
@@ -115,14 +115,14 @@ Task<void> Appends::finish(std::shared_ptr<Right> right) {
 
 Task<void> Appends::give_back(std::shared_ptr<Right> right) {
   right->is_changing = true;
-  Retry retry(mount_.loop);
+  Retry retry(loop_);
   while (locks_.has(right->inode, kMount)) {
     co_await deliver(right->inode);
     const Result<LockOutcome> released = co_await locks_.unlock(right->inode, kMount, protocol::ByteSpan{});
     // With a timeout: nobody knows whether the metaserver has heard of it.
     if (!released) co_await retry.pause();
   }
-  if (const File file = mount_.inodes.find(right->inode)) Writer::set_appending(file, false);
+  if (const File file = inodes_.find(right->inode)) Writer::set_appending(file, false);
   right->is_changing = false;
   right->is_awaited = false;
   right->changed.notify_all();
@@ -130,9 +130,9 @@ Task<void> Appends::give_back(std::shared_ptr<Right> right) {
 
 /// The next one to append finds the end of the file by its size.
 Task<void> Appends::deliver(InodeNumber inode) {
-  const File file = mount_.inodes.find(inode);
+  const File file = inodes_.find(inode);
   if (file == nullptr) co_return;
-  Retry retry(mount_.loop);
+  Retry retry(loop_);
   for (;;) {
     co_await writer_.until_all_done(file);
     co_await writer_.until_cut_off(file);
@@ -143,12 +143,12 @@ Task<void> Appends::deliver(InodeNumber inode) {
 }
 
 Task<void> Appends::hear_of_others() {
-  Retry retry(mount_.loop);
+  Retry retry(loop_);
   while (!rights_.empty()) {
     protocol::AwaitAppendersRequest request;
     for (const auto& [inode, right] : rights_)
       if (right->is_awaited) request.known.push_back(inode);
-    const auto heard = co_await mount_.meta.try_call(std::move(request), mount_.loop.now() + timing::kMetaCallTimeout);
+    const auto heard = co_await meta_.try_call(std::move(request), loop_.now() + timing::kMetaCallTimeout);
     if (heard) {
       retry.worked();
       for (const InodeNumber inode : heard->reply.inodes) let_others(inode);
@@ -167,7 +167,7 @@ void Appends::let_others(InodeNumber inode) {
 }
 
 void Appends::give_back_unused() {
-  const Time now = mount_.loop.now();
+  const Time now = loop_.now();
   std::erase_if(rights_, [&](const auto& entry) {
     const std::shared_ptr<Right>& right = entry.second;
     if (right.use_count() > 1) return false;

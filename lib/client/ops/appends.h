@@ -8,11 +8,14 @@
 #include <memory>
 #include <vector>
 
-#include "client/ops/locks.h"
-#include "client/state/mount.h"
+#include "client/base/background.h"
+#include "client/ops/lock_protocol.h"
+#include "client/session/meta_client.h"
+#include "client/state/inodes.h"
 #include "client/write/reporter.h"
 #include "client/write/writer.h"
 #include "env/future.h"
+#include "env/loop.h"
 #include "env/task.h"
 
 namespace mendfs::client {
@@ -21,8 +24,15 @@ class Appends {
  public:
   class Turn;
 
-  Appends(Mount& mount, Writer& writer, Reporter& reporter, Locks& locks)
-      : mount_(mount), writer_(writer), reporter_(reporter), locks_(locks) {}
+  Appends(Loop& loop, Background& background, MetaClient& meta, Inodes& inodes, Writer& writer, Reporter& reporter,
+          LockProtocol& locks)
+      : loop_(loop),
+        background_(background),
+        meta_(meta),
+        inodes_(inodes),
+        writer_(writer),
+        reporter_(reporter),
+        locks_(locks) {}
 
   /// Waits until only this mount may append to the file. All that others have appended is known then, and nothing more
   /// comes while the turn lives.
@@ -42,10 +52,13 @@ class Appends {
   Task<void> hear_of_others();
   void let_others(InodeNumber inode);
 
-  Mount& mount_;
+  Loop& loop_;
+  Background& background_;
+  MetaClient& meta_;
+  Inodes& inodes_;
   Writer& writer_;
   Reporter& reporter_;
-  Locks& locks_;
+  LockProtocol& locks_;
   std::map<InodeNumber, std::shared_ptr<Right>> rights_;
   bool is_listening_ = false;  // whether others want to append, too
   Scope scope_;                // last: its coroutines use all of the above

@@ -47,7 +47,7 @@ Task<Result<std::uint64_t>> Copier::copy_next(FilePlace from, FilePlace to, std:
   const auto piece_size = static_cast<std::uint32_t>(data_end - from.offset);
   MENDFS_CO_TRY(Buffer bytes, co_await io_.read(from.handle, from.offset, piece_size));
   if (bytes.empty()) co_return std::uint64_t{0};
-  co_await turn_for_long(mount_.loop);
+  co_await turn_for_long(loop_);
   PreparedWrite prepared = prepare_write(to.offset, std::move(bytes), block_size_of(to.handle));
   const Result<std::uint32_t> written = co_await io_.write(to.handle, std::move(prepared), WriteFlags());
   if (!written) co_return written.error();

@@ -9,15 +9,15 @@
 #include "client/ops/file_io.h"
 #include "client/ops/handles.h"
 #include "client/read/holes.h"
-#include "client/state/mount.h"
+#include "env/loop.h"
 #include "env/task.h"
 
 namespace mendfs::client {
 
 class Copier {
  public:
-  Copier(Mount& mount, Handles& handles, Holes& holes, FileIo& io)
-      : mount_(mount), handles_(handles), holes_(holes), io_(io) {}
+  Copier(Loop& loop, Handles& handles, Holes& holes, FileIo& io)
+      : loop_(loop), handles_(handles), holes_(holes), io_(io) {}
 
   // As in Filesystem.
   Task<Result<std::uint64_t>> copy(FilePlace from, FilePlace to, std::uint64_t size);
@@ -25,7 +25,7 @@ class Copier {
  private:
   Task<Result<std::uint64_t>> copy_next(FilePlace from, FilePlace to, std::uint64_t size);
 
-  Mount& mount_;
+  Loop& loop_;
   Handles& handles_;
   Holes& holes_;
   FileIo& io_;

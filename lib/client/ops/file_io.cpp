@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/base/errors.h"
 #include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"
 
@@ -22,31 +23,30 @@ Result<void> all_succeeded(const std::vector<Result<void>>& results) {
   return {};
 }
 
+}  // namespace
+
 /// The kernel shows zeros where a read of what it takes to be there brings less. While this mount cuts the file, and
 /// until the thread that asked for that has gone on, the kernel goes by the old size: whoever reads then is answered
 /// when it knows the new one.
-Task<void> until_kernel_knows_cut(Mount* mount, File file, std::uint64_t read_end) {
+Task<void> FileIo::until_kernel_knows_cut(File file, std::uint64_t read_end) {
   constexpr auto kTakesIn = std::chrono::milliseconds(20);  // for a thread that the front end cannot see
   constexpr auto kAskEvery = std::chrono::milliseconds(1);
-  Loop& loop = mount->loop;
   constexpr std::uint64_t kPage = 4096;  // the kernel asks for whole ones; where they are larger, some wait in vain
   const auto is_too_long = [&] { return read_end > (file->size() + kPage - 1) / kPage * kPage; };
   while (file->is_being_cut() && is_too_long()) {
     const Mutex::Lock cutting = co_await file->metadata.lock();
   }
   const Time known = file->cut_at() + kTakesIn;
-  if (file->cut_at() > Time{} && loop.now() < known && is_too_long()) co_await sleep_until(loop, known);
-  while (read_end > file->size() && mount->hooks.may_miss_cut(file->inode, file->size()))
-    co_await sleep_for(loop, kAskEvery);
+  if (file->cut_at() > Time{} && loop_.now() < known && is_too_long()) co_await sleep_until(loop_, known);
+  while (read_end > file->size() && kernel_.may_miss_cut(file->inode, file->size()))
+    co_await sleep_for(loop_, kAskEvery);
 }
-
-}  // namespace
 
 Task<Result<Buffer>> FileIo::read(HandleId id, std::uint64_t offset, std::uint32_t size) {
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
   const File file = handle->file;
   if (size == 0) co_return Buffer();
-  mount_.kept_pages.record_read(id, file->inode, offset, size);
+  kernel_.kept_pages.record_read(id, file->inode, offset, size);
   std::optional<ReadOrder::UnderWay> under_way;
   Result<Buffer> bytes = Buffer();
   // The bytes and the size that they are given out by are of the same cut. If not, there would be zeros where the file
@@ -58,8 +58,8 @@ Task<Result<Buffer>> FileIo::read(HandleId id, std::uint64_t offset, std::uint32
   std::optional<std::uint64_t> cut;
   for (int rounds = 0; cut != file->attributes().cuts.number() || (has_grown() && rounds < kRoundsMax); ++rounds) {
     under_way.reset();
-    co_await until_kernel_knows_cut(&mount_, file, offset + size);
-    if (offset >= file->size()) MENDFS_CO_TRY_VOID(co_await mount_.inodes.catch_up(file));
+    co_await until_kernel_knows_cut(file, offset + size);
+    if (offset >= file->size()) MENDFS_CO_TRY_VOID(co_await inodes_.catch_up(file));
     if (offset >= file->size()) {
       co_await file->reads.until_answered();
       co_return Buffer();
@@ -70,28 +70,26 @@ Task<Result<Buffer>> FileIo::read(HandleId id, std::uint64_t offset, std::uint32
     bytes = co_await read_ahead_.read(handle, offset, static_cast<std::uint32_t>(end - offset));
     if (!bytes) co_return bytes;
   }
-  if (!handle->flags.noatime) mount_.read_times.record(file->view());
+  if (!handle->flags.noatime) read_times_.record(file->view());
   // Bytes were given up meanwhile: nothing beyond the new end is given out.
   if (offset >= file->size()) co_return Buffer();
   co_return bytes->slice(0, std::min<std::uint64_t>(bytes->size(), file->size() - offset));
 }
 
-namespace {
-
 /// Whoever writes to a program takes its capabilities away. The kernel sees to that where it writes to its own cache.
-Task<Result<void>> drop_capability(Mount* mount, File file) {
+Task<Result<void>> FileIo::drop_capability(File file) {
   protocol::RemoveXattrRequest request;
   request.inode = file->inode;
   request.name = protocol::kCapabilityName;
-  const auto removed = co_await mount->meta.call(std::move(request), file->inode);
+  const auto removed = co_await meta_.call(std::move(request), file->inode);
   if (!removed && removed.code() != ErrorCode::NoAttribute) co_return removed.error();
-  co_return co_await mount->inodes.refresh_uncut(file);
+  co_return co_await inodes_.refresh_uncut(file);
 }
 
 /// Nothing is set aside for what is allocated, but what cannot be stored is refused. `size`: beyond the file's end.
-Task<Result<void>> check_space(Mount* mount, std::uint64_t size) {
+Task<Result<void>> FileIo::check_space(std::uint64_t size) {
   if (size == 0) co_return Result<void>{};
-  const auto space = co_await mount->meta.call(protocol::StatFsRequest{});
+  const auto space = co_await meta_.call(protocol::StatFsRequest{});
   if (!space) co_return space.error();
   // The metaserver knows nothing of the disks before the dataservers' first reports.
   const bool is_known = space->reply.total_bytes > 0;
@@ -99,8 +97,6 @@ Task<Result<void>> check_space(Mount* mount, std::uint64_t size) {
     co_return Error{ErrorCode::NoSpace, "more is to be allocated than the dataservers have free"};
   co_return Result<void>{};
 }
-
-}  // namespace
 
 /// S_ISGID without group execute means something else, and stays.
 Task<Result<void>> FileIo::clear_suid(File file) {
@@ -110,9 +106,9 @@ Task<Result<void>> FileIo::clear_suid(File file) {
   protocol::SetAttributesRequest request;
   request.inode = file->inode;
   request.clear_suid = true;
-  const Result<protocol::Attributes> cleared = co_await reporter_.set_attributes(std::move(request));
+  const Result<protocol::Attributes> cleared = co_await setter_.set_attributes(std::move(request));
   if (!cleared) co_return cleared.error();
-  mount_.cache.forget_given(file->inode);
+  cache_.forget_given(file->inode);
   co_return Result<void>{};
 }
 
@@ -121,14 +117,14 @@ Task<Result<std::shared_ptr<const Appends::Turn>>> FileIo::find_end(File file) {
   for (;;) {
     MENDFS_CO_TRY(std::shared_ptr<const Appends::Turn> turn, co_await appends_.take_turn(file->inode));
     // Who does not append may have made it longer, or cut it.
-    MENDFS_CO_TRY_VOID(co_await mount_.inodes.catch_up(file));
+    MENDFS_CO_TRY_VOID(co_await inodes_.catch_up(file));
     MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
     if (turn->stands()) co_return turn;
   }
 }
 
 Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, WriteFlags flags) {
-  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  MENDFS_CO_TRY_VOID(check_writable(options_));
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
   const File file = handle->file;
   if (bytes.data.empty()) co_return std::uint32_t{0};
@@ -136,7 +132,9 @@ Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, Writ
   const std::shared_ptr<const Error> loss_before = file->use().last_loss;
   if (flags.by_stranger) MENDFS_CO_TRY_VOID(co_await clear_suid(file));
   if (!flags.from_page_cache && (file->attributes().mode & protocol::kHasCapability) != 0)
-    MENDFS_CO_TRY_VOID(co_await drop_capability(&mount_, file));
+    MENDFS_CO_TRY_VOID(co_await drop_capability(file));
+  // Whether a holder is away is known only with a connection to it.
+  co_await writer_.connect(file, bytes.offset, bytes.data.size());
   co_await writer_.until_room(file);
   MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
   const bool is_append = flags.append && !flags.from_page_cache;
@@ -151,11 +149,8 @@ Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, Writ
   // The file may have been moved since the handle was opened, to blocks of another size.
   if (is_elsewhere || bytes.block_size != block_size)
     bytes = prepare_write(is_elsewhere ? file->size() : bytes.offset, std::move(bytes.data), block_size);
-  if (is_elsewhere) {
-    // The kernel keeps them where it took the end to be.
-    mount_.hooks.invalidate(file->inode);
-    mount_.cache.forget_given(file->inode);
-  }
+  // The kernel keeps them where it took the end to be.
+  if (is_elsewhere) kernel_.invalidate(file->inode);
   const std::uint64_t size = bytes.data.size();
   if (bytes.offset > kFileSizeMax || size > kFileSizeMax - bytes.offset)
     co_return Error{ErrorCode::FileTooBig, "beyond the largest file"};
@@ -164,32 +159,32 @@ Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, Writ
   if (turn != nullptr && flags.may_go_on) turn->expect_rest();
   turn.reset();
   reporter_.record_write(file);
-  mount_.cache.extend_given(file->inode, bytes.offset + size);
-  mount_.kept_pages.forget(file->inode);
+  cache_.extend_given(file->inode, bytes.offset + size);
+  kernel_.kept_pages.forget(file->inode);
   bytes = {};
-  if (mount_.options.sync || handle->flags.sync || flags.sync) {
+  if (options_.sync || handle->flags.sync || flags.sync) {
     MENDFS_CO_TRY_VOID(co_await fsync(id, true));
   } else if (is_blocked) {
     // A server that must hold these bytes is away or full: nothing is promised before it has them.
     co_await writer_.until_done(file, ticket);
     if (const std::optional<Error> loss = handle->loss_for_write()) co_return *loss;
   }
-  if (!flags.from_page_cache) mount_.cache.record_dropped(file->inode);
+  if (!flags.from_page_cache) cache_.record_dropped(file->inode);
   co_return static_cast<std::uint32_t>(size);
 }
 
 Task<Result<void>> FileIo::allocate(HandleId id, AllocateMode mode, std::uint64_t offset, std::uint64_t length) {
-  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  MENDFS_CO_TRY_VOID(check_writable(options_));
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
   const File file = handle->file;
   if (length == 0) co_return Error{ErrorCode::InvalidArgument, "nothing to allocate"};
   if (offset > kFileSizeMax || length > kFileSizeMax - offset)
     co_return Error{ErrorCode::FileTooBig, "beyond the largest file"};
   const std::uint64_t end = offset + length;
-  MENDFS_CO_TRY_VOID(co_await mount_.inodes.catch_up(file));
+  MENDFS_CO_TRY_VOID(co_await inodes_.catch_up(file));
   if (mode != AllocateMode::PunchHole) {
     const std::uint64_t begin = std::max(offset, file->size());
-    MENDFS_CO_TRY_VOID(co_await check_space(&mount_, end - std::min(begin, end)));
+    MENDFS_CO_TRY_VOID(co_await check_space(end - std::min(begin, end)));
   }
   if (mode == AllocateMode::KeepSize) co_return Result<void>{};
   if (mode != AllocateMode::Extend && offset < file->size())
@@ -197,7 +192,7 @@ Task<Result<void>> FileIo::allocate(HandleId id, AllocateMode mode, std::uint64_
   const bool extends = mode == AllocateMode::Extend || mode == AllocateMode::ZeroRange;
   if (!extends) co_return Result<void>{};
   Task<Result<void>> work = grow(file, end);
-  co_return co_await mount_.run_detached(std::move(work));
+  co_return co_await background_.run(std::move(work));
 }
 
 /// Over [offset, end), as far as the file reaches.
@@ -211,7 +206,7 @@ Task<Result<void>> FileIo::make_hole(std::shared_ptr<Handle> handle, std::uint64
     moves = file->writes().move_count();
     const Ticket ticket = writer_.write_hole(file, offset, std::min(end, file->size()) - offset);
     reporter_.record_write(file);
-    mount_.kept_pages.forget(file->inode);
+    kernel_.kept_pages.forget(file->inode);
     co_await writer_.until_done(file, ticket);
     if (const std::optional<Error> loss = handle->take_loss()) co_return *loss;
   }
@@ -229,7 +224,7 @@ Task<Result<void>> FileIo::grow(File file, std::uint64_t end) {
     }
     writer_.extend(file, end);
     reporter_.record_write(file);
-    mount_.cache.extend_given(file->inode, end);
+    cache_.extend_given(file->inode, end);
     // Others see no end behind bytes that are still to come.
     co_await writer_.until_all_done(file);
     MENDFS_CO_TRY_VOID(co_await reporter_.report(file));
@@ -269,7 +264,7 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   std::vector<Task<Result<void>>> both;
   both.push_back(deliver_and_sync_bytes(handle));
   if (reporter_.needs_sync(*file, data_only)) both.push_back(reporter_.sync(file));
-  const std::vector<Result<void>> results = co_await all_of(mount_.loop, std::move(both));
+  const std::vector<Result<void>> results = co_await all_of(loop_, std::move(both));
   MENDFS_CO_TRY_VOID(all_succeeded(results));
   // Other mounts hear of the write soon, though no fsync waits for that.
   if (!data_only && file->is_to_report()) reporter_.report_soon(file);
@@ -297,13 +292,13 @@ Task<Result<void>> FileIo::sync_file(File file, bool data_only, const Handle* as
   std::vector<Task<Result<void>>> both;
   both.push_back(sync_bytes(file, asking));
   if (reporter_.needs_sync(*file, data_only)) both.push_back(reporter_.sync(file));
-  const std::vector<Result<void>> results = co_await all_of(mount_.loop, std::move(both));
+  const std::vector<Result<void>> results = co_await all_of(loop_, std::move(both));
   co_return all_succeeded(results);
 }
 
 Task<Result<void>> FileIo::sync_all() {
   std::vector<File> files;
-  for (const auto& [inode, file] : mount_.inodes.open_files()) files.push_back(file);
+  for (const auto& [inode, file] : inodes_.open_files()) files.push_back(file);
   Result<void> worst;
   for (const File& file : files) {
     co_await writer_.until_all_done(file);

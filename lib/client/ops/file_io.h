@@ -5,26 +5,43 @@
 #include <memory>
 
 #include "base/buffer.h"
+#include "client/base/background.h"
+#include "client/base/types.h"
+#include "client/cache/kernel_cache.h"
+#include "client/cache/meta_cache.h"
 #include "client/ops/appends.h"
 #include "client/ops/handles.h"
 #include "client/read/read_ahead.h"
-#include "client/state/mount.h"
+#include "client/session/meta_client.h"
+#include "client/state/inodes.h"
+#include "client/state/read_times.h"
+#include "client/write/attribute_setter.h"
 #include "client/write/reporter.h"
 #include "client/write/syncer.h"
 #include "client/write/writer.h"
+#include "env/loop.h"
 #include "env/task.h"
 
 namespace mendfs::client {
 
 class FileIo {
  public:
-  FileIo(Mount& mount, Handles& handles, Writer& writer, Syncer& syncer, Reporter& reporter, ReadAhead& read_ahead,
-         Appends& appends)
-      : mount_(mount),
+  FileIo(Loop& loop, const Options& options, Background& background, MetaClient& meta, MetaCache& cache,
+         KernelCache& kernel, Inodes& inodes, ReadTimes& read_times, Handles& handles, Writer& writer, Syncer& syncer,
+         Reporter& reporter, AttributeSetter& setter, ReadAhead& read_ahead, Appends& appends)
+      : loop_(loop),
+        options_(options),
+        background_(background),
+        meta_(meta),
+        cache_(cache),
+        kernel_(kernel),
+        inodes_(inodes),
+        read_times_(read_times),
         handles_(handles),
         writer_(writer),
         syncer_(syncer),
         reporter_(reporter),
+        setter_(setter),
         read_ahead_(read_ahead),
         appends_(appends) {}
 
@@ -38,6 +55,9 @@ class FileIo {
   Task<Result<void>> sync_all();
 
  private:
+  Task<void> until_kernel_knows_cut(File file, std::uint64_t read_end);
+  Task<Result<void>> drop_capability(File file);
+  Task<Result<void>> check_space(std::uint64_t size);
   Task<Result<void>> clear_suid(File file);
   Task<Result<std::shared_ptr<const Appends::Turn>>> find_end(File file);
   Task<Result<void>> make_hole(std::shared_ptr<Handle> handle, std::uint64_t offset, std::uint64_t end);
@@ -47,11 +67,19 @@ class FileIo {
   Task<Result<void>> sync_bytes(File file, const Handle* asking);
   Task<Result<void>> sync_file(File file, bool data_only, const Handle* asking);
 
-  Mount& mount_;
+  Loop& loop_;
+  const Options& options_;
+  Background& background_;
+  MetaClient& meta_;
+  MetaCache& cache_;
+  KernelCache& kernel_;
+  Inodes& inodes_;
+  ReadTimes& read_times_;
   Handles& handles_;
   Writer& writer_;
   Syncer& syncer_;
   Reporter& reporter_;
+  AttributeSetter& setter_;
   ReadAhead& read_ahead_;
   Appends& appends_;
 };

@@ -5,6 +5,8 @@
 #include <bit>
 #include <utility>
 
+#include "client/base/errors.h"
+
 namespace mendfs::client {
 
 using protocol::Attributes;
@@ -53,21 +55,21 @@ Result<std::shared_ptr<Handle>> Handles::find(HandleId id) const {
 }
 
 bool Handles::is_open(InodeNumber inode) const {
-  const File file = mount_.inodes.find(inode);
+  const File file = inodes_.find(inode);
   return (file != nullptr && file->use().handle_count > 0) || openings_.contains(inode);
 }
 
 Task<Result<Opened>> Handles::open(InodeNumber inode, OpenFlags flags, Came came) {
-  if (flags.write || flags.truncate) MENDFS_CO_TRY_VOID(mount_.check_writable());
+  if (flags.write || flags.truncate) MENDFS_CO_TRY_VOID(check_writable(options_));
   Claim::Waiter waiter(*this);
   Task<Result<Opened>> work = do_open(inode, flags, came, waiter.claim);
-  Result<Opened> opened = co_await mount_.run_detached(std::move(work));
+  Result<Opened> opened = co_await background_.run(std::move(work));
   waiter.is_taken = true;
   if (!opened || !flags.truncate) co_return opened;
   protocol::SetAttributesRequest cut;
   cut.inode = inode;
   cut.size = 0;
-  Result<Attributes> cut_to_nothing = co_await reporter_.set_attributes(std::move(cut));
+  Result<Attributes> cut_to_nothing = co_await setter_.set_attributes(std::move(cut));
   if (!cut_to_nothing) {
     release(opened->handle);
     co_return cut_to_nothing.error();
@@ -77,58 +79,56 @@ Task<Result<Opened>> Handles::open(InodeNumber inode, OpenFlags flags, Came came
 }
 
 Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came came, std::shared_ptr<Claim> claim) {
-  MetaClient& meta = mount_.meta;
-  MetaCache& cache = mount_.cache;
   const Opening opening(*this, inode);
-  if (meta.is_given_up(inode)) co_return Error{ErrorCode::StaleHandle, "the file was deleted"};
+  if (meta_.is_given_up(inode)) co_return Error{ErrorCode::StaleHandle, "the file was deleted"};
   // Not while a close of another handle takes the write mark away.
   std::optional<Mutex::Lock> lock;
-  const File known = mount_.inodes.find(inode);
+  const File known = inodes_.find(inode);
   if (known != nullptr && flags.write) lock.emplace(co_await known->metadata.lock());
   protocol::OpenRequest request;
   request.inode = inode;
   request.write = flags.write;
   // The kernel may have come here by a name that it remembers.
-  const std::optional<protocol::NameState> name = came == Came::ByName ? cache.name_of(inode) : std::nullopt;
+  const std::optional<protocol::NameState> name = came == Came::ByName ? cache_.name_of(inode) : std::nullopt;
   if (name) {
     request.parent = name->parent;
     request.name = name->name;
   }
   // The bytes come while the open is being asked for: they are those of now, or newer.
   std::shared_ptr<AheadPiece> bytes;
-  const std::optional<Attributes> cached = cache.attributes(inode);
+  const std::optional<Attributes> cached = cache_.attributes(inode);
   const bool is_small_read = cached && S_ISREG(cached->mode) && flags.read && !flags.write && !flags.truncate;
   // The kernel may have them already.
-  if (is_small_read && !mount_.kept_pages.has(inode)) bytes = read_ahead_.fetch_small(mount_.inodes.open(*cached, 0));
-  const SessionId session = meta.session();
-  auto answer = co_await meta.call(std::move(request), inode);
+  if (is_small_read && !kernel_.kept_pages.has(inode)) bytes = read_ahead_.fetch_small(inodes_.open(*cached, 0));
+  const SessionId session = meta_.session();
+  auto answer = co_await meta_.call(std::move(request), inode);
   if (!answer) {
-    if (name && answer.code() == ErrorCode::StaleHandle) cache.drop_name(*name);
+    if (name && answer.code() == ErrorCode::StaleHandle) cache_.drop_name(*name);
     co_return answer.error();
   }
   const Attributes& attributes = answer->reply.attributes;
-  cache.learn(attributes, answer->as_of);
+  cache_.learn(attributes, answer->as_of);
   // Whoever gave up holds the inode no more: the last to let it go would wait for its pages, and the loop for him.
-  if (claim->is_wanted) mount_.hooks.finish_forgetting(inode);
+  if (claim->is_wanted) kernel_.finish_forgetting(inode);
   // Nobody can have come here by a name that still stands, unless by a descriptor of ours: the kernel looks again.
   if (attributes.link_count == 0 && came == Came::ByName && (known == nullptr || known->use().handle_count == 0))
     co_return Error{ErrorCode::StaleHandle, "the file has lost its name"};
-  const bool is_second = flags.write && !lock && mount_.inodes.find(inode) != nullptr;
-  const File file = mount_.inodes.open(attributes, answer->change.epoch);
+  const bool is_second = flags.write && !lock && inodes_.find(inode) != nullptr;
+  const File file = inodes_.open(attributes, answer->change.epoch);
   reporter_.record_open(file, flags.write, session, answer->change);
   // Another open was asked for at the same time. Its close may have taken the write mark away meanwhile.
   if (is_second) {
     reporter_.forget_mark(file);
     MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
   }
-  if (answer->change.epoch < meta.epoch()) watch_.look_again(file);
+  if (answer->change.epoch < meta_.epoch()) watch_.look_again(file);
   Opened opened = add(file, flags);
   opened.is_written_elsewhere = answer->reply.is_written_elsewhere;
-  opened.is_unchanged = mount_.options.keep_pages && mount_.kept_pages.open(opened.handle, answer->reply);
+  opened.is_unchanged = options_.keep_pages && kernel_.kept_pages.open(opened.handle, answer->reply);
   if (opened.is_unchanged)
     opened.keep_cache = true;
   else if (opened.keep_cache)
-    mount_.kept_pages.forget(inode);  // they stay, and may be old
+    kernel_.kept_pages.forget(inode);  // they stay, and may be old
   if (bytes) handles_.at(opened.handle)->ahead.pieces.push_back(std::move(bytes));
   claim->handle = opened.handle;
   if (!claim->is_wanted) release(opened.handle);
@@ -136,26 +136,26 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
 }
 
 Task<Result<Opened>> Handles::create(protocol::MakeRequest request, OpenFlags flags) {
-  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  MENDFS_CO_TRY_VOID(check_writable(options_));
   Claim::Waiter waiter(*this);
   Task<Result<Opened>> work = do_create(std::move(request), flags, waiter.claim);
-  Result<Opened> opened = co_await mount_.run_detached(std::move(work));
+  Result<Opened> opened = co_await background_.run(std::move(work));
   waiter.is_taken = true;
   co_return opened;
 }
 
 Task<Result<Opened>> Handles::do_create(protocol::MakeRequest request, OpenFlags flags, std::shared_ptr<Claim> claim) {
   request.open_for_write = flags.write;
-  const SessionId session = mount_.meta.session();
-  const std::uint64_t made_after = mount_.first_versions.count();
+  const SessionId session = meta_.session();
+  const std::uint64_t made_after = first_versions_.count();
   const Reporter::Making making(reporter_);
   const auto answer = co_await names_.make_inode(std::move(request));
   if (!answer) co_return answer.error();
-  const File file = mount_.inodes.open(answer->reply, answer->change.epoch);
+  const File file = inodes_.open(answer->reply, answer->change.epoch);
   file->use_.made_after = made_after;
   reporter_.record_open(file, flags.write, session, answer->change);
   reporter_.record_made(file);
-  if (answer->change.epoch < mount_.meta.epoch()) watch_.look_again(file);
+  if (answer->change.epoch < meta_.epoch()) watch_.look_again(file);
   Opened opened = add(file, flags);
   claim->handle = opened.handle;
   if (!claim->is_wanted) release(opened.handle);
@@ -178,12 +178,12 @@ void Handles::release(HandleId id) {
   handles_.erase(found);
   --handle->file->use_.handle_count;
   if (handle->flags.write) --handle->file->use_.writer_count;
-  mount_.background.spawn(close(handle->file));
+  background_.spawn(close(handle->file));
 }
 
 Task<void> Handles::close(File file) {
   co_await reporter_.close(file);
-  file->use_.last_used = mount_.loop.now();
+  file->use_.last_used = loop_.now();
 }
 
 void Handles::record_loss(const File& file, const Error& error) {

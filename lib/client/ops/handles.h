@@ -5,12 +5,20 @@
 #include <map>
 #include <memory>
 
+#include "client/base/background.h"
+#include "client/base/types.h"
+#include "client/cache/kernel_cache.h"
+#include "client/cache/meta_cache.h"
 #include "client/ops/metaserver_watch.h"
 #include "client/ops/names.h"
 #include "client/read/read_ahead.h"
+#include "client/session/meta_client.h"
+#include "client/state/first_versions.h"
 #include "client/state/handle.h"
-#include "client/state/mount.h"
+#include "client/state/inodes.h"
+#include "client/write/attribute_setter.h"
 #include "client/write/reporter.h"
+#include "env/loop.h"
 #include "env/task.h"
 #include "protocol/meta/meta.h"
 
@@ -18,8 +26,22 @@ namespace mendfs::client {
 
 class Handles {
  public:
-  Handles(Mount& mount, Names& names, Reporter& reporter, MetaserverWatch& watch, ReadAhead& read_ahead)
-      : mount_(mount), names_(names), reporter_(reporter), watch_(watch), read_ahead_(read_ahead) {}
+  Handles(Loop& loop, const Options& options, Background& background, MetaClient& meta, MetaCache& cache,
+          KernelCache& kernel, Inodes& inodes, FirstVersions& first_versions, Names& names, Reporter& reporter,
+          AttributeSetter& setter, MetaserverWatch& watch, ReadAhead& read_ahead)
+      : loop_(loop),
+        options_(options),
+        background_(background),
+        meta_(meta),
+        cache_(cache),
+        kernel_(kernel),
+        inodes_(inodes),
+        first_versions_(first_versions),
+        names_(names),
+        reporter_(reporter),
+        setter_(setter),
+        watch_(watch),
+        read_ahead_(read_ahead) {}
 
   /// How the front end has come to an inode: a name that it remembers may lead elsewhere by now.
   enum class Came { ByName, ByInode };
@@ -54,9 +76,17 @@ class Handles {
   Opened add(const File& file, const OpenFlags& flags);
   Task<void> close(File file);
 
-  Mount& mount_;
+  Loop& loop_;
+  const Options& options_;
+  Background& background_;
+  MetaClient& meta_;
+  MetaCache& cache_;
+  KernelCache& kernel_;
+  Inodes& inodes_;
+  FirstVersions& first_versions_;
   Names& names_;
   Reporter& reporter_;
+  AttributeSetter& setter_;
   MetaserverWatch& watch_;
   ReadAhead& read_ahead_;
   std::map<HandleId, std::shared_ptr<Handle>> handles_;

@@ -64,7 +64,7 @@ Task<void> LockCalls::claim() {
     // Nobody gets a lock or truncates a file before this claim. Whoever does must find the sizes that this mount left.
     co_await reporter_.report_again(loop_.now() + timing::kMetaCallTimeout);
     protocol::ClaimLocksRequest request;
-    request.files = held_();
+    request.files = table_.all_locks();
     const auto answer = co_await meta_.call(std::move(request));
     // The metaserver has restarted again, or the session was lost.
     if (session != meta_.session() || epoch != meta_.epoch()) continue;

@@ -5,10 +5,9 @@
 #include <cstdint>
 #include <functional>
 #include <utility>
-#include <vector>
 
+#include "client/ops/lock_table.h"
 #include "client/session/meta_client.h"
-#include "client/state/mount.h"
 #include "client/write/reporter.h"
 #include "env/future.h"
 #include "env/loop.h"
@@ -21,14 +20,8 @@ class LockCalls {
  public:
   using News = protocol::AwaitLockRequest::News;
 
-  /// `held`: all locks of this mount.
-  LockCalls(Mount& mount, Reporter& reporter, std::function<std::vector<protocol::ClaimedFile>()> held)
-      : loop_(mount.loop),
-        meta_(mount.meta),
-        reporter_(reporter),
-        held_(std::move(held)),
-        claimed_(mount.loop),
-        long_question_ended_(mount.loop) {}
+  LockCalls(Loop& loop, MetaClient& meta, Reporter& reporter, LockTable& table)
+      : loop_(loop), meta_(meta), reporter_(reporter), table_(table), claimed_(loop), long_question_ended_(loop) {}
 
   /// Has a lock changed, and knows that the change stands.
   template <class Request>
@@ -50,7 +43,7 @@ class LockCalls {
   Loop& loop_;
   MetaClient& meta_;
   Reporter& reporter_;
-  std::function<std::vector<protocol::ClaimedFile>()> held_;
+  LockTable& table_;
   bool is_claimed_ = true;
   std::uint64_t claimed_at_ = 0;  // the log entry in which that was said last
   bool is_claiming_ = false;

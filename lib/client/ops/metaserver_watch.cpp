@@ -10,19 +10,17 @@
 namespace mendfs::client {
 
 Task<void> MetaserverWatch::watch_changes() {
-  Loop& loop = mount_.loop;
-  MetaCache& cache = mount_.cache;
-  Retry retry(loop);
+  Retry retry(loop_);
   protocol::ChangesRequest request;
   for (;;) {
-    request.view = mount_.meta.view();
-    request.unfinished = mount_.forgetting.left();
-    const Time trusted_until = loop.now() + timing::kCacheTrust;
-    auto heard = co_await mount_.meta.try_call(request, trusted_until);
+    request.view = meta_.view();
+    request.unfinished = forgetting_.left();
+    const Time trusted_until = loop_.now() + timing::kCacheTrust;
+    auto heard = co_await meta_.try_call(request, trusted_until);
     // What is unfinished is told again, and with it what is kept.
     if (!heard || request.unfinished.empty()) request.kept.clear();
     if (!heard) {
-      cache.reset();
+      cache_.reset();
       co_await retry.pause();
       continue;
     }
@@ -30,31 +28,30 @@ Task<void> MetaserverWatch::watch_changes() {
     request.epoch = heard->change.epoch;
     request.since = heard->reply.up_to;
     if (heard->reply.unknown) {
-      cache.reset();
+      cache_.reset();
     } else {
-      const std::vector<InodeNumber> kept = cache.changed_elsewhere(heard->reply);
+      const std::vector<InodeNumber> kept = cache_.changed_elsewhere(heard->reply);
       request.kept.insert(request.kept.end(), kept.begin(), kept.end());
     }
-    mount_.inodes.hear_of(heard->reply);
+    inodes_.hear_of(heard->reply);
     reporter_.report_wanted(heard->reply.wanted);
     // It was answered at once, and the next may be too.
-    if (heard->reply.unknown) co_await sleep_for(loop, timing::kRetryBackoffMin);
+    if (heard->reply.unknown) co_await sleep_for(loop_, timing::kRetryBackoffMin);
     // Nobody waits for a client that trusts nothing: what it keeps from now on must know of all that was done.
-    cache.begin(std::max(heard->as_of, heard->reply.up_to), trusted_until);
-    co_await mount_.forgetting.settle();
+    cache_.begin(std::max(heard->as_of, heard->reply.up_to), trusted_until);
+    co_await forgetting_.settle();
   }
 }
 
 void MetaserverWatch::look_again_at_all(bool is_new_session) {
-  for (const auto& [inode, file] : mount_.inodes.open_files()) mount_.background.spawn(look_at(file, is_new_session));
+  for (const auto& [inode, file] : inodes_.open_files()) background_.spawn(look_at(file, is_new_session));
 }
 
 Task<void> MetaserverWatch::look_at(File file, bool is_new_session) {
-  const MetaClient& meta = mount_.meta;
-  const SessionId session = meta.session();
+  const SessionId session = meta_.session();
   const std::uint64_t cut = file->attributes().cuts.number();
-  const Result<void> refreshed = co_await mount_.inodes.refresh(file);
-  if (session != meta.session()) co_return;  // and again: a later call looks
+  const Result<void> refreshed = co_await inodes_.refresh(file);
+  if (session != meta_.session()) co_return;  // and again: a later call looks
   if (!refreshed)
     writer_.drop(file, refreshed.error());
   else if (is_new_session && file->attributes().cuts.number() != cut)
@@ -64,7 +61,7 @@ Task<void> MetaserverWatch::look_at(File file, bool is_new_session) {
   if (is_new_session || is_written) reporter_.forget_mark(file);
   // Before what is queued goes on under the new session.
   if (!file->is_gone() && is_written) (void)co_await reporter_.ensure_mark(file);
-  if (session != meta.session()) co_return;
+  if (session != meta_.session()) co_return;
   writer_.go_on_under(file, session);
 }
 

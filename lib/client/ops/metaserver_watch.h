@@ -2,18 +2,31 @@
 // files after the metaserver has restarted or the session was lost. Loop thread only.
 #pragma once
 
-#include "client/state/mount.h"
+#include "client/base/background.h"
+#include "client/cache/forgetting.h"
+#include "client/cache/meta_cache.h"
+#include "client/session/meta_client.h"
+#include "client/state/inodes.h"
 #include "client/state/open_file.h"
 #include "client/write/reporter.h"
 #include "client/write/writer.h"
+#include "env/loop.h"
 #include "env/task.h"
 
 namespace mendfs::client {
 
 class MetaserverWatch {
  public:
-  MetaserverWatch(Mount& mount, Writer& writer, Reporter& reporter)
-      : mount_(mount), writer_(writer), reporter_(reporter) {}
+  MetaserverWatch(Loop& loop, Background& background, MetaClient& meta, MetaCache& cache, Forgetting& forgetting,
+                  Inodes& inodes, Writer& writer, Reporter& reporter)
+      : loop_(loop),
+        background_(background),
+        meta_(meta),
+        cache_(cache),
+        forgetting_(forgetting),
+        inodes_(inodes),
+        writer_(writer),
+        reporter_(reporter) {}
 
   /// Hears of others' changes for as long as the mount lives. When it does not, the cache holds nothing.
   Task<void> watch_changes();
@@ -21,12 +34,17 @@ class MetaserverWatch {
   /// The metaserver has restarted, or the session is a new one: looks at each open file again.
   void look_again_at_all(bool is_new_session);
   /// Looks whether the file is still there and still the same; then its writes go on.
-  void look_again(const File& file) { mount_.background.spawn(look_at(file, false)); }
+  void look_again(const File& file) { background_.spawn(look_at(file, false)); }
 
  private:
   Task<void> look_at(File file, bool is_new_session);
 
-  Mount& mount_;
+  Loop& loop_;
+  Background& background_;
+  MetaClient& meta_;
+  MetaCache& cache_;
+  Forgetting& forgetting_;
+  Inodes& inodes_;
   Writer& writer_;
   Reporter& reporter_;
 };

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/base/errors.h"
 #include "env/addresses.h"
 #include "protocol/meta/known_rename.h"
 #include "protocol/meta/mode.h"
@@ -20,12 +21,12 @@ constexpr std::size_t kWholePagesMax = 16;
 
 /// Whether this mount knows that the inode has no such extended attribute. The kernel looks for a program's
 /// capabilities before each write, which waits for no metaserver, and for ACLs with each file that is not the user's.
-bool is_known_to_lack(Mount& mount, InodeNumber inode, const std::string& xattr) {
+bool is_known_to_lack(MetaCache& cache, const Inodes& inodes, InodeNumber inode, const std::string& xattr) {
   const std::uint32_t mark = mark_of(xattr);
   if (mark == 0) return false;
-  if (const std::optional<Attributes> known = mount.cache.attributes(inode)) return (known->mode & mark) == 0;
-  const File file = mount.inodes.find(inode);
-  return file != nullptr && !mount.inodes.is_behind(*file) && (file->attributes().mode & mark) == 0;
+  if (const std::optional<Attributes> known = cache.attributes(inode)) return (known->mode & mark) == 0;
+  const File file = inodes.find(inode);
+  return file != nullptr && !Inodes::is_behind(*file) && (file->attributes().mode & mark) == 0;
 }
 
 }  // namespace
@@ -33,7 +34,7 @@ bool is_known_to_lack(Mount& mount, InodeNumber inode, const std::string& xattr)
 Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
   if (name.size() > kNameSizeMax) co_return Error{ErrorCode::NameTooLong, "a name has at most 255 bytes"};
   // Who has a file handle (NFS, open_by_handle_at) asks for these, of files too.
-  if (name == ".") co_return co_await mount_.inodes.get_attributes(parent);
+  if (name == ".") co_return co_await inodes_.get_attributes(parent);
   const std::optional<InodeNumber> known = name == ".." ? std::nullopt : cache_.find(parent, name);
   const std::optional<Attributes> attributes = known ? cache_.attributes(*known) : std::nullopt;
   const bool is_missing = known == InodeNumber{0};
@@ -42,10 +43,10 @@ Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
   cache_.count_look(is_missing || is_there);
   if (is_missing) co_return Error{ErrorCode::NotFound, "no such name"};
   if (is_there) {
-    mount_.inodes.record_name(*known, std::move(name));
-    co_return mount_.inodes.view(*attributes, 0);  // news only if they are newer than what is known
+    inodes_.record_name(*known, std::move(name));
+    co_return inodes_.view(*attributes, 0);  // news only if they are newer than what is known
   }
-  if (cache_.is_worth_reading(parent) && being_read_.insert(parent).second) mount_.background.spawn(read_whole(parent));
+  if (cache_.is_worth_reading(parent) && being_read_.insert(parent).second) background_.spawn(read_whole(parent));
   LookupRequest request;
   request.parent = parent;
   request.name = name;
@@ -54,12 +55,12 @@ Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
   cache_.learn(answer->reply, answer->as_of);
   cache_.learn_name(parent, name, answer->reply.inode, answer->as_of);
   cache_.learn_alone(parent, answer->is_alone, answer->as_of);
-  mount_.inodes.record_name(answer->reply.inode, std::move(name));
-  co_return mount_.inodes.view(answer->reply, answer->change.epoch);
+  inodes_.record_name(answer->reply.inode, std::move(name));
+  co_return inodes_.view(answer->reply, answer->change.epoch);
 }
 
 Task<Result<Attributes>> Names::make(MakeRequest request) {
-  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  MENDFS_CO_TRY_VOID(check_writable(options_));
   request.open_for_write = false;
   const auto answer = co_await make_inode(std::move(request));
   if (!answer) co_return answer.error();
@@ -73,7 +74,7 @@ Task<Result<Answered<MakeRequest>>> Names::make_inode(MakeRequest request) {
   if (answer.code() == ErrorCode::Exists) cache_.learn_that_it_exists(parent, name);
   if (!answer) co_return answer.error();
   cache_.learn_alone(parent, answer->is_alone, answer->as_of);
-  mount_.inodes.record_name(answer->reply.inode, std::move(name));
+  inodes_.record_name(answer->reply.inode, std::move(name));
   if (S_ISDIR(answer->reply.mode)) cache_.learn_new_directory(answer->reply.inode, answer->as_of);
   MENDFS_CO_TRY_VOID(co_await record_change(parent, answer->change));
   co_return std::move(*answer);
@@ -81,7 +82,7 @@ Task<Result<Answered<MakeRequest>>> Names::make_inode(MakeRequest request) {
 
 template <class Request>
 Task<Result<void>> Names::change_directory(Request request) {
-  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  MENDFS_CO_TRY_VOID(check_writable(options_));
   std::vector<InodeNumber> parents{request.parent};
   if constexpr (std::is_base_of_v<RenameRequest, Request>) parents.push_back(request.new_parent);
   auto answer = co_await meta_.call(std::move(request));
@@ -95,7 +96,7 @@ Task<Result<void>> Names::change_directory(Request request) {
 Task<Result<void>> Names::remove(RemoveRequest request) { return change_directory(std::move(request)); }
 
 Task<Result<Attributes>> Names::link(LinkRequest request) {
-  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  MENDFS_CO_TRY_VOID(check_writable(options_));
   const InodeNumber parent = request.parent;
   const std::string name = request.name;
   auto answer = co_await meta_.call(std::move(request));
@@ -103,7 +104,7 @@ Task<Result<Attributes>> Names::link(LinkRequest request) {
   if (!answer) co_return answer.error();
   cache_.learn_alone(parent, answer->is_alone, answer->as_of);
   MENDFS_CO_TRY_VOID(co_await record_change(parent, answer->change));
-  co_return mount_.inodes.view(answer->reply, answer->change.epoch);
+  co_return inodes_.view(answer->reply, answer->change.epoch);
 }
 
 Task<Result<void>> Names::rename(RenameRequest request) {
@@ -124,14 +125,14 @@ Task<Result<void>> Names::rename(RenameRequest request) {
 /// Before a file takes another one's place: one copy of each of its blocks is durable, so that a power cut leaves the
 /// old content or the new, not neither.
 Task<Result<void>> Names::protect_source(const RenameRequest* request) {
-  const auto& files = mount_.inodes.open_files();
+  const auto& files = inodes_.open_files();
   const auto is_unsynced = [](const auto& entry) { return !entry.second->unsynced().empty(); };
   if (std::none_of(files.begin(), files.end(), is_unsynced)) co_return Result<void>{};
   const Result<Attributes> target = co_await lookup(request->new_parent, request->new_name);
   if (!target) co_return Result<void>{};
   const Result<Attributes> source = co_await lookup(request->parent, request->name);
   if (!source) co_return Result<void>{};
-  const File file = mount_.inodes.find(source->inode);
+  const File file = inodes_.find(source->inode);
   if (file == nullptr) co_return Result<void>{};
   co_await writer_.until_all_done(file);
   co_return co_await syncer_.sync_one_copy(file);
@@ -147,8 +148,7 @@ Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::u
   if (!answer) co_return answer.error();
   cache_.learn_page(inode, cookie, answer->reply, answer->as_of);
   cache_.learn_alone(inode, answer->is_alone, answer->as_of);
-  for (Dentry& entry : answer->reply.entries)
-    entry.attributes = mount_.inodes.view(entry.attributes, answer->change.epoch);
+  for (Dentry& entry : answer->reply.entries) entry.attributes = inodes_.view(entry.attributes, answer->change.epoch);
   co_return std::move(answer->reply);
 }
 
@@ -166,7 +166,7 @@ Task<void> Names::read_whole(InodeNumber directory) {
 /// A name in the directory was made or removed by this mount.
 Task<Result<void>> Names::record_change(InodeNumber directory, Change change) {
   changed_[{directory, change.epoch}] = change.index;
-  if (!mount_.options.dirsync) co_return Result<void>{};
+  if (!options_.dirsync) co_return Result<void>{};
   co_return co_await sync(directory);
 }
 
@@ -219,8 +219,9 @@ Task<Result<std::string>> Names::read_link(InodeNumber inode) {
 }
 
 Task<Result<std::string>> Names::get_xattr(InodeNumber inode, std::string name) {
-  if (name == protocol::kMetaserverXattr) co_return to_string(mount_.meta.metaservers());
-  if (is_known_to_lack(mount_, inode, name)) co_return Error{ErrorCode::NoAttribute, "no such extended attribute"};
+  if (name == protocol::kMetaserverXattr) co_return to_string(meta_.metaservers());
+  if (is_known_to_lack(cache_, inodes_, inode, name))
+    co_return Error{ErrorCode::NoAttribute, "no such extended attribute"};
   GetXattrRequest request;
   request.inode = inode;
   request.name = std::move(name);
@@ -239,14 +240,14 @@ Task<Result<std::vector<std::string>>> Names::list_xattrs(InodeNumber inode) {
 
 template <class Request>
 Task<Result<void>> Names::change_xattr(Request request) {
-  MENDFS_CO_TRY_VOID(mount_.check_writable());
+  MENDFS_CO_TRY_VOID(check_writable(options_));
   const InodeNumber inode = request.inode;
   auto answer = co_await meta_.call(std::move(request), inode);
   if (!answer) co_return answer.error();
-  if (const File file = mount_.inodes.find(inode)) {
+  if (const File file = inodes_.find(inode)) {
     reporter_.record_set(file, answer->change);
     // An ACL is seen in the mode, and who writes has to know of capabilities.
-    MENDFS_CO_TRY_VOID(co_await mount_.inodes.refresh_uncut(file));
+    MENDFS_CO_TRY_VOID(co_await inodes_.refresh_uncut(file));
   }
   co_return Result<void>{};
 }

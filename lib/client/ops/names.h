@@ -10,8 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "client/base/background.h"
+#include "client/base/types.h"
+#include "client/cache/meta_cache.h"
 #include "client/session/meta_client.h"
-#include "client/state/mount.h"
+#include "client/state/inodes.h"
 #include "client/write/reporter.h"
 #include "client/write/syncer.h"
 #include "client/write/writer.h"
@@ -24,8 +27,16 @@ namespace mendfs::client {
 
 class Names {
  public:
-  Names(Mount& mount, Writer& writer, Syncer& syncer, Reporter& reporter)
-      : mount_(mount), meta_(mount.meta), cache_(mount.cache), writer_(writer), syncer_(syncer), reporter_(reporter) {}
+  Names(const Options& options, Background& background, MetaClient& meta, MetaCache& cache, Inodes& inodes,
+        Writer& writer, Syncer& syncer, Reporter& reporter)
+      : options_(options),
+        background_(background),
+        meta_(meta),
+        cache_(cache),
+        inodes_(inodes),
+        writer_(writer),
+        syncer_(syncer),
+        reporter_(reporter) {}
 
   // As in Filesystem.
   Task<Result<protocol::Attributes>> lookup(InodeNumber parent, std::string name);
@@ -62,9 +73,11 @@ class Names {
   Task<Result<void>> protect_source(const protocol::RenameRequest* request);
   Task<void> read_whole(InodeNumber directory);
 
-  Mount& mount_;
+  const Options& options_;
+  Background& background_;
   MetaClient& meta_;
   MetaCache& cache_;
+  Inodes& inodes_;
   Writer& writer_;
   Syncer& syncer_;
   Reporter& reporter_;

@@ -41,8 +41,9 @@ std::uint64_t Auditor::waiting_max(const Lane& lane) {
 }
 
 bool Auditor::has_room() const {
-  return blocks_ < kBlocksMax && std::all_of(lanes_.begin(), lanes_.end(), [](const auto& lane) {
-           return lane.second.blocks < 2 * waiting_max(lane.second);
+  return blocks_ < kBlocksMax && std::all_of(long_lanes_.begin(), long_lanes_.end(), [this](Slot slot) {
+           const Lane& lane = lanes_.at(slot);
+           return lane.blocks < 2 * waiting_max(lane);
          });
 }
 
@@ -69,13 +70,14 @@ void Auditor::check(const File& file, const ReadGather& gather, std::uint64_t ch
 void Auditor::add(Item item) {
   const Slot slot = item.question.slot;
   // One that is away is behind, not wrong: it catches up before it answers reads again.
-  if (!servers_.is_up(slot)) return;
+  if (servers_.is_down(slot)) return;
   Lane& lane = lanes_[slot];
   // One message finds out whether it answers again.
   if (lane.is_silent && lane.blocks >= kMessageBlocks) return;
   const std::uint64_t count = item.question.block_count();
   blocks_ += count;
   lane.blocks += count;
+  if (lane.blocks >= kWaitingMin) long_lanes_.insert(slot);
   lane.waiting.push_back(std::move(item));
   if (lane.is_running) return;
   lane.is_running = true;
@@ -83,8 +85,7 @@ void Auditor::add(Item item) {
 }
 
 Task<void> Auditor::until_little_waits() {
-  const auto is_long = [](const auto& lane) { return lane.second.blocks >= kWaitingMin; };
-  while (std::any_of(lanes_.begin(), lanes_.end(), is_long)) {
+  while (!long_lanes_.empty()) {
     auto ended = ended_.next();
     (void)co_await ended;
   }
@@ -159,6 +160,7 @@ Task<void> Auditor::run(Slot slot) {
     lane.is_silent = !answered;
     blocks_ -= count;
     lane.blocks -= count;
+    if (lane.blocks < kWaitingMin) long_lanes_.erase(slot);
     ended_.notify_all();
   }
   lane.is_running = false;

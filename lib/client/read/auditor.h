@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -103,6 +104,7 @@ class Auditor {
   bool asks_;
   AuditCounters counters_;
   std::map<Slot, Lane> lanes_;
+  std::set<Slot> long_lanes_;  // only these can keep a read waiting
   std::uint32_t reading_ = 0;
   Time last_read_{};
   bool is_finishing_ = false;

@@ -30,16 +30,17 @@ void add_queued(const FileWrites& writes, std::uint64_t offset, ByteSet& data) {
 }  // namespace
 
 ContentMark Holes::content_of(const protocol::Attributes& attributes) const {
-  const File file = mount_.inodes.find(attributes.inode);
+  const File file = inodes_.find(attributes.inode);
   return {file == nullptr ? 0 : file->writes().change_count(), attributes.change};
 }
 
 Task<std::optional<protocol::MapReply>> Holes::ask(Slot slot, protocol::MapRequest request) {
-  if (!servers_.is_quick(slot)) co_return std::nullopt;
-  const Time deadline = mount_.loop.now() + timing::kReadHedgeAfter;
+  co_await servers_.connect(slot);
+  if (!servers_.is_up(slot) || !servers_.is_quick(slot)) co_return std::nullopt;
+  const Time deadline = loop_.now() + timing::kReadHedgeAfter;
   auto answer = co_await servers_.call(slot, std::move(request), {}, deadline);
   if (answer) co_return std::move(answer->reply);
-  if (mount_.loop.now() >= deadline) servers_.record_slow(slot);
+  if (loop_.now() >= deadline) servers_.record_slow(slot);
   co_return std::nullopt;
 }
 
@@ -47,14 +48,15 @@ Task<std::optional<protocol::MapReply>> Holes::ask(Slot slot, protocol::MapReque
 Task<DataMap> Holes::map(InodeNumber inode, protocol::FileRef file, std::uint64_t offset) {
   // First: what is delivered meanwhile may have been written to a server after its answer.
   ByteSet queued;
-  if (const File open = mount_.inodes.find(inode)) add_queued(open->writes(), offset, queued);
+  if (const File open = inodes_.find(inode)) add_queued(open->writes(), offset, queued);
   const BlockIndex first = hole_unit_before(offset) / file.layout.block_size;
   std::set<Slot> holders;
   for (const Range range : all_ranges(file.layout))
     for (const Slot slot : servers_.slots_of(range)) holders.insert(slot);
+  if (holders.empty()) servers_.expect_new_lists();
   std::vector<Task<std::optional<protocol::MapReply>>> questions;
   for (const Slot slot : holders) questions.push_back(ask(slot, protocol::MapRequest{file, first}));
-  std::vector<std::optional<protocol::MapReply>> replies = co_await all_of(mount_.loop, std::move(questions));
+  std::vector<std::optional<protocol::MapReply>> replies = co_await all_of(loop_, std::move(questions));
   std::vector<protocol::MapReply> answers;
   for (std::optional<protocol::MapReply>& reply : replies)
     if (reply) answers.push_back(std::move(*reply));
@@ -80,7 +82,7 @@ Task<std::uint64_t> Holes::used_size(protocol::Attributes attributes) {
     offset = end;
   }
   // Somebody may have written through a mapping, of which only the kernel knows.
-  const File file = mount_.inodes.find(inode);
+  const File file = inodes_.find(inode);
   if (used == 0 && file != nullptr && file->use().writer_count > 0) co_return kUsedMin;
   // Others may have written to a file without data, and nobody must take it for one any more.
   if (used == 0 || !is_sure) co_return used;
@@ -89,19 +91,14 @@ Task<std::uint64_t> Holes::used_size(protocol::Attributes attributes) {
   co_return used;
 }
 
-/// The kernel writes what was changed through mappings before it drops the pages.
-Task<void> Holes::deliver_mapped(InodeNumber inode) {
-  auto [promise, future] = make_promise<Unit>(mount_.loop);
-  mount_.hooks.forget_pages(inode, [done = promise] { done.set({}); });
-  (void)co_await future;
-}
-
 Task<Result<std::optional<std::uint64_t>>> Holes::seek(std::shared_ptr<Handle> handle, std::uint64_t offset,
                                                        SeekTo what) {
   using Found = std::optional<std::uint64_t>;
   const File file = handle->file;
-  if (file->use().writer_count > 0 && protocol::may_have_holes(file->view().mode)) co_await deliver_mapped(file->inode);
-  MENDFS_CO_TRY_VOID(co_await mount_.inodes.catch_up(file));
+  // What was changed through mappings is data, too.
+  if (file->use().writer_count > 0 && protocol::may_have_holes(file->view().mode))
+    co_await kernel_.drop_pages_and_wait(file->inode);
+  MENDFS_CO_TRY_VOID(co_await inodes_.catch_up(file));
   for (std::uint64_t from = offset;;) {
     const protocol::Attributes now = file->view();
     if (offset >= now.size) co_return Found();
@@ -110,10 +107,10 @@ Task<Result<std::optional<std::uint64_t>>> Holes::seek(std::shared_ptr<Handle> h
     const ContentMark content = content_of(now);
     Handle::KnownData& known = handle->known_data;
     const bool is_known = known.content == content && known.from <= from && from < known.map.until &&
-                          mount_.loop.now() - known.since < timing::kDataMapKeep;
+                          loop_.now() - known.since < timing::kDataMapKeep;
     if (!is_known) {
       DataMap fresh = co_await map(file->inode, file->ref(), from);
-      known = {content, mount_.loop.now(), from, std::move(fresh)};
+      known = {content, loop_.now(), from, std::move(fresh)};
     }
     const std::uint64_t found =
         what == SeekTo::Data ? known.map.data.first_in(from) : known.map.data.first_not_in(from);

@@ -9,11 +9,13 @@
 #include <optional>
 #include <unordered_map>
 
+#include "client/cache/kernel_cache.h"
 #include "client/state/data_map.h"
 #include "client/state/handle.h"
-#include "client/state/mount.h"
+#include "client/state/inodes.h"
 #include "client/state/open_file.h"
 #include "client/state/servers.h"
+#include "env/loop.h"
 #include "env/task.h"
 #include "protocol/block/map_data.h"
 
@@ -21,7 +23,8 @@ namespace mendfs::client {
 
 class Holes {
  public:
-  Holes(Mount& mount, Servers& servers) : mount_(mount), servers_(servers) {}
+  Holes(Loop& loop, KernelCache& kernel, Inodes& inodes, Servers& servers)
+      : loop_(loop), kernel_(kernel), inodes_(inodes), servers_(servers) {}
 
   // As in Filesystem.
   Task<std::uint64_t> used_size(protocol::Attributes attributes);
@@ -34,11 +37,12 @@ class Holes {
   };
 
   ContentMark content_of(const protocol::Attributes& attributes) const;
-  Task<void> deliver_mapped(InodeNumber inode);
   Task<DataMap> map(InodeNumber inode, protocol::FileRef file, std::uint64_t offset);
   Task<std::optional<protocol::MapReply>> ask(Slot slot, protocol::MapRequest request);
 
-  Mount& mount_;
+  Loop& loop_;
+  KernelCache& kernel_;
+  Inodes& inodes_;
   Servers& servers_;
   std::unordered_map<InodeNumber, Used> used_;
 };

@@ -15,25 +15,25 @@ static_assert(kPieceSize % kBlockSizeMax == 0);
 }  // namespace
 
 void KeptChecks::check(InodeNumber inode) {
-  if (!mount_.options.audit) return;
-  waiting_.try_emplace(inode, mount_.loop.now());
+  if (!options_.audit) return;
+  waiting_.try_emplace(inode, loop_.now());
   if (!std::exchange(is_running_, true)) scope_.spawn(run());
 }
 
 /// Round after round: all files that were opened since the last one began.
 Task<void> KeptChecks::run() {
   while (!waiting_.empty()) {
-    const Time begun = mount_.loop.now();
+    const Time begun = loop_.now();
     const std::unordered_map<InodeNumber, Time> round = std::exchange(waiting_, {});
     for (const auto& [inode, opened] : round)
-      if (const File file = mount_.inodes.find(inode)) co_await check_fetched(file, opened);
-    co_await sleep_for(mount_.loop, begun + timing::kKeptCheckEvery - mount_.loop.now());
+      if (const File file = inodes_.find(inode)) co_await check_fetched(file, opened);
+    co_await sleep_for(loop_, begun + timing::kKeptCheckEvery - loop_.now());
   }
   is_running_ = false;
 }
 
 Task<void> KeptChecks::check_fetched(File file, Time opened) {
-  const Stretches fetched = mount_.kept_pages.fetched(file->inode);
+  const Stretches fetched = kept_pages_.fetched(file->inode);
   std::uint64_t left = kBytesMax;
   for (const Stretch& stretch : fetched.all()) {
     const std::uint64_t stretch_end = std::min(stretch.end, file->size());

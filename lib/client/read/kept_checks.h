@@ -6,8 +6,11 @@
 #include <cstdint>
 #include <unordered_map>
 
+#include "client/base/types.h"
+#include "client/cache/kept_pages.h"
 #include "client/read/auditor.h"
-#include "client/state/mount.h"
+#include "client/state/inodes.h"
+#include "env/loop.h"
 #include "env/task.h"
 
 namespace mendfs::client {
@@ -17,7 +20,8 @@ class KeptChecks {
   /// Of an open. What is beyond is left to the scrub.
   static constexpr std::uint64_t kBytesMax = 64u << 20;
 
-  KeptChecks(Mount& mount, Auditor& auditor) : mount_(mount), auditor_(auditor) {}
+  KeptChecks(Loop& loop, const Options& options, const KeptPages& kept_pages, Inodes& inodes, Auditor& auditor)
+      : loop_(loop), options_(options), kept_pages_(kept_pages), inodes_(inodes), auditor_(auditor) {}
 
   /// The file, which is open, was found in the kernel's pages.
   void check(InodeNumber inode);
@@ -26,7 +30,10 @@ class KeptChecks {
   Task<void> run();
   Task<void> check_fetched(File file, Time opened);
 
-  Mount& mount_;
+  Loop& loop_;
+  const Options& options_;
+  const KeptPages& kept_pages_;
+  Inodes& inodes_;
   Auditor& auditor_;
   std::unordered_map<InodeNumber, Time> waiting_;  // since when
   bool is_running_ = false;

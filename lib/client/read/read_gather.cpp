@@ -16,10 +16,11 @@ namespace {
 constexpr std::uint32_t kPartSize = 256u << 10;
 
 /// For each column the slot that should give the data, so that few servers are asked: neighbouring ranges share one.
-std::vector<Slot> choose_slots(const Layout& layout, const HolderTable& lists, const std::vector<bool>& usable,
-                               std::uint64_t rotation) {
+std::vector<Slot> choose_slots(const Layout& layout, const HolderTable& lists,
+                               const std::function<bool(Slot)>& is_usable, std::uint64_t rotation) {
   std::vector<Slot> chosen(layout.slot_count);
-  std::vector<bool> is_asked(usable.size());
+  std::vector<Slot> asked;
+  const auto is_asked = [&](Slot slot) { return std::binary_search(asked.begin(), asked.end(), slot); };
   for (std::uint32_t i = 0; i < layout.slot_count; ++i) {
     const auto column = static_cast<std::uint32_t>((rotation + i) % layout.slot_count);
     const HolderList* list = lists.find(range_at(column, layout.ring));
@@ -27,24 +28,11 @@ std::vector<Slot> choose_slots(const Layout& layout, const HolderTable& lists, c
     // As a ring begins, the last copy's server is also a holder of the ranges that come next.
     Slot best = list->holders.back().slot;
     for (const auto& [slot, since] : list->holders)
-      if (usable[slot] && (is_asked[slot] || !usable[best])) best = slot;
+      if (is_usable(slot) && (is_asked(slot) || !is_usable(best))) best = slot;
     chosen[column] = best;
-    is_asked[best] = true;
+    if (!is_asked(best)) asked.insert(std::lower_bound(asked.begin(), asked.end(), best), best);
   }
   return chosen;
-}
-
-/// By slot, for all that hold something of this ring.
-std::vector<bool> look_who_is_usable(const Layout& layout, const HolderTable& lists,
-                                     const std::function<bool(Slot)>& is_usable) {
-  std::vector<bool> usable;
-  for (const Range range : all_ranges(layout)) {
-    const HolderList* list = lists.find(range);
-    if (list == nullptr) continue;
-    for (const auto& [slot, since] : list->holders)
-      while (usable.size() <= slot) usable.push_back(is_usable(static_cast<Slot>(usable.size())));
-  }
-  return usable;
 }
 
 bool is_suspect(const CopyView& view) { return view.state == CopyState::Bad || view.state == CopyState::Lost; }
@@ -112,8 +100,7 @@ std::uint32_t ReadGather::copy_on(const Share& share, Slot slot) {
 
 std::vector<SlotBlocks> ReadGather::next_round(const std::function<bool(Slot)>& is_usable, std::uint64_t rotation) {
   if (is_served()) return {};
-  const std::vector<bool> usable = look_who_is_usable(file_.layout, *lists_, is_usable);
-  const std::vector<Slot> chosen = choose_slots(file_.layout, *lists_, usable, rotation);
+  const std::vector<Slot> chosen = choose_slots(file_.layout, *lists_, is_usable, rotation);
   BlockCollector wanted;
   for (Share& share : shares_) {
     for (Stretch& stretch : share.stretches) {
@@ -122,7 +109,7 @@ std::vector<SlotBlocks> ReadGather::next_round(const std::function<bool(Slot)>& 
       for (std::uint32_t copy = 0; copy < share.holders.size(); ++copy) {
         if (stretch.copies[copy].state != CopyState::Unasked) continue;
         const Slot slot = share.holders[copy];
-        if (!usable[slot])
+        if (!is_usable(slot))
           stretch.copies[copy].state = CopyState::NoAnswer;
         else if (!target || slot == chosen[column_of(share.range)])
           target = slot;

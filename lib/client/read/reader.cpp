@@ -19,12 +19,6 @@ constexpr std::size_t kLongToVerify = 64u << 10;
 
 }  // namespace
 
-Reader::Reader(Mount& mount, Servers& servers)
-    : mount_(mount),
-      loop_(mount.loop),
-      servers_(servers),
-      auditor_(mount.loop, servers, mount.log, mount.random.next(), mount.options.audit) {}
-
 Task<Result<Buffer>> Reader::read(File file, std::uint64_t offset, std::uint32_t size) {
   return read(std::move(file), offset, size, Patience::UntilItCanBeHad);
 }
@@ -78,14 +72,14 @@ Task<Result<Reader::Gather>> Reader::gather_at_once(File file, std::uint64_t off
 Task<Result<Reader::Gather>> Reader::gather(File file, std::uint64_t offset, std::uint32_t size) {
   Gather blocks = begin(*file, offset, size);
   std::vector<Slot> silent = servers_.slots_of(range_of(blocks->first(), file->layout()));
-  Retry retry(loop_, &mount_.waits, "read", file->inode, mount_.options.timeout,
+  Retry retry(loop_, &waits_, "read", file->inode, timeout_,
               [this, &silent](const std::string& reason) { return servers_.blame(silent, reason); });
   std::optional<ReadOrder::Waiting> waiting;
   bool only_quick = true;
   for (;;) {
     const Result<void> asked = co_await run_rounds(file->inode, blocks, only_quick);
     if (asked.code() == ErrorCode::Stale || asked.code() == ErrorCode::StaleHandle) {
-      const Result<void> refreshed = co_await mount_.inodes.refresh(file);
+      const Result<void> refreshed = co_await inodes_.refresh(file);
       if (!refreshed) co_return refreshed.error();
       // A server that was told of a move long ago may know no more than that the bytes are gone.
       const bool is_moved = blocks->file().inode != file->attributes().data();
@@ -121,10 +115,12 @@ Task<Result<Reader::Gather>> Reader::gather(File file, std::uint64_t offset, std
 
 /// Asks until there is nobody left who could know. Stale, StaleHandle: the file's attributes are old.
 Task<Result<void>> Reader::run_rounds(InodeNumber inode, Gather gather, bool only_quick) {
+  if (servers_.has_ended(range_of(gather->first(), gather->file().layout)))
+    co_return Error{ErrorCode::StaleHandle, "the file is gone"};
   const std::uint64_t rotation = inode + gather->first() * gather->file().layout.block_size / kRotationBytes;
   for (;;) {
     std::vector<SlotBlocks> requests = gather->next_round(
-        [&](Slot slot) { return only_quick ? servers_.is_quick(slot) : servers_.is_up(slot); }, rotation);
+        [&](Slot slot) { return only_quick ? servers_.is_quick(slot) : !servers_.is_down(slot); }, rotation);
     if (requests.empty()) co_return Result<void>{};
     std::vector<Task<Result<void>>> tasks;
     for (SlotBlocks& request : requests) tasks.push_back(ask(gather.get(), std::move(request)));
@@ -141,7 +137,7 @@ Task<Result<void>> Reader::ask(ReadGather* gather, SlotBlocks request) {
   if (answer) {
     const auto parts = gather->accept(request, answer->reply, answer->data);
     if (!parts) {
-      mount_.log.error("read refused server={} error=\"{}\"", request.slot, parts.error().message);
+      log_.error("read refused server={} error=\"{}\"", request.slot, parts.error().message);
       co_return Result<void>{};
     }
     std::size_t in_this_turn = 0;

@@ -4,12 +4,15 @@
 
 #include <memory>
 
+#include "base/logger.h"
+#include "client/base/wait_log.h"
 #include "client/read/auditor.h"
 #include "client/read/read_gather.h"
-#include "client/state/mount.h"
+#include "client/state/inodes.h"
 #include "client/state/open_file.h"
 #include "client/state/servers.h"
 #include "env/future.h"
+#include "env/loop.h"
 #include "env/task.h"
 
 namespace mendfs::client {
@@ -21,7 +24,15 @@ struct ReadCounters {
 
 class Reader {
  public:
-  Reader(Mount& mount, Servers& servers);
+  /// `timeout`: as in Options.
+  Reader(Loop& loop, Logger& log, WaitLog& waits, Inodes& inodes, Servers& servers, Auditor& auditor, Duration timeout)
+      : loop_(loop),
+        log_(log),
+        waits_(waits),
+        inodes_(inodes),
+        servers_(servers),
+        auditor_(auditor),
+        timeout_(timeout) {}
 
   /// Bytes [offset, offset + size) as the servers and this mount's queue have them; zeros where nothing was written.
   /// Io when a block in it is lost. Requires: size > 0.
@@ -31,13 +42,7 @@ class Reader {
   /// away or slow.
   Task<Result<Buffer>> read_at_once(File file, std::uint64_t offset, std::uint32_t size);
 
-  /// Has what was read so far checked, as far as that is possible until then.
-  Task<void> finish_audits(Time deadline) { return auditor_.finish(deadline); }
-
-  Auditor& auditor() { return auditor_; }
-
   const ReadCounters& counters() const { return counters_; }
-  const AuditCounters& audit_counters() const { return auditor_.counters(); }
 
  private:
   using Gather = std::shared_ptr<ReadGather>;
@@ -49,11 +54,14 @@ class Reader {
   Task<Result<void>> run_rounds(InodeNumber inode, Gather gather, bool only_quick);
   Task<Result<void>> ask(ReadGather* gather, SlotBlocks request);
 
-  Mount& mount_;
   Loop& loop_;
+  Logger& log_;
+  WaitLog& waits_;
+  Inodes& inodes_;
   Servers& servers_;
+  Auditor& auditor_;
+  const Duration timeout_;
   ReadCounters counters_;
-  Auditor auditor_;
 };
 
 }  // namespace mendfs::client

@@ -238,6 +238,7 @@ Task<Result<void>> MetaClient::renew() {
   for (const InodeNumber inode : asked_) (hooks_.is_open(inode) ? request.open : request.not_open).push_back(inode);
   given_up_ = request.not_open;
   request.lists = hooks_.newest_list();
+  request.digest = hooks_.ring_digest();
   std::string packed = pack(request);
   Reply reply =
       co_await ask_once(protocol::RenewRequest::kMethod, std::move(packed), loop_.now() + timing::kSessionRenew);

@@ -64,6 +64,8 @@ class MetaClient {
     std::function<void(const protocol::RingInfo&)> on_ring;
     /// The greatest number of a list of holders that was told so.
     std::function<std::uint64_t()> newest_list;
+    /// RingInfo::digest, as it was told last.
+    std::function<std::uint64_t()> ring_digest;
     /// An administrator wants the locks on these files to be given up.
     std::function<void(const std::vector<InodeNumber>&)> on_broken_locks;
   };

@@ -1,5 +1,6 @@
 #include "client/state/metaserver_finder.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "env/addresses.h"
@@ -9,10 +10,15 @@
 namespace mendfs::client {
 
 Task<void> MetaserverFinder::run() {
+  // Each dataserver knows the answer, so a large cluster is asked in turns.
+  constexpr std::uint32_t kAskedMax = 8;
+  Slot next = 0;
   for (;;) {
     co_await sleep_for(loop_, timing::kRetryBackoffMax);
-    for (Slot slot = 0; slot < servers_.count(); ++slot) {
+    for (std::uint32_t i = 0; i < std::min(servers_.count(), kAskedMax); ++i) {
       if (loop_.now() - meta_.heard() < timing::kCacheTrust) break;
+      const Slot slot = next;
+      next = (next + 1) % servers_.count();
       if (servers_.channel(slot).address() == Address()) continue;
       const Result<std::vector<Address>> told = co_await ask(servers_.channel(slot).address());
       if (told.ok()) meta_.hear_of_metaservers(*told);

@@ -3,14 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+#include "client/base/errors.h"
 #include "client/base/retry.h"
 #include "protocol/common/timing.h"
+#include "protocol/meta/mode.h"
 #include "protocol/meta/times.h"
 
 namespace mendfs::client {
 
 using protocol::Attributes;
-using protocol::SetAttributesRequest;
 
 namespace {
 
@@ -42,9 +44,23 @@ void Reporter::record_open(const File& file, bool for_writing, const SessionId& 
 }
 
 void Reporter::record_set(const File& file, const Change& change) {
-  FileReport& report = file->report_;
-  report.last_change = std::max(report.last_change, change);
-  remember_set(report, meta_);
+  record_change(file, change);
+  remember_set(file->report_, meta_);
+}
+
+void Reporter::record_change(const File& file, const Change& change) {
+  file->report_.last_change = std::max(file->report_.last_change, change);
+}
+
+void Reporter::add_attributes(const File& file, const protocol::SetAttributesRequest& request) {
+  MENDFS_ASSERT(file->metadata.is_locked());
+  MENDFS_ASSERT(has_write_to_report(*file) && !request.size);
+  file->report_.unreported.set(request, time_of_change(*file, meta_.wall_now()));
+}
+
+void Reporter::remove_attributes(const File& file, const protocol::SetAttributesRequest& request) {
+  MENDFS_ASSERT(file->metadata.is_locked());
+  file->report_.unreported.remove(request, file->attributes().ctime);
 }
 
 Task<Result<void>> Reporter::ensure_mark(File file) {
@@ -70,11 +86,11 @@ Task<void> Reporter::report_progress(File file) { (void)co_await report(std::mov
 
 Task<void> Reporter::report_again(Time deadline) {
   std::vector<File> files;
-  for (const auto& [inode, file] : mount_.inodes.open_files())
+  for (const auto& [inode, file] : inodes_.open_files())
     if (file->writes().end() > 0) files.push_back(file);
   auto [promise, future] = make_promise<Unit>(loop_);
   // A truncate that waits for a dataserver keeps its file's report waiting.
-  mount_.background.spawn(report_all(std::move(files), promise));
+  background_.spawn(report_all(std::move(files), promise));
   (void)co_await future.until(deadline);
 }
 
@@ -86,7 +102,7 @@ Task<void> Reporter::report_all(std::vector<File> files, Promise<Unit> done) {
 }
 
 void Reporter::report_soon(const File& file) {
-  if (!std::exchange(file->report_.is_report_due, true)) mount_.background.spawn(report_later(file));
+  if (!std::exchange(file->report_.is_report_due, true)) background_.spawn(report_later(file));
 }
 
 Task<void> Reporter::report_later(File file) {
@@ -106,18 +122,17 @@ Task<Result<void>> Reporter::report(File file, bool may_close) {
   co_return reported;
 }
 
-/// A metaserver that has restarted may have lost what it was told: asks what it knows.
 Task<Result<void>> Reporter::confirm(File file) {
   while (file->epoch() != meta_.epoch() && !file->is_gone()) {
-    const Result<void> refreshed = co_await mount_.inodes.refresh(file);
+    const Result<void> refreshed = co_await inodes_.refresh(file);
     if (refreshed.code() == ErrorCode::StaleHandle) writer_.drop(file, refreshed.error());
     if (!refreshed) co_return refreshed;
   }
   co_return Result<void>{};
 }
 
-/// Requires: the lock of the file's metadata is held, here and below.
 protocol::ReportRequest Reporter::make_report(const File& file, bool closes) {
+  MENDFS_ASSERT(file->metadata.is_locked());
   FileReport& report = file->report_;
   protocol::ReportRequest request;
   request.inode = file->inode;
@@ -167,7 +182,7 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked) {
     }
     if (answer.code() != ErrorCode::Stale) co_return answer.error();
     co_await retry.pause();
-    MENDFS_CO_TRY_VOID(co_await mount_.inodes.refresh(file));
+    MENDFS_CO_TRY_VOID(co_await inodes_.refresh(file));
   }
 }
 
@@ -175,10 +190,10 @@ Task<Result<void>> Reporter::report_for_close(File file) {
   // A power cut of the metaserver may have taken what it was told last.
   const bool may_be_lost =
       !meta_.is_durable(file->report_.last_change) && (meta_.is_silent() || file->epoch() != meta_.epoch());
-  if (!file->is_to_report() && may_be_lost) MENDFS_CO_TRY_VOID(co_await mount_.inodes.refresh(file));
+  if (!file->is_to_report() && may_be_lost) MENDFS_CO_TRY_VOID(co_await inodes_.refresh(file));
   if (!file->is_to_report() || may_owe(*file)) co_return Result<void>{};
   Task<Result<void>> work = report(file, file->use().writer_count <= 1);
-  co_return co_await mount_.run_detached(std::move(work));
+  co_return co_await background_.run(std::move(work));
 }
 
 bool Reporter::is_busy(const OpenFile& file) {
@@ -222,96 +237,6 @@ bool Reporter::needs_times_sync(const OpenFile& file) const {
          later >= std::chrono::nanoseconds(timing::kTimesTick).count();
 }
 
-Task<Result<Attributes>> Reporter::set_attributes(SetAttributesRequest request) {
-  MENDFS_CO_TRY_VOID(mount_.check_writable());
-  if (request.size && *request.size > kFileSizeMax) co_return Error{ErrorCode::FileTooBig, "beyond the largest file"};
-  Task<Result<Attributes>> work = set(std::move(request));
-  co_return co_await mount_.run_detached(std::move(work));
-}
-
-Task<Result<Attributes>> Reporter::set(SetAttributesRequest request) {
-  const InodeNumber inode = request.inode;
-  if (request.atime) co_await mount_.read_times.forget(inode);
-  if (const File file = mount_.inodes.find(inode)) {
-    Task<Result<Attributes>> work = set_on_open_file(file, std::move(request));
-    co_return co_await std::move(work);
-  }
-  auto answer = co_await meta_.call(std::move(request), inode);
-  if (!answer) co_return answer.error();
-  co_return mount_.inodes.view(answer->reply, answer->change.epoch);
-}
-
-Task<Result<Attributes>> Reporter::set_on_open_file(File file, SetAttributesRequest request) {
-  // Who sets times, owner or mode has mostly written what there was to write.
-  writer_.send_now(file);
-  // A longer file would show what is to be cut off.
-  if (request.size) co_await writer_.until_cut_off(file);
-  const Mutex::Lock lock = co_await file->metadata.lock();
-  MENDFS_CO_TRY(const bool is_added, co_await add_to_report(file, &request));
-  if (is_added) co_return file->view();
-  for (;;) {
-    const std::uint64_t epoch = file->epoch();
-    MENDFS_CO_TRY_VOID(co_await set_by_itself(file, request));
-    // A power cut may have taken the size that was reported. Then the metaserver has seen nothing to cut off.
-    if (!request.size || file->writes().end() <= *request.size || file->epoch() == epoch) co_return file->view();
-  }
-}
-
-/// Has the request go with the report of a write, if there is one to be made. False: it has to be made by itself.
-Task<Result<bool>> Reporter::add_to_report(File file, const SetAttributesRequest* request) {
-  FileReport& report = file->report_;
-  const auto has_report = [&report] { return report.has_mark && report.unreported.mtime; };
-  if (request->size || request->clear_suid || !has_report()) co_return false;
-  Unreported wanted;
-  wanted.set(*request, time_of_change(*file, meta_.wall_now()));
-  // After close(2), too, nobody may be left to tell it.
-  if (!wanted.changes_mode_or_owner(file->attributes()) && file->use().writer_count > 0) {
-    report.unreported.set(*request, time_of_change(*file, meta_.wall_now()));
-    co_return true;
-  }
-  // Others must see this now, or it must not be lost. The report then tells all that close would tell, if this was the
-  // end of the writing.
-  const auto can_close = [&] {
-    return has_report() && file->use().writer_count <= 1 && !file->writes().has_given_up();
-  };
-  if (!can_close()) co_return false;
-  const Time deadline = loop_.now() + timing::kReportWait;
-  while (file->writes().has_queued()) {
-    auto changed = file->changed.next();
-    const std::optional<Unit> news = co_await changed.until(deadline);
-    if (!news) co_return false;
-  }
-  MENDFS_CO_TRY_VOID(co_await confirm(file));
-  if (file->writes().has_queued() || !can_close()) co_return false;
-  report.unreported.set(*request, time_of_change(*file, meta_.wall_now()));
-  MENDFS_CO_TRY_VOID(co_await send_report(file, true, Asked::ByTheKernel));
-  co_return true;
-}
-
-Task<Result<void>> Reporter::set_by_itself(File file, SetAttributesRequest request) {
-  const std::optional<std::uint64_t> size = request.size;
-  if (size && *size < file->size() && file->attributes().size < file->size()) {
-    writer_.expect_cut(file);
-    MENDFS_CO_TRY_VOID(co_await send_report(file, false, Asked::ByNobody));
-  }
-  std::optional<Writer::Pause> pause;
-  if (size) pause.emplace(file);
-  const std::uint64_t cut_before = file->attributes().cuts.number();
-  SetAttributesRequest message = request;
-  auto answer = co_await meta_.call(std::move(message), file->inode);
-  pause.reset();
-  if (!answer) {
-    writer_.send_now(file);
-    co_return answer.error();
-  }
-  file->learn(answer->reply, answer->change.epoch);
-  record_set(file, answer->change);
-  if (size && file->attributes().cuts.number() != cut_before) writer_.cut(file, *size);
-  writer_.send_now(file);
-  file->report_.unreported.remove(request, file->attributes().ctime);
-  co_return Result<void>{};
-}
-
 Task<void> Reporter::close(File file) {
   // The file was deleted and cut to nothing: nobody will miss what is still on its way.
   const bool is_empty = file->attributes().link_count == 0 && file->size() == 0;
@@ -330,35 +255,120 @@ Task<void> Reporter::close(File file) {
     (void)co_await this->report(file, true);
 }
 
-void Reporter::cut_off_given_up(const File& file) {
-  if (writer_.begin_cutting_off(file)) mount_.background.spawn(cut_off(file));
+Reporter::Making::~Making() {
+  MENDFS_ASSERT(reporter_.makes_ > 0);
+  if (--reporter_.makes_ == 0) reporter_.unmarked_early_.clear();
 }
 
-Task<void> Reporter::cut_off(File file) {
-  while (file->writes().has_given_up()) {
-    if (file->writes().has_in_flight()) {
-      auto changed = file->changed.next();
-      (void)co_await changed;
-      continue;
-    }
-    const Mutex::Lock lock = co_await file->metadata.lock();
-    const std::uint64_t from = file->writes().given_up_from();
-    if (file->writes().has_strays(file->attributes().size) && !file->is_gone()) {
-      protocol::AbandonRequest request;
-      request.inode = file->inode;
-      request.size = std::max(from, file->attributes().size);
-      auto answer = co_await meta_.call(std::move(request), file->inode);
-      if (answer) {
-        cache_.forget_given(file->inode);
-        file->learn(answer->reply, answer->change.epoch);
-        file->report_.last_change = std::max(file->report_.last_change, answer->change);
-      }
-    }
-    // More was given up meanwhile.
-    if (file->writes().given_up_from() < from) continue;
-    writer_.end_cutting_off(file);
-  }
-  writer_.send_now(file);
+void Reporter::record_made(const File& file) {
+  FileReport& report = file->report_;
+  if (unmarked_early_.contains(file->inode)) report.has_mark = false;
+  report.may_owe = report.has_mark && (file->attributes().mode & protocol::kSizeIsOwed) != 0;
 }
+
+/// Whether the file may be reported later. Then the metaserver asks before it tells anybody else of it; and if this
+/// mount dies before, nothing is lost that is not found again in the data.
+bool Reporter::may_owe(const OpenFile& file) const {
+  const FileReport& report = file.report_;
+  const bool is_set = report.unreported.are_times_set || report.unreported.atime;
+  return report.may_owe && report.has_mark && !is_set && !file.writes().has_left_gap() && file.epoch() == meta_.epoch();
+}
+
+/// Who makes thousands of files asks once for many.
+void Reporter::report_with_others(const File& file) {
+  if (std::exchange(file->report_.is_told_soon, true)) return;
+  closed_.push_back(file);
+  if (closed_.size() == 1) background_.spawn(report_closed_later());
+}
+
+Task<void> Reporter::report_closed_later() {
+  co_await sleep_for(loop_, timing::kUnmarkAfter);
+  co_await report_closed();
+}
+
+Task<void> Reporter::report_closed() {
+  std::vector<File> files = std::exchange(closed_, {});
+  while (!files.empty()) {
+    std::vector<File> told;
+    std::vector<Mutex::Lock> locks;
+    for (; !files.empty() && told.size() < protocol::kUnmarkCountMax; files.pop_back()) {
+      File file = std::move(files.back());
+      const FileReport& report = file->report_;
+      // Unless it is in use again.
+      const bool has_news = report.is_written || file->is_to_report();
+      const bool has_more =
+          file->metadata.is_locked() || file->writes().has_given_up() || (has_news && !may_owe(*file));
+      if (has_more || file->use().writer_count > 0 || !report.has_mark || file->is_gone()) {
+        file->report_.is_told_soon = false;
+        if (has_more) background_.spawn(close(std::move(file)));
+        continue;
+      }
+      // An open for writing waits for this, and sets the mark again.
+      locks.push_back(co_await file->metadata.lock());
+      told.push_back(std::move(file));
+    }
+    co_await report_together(std::move(told));
+  }
+}
+
+/// Requires: the locks of their metadata are held.
+Task<void> Reporter::report_together(std::vector<File> files) {
+  protocol::ReportManyRequest reports;
+  protocol::UnmarkRequest unwritten;
+  std::vector<std::pair<File, Unreported>> reported;
+  for (const File& file : files) {
+    MENDFS_ASSERT(file->metadata.is_locked());
+    if (file->report_.is_written || file->is_to_report()) {
+      reported.emplace_back(file, file->report_.unreported);
+      reports.reports.push_back(make_report(file, true));
+    } else {
+      file->report_.has_mark = file->report_.may_owe = false;
+      unwritten.inodes.push_back(file->inode);
+    }
+  }
+  if (!unwritten.inodes.empty()) (void)co_await meta_.call(std::move(unwritten));
+  if (!reported.empty()) {
+    const auto answer = co_await meta_.call(std::move(reports));
+    const std::vector<Attributes> taken = answer ? answer->touched.inodes : std::vector<Attributes>();
+    for (const auto& [file, news] : reported) {
+      const auto is_of_file = [&inode = file->inode](const Attributes& known) { return known.inode == inode; };
+      const auto known = std::find_if(taken.begin(), taken.end(), is_of_file);
+      if (known != taken.end()) {
+        take_in(file, *known, answer->change, news, Asked::ByNobody);
+        continue;
+      }
+      // It was refused, or is not heard of any more: once more, alone.
+      file->report_.has_mark = true;
+      background_.spawn(close(file));
+    }
+  }
+  for (const File& file : files) file->report_.is_told_soon = false;
+}
+
+void Reporter::report_wanted(const std::vector<InodeNumber>& wanted) {
+  if (wanted.empty()) return;
+  protocol::UnmarkRequest unknown;
+  for (const InodeNumber inode : wanted) {
+    const File file = inodes_.find(inode);
+    if (file == nullptr && unknown.inodes.size() < protocol::kUnmarkCountMax) {
+      // There is nothing to report. The answer that it was made may still be on its way.
+      unknown.inodes.push_back(inode);
+      if (makes_ > 0) unmarked_early_.insert(inode);
+    }
+    if (file != nullptr && !file->report_.is_told_soon && !file->metadata.is_locked())
+      background_.spawn(report_anyway(file));
+  }
+  background_.spawn(report_closed());
+  if (!unknown.inodes.empty()) background_.spawn(unmark(std::move(unknown)));
+}
+
+Task<void> Reporter::report_anyway(File file) {
+  const Mutex::Lock lock = co_await file->metadata.lock();
+  const Result<void> confirmed = co_await confirm(file);
+  if (!confirmed || file->is_gone()) co_return;
+  (void)co_await send_report(file, false, Asked::ByNobody);
+}
+
+Task<void> Reporter::unmark(protocol::UnmarkRequest request) { (void)co_await meta_.call(std::move(request)); }
 
 }  // namespace mendfs::client

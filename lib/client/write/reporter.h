@@ -4,19 +4,19 @@
 // A write needs a write mark at the metaserver, so that the size is recovered from the data if this mount dies. What
 // was written is reported later: every second, with an fsync, and when the file is closed, which also removes the mark.
 // Of a file that this mount has made, close(2) need not wait for that (docs/decisions/0023-sizes-on-demand.md).
-//
-// Whatever is set on a file that has something to report goes with that report: untarring ends each file with a chmod,
-// a chown and new times. If it changes mode or owner, others must see it, so the report is made at once.
 #pragma once
 
 #include <cstdint>
 #include <set>
 #include <vector>
 
+#include "client/base/background.h"
+#include "client/cache/meta_cache.h"
 #include "client/session/meta_client.h"
-#include "client/state/mount.h"
+#include "client/state/inodes.h"
 #include "client/state/open_file.h"
 #include "client/write/writer.h"
+#include "env/loop.h"
 #include "env/task.h"
 #include "protocol/meta/meta.h"
 
@@ -24,8 +24,8 @@ namespace mendfs::client {
 
 class Reporter {
  public:
-  Reporter(Mount& mount, Writer& writer)
-      : mount_(mount), loop_(mount.loop), meta_(mount.meta), cache_(mount.cache), writer_(writer) {}
+  Reporter(Loop& loop, Background& background, MetaClient& meta, MetaCache& cache, Inodes& inodes, Writer& writer)
+      : loop_(loop), background_(background), meta_(meta), cache_(cache), inodes_(inodes), writer_(writer) {}
 
   // What has happened to a file.
   void record_write(const File& file);
@@ -44,6 +44,8 @@ class Reporter {
   };
   /// It was made, and record_open() called.
   void record_made(const File& file);
+  /// It was changed at the metaserver: an fsync makes that durable.
+  static void record_change(const File& file, const Change& change);
   /// An attribute was changed, which nobody reports again.
   void record_set(const File& file, const Change& change);
   /// The metaserver may have lost the write mark.
@@ -77,30 +79,31 @@ class Reporter {
   /// Whether that needs any message. `data_only`: times may lag.
   bool needs_sync(const OpenFile& file, bool data_only) const;
 
-  /// Of any inode. Goes on if nobody waits any more.
-  Task<Result<protocol::Attributes>> set_attributes(protocol::SetAttributesRequest request);
-  /// Bytes were given up: cuts off what may be stored of them, or it would show once the file is longer again.
-  void cut_off_given_up(const File& file);
+  // For who holds the lock of the file's metadata.
+  /// Whether a write has been made under the write mark, and is still to be reported.
+  static bool has_write_to_report(const OpenFile& file) {
+    return file.report_.has_mark && file.report_.unreported.mtime.has_value();
+  }
+  /// The mode, owner and times of the request go with that report. Requires: there is one to be made.
+  void add_attributes(const File& file, const protocol::SetAttributesRequest& request);
+  /// The metaserver has taken the request by itself: no report undoes it.
+  static void remove_attributes(const File& file, const protocol::SetAttributesRequest& request);
+  /// A metaserver that has restarted may have lost what it was told: asks what it knows.
+  Task<Result<void>> confirm(File file);
+  enum class Asked { ByNobody, ByTheKernel };
+  /// Reports now. With `closes` the write mark is removed, too.
+  Task<Result<void>> send_report(File file, bool closes, Asked asked);
 
  private:
   static WallTime time_of_change(const OpenFile& file, WallTime now);
   Task<Result<void>> report(File file, bool may_close);
   Task<void> report_all(std::vector<File> files, Promise<Unit> done);
-  Task<Result<void>> confirm(File file);
-  enum class Asked { ByNobody, ByTheKernel };
   protocol::ReportRequest make_report(const File& file, bool closes);
   void take_in(const File& file, const protocol::Attributes& known, const Change& change, const Unreported& reported,
                Asked asked);
-  Task<Result<void>> send_report(File file, bool closes, Asked asked);
   Task<void> report_later(File file);
   bool needs_times_sync(const OpenFile& file) const;
 
-  Task<Result<protocol::Attributes>> set(protocol::SetAttributesRequest request);
-  Task<Result<protocol::Attributes>> set_on_open_file(File file, protocol::SetAttributesRequest request);
-  Task<Result<bool>> add_to_report(File file, const protocol::SetAttributesRequest* request);
-  Task<Result<void>> set_by_itself(File file, protocol::SetAttributesRequest request);
-
-  // reporter_closed.cpp
   bool may_owe(const OpenFile& file) const;
   void report_with_others(const File& file);
   Task<void> report_closed_later();
@@ -108,12 +111,11 @@ class Reporter {
   Task<void> report_anyway(File file);
   Task<void> unmark(protocol::UnmarkRequest request);
 
-  Task<void> cut_off(File file);
-
-  Mount& mount_;
   Loop& loop_;
+  Background& background_;
   MetaClient& meta_;
   MetaCache& cache_;
+  Inodes& inodes_;
   Writer& writer_;
   std::vector<File> closed_;              // to be reported together
   std::size_t makes_ = 0;                 // under way

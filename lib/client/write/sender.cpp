@@ -34,12 +34,6 @@ Delivery::Delivery(File written, Outgoing outgoing)
   request.is_first = outgoing.is_first;
 }
 
-Sender::Sender(Mount& mount, Servers& servers)
-    : mount_(mount),
-      loop_(mount.loop),
-      servers_(servers),
-      full_disks_(attempt_limit(timing::kSpaceWait, mount.options.timeout, Duration::zero())) {}
-
 std::shared_ptr<DirectWrite> Sender::send_directly(const OpenFile& file, const std::vector<Outgoing>& messages) {
   protocol::DirectWriteRequest common;
   common.id = messages.front().id;
@@ -58,7 +52,7 @@ std::shared_ptr<DirectWrite> Sender::send_directly(const OpenFile& file, const s
     is_used = true;
   }
   if (!is_used) return nullptr;
-  const Duration limit = attempt_limit(timing::kWriteResendAfter, mount_.options.timeout, Duration::zero());
+  const Duration limit = attempt_limit(timing::kWriteResendAfter, timeout_, Duration::zero());
   direct->send(&on_all_copies_, loop_.now() + limit);
   return direct;
 }
@@ -68,7 +62,8 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
   protocol::WriteRequest& request = delivery->request;
   const Range range = delivery->range;
   std::uint64_t list_number = 0;
-  Retry retry(loop_, &mount_.waits, "write", file.inode, mount_.options.timeout,
+  std::vector<protocol::Channel::Use> watched;
+  Retry retry(loop_, &waits_, "write", file.inode, timeout_,
               [this, range](const std::string& reason) { return servers_.blame(servers_.slots_of(range), reason); });
   if (direct && direct->has(range)) {
     Result<protocol::WriteReply> reply = co_await direct->answer(range);
@@ -81,16 +76,16 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
   }
   for (;;) {
     if (std::optional<Error> end = end_of(*delivery, retry)) co_return *std::move(end);
-    if (file.session() != mount_.meta.session()) {
-      // A new session: whether these bytes may still be written is being looked up.
-      retry.failed("the session is being renewed");
-      auto changed = delivery->file->changed.next();
-      (void)co_await changed.until(loop_.now() + timing::kRetryBackoffMax);
+    if (file.session() != meta_.session()) {
+      co_await await_new_session(delivery->file, &retry);
       continue;
     }
-    if (request.id.session != mount_.meta.session()) begin_anew(&request);
+    if (request.id.session != meta_.session()) begin_anew(&request);
+    if (servers_.has_ended(range)) co_return co_await find_new_place(delivery);
     const HolderList* holders = servers_.find(range);
-    if (holders == nullptr || !servers_.is_up(holders->primary())) {
+    // The primary waits for the other holders. To say which of them is away, the mount has to ping them, too.
+    if (holders != nullptr) watched = servers_.use(*holders);
+    if (holders == nullptr || servers_.is_down(holders->primary())) {
       co_await servers_.await_primary(range);
       continue;
     }
@@ -113,13 +108,13 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
       case ErrorCode::Corruption:
         break;
       case ErrorCode::Refused:
-        mount_.meta.hear_of_fence(request.id.session);
+        meta_.hear_of_fence(request.id.session);
         break;
       case ErrorCode::Stale:
       case ErrorCode::StaleHandle: {
         // Cut, moved or deleted: a server that was told of a move long ago may know no more than that the bytes are
         // gone.
-        const Result<void> refreshed = co_await mount_.inodes.refresh_uncut(delivery->file);
+        const Result<void> refreshed = co_await inodes_.refresh_uncut(delivery->file);
         if (!refreshed) co_return refreshed.error();
         if (file.writes().move_count() != delivery->move_count) continue;
         if (answer.code() == ErrorCode::Stale && file.attributes().cuts == request.file.cuts) break;
@@ -131,6 +126,22 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
     }
     co_await retry.pause();
   }
+}
+
+/// Whether bytes of the file may still be written in the new session is being looked up.
+Task<void> Sender::await_new_session(File file, Retry* retry) {
+  retry->failed("the session is being renewed");
+  auto changed = file->changed.next();
+  (void)co_await changed.until(loop_.now() + timing::kRetryBackoffMax);
+}
+
+/// The ring of the message has ended, so the file was moved or deleted. Returns why it is not sent any more.
+Task<Error> Sender::find_new_place(const Delivery* delivery) {
+  const Result<void> refreshed = co_await inodes_.refresh_uncut(delivery->file);
+  if (!refreshed) co_return refreshed.error();
+  if (delivery->file->writes().move_count() != delivery->move_count)
+    co_return Error{ErrorCode::Stale, "the file was moved"};
+  co_return Error{ErrorCode::StaleHandle, "the file is gone"};
 }
 
 /// Under a new session it is another write.
@@ -152,6 +163,23 @@ bool Sender::is_full(Delivery* delivery) {
 void Sender::end(const Delivery& delivery, bool is_committed) {
   unanswered_.erase(unanswered_.find(delivery.request.id.sequence));
   if (is_committed) full_disks_.accept(delivery.range);
+}
+
+bool Sender::knows_holders(Range range) {
+  const HolderList* list = servers_.find(range);
+  if (list == nullptr) return true;
+  bool knows_all = true;
+  for (const Holder& holder : list->holders) {
+    protocol::Channel& channel = servers_.channel(holder.slot);
+    channel.want();
+    knows_all = knows_all && !channel.is_connecting();
+  }
+  return knows_all;
+}
+
+Task<void> Sender::connect(Range range) {
+  const std::vector<Slot> holders = servers_.slots_of(range);
+  for (const Slot slot : holders) co_await servers_.connect(slot);
 }
 
 bool Sender::is_blocked(Range range) const { return full_disks_.contains(range) || !are_all_up(range); }

@@ -9,13 +9,18 @@
 #include <set>
 #include <vector>
 
-#include "client/state/mount.h"
+#include "client/base/retry.h"
+#include "client/base/wait_log.h"
+#include "client/session/meta_client.h"
+#include "client/state/inodes.h"
 #include "client/state/open_file.h"
 #include "client/state/servers.h"
 #include "client/write/direct_write.h"
 #include "client/write/full_disks.h"
+#include "env/loop.h"
 #include "env/task.h"
 #include "protocol/block/write_data.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::client {
 
@@ -44,10 +49,18 @@ struct Delivery {
 
 class Sender {
  public:
-  Sender(Mount& mount, Servers& servers);
+  /// `timeout`: as in Options.
+  Sender(Loop& loop, WaitLog& waits, MetaClient& meta, Inodes& inodes, Servers& servers, Duration timeout)
+      : loop_(loop),
+        waits_(waits),
+        meta_(meta),
+        inodes_(inodes),
+        servers_(servers),
+        timeout_(timeout),
+        full_disks_(attempt_limit(timing::kSpaceWait, timeout, Duration::zero())) {}
 
   /// Messages that set out together to different primaries have one id.
-  WriteId new_id() { return {mount_.meta.session(), next_sequence_++}; }
+  WriteId new_id() { return {meta_.session(), next_sequence_++}; }
   /// A message with this id is about to be sent, and end() will be called for it.
   void begin(const WriteId& id) { unanswered_.insert(id.sequence); }
 
@@ -58,6 +71,10 @@ class Sender {
   Task<Result<protocol::WriteReply>> send(Delivery* delivery, std::shared_ptr<DirectWrite> direct);
   void end(const Delivery& delivery, bool is_committed);
 
+  /// Whether the mount is connected to all holders of the range, or has found them away. If not, it begins to connect.
+  bool knows_holders(Range range);
+  /// Waits a moment at most until it does.
+  Task<void> connect(Range range);
   /// Whether a write to this range would have to wait for a server that is away, or be refused for want of space as the
   /// last one was.
   bool is_blocked(Range range) const;
@@ -65,14 +82,19 @@ class Sender {
   void expect_space() { full_disks_.expect_space(); }
 
  private:
+  Task<void> await_new_session(File file, Retry* retry);
+  Task<Error> find_new_place(const Delivery* delivery);
   void begin_anew(protocol::WriteRequest* request);
   bool is_full(Delivery* delivery);
   bool are_all_up(Range range) const;
   std::uint64_t answered_below() const { return unanswered_.empty() ? next_sequence_ : *unanswered_.begin(); }
 
-  Mount& mount_;
   Loop& loop_;
+  WaitLog& waits_;
+  MetaClient& meta_;
+  Inodes& inodes_;
   Servers& servers_;
+  const Duration timeout_;
   std::uint64_t next_sequence_ = 1;
   std::multiset<std::uint64_t> unanswered_;                          // one for each message
   std::map<Slot, std::vector<protocol::CopiedPart>> on_all_copies_;  // by primary: until it is told

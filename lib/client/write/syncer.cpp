@@ -45,8 +45,12 @@ void Syncer::add_needs(const File& file, Needs* needs) {
 Syncer::Positions Syncer::positions_of(const Need& need) const {
   Positions positions;
   const HolderList* const list = servers_.find(need.part.written.range);
-  for (const protocol::HolderPosition& holder : need.part.holders)
+  // In a ring that has ended nobody takes the place of a dead holder.
+  const bool has_ended = servers_.has_ended(need.part.written.range);
+  for (const protocol::HolderPosition& holder : need.part.holders) {
+    if (has_ended && servers_.is_down(holder.slot)) continue;
     if (has_stayed(list, holder.slot, need.part.written.term)) positions[holder.slot] = holder.position;
+  }
   return positions;
 }
 
@@ -86,7 +90,7 @@ Task<Result<void>> Syncer::sync_one_copy(File file) {
     const Positions positions = positions_of(need);
     if (positions.empty()) continue;
     const auto up = std::find_if(positions.begin(), positions.end(),
-                                 [this](const auto& position) { return servers_.is_up(position.first); });
+                                 [this](const auto& position) { return servers_.is_reachable(position.first); });
     const auto& [slot, position] = up == positions.end() ? *positions.begin() : *up;
     chosen[slot] = std::max(chosen[slot], position);
   }
@@ -147,19 +151,19 @@ Task<Result<void>> Syncer::sync_logs(Positions positions, Needs* needs, Patience
 }
 
 Task<Result<void>> Syncer::sync_log(Slot slot, std::uint64_t position, Needs* needs, Patience patience) {
-  if (slot < servers_.count()) {
+  if (const std::optional<protocol::HolderPosition> durable = servers_.durable(slot)) {
     protocol::SyncReply known;
-    known.durable = servers_.durable(slot);
-    if (servers_.channel(slot).peer().generation == known.durable.generation) record_kept(known, needs);
+    known.durable = *durable;
+    record_kept(known, needs);
   }
   if (!is_awaited(slot, *needs)) co_return Result<void>{};
   std::vector<Slot> slots;
-  Retry retry(loop_, wait_log(patience), "fsync", needs->front().file->inode, mount_.options.timeout,
+  Retry retry(loop_, wait_log(patience), "fsync", needs->front().file->inode, timeout_,
               [this, &slots](const std::string& reason) { return servers_.blame(slots, reason); });
   while (is_awaited(slot, *needs)) {
     if (retry.is_over()) co_return retry.error("not synced in time");
     if (slot < servers_.count()) slots = {slot};
-    if (!servers_.is_up(slot)) {
+    if (servers_.is_down(slot)) {
       if (patience == Patience::Background) co_return away();
       co_await servers_.await(slot);
       continue;
@@ -208,11 +212,12 @@ Task<Result<bool>> Syncer::are_restored(const Needs* needs, Patience patience) {
   bool has_answer = false;
   bool are_there = false;
   std::vector<Slot> slots;
-  Retry retry(loop_, wait_log(patience), "fsync", need.file->inode, mount_.options.timeout,
+  Retry retry(loop_, wait_log(patience), "fsync", need.file->inode, timeout_,
               [this, &slots](const std::string& reason) { return servers_.blame(slots, reason); });
   const auto is_open = [](const Need& one) { return one.file->unsynced().has(one.part); };
   while (std::any_of(needs->begin(), needs->end(), is_open)) {
     if (retry.is_over()) co_return retry.error("not synced in time");
+    if (servers_.has_ended(written.range)) co_return !need.kept.empty();
     const Servers::Lists lists = servers_.lists();
     const HolderList& list = *lists->find(written.range);
     if (std::exchange(heard_under, list.number) != list.number) {
@@ -227,7 +232,7 @@ Task<Result<bool>> Syncer::are_restored(const Needs* needs, Patience patience) {
       continue;
     }
     slots = {next->slot};
-    if (!servers_.is_up(next->slot)) {
+    if (servers_.is_down(next->slot)) {
       if (patience == Patience::Background) co_return away();
       if (next->is_needed)
         co_await servers_.await(next->slot);

@@ -9,7 +9,8 @@
 //   it has come back since  it begins with what was durable when it left, and fetches the rest in the same way
 //
 // If no holder that stayed has kept the bytes itself, the servers know whether they are lost:
-// docs/internals/protocol.md, "Durability of data".
+// docs/internals/protocol.md, "Durability of data". Once the file has moved and its old ring has ended they know no
+// more, and the bytes count as lost.
 #pragma once
 
 #include <cstdint>
@@ -19,16 +20,18 @@
 #include <vector>
 
 #include "client/base/wait_log.h"
-#include "client/state/mount.h"
 #include "client/state/open_file.h"
 #include "client/state/servers.h"
+#include "env/loop.h"
 #include "env/task.h"
 
 namespace mendfs::client {
 
 class Syncer {
  public:
-  Syncer(Mount& mount, Servers& servers) : mount_(mount), loop_(mount.loop), servers_(servers) {}
+  /// `timeout`: as in Options.
+  Syncer(Loop& loop, WaitLog& waits, Servers& servers, Duration timeout)
+      : loop_(loop), waits_(waits), servers_(servers), timeout_(timeout) {}
 
   /// Bytes of a range were committed; `holders` say where they are in their logs. With `are_durable` they are durable
   /// there already.
@@ -55,7 +58,7 @@ class Syncer {
   /// For how long to try, and who is told meanwhile.
   enum class Patience { Fsync, Rename, Background };
 
-  WaitLog* wait_log(Patience patience) { return patience == Patience::Background ? nullptr : &mount_.waits; }
+  WaitLog* wait_log(Patience patience) { return patience == Patience::Background ? nullptr : &waits_; }
   static void add_needs(const File& file, Needs* needs);
   /// Where the bytes are in the logs of those that still hold them.
   Positions positions_of(const Need& need) const;
@@ -75,9 +78,10 @@ class Syncer {
                                                bool are_there);
   Task<Result<bool>> are_restored(const Needs* needs, Patience patience);
 
-  Mount& mount_;
   Loop& loop_;
+  WaitLog& waits_;
   Servers& servers_;
+  const Duration timeout_;
   Scope background_;  // last: its coroutine uses all of the above
 };
 

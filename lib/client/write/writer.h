@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "client/base/prepared_write.h"
-#include "client/state/mount.h"
+#include "client/state/first_versions.h"
 #include "client/state/open_file.h"
 #include "client/write/sender.h"
 #include "client/write/syncer.h"
@@ -26,14 +26,16 @@ class Writer {
   /// begin_cutting_off().
   using OnLoss = std::function<void(const File&, const Error&)>;
 
-  Writer(Mount& mount, Sender& sender, Syncer& syncer, OnLoss on_loss)
-      : loop_(mount.loop),
-        first_versions_(mount.first_versions),
+  Writer(Loop& loop, FirstVersions& first_versions, Sender& sender, Syncer& syncer, OnLoss on_loss)
+      : loop_(loop),
+        first_versions_(first_versions),
         sender_(sender),
         syncer_(syncer),
         on_loss_(std::move(on_loss)),
-        room_(mount.loop) {}
+        room_(loop) {}
 
+  /// Connects to the holders of these bytes. Waits a moment at most, and not for servers that are known to be away.
+  Task<void> connect(File file, std::uint64_t offset, std::uint64_t size);
   /// Waits until there is room for more bytes of this file.
   Task<void> until_room(File file);
   /// Takes the bytes and sends them on their way, within kWriteGather; the ticket to wait for.

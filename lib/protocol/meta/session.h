@@ -30,11 +30,14 @@ struct RingInfo {
   RingNumber number = 0;          // of the first ring
   std::vector<SlotInfo> slots;    // of all rings; without an address: the dataserver has left for good
   std::vector<HolderList> lists;  // above the number that the caller knows
+  /// Of `slots`, which is left empty for a caller that names this digest.
+  std::uint64_t digest = 0;
   template <class V>
   void fields(V& v) {
     v("number", number);
     v("slots", slots);
     v("lists", lists);
+    v.since(17, "digest", digest);
   }
 };
 
@@ -96,12 +99,14 @@ struct RenewRequest {
   std::vector<InodeNumber> open;      // of those asked: open here
   std::vector<InodeNumber> not_open;  // of those asked: not open here, and never will be again
   std::uint64_t lists = 0;            // as FileRef::lists
+  std::uint64_t digest = 0;           // of the last RingInfo
   template <class V>
   void fields(V& v) {
     v("call", call);
     v("lists", lists);
     v("open", open);
     v("not_open", not_open);
+    v.since(17, "digest", digest);
   }
 };
 

@@ -150,8 +150,12 @@ class Metrics(Scenario):
                      "mendfs_mount_failed_calls_total 0"):
             self.assertIn(line, text.splitlines())
         system.dataserver(1).kill()
-        eventually(lambda: re.search(r'^mendfs_mount_server_up{server="dataserver 1".* 0$', metrics(), re.MULTILINE),
-                   "the dataserver is away")
+
+        def is_missed():
+            (mnt / "file").read_bytes()  # only a server that the mount needs can be down
+            return re.search(r'^mendfs_mount_server_up{server="dataserver 1".* 0$', metrics(), re.MULTILINE)
+
+        eventually(is_missed, "the dataserver is away")
 
 
 class Refuses(Scenario):

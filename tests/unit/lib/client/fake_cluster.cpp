@@ -13,7 +13,7 @@ using namespace protocol;
 
 namespace {
 
-constexpr std::size_t kServersMax = 16;
+constexpr std::size_t kServersMax = 100;
 
 }  // namespace
 
@@ -37,8 +37,17 @@ Slot FakeCluster::add_server() {
 void FakeCluster::add_ring(std::uint32_t copy_count, std::uint32_t write_min) {
   std::vector<Slot> all;
   for (const FakeStore& store : stores) all.push_back(store.slot);
+  add_ring(all, copy_count, write_min);
+}
+
+void FakeCluster::add_ring(const std::vector<Slot>& slots, std::uint32_t copy_count, std::uint32_t write_min) {
   ++names.ring;
-  for (const HolderList& list : first_lists(names.ring, all, copy_count, write_min, ++last_term)) lists.update(list);
+  for (const HolderList& list : first_lists(names.ring, slots, copy_count, write_min, ++last_term)) lists.update(list);
+}
+
+void FakeCluster::end_ring(const Layout& layout) {
+  ++last_term;
+  for (const Range range : all_ranges(layout)) lists.update({range, last_term, layout.copy_count, 1, {}});
 }
 
 InodeNumber FakeCluster::move_data(InodeNumber inode, std::uint32_t block_size) {
@@ -125,7 +134,7 @@ std::unique_ptr<Filesystem> FakeCluster::mount(Options options, Hooks hooks) {
   Env& env = client().env();
   auto filesystem = std::make_unique<Filesystem>(env.loop, env.network, env.random, env.log, options, std::move(hooks));
   REQUIRE(run(filesystem->mount()));
-  world.run_for(std::chrono::milliseconds(20));  // until the dataservers are connected
+  world.run_for(std::chrono::milliseconds(20));  // until it hears of changes
   return filesystem;
 }
 
@@ -133,10 +142,14 @@ std::vector<Slot> FakeCluster::holders(BlockIndex block, const Layout& layout) c
   return lists.find(range_of(block, layout))->slots();
 }
 
-RingInfo FakeCluster::ring(std::uint64_t known) const {
+RingInfo FakeCluster::ring(std::uint64_t known, std::uint64_t digest) const {
   RingInfo ring;
   ring.number = 1;
-  for (const FakeStore& store : stores) ring.slots.push_back({to_string(address_of(store.slot)), 1, {}, true});
+  for (const FakeStore& store : stores)
+    ring.slots.push_back({to_string(address_of(store.slot)), store.term, {}, store.is_reachable});
+  const std::string packed = pack(ring);
+  ring.digest = checksum64(bytes_of(packed));
+  if (ring.digest == digest) ring.slots.clear();
   ring.lists = lists.above(known);
   return ring;
 }

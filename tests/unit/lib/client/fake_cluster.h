@@ -43,6 +43,8 @@ struct FakeStore {
   std::vector<protocol::EarlierLife> earlier;
   std::uint64_t lost_below = 0;  // of all its ranges
   std::map<InodeNumber, CutList> cuts;
+  std::uint64_t term = 1;    // as the metaserver tells it
+  bool is_reachable = true;  // the same
   bool is_complete = true;
   bool hangs = false;                     // it takes requests, and answers when this is over
   std::map<InodeNumber, ErrorCode> gone;  // data numbers, and what who asks for them is answered
@@ -133,6 +135,7 @@ struct FakeNamespace {
   std::vector<InodeNumber> wanted;        // asked for with the next answer to who asks for changes
   std::set<InodeNumber> appending;        // files to which a mount has the right to append
   std::vector<InodeNumber> appenders_at;  // others wait to append to these
+  std::size_t slots_told = 0;             // in all renewals
   std::uint32_t calls = 0;
   std::uint32_t listings = 0;
 };
@@ -226,14 +229,17 @@ class FakeCluster {
   void replace_holder(Slot gone, std::optional<Slot> by);
   /// New files go to a ring of its own, of all servers there are.
   void add_ring(std::uint32_t copy_count, std::uint32_t write_min);
+  /// The same, of these servers.
+  void add_ring(const std::vector<Slot>& slots, std::uint32_t copy_count, std::uint32_t write_min);
+  void end_ring(const Layout& layout);
   /// As the metaserver does it: the file's bytes have another number now, in a ring of its own with blocks of this
   /// size. The old ones are still there. Returns their number. New files go to that ring, too.
   InodeNumber move_data(InodeNumber inode, std::uint32_t block_size);
   /// All dataservers have heard that they are not needed any more.
   void forget_data(InodeNumber number, ErrorCode answer);
   Slot add_server();
-  /// All dataservers, and the lists above this number.
-  protocol::RingInfo ring(std::uint64_t known) const;
+  /// All dataservers, unless they have this digest, and the lists above this number.
+  protocol::RingInfo ring(std::uint64_t known, std::uint64_t digest = 0) const;
   /// The file's bytes as its primaries have them.
   std::vector<std::byte> stored(InodeNumber inode) const;
 

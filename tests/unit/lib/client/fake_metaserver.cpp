@@ -145,7 +145,9 @@ Result<RenewRequest::Answer> FakeMetaserver::handle(const RenewRequest& request)
   names_.said_open.insert(names_.said_open.end(), request.open.begin(), request.open.end());
   names_.said_not_open.insert(names_.said_not_open.end(), request.not_open.begin(), request.not_open.end());
   for (const InodeNumber inode : request.not_open) std::erase(names_.unlinked, inode);
-  return RenewRequest::Answer{.ring = cluster_.ring(request.lists), .unlinked = names_.unlinked, .broken_locks = {}};
+  RingInfo ring = cluster_.ring(request.lists, request.digest);
+  names_.slots_told += ring.slots.size();
+  return RenewRequest::Answer{.ring = std::move(ring), .unlinked = names_.unlinked, .broken_locks = {}};
 }
 
 Result<Nothing> FakeMetaserver::handle(const CloseSessionRequest& request) {

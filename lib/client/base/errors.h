@@ -1,0 +1,19 @@
+// Errors that several parts of a mount give.
+#pragma once
+
+#include "base/error.h"
+#include "client/base/types.h"
+
+namespace mendfs::client {
+
+inline Result<void> check_writable(const Options& options) {
+  if (options.read_only) return Error{ErrorCode::ReadOnly, "mounted read-only"};
+  return {};
+}
+
+/// For an fsync of names or attributes, once.
+inline Error lost_in_a_power_cut() {
+  return {ErrorCode::Io, "changes were lost when the metaserver's machine lost power"};
+}
+
+}  // namespace mendfs::client

@@ -1,0 +1,23 @@
+#include "client/ops/lock_flusher.h"
+
+#include "base/assert.h"
+
+namespace mendfs::client {
+
+Task<std::uint64_t> LockFlusher::flush(InodeNumber inode) {
+  const File file = inodes_.find(inode);
+  if (file == nullptr) co_return 0;
+  const std::uint64_t changes = file->writes().change_count();
+  co_await writer_.until_all_done(file);
+  co_await writer_.until_cut_off(file);
+  MENDFS_ASSERT(!file->writes().has_given_up());
+  if (file->is_to_report()) (void)co_await reporter_.report(file);
+  co_return changes;
+}
+
+void LockFlusher::discard(InodeNumber inode) {
+  if (const File file = inodes_.find(inode))
+    writer_.drop(file, Error{ErrorCode::Io, "the lock under which it was written was lost with the session"});
+}
+
+}  // namespace mendfs::client

@@ -1,0 +1,288 @@
+#include "client/ops/lock_protocol.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "base/assert.h"
+#include "client/base/retry.h"
+
+namespace mendfs::client {
+
+using protocol::ByteSpan;
+using protocol::FileLock;
+using protocol::FileLocks;
+using protocol::LockKind;
+using protocol::LockOwner;
+using protocol::LockResult;
+using protocol::LockType;
+
+/// A request for a lock.
+struct LockProtocol::Pending {
+  LockWish wish;
+  std::uint64_t wait = 0;  // the number by which the metaserver knows the wait
+  bool is_wanted = true;   // somebody waits for the answer
+  std::optional<Result<LockOutcome>> outcome;
+  FileLocks before;  // what the owner had of the bytes when they were granted
+};
+
+/// While it lives, nobody else takes or releases locks on the file: what its owners have is about to change.
+class LockProtocol::Releasing {
+ public:
+  explicit Releasing(Locked file) : file_(std::move(file)) { ++file_->releases; }
+  Releasing(const Releasing&) = delete;
+  Releasing& operator=(const Releasing&) = delete;
+  ~Releasing() {
+    MENDFS_ASSERT(file_->releases > 0);
+    --file_->releases;
+    file_->changed.notify_all();
+  }
+
+ private:
+  const Locked file_;
+};
+
+/// Lives in the frame of whoever waits for the answer.
+class LockProtocol::Waiter {
+ public:
+  Waiter(LockProtocol& locks, Locked file, std::shared_ptr<Pending> pending)
+      : locks_(locks), file_(std::move(file)), pending_(std::move(pending)) {}
+  Waiter(const Waiter&) = delete;
+  Waiter& operator=(const Waiter&) = delete;
+  ~Waiter() {
+    if (has_answer) return;
+    pending_->is_wanted = false;
+    locks_.scope_.spawn(locks_.cancel(file_, pending_));
+  }
+  bool has_answer = false;
+
+ private:
+  LockProtocol& locks_;
+  const Locked file_;
+  const std::shared_ptr<Pending> pending_;
+};
+
+Task<void> LockProtocol::until_released(Locked file) {
+  while (file->releases > 0) {
+    auto changed = file->changed.next();
+    (void)co_await changed;
+  }
+}
+
+Task<Result<LockOutcome>> LockProtocol::lock(LockWish wish) {
+  const Locked file = table_.find_or_add(wish.inode);
+  co_await until_released(file);
+  const LockOwner owner = wish.lock.owner;
+  const bool upgrades =
+      wish.lock.type == LockType::Exclusive && has_type(file->held.of(owner, wish.lock.bytes), LockType::Shared);
+  if (upgrades && owner.kind == LockKind::Flock) {
+    // flock(2) gives the old lock up before it waits for the new one: else two that share it would wait for ever.
+    LockWish at_once = wish;
+    at_once.waits = false;
+    const Result<LockOutcome> outcome = co_await ask(file, std::move(at_once));
+    if (!outcome || *outcome != LockOutcome::Taken) co_return outcome;
+    const Result<LockOutcome> released = co_await unlock(wish.inode, owner, ByteSpan{});
+    if (!released) co_return released;
+    if (!wish.waits) co_return outcome;
+  }
+  co_return co_await ask(file, std::move(wish));
+}
+
+Task<Result<LockOutcome>> LockProtocol::ask(Locked file, LockWish wish) {
+  auto pending = std::make_shared<Pending>();
+  pending->wait = ++last_wait_;
+  pending->wish = std::move(wish);
+  Waiter waiter(*this, file, pending);
+  // By itself: a lock that is granted must be known here, whoever still waits for it.
+  scope_.spawn(answer(file, pending));
+  while (!pending->outcome) {
+    auto changed = file->changed.next();
+    (void)co_await changed;
+  }
+  waiter.has_answer = true;
+  co_return *pending->outcome;
+}
+
+Task<void> LockProtocol::answer(Locked file, std::shared_ptr<Pending> pending) {
+  const Result<LockOutcome> outcome = co_await take(file, pending);
+  MENDFS_ASSERT(!pending->outcome);
+  pending->outcome = outcome;
+  file->changed.notify_all();
+}
+
+Task<Result<LockOutcome>> LockProtocol::take(Locked file, std::shared_ptr<Pending> pending) {
+  Retry retry(loop_);
+  while (pending->is_wanted) {
+    const bool is_limited = pending->wish.lock.owner.kind != LockKind::Append;
+    if (is_limited && table_.lock_count() >= protocol::kLocksPerMountMax) co_return LockOutcome::TooMany;
+    const Result<LockResult> result = co_await try_to_take(file, pending);
+    if (!result) co_return result.error();
+    if (*result == LockResult::Granted) co_return LockOutcome::Granted;
+    if (*result == LockResult::TooMany) co_return LockOutcome::TooMany;
+    if (*result == LockResult::NotYet) {
+      co_await retry.pause();
+      continue;
+    }
+    if (!pending->wish.waits) co_return LockOutcome::Taken;
+    protocol::AwaitLockRequest request;
+    request.inode = file->inode;
+    request.lock = pending->wish.lock;
+    request.wait = pending->wait;
+    std::function<bool()> is_over = [pending] { return !pending->is_wanted; };
+    const LockCalls::News news = co_await calls_.wait(std::move(request), std::move(is_over));
+    if (news == LockCalls::News::Deadlock) co_return LockOutcome::Deadlock;
+  }
+  co_return LockOutcome::Taken;
+}
+
+Task<Result<LockResult>> LockProtocol::try_to_take(Locked file, std::shared_ptr<Pending> pending) {
+  FileLock lock = pending->wish.lock;
+  const bool shares =
+      lock.type == LockType::Shared && has_type(file->held.of(lock.owner, lock.bytes), LockType::Exclusive);
+  std::uint64_t changes = file->changes_reported;
+  if (shares) changes = co_await flusher_.flush(file->inode);
+  protocol::LockRequest request;
+  request.inode = file->inode;
+  request.lock = lock;
+  request.has_written = changes != file->changes_reported;
+  request.known = file->known.index;
+  request.known_epoch = file->known.epoch;
+  if (const std::optional<protocol::NameState> name = cache_.name_of(file->inode)) {
+    request.parent = name->parent;
+    request.name = name->name;
+  }
+  file->held.begin_question();
+  const auto answer = co_await calls_.change(std::move(request));
+  file->held.end_question();
+  if (!answer) co_return answer.error();
+  if (answer->reply.result != LockResult::Granted) co_return answer->reply.result;
+  file->changes_reported = changes;
+  if (lock.owner.kind != LockKind::Append) table_.add_handle(file, lock.owner, pending->wish.handle);
+  pending->before = file->held.of(lock.owner, lock.bytes);
+  lock.since = loop_.wall_now();
+  file->held.record(answer->change.index, lock);
+  const Change as_of{answer->change.epoch, answer->as_of};
+  if (lock.owner.kind == LockKind::Append) {
+    if (answer->reply.is_changed_elsewhere) invalidator_.invalidate_for_append(answer->reply.attributes, as_of);
+    co_return LockResult::Granted;
+  }
+  if (answer->reply.is_changed_elsewhere) co_await invalidator_.invalidate(file, answer->reply.attributes, as_of);
+  file->known = std::max(file->known, as_of);
+  co_return LockResult::Granted;
+}
+
+/// Nobody waits for the lock any more: it is not taken, or given back.
+Task<void> LockProtocol::cancel(Locked file, std::shared_ptr<Pending> pending) {
+  const Releasing releasing(file);
+  if (!pending->outcome && pending->wish.waits) co_await calls_.end_wait(pending->wait);
+  while (!pending->outcome) {
+    auto changed = file->changed.next();
+    (void)co_await changed;
+  }
+  if (*pending->outcome && **pending->outcome == LockOutcome::Granted) co_await undo(file, pending);
+}
+
+/// The owner gets back what they had before.
+Task<void> LockProtocol::undo(Locked file, std::shared_ptr<Pending> pending) {
+  MENDFS_ASSERT(!pending->is_wanted && file->releases > 0);
+  const FileLock& granted = pending->wish.lock;
+  FileLocks new_bytes = {granted};
+  for (const FileLock& had : pending->before) {
+    protocol::release(new_bytes, granted.owner, had.bytes);
+    if (had.type == granted.type) continue;
+    auto restoring = std::make_shared<Pending>();
+    restoring->wish = pending->wish;
+    restoring->wish.lock = had;
+    restoring->wish.waits = false;
+    const Result<LockOutcome> restored = co_await take(file, restoring);
+    // It was exclusive, and somebody else shares it by now.
+    if (!restored || *restored != LockOutcome::Granted) invalidator_.revoke(*file, granted.owner);
+  }
+  for (const FileLock& lock : new_bytes) (void)co_await release_bytes(file, granted.owner, lock.bytes);
+  // The handle may have been closed meanwhile, and would never be taken off the list.
+  if (pending->before.empty()) file->handles[granted.owner].erase(pending->wish.handle);
+  if (file->handles[granted.owner].empty()) file->handles.erase(granted.owner);
+}
+
+Task<Result<LockOutcome>> LockProtocol::unlock(InodeNumber inode, LockOwner owner, ByteSpan bytes) {
+  const Locked file = table_.find(inode);
+  if (file == nullptr) co_return LockOutcome::Granted;
+  auto [promise, future] = make_promise<Result<LockOutcome>>(loop_);
+  // The lock of a process that is being killed must end, too.
+  scope_.spawn(release_by_itself(file, owner, bytes, promise));
+  co_return co_await future;
+}
+
+Task<void> LockProtocol::release_by_itself(Locked file, LockOwner owner, ByteSpan bytes,
+                                           Promise<Result<LockOutcome>> done) {
+  co_await until_released(file);
+  done.set(co_await release_bytes(file, owner, bytes));
+}
+
+Task<Result<LockOutcome>> LockProtocol::release_bytes(Locked file, LockOwner owner, ByteSpan bytes) {
+  if (file->held.of(owner, bytes).empty()) co_return LockOutcome::Granted;
+  const bool splits = file->held.count_without(owner, bytes) > file->held.count();
+  if (splits && table_.lock_count() >= protocol::kLocksPerMountMax) co_return LockOutcome::TooMany;
+  co_return co_await send_unlock(file, owner, bytes);
+}
+
+Task<Result<LockOutcome>> LockProtocol::send_unlock(Locked file, LockOwner owner, ByteSpan bytes) {
+  const Releasing releasing(file);
+  const std::uint64_t changes = co_await flusher_.flush(file->inode);
+  protocol::UnlockRequest request;
+  request.inode = file->inode;
+  request.owner = owner;
+  request.bytes = bytes;
+  request.has_written = changes != file->changes_reported;
+  file->held.begin_question();
+  const auto answer = co_await calls_.change(std::move(request));
+  file->held.end_question();
+  if (!answer) co_return answer.error();
+  file->changes_reported = changes;
+  FileLock released;
+  released.owner = owner;
+  released.type = LockType::None;
+  released.bytes = bytes;
+  file->held.record(answer->change.index, released);
+  co_return LockOutcome::Granted;
+}
+
+bool LockProtocol::has(InodeNumber inode, const LockOwner& owner) const {
+  const Locked file = table_.find(inode);
+  return file != nullptr && !file->held.of(owner, {}).empty();
+}
+
+void LockProtocol::disown(InodeNumber inode, const LockOwner& owner) {
+  scope_.spawn(release_unknown(table_.find_or_add(inode), owner));
+}
+
+Task<void> LockProtocol::release_unknown(Locked file, LockOwner owner) {
+  co_await until_released(file);
+  if (file->held.of(owner, {}).empty()) (void)co_await send_unlock(file, owner, ByteSpan{});
+}
+
+Task<Result<std::optional<FileLock>>> LockProtocol::test(InodeNumber inode, FileLock lock) {
+  if (lock.type == LockType::None) {
+    const FileLocks own = table_.find_or_add(inode)->held.of(lock.owner, lock.bytes);
+    co_return own.empty() ? std::optional<FileLock>() : std::optional(own.front());
+  }
+  protocol::TestLockRequest request;
+  request.inode = inode;
+  request.lock = lock;
+  const auto answer = co_await meta_.call(std::move(request), inode);
+  if (!answer) co_return answer.error();
+  std::optional<FileLock> found = answer->reply.lock;
+  // A process of another machine, which has no number here.
+  if (found && found->owner.session != meta_.session()) found->pid = 0;
+  co_return found;
+}
+
+void LockProtocol::unlock_all(const Locked& file, std::vector<LockOwner> owners) {
+  scope_.spawn(release_all(file, std::move(owners)));
+}
+
+Task<void> LockProtocol::release_all(Locked file, std::vector<LockOwner> owners) {
+  for (const LockOwner& owner : owners) (void)co_await release_bytes(file, owner, ByteSpan{});
+}
+
+}  // namespace mendfs::client

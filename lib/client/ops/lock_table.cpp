@@ -1,0 +1,57 @@
+#include "client/ops/lock_table.h"
+
+#include "base/assert.h"
+
+namespace mendfs::client {
+
+Locked LockTable::find(InodeNumber inode) const {
+  const auto found = files_.find(inode);
+  return found == files_.end() ? nullptr : found->second;
+}
+
+Locked LockTable::find_or_add(InodeNumber inode) {
+  Locked& file = files_[inode];
+  if (file == nullptr) file = std::make_shared<LockedFile>(loop_, inode);
+  return file;
+}
+
+std::size_t LockTable::lock_count() const {
+  std::size_t count = 0;
+  for (const auto& [inode, file] : files_) count += file->held.count();
+  return count;
+}
+
+std::vector<protocol::ClaimedFile> LockTable::all_locks() const {
+  std::vector<protocol::ClaimedFile> held;
+  for (const auto& [inode, file] : files_)
+    if (!file->held.is_empty()) held.push_back({inode, file->held.all()});
+  return held;
+}
+
+void LockTable::add_handle(const Locked& file, const protocol::LockOwner& owner, HandleId handle) {
+  MENDFS_ASSERT(find(file->inode) == file);  // a file is not forgotten while somebody refers to it
+  file->handles[owner].insert(handle);
+  used_[handle] = file->inode;
+}
+
+LockTable::Orphans LockTable::remove_handle(HandleId handle) {
+  const auto used = used_.extract(handle);
+  Orphans orphans;
+  if (!used.empty()) orphans.file = find(used.mapped());
+  if (orphans.file == nullptr) return orphans;
+  for (auto& [owner, handles] : orphans.file->handles)
+    if (handles.erase(handle) > 0 && handles.empty()) orphans.owners.push_back(owner);
+  for (const protocol::LockOwner& owner : orphans.owners) orphans.file->handles.erase(owner);
+  return orphans;
+}
+
+void LockTable::forget_unused() {
+  std::erase_if(files_, [](const auto& entry) {
+    const Locked& file = entry.second;
+    if (file.use_count() > 1) return false;
+    MENDFS_ASSERT(file->releases == 0 && !file->invalidating.is_locked());
+    return file->held.is_empty() && file->handles.empty();
+  });
+}
+
+}  // namespace mendfs::client

@@ -1,0 +1,69 @@
+// Which process of this mount has which locks, and through which handles. No I/O. Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "client/base/types.h"
+#include "client/ops/held_locks.h"
+#include "client/session/meta_client.h"
+#include "env/future.h"
+#include "env/loop.h"
+#include "env/mutex.h"
+#include "protocol/meta/locks.h"
+
+namespace mendfs::client {
+
+struct LockedFile {
+  LockedFile(Loop& loop, InodeNumber its_inode) : inode(its_inode), changed(loop), invalidating(loop) {}
+
+  const InodeNumber inode;
+  HeldLocks held;
+  std::map<protocol::LockOwner, std::set<HandleId>> handles;  // through which each owner has taken locks
+
+  // Of LockProtocol.
+  Change known;                        // all that others did to the file up to there is known
+  std::uint64_t changes_reported = 0;  // of our own: how many there were when a lock was last released
+  int releases = 0;                    // under way: nobody else takes or releases a lock meanwhile
+  Signal changed;                      // one of them has ended, or a request was answered
+
+  // Of LockInvalidator.
+  Mutex invalidating;
+  Change invalidated;  // that was done at this epoch and change number of the file
+};
+using Locked = std::shared_ptr<LockedFile>;
+
+class LockTable {
+ public:
+  explicit LockTable(Loop& loop) : loop_(loop) {}
+
+  /// Null: nobody has a lock on it, or wants one.
+  Locked find(InodeNumber inode) const;
+  Locked find_or_add(InodeNumber inode);
+  const std::map<InodeNumber, Locked>& files() const { return files_; }
+  /// Of all files.
+  std::size_t lock_count() const;
+  std::vector<protocol::ClaimedFile> all_locks() const;
+
+  /// The owner has taken a lock through the handle.
+  void add_handle(const Locked& file, const protocol::LockOwner& owner, HandleId handle);
+  struct Orphans {
+    Locked file;  // null: no lock was taken through the handle
+    std::vector<protocol::LockOwner> owners;
+  };
+  /// The handle is closed. Returns the owners that have no other.
+  Orphans remove_handle(HandleId handle);
+  /// Forgets files on which nobody has a lock.
+  void forget_unused();
+
+ private:
+  Loop& loop_;
+  std::map<InodeNumber, Locked> files_;
+  std::map<HandleId, InodeNumber> used_;  // handles through which locks were taken
+};
+
+}  // namespace mendfs::client

@@ -1,0 +1,216 @@
+#include "client/parts.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "protocol/common/timing.h"
+
+namespace mendfs::client {
+
+Filesystem::Parts::Parts(Loop& its_loop, Network& its_network, Random& random, Logger& its_log, Options its_options,
+                         Hooks its_hooks)
+    : loop(its_loop),
+      network(its_network),
+      log(its_log),
+      options(std::move(its_options)),
+      hooks(std::move(its_hooks)),
+      background(loop),
+      waits(loop, log, [this](InodeNumber inode) { return inodes.name_of(inode); }),
+      forgetting(loop),
+      cache(cache_hooks()),
+      kernel(loop, hooks, cache),
+      meta(loop, network, random, log, waits, options.metaservers, options.timeout),
+      inodes(loop, meta, cache),
+      read_times(loop, meta, inodes, !options.noatime && !options.read_only),
+      servers(loop, network, meta, [this] { on_server_return(); }),
+      syncer(loop, waits, servers, options.timeout),
+      sender(loop, waits, meta, inodes, servers, options.timeout),
+      writer(loop, first_versions, sender, syncer,
+             [this](const File& file, const Error& error) { on_loss(file, error); }),
+      reporter(loop, background, meta, cache, inodes, writer),
+      setter(loop, options, background, meta, inodes, read_times, writer, reporter),
+      rollback(background, meta, cache, writer),
+      watch(loop, background, meta, cache, forgetting, inodes, writer, reporter),
+      finder(loop, network, meta, servers),
+      auditor(loop, servers, log, random.next(), options.audit),
+      reader(loop, log, waits, inodes, servers, auditor, options.timeout),
+      kept_checks(loop, options, kernel.kept_pages, inodes, auditor),
+      read_ahead(loop, reader),
+      names(options, background, meta, cache, inodes, writer, syncer, reporter),
+      handles(loop, options, background, meta, cache, kernel, inodes, first_versions, names, reporter, setter, watch,
+              read_ahead),
+      lock_table(loop),
+      lock_calls(loop, meta, reporter, lock_table),
+      lock_flusher(inodes, writer, reporter),
+      lock_invalidator(cache, kernel, inodes, handles),
+      lock_protocol(loop, meta, cache, lock_table, lock_calls, lock_flusher, lock_invalidator),
+      locks(lock_table, lock_calls, lock_flusher, lock_invalidator, lock_protocol),
+      holes(loop, kernel, inodes, servers),
+      appends(loop, background, meta, inodes, writer, reporter, lock_protocol),
+      io(loop, options, background, meta, cache, kernel, inodes, read_times, handles, writer, syncer, reporter, setter,
+         read_ahead, appends),
+      copier(loop, handles, holes, io) {
+  meta.set_hooks(meta_hooks());
+}
+
+MetaCache::Hooks Filesystem::Parts::cache_hooks() {
+  using Span = MetaCache::Span;
+  return {
+      .now = [this] { return loop.now(); },
+      .forget_attributes = [this](InodeNumber inode,
+                                  Span given) { hooks.forget_attributes(inode, forgetting.begin(inode, given.until)); },
+      .forget_name =
+          [this](InodeNumber parent, const std::string& name, Span given) {
+            hooks.forget_name(parent, name, given.from, forgetting.begin(parent, given.until));
+          },
+      .outlast_name = [this](InodeNumber parent, Span given) { (void)forgetting.begin(parent, given.until); }};
+}
+
+/// The session is kept from before start(), also when the mount then fails.
+MetaClient::Hooks Filesystem::Parts::meta_hooks() {
+  MetaClient::Hooks from_meta;
+  from_meta.is_open = [this](InodeNumber inode) { return handles.is_open(inode); };
+  from_meta.on_new_epoch = [this] {
+    cache.reset();
+    kernel.kept_pages.forget_all();  // a power cut may have taken changes back, and their numbers with them
+    watch.look_again_at_all(false);
+    if (is_started) lock_calls.claim_all();
+  };
+  from_meta.on_new_view = [this] { cache.forget_before(0); };
+  from_meta.on_new_session = [this] {
+    cache.reset();
+    if (is_started) locks.lose_all();  // first: what was written under them must not be sent
+    watch.look_again_at_all(true);
+  };
+  from_meta.newest_list = [this] { return servers.lists()->newest(); };
+  from_meta.ring_digest = [this] { return servers.digest(); };
+  from_meta.on_broken_locks = [this](const std::vector<InodeNumber>& broken) {
+    if (is_started) locks.break_locks(broken);
+  };
+  from_meta.on_ring = [this](const protocol::RingInfo& ring) {
+    if (is_started) follow(ring);
+  };
+  from_meta.on_changed = [this](const protocol::MetaReply& reply) {
+    // What a change of ours touched goes into the cache.
+    if (reply.repeated)
+      cache.forget_before(reply.index);
+    else
+      cache.changed_here(reply.touched, reply.index);
+  };
+  return from_meta;
+}
+
+void Filesystem::Parts::start(const protocol::OpenSessionRequest::Answer& session) {
+  protocol::HelloRequest hello;
+  hello.cluster = session.cluster;
+  hello.ring = session.ring.number;
+  hello.session = meta.session();
+  servers.set_hello(hello);
+  is_started = true;
+  background.spawn(watch.watch_changes());
+  background.spawn(finder.run());
+  background.spawn(run_housekeeping());
+  background.spawn(watch_waits());
+  follow(session.ring);
+  // The metaserver may have restarted since an earlier attempt began this session, and wait for its claim.
+  lock_calls.claim_all();
+}
+
+std::vector<File> Filesystem::Parts::open_files() const {
+  std::vector<File> files;
+  files.reserve(inodes.open_files().size());
+  for (const auto& [inode, file] : inodes.open_files()) files.push_back(file);
+  return files;
+}
+
+/// Dataservers may have come, moved or left.
+void Filesystem::Parts::follow(const protocol::RingInfo& ring) {
+  const std::uint64_t known_lists = servers.lists()->newest();
+  servers.follow(ring);
+  // Or un-synced bytes would rest on fewer and fewer copies as holders leave, until somebody calls fsync.
+  if (servers.lists()->newest() != known_lists) syncer.sync_in_background(open_files());
+}
+
+/// A server that comes back may have lost what it had not synced: the others are asked to sync that at once, so that
+/// only machines that go down together can take un-synced bytes with them.
+void Filesystem::Parts::on_server_return() {
+  kernel.kept_pages.forget_all();  // they may have what a power cut took from the servers
+  syncer.sync_in_background(open_files());
+}
+
+Task<Result<Opened>> Filesystem::Parts::open(InodeNumber inode, OpenFlags flags, Handles::Came came) {
+  Result<Opened> opened = co_await handles.open(inode, flags, came);
+  // The kernel answers reads by itself: this is all that is heard of them.
+  if (opened && opened->keep_cache && flags.read) kept_checks.check(inode);
+  co_return opened;
+}
+
+/// Bytes of the file were given up.
+void Filesystem::Parts::on_loss(const File& file, const Error& error) {
+  rollback.begin(file);
+  const bool is_for_user = error.code == ErrorCode::NoSpace || error.code == ErrorCode::FileTooBig ||
+                           error.code == ErrorCode::StaleHandle || error.code == ErrorCode::ReadOnly;
+  handles.record_loss(file, Error{is_for_user ? error.code : ErrorCode::Io, error.message});
+  if (error.code == ErrorCode::StaleHandle && file->use().handle_count == 0) return;  // deleted, and nobody looks
+  log.error("write lost file={} name=\"{}\" error={} reason=\"{}\"", file->inode, inodes.name_of(file->inode),
+            to_string(error.code), error.message);
+  kernel.invalidate(file->inode);
+}
+
+/// Reports how far files have come, and forgets what is not needed any more.
+Task<void> Filesystem::Parts::run_housekeeping() {
+  for (;;) {
+    co_await sleep_for(loop, timing::kSizeReportEvery);
+    for (const auto& [inode, file] : inodes.open_files())
+      if (file->is_to_report() && !Reporter::is_told_soon(*file) && !file->metadata.is_locked())
+        background.spawn(reporter.report_progress(file));
+    const Time now = loop.now();
+    inodes.forget([now](const OpenFile& file) {
+      if (file.use().handle_count > 0 || file.writes().has_queued() || Reporter::is_busy(file)) return false;
+      // An fsync through another handle is for the bytes of closed ones too, while these may not be durable.
+      return file.unsynced().empty() || file.is_gone() || now - file.use().last_used > 2 * timing::kDataSyncEvery;
+    });
+    names.forget_durable();
+    handles.forget_old_read_ahead();
+    appends.give_back_unused();
+    lock_table.forget_unused();
+  }
+}
+
+/// A server may hang although it is connected: then nobody hears that others have taken its place.
+Task<void> Filesystem::Parts::watch_waits() {
+  for (;;) {
+    co_await sleep_for(loop, timing::kListsLookEvery);
+    if (waits.has_blocked()) servers.expect_new_lists();
+  }
+}
+
+Task<void> Filesystem::Parts::drain(Time deadline) {
+  const auto& files = inodes.open_files();
+  const auto is_dirty = [](const auto& entry) {
+    return entry.second->writes().has_queued() || Reporter::is_busy(*entry.second);
+  };
+  // Times of reads are not worth a long wait.
+  background.spawn(read_times.tell());
+  const Time reads_deadline = std::min(deadline, loop.now() + timing::kReadTimesReport);
+  while (loop.now() < reads_deadline && read_times.has_untold()) co_await sleep_for(loop, timing::kRetryBackoffMin);
+  while (loop.now() < deadline && std::any_of(files.begin(), files.end(), is_dirty)) {
+    for (const auto& [inode, file] : files)
+      if (!file->writes().has_queued() && file->is_to_report() && !Reporter::is_told_soon(*file) &&
+          !file->metadata.is_locked())
+        background.spawn(reporter.report_progress(file));
+    background.spawn(reporter.report_closed());
+    co_await sleep_for(loop, timing::kRetryBackoffMin);
+  }
+  co_await auditor.finish(deadline);
+  const auto left = files;
+  for (const auto& [inode, file] : left) {
+    if (!file->writes().has_queued()) continue;
+    log.error("dropped at unmount: bytes not delivered file={} name=\"{}\" size={}", inode, inodes.name_of(inode),
+              file->writes().cost());
+    writer.drop(file, Error{ErrorCode::Io, "unmounted"});
+  }
+}
+
+}  // namespace mendfs::client

@@ -1,0 +1,105 @@
+#include "client/write/attribute_setter.h"
+
+#include <optional>
+#include <utility>
+
+#include "base/assert.h"
+#include "client/base/errors.h"
+#include "protocol/common/timing.h"
+
+namespace mendfs::client {
+
+using protocol::Attributes;
+using protocol::SetAttributesRequest;
+
+Task<Result<Attributes>> AttributeSetter::set_attributes(SetAttributesRequest request) {
+  MENDFS_CO_TRY_VOID(check_writable(options_));
+  if (request.size && *request.size > kFileSizeMax) co_return Error{ErrorCode::FileTooBig, "beyond the largest file"};
+  Task<Result<Attributes>> work = set(std::move(request));
+  co_return co_await background_.run(std::move(work));
+}
+
+Task<Result<Attributes>> AttributeSetter::set(SetAttributesRequest request) {
+  const InodeNumber inode = request.inode;
+  if (request.atime) co_await read_times_.forget(inode);
+  if (const File file = inodes_.find(inode)) {
+    Task<Result<Attributes>> work = set_on_open_file(file, std::move(request));
+    co_return co_await std::move(work);
+  }
+  auto answer = co_await meta_.call(std::move(request), inode);
+  if (!answer) co_return answer.error();
+  co_return inodes_.view(answer->reply, answer->change.epoch);
+}
+
+Task<Result<Attributes>> AttributeSetter::set_on_open_file(File file, SetAttributesRequest request) {
+  // Who sets times, owner or mode has mostly written what there was to write.
+  writer_.send_now(file);
+  // A longer file would show what is to be cut off.
+  if (request.size) co_await writer_.until_cut_off(file);
+  const Mutex::Lock lock = co_await file->metadata.lock();
+  MENDFS_CO_TRY(const bool is_added, co_await add_to_report(file, &request));
+  if (is_added) co_return file->view();
+  for (;;) {
+    const std::uint64_t epoch = file->epoch();
+    MENDFS_CO_TRY_VOID(co_await set_by_itself(file, request));
+    // A power cut may have taken the size that was reported. Then the metaserver has seen nothing to cut off.
+    if (!request.size || file->writes().end() <= *request.size || file->epoch() == epoch) co_return file->view();
+  }
+}
+
+/// Has the request go with the report of a write, if there is one to be made. False: it has to be made by itself.
+Task<Result<bool>> AttributeSetter::add_to_report(File file, const SetAttributesRequest* request) {
+  if (request->size || request->clear_suid || !Reporter::has_write_to_report(*file)) co_return false;
+  Unreported wanted;
+  wanted.set(*request, meta_.wall_now());
+  // After close(2), too, nobody may be left to tell it.
+  if (!wanted.changes_mode_or_owner(file->attributes()) && file->use().writer_count > 0) {
+    reporter_.add_attributes(file, *request);
+    co_return true;
+  }
+  // Others must see this now, or it must not be lost. The report then tells all that close would tell, if this was the
+  // end of the writing.
+  const auto can_close = [&] {
+    return Reporter::has_write_to_report(*file) && file->use().writer_count <= 1 && !file->writes().has_given_up();
+  };
+  if (!can_close()) co_return false;
+  const Time deadline = loop_.now() + timing::kReportWait;
+  while (file->writes().has_queued()) {
+    auto changed = file->changed.next();
+    const std::optional<Unit> news = co_await changed.until(deadline);
+    if (!news) co_return false;
+  }
+  MENDFS_CO_TRY_VOID(co_await reporter_.confirm(file));
+  if (file->writes().has_queued() || !can_close()) co_return false;
+  reporter_.add_attributes(file, *request);
+  MENDFS_CO_TRY_VOID(co_await reporter_.send_report(file, true, Reporter::Asked::ByTheKernel));
+  co_return true;
+}
+
+Task<Result<void>> AttributeSetter::set_by_itself(File file, SetAttributesRequest request) {
+  // The lock lets one truncate of a file through at a time.
+  MENDFS_ASSERT(file->metadata.is_locked() && !file->is_being_cut());
+  const std::optional<std::uint64_t> size = request.size;
+  if (size && *size < file->size() && file->attributes().size < file->size()) {
+    writer_.expect_cut(file);
+    MENDFS_CO_TRY_VOID(co_await reporter_.send_report(file, false, Reporter::Asked::ByNobody));
+  }
+  std::optional<Writer::Pause> pause;
+  if (size) pause.emplace(file);
+  const std::uint64_t cut_before = file->attributes().cuts.number();
+  SetAttributesRequest message = request;
+  auto answer = co_await meta_.call(std::move(message), file->inode);
+  pause.reset();
+  if (!answer) {
+    writer_.send_now(file);
+    co_return answer.error();
+  }
+  file->learn(answer->reply, answer->change.epoch);
+  reporter_.record_set(file, answer->change);
+  if (size && file->attributes().cuts.number() != cut_before) writer_.cut(file, *size);
+  writer_.send_now(file);
+  Reporter::remove_attributes(file, request);
+  co_return Result<void>{};
+}
+
+}  // namespace mendfs::client
