@@ -43,7 +43,9 @@ Task<void> Housekeeper::run() {
     const bool is_early = (co_await work.until(parts_.env.loop.now() + kHousekeepingEvery)).has_value();
     appended_ = 0;
     if (!parts_.usable()) co_return;
-    if (!compacting_.is_locked() && (!is_early || dead_.are_too_many())) scope_.spawn(reclaim());
+    if (!compacting_.is_locked() &&
+        (!is_early || dead_.are_too_many() || parts_.space.room() == SpaceGuard::Room::Scarce))
+      scope_.spawn(reclaim());
     if (!trimming_.is_locked()) scope_.spawn(trim_beside());
     if (!flusher_.due()) continue;
     const Result<void> flushed = co_await flusher_.flush();

@@ -10,6 +10,8 @@ namespace {
 constexpr std::uint64_t kAskEvery = 4u << 20;
 /// Sooner when little is left: servers that share a disk would use it up together.
 constexpr std::uint64_t kAskEveryPart = 16;
+/// The reserve of a small disk lasts writers only a moment: space is made long before they reach it.
+constexpr std::uint64_t kScarcePart = 16;
 
 }  // namespace
 
@@ -41,7 +43,8 @@ std::uint64_t SpaceGuard::reserve_size() const {
 SpaceGuard::Room SpaceGuard::room() {
   const Result<DiskSpace> space = disk_.space();
   if (!space) return Room::Ample;
-  if (space->free_bytes < 2 * reserve_size()) return Room::Scarce;
+  const std::uint64_t scarce_below = std::min(2 * reserve_.max, space->total_bytes / kScarcePart);
+  if (space->free_bytes < std::max(2 * reserve_size(), scarce_below)) return Room::Scarce;
   return space->free_bytes < space->total_bytes / 4 ? Room::Low : Room::Ample;
 }
 
