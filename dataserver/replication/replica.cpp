@@ -151,7 +151,7 @@ Result<std::uint64_t> Replica::first_gap(const FileRef& file, std::uint64_t from
 }
 
 ReplicaStatus Replica::status() const {
-  const Primary::Blocked blocked = impl_->primaries.blocked();
+  const BlockedWrites blocked = impl_->primaries.blocked();
   ReplicaStatus status;
   status.writes_blocked = blocked.count;
   status.blocked_on = blocked.on;
@@ -235,7 +235,7 @@ ServedTask<WriteAnewRequest> Replica::serve(WriteAnewRequest request, Buffer, Ca
   MENDFS_CO_TRY_VOID(check_anew(impl_->node, caller, request));
   const std::shared_ptr<Primary> primary = impl_->primaries.find(request.range);
   if (!primary) co_return Error{ErrorCode::Unavailable, "another dataserver is the primary of the range"};
-  MENDFS_CO_TRY_VOID(co_await primary->write_anew(std::move(request)));
+  MENDFS_CO_TRY_VOID(co_await primary->rollback().write_anew(std::move(request)));
   co_return Served<WriteAnewRequest>();
 }
 
@@ -301,6 +301,7 @@ ServedTask<ForwardRequest> Replica::Impl::forward(ForwardRequest request, Buffer
     co_return stored.error();
   }
   data = Buffer();  // whatever it lies in is of use to others before the answer leaves
+  if (node.store.is_compaction_behind()) co_await node.store.wait_for_compaction();
   if (request.durable) {
     Result<HolderPosition> synced = co_await node.sync(*stored);
     if (!synced) co_return synced.error();

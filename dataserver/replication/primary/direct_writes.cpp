@@ -31,7 +31,7 @@ protocol::ServedTask<DirectWriteRequest> DirectWrites::write(DirectWriteRequest 
   MENDFS_CO_TRY_VOID(node_.check_file(request.file));
   for (const protocol::CopiedPart& copied : request.on_all_copies)
     if (const std::shared_ptr<Primary> primary = primaries_.find(copied.range))
-      primary->confirm_copies({request.id.session, copied.sequence}, copied.list);
+      primary->promised_writes().confirm_copies({request.id.session, copied.sequence}, copied.list);
   protocol::Served<DirectWriteRequest> answer;
   std::size_t begin = 0;
   for (DirectPart& part : request.ranges) {
@@ -49,7 +49,7 @@ protocol::ServedTask<DirectWriteRequest> DirectWrites::write(DirectWriteRequest 
     protocol::StoredPart stored;
     stored.range = part.range;
     if (const std::shared_ptr<Primary> primary = primaries_.find(part.range)) {
-      const auto next = primary->write_promised(std::move(write), part.promise.version, std::move(bytes));
+      const auto next = primary->promised_writes().write(std::move(write), part.promise.version, std::move(bytes));
       if (!next) continue;
       stored.next = *next;
     } else if (!store_copy(write, part.range, part.promise, std::move(bytes))) {
@@ -59,6 +59,7 @@ protocol::ServedTask<DirectWriteRequest> DirectWrites::write(DirectWriteRequest 
   }
   data = Buffer();  // whatever it lies in is of use to others before the answer leaves
   if (answer.reply.stored.empty()) co_return answer;
+  if (node_.store.is_compaction_behind()) co_await node_.store.wait_for_compaction();
   answer.reply.position = node_.position_here(node_.store.position());
   if (request.is_first) co_return answer;
   MENDFS_CO_TRY(answer.reply.position, co_await node_.sync(UINT64_MAX));

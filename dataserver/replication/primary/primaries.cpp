@@ -50,10 +50,10 @@ bool Primaries::take_writes() const {
          std::all_of(primaries_.begin(), primaries_.end(), [](const auto& one) { return one.second->takes_writes(); });
 }
 
-Primary::Blocked Primaries::blocked() const {
-  Primary::Blocked all;
+BlockedWrites Primaries::blocked() const {
+  BlockedWrites all;
   for (const auto& [range, primary] : primaries_) {
-    const Primary::Blocked one = primary->blocked();
+    const BlockedWrites one = primary->blocked();
     all.count += one.count;
     if (one.longest <= all.longest) continue;
     all.longest = one.longest;

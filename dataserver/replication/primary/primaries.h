@@ -35,7 +35,7 @@ class Primaries {
   /// Nothing but the writes themselves is in their way.
   bool take_writes() const;
   /// Of all ranges.
-  Primary::Blocked blocked() const;
+  BlockedWrites blocked() const;
 
  private:
   void begin(Range range, Version last_given);

@@ -1,0 +1,53 @@
+// PromisedWrites: the primary's part in direct writes. It reserves versions for a client, which sends its next write to
+// all replicas itself, and it settles the versions that were not used (direct_writes.h). Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "base/error.h"
+#include "dataserver/replication/primary/pending_writes.h"
+#include "dataserver/replication/primary/write_order.h"
+#include "env/task.h"
+
+namespace mendfs::replication {
+
+class PromisedWrites {
+ public:
+  /// All outlive it.
+  PromisedWrites(Node& node, Range range, WriteWindow& window, const WriteGate& gate, ReplicaSet& replicas,
+                 Versions& versions, Promises& promises, WriteOrder& order, PendingWrites& pending);
+
+  /// After a synced or a first write: what its client may use for the next one.
+  protocol::PromisedVersion promise(const protocol::WriteRequest& request);
+  /// Appends the blocks under the version that was promised, at once, or changes nothing. If the client does not say in
+  /// time that the other replicas have them, they are forwarded. Answers the next promise.
+  Result<protocol::PromisedVersion> write(protocol::WriteRequest request, Version promised, Buffer data);
+  /// All replicas that the range had under the list of this number have the write, says its client.
+  void confirm_copies(const WriteId& id, std::uint64_t list);
+
+  /// Gives up what it waits for. Requires: the gate is closed.
+  void end() { scope_.cancel_all(); }
+
+ private:
+  Result<bool> is_untouched(InodeNumber inode, const WritePlan& plan) const;
+  Task<void> settle_unused();
+  Task<Result<void>> fetch_unused(Version up_to);
+  Task<void> see_to_copies(std::shared_ptr<WriteOperation> operation, protocol::WriteRequest request,
+                           std::vector<Run> runs);
+
+  Node& node_;
+  Range range_;
+  WriteWindow& window_;
+  const WriteGate& gate_;
+  ReplicaSet& replicas_;
+  Versions& versions_;
+  Promises& promises_;
+  WriteOrder& order_;
+  PendingWrites& pending_;
+  bool is_settling_ = false;  // settle_unused() runs
+  Scope scope_;               // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::replication

@@ -1,0 +1,102 @@
+#include "dataserver/replication/primary/write_order.h"
+
+#include "base/assert.h"
+
+namespace mendfs::replication {
+
+WriteOrder::WriteOrder(Node& node, Range range, WriteWindow& window, Repairer& repairer, const WriteGate& gate,
+                       ReplicaSet& replicas, Versions& versions, Promises& promises)
+    : node_(node),
+      range_(range),
+      window_(window),
+      gate_(gate),
+      replicas_(replicas),
+      versions_(versions),
+      promises_(promises),
+      old_blocks_(node, range, repairer, versions),
+      blocks_(node.env.loop) {}
+
+/// Reads what partial blocks are merged with, then appends without a wait in between, as soon as what was read is still
+/// what is there.
+Task<Result<void>> WriteOrder::apply(std::shared_ptr<WriteOperation> operation, const protocol::WriteRequest* request,
+                                     const WritePlan* plan, LostBlocks lost_blocks) {
+  for (;;) {
+    std::vector<OldBlock> old_blocks;
+    for (const PlannedRun& run : plan->runs) {
+      if (!run.partial) continue;
+      protocol::FileRef file = request->file;
+      Result<OldBlock> old = co_await old_blocks_.read(std::move(file), run.blocks);
+      if (!old) co_return old.error();
+      if (old->is_lost && lost_blocks == LostBlocks::Refuse)
+        co_return Error{ErrorCode::Io, "part of a block of which no good copy is left"};
+      old_blocks.push_back(std::move(*old));
+    }
+    // From here to the append nothing waits.
+    MENDFS_CO_TRY_VOID(gate_.check_request(*request));
+    MENDFS_CO_TRY_VOID(gate_.check_ready());
+    MENDFS_CO_TRY_VOID(node_.admit_cuts(request->file));
+    bool unchanged = true;
+    auto old = old_blocks.begin();
+    for (const PlannedRun& run : plan->runs) {
+      if (!run.partial) continue;
+      MENDFS_CO_TRY(const bool same, old_blocks_.is_unchanged(request->file.inode, run.blocks, *old++));
+      unchanged = unchanged && same;
+    }
+    if (!unchanged) continue;
+    promises_.take_back(request->file.inode, request->id.session);
+    const Version version = versions_.give();
+    const Result<std::vector<Run>> runs = append(*operation, *request, *plan, old_blocks, version);
+    if (!runs) versions_.reached_all(version);
+    if (!runs) co_return runs.error();
+    replicas_.forward(operation, *request, *runs);
+    co_return Result<void>();
+  }
+}
+
+Result<std::vector<Run>> WriteOrder::append(WriteOperation& operation, const protocol::WriteRequest& request,
+                                            const WritePlan& plan, const std::vector<OldBlock>& old_blocks,
+                                            Version version) {
+  MENDFS_ASSERT(version.term == gate_.term() && versions_.is_outstanding(version) && operation.version.is_zero());
+  RunHeader header;
+  header.inode = request.file.inode;
+  header.layout = request.file.layout;
+  header.copy = node_.copy_of(range_, node_.slot());
+  header.cut = request.file.cuts.number();
+  header.writer = request.id;
+  header.version = version;
+  std::vector<Buffer> old_bytes;
+  old_bytes.reserve(old_blocks.size());
+  for (const OldBlock& old : old_blocks) old_bytes.push_back(old.bytes);
+  std::vector<Run> runs = make_runs(plan, header, old_bytes);
+  for (const OldBlock& old : old_blocks) {
+    if (!old.is_lost) continue;
+    // Of a plan that only writes anew: a run for each.
+    Run& lost = runs.at(&old - old_blocks.data());
+    lost.header.kind = RunKind::Lost;
+  }
+  const Result<void> has_space = replicas_.check_space();
+  Result<store::Position> appended =
+      has_space ? node_.store.append(runs, store::SpaceUse::Normal) : Result<store::Position>(has_space.error());
+  if (!appended) {
+    node_.stop_if_store_failed(appended.error());
+    return appended.error();
+  }
+  window_.remember_whole(request.id, range_, version);
+  operation.version = version;
+  operation.appended_at = node_.env.loop.now();
+  operation.positions.push_back(node_.position_here(*appended));
+  for (const Slot slot : replicas_.slots()) operation.waits_for.insert(slot);
+  return runs;
+}
+
+Task<void> WriteOrder::commit(WriteOperation* operation) {
+  MENDFS_ASSERT(versions_.is_outstanding(operation->version));
+  while (!operation->waits_for.empty()) {
+    Future<Unit> change = operation->changed.next();
+    (void)co_await change;
+  }
+  versions_.reached_all(operation->version);
+  if (node_.is_complete(range_)) node_.store.set_committed(range_, versions_.committed());
+}
+
+}  // namespace mendfs::replication
