@@ -50,7 +50,7 @@ Result<RenewRequest::Answer> MountCalls::renew(const RenewRequest& request) {
   MENDFS_TRY(answer.unlinked, sessions_.renew(request.call.session, request.not_open));
   // Before its time: it cannot reach a dataserver, or this one knows newer lists.
   if (left > timing::kSessionLease - timing::kSessionRenew / 2) heartbeats_.look_now();
-  MENDFS_TRY(answer.ring, lists_.info(request.lists));
+  MENDFS_TRY(answer.ring, lists_.info(request.lists, request.digest));
   MENDFS_TRY(answer.broken_locks, locks_.broken(request.call.session));
   return answer;
 }

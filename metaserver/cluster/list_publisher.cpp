@@ -1,9 +1,12 @@
 #include "metaserver/cluster/list_publisher.h"
 
 #include <algorithm>
+#include <array>
+#include <span>
 #include <utility>
 
 #include "base/assert.h"
+#include "block/checksum.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -14,23 +17,37 @@ Result<void> ListPublisher::start() {
   return {};
 }
 
-Result<protocol::RingInfo> ListPublisher::info(std::optional<std::uint64_t> lists_known) {
+Result<protocol::RingInfo> ListPublisher::info(std::optional<std::uint64_t> lists_known, std::uint64_t digest) {
   MENDFS_TRY(const SharedRing ring, map_.state());
   protocol::RingInfo info;
   if (!ring) return info;
   info.number = ring->cluster.ring;
-  for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
+  info.digest = digest_of_slots(*ring);
+  for (Slot slot = 0; info.digest != digest && slot < ring->slots.size(); ++slot) {
     info.slots.push_back({.address = ring->cluster.addresses[slot],
                           .term = ring->slots[slot].confirmed_term,
                           .generation = ring->slots[slot].generation,
                           .reachable = map_.watch()->view(slot).reachable});
   }
   const std::uint64_t newest = newest_published(*ring);
-  for (const auto& [range, list] : ring->lists->lists())
-    if (!lists_known || (list.number > *lists_known && list.number <= newest)) info.lists.push_back(list);
+  info.lists = lists_known ? ring->lists->above(*lists_known) : ring->lists->all();
+  if (lists_known) std::erase_if(info.lists, [newest](const HolderList& list) { return list.number > newest; });
   for (const HolderList& list : info.lists) newest_told_ = std::max(newest_told_, list.number);
   MENDFS_ASSERT(newest_told_ <= ring->lists->newest());  // or dataservers would refuse all mounts
   return info;
+}
+
+/// Of all that a SlotInfo has.
+std::uint64_t ListPublisher::digest_of_slots(const RingState& ring) {
+  std::uint64_t digest = 0;
+  for (Slot slot = 0; slot < ring.slots.size(); ++slot) {
+    const SlotRecord& record = ring.slots[slot];
+    const std::array<std::uint64_t, 4> numbers{record.confirmed_term, record.generation.high, record.generation.low,
+                                               map_.watch()->view(slot).reachable ? 1u : 0u};
+    digest = checksum64(std::as_bytes(std::span(numbers)), digest);
+    digest = checksum64(bytes_of(ring.cluster.addresses[slot]), digest);
+  }
+  return digest;
 }
 
 std::uint64_t ListPublisher::newest_published(const RingState& ring) {

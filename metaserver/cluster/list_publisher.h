@@ -18,8 +18,9 @@ class ListPublisher {
 
   /// When this metaserver begins to lead: the one before it may have told all lists there are.
   Result<void> start();
-  /// For a mount that knows the lists of holders up to this number; nothing: a new one.
-  Result<protocol::RingInfo> info(std::optional<std::uint64_t> lists_known = {});
+  /// For a mount that knows the lists of holders up to this number; nothing: a new one. With the RingInfo::digest that
+  /// it has heard last, it is told of the dataservers only if something about them has changed.
+  Result<protocol::RingInfo> info(std::optional<std::uint64_t> lists_known = {}, std::uint64_t digest = 0);
   /// No mount knows a newer list of holders, from this metaserver or an earlier one.
   std::uint64_t newest_told() const { return newest_told_; }
   /// A mount asks before its time when a dataserver knows newer lists than it does. This waits until info() has them,
@@ -27,6 +28,7 @@ class ListPublisher {
   Task<void> until_published(std::uint64_t lists_known);
 
  private:
+  std::uint64_t digest_of_slots(const RingState& ring);
   std::uint64_t newest_published(const RingState& ring);
 
   Loop& loop_;
