@@ -56,6 +56,7 @@ struct Outcome {
 struct PendingCuts {
   InodeNumber inode = 0;
   protocol::CutRecord record;
+  Layout layout;
 };
 
 /// A file that waits for the recovery of its size: the fence `fence` must be enforced everywhere before data is asked.
@@ -131,6 +132,11 @@ class Namespace {
   // The dataservers, their terms and who holds what. Nothing before MakeCluster.
   Result<std::optional<ClusterRecord>> cluster();
   Result<std::vector<RingRecord>> rings();
+  /// How a file with this layout is kept, or how a directory with it is set.
+  Result<Redundancy> setting_of(const Layout& layout);
+  Result<std::vector<PoolRecord>> pools();
+  /// Nothing until CountInodes has passed all inodes.
+  Result<std::optional<RingUse>> ring_use(RingNumber ring);
   Result<std::shared_ptr<const HolderTable>> lists();
   /// Dataservers that are being emptied.
   Result<std::map<Slot, LeavingRecord>> leaving();

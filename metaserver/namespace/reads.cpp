@@ -1,6 +1,7 @@
 // What the namespace answers without changing.
 #include <algorithm>
 
+#include "block/placement.h"
 #include "metaserver/namespace/commands/cuts.h"
 #include "metaserver/namespace/commands/sessions.h"
 #include "metaserver/namespace/commands/writers.h"
@@ -8,6 +9,8 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/pools.h"
+#include "metaserver/namespace/tables/ring_use.h"
 #include "metaserver/namespace/tables/rings.h"
 #include "protocol/meta/mode.h"
 
@@ -166,6 +169,22 @@ Result<std::vector<protocol::Attributes>> Namespace::inodes(InodeNumber after, s
 
 Result<std::vector<RingRecord>> Namespace::rings() { return load_rings(state_); }
 
+Result<Redundancy> Namespace::setting_of(const Layout& layout) {
+  MENDFS_TRY(const std::optional<RingRecord> ring, load_ring(state_, ring_index(layout.ring)));
+  if (!ring) return Error{ErrorCode::Unavailable, "the dataservers have not said yet where this file is"};
+  // Of a ring that was made after a restored checkpoint, only its files know the block size.
+  return Redundancy{.block_size = layout.block_size, .copy_count = ring->copy_count, .write_min = ring->write_min};
+}
+
+Result<std::vector<PoolRecord>> Namespace::pools() { return load_pools(state_); }
+
+Result<std::optional<RingUse>> Namespace::ring_use(RingNumber ring) {
+  MENDFS_TRY(const bool are_counted, are_inodes_counted(state_));
+  if (!are_counted) return std::optional<RingUse>();
+  MENDFS_TRY(const RingUse use, load_ring_use(state_, ring));
+  return std::optional(use);
+}
+
 Result<std::shared_ptr<const HolderTable>> Namespace::lists() {
   if (!lists_) {
     MENDFS_TRY(HolderTable lists, load_lists(state_));
@@ -298,7 +317,8 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
                      {.inode = record.attributes.data(),
                       .cuts = std::move(record.attributes.cuts),
                       .deleted = record.deleting,
-                      .moved_to = record.moved_to}});
+                      .moved_to = record.moved_to},
+                     record.attributes.layout});
   }
   return files;
 }

@@ -4,6 +4,7 @@
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/ring_use.h"
 
 namespace mendfs::metaserver {
 
@@ -42,6 +43,7 @@ Body apply_body(Context& context, const DeleteInode& command) {
     store_inode(state, record);
     context.queues.add(state, keys::kDeletionTag, command.inode);
   } else {
+    MENDFS_TRY_VOID(leave_ring(state, record));
     state.remove(keys::inode(command.inode));
   }
   return done();
@@ -51,6 +53,8 @@ Body apply_body(Context& context, const ForgetInode& command) {
   State& state = context.state;
   MENDFS_TRY(const std::optional<std::string> queued, state.get(keys::queued(keys::kDeletionTag, command.inode)));
   if (!queued) return Error{ErrorCode::StaleHandle, "the inode is not being deleted"};
+  MENDFS_TRY(const InodeRecord record, load_named_inode(state, command.inode));
+  MENDFS_TRY_VOID(leave_ring(state, record));
   context.queues.remove(state, keys::kDeletionTag, command.inode);
   state.remove(keys::inode(command.inode));
   return done();

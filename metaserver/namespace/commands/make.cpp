@@ -4,7 +4,9 @@
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/rights.h"
+#include "metaserver/namespace/tables/ring_use.h"
 #include "metaserver/namespace/tables/rings.h"
 #include "protocol/meta/mode.h"
 
@@ -92,7 +94,7 @@ Body apply_body(Context& context, const protocol::MakeRequest& request) {
     record.name = request.name;
     ++parent.attributes.link_count;
   } else if (type == S_IFREG) {
-    MENDFS_TRY(record.attributes.layout, layout_for_new(context.state, parent.attributes.layout));
+    MENDFS_TRY(record.attributes.layout, layout_for_file(context.state, parent.attributes.layout, record.inode()));
     MENDFS_TRY(const std::string directory, context.paths.path_of(context.state, request.parent));
     record.attributes.layout.start = start_slot(directory + '/' + request.name, record.attributes.layout.slot_count);
     if (request.open_for_write) {
@@ -100,6 +102,7 @@ Body apply_body(Context& context, const protocol::MakeRequest& request) {
       if ((request.mode & protocol::kMayOweSize) != 0) record.attributes.mode |= protocol::kSizeIsOwed;
     }
   }
+  MENDFS_TRY_VOID(enter_ring(context.state, record));
   ++parent.entry_count;
   touch_content(context, parent);
   store_inode(context.state, parent);

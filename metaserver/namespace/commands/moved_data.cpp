@@ -1,10 +1,12 @@
 // Files whose bytes are moved to another data number, because their folder's settings have changed.
-#include <algorithm>
+#include <utility>
 
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/pools.h"
+#include "metaserver/namespace/tables/ring_use.h"
 #include "metaserver/namespace/tables/rings.h"
 #include "protocol/meta/mode.h"
 
@@ -36,18 +38,16 @@ Result<void> forget_copy(Context& context, InodeNumber copy) {
 Body apply_body(Context& context, const MakeCopy& command) {
   MENDFS_TRY(const InodeRecord file, load_inode(context.state, command.of));
   if (!file.is_file()) return Error{ErrorCode::InvalidArgument, "only files have bytes"};
-  MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(context.state));
-  const auto ring =
-      std::find_if(rings.begin(), rings.end(), [&](const RingRecord& each) { return each.number == command.ring; });
-  if (ring == rings.end()) return Error{ErrorCode::InvalidArgument, "there is no such ring"};
+  MENDFS_TRY(const RingRecord ring, find_ring(context.state, command.ring));
   MENDFS_TRY(Counters counters, load_counters(context.state));
   InodeRecord copy;
   MENDFS_TRY(copy.attributes.inode, next_inode_number(counters));
   ++counters.inode_count;
   store_counters(context.state, counters);
   copy.attributes.mode = S_IFREG;
-  MENDFS_TRY(copy.attributes.layout, layout_for_new(context.state, layout_of(*ring)));
+  MENDFS_TRY(copy.attributes.layout, layout_for_file(context.state, layout_of(ring), copy.inode()));
   copy.attributes.layout.start = file.attributes.layout.start % copy.attributes.layout.slot_count;
+  MENDFS_TRY_VOID(enter_ring(context.state, copy));
   touch_content(context, copy);
   store_inode(context.state, copy);
   context.queues.add(context.state, keys::kOrphanTag, copy.inode());
@@ -67,7 +67,9 @@ Body apply_body(Context& context, const MoveData& command) {
   const std::uint64_t cut = file.attributes.cuts.number();
   copy.moved_to = {copy.attributes.data(), copy.attributes.layout};
   copy.attributes.moved_data = file.attributes.data();
-  std::swap(copy.attributes.layout, file.attributes.layout);
+  const Layout before = file.attributes.layout;
+  MENDFS_TRY_VOID(change_layout(context.state, file, copy.attributes.layout));
+  MENDFS_TRY_VOID(change_layout(context.state, copy, before));
   std::swap(copy.attributes.cuts, file.attributes.cuts);
   // Mounts see by this number whether a file was cut, and so does a restore: it does not fall. No byte of the copy lies
   // beyond this cut.
@@ -87,7 +89,7 @@ Body apply_body(Context& context, const TakePlace& command) {
   if (!file.is_file()) return Error{ErrorCode::InvalidArgument, "only files have bytes"};
   MENDFS_TRY_VOID(forget_copy(context, command.place.number));
   file.attributes.moved_data = command.place.number;
-  file.attributes.layout = command.place.layout;
+  MENDFS_TRY_VOID(change_layout(context.state, file, command.place.layout));
   file.attributes.cuts = {};
   file.attributes.mode |= protocol::kMayHaveHoles;
   context.queues.remove(context.state, keys::kCutTag, command.inode);

@@ -9,6 +9,7 @@
 #include "metaserver/namespace/tables/cluster.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/rings.h"
 
 namespace mendfs::metaserver {
@@ -36,6 +37,26 @@ InodeRecord root_directory(const Context& context, const CreateCluster& command,
   root.attributes.atime = context.time;
   touch_content(context, root);
   return root;
+}
+
+/// Answers the first of them.
+Result<RingRecord> add_first_rings(State& state, const MakeCluster& command) {
+  if (!command.pool.empty()) {
+    ClusterRecord named;
+    for (const NewSlot& made : command.slots) named.addresses.push_back(made.address);
+    const Redundancy setting{command.block_size, command.copy_count, command.write_min};
+    MENDFS_TRY_VOID(store_pool(state, named, {.setting = setting, .rings = {}}, command.pool));
+    MENDFS_TRY(std::vector<RingRecord> rings, load_rings(state));
+    return std::move(rings.front());
+  }
+  RingRecord ring{.number = 0,
+                  .servers = {},
+                  .block_size = command.block_size,
+                  .copy_count = command.copy_count,
+                  .write_min = command.write_min};
+  for (Slot slot = 0; slot < command.slots.size(); ++slot) ring.servers.push_back(slot);
+  MENDFS_TRY_VOID(add_ring(state, ring));
+  return ring;
 }
 
 }  // namespace
@@ -84,13 +105,7 @@ Body apply_body(Context& context, const MakeCluster& command) {
   MENDFS_TRY(const std::optional<std::string> known, context.state.get(keys::cluster()));
   if (known) return Error{ErrorCode::Exists, "the filesystem is made already"};
   if (command.cluster.is_zero()) return Error{ErrorCode::InvalidArgument, "a cluster has an id that is not zero"};
-  RingRecord ring{.number = 0,
-                  .servers = {},
-                  .block_size = command.block_size,
-                  .copy_count = command.copy_count,
-                  .write_min = command.write_min};
-  for (Slot slot = 0; slot < command.slots.size(); ++slot) ring.servers.push_back(slot);
-  MENDFS_TRY_VOID(add_ring(context.state, ring));
+  MENDFS_TRY(const RingRecord ring, add_first_rings(context.state, command));
 
   ClusterRecord cluster;
   cluster.cluster = command.cluster;
@@ -132,6 +147,13 @@ Body apply_body(Context& context, const ConfirmGeneration& command) {
   MENDFS_TRY(SlotRecord slot, load_slot(context.state, command.slot));
   if (command.generation.is_zero()) return Error{ErrorCode::InvalidArgument, "a store has an id that is not zero"};
   slot.generation = command.generation;
+  context.state.put_record(keys::slot(command.slot), slot);
+  return done();
+}
+
+Body apply_body(Context& context, const SetLocation& command) {
+  MENDFS_TRY(SlotRecord slot, load_slot(context.state, command.slot));
+  slot.location = command.location;
   context.state.put_record(keys::slot(command.slot), slot);
   return done();
 }

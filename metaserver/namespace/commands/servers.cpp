@@ -28,6 +28,7 @@ Slot add_server(State& state, ClusterRecord& cluster, const NewSlot& server, con
   SlotRecord record;
   record.generation = server.generation;
   record.born_generation = born;
+  record.location = server.location;
   state.put_record(keys::slot(slot), record);
   state.put_record(keys::cluster(), cluster);
   return slot;
@@ -61,6 +62,11 @@ Body apply_body(Context& context, const SetLeaving& command) {
     context.state.put_record(keys::leaving(command.slot), LeavingRecord{command.heir});
   else
     context.state.remove(keys::leaving(command.slot));
+  return done();
+}
+
+Body apply_body(Context& context, const SetManyLeaving& command) {
+  for (const SetLeaving& server : command.servers) MENDFS_TRY_VOID(apply_body(context, server));
   return done();
 }
 

@@ -261,16 +261,18 @@ struct Command {
   std::uint64_t epoch = 0;  // of the metaserver that logged it; refused once a later one has begun
 
   /// An alternative's place is its tag in the log: append, never reorder.
-  using Kinds = std::variant<
-      StartEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, OpenSession, CloseSession,
-      LapseSession, AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, protocol::MakeRequest,
-      protocol::RemoveRequest, protocol::LinkRequest, protocol::RenameRequest, protocol::SetAttributesRequest,
-      protocol::OpenRequest, protocol::SettleRequest, protocol::SetXattrRequest, protocol::RemoveXattrRequest,
-      protocol::AbandonRequest, protocol::UnmarkRequest, BeginEpoch, protocol::LockRequest, protocol::UnlockRequest,
-      protocol::ClaimLocksRequest, EndLocks, protocol::ReportRequest, protocol::RecordReadsRequest, MoveSlot,
-      UpdateVersion, KeepBytes, SetAttributes, FenceSession, protocol::KnownRenameRequest, protocol::ReportManyRequest,
-      AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer, SetLeaving, RemoveServer, RenewRings,
-      SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies>;
+  using Kinds =
+      std::variant<StartEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, OpenSession,
+                   CloseSession, LapseSession, AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize,
+                   protocol::MakeRequest, protocol::RemoveRequest, protocol::LinkRequest, protocol::RenameRequest,
+                   protocol::SetAttributesRequest, protocol::OpenRequest, protocol::SettleRequest,
+                   protocol::SetXattrRequest, protocol::RemoveXattrRequest, protocol::AbandonRequest,
+                   protocol::UnmarkRequest, BeginEpoch, protocol::LockRequest, protocol::UnlockRequest,
+                   protocol::ClaimLocksRequest, EndLocks, protocol::ReportRequest, protocol::RecordReadsRequest,
+                   MoveSlot, UpdateVersion, KeepBytes, SetAttributes, FenceSession, protocol::KnownRenameRequest,
+                   protocol::ReportManyRequest, AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer,
+                   SetLeaving, RemoveServer, RenewRings, SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing,
+                   TakeRing, LimitCopies, SetLocation, SetManyLeaving, SetPool, EndRings, CountInodes>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();

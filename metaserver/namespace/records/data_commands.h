@@ -8,8 +8,8 @@
 
 namespace mendfs::metaserver {
 
-/// Makes a file without a name, for the bytes of another one. It lies in this ring, or in the one that has taken its
-/// place. The reply is its Attributes. Nobody deletes it while it is open.
+/// Makes a file without a name, for the bytes of another one. It has the setting of this ring.
+/// The reply is its Attributes. Nobody deletes it while it is open.
 struct MakeCopy {
   InodeNumber of = 0;
   RingNumber ring = 0;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "block/location.h"
 #include "block/types.h"
 
 namespace mendfs::metaserver {
@@ -62,15 +63,22 @@ struct FollowingRecord {
   }
 };
 
-/// What a ring was made as. Who holds its ranges now is in their lists (lib/block/holders.h).
+/// What a ring was made as. Who holds its ranges now is in their lists (lib/block/holders.h). A directory names a ring
+/// only for its setting, so the record stays when the ring ends.
 struct RingRecord {
   RingNumber number = 0;
-  std::vector<Slot> servers;  // of its columns, as it began
+  std::vector<Slot> servers;  // of its columns, as it began (first_lists()); empty: all its lists are stored
   std::uint32_t block_size = kBlockSizeDefault;
   std::uint32_t copy_count = kCopyCountDefault;
   std::uint32_t write_min = kCopyCountDefault;
-  std::uint64_t first_list = 0;  // number of the lists that it began with
-  RingNumber successor = 0;      // has taken its place: new files are made there; 0: none
+  std::uint64_t first_list = 0;    // number of the lists that it began with
+  RingNumber successor = 0;        // has taken its place: new files are made there; 0: none
+  std::uint32_t column_count = 0;  // if there are no `servers`
+  bool has_ended = false;
+
+  Redundancy setting() const { return {block_size, copy_count, write_min}; }
+  /// Whether it may be in a pool.
+  bool takes_files() const { return successor == 0 && !has_ended; }
   template <class V>
   void fields(V& v) {
     v("number", number);
@@ -80,6 +88,43 @@ struct RingRecord {
     v("write_min", write_min);
     v("first_list", first_list);
     v("successor", successor);
+    v.since(17, "column_count", column_count);
+    v.since(17, "has_ended", has_ended);
+  }
+};
+
+/// The rings in which new files of a setting are made.
+struct PoolRecord {
+  struct Ring {
+    RingNumber number = 0;
+    std::uint32_t weight = 0;  // its part of the new files; 0: none for now
+    template <class V>
+    void fields(V& v) {
+      v("number", number);
+      v("weight", weight);
+    }
+  };
+  Redundancy setting;
+  std::vector<Ring> rings;
+
+  bool has(RingNumber number) const;
+  /// Of a new file. Requires: there are rings.
+  RingNumber ring_for(InodeNumber inode) const;
+  template <class V>
+  void fields(V& v) {
+    v("setting", setting);
+    v("rings", rings);
+  }
+};
+
+/// How many inodes name a ring.
+struct RingUse {
+  std::uint64_t files = 0;  // deleted ones too, until all holders know
+  std::uint64_t directories = 0;
+  template <class V>
+  void fields(V& v) {
+    v("files", files);
+    v("directories", directories);
   }
 };
 
@@ -122,6 +167,7 @@ struct SlotRecord {
   std::uint64_t confirmed_term = 0;  // 0: none yet
   std::uint64_t granted_term = 0;    // >= confirmed_term
   Uuid granted_to;                   // the dataserver's start that asked for it
+  Location location = {};            // as it was told last
   template <class V>
   void fields(V& v) {
     v("generation", generation);
@@ -129,6 +175,7 @@ struct SlotRecord {
     v("confirmed_term", confirmed_term);
     v("granted_term", granted_term);
     v("granted_to", granted_to);
+    v.since(17, "location", location);
   }
 };
 

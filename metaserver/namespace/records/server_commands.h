@@ -7,6 +7,7 @@
 
 #include "block/holders.h"
 #include "block/types.h"
+#include "metaserver/namespace/records/pool_commands.h"
 #include "metaserver/namespace/records/ring_record.h"
 
 namespace mendfs::metaserver {
@@ -15,10 +16,12 @@ namespace mendfs::metaserver {
 struct NewSlot {
   std::string address;  // host:port, normalised
   Generation generation;
+  Location location = {};
   template <class V>
   void fields(V& v) {
     v("address", address);
     v("generation", generation);
+    v.since(17, "location", location);
   }
 };
 
@@ -108,10 +111,12 @@ struct MoveSlot {
 /// As CreateCluster, which is of an earlier version.
 struct MakeCluster : CreateCluster {
   std::uint32_t write_min = kCopyCountDefault;
+  std::vector<NewRing> pool = {};  // none: one ring of all slots
   template <class V>
   void fields(V& v) {
     CreateCluster::fields(v);
     v("write_min", write_min);
+    v.since(17, "pool", pool);
   }
 };
 
@@ -165,6 +170,26 @@ struct SetLeaving {
   }
 };
 
+/// The same for several dataservers: all or none.
+struct SetManyLeaving {
+  std::vector<SetLeaving> servers;
+  template <class V>
+  void fields(V& v) {
+    v("servers", servers);
+  }
+};
+
+/// A dataserver has said that it stands elsewhere.
+struct SetLocation {
+  Slot slot = 0;
+  Location location;
+  template <class V>
+  void fields(V& v) {
+    v("slot", slot);
+    v("location", location);
+  }
+};
+
 /// A dataserver that holds nothing leaves for good.
 struct RemoveServer {
   Slot slot = 0;
@@ -174,7 +199,7 @@ struct RemoveServer {
   }
 };
 
-/// Rings that take new files are succeeded by rings of these dataservers.
+/// Rings that take new files are succeeded by rings of these dataservers. Only in logs of level 16.
 struct RenewRings {
   std::vector<Slot> servers;
   template <class V>
@@ -183,7 +208,8 @@ struct RenewRings {
   }
 };
 
-/// What is made in a directory from now on is kept like this. If there is no such ring, one is made of `servers`.
+/// What is made in a directory from now on is kept like this. If there is no such ring, one is made of `servers`; since
+/// level 17 a SetPool comes first.
 struct SetRedundancy {
   InodeNumber directory = 0;
   std::uint32_t block_size = kBlockSizeDefault;

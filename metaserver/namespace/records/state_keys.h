@@ -9,6 +9,9 @@
 //   m former <slot>                               FormerAddresses
 //   m leaving <slot>                              LeavingRecord, of dataservers that are being emptied
 //   m ring <index>                                RingRecord; of the first ring only once something has changed it
+//   m pool <block size> <copies> <write min>      PoolRecord
+//   m use <index>                                 RingUse
+//   m counted                                     the last inode that is counted in these
 //   e <epoch>                                     the log index at which it began
 //   b <epoch>                                     Uuid of the start that began it
 //   s <session>                                   SessionRecord, of open and fenced sessions
@@ -28,7 +31,7 @@
 //   h <hash>                                      bytes kept under it
 //   u <session>                                   LeftOpenRecord, of lapsed sessions
 //   y <directory>                                 FollowingRecord, until all below is kept as it says
-//   p <range>                                     HolderList, if it is another one than its ring began with
+//   p <range>                                     HolderList, unless it follows from its ring's `servers`
 #pragma once
 
 #include <cstdint>
@@ -122,6 +125,19 @@ inline std::string ring(std::uint32_t index) {
   append_big_endian(key, index);
   return key;
 }
+
+inline std::string pools() { return "mpool"; }
+inline std::string pool(std::uint32_t block_size, std::uint32_t copy_count, std::uint32_t write_min) {
+  std::string key = pools();
+  for (const std::uint32_t number : {block_size, copy_count, write_min}) append_big_endian(key, number);
+  return key;
+}
+inline std::string ring_use(std::uint32_t index) {
+  std::string key = "muse";
+  append_big_endian(key, index);
+  return key;
+}
+inline std::string counted() { return "mcounted"; }
 
 inline std::string holders(Range range) { return of_number(kHoldersTag, static_cast<std::uint32_t>(range)); }
 inline std::string epoch(std::uint64_t number) { return of_number(kEpochTag, number); }

@@ -59,6 +59,7 @@ Body apply_body(Context& context, const ConfirmTerm& command);
 Body apply_body(Context& context, const ConfirmGeneration& command);
 Body apply_body(Context& context, const DeclareLost& command);
 Body apply_body(Context& context, const MoveSlot& command);
+Body apply_body(Context& context, const SetLocation& command);
 Body apply_body(Context& context, const AcceptLoss& command);
 // newer_data.cpp
 Body apply_body(Context& context, const DropDeleted& command);
@@ -66,6 +67,7 @@ Body apply_body(Context& context, const TakeData& command);
 // servers.cpp
 Body apply_body(Context& context, const AddServer& command);
 Body apply_body(Context& context, const SetLeaving& command);
+Body apply_body(Context& context, const SetManyLeaving& command);
 Body apply_body(Context& context, const RemoveServer& command);
 // rings.cpp
 Body apply_body(Context& context, const SetHolders& command);
@@ -73,6 +75,11 @@ Body apply_body(Context& context, const RenewRings& command);
 Body apply_body(Context& context, const SetRedundancy& command);
 Body apply_body(Context& context, const TakeRing& command);
 Body apply_body(Context& context, const LimitCopies& command);
+// pools.cpp
+Body apply_body(Context& context, const SetPool& command);
+Body apply_body(Context& context, const EndRings& command);
+// ring_use.cpp
+Body apply_body(Context& context, const CountInodes& command);
 // moved_data.cpp
 Body apply_body(Context& context, const MakeCopy& command);
 Body apply_body(Context& context, const MoveData& command);

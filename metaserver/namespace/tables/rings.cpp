@@ -11,6 +11,8 @@
 #include "metaserver/namespace/tables/cluster.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/pools.h"
+#include "metaserver/namespace/tables/ring_use.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -30,20 +32,17 @@ Result<std::optional<RingRecord>> first_ring(State& state) {
   return std::optional(std::move(ring));
 }
 
-Result<std::optional<RingRecord>> load_ring(State& state, std::uint32_t index) {
-  MENDFS_TRY(std::optional<RingRecord> ring, state.get_record<RingRecord>(keys::ring(index)));
-  return ring || index > 0 ? std::move(ring) : first_ring(state);
-}
-
-void store_ring(State& state, const RingRecord& ring) { state.put_record(keys::ring(ring_index(ring.number)), ring); }
-
-/// A list that wants fewer copies than its ring did takes the ring along.
+/// A list that wants fewer copies than its ring did, or has no holders, takes the ring along.
 Result<void> store_with_ring(State& state, const HolderList& list) {
   state.put_record(keys::holders(list.range), list);
   MENDFS_TRY(std::optional<RingRecord> ring, load_ring(state, ring_index(list.range)));
-  if (!ring || ring->copy_count <= list.copy_count) return {};
-  ring->copy_count = list.copy_count;
-  ring->write_min = list.write_min;
+  if (!ring || (ring->copy_count <= list.copy_count && ring->has_ended == list.holders.empty())) return {};
+  MENDFS_TRY_VOID(take_out_of_pool(state, *ring));
+  ring->has_ended = list.holders.empty();
+  if (ring->copy_count > list.copy_count) {
+    ring->copy_count = list.copy_count;
+    ring->write_min = list.write_min;
+  }
   store_ring(state, *ring);
   return {};
 }
@@ -65,7 +64,7 @@ Result<void> begin_following(Context& context, InodeNumber folder, const RingRec
   MENDFS_TRY(std::optional<FollowingRecord> record, context.state.get_record<FollowingRecord>(key));
   if (!record) record.emplace();
   record->since = context.index;
-  const Redundancy was{before.block_size, before.copy_count, before.write_min};
+  const Redundancy was = before.setting();
   if (std::find(record->before.begin(), record->before.end(), was) == record->before.end())
     record->before.push_back(was);
   context.state.put_record(key, *record);
@@ -76,10 +75,15 @@ Result<void> begin_following(Context& context, InodeNumber folder, const RingRec
 
 Layout layout_of(const RingRecord& ring) {
   return {.ring = ring.number,
-          .slot_count = static_cast<std::uint32_t>(ring.servers.size()),
+          .slot_count = ring.servers.empty() ? ring.column_count : static_cast<std::uint32_t>(ring.servers.size()),
           .start = 0,
           .block_size = ring.block_size,
           .copy_count = ring.copy_count};
+}
+
+Result<std::optional<RingRecord>> load_ring(State& state, std::uint32_t index) {
+  MENDFS_TRY(std::optional<RingRecord> ring, state.get_record<RingRecord>(keys::ring(index)));
+  return ring || index > 0 ? std::move(ring) : first_ring(state);
 }
 
 Result<std::vector<RingRecord>> load_rings(State& state) {
@@ -91,6 +95,14 @@ Result<std::vector<RingRecord>> load_rings(State& state) {
   }
 }
 
+Result<RingRecord> find_ring(State& state, RingNumber number) {
+  MENDFS_TRY(std::optional<RingRecord> ring, load_ring(state, ring_index(number)));
+  if (!ring || ring->number != number) return Error{ErrorCode::InvalidArgument, "there is no such ring"};
+  return std::move(*ring);
+}
+
+void store_ring(State& state, const RingRecord& ring) { state.put_record(keys::ring(ring_index(ring.number)), ring); }
+
 Result<HolderTable> load_lists(State& state) {
   HolderTable lists;
   MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(state));
@@ -101,7 +113,7 @@ Result<HolderTable> load_lists(State& state) {
   const std::string prefix(1, keys::kHoldersTag);
   MENDFS_TRY_VOID(state.scan(prefix, keys::after_prefix(prefix), [&](std::string_view, std::string_view value) {
     Result<HolderList> list = unpack<HolderList>(value);
-    readable = list.ok() && !list->holders.empty();
+    readable = list.ok();
     if (readable) lists.update(std::move(*list));
     return readable;
   }));
@@ -207,7 +219,7 @@ Result<void> keep_forgotten_rings(State& state, const std::vector<HolderList>& l
     ring.copy_count = list.copy_count;
     ring.write_min = list.write_min;
     ring.servers.resize(std::max<std::size_t>(ring.servers.size(), column_of(list.range) + 1));
-    ring.servers[column_of(list.range)] = list.primary();
+    if (!list.holders.empty()) ring.servers[column_of(list.range)] = list.primary();
   }
   for (const RingRecord& ring : forgotten) store_ring(state, ring);
   return {};
@@ -216,7 +228,7 @@ Result<void> keep_forgotten_rings(State& state, const std::vector<HolderList>& l
 Result<void> take_lists(State& state, const ClusterRecord& cluster, const std::vector<HolderList>& news) {
   const auto is_there = [&](const Holder& holder) { return holder.slot < cluster.addresses.size(); };
   for (const HolderList& list : news)
-    if (list.holders.empty() || !std::all_of(list.holders.begin(), list.holders.end(), is_there))
+    if (!std::all_of(list.holders.begin(), list.holders.end(), is_there))
       return Error{ErrorCode::InvalidArgument, "a list names holders that there are not"};
   MENDFS_TRY_VOID(keep_forgotten_rings(state, news));
   MENDFS_TRY(HolderTable lists, load_lists(state));
@@ -247,7 +259,7 @@ Body apply_body(Context& context, const RenewRings& command) {
   for (const Slot slot : command.servers) MENDFS_TRY_VOID(check_server(cluster, slot));
   MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(context.state));
   for (RingRecord ring : rings) {
-    if (ring.successor != 0 || ring.servers == command.servers) continue;
+    if (!ring.takes_files() || ring.servers == command.servers) continue;
     RingRecord successor = ring;
     successor.servers = command.servers;
     MENDFS_TRY_VOID(add_ring(context.state, successor));
@@ -282,16 +294,13 @@ Body apply_body(Context& context, const SetRedundancy& command) {
                     .copy_count = command.copy_count,
                     .write_min = command.write_min};
   MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(context.state));
-  const auto fits = [&](const RingRecord& ring) {
-    return ring.successor == 0 && ring.block_size == wanted.block_size && ring.copy_count == wanted.copy_count &&
-           ring.write_min == wanted.write_min;
-  };
+  const auto fits = [&](const RingRecord& ring) { return ring.successor == 0 && ring.setting() == wanted.setting(); };
   const auto known = std::find_if(rings.begin(), rings.end(), fits);
   if (known != rings.end()) wanted = *known;
   if (known == rings.end()) MENDFS_TRY_VOID(add_ring(context.state, wanted));
   MENDFS_TRY_VOID(keep_first_ring(context.state));
   MENDFS_TRY_VOID(begin_following(context, command.directory, rings.at(ring_index(directory.attributes.layout.ring))));
-  directory.attributes.layout = layout_of(wanted);
+  MENDFS_TRY_VOID(change_layout(context.state, directory, layout_of(wanted)));
   touch(context, directory);
   store_inode(context.state, directory);
   return done();
