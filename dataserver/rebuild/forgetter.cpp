@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "dataserver/rebuild/hand_over.h"
+#include "dataserver/rebuild/taken_lists.h"
 #include "env/future.h"
 
 namespace mendfs::rebuild {
@@ -26,11 +27,7 @@ void Forgetter::forget(const std::vector<Range>& ranges) {
   scope_.spawn(run());
 }
 
-bool Forgetter::is_left(Range range) const {
-  const store::Superblock& superblock = node_.store.superblock();
-  const HolderList* const list = superblock.lists.find(range);
-  return superblock.range_state(range) != nullptr && list != nullptr && !list->has(superblock.slot);
-}
+bool Forgetter::is_left(Range range) const { return rebuild::is_left(node_.store.superblock(), range); }
 
 Task<void> Forgetter::run() {
   while (!wanted_.empty()) {
@@ -38,7 +35,9 @@ Task<void> Forgetter::run() {
     std::vector<Range> ranges;
     for (const Range range : wanted) {
       if (!is_left(range)) continue;
-      const Result<void> handed = co_await hand_over(node_, range);
+      Result<void> handed;
+      // No file is left in a ring that has ended.
+      if (node_.list(range) != nullptr) handed = co_await hand_over(node_, range);
       if (handed) {
         ranges.push_back(range);
         continue;

@@ -42,12 +42,16 @@ std::vector<Range> take_lists(store::Superblock& superblock, const protocol::Hea
   return changed;
 }
 
+bool is_left(const store::Superblock& superblock, Range range) {
+  const HolderList* const list = superblock.lists.find(range);
+  const bool is_no_holder = list == nullptr ? superblock.lists.has_ended(range) : !list->has(superblock.slot);
+  return is_no_holder && superblock.range_state(range) != nullptr;
+}
+
 std::vector<Range> left_ranges(const store::Superblock& superblock) {
   std::vector<Range> left;
-  for (const store::RangeState& state : superblock.ranges) {
-    const HolderList* const list = superblock.lists.find(state.range);
-    if (list != nullptr && !list->has(superblock.slot)) left.push_back(state.range);
-  }
+  for (const store::RangeState& state : superblock.ranges)
+    if (is_left(superblock, state.range)) left.push_back(state.range);
   return left;
 }
 

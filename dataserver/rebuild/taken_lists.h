@@ -19,7 +19,8 @@ bool nobody_came_later(const HolderList& list);
 /// since then. The state of one that it holds no more stays, as its data does.
 std::vector<Range> take_lists(store::Superblock& superblock, const protocol::HeartbeatRequest& request);
 
-/// Ranges that it does not hold any more, and has data of.
+/// It does not hold the range any more, and may have data of it.
+bool is_left(const store::Superblock& superblock, Range range);
 std::vector<Range> left_ranges(const store::Superblock& superblock);
 
 }  // namespace mendfs::rebuild

@@ -46,7 +46,7 @@ Result<void> check_shape(const OwnLine& line, const protocol::HeartbeatRequest& 
     return is_there(holder.slot) && !request.addresses[holder.slot].empty();
   };
   for (const HolderList& list : request.lists)
-    if (list.holders.empty() || !std::all_of(list.holders.begin(), list.holders.end(), can_be_called))
+    if (!std::all_of(list.holders.begin(), list.holders.end(), can_be_called))
       return refused("the metaserver names holders that there are not");
   if (!is_there(request.slot)) return refused("the metaserver names a slot that there is not");
   if (is_own(line, request.slot)) return {};
@@ -124,7 +124,7 @@ protocol::KnownRingReply known_ring(const store::Superblock& superblock) {
   known.leader = superblock.leader;
   known.durable_index = superblock.metadata_index;
   known.addresses = superblock.addresses;
-  for (const auto& [range, list] : superblock.lists.lists()) known.lists.push_back(list);
+  known.lists = superblock.lists.all();
   known.lost = superblock.lost;
   known.slot = superblock.slot;
   known.confirmed_generation = superblock.confirmed.generation;

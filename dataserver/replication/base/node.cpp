@@ -163,6 +163,7 @@ Result<void> Node::check_knows_list(std::uint64_t lists, Range range) const {
 
 Result<void> Node::check_ring(const Layout& layout) const {
   const Range first = range_at(0, layout.ring);
+  if (lists_.has_ended(first)) return Error{ErrorCode::StaleHandle, "the file is deleted, or its bytes were moved"};
   const HolderList* known = list(first);
   if (known == nullptr || column_count(first) != layout.slot_count)
     return Error{ErrorCode::Refused,

@@ -31,9 +31,7 @@ constexpr std::size_t kChecksumSize = sizeof(std::uint64_t);
 constexpr std::size_t kSizeMax = 16u << 20;
 
 void pack_lists(Packer& packer, const Superblock& superblock) {
-  std::vector<HolderList> lists;
-  for (const auto& [range, list] : superblock.lists.lists()) lists.push_back(list);
-  packer.put(lists);
+  packer.put(superblock.lists.all());
   for (RangeState state : superblock.ranges) state.later_fields(packer);
 }
 
