@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
+#include "protocol/meta/metaservers.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
 
