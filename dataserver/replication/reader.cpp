@@ -256,8 +256,9 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
     }
     Result<store::FileCuts> cuts = node_.store.cuts(part.inode);
     if (!cuts) co_return cuts.error();
-    const bool is_new = answer.reply.cuts.empty() || answer.reply.cuts.back().inode != part.inode;
-    if (is_new && (cuts->deleted || cuts->cuts.number() > 0)) answer.reply.cuts.push_back(std::move(*cuts));
+    // The file may have been cut since its part before.
+    if (!answer.reply.cuts.empty() && answer.reply.cuts.back().inode == part.inode) answer.reply.cuts.pop_back();
+    if (cuts->deleted || cuts->cuts.number() > 0) answer.reply.cuts.push_back(std::move(*cuts));
   }
   co_return answer;
 }

@@ -89,7 +89,11 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
   source_is_rebuilding_ = reply.rebuilding;
   lost_below_ = reply.lost_below;
   blocks_total_ = reply.blocks_total;
-  Result<store::Position> recorded = node_.store.add_cuts(reply.cuts);
+  return record_cuts(reply.cuts);
+}
+
+Result<void> RangePull::record_cuts(const std::vector<protocol::CutRecord>& cuts) const {
+  Result<store::Position> recorded = node_.store.add_cuts(cuts);
   if (recorded) return {};
   node_.stop_if_store_failed(recorded.error());
   return recorded.error();
@@ -136,6 +140,10 @@ Task<Result<void>> RangePull::pull_batch(Batch batch) {
   const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
   auto answer = co_await node_.channel(source_).call(std::move(request), std::vector<Buffer>(), deadline);
   if (!answer) co_return answer.error();
+  // What was listed may be gone by now. If the source has lost it, it is no complete source any more. If it was cut
+  // off, the cut must be known here, or a reader that has not heard of it would get zeros.
+  source_was_complete_ = source_was_complete_ && answer->reply.complete;
+  MENDFS_CO_TRY_VOID(record_cuts(answer->reply.cuts));
   Result<std::vector<Run>> runs = take_runs(node_, range_, std::move(answer->reply.runs), answer->data);
   if (!runs) co_return runs.error();
   MENDFS_CO_TRY_VOID(verify_runs(*runs));
@@ -146,7 +154,6 @@ Task<Result<void>> RangePull::pull_batch(Batch batch) {
     on_pulled_(run);
   }
   for (const protocol::FetchMiss& miss : answer->reply.misses) {
-    // Absent now: cut or overwritten since the listing; what is current comes later in it.
     if (miss.state != protocol::BlockState::Bad) continue;
     Result<void> marked = mark_lost(batch, miss);
     if (!marked) co_return marked;

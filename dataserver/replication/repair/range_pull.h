@@ -72,6 +72,7 @@ class RangePull {
   };
 
   Result<void> record_answer(const protocol::ListReply& reply);
+  Result<void> record_cuts(const std::vector<protocol::CutRecord>& cuts) const;
   Result<std::vector<Batch>> lacking(const std::vector<RunSummary>& listed);
   Result<bool> is_lacking(const RunHeader& header) const;
   Task<Result<void>> pull_batch(Batch batch);
