@@ -15,6 +15,7 @@ struct DeadWritersFile {
   std::uint32_t block_size = 1;
   bool is_owed = false;       // it may have been closed without a report
   bool was_appended = false;  // the writer had the right to append
+  bool had_strays = false;    // a writer that died earlier has left bytes beyond the size
 
   // What the dataservers have.
   std::uint64_t stored_end = 0;          // of the last byte
@@ -22,6 +23,8 @@ struct DeadWritersFile {
 };
 
 inline std::uint64_t recovered_size(const DeadWritersFile& file) {
+  // The earlier writer's bytes cannot be told from this one's. They would make a file longer that was synced since.
+  if (file.had_strays && !file.is_owed) return file.reported;
   const std::uint64_t end = std::min(file.stored_end, file.first_gap);
   // An append is whole or absent. Bytes that end within a block end where a write did. At the border of a block, the
   // rest of the write may be missing.

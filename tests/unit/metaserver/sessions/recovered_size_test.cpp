@@ -24,4 +24,10 @@ TEST_CASE("a recovered size ends at the first gap, and an append is whole or abs
   CHECK(recovered_size(file) == 5000);
 }
 
+TEST_CASE("a recovered size takes in nothing that an earlier writer has left beyond the end", "[sizes]") {
+  const DeadWritersFile file{
+      .reported = 21055, .block_size = 512, .had_strays = true, .stored_end = 26025, .first_gap = 21504};
+  CHECK(recovered_size(file) == 21055);
+}
+
 }  // namespace mendfs::metaserver
