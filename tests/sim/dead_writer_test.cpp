@@ -33,12 +33,13 @@ struct DeadWriter : SmallFiles {
 
   /// Nothing that the writer sends there arrives, now or later.
   void cut_off(SimProcess& server) { world.network().block_both_ways(machine.id(), server.id()); }
-  void lose_session() {
-    cut_off(cluster.meta());
+  void lose_session() { lose_session_of(machine); }
+  void lose_session_of(SimProcess& writer) {
+    world.network().block_both_ways(writer.id(), cluster.meta().id());
     world.run_for(10ms);
-    for (Slot slot = 0; slot < kServers; ++slot) cut_off(cluster.data(slot));
+    for (Slot slot = 0; slot < kServers; ++slot) world.network().block_both_ways(writer.id(), cluster.data(slot).id());
     const Time now = world.now();
-    REQUIRE(world.run_until([&] { return cluster.is_recovered(machine.name(), now); }, 60s));
+    REQUIRE(world.run_until([&] { return cluster.is_recovered(writer.name(), now); }, 60s));
   }
 
   /// By another mount.
@@ -128,6 +129,24 @@ TEST_CASE("what a dead writer left beyond a gap does not come back after a trunc
   request.size = 100;
   REQUIRE(run(scenario.world, other->set_attributes(request)).ok());
   CHECK(scenario.content("", 8000) == record('\0', 8000));
+}
+
+TEST_CASE("what a dead writer left beyond a gap does not come back when the next writer dies", "[dead_writer]") {
+  DeadWriter scenario;
+  REQUIRE(scenario.sync().ok());
+  scenario.cut_off(scenario.cluster.meta());
+  scenario.write_at(7000, "stray");
+  scenario.lose_session();
+  SimProcess& machine = scenario.cluster.new_client();
+  const auto next = scenario.mount(machine);
+  client::OpenFlags flags;
+  flags.write = true;
+  const InodeNumber inode = run(scenario.world, next->lookup(kRootInode, "file"))->inode;
+  const client::HandleId opened = run(scenario.world, next->open(inode, flags))->handle;
+  scenario.put(*next, opened, 0, record('a', 6800));
+  REQUIRE(run(scenario.world, next->fsync(opened, false)).ok());
+  scenario.lose_session_of(machine);
+  CHECK(scenario.content() == record('a', 6800));
 }
 
 TEST_CASE("a file with gaps that was synced or closed keeps its size when its writer dies", "[dead_writer]") {
