@@ -1,5 +1,5 @@
 #include "dataserver/options.h"
-#include "dataserver/service/data_server.h"
+#include "dataserver/process/data_process.h"
 #include "program/server_program.h"
 
 int main(int argc, char** argv) {
@@ -12,7 +12,9 @@ int main(int argc, char** argv) {
   program.world.log_file = options.log_file;
   program.world.key_file = options.key_file;
   program.world.open_address = options.plain;
-  program.world.directory = options.server.directory;
-  program.known_as = options.server.addresses[options.server.index];
-  return run_server<dataserver::DataServer>(program, options.server);
+  program.world.directory = options.process.server.directory;
+  // The store keeps a reserve for its index, which on a small disk is a few megabytes.
+  program.kv.spare_bytes = 512u << 10;
+  program.known_as = options.process.server.addresses[options.process.server.index];
+  return run_server<dataserver::DataProcess>(program, options.process);
 }

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdlib>
 #include <system_error>
 #include <utility>
 
+#include "base/byte_size.h"
 #include "base/text.h"
 #include "block/types.h"
 #include "cli/command_line.h"
@@ -86,6 +88,51 @@ void add_location(CLI::App& app, DataServerOptions& server) {
                "Fill --dir anew, although it was on a disk of its own and that is not mounted now");
 }
 
+struct DiskWords {
+  std::string max_size;
+  Address redis;
+  bool is_volatile = false;
+};
+
+std::string check_max_size(const std::string& text) {
+  const Result<std::uint64_t> size = parse_byte_size(text);
+  if (!size) return size.error().message;
+  if (*size >= kStoreSizeMin) return {};
+  return fmt::format("a store needs at least {}; a number without a letter counts bytes",
+                     byte_size_text(kStoreSizeMin));
+}
+
+void add_disk(CLI::App& app, DiskWords& words) {
+  app.add_option("--max-size", words.max_size, "The most that the store may take, such as 500G (all of its disk)")
+      ->check(CLI::Validator(check_max_size, ""))
+      ->type_name("SIZE");
+  cli::add_address(app, "--redis", words.redis,
+                   "Keep the blocks in this Redis, on this machine; needs --max-size. --dir keeps their index");
+  app.add_flag("--volatile", words.is_volatile,
+               "That Redis need not sync each write; each of its restarts then counts as a wiped disk");
+}
+
+Result<void> take_disk(ProcessOptions& options, const DiskWords& words) {
+  if (!words.max_size.empty()) {
+    MENDFS_TRY(options.max_size, parse_byte_size(words.max_size));
+  }
+  if (words.redis == Address()) return words.is_volatile ? wrong("--volatile goes with --redis") : Result<void>();
+  const std::string& host = words.redis.host;
+  const bool is_number = host.find_first_not_of("0123456789.:") == std::string::npos;
+  if (!is_loopback(host) || !(is_number || host == "localhost"))
+    return wrong(
+        fmt::format("Redis must run on this machine, as each write waits for it: pass --redis 127.0.0.1:{}. "
+                    "For a Redis on another machine, start a dataserver there",
+                    words.redis.port));
+  if (options.max_size == 0) return wrong("--redis needs a limit, as in: --max-size 512M");
+  const char* const password = std::getenv("REDISCLI_AUTH");
+  options.redis = RedisOptions{words.redis, password == nullptr ? "" : password, words.is_volatile};
+  options.server.location.is_volatile = words.is_volatile;
+  // No block is on the directory's disk.
+  options.server.location.mount.clear();
+  return {};
+}
+
 void find_location(DataServerOptions& server) {
   Location& location = server.location;
   if (location.host.empty()) {
@@ -100,7 +147,7 @@ void find_location(DataServerOptions& server) {
 }  // namespace
 
 std::optional<int> parse_options(int argc, const char* const* argv, Options& options) {
-  DataServerOptions& server = options.server;
+  DataServerOptions& server = options.process.server;
   std::string directory;
   cli::CommandLine line("dataserver", "Keeps blocks of a mendfs filesystem, each with its checksum.");
   std::string first;
@@ -121,6 +168,8 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   cli::add_address_list(line.app(), "--metaserver", server.metaservers,
                         "Call this metaserver first, instead of waiting to be called; of a group any members");
   add_location(line.app(), server);
+  DiskWords disk;
+  add_disk(line.app(), disk);
   std::string listen;
   cli::add_listen(line.app(), listen);
   cli::add_plain(line.app(), options.plain);
@@ -138,6 +187,8 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   const std::uint32_t own = server.joins ? server.addresses[0].port : server.index;
   server.directory = directory.empty() ? fmt::format("./datastore{}", own) : directory;
   find_location(server);
+  if (const Result<void> taken = take_disk(options.process, disk); !taken)
+    return cli::report("dataserver", taken.error());
   options.log_level = line.log_level();
   options.log_file = line.log_file();
   options.key_file = line.key_file();

@@ -5,12 +5,12 @@
 #include <string>
 
 #include "base/logger.h"
-#include "dataserver/service/data_server.h"
+#include "dataserver/process/data_process.h"
 
 namespace mendfs::dataserver {
 
 struct Options {
-  DataServerOptions server;
+  ProcessOptions process;
   LogLevel log_level = LogLevel::Info;
   std::string log_file;  // empty: standard error
   std::string key_file;  // empty: not named

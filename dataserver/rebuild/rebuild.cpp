@@ -35,8 +35,7 @@ class Rebuild::Impl {
 
   Task<Result<void>> handle_heartbeat(protocol::HeartbeatRequest request);
   void set_start_known() {
-    is_start_known_ = true;
-    node_.changed.notify_all();
+    if (!std::exchange(is_start_known_, true)) node_.changed.notify_all();
   }
   std::vector<protocol::RangeProgress> progress() const;
 
@@ -84,6 +83,7 @@ class Rebuild::Impl {
   }
   Task<bool> finish(Range range, Lack lack, std::optional<std::uint64_t> lost_below);
   void report_losses(const RangePull& pull);
+  void report_emptied();
 
   Env& env_;
   store::BlockStore& store_;
@@ -110,6 +110,7 @@ std::vector<protocol::RangeProgress> Rebuild::progress() const { return impl_->p
 Task<Result<void>> Rebuild::Impl::handle_heartbeat(protocol::HeartbeatRequest request) {
   lost_now_ = request.lost_now;
   store::Superblock& superblock = store_.superblock();
+  if (!superblock.adopted && request.confirmed_term > 0) report_emptied();
   const HeartbeatNews news = news_of(superblock, request);
   if (!news.any()) co_return Result<void>();
   if (news.is_outdated) {
@@ -134,6 +135,15 @@ Task<Result<void>> Rebuild::Impl::handle_heartbeat(protocol::HeartbeatRequest re
   if (!saved) node_.stop_if_store_failed(saved.error());
   node_.changed.notify_all();
   co_return saved;
+}
+
+void Rebuild::Impl::report_emptied() {
+  env_.log.warn("this dataserver had a store before, and begins empty: its blocks are fetched from the other copies");
+  replication::DamageEvent event;
+  event.found = env_.loop.wall_now();
+  event.finder.how = "rebuild";
+  event.what = "emptied";
+  events_.add(std::move(event));
 }
 
 std::vector<protocol::RangeProgress> Rebuild::Impl::progress() const {

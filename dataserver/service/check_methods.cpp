@@ -35,7 +35,7 @@ Task<std::string> CheckMethods::answer_unmended(std::string packed) {
   reply.last = request->after;
   for (const replication::DamageEvent& event : replica_.events().after(request->after, SIZE_MAX)) {
     reply.last = event.number;
-    if (!event.source) reply.places.push_back({event.inode, event.first});
+    if (!event.source && event.count > 0) reply.places.push_back({event.inode, event.first});
   }
   co_return protocol::pack_control_reply<protocol::UnmendedReply>(std::move(reply));
 }

@@ -40,14 +40,14 @@ void EventMethods::start() {
 }
 
 Task<void> EventMethods::keep() {
-  std::string kept = replica_.events().save();
+  std::uint64_t kept = replica_.events().last_number();
   for (;;) {
     co_await sleep_for(env_.loop, kKeepEvery);
-    std::string now = replica_.events().save();
+    const std::uint64_t now = replica_.events().last_number();
     if (now == kept) continue;
     // Without it the next start knows less, and nothing else happens.
-    const Result<void> written = co_await replace_file(env_.disk, kFile, now);
-    if (written) kept = std::move(now);
+    const Result<void> written = co_await replace_file(env_.disk, kFile, replica_.events().save());
+    if (written) kept = now;
   }
 }
 
@@ -55,7 +55,8 @@ void EventMethods::add_methods(rpc::MethodTable& table) {
   table.add({"events.list", "A:,A:s,A:i,A:si,A:ii",
              "events.list([after number [, count]]): damage that this dataserver found in its copies, the newest 1000 "
              "events at most: found_ns, found_by (read: a client of this session, scrub, rebuild, write, tool), "
-             "inode, first block, how many blocks, what (damaged, missing, old), mended, the source of the good copy, "
+             "inode, first block, how many blocks, what (damaged, missing, old; emptied: all of the store), mended, "
+             "the source of the good copy, "
              "seconds until then. Example: events.list() -> [{'number': '1785', 'inode': '1099511627777', 'first': 3, "
              "'blocks': 1, 'what': 'damaged', 'mended': True, 'source': 2, ...}]",
              [this](std::vector<rpc::Value> parameters) { return list(std::move(parameters)); }, Rights::Status});

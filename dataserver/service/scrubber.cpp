@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "block/placement.h"
 #include "dataserver/replication/repair/repairer.h"
+#include "protocol/common/fields.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::dataserver {
@@ -13,15 +15,24 @@ using protocol::BlockState;
 
 /// Of one look at the segments.
 constexpr std::uint32_t kRunsPerPage = 16;
+constexpr const char* kScrubFile = "scrub";
+constexpr std::size_t kScrubFileSizeMax = 4096;
+constexpr auto kScrubSaveEvery = std::chrono::seconds(10);
+/// The other holders can be asked by then.
+constexpr auto kScrubAfterStart = std::chrono::seconds(10);
 
 double seconds_in(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
 }  // namespace
 
 Scrubber::Scrubber(Env& env, store::BlockStore& store, replication::Replica& replica)
-    : env_(env), store_(store), replica_(replica), all_read_(env.loop.now()), wanted_(env.loop) {}
+    : env_(env), store_(store), replica_(replica), wanted_(env.loop) {}
 
 void Scrubber::start() { scope_.spawn(run()); }
+
+Duration Scrubber::age() const {
+  return std::chrono::nanoseconds(std::max<WallTime>(env_.loop.wall_now() - pass_.all_read, 0));
+}
 
 void Scrubber::add_methods(rpc::MethodTable& table) {
   table.add({"scrub.start",
@@ -34,57 +45,79 @@ void Scrubber::add_methods(rpc::MethodTable& table) {
 }
 
 Task<void> Scrubber::run() {
-  Time next = env_.loop.now() + timing::kScrubFirst;
-  for (;;) {
+  const Result<std::string> file = read_small_file(env_.disk, kScrubFile, kScrubFileSizeMax);
+  const Result<ScrubRecord> kept = file ? unpack<ScrubRecord>(*file) : Result<ScrubRecord>(file.error());
+  if (kept) pass_ = *kept;
+  begun_ = ended_ = env_.loop.now();
+  // The clock may have been set back.
+  if (pass_.all_read <= 0 || pass_.all_read > env_.loop.wall_now()) {
+    pass_.all_read = env_.loop.wall_now();
+    co_await save();
+  }
+  Duration wait = (pass_.has_passed ? timing::kScrubEvery : timing::kScrubFirst) - age();
+  if (pass_.is_running || wait < kScrubAfterStart) wait = kScrubAfterStart;
+  for (Time next = env_.loop.now() + wait;;) {
     auto wanted = wanted_.next();
     if (!is_wanted_) (void)co_await wanted.until(next);
     if (!is_wanted_ && env_.loop.now() < next) continue;
-    pass_ = Pass{};
-    pass_.is_running = true;
-    pass_.is_hasty = std::exchange(is_wanted_, false);
-    pass_.begun = env_.loop.now();
+    is_hasty_ = std::exchange(is_wanted_, false);
+    begun_ = env_.loop.now();
+    is_reading_ = true;
     const Result<void> done = co_await scrub();
-    pass_.is_running = false;
-    pass_.ended = env_.loop.now();
-    next = pass_.ended + timing::kScrubEvery;
+    pass_.is_running = is_reading_ = false;
+    ended_ = env_.loop.now();
+    next = ended_ + timing::kScrubEvery;
     if (done.ok()) {
       ++passes_;
-      all_read_ = pass_.ended;
+      pass_.has_passed = true;
+      pass_.all_read = env_.loop.wall_now();
     }
     env_.log.info("scrubbed blocks={} bad={} mended={} seconds={:.0f} ended=\"{}\"", pass_.blocks_checked,
-                  pass_.blocks_bad, pass_.blocks_mended, seconds_in(pass_.ended - pass_.begun),
+                  pass_.blocks_bad, pass_.blocks_mended, seconds_in(ended_ - begun_),
                   done.ok() ? "whole" : done.error().message);
+    co_await save();
   }
+}
+
+Task<void> Scrubber::save() {
+  ScrubRecord record = pass_;
+  // After a power cut no record may begin at the cursor any more.
+  record.cursor = store::position_of(store::segment_of(record.cursor), 0);
+  const Result<void> saved = co_await replace_file(env_.disk, kScrubFile, pack(record));
+  if (!saved) env_.log.debug("the place of the scrub is not saved reason=\"{}\"", saved.error().message);
 }
 
 Task<Result<void>> Scrubber::scrub() {
+  if (!pass_.is_running) pass_ = ScrubRecord{pass_.all_read, pass_.has_passed, true};
+  bytes_before_ = pass_.bytes_read;
   if (!store_.superblock().adopted) co_return Result<void>();
   MENDFS_CO_TRY(const store::StoreSpace space, store_.space());
   pass_.blocks_total = space.block_count;
-  const std::vector<Range> ranges = replica_.node().ranges();
-  for (std::size_t i = 0; i < ranges.size(); ++i) MENDFS_CO_TRY_VOID(co_await scrub_range(ranges[i]));
-  co_return Result<void>();
+  for (Time next_save = env_.loop.now();;) {
+    if (env_.loop.now() >= next_save) {
+      co_await save();
+      next_save = env_.loop.now() + kScrubSaveEvery;
+    }
+    MENDFS_CO_TRY(const store::Listed page, co_await store_.list_all(pass_.cursor, kRunsPerPage));
+    for (const RunSummary& listed : page.runs) MENDFS_CO_TRY_VOID(co_await scrub_listed(listed.header));
+    if (page.end) co_return Result<void>();
+    pass_.cursor = page.cursor;
+    co_await turn_for_long(env_.loop);
+  }
 }
 
-Task<Result<void>> Scrubber::scrub_range(Range range) {
-  std::uint64_t cursor = 0;
-  for (;;) {
-    MENDFS_CO_TRY(const store::Listed page, co_await store_.list(range, Version{}, cursor, kRunsPerPage));
-    for (std::size_t i = 0; i < page.runs.size(); ++i) {
-      const RunHeader& header = page.runs[i].header;
-      if (header.kind == RunKind::Hole) continue;
-      // What was a hole may be longer than a repair.
-      for (std::uint32_t begin = 0; begin < header.blocks.count; begin += replication::Repairer::kBlocksMax) {
-        RunHeader part = header;
-        part.blocks.first = header.blocks.at(begin);
-        part.blocks.count = std::min(header.blocks.count - begin, replication::Repairer::kBlocksMax);
-        MENDFS_CO_TRY_VOID(co_await scrub_run(std::move(part)));
-        co_await keep_pace();
-      }
-    }
-    if (page.end) co_return Result<void>();
-    cursor = page.cursor;
+Task<Result<void>> Scrubber::scrub_listed(RunHeader header) {
+  if (header.kind == RunKind::Hole || !replica_.node().holds(range_of(header.blocks.first, header.layout)))
+    co_return Result<void>();
+  // What was a hole may be longer than a repair.
+  for (std::uint32_t begin = 0; begin < header.blocks.count; begin += replication::Repairer::kBlocksMax) {
+    RunHeader part = header;
+    part.blocks.first = header.blocks.at(begin);
+    part.blocks.count = std::min(header.blocks.count - begin, replication::Repairer::kBlocksMax);
+    MENDFS_CO_TRY_VOID(co_await scrub_run(part));
+    co_await keep_pace();
   }
+  co_return Result<void>();
 }
 
 Task<Result<void>> Scrubber::scrub_run(RunHeader header) {
@@ -127,19 +160,16 @@ Task<Result<void>> Scrubber::mend(RunHeader header, std::vector<BlockRun> bad) {
 
 Task<void> Scrubber::keep_pace() {
   co_await store_.clients().make_way(store::BackgroundWork::Scrub);
-  if (pass_.is_hasty) co_return;
-  const auto due = std::chrono::duration<double>(static_cast<double>(pass_.bytes_read) /
+  if (is_hasty_) co_return;
+  const auto due = std::chrono::duration<double>(static_cast<double>(pass_.bytes_read - bytes_before_) /
                                                  static_cast<double>(timing::kScrubBytesPerSecond));
   auto wanted = wanted_.next();
-  (void)co_await wanted.until(pass_.begun + std::chrono::duration_cast<Duration>(due));
+  (void)co_await wanted.until(begun_ + std::chrono::duration_cast<Duration>(due));
 }
 
 Task<Result<rpc::Value>> Scrubber::begin() {
-  if (pass_.is_running) {
-    pass_.is_hasty = true;
-  } else {
-    is_wanted_ = true;
-  }
+  is_hasty_ = true;
+  is_wanted_ = !is_reading_;
   wanted_.notify_all();
   co_return co_await status();
 }
@@ -152,7 +182,7 @@ Task<Result<rpc::Value>> Scrubber::status() const {
   members["blocks_bad"] = pass_.blocks_bad;
   members["blocks_mended"] = pass_.blocks_mended;
   members["bytes_read"] = pass_.bytes_read;
-  members["seconds"] = seconds_in((pass_.is_running ? env_.loop.now() : pass_.ended) - pass_.begun);
+  members["seconds"] = seconds_in((pass_.is_running ? env_.loop.now() : ended_) - begun_);
   members["passes"] = passes_;
   co_return rpc::Value(std::move(members));
 }

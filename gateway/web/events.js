@@ -15,9 +15,15 @@ function finder(event, status) {
   return place ? `a read of ${place}${host && ` (${host})`}` : "a read";
 }
 
-const fileOf = (event, paths) => paths[event.inode] ?? `file ${event.inode}`;
+const fileOf = (event, paths) => event.what === "emptied" ? "all files" : paths[event.inode] ?? `file ${event.inode}`;
 
 function line(event, paths, status) {
+  if (event.what === "emptied") {
+    return el("li", { class: "bad" },
+      el("time", {}, time(event.found_ns / 1e9)),
+      el("span", { class: "name" }, nameOfNode(event.node)),
+      el("span", { class: "more" }, "It started with an empty store, and is rebuilt from the other copies"));
+  }
   const blocks = event.blocks === 1 ? `Block ${event.first} was`
     : `${plural(event.blocks, "block")} from number ${event.first} on were`;
   const outcome = event.mended

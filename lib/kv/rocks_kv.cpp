@@ -28,8 +28,6 @@ constexpr std::size_t kMemtableSizeMax = std::size_t{4} << 30;
 /// Entries that load() brings in.
 constexpr int kLoadedMax = 256;
 constexpr int kLoadThreads = 4;
-/// Free space that compaction leaves for checkpoints.
-constexpr std::uint64_t kCheckpointRoom = 32u << 20;
 
 /// What background threads report, brought to the loop.
 struct Reports {
@@ -97,8 +95,8 @@ class Listener final : public rocksdb::EventListener {
 
 class RocksKv final : public Kv, public CopyableKv {
  public:
-  RocksKv(Loop& loop, std::shared_ptr<Reports> reports, std::unique_ptr<rocksdb::DB> db)
-      : loop_(loop), reports_(std::move(reports)), db_(std::move(db)) {
+  RocksKv(Loop& loop, std::shared_ptr<Reports> reports, std::unique_ptr<rocksdb::DB> db, std::uint64_t spare_bytes)
+      : loop_(loop), spare_bytes_(spare_bytes), reports_(std::move(reports)), db_(std::move(db)) {
     write_options_.disableWAL = true;
     // Rather an error than a loop that waits for what only it can begin.
     write_options_.no_slowdown = true;
@@ -187,9 +185,8 @@ class RocksKv final : public Kv, public CopyableKv {
   Task<Result<void>> copy_to(std::string name, Sharing sharing) override {
     MENDFS_CO_TRY_VOID(check());
     const std::string& own = db_->GetName();
-    std::function<Result<void>()> job = [db = db_.get(), path = own.substr(0, own.rfind('/') + 1) + name, sharing] {
-      return copy_store(*db, path, sharing, 2 * kCheckpointRoom);
-    };
+    std::function<Result<void>()> job = [db = db_.get(), path = own.substr(0, own.rfind('/') + 1) + name, sharing,
+                                         room = 2 * spare_bytes_] { return copy_store(*db, path, sharing, room); };
     co_return co_await run_on(threads_, loop_, std::move(job));
   }
 
@@ -223,7 +220,7 @@ class RocksKv final : public Kv, public CopyableKv {
     std::uint64_t size = 0;
     const Result<FreeSpace> space = free_space(db_->GetName());
     const bool is_known = db_->GetIntProperty(rocksdb::DB::Properties::kTotalSstFilesSize, &size) && space;
-    const std::uint64_t needed = size + (compacts_ ? kCheckpointRoom : 2 * kCheckpointRoom);
+    const std::uint64_t needed = size + (compacts_ ? spare_bytes_ : 2 * spare_bytes_);
     const bool has_room = !is_known || space->free_bytes > needed;
     if (has_room == compacts_) return;
     if (db_->SetOptions({{"disable_auto_compactions", has_room ? "false" : "true"}}).ok()) compacts_ = has_room;
@@ -246,6 +243,7 @@ class RocksKv final : public Kv, public CopyableKv {
   }
 
   Loop& loop_;
+  std::uint64_t spare_bytes_;
   std::shared_ptr<Reports> reports_;
   rocksdb::ReadOptions read_options_;
   rocksdb::WriteOptions write_options_;
@@ -274,6 +272,9 @@ rocksdb::Options options_for(const RocksOptions& wanted) {
   options.max_open_files = wanted.open_files_max;
   options.max_background_jobs = 2;
   options.bytes_per_sync = 1u << 20;
+  // The list of tables is written to space that is set aside, and begun anew before it is large.
+  options.manifest_preallocation_size = wanted.spare_bytes / 8;
+  options.max_manifest_file_size = wanted.spare_bytes;
   options.level_compaction_dynamic_level_bytes = true;
 
   // Nothing is flushed but by checkpoint(): not when memory fills, not at the end, not after an error.
@@ -332,7 +333,7 @@ Result<std::unique_ptr<Kv>> RocksKvFactory::open(const std::string& name) {
   const rocksdb::Status status = rocksdb::DB::Open(options, path, &opened);
   if (!status.ok()) return open_error(status, path);
   return std::unique_ptr<Kv>(
-      std::make_unique<RocksKv>(loop_, std::move(reports), std::unique_ptr<rocksdb::DB>(opened)));
+      std::make_unique<RocksKv>(loop_, std::move(reports), std::unique_ptr<rocksdb::DB>(opened), options_.spare_bytes));
 }
 
 Result<void> RocksKvFactory::destroy(const std::string& name) { return destroy_store(root_ + "/" + name); }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -16,8 +17,9 @@
 namespace mendfs {
 
 struct RocksOptions {
-  std::size_t cache_bytes = 64u << 20;  // blocks, index and filters of the tables; memtables come on top
-  int open_files_max = 256;             // tables kept open, each a file descriptor
+  std::size_t cache_bytes = 64u << 20;    // blocks, index and filters of the tables; memtables come on top
+  int open_files_max = 256;               // tables kept open, each a file descriptor
+  std::uint64_t spare_bytes = 32u << 20;  // free space that compaction leaves for checkpoints
 };
 
 class RocksKvFactory final : public KvFactory {

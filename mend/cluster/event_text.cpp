@@ -50,6 +50,9 @@ void add_names(rpc::Struct& event, const EventNames& names) {
 }
 
 std::string describe_event(const rpc::Struct& event) {
+  if (text(event, "what") == "emptied")
+    return fmt::format("{} dataserver {} started with an empty store, and is rebuilt from the other copies\n",
+                       time_of(event), number(event, "server"));
   const std::string path = text(event, "path");
   const std::string file = path.empty() ? fmt::format("inode {}", number(event, "inode")) : path;
   const std::uint64_t count = number(event, "blocks");

@@ -10,6 +10,7 @@
 
 #include "dataserver/replication/base/damage_log.h"
 #include "dataserver/replication/base/write_window.h"
+#include "dataserver/service/scrub_record.h"
 #include "dataserver/store/store_parts.h"
 #include "metaserver/namespace/commands/locked_files.h"
 #include "metaserver/namespace/records/command.h"
@@ -113,6 +114,7 @@ void check_dataserver(KeptBytes& kept) {
   kept.check<StoredRun>("StoredRun");
   kept.check<Superblock>("Superblock");
   kept.check<SyncMeta>("SyncMeta");
+  kept.check<dataserver::ScrubRecord>("ScrubRecord");
   kept.check<protocol::Leader>("Leader");
   kept.check<replication::DamageEvent>("DamageEvent");
   // Within the saved window of writes.

@@ -32,7 +32,7 @@ struct DamageEvent {
   InodeNumber inode = 0;
   BlockIndex first = 0;     // of the blocks
   std::uint64_t count = 0;  // of blocks
-  std::string what;         // "damaged", "missing" or "old"
+  std::string what;         // "damaged", "missing" or "old"; "emptied": the whole store, and no blocks are named
   /// The dataserver that had the good copy; nothing: none could be had, so it is not mended.
   std::optional<Slot> source;
   template <class V>
@@ -60,6 +60,9 @@ class DamageLog {
   void load(const std::string& saved);
   /// The newest of those with a higher number, in their order.
   std::vector<DamageEvent> after(std::uint64_t number, std::size_t count_max) const;
+
+  /// Of the newest event; 0: there is none.
+  std::uint64_t last_number() const { return last_; }
 
   // Blocks since the start.
   std::uint64_t found() const { return found_; }

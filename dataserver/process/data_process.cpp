@@ -1,0 +1,58 @@
+#include "dataserver/process/data_process.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "base/byte_size.h"
+#include "dataserver/store/store_parts.h"
+
+namespace mendfs::dataserver {
+
+DataProcess::DataProcess(Env& env, ProcessOptions options)
+    : env_(env), options_(std::move(options)), failure_(make_promise<Error>(env.loop)) {}
+
+Task<Result<void>> DataProcess::start() {
+  const DataServerOptions& server = options_.server;
+  Disk* disk = &env_.disk;
+  if (const std::optional<RedisOptions>& wanted = options_.redis; wanted) {
+    redis_ = std::make_unique<RedisStore>(env_, *wanted, server.directory, server.addresses.at(server.index));
+    MENDFS_CO_TRY_VOID(co_await redis_->open(options_.max_size));
+    scope_.spawn(watch(redis_->failed()));
+    disk = &redis_->disk();
+  } else {
+    MENDFS_CO_TRY_VOID(check_not_in_redis(env_.disk, server.directory));
+  }
+  if (options_.max_size != 0) {
+    MENDFS_CO_TRY_VOID(limit(*disk));
+    disk = limited_.get();
+  }
+  server_env_ = std::make_unique<Env>(Env{env_.loop, env_.network, *disk, env_.kv, env_.random, env_.log});
+  server_ = std::make_unique<DataServer>(*server_env_, server);
+  scope_.spawn(watch(server_->failed()));
+  co_return co_await server_->start();
+}
+
+Result<void> DataProcess::limit(Disk& disk) {
+  const std::string& directory = options_.server.full_directory;
+  MENDFS_TRY(limited_, LimitedDisk::over(env_.loop, disk, {options_.max_size, directory, store::kIndexName}));
+  // Half of the index may be left over from its compaction: a full store must start again after a kill.
+  if (limited_->file_bytes() + limited_->kv_bytes() / 2 <= options_.max_size) return {};
+  const std::uint64_t stored = limited_->file_bytes() + limited_->kv_bytes();
+  const std::uint64_t enough = stored + 2 * store::sizes_for(options_.server.store, stored).reserve;
+  return Error{ErrorCode::InvalidArgument,
+               fmt::format("the store in {} takes {} already, more than {}: pass --max-size {} or more. To make it "
+                           "smaller, delete files or drain this dataserver first",
+                           options_.server.directory, byte_size_text(stored), byte_size_text(options_.max_size),
+                           byte_size_text(enough))};
+}
+
+Task<void> DataProcess::watch(Task<Error> failure) { failure_.first.set(co_await std::move(failure)); }
+
+Task<Error> DataProcess::failed() { co_return co_await failure_.second; }
+
+Task<void> DataProcess::stop() {
+  if (server_) co_await server_->stop();
+}
+
+}  // namespace mendfs::dataserver

@@ -1,0 +1,47 @@
+// A dataserver over the disk that its command line asks for: its directory or a Redis, with or without a limit. It is
+// started, watched and stopped as a DataServer is. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "dataserver/process/redis_store.h"
+#include "dataserver/service/data_server.h"
+#include "env/future.h"
+#include "env/limited_disk.h"
+
+namespace mendfs::dataserver {
+
+struct ProcessOptions {
+  DataServerOptions server;
+  std::uint64_t max_size = 0;  // 0: no limit
+  std::optional<RedisOptions> redis;
+};
+
+class DataProcess {
+ public:
+  /// `env.disk` is the directory. The parts of `env` outlive it.
+  DataProcess(Env& env, ProcessOptions options);
+
+  Task<Result<void>> start();
+  /// Requires, as the next: it has started.
+  Address address() const { return server_->address(); }
+  Task<Error> failed();
+  Task<void> stop();
+
+ private:
+  Result<void> limit(Disk& disk);
+  Task<void> watch(Task<Error> failure);
+
+  Env& env_;
+  ProcessOptions options_;
+  std::unique_ptr<RedisStore> redis_;
+  std::unique_ptr<LimitedDisk> limited_;
+  std::unique_ptr<Env> server_env_;
+  std::unique_ptr<DataServer> server_;
+  std::pair<Promise<Error>, Future<Error>> failure_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::dataserver

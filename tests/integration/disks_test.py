@@ -1,0 +1,147 @@
+"""A dataserver and its disk: --max-size, small disks, dead bytes, a disk that is missing, the names of its place."""
+
+import errno
+import os
+import pathlib
+import random
+import re
+import subprocess
+
+import cluster
+from cluster import BIN, Scenario, eventually
+from full_disk_test import ON_SMALL_DISK
+from processes import DEADLINE
+
+MIB = 1 << 20
+
+
+def block_of(number):
+    return random.Random(number).randbytes(4096) * 256
+
+
+def fill(path):
+    """Writes until there is no space."""
+    try:
+        with open(path, "wb", buffering=0) as file:
+            for number in range(1000):
+                file.write(block_of(number))
+                if number % 4 == 0:
+                    os.fsync(file.fileno())
+    except OSError as error:
+        assert error.errno == errno.ENOSPC, error
+        return
+    raise AssertionError("the space has no end")
+
+
+def is_filled(path):
+    size = path.stat().st_size
+    return path.read_bytes() == b"".join(block_of(number) for number in range(size // MIB + 1))[:size]
+
+
+def taken_by(directory):
+    """As du counts; a file may go meanwhile."""
+    said = subprocess.run(["du", "-s", "-B1", directory], capture_output=True, text=True).stdout
+    return int(said.split()[0])
+
+
+class Disks(Scenario):
+    def pair(self, *options, wrap=lambda server: []):
+        """Two dataservers, so each has all blocks."""
+        system = self.cluster(dataservers=2, start=False)
+        for server in system.dataservers:
+            server.command = [*wrap(server), *server.command, *options]
+        system.restart_servers()
+        system.mount()
+        return system
+
+    def on_tmpfs(self, size):
+        probe = subprocess.run([*ON_SMALL_DISK, "1m", "/tmp", "true"], capture_output=True, text=True)
+        if probe.returncode != 0:
+            self.skipTest(f"no filesystem can be mounted here: {probe.stderr.strip()}")
+        return lambda server: [*ON_SMALL_DISK, size, str(server.store)]
+
+    def events(self, system):
+        return subprocess.run([BIN / "mend", "events", "--metaserver", str(system.metaserver.port)],
+                              capture_output=True, text=True, timeout=DEADLINE).stdout
+
+    def test_a_store_stays_below_its_limit_and_refuses_a_lower_one(self):
+        system = self.pair("--max-size", "40M")
+        server, file = system.dataserver(0), system.mnt / "file"
+        self.assertEqual(int(server.rpc.node.status()["total_bytes"]), 40 * MIB)
+        fill(file)
+        self.assertGreater(file.stat().st_size, 28 * MIB)
+        self.assertLessEqual(taken_by(server.store), 40 * MIB)
+        server.restart()
+        server.kill()
+        code, sentence = self.refusal([*server.command[:-1], "20M"])
+        self.assertEqual(code, 2)
+        server.command[-1] = re.search(r"pass --max-size (\w+) or more", sentence)[1]
+        server.start()
+        self.assertTrue(is_filled(file))
+        file.unlink()
+        eventually(lambda: taken_by(server.store) < 8 * MIB, "a full store frees what is deleted")
+
+    def test_nine_tenths_of_a_small_disk_are_filled_with_data(self):
+        system = self.pair(wrap=self.on_tmpfs("150m"))
+        file = system.mnt / "file"
+        fill(file)
+        self.assertGreater(file.stat().st_size, 135 * MIB)
+        file.unlink()
+        eventually(lambda: all(int(server.rpc.node.status()["free_bytes"]) > 135 * MIB
+                               for server in system.dataservers), "the space is free again")
+
+    def test_overwrites_leave_no_more_dead_bytes_than_live_ones_and_an_allowance(self):
+        system = self.pair(wrap=self.on_tmpfs("8g"))
+        places, most = random.Random(1), 0
+        data = block_of(0)[:MIB // 16]
+        with open(system.mnt / "file", "wb", buffering=0) as file:
+            file.write(bytes(data) * 256)
+            for number in range(4096):
+                os.pwrite(file.fileno(), data, places.randrange(256) * len(data))
+                if number % 64 == 0:
+                    most = max(most, int(system.dataserver(0).rpc.node.status()["stored_bytes"]))
+        # 256 MiB were written over 16. What the mount has on its way is stored before it can be slowed down.
+        self.assertLess(most, 2 * 17 * MIB + 96 * MIB)
+
+    def test_a_machine_without_its_data_disk_does_not_fill_its_system_disk(self):
+        wrap = self.on_tmpfs("64m")
+        system = self.pair(wrap=wrap)
+        (system.mnt / "file").write_bytes(block_of(1))
+        server = system.dataserver(1)
+        server.kill()
+        system.metaserver.restart()
+        server.command = server.command[len(wrap(server)):]
+        server.start(wait=False)
+        self.assertEqual(server.wait(), 1)
+        self.assertRegex(server.last_words(1), f"nothing is mounted at {server.store.resolve()} .* --allow-unmounted")
+        self.assertEqual(list(pathlib.Path(server.store, "segments").iterdir()), [])
+        server.command.append("--allow-unmounted")
+        server.start()
+        eventually(lambda: int(server.rpc.node.status()["blocks"]) == MIB // 512, "it is rebuilt")
+
+    def test_an_emptied_directory_is_rebuilt_and_that_is_an_event(self):
+        system = self.pair()
+        (system.mnt / "file").write_bytes(block_of(1))
+        self.assertEqual(self.events(system), "")
+        server = system.dataserver(1)
+        server.kill()
+        server.wipe()
+        server.start()
+        eventually(lambda: int(server.rpc.node.status()["blocks"]) == MIB // 512, "it is rebuilt")
+        self.assertRegex(self.events(system), r"^[-\d :.]+ dataserver 1 started with an empty store[^\n]*\n$")
+
+    def test_wrong_options_are_refused_with_what_would_work(self):
+        command = self.cluster(dataservers=2, start=False).dataserver(0).command
+        for options, said in ((["--max-size", "lots"], "512M"), (["--max-size", "500"], "at least 16M"),
+                              (["--host", ""], "1 to 64 bytes"), (["--host", "a\nb"], "one line"),
+                              (["--rack", "r" * 65], "1 to 64 bytes"), (["--host", "3"], "name it h3"),
+                              (["--volatile"], "goes with --redis"), (["--redis", "1"], "--max-size 512M"),
+                              (["--redis", "elsewhere.invalid:1", "--max-size", "1G"], "--redis 127.0.0.1:1")):
+            with self.subTest(options):
+                code, sentence = self.refusal([*command, *options])
+                self.assertEqual(code, 2)
+                self.assertIn(said, sentence)
+
+
+if __name__ == "__main__":
+    cluster.main()
