@@ -33,9 +33,10 @@ Task<void> tell_of_leaving(Env* env, const store::Superblock* superblock) {
 }
 
 bool may_be_passed_on(const std::string& method) {
-  return method == protocol::HeartbeatRequest::kMethod || method == protocol::LeadRequest::kMethod ||
-         method == protocol::CutsRequest::kMethod || method == protocol::ExtentsRequest::kMethod ||
-         method == protocol::KnownCutsRequest::kMethod || method == protocol::KnownRingRequest::kMethod;
+  return method == protocol::HeartbeatRequest::kMethod || method == protocol::ShortHeartbeatRequest::kMethod ||
+         method == protocol::LeadRequest::kMethod || method == protocol::CutsRequest::kMethod ||
+         method == protocol::ExtentsRequest::kMethod || method == protocol::KnownCutsRequest::kMethod ||
+         method == protocol::KnownRingRequest::kMethod;
 }
 
 }  // namespace
@@ -78,6 +79,7 @@ void Control::add_methods(rpc::MethodTable& table) {
   add_method<protocol::ReserveRequest>(table, "For metaservers: keeps this dataserver for a ring that is being made.");
   add_method<protocol::HeartbeatRequest>(
       table, "For metaservers, each second: who this dataserver is, its term, fences and leave to take writes.");
+  add_method<protocol::ShortHeartbeatRequest>(table, "For metaservers: the last heartbeat once more.");
   add_method<protocol::LeadRequest>(table, "For metaservers: whom this dataserver obeys, and from now on whom.");
   add_method<protocol::RefuseGroupRequest>(table, "For metaservers: a group of them that is never obeyed again.");
   add_method<protocol::CutsRequest>(table, "For metaservers: truncations and deletions of files.");
@@ -115,8 +117,32 @@ Task<Result<protocol::ReserveReply>> Control::handle(protocol::ReserveRequest re
 
 Task<Result<protocol::HeartbeatReply>> Control::handle(protocol::HeartbeatRequest request) {
   const Mutex::Lock lock = co_await heartbeats_.lock();
+  last_heartbeat_.clear();
+  protocol::HeartbeatRequest kept = request;
   MENDFS_CO_TRY_VOID(co_await handle_heartbeat(std::move(request)));
-  co_return make_reply();
+  protocol::HeartbeatReply reply = make_reply();
+  last_heartbeat_.keep(std::move(kept), reply);
+  co_return reply;
+}
+
+/// All that the whole one has changed is done and saved. What is left is what each heartbeat does.
+Task<Result<protocol::HeartbeatReply>> Control::handle(protocol::ShortHeartbeatRequest request) {
+  const Mutex::Lock lock = co_await heartbeats_.lock();
+  store::Superblock& superblock = parts_.store.superblock();
+  MENDFS_CO_TRY_VOID(check_leader(superblock, request.start));
+  const protocol::HeartbeatRequest* whole = last_heartbeat_.expand(request);
+  if (whole == nullptr) co_return Error{ErrorCode::Refused, "this dataserver needs a whole heartbeat first"};
+  const Time now = parts_.env.loop.now();
+  heard_ = now;
+  const bool is_further = whole->durable_index > superblock.metadata_index || whole->inode_high > superblock.inode_high;
+  superblock.metadata_index = std::max(superblock.metadata_index, whole->durable_index);
+  superblock.inode_high = std::max(superblock.inode_high, whole->inode_high);
+  if (is_further && now >= saved_ + timing::kToldSaveEvery) scope_.spawn(save_told());
+  parts_.rebuild.forget(whole->forget);
+  extend_grants(*whole);
+  protocol::HeartbeatReply reply = make_reply();
+  last_heartbeat_.answered(reply);
+  co_return reply;
 }
 
 Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request) {
@@ -164,11 +190,15 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
   if (superblock.term_for == start_id_) parts_.rebuild.set_start_known();
   parts_.rebuild.forget(has_left(superblock) ? rebuild::left_ranges(superblock) : request.forget);
   if (effects.term_to_confirm) parts_.replica.confirm_term(*effects.term_to_confirm);
-  if (const std::optional<Time> until = write_grant(request, start_id_, parts_.env.loop.now())) {
-    granted_until_ = std::max(granted_until_, *until);
-    parts_.replica.grant_writes_until(granted_until_);
-  }
+  extend_grants(request);
   co_return Result<void>();
+}
+
+void Control::extend_grants(const protocol::HeartbeatRequest& request) {
+  const std::optional<Time> until = write_grant(request, start_id_, parts_.env.loop.now());
+  if (!until) return;
+  granted_until_ = std::max(granted_until_, *until);
+  parts_.replica.grant_writes_until(granted_until_);
 }
 
 Task<Result<void>> Control::save() {

@@ -11,6 +11,7 @@
 #include "dataserver/rebuild/rebuild.h"
 #include "dataserver/replication/replica.h"
 #include "dataserver/service/adoption.h"
+#include "dataserver/service/last_heartbeat.h"
 #include "dataserver/service/missing_disk.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
@@ -56,6 +57,7 @@ class Control {
 
   Task<Result<protocol::ReserveReply>> handle(protocol::ReserveRequest request);
   Task<Result<protocol::HeartbeatReply>> handle(protocol::HeartbeatRequest request);
+  Task<Result<protocol::HeartbeatReply>> handle(protocol::ShortHeartbeatRequest request);
   Task<Result<protocol::LeadReply>> handle(protocol::LeadRequest request);
   Task<Result<protocol::RefuseGroupReply>> handle(protocol::RefuseGroupRequest request);
   Task<Result<protocol::CutsReply>> handle(protocol::CutsRequest request);
@@ -65,6 +67,7 @@ class Control {
   Task<Result<protocol::PassOnReply>> handle(protocol::PassOnRequest request);
 
   Task<Result<void>> handle_heartbeat(protocol::HeartbeatRequest request);
+  void extend_grants(const protocol::HeartbeatRequest& request);
   Task<Result<void>> save();
   Task<void> save_told();
   Result<void> check_cluster(const ClusterId& cluster) const;
@@ -84,6 +87,7 @@ class Control {
   Time saved_{};
   bool unsaved_ = false;              // the superblock has changed, and the last save failed or was given up
   std::vector<Range> lists_changed_;  // the replica does not know yet
+  LastHeartbeat last_heartbeat_;
   Mutex heartbeats_;
   Scope scope_;  // last: its coroutines use all of the above
 };

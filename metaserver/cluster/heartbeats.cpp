@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
+#include "protocol/control/short_heartbeat.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -14,6 +15,20 @@ namespace {
 constexpr int kRoundsAtOnce = 8;
 constexpr std::size_t kFencesPerCall = 4096;
 constexpr auto kLookAgainAfter = std::chrono::milliseconds(100);
+/// For so long after a dataserver has gone, decisions wait for moments to pass: each failed call wakes them.
+constexpr auto kJustSilent = std::chrono::seconds(5);
+
+/// Packed, and without what changes while nothing happens but reading, writing and filling.
+std::string without_counters(protocol::HeartbeatReply reply) {
+  reply.clock = 0;
+  reply.free_bytes = reply.stored_bytes = reply.dead_bytes = 0;
+  reply.blocks = reply.blocks_mended = 0;
+  reply.writes_blocked = reply.blocked_on = 0;
+  reply.blocked_ms = 0;
+  reply.durable_index = reply.inode_high = 0;
+  for (protocol::RangeProgress& range : reply.ranges) range.blocks_left = range.blocks_per_second = range.bytes = 0;
+  return pack(reply);
+}
 
 /// Of all metaservers, this one first (env/addresses.h).
 std::string addresses_of_group(Member& own, std::string addresses) {
@@ -36,6 +51,15 @@ Result<void> Heartbeats::start() {
   return {};
 }
 
+Heartbeats::Basis Heartbeats::basis() {
+  return {submitter_.cluster_version(), news_, addresses_of_group(member_, incarnation_.self)};
+}
+
+void Heartbeats::call_all_now() {
+  ++news_;
+  poke_.notify_all();
+}
+
 void Heartbeats::call_new_servers() {
   while (called_count_ < map_.watch()->slot_count()) scope_.spawn(keep_calling(called_count_++));
 }
@@ -51,7 +75,6 @@ Task<void> Heartbeats::keep_calling(Slot slot) {
     const Time begun = env_.loop.now();
     bool progress = false;
     if (!not_called_.contains(slot)) progress = co_await call_once(slot);
-    map_.changed().notify_all();
     if (submitter_.failure()) co_return;
     if (progress && ++rounds < kRoundsAtOnce) continue;
     rounds = 0;
@@ -80,30 +103,75 @@ Time Heartbeats::next_call(Slot slot, Time last) const {
 void Heartbeats::look_now() {
   if (env_.loop.now() < looked_at_ + kLookAgainAfter) return;
   looked_at_ = env_.loop.now();
-  call_all_now();
+  poke_.notify_all();
 }
 
 /// One heartbeat and what follows from it. Whether the next should follow at once.
 Task<bool> Heartbeats::call_once(Slot slot) {
+  Basis made_on = basis();
+  const auto settled = settled_.find(slot);
+  if (settled != settled_.end() && settled->second == made_on) co_return co_await call_short(slot);
+  settled_.erase(slot);
   Result<protocol::HeartbeatRequest> request = make_heartbeat(slot);
   if (!request.ok()) co_return false;
-  const bool was_reachable = map_.watch()->view(slot).reachable;
   const bool is_first_call = !map_.watch()->view(slot).last;
   protocol::HeartbeatRequest sent = *request;
   Result<protocol::HeartbeatReply> reply =
       co_await calls_.call<protocol::HeartbeatRequest>(slot, std::move(sent), timing::kHeartbeatTimeout);
   if (!reply.ok()) {
-    if (was_reachable || map_.watch()->view(slot).trouble.empty())
-      env_.log.warn("a dataserver does not answer slot={} address={} error=\"{}\"", slot, request->addresses[slot],
-                    reply.error().message);
-    map_.watch()->missed(slot, reply.error(), env_.loop.now());
+    record_silence(slot, reply.error());
     if (reply.code() == ErrorCode::Stale) co_return co_await win_over_(slot);
     co_return false;
   }
-  if (!was_reachable) env_.log.info("a dataserver answers slot={} address={}", slot, request->addresses[slot]);
-  map_.watch()->heard(slot, std::move(*reply), env_.loop.now());
+  (void)record_reply(slot, std::move(*reply));
   if (is_first_call) stale_.compare_with_told(slot, map_.watch()->view(slot).last->durable_index);
-  co_return co_await handle_heartbeat(slot, &*request);
+  co_return co_await handle_heartbeat(slot, &*request, std::move(made_on));
+}
+
+/// Whatever is not as before is left to a whole heartbeat, at once.
+Task<bool> Heartbeats::call_short(Slot slot) {
+  const SlotView& view = map_.watch()->view(slot);
+  MENDFS_ASSERT(view.reachable && view.last);
+  const Result<InodeNumber> inode_high = submitter_.checked(names_.inode_high());
+  if (!inode_high.ok()) co_return false;
+  const protocol::ShortHeartbeatRequest request{.start = incarnation_.start,
+                                                .durable_index = member_.durable(),
+                                                .inode_high = *inode_high,
+                                                .heard_start = view.last->start_id,
+                                                .heard_clock = view.last->clock};
+  Result<protocol::HeartbeatReply> reply =
+      co_await calls_.call<protocol::ShortHeartbeatRequest>(slot, request, timing::kHeartbeatTimeout);
+  if (reply.ok()) co_return record_reply(slot, std::move(*reply));
+  settled_.erase(slot);
+  const bool is_refusal = reply.code() != ErrorCode::Unavailable && reply.code() != ErrorCode::OutcomeUnknown;
+  if (!is_refusal) record_silence(slot, reply.error());
+  co_return is_refusal;
+}
+
+/// Whether it is news.
+bool Heartbeats::record_reply(Slot slot, protocol::HeartbeatReply reply) {
+  const Result<SharedRing> ring = map_.state();
+  const SlotView& view = map_.watch()->view(slot);
+  if (ring.ok() && !view.reachable)
+    env_.log.info("a dataserver answers slot={} address={}", slot, (*ring)->cluster.addresses[slot]);
+  const bool is_news = !view.reachable || without_counters(*view.last) != without_counters(reply);
+  if (is_news) ++news_;
+  // Whoever blocks writes may have to leave the lists.
+  if (is_news || reply.writes_blocked > 0) map_.changed().notify_all();
+  map_.watch()->heard(slot, std::move(reply), env_.loop.now());
+  return is_news;
+}
+
+void Heartbeats::record_silence(Slot slot, const Error& error) {
+  const Result<SharedRing> ring = map_.state();
+  const SlotView& view = map_.watch()->view(slot);
+  if (ring.ok() && (view.reachable || view.trouble.empty())) {
+    env_.log.warn("a dataserver does not answer slot={} address={} error=\"{}\"", slot,
+                  (*ring)->cluster.addresses[slot], error.message);
+    ++news_;
+  }
+  map_.watch()->missed(slot, error, env_.loop.now());
+  if (env_.loop.now() < view.since + kJustSilent) map_.changed().notify_all();
 }
 
 Result<protocol::HeartbeatRequest> Heartbeats::make_heartbeat(Slot slot) {
@@ -125,7 +193,7 @@ Result<protocol::HeartbeatRequest> Heartbeats::make_heartbeat(Slot slot) {
 }
 
 /// Logs what the reply makes necessary. Whether the dataserver waits for what the next call will say.
-Task<bool> Heartbeats::handle_heartbeat(Slot slot, const protocol::HeartbeatRequest* request) {
+Task<bool> Heartbeats::handle_heartbeat(Slot slot, const protocol::HeartbeatRequest* request, Basis made_on) {
   const Result<SharedRing> ring = map_.state();
   if (!ring.ok()) co_return false;
   MENDFS_ASSERT(request->slot == slot && map_.watch()->view(slot).reachable);
@@ -134,11 +202,13 @@ Task<bool> Heartbeats::handle_heartbeat(Slot slot, const protocol::HeartbeatRequ
   // A reply to what is no longer true decides nothing.
   if (request->confirmed_generation != (*ring)->slots[slot].generation) co_return true;
   std::optional<Command::Body> step = map_.watch()->next_step(slot, **ring);
+  if (!step && !waits_for_more) settled_[slot] = std::move(made_on);
   if (!step) co_return waits_for_more;
   if (std::holds_alternative<ConfirmGeneration>(*step))
     env_.log.info("a new store is complete and takes the place of the one before slot={} generation={}", slot,
                   to_string(reply.identity.generation));
   const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(*step));
+  map_.changed().notify_all();
   const Result<void> refused = refusal_of(outcome);
   if (!refused.ok()) env_.log.warn("a dataserver cannot go on slot={} error=\"{}\"", slot, refused.error().message);
   co_return refused.ok();

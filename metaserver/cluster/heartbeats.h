@@ -1,8 +1,14 @@
 // Calls each dataserver every second (protocol/control/control.h), records the answer in the ClusterMap, and logs what
 // the dataserver waits for: its term, or that its store is confirmed. Loop thread only.
+//
+// What a heartbeat says, and what follows from its reply, depends on the metadata and on the replies of all
+// dataservers, but not on their counters or on the time. While none of that changes, a short heartbeat repeats the last
+// one, and nobody is woken. So an idle dataserver costs the same in a cluster of any size.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -39,7 +45,7 @@ class Heartbeats {
   Result<void> start();
 
   /// Something new is to be told: all are called at once.
-  void call_all_now() { poke_.notify_all(); }
+  void call_all_now();
   /// A mount finds a dataserver gone: the same, but not again and again.
   void look_now();
   /// Those that have joined since the last ClusterMap::state() are called from now on.
@@ -50,12 +56,24 @@ class Heartbeats {
   void do_not_call(std::set<Slot> slots) { not_called_ = std::move(slots); }
 
  private:
+  /// All that heartbeats depend on.
+  struct Basis {
+    std::uint64_t cluster_version = 0;
+    std::uint64_t news = 0;
+    std::string metaservers;
+    bool operator==(const Basis&) const = default;
+  };
+
+  Basis basis();
   Task<void> keep_calling(Slot slot);
   Task<bool> call_once(Slot slot);
+  Task<bool> call_short(Slot slot);
+  bool record_reply(Slot slot, protocol::HeartbeatReply reply);
+  void record_silence(Slot slot, const Error& error);
   Task<void> say_goodbye(Slot slot, std::string address);
   Time next_call(Slot slot, Time last) const;
   Result<protocol::HeartbeatRequest> make_heartbeat(Slot slot);
-  Task<bool> handle_heartbeat(Slot slot, const protocol::HeartbeatRequest* request);
+  Task<bool> handle_heartbeat(Slot slot, const protocol::HeartbeatRequest* request, Basis made_on);
 
   Env& env_;
   Member& member_;
@@ -67,6 +85,8 @@ class Heartbeats {
   StaleMetadata& stale_;
   std::function<Task<bool>(Slot)> win_over_;
   std::set<Slot> not_called_;
+  std::uint64_t news_ = 0;         // counts what the namespace does not: replies that differ, and silence
+  std::map<Slot, Basis> settled_;  // the last heartbeat was made on this, and left nothing to do
   Time looked_at_{};
   Slot called_count_ = 0;  // dataservers for which keep_calling() runs
   Signal poke_;

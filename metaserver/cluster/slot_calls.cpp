@@ -31,8 +31,8 @@ Task<Result<std::string>> SlotCalls::exchange(Slot slot, std::string method, std
 }
 
 Task<Result<std::string>> SlotCalls::call_directly(Slot slot, std::string method, std::string packed, Duration wait) {
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, submitter_.checked(names_.cluster()));
-  MENDFS_CO_TRY(Address address, parse_address(cluster->addresses.at(slot)));
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(Address address, parse_address(ring->cluster.addresses.at(slot)));
   Result<std::string> answer = co_await rpc::call_packed(env_.network, std::move(address), std::move(method),
                                                          std::move(packed), env_.loop.now() + wait);
   Way& way = ways_[slot];
@@ -43,14 +43,14 @@ Task<Result<std::string>> SlotCalls::call_directly(Slot slot, std::string method
 
 Task<Result<std::string>> SlotCalls::call_through(Slot helper, Slot slot, std::string method, std::string packed,
                                                   Duration wait) {
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, submitter_.checked(names_.cluster()));
-  if (cluster->addresses.at(helper).empty()) {
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  if (ring->cluster.addresses.at(helper).empty()) {
     ways_.erase(helper);
     co_return Error{ErrorCode::Unavailable, "the dataserver that passed calls on has left"};
   }
-  MENDFS_CO_TRY(Address address, parse_address(cluster->addresses.at(helper)));
+  MENDFS_CO_TRY(Address address, parse_address(ring->cluster.addresses.at(helper)));
   protocol::PassOnRequest request;
-  request.cluster = cluster->cluster;
+  request.cluster = ring->cluster.cluster;
   request.start = incarnation_.start;
   request.to = slot;
   request.method = std::move(method);

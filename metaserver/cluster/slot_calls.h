@@ -12,18 +12,17 @@
 #include "block/types.h"
 #include "env/env.h"
 #include "env/future.h"
+#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/submitter.h"
 #include "metaserver/group/member.h"
-#include "metaserver/namespace/namespace.h"
 #include "protocol/control/control_call.h"
 
 namespace mendfs::metaserver {
 
 class SlotCalls {
  public:
-  SlotCalls(Env& env, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation)
-      : env_(env), member_(member), names_(names), submitter_(submitter), incarnation_(incarnation) {}
+  SlotCalls(Env& env, Member& member, const Incarnation& incarnation, ClusterMap& map)
+      : env_(env), member_(member), incarnation_(incarnation), map_(map) {}
 
   /// One attempt: as protocol::call_control(). Requires: there is a ring.
   template <class Request>
@@ -51,9 +50,8 @@ class SlotCalls {
 
   Env& env_;
   Member& member_;
-  Namespace& names_;
-  Submitter& submitter_;
   const Incarnation& incarnation_;
+  ClusterMap& map_;
   std::map<Slot, Way> ways_;
   Scope scope_;  // last: its coroutines use all of the above
 };

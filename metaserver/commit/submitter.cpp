@@ -26,12 +26,13 @@ bool is_shown(const Command::Body& body) {
   return !is_one_of<protocol::OpenRequest, protocol::UnmarkRequest, protocol::RecordReadsRequest>(body);
 }
 
-/// Whether it leaves the dataservers' records and the lists of holders alone. A kind that is not named here may not.
+/// Whether it leaves the dataservers' records, the lists of holders and the fences alone. A kind that is not named here
+/// may not.
 bool is_of_files_or_sessions(const Command& command) {
   return call_of(command) != nullptr ||
-         is_one_of<AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, OpenSession, CloseSession, FenceSession,
-                   EndLocks, UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace,
-                   EndFollowing>(command.body);
+         is_one_of<AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, OpenSession, CloseSession, EndLocks,
+                   UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing>(
+             command.body);
 }
 
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.

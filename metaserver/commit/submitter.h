@@ -48,8 +48,8 @@ class Submitter final : private Member::Listener {
   /// Waits until entries up to `index` survive a power cut.
   Task<Result<void>> sync(LogIndex index);
 
-  /// Rises with each command that may have changed the dataservers' records or who holds what. What is done to files
-  /// and sessions leaves it as it is.
+  /// Rises with each command that may have changed what heartbeats tell: the dataservers' records, who holds what, the
+  /// fences. What is done to files leaves it as it is.
   std::uint64_t cluster_version() const { return cluster_version_; }
 
   /// The server cannot go on. The first error counts.

@@ -130,24 +130,29 @@ Task<void> Leadership::keep_telling() {
     protocol::LeadRequest request = make_request((*ring)->cluster.cluster);
     for (const SlotRecord& record : (*ring)->slots)
       request.stores.push_back({record.generation, record.confirmed_term});
+    if (std::string news = pack(request); news != news_) {
+      news_ = std::move(news);
+      told_.clear();
+    }
     std::vector<Task<bool>> calls;
-    for (Slot slot = 0; slot < request.stores.size(); ++slot)
-      if (!(*ring)->cluster.addresses[slot].empty()) calls.push_back(tell(slot, request));
+    for (Slot slot = 0; slot < request.stores.size(); ++slot) {
+      const SlotView& view = map_.watch()->view(slot);
+      if (!(*ring)->cluster.addresses[slot].empty() && view.reachable && told_[slot] != view.last->start_id)
+        calls.push_back(tell(slot, request));
+    }
     (void)co_await all_of(env_.loop, std::move(calls));
   }
 }
 
-/// Whether that was needed.
+/// Whether it has heard.
 Task<bool> Leadership::tell(Slot slot, protocol::LeadRequest request) {
   MENDFS_ASSERT(is_leading_);  // dataservers keep the stores that it names
-  const SlotView& view = map_.watch()->view(slot);
-  if (!view.reachable) co_return false;
-  const std::string news = pack(view.last->start_id) + pack(request);
-  if (told_[slot] == news) co_return false;
+  const Uuid start_id = map_.watch()->view(slot).last->start_id;
   const Result<protocol::LeadReply> reply =
       co_await calls_.call<protocol::LeadRequest>(slot, std::move(request), timing::kHeartbeatTimeout);
-  if (reply.ok() && reply->is_obeyed) told_[slot] = news;
-  co_return true;
+  const bool has_heard = reply.ok() && reply->is_obeyed;
+  if (has_heard) told_[slot] = start_id;
+  co_return has_heard;
 }
 
 Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cluster, Over over) {

@@ -80,9 +80,10 @@ class Leadership {
   std::function<Result<void>()> begin_;
   bool is_leading_ = false;
   std::set<Slot> absent_;
-  std::set<Uuid> refused_groups_;     // as the dataservers have told
-  std::map<Slot, std::string> told_;  // packed: which of its processes, and what
-  Scope scope_;                       // last: its coroutines use all of the above
+  std::set<Uuid> refused_groups_;  // as the dataservers have told
+  std::string news_;               // packed: what all are to be told
+  std::map<Slot, Uuid> told_;      // which of its processes has heard that
+  Scope scope_;                    // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::metaserver

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
 #include "protocol/common/timing.h"
@@ -81,7 +82,8 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
         file->cuts = {};
         moved.push_back(file);
       } else {
-        file->is_deleted = record.deleted;
+        // A ring ends when no file is left in it.
+        file->is_deleted = record.deleted || ring->lists->has_ended(range_at(0, file->place.layout.ring));
         file->cuts.merge(record.cuts);
       }
     }

@@ -35,7 +35,7 @@ struct LeaderService::Parts {
         feed(env.loop),
         submitter(env.loop, member, feed, term),
         map(env.loop, names, submitter),
-        calls(env, member, names, submitter, incarnation),
+        calls(env, member, incarnation, map),
         stale(env, names, submitter, feed, incarnation, read_only, map),
         heartbeats(env, member, names, submitter, incarnation, map, calls, stale),
         lists(env.loop, map),

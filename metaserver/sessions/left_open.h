@@ -37,6 +37,7 @@ class LeftOpen {
     return {files.mapped().inodes.begin(), files.mapped().inodes.end()};
   }
 
+  bool empty() const { return sessions_.empty(); }
   bool has(InodeNumber inode) const {
     return std::any_of(sessions_.begin(), sessions_.end(),
                        [&](const auto& entry) { return entry.second.inodes.contains(inode); });

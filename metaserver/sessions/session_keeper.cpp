@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/assert.h"
+#include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 #include "protocol/meta/mode.h"
@@ -13,6 +14,14 @@ namespace {
 
 constexpr std::size_t kOrphansPerRenewal = 8192;
 constexpr std::size_t kRecoveriesAtOnce = 256;
+
+std::set<Slot> holders_of_file(const Layout& layout, const HolderTable& lists) {
+  std::set<Slot> holders;
+  for (const Range range : all_ranges(layout))
+    if (const HolderList* list = lists.find(range))
+      for (const Holder& holder : list->holders) holders.insert(holder.slot);
+  return holders;
+}
 
 }  // namespace
 
@@ -90,7 +99,7 @@ void SessionKeeper::notice_standstill() {
 Task<void> SessionKeeper::run() {
   while (!submitter_.failure()) {
     co_await end_lapsed();
-    co_await recover_sizes();
+    recover_sizes();
     co_await give_up_left_open();
     co_await delete_orphans();
     co_await sleep_for(env_.loop, timing::kSessionLookEvery);
@@ -148,6 +157,7 @@ void SessionKeeper::keep_left_open(const LeftOpenInfo& left) {
 }
 
 Task<void> SessionKeeper::give_up_left_open() {
+  if (left_open_.empty()) co_return;
   const auto kept_for = std::chrono::duration_cast<std::chrono::nanoseconds>(left_open_for_).count();
   const Result<std::optional<RingWatch::Space>> space = space_.measure();
   if (!space.ok()) co_return;
@@ -162,17 +172,33 @@ Task<void> SessionKeeper::give_up_left_open() {
   }
 }
 
-/// The sizes of files whose writer died: after its fence, from what the dataservers have.
-Task<void> SessionKeeper::recover_sizes() {
-  const Result<std::vector<PendingRecovery>> pending = submitter_.checked(names_.recoveries(0, kRecoveriesAtOnce));
-  if (!pending.ok() || pending->empty() || map_.watch() == nullptr) co_return;
+/// The sizes of files whose writer died: after its fence, from what their holders have. Each ring goes on by itself, so
+/// a dataserver that is away delays only its own files.
+void SessionKeeper::recover_sizes() {
+  Result<std::vector<PendingRecovery>> pending =
+      submitter_.checked(names_.recoveries(recovered_up_to_, kRecoveriesAtOnce));
+  if (!pending.ok() || map_.watch() == nullptr) return;
+  recovered_up_to_ = pending->size() < kRecoveriesAtOnce ? 0 : pending->back().inode;
+  std::map<RingNumber, std::vector<PendingRecovery>> by_ring;
+  for (PendingRecovery& recovery : *pending) by_ring[recovery.file.layout.ring].push_back(std::move(recovery));
+  for (auto& [number, files] : by_ring)
+    if (recovering_.insert(number).second) scope_.spawn(recover_ring(number, std::move(files)));
+}
+
+Task<void> SessionKeeper::recover_ring(RingNumber number, std::vector<PendingRecovery> pending) {
+  co_await ask_for_sizes(std::move(pending));
+  recovering_.erase(number);
+}
+
+/// Of files of one ring.
+Task<void> SessionKeeper::ask_for_sizes(std::vector<PendingRecovery> pending) {
   const Result<SharedRing> ring = map_.state();
   if (!ring.ok()) co_return;
   std::vector<PendingRecovery> ready;
   std::vector<DeadWritersFile> files;
   protocol::ExtentsRequest request;
   request.cluster = (*ring)->cluster.cluster;
-  for (const PendingRecovery& recovery : *pending) {
+  for (const PendingRecovery& recovery : pending) {
     if (!map_.fence_enforced(recovery.fence)) continue;
     const Result<DeadWritersFile> file = known_of(recovery.inode);
     if (!file.ok()) continue;
@@ -187,7 +213,10 @@ Task<void> SessionKeeper::recover_sizes() {
   MENDFS_ASSERT(files.size() == ready.size() && request.files.size() == ready.size());
 
   std::vector<Task<Result<protocol::ExtentsReply>>> questions;
-  for (const Slot slot : (*ring)->holders())
+  const std::set<Slot> holders = holders_of_file(ready.front().file.layout, *(*ring)->lists);
+  if (holders.empty()) co_return;  // no answer is no size
+  questions.reserve(holders.size());
+  for (const Slot slot : holders)
     questions.push_back(calls_.call<protocol::ExtentsRequest>(slot, request, timing::kControlTimeout));
   const std::vector<Result<protocol::ExtentsReply>> answers = co_await all_of(env_.loop, std::move(questions));
   for (const Result<protocol::ExtentsReply>& answer : answers) {

@@ -2,6 +2,8 @@
 // writing, and files without a name that nobody has open any more.
 #pragma once
 
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -70,7 +72,9 @@ class SessionKeeper {
   std::vector<InodeNumber> may_have_open(const SessionId& session);
   void keep_left_open(const LeftOpenInfo& left);
   Task<void> give_up_left_open();
-  Task<void> recover_sizes();
+  void recover_sizes();
+  Task<void> recover_ring(RingNumber number, std::vector<PendingRecovery> pending);
+  Task<void> ask_for_sizes(std::vector<PendingRecovery> pending);
   Result<DeadWritersFile> known_of(InodeNumber inode);
   Task<void> delete_orphans();
 
@@ -93,7 +97,9 @@ class SessionKeeper {
   std::uint64_t newest_fence_ = 0;
   std::map<SessionId, InodeNumber> asked_up_to_;  // where each session's questions go on
   InodeNumber deleted_up_to_ = 0;
-  Scope scope_;  // last: its coroutines use all of the above
+  InodeNumber recovered_up_to_ = 0;
+  std::set<RingNumber> recovering_;  // their holders are being asked for sizes
+  Scope scope_;                      // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::metaserver

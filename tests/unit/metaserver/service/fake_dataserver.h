@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "block/holders.h"
+#include "dataserver/service/last_heartbeat.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 #include "protocol/control/known_cuts.h"
@@ -41,7 +42,9 @@ class FakeDataserver : public ConnectionHandler {
     start_id_ = {env.random.next(), 2};
     disk_id = start_id_.high;
     add<protocol::ReserveRequest>([this](const protocol::ReserveRequest& request) { return reserve(request); });
-    add<protocol::HeartbeatRequest>([this](const protocol::HeartbeatRequest& request) { return heartbeat(request); });
+    add<protocol::HeartbeatRequest>([this](const protocol::HeartbeatRequest& request) { return whole(request); });
+    add<protocol::ShortHeartbeatRequest>(
+        [this](const protocol::ShortHeartbeatRequest& request) { return repeat(request); });
     add<protocol::LeadRequest>([this](const protocol::LeadRequest& request) { return lead(request); });
     add<protocol::CutsRequest>([this](const protocol::CutsRequest& request) { return record(request); });
     add<protocol::ExtentsRequest>([this](const protocol::ExtentsRequest& request) { return extents_of(request); });
@@ -60,6 +63,8 @@ class FakeDataserver : public ConnectionHandler {
   // What a test looks at and sets.
   std::uint64_t term_confirmed = 0;
   std::size_t heartbeats = 0;
+  std::size_t whole_heartbeats = 0;
+  std::size_t cut_calls = 0;
   bool no_source = false;
   std::uint64_t free_bytes = 600;  // of 1000
   std::uint64_t disk_id = 0;
@@ -91,6 +96,22 @@ class FakeDataserver : public ConnectionHandler {
     if (reserved_for_.is_zero()) reserved_for_ = request.cluster;
     if (reserved_for_ != request.cluster) return Error{ErrorCode::Refused, "kept for another metaserver"};
     return protocol::ReserveReply{store_->identity, start_id_};
+  }
+
+  Result<protocol::HeartbeatReply> whole(const protocol::HeartbeatRequest& request) {
+    ++whole_heartbeats;
+    last_heartbeat_.clear();
+    MENDFS_TRY(protocol::HeartbeatReply reply, heartbeat(request));
+    last_heartbeat_.keep(request, reply);
+    return reply;
+  }
+
+  Result<protocol::HeartbeatReply> repeat(const protocol::ShortHeartbeatRequest& request) {
+    const protocol::HeartbeatRequest* last = last_heartbeat_.expand(request);
+    if (last == nullptr) return Error{ErrorCode::Refused, "a whole heartbeat first"};
+    MENDFS_TRY(protocol::HeartbeatReply reply, heartbeat(*last));
+    last_heartbeat_.answered(reply);
+    return reply;
   }
 
   Result<protocol::HeartbeatReply> heartbeat(const protocol::HeartbeatRequest& request) {
@@ -165,6 +186,7 @@ class FakeDataserver : public ConnectionHandler {
   }
 
   Result<protocol::CutsReply> record(const protocol::CutsRequest& request) {
+    ++cut_calls;
     store_->cuts.insert(store_->cuts.end(), request.records.begin(), request.records.end());
     return protocol::CutsReply{start_id_};
   }
@@ -203,6 +225,7 @@ class FakeDataserver : public ConnectionHandler {
   Env& env_;
   Uuid start_id_;
   ClusterId reserved_for_;
+  dataserver::LastHeartbeat last_heartbeat_;
   rpc::MethodTable methods_;
   std::unique_ptr<Listener> listener_;
 };
