@@ -1,94 +1,92 @@
-// Cuts and deletions that every holder must record: who has acknowledged which. What a dataserver acknowledged counts
-// while it runs: after its next start it may have another store, and may have filled that from a server which had not
-// heard of the cut. Pure; loop thread only.
+// Cuts and deletions that dataservers must record: who has recorded which, and who is to be called now.
+//
+// The holders of the file's ring are called at once, and only they are waited for. One that comes in later takes from
+// the others what these have recorded. But "mend meta recover" asks any majority of the dataservers what has become of
+// each file, and a ring may end. So the others hear of it too, of many files in one call, and a record stays until half
+// of all have it. The records stand in one order, and each dataserver gets them in that order.
+//
+// What a dataserver acknowledged counts while it runs: after its next start it may have another store, and may have
+// filled that from a server which had not heard of the cut. Pure; loop thread only.
 #pragma once
 
-#include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
-#include <utility>
 #include <vector>
 
+#include "block/holders.h"
 #include "block/types.h"
-#include "protocol/block/data.h"
+#include "env/loop.h"
 #include "protocol/block/ring_data.h"
 
 namespace mendfs::metaserver {
 
 class CutBoard {
  public:
-  /// The dataservers that must record everything. One that comes in later takes from the others what these have
-  /// recorded before.
-  void set_holders(std::set<Slot> holders) { holders_ = std::move(holders); }
+  /// Dataservers that do not hold the file are called after so long, or when so many records wait.
+  static constexpr auto kSpreadAfter = std::chrono::seconds(5);
+  static constexpr std::size_t kBatchMax = 1024;
+
+  struct Item {
+    InodeNumber inode = 0;   // under which the namespace has queued it
+    std::uint32_t ring = 0;  // its index
+    protocol::CutRecord record;
+  };
+  /// For one call.
+  struct Batch {
+    std::vector<protocol::CutRecord> records;
+    std::uint64_t through = 0;  // the place of the last one
+    Uuid start;                 // of the dataserver that lacks them
+  };
+
+  void set_holders(const HolderTable& lists);
   /// The latest start of a dataserver whose term is confirmed; zero: there is none, and nothing counts.
-  void set_start(Slot slot, const Uuid& start) {
-    if (starts_[slot] == start) return;
-    starts_[slot] = start;
-    for (auto& [inode, item] : items_) item.acknowledged.erase(slot);
-  }
+  void set_start(Slot slot, const Uuid& start);
+  const std::set<Slot>& holders_of(std::uint32_t ring) const;
   std::size_t size() const { return items_.size(); }
-  bool contains(InodeNumber inode) const { return items_.contains(inode); }
 
   /// A newer cut or a deletion takes the place of what was there, and must be acknowledged anew. Whether this is news.
-  bool add(const protocol::CutRecord& record) {
-    const auto [item, fresh] = items_.try_emplace(record.inode, Item{record, {}});
-    if (fresh) return true;
-    if (!is_newer(record, item->second.record)) return false;
-    item->second = Item{record, {}};
-    return true;
-  }
+  bool add(Item item);
+  /// Who is to be called now. Ask after each change, and about every second.
+  std::set<Slot> due(Time now);
+  Batch next_batch(Slot slot) const;
+  /// The slot's process `start` has recorded it. Whether that counts.
+  bool acknowledge(Slot slot, const Uuid& start, const Batch& batch);
 
-  bool is_start(Slot slot, const Uuid& start) const {
-    const auto known = starts_.find(slot);
-    return known != starts_.end() && known->second == start;
-  }
-
-  /// What to tell a slot next.
-  std::vector<protocol::CutRecord> for_slot(Slot slot, std::size_t count_max) const {
-    std::vector<protocol::CutRecord> records;
-    if (!holders_.contains(slot)) return records;
-    for (const auto& [inode, item] : items_) {
-      if (records.size() == count_max) break;
-      if (!item.acknowledged.contains(slot)) records.push_back(item.record);
-    }
-    return records;
-  }
-
-  /// The slot's process `start` has recorded these.
-  void acknowledge(Slot slot, const Uuid& start, const std::vector<protocol::CutRecord>& records) {
-    if (!is_start(slot, start)) return;
-    for (const protocol::CutRecord& record : records) {
-      const auto found = items_.find(record.inode);
-      // A newer one may have come while this one was on its way.
-      if (found == items_.end() || is_newer(found->second.record, record)) continue;
-      found->second.acknowledged.insert(slot);
-    }
-  }
-  /// What all holders have recorded now: it leaves the board.
-  std::vector<protocol::CutRecord> take_done() {
-    std::vector<protocol::CutRecord> done;
-    std::erase_if(items_, [&](const auto& entry) {
-      const std::set<Slot>& acknowledged = entry.second.acknowledged;
-      const bool is_done = !holders_.empty() &&
-                           std::includes(acknowledged.begin(), acknowledged.end(), holders_.begin(), holders_.end());
-      if (is_done) done.push_back(entry.second.record);
-      return is_done;
-    });
-    return done;
-  }
+  /// Whether all holders of the file have what is here under this data number. Requires: there is something.
+  bool is_at_holders(InodeNumber data) const;
+  /// What nobody else has to record.
+  std::vector<Item> done() const;
+  /// Unless a newer one has taken its place.
+  void remove(const protocol::CutRecord& record);
+  /// Makes room: removes what waits for some of these, and for no other holder of its file. Add it again later.
+  void drop_waiting_for(const std::set<Slot>& silent);
 
  private:
-  struct Item {
-    protocol::CutRecord record;
-    std::set<Slot> acknowledged;
+  struct Server {
+    Uuid start;
+    std::uint64_t through = 0;  // it has all records up to this place
   };
-  static bool is_newer(const protocol::CutRecord& a, const protocol::CutRecord& b) {
-    return a.deleted != b.deleted ? a.deleted : a.cuts.number() > b.cuts.number();
-  }
 
-  std::set<Slot> holders_;
-  std::map<Slot, Uuid> starts_;
-  std::map<InodeNumber, Item> items_;
+  Server server(Slot slot) const;
+  std::uint64_t at_holders_through(std::uint32_t ring, const std::set<Slot>& except = {}) const;
+  std::uint64_t at_half_through() const;
+  bool is_time_to_spread(Time now);
+  void erase(std::uint64_t place);
+
+  std::map<std::uint32_t, std::set<Slot>> ring_holders_;
+  std::set<Slot> holders_;  // of any ring
+  std::map<Slot, Server> servers_;
+
+  std::map<std::uint64_t, Item> items_;                           // by place
+  std::map<InodeNumber, std::uint64_t> places_;                   // by data number
+  std::map<std::uint32_t, std::set<std::uint64_t>> ring_places_;  // none is empty
+  std::uint64_t last_place_ = 0;
+  std::uint64_t long_list_at_ = 0;    // the last record whose list of cuts must become shorter soon
+  std::uint64_t spread_through_ = 0;  // all dataservers are called for the records up to this place
+  std::optional<Time> gathering_since_;
 };
 
 }  // namespace mendfs::metaserver

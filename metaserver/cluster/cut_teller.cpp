@@ -1,11 +1,10 @@
 #include "metaserver/cluster/cut_teller.h"
 
 #include <algorithm>
-#include <iterator>
-#include <set>
 #include <utility>
 
 #include "base/assert.h"
+#include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 
@@ -13,104 +12,133 @@ namespace mendfs::metaserver {
 namespace {
 
 /// What is on its way at once; the rest stays in the namespace.
-constexpr std::size_t kPendingMax = 16384;
-constexpr std::size_t kRecordsPerCall = 1024;
-/// With more than this waiting, as when a dataserver is down, looking through all of it is not done at every change.
-constexpr std::size_t kPendingMany = 1024;
+constexpr std::size_t kPendingMax = 65536;
+/// Between two pages of what an earlier leader has left, or for which there was no room.
+constexpr auto kSweepPause = std::chrono::milliseconds(100);
 
 }  // namespace
 
 Task<void> CutTeller::run() {
   while (map_.watch() == nullptr) (void)co_await map_.changed().next();
-  while (!submitter_.failure()) {
-    if (!refresh_holders().ok() || !refill().ok()) co_return;
-    while (told_count_ < map_.watch()->slot_count()) scope_.spawn(tell(told_count_++));
-    // Perhaps those that had not recorded everything are no holders any more.
-    std::vector<protocol::CutRecord> done = board_.take_done();
-    co_await finish(std::move(done));
-    const Time next_look = loop_.now() + timing::kHeartbeatEvery;
-    if (board_.size() > kPendingMany) {
-      co_await sleep_until(loop_, next_look);
-    } else {
-      (void)co_await work_.next().until(next_look);
+  scope_.spawn(sweep(Kind::Cut));
+  scope_.spawn(sweep(Kind::Deletion));
+  scope_.spawn(finish());
+  while (!submitter_.failure() && refresh_holders().ok()) {
+    auto work = work_.next();
+    const std::set<Slot> due = board_.due(loop_.now());
+    for (const Slot slot : due)
+      if (calling_.insert(slot).second) scope_.spawn(tell(slot));
+    (void)co_await work.until(loop_.now() + timing::kHeartbeatEvery);
+  }
+}
+
+/// Goes round and round through the namespace's queue. What waits for a dataserver that is away must not keep the space
+/// of other files from being freed.
+Task<void> CutTeller::sweep(Kind kind) {
+  for (InodeNumber after = 0; !submitter_.failure();) {
+    if (board_.size() > kPendingMax / 2) board_.drop_waiting_for(failing_);
+    bool has_news = false;
+    if (board_.size() < kPendingMax) {
+      const Result<std::vector<PendingCuts>> page = queued(kind, after, CutBoard::kBatchMax);
+      if (!page.ok()) co_return;
+      for (const PendingCuts& file : *page) has_news |= add(file);
+      after = page->size() < CutBoard::kBatchMax ? 0 : page->back().inode;
     }
+    const bool is_in_hurry = after != 0 && has_news && failing_.empty();
+    co_await sleep_for(loop_, is_in_hurry ? Duration(kSweepPause) : Duration(timing::kHeartbeatEvery));
   }
 }
 
-Result<void> CutTeller::refill() {
-  if (board_.size() >= kPendingMax) return {};
-  MENDFS_TRY(std::vector<PendingCuts> pending, submitter_.checked(names_.unacknowledged_cuts(0, kPendingMax)));
-  MENDFS_TRY(std::vector<PendingCuts> deletions, submitter_.checked(names_.deletions(0, kPendingMax)));
-  bool news = false;
-  std::move(deletions.begin(), deletions.end(), std::back_inserter(pending));
-  for (const PendingCuts& file : pending) {
-    inodes_[file.record.inode] = file.inode;
-    news |= board_.add(file.record);
-  }
-  MENDFS_ASSERT(inodes_.size() == board_.size());
-  if (news) changed_.notify_all();
-  return {};
+Result<std::vector<PendingCuts>> CutTeller::queued(Kind kind, InodeNumber after, std::size_t count_max) {
+  return submitter_.checked(kind == Kind::Cut ? names_.unacknowledged_cuts(after, count_max)
+                                              : names_.deletions(after, count_max));
 }
 
-Result<RingState> CutTeller::refresh_holders() {
+bool CutTeller::add(const PendingCuts& file) {
+  const bool is_news = board_.add({.inode = file.inode, .ring = ring_index(file.layout.ring), .record = file.record});
+  if (is_news) work_.notify_all();
+  return is_news;
+}
+
+/// Puts it on the board, if it is queued.
+Result<std::optional<PendingCuts>> CutTeller::take(Kind kind, InodeNumber inode) {
+  MENDFS_TRY(std::vector<PendingCuts> next, queued(kind, inode - 1, 1));
+  if (next.empty() || next.front().inode != inode) return std::optional<PendingCuts>();
+  MENDFS_TRY_VOID(refresh_holders());
+  add(next.front());
+  return std::optional<PendingCuts>(std::move(next.front()));
+}
+
+void CutTeller::tell_deletion(InodeNumber inode) {
+  if (board_.size() < kPendingMax) (void)take(Kind::Deletion, inode);
+}
+
+Result<void> CutTeller::refresh_holders() {
   MENDFS_TRY(const SharedRing ring, map_.state());
-  board_.set_holders(ring->holders());
+  if (ring == ring_) return {};
+  ring_ = ring;
+  board_.set_holders(*ring->lists);
   for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
     const SlotRecord& record = ring->slots[slot];
     // A store that may not take writes yet may be the wrong one.
     board_.set_start(slot, record.confirmed_term == record.granted_term ? record.granted_to : Uuid());
   }
-  return *ring;
+  // Some of them may never be called again.
+  failing_.clear();
+  return {};
 }
 
 Task<void> CutTeller::tell(Slot slot) {
-  while (!submitter_.failure()) {
-    const Result<RingState> ring = refresh_holders();
-    if (!ring.ok()) co_return;
-    const Time next_try = loop_.now() + timing::kHeartbeatEvery;
-    const std::vector<protocol::CutRecord> records = board_.for_slot(slot, kRecordsPerCall);
-    if (records.empty()) {
-      (void)co_await changed_.next().until(next_try);
-      continue;
+  const Time next_try = loop_.now() + timing::kHeartbeatEvery;
+  const CutBoard::Batch batch = board_.next_batch(slot);
+  MENDFS_ASSERT(!batch.records.empty());
+  protocol::CutsRequest request{
+      .cluster = ring_->cluster.cluster, .start = incarnation_.start, .records = batch.records};
+  const Result<protocol::CutsReply> told =
+      co_await calls_.call<protocol::CutsRequest>(slot, std::move(request), timing::kControlTimeout);
+  if (!refresh_holders().ok()) co_return;
+  if (told.ok() && board_.acknowledge(slot, told->start_id, batch)) {
+    failing_.erase(slot);
+    recorded_.notify_all();
+  } else {
+    failing_.insert(slot);
+    co_await sleep_until(loop_, next_try);
+  }
+  calling_.erase(slot);
+  work_.notify_all();
+}
+
+/// A record stays on the board until the namespace has dropped it: else it would be taken from there again.
+Task<void> CutTeller::finish() {
+  while (!submitter_.failure() && refresh_holders().ok()) {
+    // Also after a while: those that lack something may be no holders any more.
+    auto recorded = recorded_.next();
+    const Time next_look = loop_.now() + timing::kHeartbeatEvery;
+    const std::vector<CutBoard::Item> done = board_.done();
+    std::vector<Task<Result<Outcome>>> commands;
+    commands.reserve(done.size());
+    for (const CutBoard::Item& item : done) {
+      Command::Body body = AcknowledgeCuts{.inode = item.inode, .number = item.record.cuts.number()};
+      if (item.record.deleted) body = ForgetInode{.inode = item.inode};
+      commands.push_back(submitter_.submit(std::move(body)));
     }
-    protocol::CutsRequest request{.cluster = ring->cluster.cluster, .start = incarnation_.start, .records = records};
-    const Result<protocol::CutsReply> told =
-        co_await calls_.call<protocol::CutsRequest>(slot, std::move(request), timing::kControlTimeout);
-    if (!refresh_holders().ok()) co_return;
-    if (told.ok()) {
-      board_.acknowledge(slot, told->start_id, records);
-      std::vector<protocol::CutRecord> done = board_.take_done();
-      co_await finish(std::move(done));
-    }
-    const bool is_heard = told.ok() && board_.is_start(slot, told->start_id);
-    if (!is_heard && loop_.now() < next_try) co_await sleep_until(loop_, next_try);
+    (void)co_await all_of(loop_, std::move(commands));
+    for (const CutBoard::Item& item : done) board_.remove(item.record);
+    (void)co_await recorded.until(next_look);
   }
 }
 
-Task<void> CutTeller::finish(std::vector<protocol::CutRecord> done) {
-  if (done.empty()) co_return;
-  std::vector<Task<Result<Outcome>>> commands;
-  for (const protocol::CutRecord& record : done) {
-    MENDFS_ASSERT(inodes_.contains(record.inode));
-    const InodeNumber inode = inodes_.extract(record.inode).mapped();
-    Command::Body body = AcknowledgeCuts{.inode = inode, .number = record.cuts.number()};
-    if (record.deleted) body = ForgetInode{.inode = inode};
-    commands.push_back(submitter_.submit(std::move(body)));
-  }
-  (void)co_await all_of(loop_, std::move(commands));
-  changed_.notify_all();
+Result<bool> CutTeller::is_cut_awaited(InodeNumber inode) {
+  MENDFS_TRY(const std::optional<PendingCuts> cut, take(Kind::Cut, inode));
+  return cut && !board_.is_at_holders(cut->record.inode);
 }
 
-Result<bool> CutTeller::is_pending(InodeNumber inode) {
-  MENDFS_TRY(const std::vector<PendingCuts> next, submitter_.checked(names_.unacknowledged_cuts(inode - 1, 1)));
-  return !next.empty() && next.front().inode == inode;
-}
-
+/// A move is recorded as the deletion of the old bytes. It is queued under the number of the new ones.
 Result<bool> CutTeller::is_move_awaited(InodeNumber inode) {
-  MENDFS_TRY(const bool is_being_moved, submitter_.checked(names_.is_being_moved(inode)));
-  if (!is_being_moved || map_.watch() == nullptr) return is_being_moved;
-  MENDFS_TRY(const SharedRing ring, map_.state());
-  const std::set<Slot> holders = ring->holders();
+  MENDFS_TRY(const protocol::Attributes file, submitter_.checked(names_.attributes(inode)));
+  MENDFS_TRY(const std::optional<PendingCuts> old, take(Kind::Deletion, file.data()));
+  if (!old || board_.is_at_holders(old->record.inode)) return false;
+  const std::set<Slot>& holders = board_.holders_of(ring_index(old->layout.ring));
   return std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return map_.watch()->view(slot).reachable; });
 }
 
@@ -131,9 +159,8 @@ Task<bool> CutTeller::until_not(Question question, InodeNumber inode, Time deadl
     const Result<bool> pending = (this->*question)(inode);
     if (!pending.ok() || !*pending) co_return true;
     if (loop_.now() >= deadline) co_return false;
-    look_now();
-    auto changed = changed_.next();
-    (void)co_await changed.until(std::min(deadline, loop_.now() + timing::kHeartbeatEvery));
+    auto recorded = recorded_.next();
+    (void)co_await recorded.until(std::min(deadline, loop_.now() + timing::kHeartbeatEvery));
   }
   co_return false;
 }

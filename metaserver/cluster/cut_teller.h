@@ -1,7 +1,9 @@
-// Tells every holder what was cut and deleted, again and again until each has recorded it, and logs when all have.
+// Tells the dataservers what was cut and deleted, as the CutBoard decides, again and again until they have recorded it,
+// and logs when that is done. Loop thread only.
 #pragma once
 
-#include <map>
+#include <optional>
+#include <set>
 #include <vector>
 
 #include "env/future.h"
@@ -28,27 +30,36 @@ class CutTeller {
         map_(map),
         calls_(calls),
         work_(loop),
-        changed_(loop) {}
+        recorded_(loop) {}
 
   void start() { scope_.spawn(run()); }
-  /// There may be new work.
-  void look_now() { work_.notify_all(); }
-  /// Waits until every holder has recorded the file's newest cut; false when the deadline came first.
-  Task<bool> until_told(InodeNumber inode, Time deadline) { return until_not(&CutTeller::is_pending, inode, deadline); }
+  /// The file may have been cut, or deleted: its holders hear of that now. Without this they do a little later.
+  void tell_cut(InodeNumber inode) { (void)take(Kind::Cut, inode); }
+  void tell_deletion(InodeNumber inode);
+  /// Waits until the file's holders have recorded its newest cut; false when the deadline came first.
+  Task<bool> until_told(InodeNumber inode, Time deadline) {
+    return until_not(&CutTeller::is_cut_awaited, inode, deadline);
+  }
   /// The same for where its bytes are, before somebody writes: other mounts may still read the old ones. Not while a
-  /// dataserver is away: opens and locks tell the new place anyway. Unavailable: it takes longer than a mount waits.
+  /// holder of those is away: opens and locks tell the new place anyway. Unavailable: it takes longer than a mount
+  /// waits.
   Task<Result<void>> until_moved(InodeNumber inode);
   std::size_t pending_count() const { return board_.size(); }
 
  private:
-  Task<void> run();
-  Result<void> refill();
-  Result<RingState> refresh_holders();
-  Task<void> tell(Slot slot);
-  Task<void> finish(std::vector<protocol::CutRecord> done);
+  enum class Kind { Cut, Deletion };
   using Question = Result<bool> (CutTeller::*)(InodeNumber);
+
+  Task<void> run();
+  Task<void> sweep(Kind kind);
+  Task<void> tell(Slot slot);
+  Task<void> finish();
+  Result<void> refresh_holders();
+  Result<std::vector<PendingCuts>> queued(Kind kind, InodeNumber after, std::size_t count_max);
+  Result<std::optional<PendingCuts>> take(Kind kind, InodeNumber inode);
+  bool add(const PendingCuts& file);
   Task<bool> until_not(Question question, InodeNumber inode, Time deadline);
-  Result<bool> is_pending(InodeNumber inode);
+  Result<bool> is_cut_awaited(InodeNumber inode);
   Result<bool> is_move_awaited(InodeNumber inode);
 
   Loop& loop_;
@@ -59,11 +70,12 @@ class CutTeller {
   ClusterMap& map_;
   SlotCalls& calls_;
   CutBoard board_;
-  std::map<InodeNumber, InodeNumber> inodes_;  // whose data it is, of all that is on the board
-  Slot told_count_ = 0;                        // dataservers for which tell() runs
-  Signal work_;
-  Signal changed_;  // the board
-  Scope scope_;     // last: its coroutines use all of the above
+  SharedRing ring_;  // as the board knows it
+  std::set<Slot> calling_;
+  std::set<Slot> failing_;  // their last call did not count
+  Signal work_;             // somebody may be due
+  Signal recorded_;         // by some dataserver
+  Scope scope_;             // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::metaserver

@@ -112,7 +112,8 @@ Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring) {
   if (refused.code() == ErrorCode::Stale) co_return Error{ErrorCode::Busy, refused.error().message};
   if (!refused.ok()) co_return refused;
   sessions_.forget_orphan(target.inode);
-  cuts_.look_now();
+  cuts_.tell_deletion(target.inode);
+  cuts_.tell_cut(inode);
   co_return Result<void>();
 }
 

@@ -277,8 +277,10 @@ Task<void> SessionKeeper::delete_orphans() {
   if (commands.empty()) co_return;
   (void)co_await all_of(env_.loop, std::move(commands));
   // Not before they are gone: a renewal in between would ask anew, about what nobody answers for any more.
-  for (const InodeNumber inode : free) poll_.forget_inode(inode);
-  cuts_.look_now();
+  for (const InodeNumber inode : free) {
+    poll_.forget_inode(inode);
+    cuts_.tell_deletion(inode);
+  }
 }
 
 }  // namespace mendfs::metaserver

@@ -51,12 +51,12 @@ Task<Result<Outcome>> Truncates::submit(SetAttributesRequest request, bool* may_
   co_return co_await submitter_.submit(std::move(body));
 }
 
-/// Another session that is writing may still write under the old cut number, so every holder must know the new one
+/// Another session that is writing may still write under the old cut number, so all its holders must know the new one
 /// first.
 Task<Result<void>> Truncates::until_safe(SetAttributesRequest request, Attributes attributes) {
   MENDFS_ASSERT(request.size.has_value());
   if (attributes.cuts.number() == 0) co_return Result<void>();
-  cuts_.look_now();
+  cuts_.tell_cut(request.inode);
   MENDFS_CO_TRY(const std::vector<SessionId> writers, submitter_.checked(names_.writers(request.inode)));
   const bool alone = std::all_of(writers.begin(), writers.end(),
                                  [&](const SessionId& writer) { return writer == request.call.session; });

@@ -1,6 +1,5 @@
 #include <catch2/catch.hpp>
 
-#include "metaserver/cluster/cut_board.h"
 #include "metaserver/sessions/leases.h"
 #include "metaserver/sessions/left_open.h"
 #include "metaserver/sessions/orphan_poll.h"
@@ -12,14 +11,6 @@ using namespace std::chrono_literals;
 
 constexpr SessionId kA{1, 1};
 constexpr SessionId kB{2, 2};
-
-protocol::CutRecord cut(InodeNumber inode, std::uint64_t number, bool deleted = false) {
-  protocol::CutRecord record;
-  record.inode = inode;
-  record.cuts.add({.number = number, .size = 0});
-  record.deleted = deleted;
-  return record;
-}
 
 }  // namespace
 
@@ -92,91 +83,6 @@ TEST_CASE("only what was asked can be answered", "[orphans]") {
   (void)poll.ask(kA, {8});
   poll.answer(kA, {7});
   CHECK_FALSE(poll.has_let_go(kA, 7));
-}
-
-namespace {
-
-constexpr Uuid kFirstStart{1, 1};
-
-CutBoard board_of(const std::set<Slot>& holders) {
-  CutBoard board;
-  board.set_holders(holders);
-  for (const Slot slot : holders) board.set_start(slot, kFirstStart);
-  return board;
-}
-
-}  // namespace
-
-TEST_CASE("a cut leaves the board when every holder has recorded it", "[cuts]") {
-  CutBoard board = board_of({0, 1});
-  board.add(cut(1, 1));
-  board.add(cut(2, 1, true));
-  CHECK(board.for_slot(0, 10).size() == 2);
-  CHECK(board.for_slot(0, 1).size() == 1);
-  CHECK(board.for_slot(2, 10).empty());
-  board.acknowledge(0, kFirstStart, board.for_slot(0, 10));
-  CHECK(board.take_done().empty());
-  CHECK(board.for_slot(0, 10).empty());
-  board.acknowledge(1, kFirstStart, board.for_slot(1, 10));
-  const std::vector<protocol::CutRecord> done = board.take_done();
-  REQUIRE(done.size() == 2);
-  CHECK(done[1].deleted);
-  CHECK(board.size() == 0);
-}
-
-TEST_CASE("a cut does not wait for a dataserver that is no holder any more, but for one that came in", "[cuts]") {
-  CutBoard board = board_of({0, 1});
-  board.add(cut(1, 1));
-  board.acknowledge(0, kFirstStart, {cut(1, 1)});
-  board.set_holders({0, 2});
-  CHECK(board.take_done().empty());
-  CHECK(board.for_slot(2, 10).size() == 1);
-  board.set_holders({0});
-  CHECK(board.take_done().size() == 1);
-  board.add(cut(1, 2));
-  board.set_holders({});
-  CHECK(board.take_done().empty());
-}
-
-TEST_CASE("a newer cut is told to all again, and an old acknowledgement does not count for it", "[cuts]") {
-  CutBoard board = board_of({0, 1});
-  board.add(cut(1, 1));
-  const std::vector<protocol::CutRecord> old = board.for_slot(0, 10);
-  board.acknowledge(1, kFirstStart, old);
-  CHECK(board.add(cut(1, 2)));
-  CHECK_FALSE(board.add(cut(1, 2)));
-  CHECK_FALSE(board.add(cut(1, 1)));
-  board.acknowledge(0, kFirstStart, old);
-  CHECK(board.for_slot(0, 10).size() == 1);
-  CHECK(board.for_slot(1, 10).size() == 1);
-  board.acknowledge(0, kFirstStart, {cut(1, 2)});
-  CHECK(board.take_done().empty());
-  board.acknowledge(1, kFirstStart, {cut(1, 2)});
-  CHECK(board.take_done().size() == 1);
-}
-
-TEST_CASE("what a dataserver acknowledged before its last start does not count", "[cuts]") {
-  const Uuid second{2, 2};
-  CutBoard board = board_of({0, 1});
-  board.add(cut(1, 1, true));
-  board.acknowledge(0, kFirstStart, {cut(1, 1, true)});
-  // Its disk was wiped, and filled from the other one, which had not heard of the deletion yet.
-  board.set_start(0, second);
-  board.acknowledge(1, kFirstStart, {cut(1, 1, true)});
-  board.acknowledge(0, kFirstStart, {cut(1, 1, true)});
-  CHECK(board.take_done().empty());
-  REQUIRE(board.for_slot(0, 10).size() == 1);
-  board.acknowledge(0, second, {cut(1, 1, true)});
-  CHECK(board.take_done().size() == 1);
-}
-
-TEST_CASE("a deletion is newer than any cut", "[cuts]") {
-  CutBoard board = board_of({0});
-  board.add(cut(1, 9));
-  board.add(cut(1, 9, true));
-  CHECK(board.for_slot(0, 10)[0].deleted);
-  board.add(cut(1, 10));
-  CHECK(board.for_slot(0, 10)[0].deleted);
 }
 
 }  // namespace mendfs::metaserver

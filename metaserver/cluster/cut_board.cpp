@@ -1,0 +1,166 @@
+#include "metaserver/cluster/cut_board.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "base/assert.h"
+#include "block/placement.h"
+#include "metaserver/namespace/records/limits.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+bool is_newer_record(const protocol::CutRecord& a, const protocol::CutRecord& b) {
+  return a.deleted != b.deleted ? a.deleted : a.cuts.number() > b.cuts.number();
+}
+
+}  // namespace
+
+void CutBoard::set_holders(const HolderTable& lists) {
+  ring_holders_.clear();
+  holders_.clear();
+  for (const auto& [range, list] : lists.lists()) {
+    for (const Holder& holder : list.holders) {
+      ring_holders_[ring_index(range)].insert(holder.slot);
+      holders_.insert(holder.slot);
+    }
+  }
+}
+
+void CutBoard::set_start(Slot slot, const Uuid& start) {
+  if (servers_[slot].start != start) servers_[slot] = {.start = start, .through = 0};
+}
+
+const std::set<Slot>& CutBoard::holders_of(std::uint32_t ring) const {
+  static const std::set<Slot> nobody;
+  const auto found = ring_holders_.find(ring);
+  return found == ring_holders_.end() ? nobody : found->second;
+}
+
+CutBoard::Server CutBoard::server(Slot slot) const {
+  const auto found = servers_.find(slot);
+  return found == servers_.end() ? Server() : found->second;
+}
+
+bool CutBoard::add(Item item) {
+  if (const auto known = places_.find(item.record.inode); known != places_.end()) {
+    if (!is_newer_record(item.record, items_.at(known->second).record)) return false;
+    erase(known->second);
+  }
+  const std::uint64_t place = ++last_place_;
+  // A file that has too many cannot be truncated until its record is done.
+  if (item.record.cuts.cuts().size() >= kCutCountMax / 4) long_list_at_ = place;
+  places_[item.record.inode] = place;
+  ring_places_[item.ring].insert(place);
+  items_.emplace(place, std::move(item));
+  MENDFS_ASSERT(places_.size() == items_.size());
+  return true;
+}
+
+void CutBoard::erase(std::uint64_t place) {
+  const auto item = items_.find(place);
+  MENDFS_ASSERT(item != items_.end());
+  std::set<std::uint64_t>& of_ring = ring_places_.at(item->second.ring);
+  of_ring.erase(place);
+  if (of_ring.empty()) ring_places_.erase(item->second.ring);
+  places_.erase(item->second.record.inode);
+  items_.erase(item);
+}
+
+std::set<Slot> CutBoard::due(Time now) {
+  std::set<Slot> slots;
+  for (const auto& [ring, places] : ring_places_)
+    for (const Slot slot : holders_of(ring))
+      if (server(slot).through < *places.rbegin()) slots.insert(slot);
+  if (is_time_to_spread(now)) {
+    spread_through_ = last_place_;
+    gathering_since_.reset();
+  }
+  if (items_.empty() || items_.begin()->first > spread_through_) return slots;
+  for (const Slot slot : holders_) {
+    const auto lacked = items_.upper_bound(server(slot).through);
+    if (lacked != items_.end() && lacked->first <= spread_through_) slots.insert(slot);
+  }
+  return slots;
+}
+
+bool CutBoard::is_time_to_spread(Time now) {
+  const std::uint64_t covered = items_.empty() ? last_place_ : std::max(at_half_through(), spread_through_);
+  if (items_.upper_bound(covered) == items_.end()) {
+    gathering_since_.reset();
+    return false;
+  }
+  const Time since = gathering_since_.value_or(now);
+  gathering_since_ = since;
+  return now >= since + kSpreadAfter || last_place_ - covered >= kBatchMax || long_list_at_ > covered;
+}
+
+CutBoard::Batch CutBoard::next_batch(Slot slot) const {
+  const Server called = server(slot);
+  Batch batch{.records = {}, .through = called.through, .start = called.start};
+  for (auto next = items_.upper_bound(called.through); next != items_.end() && batch.records.size() < kBatchMax;
+       ++next) {
+    batch.records.push_back(next->second.record);
+    batch.through = next->first;
+  }
+  return batch;
+}
+
+bool CutBoard::acknowledge(Slot slot, const Uuid& start, const Batch& batch) {
+  MENDFS_ASSERT(batch.through <= last_place_);
+  // A batch for the process before lacks what that one had recorded.
+  if (start.is_zero() || start != batch.start || start != server(slot).start) return false;
+  servers_[slot].through = std::max(servers_[slot].through, batch.through);
+  return true;
+}
+
+/// All of them, if the ring has ended.
+std::uint64_t CutBoard::at_holders_through(std::uint32_t ring, const std::set<Slot>& except) const {
+  std::uint64_t through = last_place_;
+  for (const Slot slot : holders_of(ring))
+    if (!except.contains(slot)) through = std::min(through, server(slot).through);
+  return through;
+}
+
+std::uint64_t CutBoard::at_half_through() const {
+  if (holders_.empty()) return 0;
+  std::vector<std::uint64_t> places;
+  places.reserve(holders_.size());
+  for (const Slot slot : holders_) places.push_back(server(slot).through);
+  const auto middle = places.begin() + static_cast<std::ptrdiff_t>((places.size() - 1) / 2);
+  std::nth_element(places.begin(), middle, places.end(), std::greater<>());
+  return *middle;
+}
+
+bool CutBoard::is_at_holders(InodeNumber data) const {
+  MENDFS_ASSERT(places_.contains(data));
+  const std::uint64_t place = places_.at(data);
+  return place <= at_holders_through(items_.at(place).ring);
+}
+
+std::vector<CutBoard::Item> CutBoard::done() const {
+  std::vector<Item> found;
+  if (items_.empty()) return found;
+  const std::uint64_t at_half = at_half_through();
+  for (const auto& [ring, places] : ring_places_) {
+    const auto end = places.upper_bound(std::min(at_half, at_holders_through(ring)));
+    for (auto place = places.begin(); place != end; ++place) found.push_back(items_.at(*place));
+  }
+  return found;
+}
+
+void CutBoard::remove(const protocol::CutRecord& record) {
+  const auto known = places_.find(record.inode);
+  if (known != places_.end() && !is_newer_record(items_.at(known->second).record, record)) erase(known->second);
+}
+
+void CutBoard::drop_waiting_for(const std::set<Slot>& silent) {
+  std::vector<std::uint64_t> dropped;
+  for (const auto& [ring, places] : ring_places_)
+    dropped.insert(dropped.end(), places.upper_bound(at_holders_through(ring)),
+                   places.upper_bound(at_holders_through(ring, silent)));
+  for (const std::uint64_t place : dropped) erase(place);
+}
+
+}  // namespace mendfs::metaserver
