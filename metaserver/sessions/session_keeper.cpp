@@ -253,6 +253,7 @@ Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
   file.reported = attributes.size;
   file.block_size = attributes.layout.block_size;
   file.is_owed = (attributes.mode & protocol::kSizeIsOwed) != 0;
+  file.had_strays = (attributes.mode & protocol::kHasStrays) != 0;
   file.was_appended = std::any_of(locks.begin(), locks.end(), [this](const protocol::FileLock& lock) {
     return lock.owner.kind == protocol::LockKind::Append && !is_open(lock.owner.session);
   });
