@@ -37,7 +37,7 @@ Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest req
 Result<StatFsReply> MountCalls::stat_fs() {
   StatFsReply reply;
   MENDFS_TRY(reply.inode_count, submitter_.checked(names_.inode_count()));
-  MENDFS_TRY(const std::optional<RingWatch::Space> space, space_.measure());
+  MENDFS_TRY(const std::optional<Space> space, space_.measure());
   if (!space) return reply;
   reply.free_bytes = space->free;
   reply.total_bytes = space->used + space->free;

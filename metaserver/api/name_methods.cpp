@@ -153,7 +153,10 @@ Task<Result<Value>> NameMethods::locate(Parameters parameters) {
   Array holders;
   for (const Range range : all_ranges(layout)) {
     Array slots;
-    for (const Slot slot : ring->lists->find(range)->slots()) slots.emplace_back(slot);
+    const HolderList* const list = ring->lists->find(range);
+    if (list == nullptr)
+      co_return Error{ErrorCode::StaleHandle, "the file was deleted or moved a moment ago: ask again"};
+    for (const Slot slot : list->slots()) slots.emplace_back(slot);
     holders.emplace_back(std::move(slots));
   }
   out["holders"] = std::move(holders);

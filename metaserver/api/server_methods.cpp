@@ -66,13 +66,15 @@ Task<Result<rpc::Value>> ServerMethods::add_server(Parameters parameters) {
 
 Task<Result<rpc::Value>> ServerMethods::drain_server(Parameters parameters) {
   MENDFS_CO_TRY(const Slot slot, slot_in(parameters));
-  MENDFS_CO_TRY_VOID(co_await servers_.drain(slot));
+  std::vector<Slot> slots(1, slot);
+  MENDFS_CO_TRY_VOID(co_await servers_.drain(std::move(slots)));
   co_return rpc::Value(true);
 }
 
 Task<Result<rpc::Value>> ServerMethods::keep_server(Parameters parameters) {
   MENDFS_CO_TRY(const Slot slot, slot_in(parameters));
-  MENDFS_CO_TRY_VOID(co_await servers_.keep(slot));
+  std::vector<Slot> slots(1, slot);
+  MENDFS_CO_TRY_VOID(co_await servers_.keep(std::move(slots)));
   co_return rpc::Value(true);
 }
 

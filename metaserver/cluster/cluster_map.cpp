@@ -26,7 +26,7 @@ Result<SharedRing> ClusterMap::read() {
   const auto ring = std::make_shared<RingState>();
   ring->cluster = std::move(*cluster);
   MENDFS_TRY(const protocol::Attributes root, names_.attributes(kRootInode));
-  ring->copy_count = root.layout.copy_count;
+  MENDFS_TRY(ring->setting, names_.setting_of(root.layout));
   MENDFS_TRY(ring->lists, names_.lists());
   MENDFS_TRY(ring->leaving, names_.leaving());
   ring->slots.resize(ring->cluster.addresses.size());

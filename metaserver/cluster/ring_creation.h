@@ -16,6 +16,7 @@ struct Candidate {
   std::string address;                             // host:port
   std::optional<protocol::NodeIdentity> identity;  // nothing: no answer yet
   std::optional<Error> refusal;                    // it answered, and will not be ours
+  protocol::ReserveReply told = {};                // with `identity`
 };
 
 /// host:port of each, in order. InvalidArgument: not an address, twice the same, fewer than two or too many.

@@ -68,27 +68,6 @@ bool RingWatch::fence_enforced(std::uint64_t number, Time now) const {
   });
 }
 
-std::optional<RingWatch::Space> RingWatch::space(const RingState& ring) const {
-  std::vector<const protocol::HeartbeatReply*> reports;
-  std::map<std::uint64_t, std::uint64_t> sharers;
-  // The last word of one that has left stays as it was.
-  for (const Slot slot : ring.holders()) {
-    const auto& last = slots_[slot].last;
-    if (!last) continue;
-    reports.push_back(&*last);
-    ++sharers[last->disk_id];
-  }
-  if (reports.empty()) return std::nullopt;
-  std::uint64_t used = 0;
-  std::uint64_t least_free = UINT64_MAX;
-  for (const protocol::HeartbeatReply* report : reports) {
-    const std::uint64_t sharer_count = sharers[report->disk_id];
-    used += (report->total_bytes - std::min(report->total_bytes, report->free_bytes)) / sharer_count;
-    least_free = std::min(least_free, report->free_bytes / sharer_count);
-  }
-  return Space{used / ring.copy_count, least_free * reports.size() / ring.copy_count};
-}
-
 protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring, HeartbeatFacts facts) const {
   const SlotRecord& record = ring.slots[slot];
   protocol::HeartbeatRequest request;
@@ -109,20 +88,21 @@ protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring
   request.term_granted = record.granted_term;
   request.term_confirmed = record.granted_term != 0 && record.confirmed_term == record.granted_term;
   request.fences = std::move(facts.fences);
+  request.known_location = record.location;
   if (const auto& last = slots_[slot].last) {
     request.heard_start = last->start_id;
     request.heard_clock = last->clock;
   }
   // A dataserver that knows of none may not know those of number 0 either.
   const std::uint64_t lists_known = slots_[slot].last ? slots_[slot].last->lists_synced : 0;
-  for (const auto& [range, list] : ring.lists->lists())
-    if (lists_known == 0 || list.number > lists_known) request.lists.push_back(list);
+  request.lists = lists_known == 0 ? ring.lists->all() : ring.lists->above(lists_known);
   if (slots_[slot].last) {
     for (const Range range : slots_[slot].last->left)
       if (may_forget(slot, range, ring)) request.forget.push_back(range);
   }
   for (const LostRange& lost : ring.cluster.lost) {
-    if (!ring.lists->find(lost.range)->has(slot)) continue;
+    const HolderList* const list = ring.lists->find(lost.range);
+    if (list == nullptr || !list->has(slot)) continue;
     request.lost.push_back({.range = lost.range, .inode_high = lost.inode_high, .later_cuts = lost.later_cuts});
     const bool is_declared_now = std::find(declared_.begin(), declared_.end(), lost.range) != declared_.end();
     if (is_declared_now) request.lost_now.push_back(lost.range);
@@ -130,10 +110,11 @@ protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring
   return request;
 }
 
-/// Whether others have all copies of it.
+/// Whether others have all copies of it, or nobody needs any.
 bool RingWatch::may_forget(Slot slot, Range range, const RingState& ring) const {
   const HolderList* list = ring.lists->find(range);
-  if (list == nullptr || list->has(slot)) return false;
+  if (list == nullptr) return ring.lists->has_ended(range);
+  if (list->has(slot)) return false;
   const auto count = std::count_if(list->holders.begin(), list->holders.end(),
                                    [&](const Holder& holder) { return is_source(holder.slot, *list, ring); });
   return count >= list->copy_count;
@@ -144,6 +125,8 @@ std::optional<Command::Body> RingWatch::next_step(Slot slot, const RingState& ri
   const SlotRecord& record = ring.slots[slot];
   if (!view.reachable || !view.last) return std::nullopt;
   const protocol::HeartbeatReply& reply = *view.last;
+  if (!reply.location.host.empty() && reply.location != record.location)
+    return SetLocation{.slot = slot, .location = reply.location};
   if (reply.start_id != record.granted_to) return GrantTerm{.slot = slot, .start_id = reply.start_id};
   const Generation& generation = reply.identity.generation;
   const std::vector<Range> held = ring.lists->ranges_of(slot);

@@ -30,7 +30,7 @@ struct RingState {
   std::vector<SlotRecord> slots;
   std::shared_ptr<const HolderTable> lists;
   std::map<Slot, LeavingRecord> leaving;
-  std::uint32_t copy_count = kCopyCountDefault;  // of what is made in the root directory
+  Redundancy setting = {};  // of what is made in the root directory
 
   /// Those that hold something, or are being given it.
   std::set<Slot> holders() const;
@@ -55,6 +55,9 @@ struct SlotView {
   Time answered{};         // the last answer came then, or to a metaserver before this one, at the latest
   std::optional<protocol::HeartbeatReply> last;
   std::string trouble;  // why the last call failed
+
+  /// By this leader, with or without an answer.
+  bool was_called() const { return last || !trouble.empty(); }
 };
 
 class RingWatch {
@@ -74,14 +77,6 @@ class RingWatch {
   std::uint64_t fence_known(Slot slot) const;
   /// No dataserver takes writes of this or an earlier fence's session any more.
   bool fence_enforced(std::uint64_t number, Time now) const;
-
-  /// Of user data, by the last reports: what is used, and what is free. Every file is spread over all holders, so that
-  /// is what the fullest one leaves; those that share a disk have an equal part of it each. Nothing: no reports.
-  struct Space {
-    std::uint64_t used = 0;
-    std::uint64_t free = 0;
-  };
-  std::optional<Space> space(const RingState& ring) const;
 
   protocol::HeartbeatRequest heartbeat(Slot slot, const RingState& ring, HeartbeatFacts facts) const;
   /// What must be logged and synced before this slot can go on, one step at a time; nothing: all is well.

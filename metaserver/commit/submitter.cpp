@@ -29,10 +29,11 @@ bool is_shown(const Command::Body& body) {
 /// Whether it leaves the dataservers' records, the lists of holders and the fences alone. A kind that is not named here
 /// may not.
 bool is_of_files_or_sessions(const Command& command) {
+  if (const auto* pool = std::get_if<SetPool>(&command.body)) return pool->added.empty();
   return call_of(command) != nullptr ||
          is_one_of<AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, OpenSession, CloseSession, EndLocks,
-                   UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing>(
-             command.body);
+                   UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing,
+                   CountInodes>(command.body);
 }
 
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.
@@ -54,9 +55,10 @@ bool must_be_durable_first(const Command::Body& body) {
                 FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
     return true;
   // Where they are, and who holds what.
-  if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing, LimitCopies>(
-          body))
+  if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing, LimitCopies,
+                EndRings>(body))
     return true;
+  if (const auto* pool = std::get_if<SetPool>(&body)) return !pool->added.empty();
   if (const auto* recovered = std::get_if<RecoverSize>(&body)) return recovered->has_strays;  // they may be cut off
   const auto* change = std::get_if<SetAttributes>(&body);
   return change != nullptr && change->may_cut;

@@ -127,7 +127,7 @@ Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::
 }
 
 Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
-  MENDFS_CO_TRY(const std::optional<RingWatch::Space> space, space_.measure());
+  MENDFS_CO_TRY(const std::optional<Space> space, space_.measure());
   MENDFS_CO_TRY(const protocol::Attributes file, submitter_.checked(names_.attributes(inode)));
   const auto fits = [&space](std::uint64_t size) {
     return !space || space->free >= size + (space->free + space->used) / kSpaceKeptFree;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "metaserver/placement/pool_plan.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 
@@ -79,8 +80,13 @@ Task<Result<void>> ClusterCreator::create(FirstMount mount) {
   std::vector<std::string> addresses = mount.addresses;
   Result<std::vector<Candidate>> candidates = co_await reserve_all(std::move(addresses), command.cluster);
   if (!candidates.ok()) co_return candidates.error();
-  for (const Candidate& candidate : *candidates)
-    command.slots.push_back({.address = candidate.address, .generation = candidate.identity->generation});
+  std::vector<protocol::ReserveReply> told;
+  told.reserve(candidates->size());
+  for (const Candidate& candidate : *candidates) {
+    command.slots.push_back({candidate.address, candidate.identity->generation, candidate.told.location});
+    told.push_back(candidate.told);
+  }
+  command.pool = first_pool(options_, redundancy_, told);
   env_.log.info("a new filesystem is made cluster={} dataservers={}", to_string(command.cluster), command.slots.size());
   Command::Body body = std::move(command);
   const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
@@ -118,7 +124,8 @@ Task<bool> ClusterCreator::reserve_one(Candidate* candidate, ClusterId cluster, 
   Result<protocol::ReserveReply> reply = co_await protocol::call_control<protocol::ReserveRequest>(
       env_.network, std::move(*address), std::move(request), deadline);
   if (reply.ok()) {
-    candidate->identity = std::move(reply->identity);
+    candidate->identity = reply->identity;
+    candidate->told = std::move(*reply);
   } else if (reply.code() == ErrorCode::Refused) {
     candidate->refusal = Error{ErrorCode::Refused, "dataserver " + candidate->address + ": " + reply.error().message};
   }

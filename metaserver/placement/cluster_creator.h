@@ -13,6 +13,7 @@
 #include "metaserver/cluster/ring_creation.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
+#include "metaserver/placement/plan_options.h"
 
 namespace mendfs::metaserver {
 
@@ -20,13 +21,14 @@ class ClusterCreator {
  public:
   /// `redundancy`: of the new filesystem.
   ClusterCreator(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats,
-                 Redundancy redundancy)
+                 Redundancy redundancy, const PlanOptions& options)
       : env_(env),
         names_(names),
         submitter_(submitter),
         map_(map),
         heartbeats_(heartbeats),
         redundancy_(redundancy),
+        options_(options),
         attempt_ended_(env.loop) {}
 
   struct FirstMount {
@@ -51,6 +53,7 @@ class ClusterCreator {
   ClusterMap& map_;
   Heartbeats& heartbeats_;
   Redundancy redundancy_;
+  const PlanOptions options_;
   /// The same for every attempt, since dataservers keep themselves for it.
   ClusterId proposed_cluster_;
   bool creating_ = false;

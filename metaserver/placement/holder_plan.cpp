@@ -26,6 +26,29 @@ std::optional<std::vector<Slot>> without_given_up(const RingLook& look, const Ho
   return staying;
 }
 
+std::vector<Slot> sources_of(const RingLook& look, const HolderList& list) {
+  std::vector<Slot> sources = list.slots();
+  std::erase_if(sources, [&](Slot slot) { return !look.watch.is_source(slot, list, look.ring); });
+  return sources;
+}
+
+/// The range has grown since the move began, or something else on that disk has.
+std::optional<std::vector<Slot>> without_overbooked(const RingLook& look, const HolderList& list) {
+  std::vector<Slot> sources = sources_of(look, list);
+  const auto is_overbooked = [&](const Holder& holder) {
+    return std::ranges::count(sources, holder.slot) == 0 && look.watch.view(holder.slot).reachable &&
+           look.is_overbooked(holder.slot);
+  };
+  if (sources.size() < list.copy_count || std::ranges::none_of(list.holders, is_overbooked)) return std::nullopt;
+  if (!look.topology.keeps_hosts(list, sources)) return std::nullopt;
+  return sources;
+}
+
+bool has_leaving_holder(const RingLook& look, const HolderList& list) {
+  return std::ranges::any_of(list.holders,
+                             [&](const Holder& holder) { return look.ring.leaving.contains(holder.slot); });
+}
+
 }  // namespace
 
 std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const RingWatch& watch, Time now) {
@@ -34,31 +57,39 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
   const auto is_fit = [&](Slot slot, const HolderList& list) {
     return look.is_well(slot) && watch.is_source(slot, list, ring);
   };
-  std::vector<SetHolders::Change> changes;
-  bool is_settled = true;
+  std::vector<const HolderList*> unsettled;
+  bool is_copy_wanted = false;
   for (const auto& [range, list] : ring.lists->lists()) {
-    if (std::optional<std::vector<Slot>> holders = next_holders(look, list))
-      changes.push_back(
-          {.range = range, .seen = list.number, .holders = primaries.order(list, std::move(*holders), is_fit)});
-    is_settled = is_settled && list.holders.size() == list.copy_count && look.is_whole(list);
+    const bool is_emptied = has_leaving_holder(look, list);
+    if (list.holders.size() == list.copy_count && !is_emptied && look.is_whole(list) && !look.blocker(list)) continue;
+    unsettled.push_back(&list);
+    is_copy_wanted = is_copy_wanted || is_emptied || sources_of(look, list).size() < list.copy_count;
+  }
+  std::erase_if(missing_, [&](const auto& known) {
+    const HolderList* const list = ring.lists->find(known.first);
+    return list == nullptr || list->holders.size() >= list->copy_count;
+  });
+  look.put_largest_first(unsettled);
+  std::vector<SetHolders::Change> changes;
+  for (const HolderList* const list : unsettled) {
+    std::optional<std::vector<Slot>> holders = next_holders(look, *list);
+    if (!holders) continue;
+    changes.push_back(
+        {.range = list->range, .seen = list->number, .holders = primaries.order(*list, std::move(*holders), is_fit)});
   }
   muted_ = look.muted;
-  evenness_.note(watch, now);
-  if (!is_settled || !changes.empty()) return changes;
-  if (std::optional<SetHolders::Change> move = evenness_.next(look)) changes.push_back(std::move(*move));
-  return changes;
+  evenness_.note(look);
+  if (is_copy_wanted || !changes.empty() || !muted_.empty()) return changes;
+  return evenness_.next(look);
 }
 
 std::optional<std::vector<Slot>> HolderPlan::next_holders(RingLook& look, const HolderList& list) {
-  if (list.holders.size() >= list.copy_count)
-    missing_.erase(list.range);
-  else
-    missing_.try_emplace(list.range, Missing{look.now, {}});
+  if (list.holders.size() < list.copy_count) missing_.try_emplace(list.range, Missing{look.now, {}});
   if (auto holders = without_failed(look, list)) return holders;
   if (auto holders = with_replacements(look, list)) return holders;
   if (auto holders = without_given_up(look, list)) return holders;
-  if (!look.is_whole(list)) return std::nullopt;  // one filling at a time
-  if (auto holders = with_one_less(look, list)) return holders;
+  if (!look.is_whole(list)) return without_overbooked(look, list);  // one filling at a time
+  if (list.holders.size() > list.copy_count) return without(list.slots(), {look.leaver(list.range)});
   return with_one_more(look, list);
 }
 
@@ -70,6 +101,7 @@ std::optional<std::vector<Slot>> HolderPlan::without_failed(RingLook& look, cons
     if (look.has_failed(holder.slot) || holder.slot == blocker) failed.insert(holder.slot);
   std::vector<Slot> staying = without(list.slots(), failed);
   if (failed.empty() || staying.size() < list.write_min || !look.has_source(list, staying)) return std::nullopt;
+  if (!look.topology.keeps_hosts(list, staying)) return std::nullopt;
   if (blocker && !look.is_silent(*blocker) && !look.has_failed(*blocker)) {
     look.muted.insert(*blocker);
     failed.erase(*blocker);
@@ -87,34 +119,31 @@ std::optional<std::vector<Slot>> HolderPlan::without_failed(RingLook& look, cons
   return staying;
 }
 
-/// In one step, so that there are never fewer holders than writes need.
+/// In one step, so that there are never fewer holders than writes need. If only a host that has a copy has room, it
+/// gets one more. But the failed holder stays then, so that writes go on waiting for another host.
 std::optional<std::vector<Slot>> HolderPlan::with_replacements(RingLook& look, const HolderList& list) {
   std::set<Slot> failed;
   for (const Holder& holder : list.holders)
     if (look.has_failed(holder.slot)) failed.insert(holder.slot);
   const std::vector<Slot> well = without(list.slots(), failed);
   if (!look.has_source(list, well)) return std::nullopt;
-  std::set<Slot> replaced;
+  const auto purpose =
+      look.topology.count_hosts(well) < look.topology.hosts_needed(list.write_min) || well.size() < list.write_min
+          ? RingLook::Purpose::Rescue
+          : RingLook::Purpose::Repair;
   HolderList next = list;
   for (const Slot slot : failed) {
     if (!look.stays_away(slot)) continue;
-    const std::optional<Slot> other = look.choose(next, slot, well.size() < list.write_min);
+    const std::optional<Slot> other = look.choose(next, slot, purpose);
     if (!other) continue;
+    const bool may_leave = look.topology.keeps_hosts(next, exchanged(next, slot, *other));
+    if (!may_leave && without(next.slots(), failed).size() >= list.copy_count) continue;
+    look.give(*other, list.range);
     next.holders.push_back({.slot = *other, .since = 0});
-    replaced.insert(slot);
+    if (may_leave) std::erase_if(next.holders, [&](const Holder& holder) { return holder.slot == slot; });
   }
-  if (replaced.empty()) return std::nullopt;
-  return without(next.slots(), replaced);
-}
-
-std::optional<std::vector<Slot>> HolderPlan::with_one_less(RingLook& look, const HolderList& list) const {
-  if (list.holders.size() <= list.copy_count) return std::nullopt;
-  const auto rank = [&](const Holder& holder) {
-    return std::pair(look.ring.leaving.contains(holder.slot), look.server(holder.slot).blocks);
-  };
-  const Holder& leaver = *std::max_element(list.holders.begin(), list.holders.end(),
-                                           [&](const Holder& a, const Holder& b) { return rank(a) < rank(b); });
-  return without(list.slots(), {leaver.slot});
+  if (next.holders == list.holders) return std::nullopt;
+  return next.slots();
 }
 
 std::optional<std::vector<Slot>> HolderPlan::with_one_more(RingLook& look, const HolderList& list) {
@@ -138,13 +167,14 @@ std::optional<std::vector<Slot>> HolderPlan::with_one_more(RingLook& look, const
         is_awaited = true;
     }
     const bool is_overdue = look.now >= missing->second.since + options_.replace_after;
-    if (!next && (!is_awaited || is_overdue)) next = look.choose(list, leaver, false);
+    if (!next && (!is_awaited || is_overdue)) next = look.choose(list, leaver, RingLook::Purpose::Repair);
   } else {
     const auto leaver =
         std::find_if(holders.begin(), holders.end(), [&](Slot slot) { return look.ring.leaving.contains(slot); });
-    if (leaver != holders.end()) next = look.choose(list, *leaver, false);
+    if (leaver != holders.end()) next = look.choose(list, *leaver, RingLook::Purpose::Drain);
   }
   if (!next) return std::nullopt;
+  look.give(*next, list.range);
   trust_.note_return(*next);
   holders.push_back(*next);
   return holders;

@@ -1,11 +1,12 @@
 // Who shall hold what next (docs/decisions/0025-lists-of-holders.md, "When lists change"). A range's list changes only
 // while a holder is there that is complete under the present list, and that one stays, or to give up those that burnt.
 //
-//   a holder does not answer, or blocks writes   it leaves, if `write_min` others stay
+//   a holder does not answer, or blocks writes   it leaves, if `write_min` others stay, on enough hosts
 //   it is back                                   it comes in again, at the end
 //   it stays away                                another server takes its place, at once
 //   it is being emptied                          another one is filled first, then it leaves
-//   a server has much less than another          the same, with a copy of one range at a time (evenness.h)
+//   its disk is much fuller than another one     the same (evenness.h)
+//   it shares a host or rack with another one    the same
 //
 // Pure: the state, the heartbeats and the time go in, the next change comes out. It remembers only what a new leader
 // may forget: since when somebody is missed, and who has failed again and again.
@@ -42,7 +43,6 @@ class HolderPlan {
   std::optional<std::vector<Slot>> without_failed(RingLook& look, const HolderList& list);
   std::optional<std::vector<Slot>> with_replacements(RingLook& look, const HolderList& list);
   std::optional<std::vector<Slot>> with_one_more(RingLook& look, const HolderList& list);
-  std::optional<std::vector<Slot>> with_one_less(RingLook& look, const HolderList& list) const;
 
   const PlanOptions options_;
   std::map<Range, Missing> missing_;  // of lists with fewer holders than wanted

@@ -1,4 +1,4 @@
-// How long the plan of who holds what waits for what (holder_plan.h).
+// How long the plans of who holds what wait for what, and what is worth their while (holder_plan.h, pool_plan.h).
 #pragma once
 
 #include <cstddef>
@@ -22,9 +22,16 @@ struct PlanOptions {
   Duration pause_max = std::chrono::minutes(10);
   /// Copies of ranges that a server is given at the same time.
   std::size_t fillings_max = 2;
-  /// Less than that is not worth a move from one server to another, and neither is a difference that does not last.
-  std::uint64_t move_blocks_min = 1u << 16;
+  /// A new server that has no more than that less than another one gets nothing from it.
+  std::uint64_t move_bytes_min = 32U << 20;
+  /// So long a difference must last.
   Duration move_after = std::chrono::seconds(10);
+  /// A smaller range never counts as too large to move.
+  std::uint64_t range_bytes_min = 4U << 20;
+  /// So much may be written before the heartbeats tell of it. A pool has rings for that ready.
+  std::uint64_t pool_ahead = 1U << 30;
+  /// So long a ring must be unused before it ends.
+  Duration end_after = std::chrono::seconds(10);
 };
 
 }  // namespace mendfs::metaserver

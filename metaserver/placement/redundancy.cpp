@@ -8,9 +8,6 @@
 #include <charconv>
 #include <utility>
 
-#include "block/placement.h"
-#include "metaserver/placement/server_keeper.h"
-
 namespace mendfs::metaserver {
 namespace {
 
@@ -56,10 +53,7 @@ std::string survival_of(const Redundancy& redundancy) {
 Result<Redundancy> RedundancyKeeper::of(InodeNumber inode) {
   MENDFS_TRY(const protocol::Attributes attributes, submitter_.checked(names_.attributes(inode)));
   if (!S_ISREG(attributes.mode) && !S_ISDIR(attributes.mode)) return wrong("only files and folders have copies");
-  MENDFS_TRY(const std::shared_ptr<const HolderTable> lists, submitter_.checked(names_.lists()));
-  const HolderList& list = lists->lists().at(range_at(0, attributes.layout.ring));
-  return Redundancy{
-      .block_size = attributes.layout.block_size, .copy_count = list.copy_count, .write_min = list.write_min};
+  return submitter_.checked(names_.setting_of(attributes.layout));
 }
 
 Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted) {
@@ -69,18 +63,17 @@ Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted
   if (!S_ISDIR(attributes.mode))
     co_return wrong("a file is kept as its folder says: set the folder, and its files are migrated");
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
-  std::vector<Slot> servers = servers_for_new_rings(*ring);
-  MENDFS_CO_TRY(const Redundancy next, check(present, wanted, servers.size()));
+  MENDFS_CO_TRY(const Redundancy next, check(present, wanted, servers_for_new_rings(*ring).size()));
+  MENDFS_CO_TRY_VOID(co_await pools_.ensure_pool(next));
   Command::Body body = SetRedundancy{.directory = folder,
                                      .block_size = next.block_size,
                                      .copy_count = next.copy_count,
                                      .write_min = next.write_min,
-                                     .servers = std::move(servers)};
+                                     .servers = {}};
   const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   std::vector<InodeNumber> changed(1, folder);
   co_await feed_.until_seen(outcome->index, SessionId{}, std::move(changed));
-  heartbeats_.call_all_now();  // dataservers refuse blocks of rings that they do not know
   co_return next;
 }
 

@@ -9,10 +9,10 @@
 #include "env/mutex.h"
 #include "env/task.h"
 #include "metaserver/cluster/cluster_map.h"
-#include "metaserver/cluster/heartbeats.h"
 #include "metaserver/commit/change_feed.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
+#include "metaserver/placement/pool_keeper.h"
 
 namespace mendfs::metaserver {
 
@@ -22,14 +22,9 @@ std::string survival_of(const Redundancy& redundancy);
 class RedundancyKeeper {
  public:
   /// `copies_mutex`: that of the ServerKeeper.
-  RedundancyKeeper(Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map, Heartbeats& heartbeats,
+  RedundancyKeeper(Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map, PoolKeeper& pools,
                    Mutex& copies_mutex)
-      : names_(names),
-        submitter_(submitter),
-        feed_(feed),
-        map_(map),
-        heartbeats_(heartbeats),
-        copies_mutex_(copies_mutex) {}
+      : names_(names), submitter_(submitter), feed_(feed), map_(map), pools_(pools), copies_mutex_(copies_mutex) {}
 
   /// Of a file, as it is kept now; of a folder, as it is set.
   Result<Redundancy> of(InodeNumber inode);
@@ -52,7 +47,7 @@ class RedundancyKeeper {
   Submitter& submitter_;
   ChangeFeed& feed_;
   ClusterMap& map_;
-  Heartbeats& heartbeats_;
+  PoolKeeper& pools_;
   Mutex& copies_mutex_;
 };
 

@@ -1,6 +1,7 @@
 #include "metaserver/placement/ring_look.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <tuple>
 
@@ -9,25 +10,37 @@ namespace {
 
 /// Who is replaced, and does not answer for so long, is dead for good.
 constexpr auto kGiveUpAfter = std::chrono::seconds(30);
+/// Of a disk: what a copy leaves free, what one that nobody has asked for does, and when a copy under way is given up.
+constexpr double kPartKept = 1.0 / 32;
+constexpr double kPartKeptBySpread = 1.0 / 16;
+constexpr double kPartOverbooked = 1.0 / 64;
 
 }  // namespace
 
+std::vector<Slot> exchanged(const HolderList& list, Slot leaver, Slot taker) {
+  std::vector<Slot> holders = list.slots();
+  std::erase(holders, leaver);
+  holders.push_back(taker);
+  return holders;
+}
+
 RingLook::RingLook(const PlanOptions& options, const Trust& trust, const RingState& ring_in, const RingWatch& watch_in,
                    Time now_in)
-    : ring(ring_in), watch(watch_in), now(now_in), options_(options), trust_(trust), servers_(ring_in.slots.size()) {
-  std::uint64_t blocks = 0;
-  std::uint64_t copies = 0;
-  for (Slot slot = 0; slot < servers_.size(); ++slot)
-    if (const auto& last = watch.view(slot).last) blocks += servers_[slot].blocks = last->blocks;
+    : ring(ring_in),
+      watch(watch_in),
+      now(now_in),
+      topology(ring_in),
+      disks(ring_in, watch_in),
+      options_(options),
+      trust_(trust),
+      servers_(ring_in.slots.size()) {
   for (const auto& [range, list] : ring.lists->lists()) {
     for (const Holder& holder : list.holders) {
-      ++copies;
       ++servers_[holder.slot].held;
       if (!watch.is_complete(holder.slot, list)) ++servers_[holder.slot].fillings;
     }
+    if (list.holders.size() > list.copy_count) expect_leaver(list);
   }
-  blocks_of_copy_ = blocks / std::max<std::uint64_t>(copies, 1) + 1;
-  for (Server& server : servers_) server.blocks += server.fillings * blocks_of_copy_;
   blockers_ = find_blockers();
 }
 
@@ -105,41 +118,76 @@ bool RingLook::is_well(Slot slot) const {
          trust_.has(slot, now);
 }
 
-bool RingLook::has_space(Slot slot) const {
-  const protocol::HeartbeatReply& last = *watch.view(slot).last;
-  return last.free_bytes >= last.total_bytes / 10;
+bool RingLook::fits(Slot slot, Range range, Purpose purpose) const {
+  return disks.fits(slot, disks.bytes(range), purpose == Purpose::Spread ? kPartKeptBySpread : kPartKept);
 }
 
-bool RingLook::shares_disk(Slot slot, const HolderList& list, const std::set<Slot>& except) const {
-  return std::any_of(list.holders.begin(), list.holders.end(), [&](const Holder& holder) {
-    const SlotView& other = watch.view(holder.slot);
-    return !except.contains(holder.slot) && other.last && other.last->disk_id == watch.view(slot).last->disk_id;
-  });
-}
+bool RingLook::is_overbooked(Slot slot) const { return !disks.fits(slot, 0, kPartOverbooked); }
 
 /// One that leaves itself, or stays away, is waited for by nobody.
 bool RingLook::may_inherit(Slot heir) const {
   return !ring.cluster.addresses[heir].empty() && !ring.leaving.contains(heir) && !stays_away(heir);
 }
 
-std::optional<Slot> RingLook::choose(const HolderList& list, Slot leaver, bool is_urgent) {
+std::optional<Slot> RingLook::choose(const HolderList& list, Slot leaver, Purpose purpose) const {
   const auto leaving = ring.leaving.find(leaver);
   const Slot heir = leaving == ring.leaving.end() ? LeavingRecord::kAnybody : leaving->second.heir;
-  const bool is_for_heir = heir < servers_.size() && !list.has(heir) && may_inherit(heir);
-  std::optional<Slot> best;
-  const auto rank = [&](Slot slot) {
-    return std::tuple(shares_disk(slot, list, {leaver}), servers_[slot].blocks, servers_[slot].held);
+  const bool is_move = purpose != Purpose::Rescue && purpose != Purpose::Repair;
+  struct Rank {
+    bool loses_host;
+    Crowding crowding;
+    bool is_no_heir;
+    bool is_awaited;
+    std::size_t disk_pairs;
+    double share;
+    std::size_t held;
+    Slot slot;
+    auto operator<=>(const Rank&) const = default;
   };
+  std::optional<Rank> best;
   for (Slot slot = 0; slot < servers_.size(); ++slot) {
-    if (list.has(slot) || !is_well(slot) || !has_space(slot) || (is_for_heir && slot != heir)) continue;
-    if (!is_urgent && servers_[slot].fillings >= options_.fillings_max) continue;
-    if (!best || rank(slot) < rank(*best)) best = slot;
+    if (list.has(slot) || !fits(slot, list.range, purpose)) continue;
+    const bool is_heir = slot == heir && may_inherit(heir);
+    const bool may_be_well = is_heir || (is_move && disks.is_member(slot) && !stays_away(slot));
+    if (!may_be_well && !is_well(slot)) continue;
+    const bool is_ready =
+        purpose == Purpose::Estimate || (is_well(slot) && (purpose == Purpose::Rescue || !is_busy(slot)));
+    const std::vector<Slot> holders = exchanged(list, leaver, slot);
+    const Rank rank{.loses_host = !topology.keeps_hosts(list, holders),
+                    .crowding = topology.crowding(holders),
+                    .is_no_heir = !is_heir,
+                    .is_awaited = !is_ready,
+                    .disk_pairs = disks.count_disk_pairs(holders),
+                    .share = (disks.used(slot) + disks.bytes(list.range)) / disks.size(slot),
+                    .held = servers_[slot].held,
+                    .slot = slot};
+    if (!best || rank < *best) best = rank;
   }
-  if (!best) return best;
-  servers_[*best].blocks += blocks_of_copy_;
-  ++servers_[*best].held;
-  ++servers_[*best].fillings;
-  return best;
+  if (!best || best->is_awaited || (is_move && best->loses_host)) return std::nullopt;
+  return best->slot;
+}
+
+void RingLook::give(Slot slot, Range range) {
+  disks.give(slot, range);
+  ++servers_[slot].held;
+  ++servers_[slot].fillings;
+}
+
+void RingLook::expect_leaver(const HolderList& list) {
+  MENDFS_ASSERT(list.holders.size() > list.copy_count);
+  const auto rank = [&](const Holder& holder) {
+    std::vector<Slot> others = list.slots();
+    std::erase(others, holder.slot);
+    return std::tuple(!topology.keeps_hosts(list, others), !ring.leaving.contains(holder.slot),
+                      topology.crowding(others), disks.count_disk_pairs(others), -disks.share(holder.slot));
+  };
+  const Slot slot = std::ranges::min_element(list.holders, {}, rank)->slot;
+  leavers_[list.range] = slot;
+  disks.take(slot, list.range);
+}
+
+void RingLook::put_largest_first(std::vector<const HolderList*>& lists) const {
+  std::ranges::stable_sort(lists, std::greater(), [this](const HolderList* list) { return disks.bytes(list->range); });
 }
 
 }  // namespace mendfs::metaserver

@@ -2,14 +2,20 @@
 // Pure.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
 
+#include "metaserver/cluster/disk_use.h"
 #include "metaserver/cluster/ring_watch.h"
+#include "metaserver/cluster/topology.h"
 #include "metaserver/placement/trust.h"
 
 namespace mendfs::metaserver {
+
+/// The holders of the list, with `taker` in place of `leaver`, or beside them if that is none of them.
+std::vector<Slot> exchanged(const HolderList& list, Slot leaver, Slot taker);
 
 class RingLook {
  public:
@@ -35,15 +41,34 @@ class RingLook {
 
   /// It answers with its own store, takes writes, and has not failed a moment ago.
   bool is_well(Slot slot) const;
-  bool has_space(Slot slot) const;
-  /// Copies on one disk are lost together.
-  bool shares_disk(Slot slot, const HolderList& list, const std::set<Slot>& except) const;
-  /// Who takes a copy of the range in place of `leaver`; it counts as given. Nobody: all have enough to do, or no
-  /// space.
-  std::optional<Slot> choose(const HolderList& list, Slot leaver, bool is_urgent);
+  /// It is being given as many copies as it may at a time.
+  bool is_busy(Slot slot) const { return servers_[slot].fillings >= options_.fillings_max; }
+
+  /// Why a copy is made.
+  enum class Purpose {
+    Rescue,    // writes wait for it: also a busy server takes it
+    Repair,    // one is missing
+    Drain,     // a holder is being emptied. A better server is waited for, and the list keeps its hosts
+    Spread,    // the same, and nobody has asked for it: more of the disk stays free
+    Estimate,  // as Drain, if all were well and had nothing else to do
+  };
+  /// Whether a copy of the range leaves enough of its disk free.
+  bool fits(Slot slot, Range range, Purpose purpose) const;
+  /// What it is being given does not fit any more.
+  bool is_overbooked(Slot slot) const;
+  /// Who takes a copy of the range in place of `leaver`: as far from the other copies as there is room, and then where
+  /// the disk is emptiest. Nothing: nobody has room, or the best have enough to do.
+  std::optional<Slot> choose(const HolderList& list, Slot leaver, Purpose purpose) const;
+  /// From now on it counts as given.
+  void give(Slot slot, Range range);
+  /// Of a list with a holder too many: who goes once all are complete.
+  Slot leaver(Range range) const { return leavers_.at(range); }
+  /// The list is about to have a holder too many. From now on its leaver counts as gone.
+  void expect_leaver(const HolderList& list);
+  /// Large ranges must choose first, or they find no room.
+  void put_largest_first(std::vector<const HolderList*>& lists) const;
 
   struct Server {
-    std::uint64_t blocks = 0;  // with those that are on their way
     std::size_t held = 0;      // copies of ranges
     std::size_t fillings = 0;  // of these, not complete
   };
@@ -52,6 +77,8 @@ class RingLook {
   const RingState& ring;
   const RingWatch& watch;
   const Time now;
+  const Topology topology;
+  DiskUse disks;
   /// These answer, but block writes: they count as not well.
   std::set<Slot> muted;
 
@@ -63,7 +90,7 @@ class RingLook {
   const PlanOptions& options_;
   const Trust& trust_;
   std::vector<Server> servers_;
-  std::uint64_t blocks_of_copy_ = 0;  // on average
+  std::map<Range, Slot> leavers_;
   std::set<Slot> blockers_;
 };
 

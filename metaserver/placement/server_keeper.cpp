@@ -1,11 +1,13 @@
 #include "metaserver/placement/server_keeper.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/stat.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "metaserver/placement/drain_plan.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 
@@ -14,6 +16,7 @@ namespace {
 
 /// So many are looked at before others have their turn.
 constexpr std::size_t kInodesAtOnce = 256;
+constexpr int kTriesToStop = 8;
 
 Error refused(std::string message) { return {ErrorCode::Refused, std::move(message)}; }
 
@@ -42,15 +45,27 @@ Result<void> check_new_server(const std::string& address, const protocol::NodeId
                   address, found.index, found.index, address));
 }
 
-}  // namespace
-
-std::vector<Slot> servers_for_new_rings(const RingState& ring) {
-  std::vector<Slot> servers;
-  for (Slot slot = 0; slot < ring.slots.size(); ++slot)
-    if (!ring.cluster.addresses[slot].empty() && !ring.leaving.contains(slot) && ring.slots[slot].confirmed_term != 0)
-      servers.push_back(slot);
-  return servers;
+/// One that has joined, and stays.
+std::optional<Slot> find_joined(const std::string& address, const RingState& ring) {
+  for (Slot slot = 0; slot < ring.slots.size(); ++slot) {
+    const bool has_joined = ring.slots[slot].born_generation.is_zero() && !ring.leaving.contains(slot);
+    if (ring.cluster.addresses[slot] == address && has_joined) return slot;
+  }
+  return std::nullopt;
 }
+
+Error cannot_be_emptied(const std::vector<Slot>& slots, const Error& reason) {
+  return {reason.code, fmt::format("dataserver{} {} cannot be emptied: {}", slots.size() == 1 ? "" : "s",
+                                   fmt::join(slots, ", "), reason.message)};
+}
+
+/// Rounded up.
+std::string space_in_words(std::uint64_t bytes) {
+  const std::uint64_t mebibytes = (bytes >> 20) + 1;
+  return mebibytes < 10'000 ? fmt::format("{} MiB", mebibytes) : fmt::format("{} GiB", (mebibytes >> 10) + 1);
+}
+
+}  // namespace
 
 Result<RingState> ServerKeeper::state() {
   MENDFS_TRY(const SharedRing ring, map_.state());
@@ -58,43 +73,29 @@ Result<RingState> ServerKeeper::state() {
   return *ring;
 }
 
-Result<RingState> ServerKeeper::state_with(Slot slot) {
+Result<RingState> ServerKeeper::state_with(const std::vector<Slot>& slots) {
   MENDFS_TRY(RingState ring, state());
-  if (slot < ring.slots.size() && !ring.cluster.addresses[slot].empty()) return ring;
-  return Error{ErrorCode::InvalidArgument,
-               fmt::format("there is no dataserver {}: mend server list shows all of them", slot)};
+  for (const Slot slot : slots)
+    if (slot >= ring.slots.size() || ring.cluster.addresses[slot].empty())
+      return Error{ErrorCode::InvalidArgument,
+                   fmt::format("there is no dataserver {}: mend server list shows all of them", slot)};
+  return ring;
 }
 
 Task<Result<Slot>> ServerKeeper::add(std::string address) {
-  MENDFS_CO_TRY(const Slot joined, co_await join(std::move(address)));
-  MENDFS_CO_TRY_VOID(co_await renew_rings());
+  MENDFS_CO_TRY(const RingState ring, state());
+  // It has joined, and nobody has heard that: it was away then, or the metaserver was killed.
+  std::optional<Slot> unused = find_joined(address, ring);
+  if (unused && !ring.lists->ranges_of(*unused).empty()) unused.reset();
+  MENDFS_CO_TRY(const Slot joined, co_await join(std::move(address), unused));
+  const Mutex::Lock lock = co_await copies_mutex_.lock();
+  MENDFS_CO_TRY_VOID(co_await pools_.grow_all());
   co_return joined;
 }
 
-Task<Result<void>> ServerKeeper::renew_rings() {
-  MENDFS_CO_TRY(const RingState ring, state());
-  Command::Body body = RenewRings{servers_for_new_rings(ring)};
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
-  MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  heartbeats_.call_all_now();
-  co_return Result<void>();
-}
-
-/// It has joined, and nobody has heard that: it was away then, or the metaserver was killed.
-Result<Slot> ServerKeeper::find_unused(const std::string& address) {
-  MENDFS_TRY(const RingState ring, state());
-  MENDFS_TRY(const std::vector<RingRecord> rings, submitter_.checked(names_.rings()));
-  const std::vector<Slot>& used = rings.back().servers;
-  for (Slot slot = 0; slot < ring.slots.size(); ++slot) {
-    const bool is_unused = !ring.leaving.contains(slot) && std::find(used.begin(), used.end(), slot) == used.end();
-    if (ring.cluster.addresses[slot] == address && is_unused) return slot;
-  }
-  return Error{ErrorCode::NotFound, "no such dataserver has joined"};
-}
-
-Task<Result<Slot>> ServerKeeper::join(std::string address) {
-  Result<Slot> joined = find_unused(address);
-  if (!joined.ok()) joined = co_await admit(address);
+Task<Result<Slot>> ServerKeeper::join(std::string address, std::optional<Slot> joined_before) {
+  Result<Slot> joined = joined_before.value_or(0);
+  if (!joined_before) joined = co_await admit(address);
   if (!joined.ok()) co_return joined;
   const Time deadline = env_.loop.now() + timing::kRingCreationMax;
   for (;;) {
@@ -103,9 +104,8 @@ Task<Result<Slot>> ServerKeeper::join(std::string address) {
     if (env_.loop.now() >= deadline)
       co_return Error{
           ErrorCode::Unavailable,
-          fmt::format("dataserver {} at {} has joined, and does not answer any more: once it does, have new "
-                      "files use it with: mend server add {}",
-                      *joined, address, address)};
+          fmt::format("dataserver {} at {} has joined, and does not answer any more: new files use it once it does",
+                      *joined, address)};
     auto changed = map_.changed().next();
     (void)co_await changed.until(deadline);
   }
@@ -127,7 +127,8 @@ Task<Result<Slot>> ServerKeeper::admit(std::string address) {
   if (!found.ok()) co_return Error{found.code(), fmt::format("no dataserver joins: {}", found.error().message)};
   MENDFS_CO_TRY_VOID(check_new_server(address, found->identity, before));
 
-  Command::Body body = AddServer{{.address = address, .generation = found->identity.generation}};
+  Command::Body body =
+      AddServer{{.address = address, .generation = found->identity.generation, .location = found->location}};
   const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   MENDFS_CO_TRY(const SlotReply reply, unpack<SlotReply>(outcome->body));
@@ -135,8 +136,7 @@ Task<Result<Slot>> ServerKeeper::admit(std::string address) {
   co_return reply.slot;
 }
 
-/// Rings outlive their files. Those with more copies than `server_count` must do with fewer, if nothing is left in
-/// them.
+/// Rings with more copies than `server_count` must do with fewer, if nothing is left in them. They may not end soon.
 Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   MENDFS_CO_TRY(const RingState ring, state());
   const auto has_more = [&](const auto& known) { return known.second.copy_count > server_count; };
@@ -145,11 +145,10 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> inodes,
                   submitter_.checked(names_.inodes(after, kInodesAtOnce)));
     if (inodes.empty()) break;
-    // A dataserver may have joined meanwhile, and with it new rings.
-    MENDFS_CO_TRY(const std::shared_ptr<const HolderTable> lists, submitter_.checked(names_.lists()));
     for (const protocol::Attributes& found : inodes) {
       if (!S_ISREG(found.mode) && !S_ISDIR(found.mode)) continue;
-      const std::uint32_t copies = lists->lists().at(range_at(0, found.layout.ring)).copy_count;
+      MENDFS_CO_TRY(const Redundancy setting, submitter_.checked(names_.setting_of(found.layout)));
+      const std::uint32_t copies = setting.copy_count;
       if (copies <= server_count) continue;
       const Result<std::string> path = S_ISDIR(found.mode) ? names_.path_of(found.inode) : Error{};
       const std::string what = path.ok() ? fmt::format("the folder {}/", *path) : fmt::format("inode {}", found.inode);
@@ -163,63 +162,113 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
     co_await turn_for_long(env_.loop);
   }
   Command::Body body = LimitCopies{server_count};
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
-  heartbeats_.call_all_now();
-  co_return refusal_of(outcome);
+  co_return co_await log(std::move(body));
 }
 
-Task<Result<void>> ServerKeeper::drain(Slot slot) {
-  const Mutex::Lock lock = co_await copies_mutex_.lock();
-  MENDFS_CO_TRY(const RingState ring, state_with(slot));
-  // A new leader has not reached anybody yet.
-  const SlotView& view = map_.watch()->view(slot);
-  const bool is_away = !view.reachable && !view.trouble.empty();
-  const SetLeaving leaving{
-      .slot = slot, .is_leaving = true, .heir = is_away ? LeavingRecord::kAnybodyAtOnce : LeavingRecord::kAnybody};
-  if (const auto known = ring.leaving.find(slot); known != ring.leaving.end()) {
-    if (!is_away || known->second.heir != LeavingRecord::kAnybody) co_return Result<void>();
-    co_return co_await set_leaving(leaving);
+/// A new leader knows nothing yet of their disks, and of who is away.
+Task<void> ServerKeeper::until_all_called() {
+  const Time deadline = env_.loop.now() + timing::kHeartbeatTimeout + timing::kHeartbeatEvery;
+  while (env_.loop.now() < deadline) {
+    const Result<SharedRing> ring = map_.state();
+    if (!ring.ok() || !*ring) co_return;
+    const auto was_called = [this](Slot slot) { return map_.watch()->view(slot).was_called(); };
+    if (std::ranges::all_of((*ring)->holders(), was_called)) co_return;
+    auto changed = map_.changed().next();
+    (void)co_await changed.until(deadline);
   }
-  std::vector<Slot> others = servers_for_new_rings(ring);
-  std::erase(others, slot);
-  const bool has_space = std::any_of(others.begin(), others.end(), [&](Slot other) {
-    const auto& last = map_.watch()->view(other).last;
-    return last && last->free_bytes >= last->total_bytes / 10;
-  });
-  if (!has_space && !others.empty())
-    co_return refused(
-        fmt::format("dataserver {} cannot be emptied: the disks of the others are full. Add one first: "
-                    "mend server add HOST:PORT",
-                    slot));
-  const Result<void> limited = co_await limit_copies(static_cast<std::uint32_t>(others.size()));
-  if (!limited.ok())
-    co_return Error{limited.code(), fmt::format("dataserver {} cannot be emptied: {}", slot, limited.error().message)};
-  co_return co_await set_leaving(leaving);
 }
 
-Task<Result<void>> ServerKeeper::keep(Slot slot) {
-  MENDFS_CO_TRY_VOID(state_with(slot));
-  const SetLeaving staying{.slot = slot, .is_leaving = false, .heir = LeavingRecord::kAnybody};
-  co_return co_await set_leaving(staying);
+Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
+  MENDFS_TRY(RingState ring, state());
+  for (const SetLeaving& server : command.servers) ring.leaving[server.slot] = {.heir = server.heir};
+  const std::optional<std::uint64_t> missing = space_missing(options_, ring, *map_.watch(), env_.loop.now());
+  if (!missing) return {};
+  return refused(
+      fmt::format("the disks of the others are too full, and {} of space is missing. Delete files, or add a "
+                  "dataserver first: mend server add HOST:PORT",
+                  space_in_words(*missing)));
+}
+
+Task<Result<void>> ServerKeeper::drain(std::vector<Slot> slots) {
+  const Mutex::Lock lock = co_await copies_mutex_.lock();
+  co_await until_all_called();
+  MENDFS_CO_TRY(const RingState ring, state_with(slots));
+  std::vector<Slot> others = servers_for_new_rings(ring);
+  SetManyLeaving command;
+  bool is_one_more = false;
+  for (const Slot slot : slots) {
+    std::erase(others, slot);
+    const SlotView& view = map_.watch()->view(slot);
+    const bool is_away = !view.reachable && view.was_called();
+    const auto known = ring.leaving.find(slot);
+    is_one_more = is_one_more || known == ring.leaving.end();
+    if (known != ring.leaving.end() && (!is_away || known->second.heir != LeavingRecord::kAnybody)) continue;
+    const Slot heir = is_away ? LeavingRecord::kAnybodyAtOnce : LeavingRecord::kAnybody;
+    command.servers.push_back({.slot = slot, .is_leaving = true, .heir = heir});
+  }
+  if (command.servers.empty()) co_return Result<void>();
+  if (is_one_more) {
+    Result<void> possible = co_await limit_copies(static_cast<std::uint32_t>(others.size()));
+    if (possible.ok()) possible = check_space(command);
+    if (!possible.ok()) co_return cannot_be_emptied(slots, possible.error());
+  }
+  Command::Body body = std::move(command);
+  co_return co_await log(std::move(body));
+}
+
+Task<Result<void>> ServerKeeper::keep(std::vector<Slot> slots) {
+  MENDFS_CO_TRY(const RingState before, state_with(slots));
+  std::erase_if(slots, [&](Slot slot) { return !before.leaving.contains(slot); });
+  SetManyLeaving staying;
+  for (const Slot slot : slots)
+    staying.servers.push_back({.slot = slot, .is_leaving = false, .heir = LeavingRecord::kAnybody});
+  Command::Body body = std::move(staying);
+  MENDFS_CO_TRY_VOID(co_await log(std::move(body)));
+  // Holders say a moment later that they are complete under a list that has just changed.
+  for (int tries = 0; tries < kTriesToStop; ++tries) {
+    MENDFS_CO_TRY(const RingState ring, state());
+    if (SetHolders command{without_half_made(ring, *map_.watch(), slots)}; !command.changes.empty()) {
+      Command::Body dropping = std::move(command);
+      (void)co_await log(std::move(dropping));
+    }
+    MENDFS_CO_TRY(const SharedRing after, map_.state());
+    const auto is_moving = [&](const auto& known) {
+      const auto is_holder = [&](Slot slot) { return known.second.has(slot); };
+      return known.second.holders.size() > known.second.copy_count && std::ranges::any_of(slots, is_holder);
+    };
+    if (std::ranges::none_of(after->lists->lists(), is_moving)) break;
+    co_await sleep_for(env_.loop, timing::kListsLookEvery);
+  }
+  co_return Result<void>();
 }
 
 Task<Result<Slot>> ServerKeeper::replace(Slot slot, std::string address) {
-  MENDFS_CO_TRY_VOID(state_with(slot));
-  MENDFS_CO_TRY(const Slot heir, co_await join(std::move(address)));
+  // Or rings would be made with both of them.
+  const Mutex::Lock lock = co_await copies_mutex_.lock();
+  const std::vector<Slot> slots(1, slot);
+  MENDFS_CO_TRY(const RingState before, state_with(slots));
+  // The last one to join may have done so for this, and have been away since.
+  std::optional<Slot> last = find_joined(address, before);
+  if (last && *last + 1 < before.slots.size() && !before.lists->ranges_of(*last).empty()) last.reset();
+  MENDFS_CO_TRY(const Slot heir, co_await join(std::move(address), last));
   if (heir == slot) co_return refused(fmt::format("dataserver {} cannot take its own place", slot));
-  MENDFS_CO_TRY(const RingState ring, state());
-  const SetLeaving leaving{.slot = slot, .is_leaving = true, .heir = heir};
-  MENDFS_CO_TRY_VOID(co_await set_leaving(leaving));
+  SetManyLeaving command;
+  command.servers.push_back({.slot = slot, .is_leaving = true, .heir = heir});
+  if (const Result<void> fits = check_space(command); !fits.ok())
+    co_return refused(
+        fmt::format("dataserver {} has joined, but {}", heir, cannot_be_emptied(slots, fits.error()).message));
+  Command::Body body = std::move(command);
+  MENDFS_CO_TRY_VOID(co_await log(std::move(body)));
   // Others have taken its place already: then there is nothing to hand on, and new files use the new one.
-  if (ring.lists->ranges_of(slot).empty()) MENDFS_CO_TRY_VOID(co_await renew_rings());
+  if (before.lists->ranges_of(slot).empty()) MENDFS_CO_TRY_VOID(co_await pools_.grow_all());
   co_return heir;
 }
 
-Task<Result<void>> ServerKeeper::set_leaving(SetLeaving command) {
-  Command::Body body = command;
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
+Task<Result<void>> ServerKeeper::log(Command::Body command) {
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(command));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   map_.changed().notify_all();
+  heartbeats_.call_all_now();
   co_return Result<void>();
 }
 

@@ -1,6 +1,7 @@
 // Dataservers come and go because somebody wants it. Loop thread only.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,50 +12,53 @@
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
+#include "metaserver/placement/pool_keeper.h"
 
 namespace mendfs::metaserver {
-
-/// Those that new rings are made of.
-std::vector<Slot> servers_for_new_rings(const RingState& ring);
 
 class ServerKeeper {
  public:
   /// `copies_mutex`: held by whoever compares the copies of files with the number of dataservers, until what follows is
   /// logged.
   ServerKeeper(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats,
-               Mutex& copies_mutex)
+               PoolKeeper& pools, Mutex& copies_mutex, const PlanOptions& options)
       : env_(env),
         names_(names),
         submitter_(submitter),
         map_(map),
         heartbeats_(heartbeats),
-        copies_mutex_(copies_mutex) {}
+        pools_(pools),
+        copies_mutex_(copies_mutex),
+        options_(options) {}
 
   /// The dataserver at this address, host:port, joins: new files use it from now on.
   Task<Result<Slot>> add(std::string address);
-  /// Others get what this one holds; then it leaves. If it is away now, nobody waits for it.
-  Task<Result<void>> drain(Slot slot);
-  /// It stays, with what it holds still.
-  Task<Result<void>> keep(Slot slot);
+  /// Others get what these hold; then they leave. Nobody waits for one that is away now. All or none: Refused if the
+  /// others lack the space.
+  Task<Result<void>> drain(std::vector<Slot> slots);
+  /// They stay, with what they hold still. Copies that were begun in place of theirs are given up.
+  Task<Result<void>> keep(std::vector<Slot> slots);
   /// The dataserver at this address joins and gets all that `slot` holds.
   Task<Result<Slot>> replace(Slot slot, std::string address);
 
  private:
-  Task<Result<Slot>> join(std::string address);
+  Task<Result<Slot>> join(std::string address, std::optional<Slot> joined_before);
   Task<Result<Slot>> admit(std::string address);
-  Result<Slot> find_unused(const std::string& address);
-  Task<Result<void>> renew_rings();
   Task<Result<void>> limit_copies(std::uint32_t server_count);
-  Task<Result<void>> set_leaving(SetLeaving command);
+  Task<void> until_all_called();
+  Result<void> check_space(const SetManyLeaving& command);
+  Task<Result<void>> log(Command::Body command);
   Result<RingState> state();
-  Result<RingState> state_with(Slot slot);
+  Result<RingState> state_with(const std::vector<Slot>& slots);
 
   Env& env_;
   Namespace& names_;
   Submitter& submitter_;
   ClusterMap& map_;
   Heartbeats& heartbeats_;
+  PoolKeeper& pools_;
   Mutex& copies_mutex_;
+  const PlanOptions options_;
 };
 
 }  // namespace mendfs::metaserver

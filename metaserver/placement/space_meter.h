@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/disk_use.h"
 
 namespace mendfs::metaserver {
 
@@ -12,10 +13,10 @@ class SpaceMeter {
   explicit SpaceMeter(ClusterMap& map) : map_(map) {}
 
   /// Nothing before the first reports of dataservers. It goes through all ranges.
-  Result<std::optional<RingWatch::Space>> measure() {
+  Result<std::optional<Space>> measure() {
     MENDFS_TRY(const SharedRing ring, map_.state());
-    if (!ring) return std::optional<RingWatch::Space>();
-    return map_.watch()->space(*ring);
+    if (!ring) return std::optional<Space>();
+    return DiskUse(*ring, *map_.watch()).space(Topology(*ring), ring->setting);
   }
 
  private:

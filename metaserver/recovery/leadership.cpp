@@ -81,8 +81,6 @@ Task<Result<void>> Leadership::accept_old_metadata(Answers wanted, std::vector<s
                                                         polled->answer_count(), polled->answers.size())};
   Poll poll = *polled;
   MENDFS_CO_TRY_VOID(co_await stale_.begin_after_loss(std::move(poll)));
-  const Result<void> used = co_await use_new_servers(names_, submitter_, map_, std::move(present));
-  if (!used.ok()) env_.log.warn("new files use the dataservers as before error=\"{}\"", used.error().message);
   if (is_leading_) co_return Result<void>();
   co_return lead();
 }

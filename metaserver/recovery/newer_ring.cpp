@@ -10,9 +10,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "block/placement.h"
 #include "env/future.h"
-#include "metaserver/placement/server_keeper.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 
@@ -104,24 +102,6 @@ Task<Result<std::set<Slot>>> take_newer_ring(Env& env, Submitter& submitter, Clu
   const Result<Outcome> outcome = co_await submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   co_return std::move(newer.present);
-}
-
-Task<Result<void>> use_new_servers(Namespace& names, Submitter& submitter, ClusterMap& map, std::set<Slot> present) {
-  MENDFS_CO_TRY(const SharedRing known, map.state());
-  if (!known) co_return Result<void>();
-  MENDFS_CO_TRY(const std::vector<RingRecord> rings, submitter.checked(names.rings()));
-  std::set<Slot> used;  // by new files
-  for (const auto& [range, list] : known->lists->lists())
-    if (rings.at(ring_index(range)).successor == 0)
-      for (const Holder& holder : list.holders) used.insert(holder.slot);
-  // One that is away now may never come back, and a new ring would wait for it.
-  std::vector<Slot> servers = servers_for_new_rings(*known);
-  std::erase_if(servers, [&](Slot slot) { return !present.contains(slot); });
-  if (std::all_of(servers.begin(), servers.end(), [&](Slot slot) { return used.contains(slot); }))
-    co_return Result<void>();
-  Command::Body body = RenewRings{std::move(servers)};
-  const Result<Outcome> outcome = co_await submitter.submit_durable(std::move(body));
-  co_return refusal_of(outcome);
 }
 
 }  // namespace mendfs::metaserver

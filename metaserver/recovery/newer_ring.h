@@ -29,7 +29,4 @@ Task<RingSurvey> survey_ring(Env& env, RingState ring, Answers wanted, std::vect
 Task<Result<std::set<Slot>>> take_newer_ring(Env& env, Submitter& submitter, ClusterMap& map, Answers wanted,
                                              std::vector<std::string> named);
 
-/// If some of those that are there have joined since, new files use them, too.
-Task<Result<void>> use_new_servers(Namespace& names, Submitter& submitter, ClusterMap& map, std::set<Slot> present);
-
 }  // namespace mendfs::metaserver

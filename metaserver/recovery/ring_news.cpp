@@ -117,10 +117,10 @@ NewerRing find_newer_ring(const RingState& ring, const std::vector<RingAnswer>& 
   const Present present = present_of(answers);
   const HolderTable lists = newest_lists(*ring.lists, answers);
   NewerRing newer;
-  for (const auto& [range, list] : lists.lists()) {
+  HolderTable known = *ring.lists;
+  for (const HolderList& list : lists.all()) {
     for (const Holder& holder : list.holders) newer.holders.insert(holder.slot);
-    const HolderList* const known = ring.lists->find(range);
-    if (known == nullptr || known->number < list.number) newer.news.lists.push_back(list);
+    if (known.update(list)) newer.news.lists.push_back(list);
   }
   std::vector<std::string> addresses = newest_addresses(ring, answers, present, newer.holders);
   const auto is_empty_at = [&](const std::string& address) {

@@ -43,11 +43,12 @@ struct LeaderService::Parts {
         slot_mover(env, names, submitter, map, heartbeats),
         cuts(env.loop, member, names, submitter, incarnation, map, calls),
         space(map),
-        creator(env, names, submitter, map, heartbeats, options.redundancy),
+        creator(env, names, submitter, map, heartbeats, options.redundancy, options.plan),
         holders(env, submitter, read_only, map, heartbeats),
         copies_mutex(env.loop),
-        servers(env, names, submitter, map, heartbeats, copies_mutex),
-        redundancy(names, submitter, feed, map, heartbeats, copies_mutex),
+        pools(env, names, submitter, read_only, map, heartbeats, copies_mutex, options.plan),
+        servers(env, names, submitter, map, heartbeats, pools, copies_mutex, options.plan),
+        redundancy(names, submitter, feed, map, pools, copies_mutex),
         leadership(env, member, names, submitter, incarnation, read_only, map, calls, stale, heartbeats),
         locks(env.loop, names, submitter, feed, map),
         sessions(env, names, submitter, feed, map, calls, heartbeats, space, cuts, locks, options.keep_left_open),
@@ -93,6 +94,7 @@ struct LeaderService::Parts {
   ClusterCreator creator;
   HolderKeeper holders;
   Mutex copies_mutex;
+  PoolKeeper pools;
   ServerKeeper servers;
   RedundancyKeeper redundancy;
   Leadership leadership;
@@ -162,6 +164,7 @@ Task<void> LeaderService::begin() {
     env_.log.info("the metaserver serves address={} epoch={} index={}", options_.self, parts_->incarnation.epoch,
                   member_.applied());
     options_.on_serving();
+    parts_->pools.start();
     parts_->follower.start();
   } else {
     member_.fail(begun.error());

@@ -159,7 +159,7 @@ void SessionKeeper::keep_left_open(const LeftOpenInfo& left) {
 Task<void> SessionKeeper::give_up_left_open() {
   if (left_open_.empty()) co_return;
   const auto kept_for = std::chrono::duration_cast<std::chrono::nanoseconds>(left_open_for_).count();
-  const Result<std::optional<RingWatch::Space>> space = space_.measure();
+  const Result<std::optional<Space>> space = space_.measure();
   if (!space.ok()) co_return;
   std::optional<std::uint64_t> free_bytes;
   if (*space) free_bytes = (*space)->free;

@@ -118,7 +118,8 @@ Body apply_body(Context& context, const MakeCluster& command) {
   ++counters.inode_count;
   store_counters(context.state, counters);
   store_inode(context.state, root_directory(context, command, layout_of(ring)));
-  return done();
+  if (command.pool.empty()) return done();
+  return apply_body(context, CountInodes{.count_max = UINT32_MAX});
 }
 
 Body apply_body(Context& context, const GrantTerm& command) {

@@ -283,22 +283,34 @@ TEST_CASE("a declared range is told to its holders only, and whether one has bee
   CHECK(watch.heartbeat(2, ring, {}).lost.size() == 1);
 }
 
-TEST_CASE("a full dataserver that has left takes no space from the others", "[membership]") {
+TEST_CASE("where a dataserver stands is logged when it says something new", "[membership]") {
   RingState ring = steady_ring(3);
-  RingWatch watch(4, kStart);
-  for (Slot slot = 0; slot < 4; ++slot) {
-    protocol::HeartbeatReply reply = reply_of(slot, 4, {});
-    reply.disk_id = slot;
-    reply.total_bytes = 1000;
-    reply.free_bytes = slot == 3 ? 0 : 600;
-    watch.heard(slot, std::move(reply), kStart);
-  }
-  const auto space = watch.space(ring);
-  REQUIRE(space);
-  CHECK(space->used == 600);
-  CHECK(space->free == 900);
-  ring = steady_ring(4);
-  CHECK(watch.space(ring)->free == 0);
+  RingWatch watch(3, kStart);
+  protocol::HeartbeatReply reply = reply_of(0, 3, {});
+  reply.location = {.host = "h1", .rack = "r1"};
+  watch.heard(0, reply, kStart);
+  const Command::Body step = watch.next_step(0, ring).value_or(Command::Body());
+  REQUIRE(std::holds_alternative<SetLocation>(step));
+  ring.slots[0].location = std::get<SetLocation>(step).location;
+  CHECK(watch.heartbeat(0, ring, {}).known_location == reply.location);
+  CHECK_FALSE(watch.next_step(0, ring));
+}
+
+TEST_CASE("the end of a ring is told like any list, and its ranges may be freed", "[membership]") {
+  RingState ring = steady_ring(3);
+  HolderTable lists = *ring.lists;
+  lists.update({Range{256}, 9, 2, 2, {}});
+  ring.lists = std::make_shared<const HolderTable>(lists);
+  ring.cluster.lost.push_back({Range{256}, 1000});
+  RingWatch watch(3, kStart);
+  protocol::HeartbeatReply reply = reply_of(0, 3, {});
+  reply.lists_synced = 8;
+  reply.left = {Range{256}, Range{512}};
+  watch.heard(0, reply, kStart);
+  const protocol::HeartbeatRequest request = watch.heartbeat(0, ring, {});
+  CHECK(request.lists == lists.above(8));
+  CHECK(request.lists.size() == 1);
+  CHECK(request.forget == std::vector{Range{256}});
 }
 
 }  // namespace mendfs::metaserver

@@ -69,7 +69,12 @@ std::vector<Command> one_of_each() {
       TakePlace{5, {6, {}}},
       EndFollowing{5, 6},
       TakeRing{{"d0:2222", ""}, {{0, {4, 5}, 6}}, {{Range{1}, 7, 2, 1, {{2, 3}}}}, {{Range{1}, 8}}},
-      LimitCopies{3}};
+      LimitCopies{3},
+      SetLocation{2, {.host = "h1", .rack = "r1"}},
+      SetManyLeaving{{{2, true, 5}}},
+      SetPool{{}, {{1, 5}}, {{{{0, 1}, {1, 0}}, 7}}},
+      EndRings{{1, 2}},
+      CountInodes{5}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {

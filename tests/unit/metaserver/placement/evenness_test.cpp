@@ -7,34 +7,37 @@
 namespace mendfs::metaserver {
 
 TEST_CASE("a new server gets copies from the fullest, until that makes no difference", "[evenness]") {
-  PlanOptions options;
-  options.move_blocks_min = 10;
-  HolderModel model(4, 2, 2, options);
+  HolderModel model(4, 2, 2);
   model.add_server();
-  const auto settle_blocks = [&] {
-    for (Slot slot = 0; slot < model.servers.size(); ++slot)
-      model.servers[slot].blocks = 500 * model.lists.ranges_of(slot).size();
-  };
-  for (int i = 0; i < 200; ++i) {
-    settle_blocks();
-    model.step();
-  }
-  CHECK_FALSE(model.lists.ranges_of(4).empty());
+  for (HolderModel::Server& server : model.servers) server.range_bytes = 30U << 20;
+  model.run(std::chrono::seconds(100));
+  CHECK(model.lists.ranges_of(4).size() == 1);
   CHECK(model.is_whole());
-  for (int i = 0; i < 200; ++i) {
-    settle_blocks();
-    CHECK(model.step() == 0);
-  }
+  CHECK(model.run(std::chrono::seconds(100)) == 0);
+}
+
+TEST_CASE("disks are evened out by the share that is used, not by bytes", "[evenness]") {
+  HolderModel model(4, 2, 2);
+  model.servers[0].size /= 4;
+  model.servers[2].size *= 4;
+  for (HolderModel::Server& server : model.servers) server.range_bytes = 100U << 20;
+  model.run(std::chrono::seconds(100));
+  CHECK(model.lists.ranges_of(0).empty());
+  CHECK(model.lists.ranges_of(2).size() == 4);
+  CHECK(model.is_whole());
+  CHECK(model.run(std::chrono::seconds(100)) == 0);
 }
 
 TEST_CASE("a large write or deletion that one server tells of first moves nothing", "[evenness]") {
   HolderModel model(4, 2, 2);
-  for (HolderModel::Server& server : model.servers) server.blocks = 0;
+  // With one size, the promised layout would keep them from moving.
+  model.servers[0].size += 60U << 20;
+  const std::uint64_t range_bytes = GENERATE(200U, 450U) << 20;
   // One server after the other tells of it. Then it is true for `steps` heartbeats.
   const int steps = GENERATE(0, 1, 5, 100);
   for (int i = 0; i < 100; ++i) {
     for (HolderModel::Server& server : model.servers) {
-      server.blocks = i % 2 == 0 ? 1u << 20 : 0;
+      server.range_bytes = i % 2 == 0 ? range_bytes : 0;
       CHECK(model.step() == 0);
     }
     for (int step = 0; step < steps; ++step) CHECK(model.step() == 0);
@@ -45,8 +48,7 @@ TEST_CASE("a new server gets copies while files come and go", "[evenness]") {
   HolderModel model(4, 2, 2);
   model.add_server();
   for (int i = 0; i < 200; ++i) {
-    for (Slot slot = 0; slot < model.servers.size(); ++slot)
-      model.servers[slot].blocks = (i % 2 + 4) * model.lists.ranges_of(slot).size() << 20;
+    for (HolderModel::Server& server : model.servers) server.range_bytes = (i % 2 + 4) * 20U << 20;
     model.step();
   }
   CHECK_FALSE(model.lists.ranges_of(4).empty());

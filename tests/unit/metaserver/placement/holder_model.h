@@ -22,8 +22,8 @@ class HolderModel {
  public:
   struct Server {
     enum class State { Up, Dead, Hangs, Blocks } state = State::Up;
-    std::uint64_t blocks = 1000;
-    std::uint64_t free = 900;             // of 1000
+    std::uint64_t size = 1000U << 20;
+    std::uint64_t range_bytes = 0;        // what it says of each of its ranges
     std::map<Range, int> to_fetch;        // steps until it has everything of the range; absent: it has nothing of it
     std::map<Range, std::uint64_t> list;  // of the heartbeat before
     std::set<Range> behind;               // it had everything, until it lost power
@@ -94,7 +94,7 @@ class HolderModel {
   std::vector<Slot> holders(std::uint32_t range) const { return lists.find(Range{range})->slots(); }
   void add_server() {
     const Slot slot = static_cast<Slot>(servers.size());
-    servers.emplace_back().blocks = 0;
+    servers.emplace_back();
     ring.cluster.addresses.push_back("host:" + std::to_string(slot));
     ring.slots.push_back({.generation = {1, slot + 1},
                           .born_generation = {},
@@ -128,9 +128,9 @@ class HolderModel {
     reply.identity.generation = {1, slot + 1};
     reply.start_id = {2, slot + 1};
     reply.disk_id = slot;
-    reply.total_bytes = 1000;
-    reply.free_bytes = server.free;
-    reply.blocks = server.blocks;
+    reply.total_bytes = server.size;
+    reply.stored_bytes = server.range_bytes * lists.ranges_of(slot).size();
+    reply.free_bytes = server.size - reply.stored_bytes;
     for (const auto& [range, left] : server.to_fetch) {
       const HolderList& list = *lists.find(range);
       if (!list.has(slot)) {
@@ -139,6 +139,7 @@ class HolderModel {
       }
       protocol::RangeProgress progress;
       progress.range = range;
+      progress.bytes = server.range_bytes;
       progress.behind = server.behind.contains(range);
       progress.complete = left == 0 && !progress.behind;
       progress.list = std::exchange(server.list[range], list.number);  // it learns of a list a moment later

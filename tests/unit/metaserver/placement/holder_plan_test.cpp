@@ -8,7 +8,7 @@
 namespace mendfs::metaserver {
 
 using namespace std::chrono_literals;
-using State = HolderModel::Server::State;
+using Condition = HolderModel::Server::State;
 
 TEST_CASE("a cluster that is well keeps its lists", "[plan]") {
   HolderModel model(4, 2, 2);
@@ -17,22 +17,22 @@ TEST_CASE("a cluster that is well keeps its lists", "[plan]") {
 
 TEST_CASE("with the defaults, writes wait for a server until others take its place after 10 minutes", "[plan]") {
   HolderModel model(4, 2, 2);
-  model.servers[1].state = State::Dead;
+  model.servers[1].state = Condition::Dead;
   CHECK(model.run(9min) == 0);
   CHECK(model.run(2min) == 2);
   CHECK(model.holders(0).front() == 0);
   CHECK(model.lists.ranges_of(1).empty());
   CHECK(model.is_whole());
-  model.servers[1].state = State::Up;
+  model.servers[1].state = Condition::Up;
   CHECK(model.run(1h) == 0);
 }
 
 TEST_CASE("writes go on without a dead server, and it comes back at the end of the list", "[plan]") {
   HolderModel model(4, 3, 2);
-  model.servers[1].state = State::Dead;
+  model.servers[1].state = Condition::Dead;
   CHECK(model.run(2s) == 3);
   CHECK(model.holders(1) == std::vector<Slot>{2, 3});
-  model.servers[1].state = State::Up;
+  model.servers[1].state = Condition::Up;
   CHECK(model.run(10s) == 3);
   CHECK(model.holders(1) == std::vector<Slot>{2, 3, 1});
   CHECK(model.is_whole());
@@ -41,7 +41,7 @@ TEST_CASE("writes go on without a dead server, and it comes back at the end of t
 TEST_CASE("a silent server leaves when it cannot answer reads any more, and not sooner", "[plan]") {
   HolderModel model(3, 2, 1);
   model.run(5s);
-  model.servers[1].state = State::Hangs;
+  model.servers[1].state = Condition::Hangs;
   CHECK(model.run(2500ms) == 0);
   CHECK(model.run(1s) == 2);
 }
@@ -49,7 +49,7 @@ TEST_CASE("a silent server leaves when it cannot answer reads any more, and not 
 TEST_CASE("a server that blocks writes is not called until it may leave, and pauses longer each time", "[plan]") {
   HolderModel model(3, 2, 1);
   model.run(5s);
-  model.servers[1].state = State::Blocks;
+  model.servers[1].state = Condition::Blocks;
   CHECK(model.run(1s) == 0);
   CHECK(model.plan.not_to_be_called() == std::set<Slot>{1});
   CHECK(model.run(3s) == 2);
@@ -79,11 +79,11 @@ TEST_CASE("of two servers that cannot reach each other one leaves, and after a s
 
 TEST_CASE("the last complete holder stays, whatever happens to it", "[plan]") {
   HolderModel model(3, 2, 1);
-  model.servers[0].state = State::Dead;
+  model.servers[0].state = Condition::Dead;
   model.run(5s);
   REQUIRE(model.holders(0) == std::vector<Slot>{1});
-  model.servers[1].state = State::Dead;
-  model.servers[0].state = State::Up;
+  model.servers[1].state = Condition::Dead;
+  model.servers[0].state = Condition::Up;
   model.run(1h);
   CHECK(model.holders(0) == std::vector<Slot>{1});
 }
@@ -104,11 +104,11 @@ TEST_CASE("an emptied server's ranges are filled elsewhere first", "[plan]") {
 TEST_CASE("a server that is to be emptied and just starts again keeps its copies until others have them", "[plan]") {
   HolderModel model(4, 2, 2);
   model.run(2s);
-  model.servers[1].state = State::Dead;
+  model.servers[1].state = Condition::Dead;
   model.ring.leaving[1] = {};
   CHECK(model.run(9min) == 0);
   SECTION("it is back") {
-    model.servers[1].state = State::Up;
+    model.servers[1].state = Condition::Up;
     while (!model.lists.ranges_of(1).empty()) {
       model.step();
       for (const auto& [range, list] : model.lists.lists()) REQUIRE(list.holders.size() >= 2);
@@ -125,7 +125,7 @@ TEST_CASE("a dead server's heir takes its place, or others do if it leaves, too"
   HolderModel model(4, 2, 2);
   model.add_server();
   model.run(2s);
-  model.servers[1].state = State::Dead;
+  model.servers[1].state = Condition::Dead;
   model.run(2s);
   model.ring.leaving[1] = {.heir = 4};
   SECTION("in all lists at once") {
@@ -145,7 +145,7 @@ TEST_CASE("a dead server's heir takes its place, or others do if it leaves, too"
 TEST_CASE("a dead server is given up though the others lost power, once a person says so", "[plan]") {
   HolderModel model(4, 2, 2);
   model.run(2s);
-  model.servers[1].state = State::Dead;
+  model.servers[1].state = Condition::Dead;
   for (const Slot slot : {0u, 2u, 3u}) model.cut_power(slot);
   const auto change = model.run(1h);
   CHECK(change == 0);
@@ -167,11 +167,11 @@ TEST_CASE("a dead server is given up though the others lost power, once a person
 TEST_CASE("a server that is replaced has some time to come back while the others are behind", "[plan]") {
   HolderModel model(4, 2, 2);
   model.ring.leaving[1] = {.heir = 3};
-  model.servers[1].state = State::Dead;
+  model.servers[1].state = Condition::Dead;
   model.cut_power(0);
   CHECK(model.run(25s) == 1);  // its other range has a complete holder
   CHECK(model.holders(0) == std::vector<Slot>{0, 1});
-  model.servers[1].state = State::Up;
+  model.servers[1].state = Condition::Up;
   model.run(20s);
   CHECK(model.holders(0) == std::vector<Slot>{0, 3});
   CHECK(model.is_whole());
@@ -180,9 +180,9 @@ TEST_CASE("a server that is replaced has some time to come back while the others
 TEST_CASE("servers that fail one after the other lead as many ranges as before, some minutes later", "[plan]") {
   HolderModel model(4, 2, 1);
   for (const Slot slot : {0u, 1u, 2u}) {
-    model.servers[slot].state = State::Dead;
+    model.servers[slot].state = Condition::Dead;
     model.run(10s);
-    model.servers[slot].state = State::Up;
+    model.servers[slot].state = Condition::Up;
     model.run(30s);
   }
   model.run(5min);
@@ -196,7 +196,7 @@ TEST_CASE("servers that fail one after the other lead as many ranges as before, 
 
 TEST_CASE("nobody waits for a copy whose server has left for good", "[plan]") {
   HolderModel model(4, 3, 2);
-  model.servers[1].state = State::Dead;
+  model.servers[1].state = Condition::Dead;
   while (!model.lists.ranges_of(1).empty()) model.step();
   CHECK_FALSE(model.is_whole());
   model.ring.cluster.addresses[1].clear();
@@ -208,10 +208,10 @@ TEST_CASE("a server that was away comes back at once if one copy is left, howeve
   HolderModel model(3, 2, 1);
   for (int i = 0; i < 6; ++i) {
     const Slot slot = i % 3 == 2 ? 0 : 1;
-    model.servers[slot].state = i % 2 == 0 ? State::Dead : State::Hangs;
+    model.servers[slot].state = i % 2 == 0 ? Condition::Dead : Condition::Hangs;
     model.run(4s);
     CHECK(model.lists.ranges_of(slot).empty());
-    model.servers[slot].state = State::Up;
+    model.servers[slot].state = Condition::Up;
     model.run(6s);
     CHECK(model.is_whole());
   }
@@ -226,16 +226,16 @@ TEST_CASE("whatever fails in whatever order, a complete holder stays, and it set
     const std::uint32_t copies = 1 + below(std::min(count, 5U));
     HolderModel model(count, copies, 1 + below(copies));
     for (int i = 0; i < 400; ++i) {
-      if (below(10) == 0) model.servers[below(count)].state = static_cast<State>(below(4));
+      if (below(10) == 0) model.servers[below(count)].state = static_cast<Condition>(below(4));
       if (below(100) == 0) model.now += std::chrono::minutes(below(12));
-      if (const Slot slot = below(count); below(20) == 0 && model.servers[slot].state == State::Up)
+      if (const Slot slot = below(count); below(20) == 0 && model.servers[slot].state == Condition::Up)
         model.cut_power(slot);
       if (below(200) == 0) model.ring.leaving[below(count)] = {};
       if (below(100) == 0) model.ring.leaving.clear();
       model.step();
     }
     model.ring.leaving.clear();
-    for (HolderModel::Server& server : model.servers) server.state = State::Up;
+    for (HolderModel::Server& server : model.servers) server.state = Condition::Up;
     model.run(30min);
     CHECK(model.is_whole());
     CHECK(model.run(2h) == 0);

@@ -1,0 +1,133 @@
+#include "metaserver/cluster/disk_use.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace mendfs::metaserver {
+
+DiskUse::DiskUse(const RingState& ring, const RingWatch& watch) : servers_(ring.slots.size()) {
+  MENDFS_ASSERT(watch.slot_count() >= servers_.size());
+  measure_ranges(ring, watch);
+  std::vector<bool> holds(servers_.size());
+  for (const auto& [range, list] : ring.lists->lists()) {
+    for (const Holder& holder : list.holders) {
+      holds[holder.slot] = true;
+      servers_[holder.slot].used += bytes(range);
+    }
+  }
+  for (Slot slot = 0; slot < servers_.size(); ++slot) {
+    const bool stays = !ring.cluster.addresses[slot].empty() && !ring.leaving.contains(slot);
+    servers_[slot].is_member = stays && (holds[slot] || watch.view(slot).reachable);
+    servers_[slot].has_answered = watch.view(slot).last.has_value();
+    if (servers_[slot].is_member) members_.push_back(slot);
+  }
+  measure_disks(watch);
+  count_copies_under_way(ring, watch);
+}
+
+void DiskUse::measure_ranges(const RingState& ring, const RingWatch& watch) {
+  range_bytes_.reserve(ring.lists->lists().size());
+  for (Slot slot = 0; slot < servers_.size(); ++slot) {
+    const auto& last = watch.view(slot).last;
+    if (!last) continue;
+    for (const protocol::RangeProgress& held : last->ranges) {
+      const HolderList* const list = ring.lists->find(held.range);
+      if (list == nullptr || !list->has(slot)) continue;
+      double& most = range_bytes_[held.range];
+      most = std::max(most, static_cast<double>(held.bytes));
+    }
+  }
+}
+
+void DiskUse::measure_disks(const RingWatch& watch) {
+  std::map<std::uint64_t, std::size_t> by_id;
+  for (Slot slot = 0; slot < servers_.size(); ++slot) {
+    const auto& last = watch.view(slot).last;
+    // What another one said may be very old.
+    const bool is_shared = last && servers_[slot].is_member;
+    const std::size_t index = is_shared ? by_id.try_emplace(last->disk_id, disks_.size()).first->second : disks_.size();
+    servers_[slot].disk = index;
+    if (index == disks_.size()) disks_.emplace_back();
+    Disk& found = disks_[index];
+    ++found.sharers;
+    if (!last) continue;
+    if (found.sharers == 1 || watch.view(slot).reachable) found.free = static_cast<double>(last->free_bytes);
+    found.total = static_cast<double>(last->total_bytes);
+    found.size += static_cast<double>(last->stored_bytes + last->dead_bytes);
+  }
+  for (Disk& each : disks_) each.size = std::max(each.size + each.free, 1.0);
+  Disk mean{.sharers = 1};
+  const auto answered = static_cast<double>(std::ranges::count(servers_, true, &Server::has_answered));
+  for (Slot slot = 0; slot < servers_.size(); ++slot) {
+    if (!servers_[slot].has_answered) continue;
+    mean.total += total(slot) / answered;
+    mean.size += size(slot) / answered;
+    mean.free += free(slot) / answered;
+  }
+  if (answered == 0) mean.total = mean.size = mean.free = 1;
+  for (const Server& server : servers_)
+    if (!server.has_answered) disks_[server.disk] = mean;
+}
+
+void DiskUse::count_copies_under_way(const RingState& ring, const RingWatch& watch) {
+  for (Slot slot = 0; slot < servers_.size(); ++slot) {
+    const auto& last = watch.view(slot).last;
+    if (!last) continue;
+    double lacking = used(slot);
+    for (const protocol::RangeProgress& held : last->ranges) {
+      const HolderList* const list = ring.lists->find(held.range);
+      if (list != nullptr && list->has(slot))
+        lacking -= held.complete ? bytes(held.range) : static_cast<double>(held.bytes);
+    }
+    disks_[servers_[slot].disk].free -= std::max(lacking, 0.0);
+  }
+}
+
+double DiskUse::bytes(Range range) const {
+  const auto found = range_bytes_.find(range);
+  return found == range_bytes_.end() ? 0 : found->second;
+}
+
+double DiskUse::free(Slot slot) const { return std::max(disk(slot).free, 0.0) / disk(slot).sharers; }
+
+bool DiskUse::fits(Slot slot, double more, double part_kept) const {
+  return disk(slot).free - more >= disk(slot).size * part_kept;
+}
+
+std::optional<double> DiskUse::mean_disk_size() const {
+  std::set<std::size_t> distinct;
+  double sum = 0;
+  for (const Slot slot : members_)
+    if (distinct.insert(servers_[slot].disk).second) sum += disk(slot).size;
+  if (distinct.size() < 2) return std::nullopt;
+  return sum / static_cast<double>(distinct.size());
+}
+
+std::size_t DiskUse::count_disk_pairs(const std::vector<Slot>& slots) const {
+  std::size_t count = 0;
+  for (auto one = slots.begin(); one != slots.end(); ++one)
+    for (auto before = slots.begin(); before != one; ++before)
+      if (servers_[*before].disk == servers_[*one].disk) ++count;
+  return count;
+}
+
+void DiskUse::give(Slot slot, Range range) {
+  servers_[slot].used += bytes(range);
+  disks_[servers_[slot].disk].free -= bytes(range);
+}
+
+std::optional<Space> DiskUse::space(const Topology& topology, const Redundancy& setting) const {
+  std::vector<Slot> among = members_;
+  std::erase_if(among, [this](Slot slot) { return !servers_[slot].has_answered; });
+  if (among.empty()) return std::nullopt;
+  std::vector<double> room(servers_.size());
+  for (const Slot slot : among) room[slot] = free(slot);
+  const double block_size = setting.block_size;
+  const double without_digests = block_size / (block_size + static_cast<double>(sizeof(Digest)));
+  Space found{.free = static_cast<std::uint64_t>(topology.writable(setting, among, room) * without_digests)};
+  for (const auto& [range, one_copy] : range_bytes_) found.used += static_cast<std::uint64_t>(one_copy);
+  return found;
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,187 @@
+#include "metaserver/placement/pool_plan.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <memory>
+#include <utility>
+
+namespace mendfs::metaserver {
+namespace {
+
+/// Pools are looked at again when the free space of a disk, or what is stored on it, has changed by one such step.
+constexpr double kStepsOfADisk = 512;
+/// Smaller changes of the weights, as a part of their sum, are not worth an entry of the log.
+constexpr std::int64_t kWeightChangeMin = 32;
+
+PoolDesign design_of(const Redundancy& setting, const PoolState& state, const PoolGround& ground) {
+  PoolDesign design(ground, setting);
+  const PoolRecord* const pool = state.pool_of(setting);
+  std::map<RingNumber, std::uint32_t> weights;
+  if (pool != nullptr)
+    for (const PoolRecord::Ring& ring : pool->rings) weights[ring.number] = ring.weight;
+  for (const auto& [record, use] : state.rings) {
+    if (!record.takes_files() || record.setting() != setting) continue;
+    const bool is_empty = use && use->files == 0;
+    const bool was_left_out = is_empty && pool != nullptr && !weights.contains(record.number);
+    if (!was_left_out) design.consider(record.number, weights[record.number], is_empty);
+  }
+  return design;
+}
+
+bool is_worth_logging(const SetPool& next, const PoolRecord* present) {
+  if (present == nullptr) return !next.kept.empty() || !next.added.empty();
+  if (!next.added.empty() || next.kept.size() != present->rings.size()) return true;
+  std::int64_t sum = 0;
+  std::int64_t change = 0;
+  for (std::size_t i = 0; i < next.kept.size(); ++i) {
+    const PoolRecord::Ring& was = present->rings[i];
+    if (was.number != next.kept[i].number || (was.weight > 0 && next.kept[i].weight == 0)) return true;
+    sum += next.kept[i].weight;
+    change += std::abs(std::int64_t{next.kept[i].weight} - was.weight);
+  }
+  return change * kWeightChangeMin > sum;
+}
+
+/// While a dataserver is away, the lists do not show what the pool will reach afterwards.
+bool is_calm(const PoolGround& ground) {
+  const auto is_well = [&](Slot slot) {
+    return ground.watch.view(slot).reachable && ground.ring.slots[slot].confirmed_term != 0;
+  };
+  const auto is_full_length = [](const auto& known) { return known.second.holders.size() >= known.second.copy_count; };
+  return std::ranges::all_of(ground.disks.members(), is_well) &&
+         std::ranges::all_of(ground.ring.lists->lists(), is_full_length);
+}
+
+std::vector<std::uint64_t> digest_of(const PoolState& state, const PoolGround& ground) {
+  std::vector<std::uint64_t> digest{ground.ring.lists->newest(), state.pools.size()};
+  const DiskUse& disks = ground.disks;
+  for (const Slot slot : disks.members()) {
+    const auto steps = [&](double bytes) {
+      return static_cast<std::uint64_t>(bytes / disks.size(slot) * kStepsOfADisk);
+    };
+    const SlotRecord& record = ground.ring.slots[slot];
+    digest.insert(digest.end(), {slot, steps(disks.free(slot)), steps(disks.used(slot)), record.confirmed_term,
+                                 ground.watch.view(slot).reachable, ground.topology.host(slot),
+                                 ground.topology.rack(slot), record.location.is_volatile});
+  }
+  for (const auto& [record, use] : state.rings)
+    digest.insert(digest.end(), {use && use->files == 0, use && use->directories == 0});
+  return digest;
+}
+
+/// Bytes that no inode names may be those of files that a restore has forgotten. An end never deletes them.
+bool stores_nothing(const RingRecord& record, const PoolGround& ground) {
+  const HolderTable& lists = *ground.ring.lists;
+  const Range first = range_at(0, record.number);
+  for (const Range range : AllRanges(first, lists.column_count(first))) {
+    const HolderList* const list = lists.find(range);
+    if (list == nullptr || ground.disks.bytes(range) > 0) return false;
+    const auto is_source = [&](const Holder& holder) {
+      return ground.watch.is_source(holder.slot, *list, ground.ring);
+    };
+    if (std::ranges::none_of(list->holders, is_source)) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+Result<PoolState> PoolState::read(Namespace& names) {
+  PoolState state;
+  MENDFS_TRY(std::vector<RingRecord> records, names.rings());
+  state.rings.reserve(records.size());
+  for (RingRecord& record : records) {
+    MENDFS_TRY(const std::optional<RingUse> use, names.ring_use(record.number));
+    state.rings.push_back({std::move(record), use});
+  }
+  MENDFS_TRY(state.pools, names.pools());
+  return state;
+}
+
+const PoolRecord* PoolState::pool_of(const Redundancy& setting) const {
+  const auto found = std::ranges::find(pools, setting, &PoolRecord::setting);
+  return found == pools.end() ? nullptr : &*found;
+}
+
+std::vector<Redundancy> PoolState::settings() const {
+  std::vector<Redundancy> found;
+  for (const auto& [record, use] : rings) {
+    const bool is_set = use ? use->directories > 0 : record.takes_files();
+    if (is_set && std::ranges::count(found, record.setting()) == 0) found.push_back(record.setting());
+  }
+  return found;
+}
+
+std::vector<NewRing> first_pool(const PlanOptions& options, const Redundancy& setting,
+                                const std::vector<protocol::ReserveReply>& servers) {
+  RingState ring;
+  ring.lists = std::make_shared<const HolderTable>();
+  RingWatch watch(servers.size(), Time{});
+  for (Slot slot = 0; slot < servers.size(); ++slot) {
+    ring.cluster.addresses.emplace_back("there");
+    SlotRecord& record = ring.slots.emplace_back();
+    record.confirmed_term = 1;
+    record.location = servers[slot].location;
+    protocol::HeartbeatReply reply;
+    reply.total_bytes = servers[slot].total_bytes;
+    reply.free_bytes = servers[slot].free_bytes;
+    reply.disk_id = servers[slot].disk_id;
+    watch.heard(slot, std::move(reply), Time{});
+  }
+  const PoolGround ground(options, ring, watch);
+  PoolDesign design(ground, setting);
+  (void)design.grow();
+  return design.pool().added;
+}
+
+std::vector<Command::Body> PoolPlan::next(const PoolState& state, const RingState& ring, const RingWatch& watch,
+                                          Time now) {
+  const PoolGround ground(options_, ring, watch);
+  std::vector<Command::Body> commands;
+  const auto was_called = [&](Slot slot) { return watch.view(slot).was_called(); };
+  if (!std::ranges::all_of(ground.disks.members(), was_called)) return commands;
+  if (std::vector<std::uint64_t> digest = digest_of(state, ground); digest != settled_) {
+    const bool may_change_rings = is_calm(ground);
+    const std::vector<Redundancy> settings = state.settings();
+    for (const Redundancy& setting : settings) {
+      PoolDesign design = design_of(setting, state, ground);
+      const bool has_grown = (may_change_rings || !design.has_rings()) && design.grow();
+      if (may_change_rings && !has_grown) design.shrink();
+      if (SetPool pool = design.pool(); is_worth_logging(pool, state.pool_of(setting)))
+        commands.emplace_back(std::move(pool));
+    }
+    for (const PoolRecord& pool : state.pools)
+      if (state.is_counted() && std::ranges::count(settings, pool.setting) == 0)
+        commands.emplace_back(SetPool{.setting = pool.setting, .kept = {}, .added = {}});
+    settled_ = commands.empty() ? std::move(digest) : std::vector<std::uint64_t>();
+  }
+  if (!commands.empty()) return commands;
+  if (EndRings ends = find_ends(state, ground, now); !ends.rings.empty()) commands.emplace_back(std::move(ends));
+  return commands;
+}
+
+std::optional<SetPool> PoolPlan::grow_now(const Redundancy& setting, const PoolState& state, const RingState& ring,
+                                          const RingWatch& watch) const {
+  const PoolGround ground(options_, ring, watch);
+  PoolDesign design = design_of(setting, state, ground);
+  (void)design.grow();
+  SetPool pool = design.pool();
+  if (!is_worth_logging(pool, state.pool_of(setting))) return std::nullopt;
+  return pool;
+}
+
+EndRings PoolPlan::find_ends(const PoolState& state, const PoolGround& ground, Time now) {
+  EndRings ends;
+  std::map<RingNumber, Time> unused;
+  for (const auto& [record, use] : state.rings) {
+    if (record.has_ended || !use || use->files > 0) continue;
+    const PoolRecord* const pool = state.pool_of(record.setting());
+    if ((pool != nullptr && pool->has(record.number)) || !stores_nothing(record, ground)) continue;
+    const Time since = unused[record.number] = unused_since_.try_emplace(record.number, now).first->second;
+    if (now >= since + options_.end_after) ends.rings.push_back(record.number);
+  }
+  unused_since_ = std::move(unused);
+  return ends;
+}
+
+}  // namespace mendfs::metaserver

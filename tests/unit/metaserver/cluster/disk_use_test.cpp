@@ -1,0 +1,83 @@
+#include "metaserver/cluster/disk_use.h"
+
+#include <catch2/catch.hpp>
+#include <numeric>
+
+namespace mendfs::metaserver {
+namespace {
+
+/// Dataservers with 1700 bytes free each, on hosts and disks of their own. 17 bytes hold 16 of a file.
+struct Disks {
+  explicit Disks(Slot count) : watch(count, Time{}), replies(count) {
+    std::vector<Slot> all(count);
+    std::iota(all.begin(), all.end(), 0U);
+    HolderTable lists;
+    for (HolderList& list : first_lists(1, all, 2, 2)) lists.update(std::move(list));
+    ring.lists = std::make_shared<const HolderTable>(lists);
+    for (const Slot slot : all) {
+      ring.cluster.addresses.emplace_back("there");
+      ring.slots.emplace_back().location.host = "h" + std::to_string(slot);
+      replies[slot].total_bytes = 5000;
+      replies[slot].free_bytes = 1700;
+      replies[slot].disk_id = slot;
+      for (const Range range : lists.ranges_of(slot))
+        replies[slot].ranges.push_back({.range = range, .complete = true});
+    }
+  }
+  Space space(const Redundancy& setting = {}) {
+    for (Slot slot = 0; slot < replies.size(); ++slot) watch.heard(slot, replies[slot], Time{});
+    return DiskUse(ring, watch).space(Topology(ring), setting).value_or(Space{.used = 1, .free = 1});
+  }
+
+  RingState ring;
+  RingWatch watch;
+  std::vector<protocol::HeartbeatReply> replies;
+};
+
+}  // namespace
+
+TEST_CASE("used is what is stored, whatever else lies on the disks", "[space]") {
+  Disks disks(4);
+  CHECK_FALSE(DiskUse(disks.ring, disks.watch).space(Topology(disks.ring), {}));
+  CHECK(disks.space().used == 0);
+  for (protocol::HeartbeatReply& reply : disks.replies)
+    for (protocol::RangeProgress& held : reply.ranges) held.bytes = 25;
+  CHECK(disks.space().used == 100);
+}
+
+TEST_CASE("free is what can be written", "[space]") {
+  Disks disks(4);
+  CHECK(disks.space().free == 3200);
+  CHECK(disks.space({.copy_count = 4, .write_min = 4}).free == 1600);
+  SECTION("a full disk takes nothing from the others") {
+    disks.replies[3].free_bytes = 0;
+    CHECK(disks.space().free == 2400);
+  }
+  SECTION("one that has left, or is leaving, adds nothing") {
+    disks.ring.cluster.addresses[2].clear();
+    disks.ring.leaving[3] = {};
+    CHECK(disks.space().free == 1600);
+  }
+  SECTION("a shared disk counts once") {
+    for (protocol::HeartbeatReply& reply : disks.replies) reply.disk_id = 7;
+    CHECK(disks.space().free == 800);
+  }
+  SECTION("a host holds one copy") {
+    disks.ring.slots[1].location = disks.ring.slots[2].location = disks.ring.slots[0].location;
+    CHECK(disks.space().free == 1600);
+    CHECK(disks.space({.copy_count = 2, .write_min = 1}).free == 3200);
+    disks.ring.slots[3].location = disks.ring.slots[0].location;
+    CHECK(disks.space().free == 3200);
+  }
+  SECTION("one copy is durable") {
+    for (const Slot slot : {0U, 1U, 2U}) disks.ring.slots[slot].location.is_volatile = true;
+    CHECK(disks.space().free == 1600);
+  }
+  SECTION("a copy that is being made has its space") {
+    disks.replies[0].ranges[0].bytes = 340;
+    disks.replies[1].ranges[0].complete = false;
+    CHECK(disks.space().free == 3040);
+  }
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,198 @@
+// Hosts, racks and full disks in the plan of who holds what.
+#include <catch2/catch.hpp>
+
+#include "metaserver/placement/drain_plan.h"
+#include "tests/unit/metaserver/placement/cluster_model.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr int kUntilReplaced = 11 * 60;
+
+void fill_to(ClusterModel& model, double share) { model.fill(kMiB, 100 * kMiB, share * model.capacity()); }
+
+void switch_host(ClusterModel& model, const std::string& host, bool is_up) {
+  for (Slot slot = 0; slot < model.servers.size(); ++slot)
+    if (model.ring.slots[slot].location.host == host) model.servers[slot].is_up = is_up;
+}
+
+std::optional<std::uint64_t> missing_for(const ClusterModel& model, const std::vector<Slot>& slots) {
+  RingState ring = model.ring;
+  for (const Slot slot : slots) ring.leaving[slot] = {};
+  return space_missing(model.options, ring, model.watch, model.now);
+}
+
+}  // namespace
+
+TEST_CASE("a cluster that learns its hosts moves its copies apart, and new files do not wait for that", "[hosts]") {
+  ClusterModel model(hosts_with(1, {600, 600, 600, 600, 600, 600}));
+  fill_to(model, 0.6);
+  for (Slot slot = 0; slot < 6; ++slot) model.ring.slots[slot].location.host = "h" + std::to_string(slot / 2);
+  REQUIRE(model.count_sharing_a_host() > 0);
+  model.step();
+  for (int i = 0; i < 20; ++i)
+    for (const HolderList* list : model.lists_of(model.make_file()))
+      CHECK_FALSE(Topology(model.ring).shares_host(*list));
+  REQUIRE(model.settle());
+  CHECK(model.count_sharing_a_host() == 0);
+  CHECK(model.is_whole());
+}
+
+TEST_CASE("a new host with two disks never has both copies", "[hosts]") {
+  ClusterModel model(hosts_with(3, {600}));
+  fill_to(model, 0.8);
+  model.add({.host = "new", .size = 2000 * kMiB});
+  model.add({.host = "new", .size = 2000 * kMiB});
+  for (int i = 0; i < 100; ++i) {
+    model.step();
+    REQUIRE(model.count_sharing_a_host() == 0);
+  }
+  fill_to(model, 1);
+  CHECK(model.written >= 0.9 * model.capacity());
+  CHECK(model.count_sharing_a_host() == 0);
+}
+
+TEST_CASE("three copies on three hosts are written with one host off, and not with two", "[hosts]") {
+  ClusterModel model(hosts_with(3, {150, 600}), {.copy_count = 3, .write_min = 2});
+  fill_to(model, 0.3);
+  switch_host(model, "h1", false);
+  model.run(5);
+  for (int i = 0; i < 20; ++i) CHECK(model.append(model.make_file(), 1));
+  model.run(kUntilReplaced);
+  CHECK(model.is_whole());
+  switch_host(model, "h2", false);
+  model.run(kUntilReplaced);
+  for (int i = 0; i < 20; ++i) CHECK_FALSE(model.append(model.make_file(), 1));
+  switch_host(model, "h1", true);
+  switch_host(model, "h2", true);
+  model.run(kUntilReplaced);
+  CHECK(model.is_whole());
+  CHECK(model.count_sharing_a_host() == 0);
+}
+
+TEST_CASE("copies beyond the write minimum share a host only when the small one is nearly full", "[hosts]") {
+  std::vector<ModelDisk> disks = hosts_with(2, {600, 600});
+  disks.push_back({.host = "small", .size = 300 * kMiB});
+  ClusterModel model(disks, {.copy_count = 3, .write_min = 2});
+  model.fill(kMiB, 10 * kMiB, 260 * kMiB);
+  CHECK(model.count_sharing_a_host() == 0);
+  model.fill(kMiB, 10 * kMiB);
+  CHECK(model.written >= 0.9 * 900 * kMiB);
+  CHECK(model.settle());
+}
+
+TEST_CASE("the last host gets a second copy, but takes writes only when the other one is given up", "[hosts]") {
+  ClusterModel model(hosts_with(2, {600, 600}));
+  fill_to(model, 0.3);
+  switch_host(model, "h1", false);
+  model.run(kUntilReplaced);
+  for (const auto& [range, list] : model.lists().lists())
+    CHECK((model.servers[0].complete.contains(range) && model.servers[1].complete.contains(range)));
+  CHECK_FALSE(model.append(model.make_file(), 1));
+  SECTION("it is back") {
+    switch_host(model, "h1", true);
+    REQUIRE(model.settle());
+    CHECK(model.count_sharing_a_host() == 0);
+  }
+  SECTION("it is drained") {
+    CHECK_FALSE(missing_for(model, {2, 3}));
+    model.ring.leaving[2] = model.ring.leaving[3] = {.heir = LeavingRecord::kAnybodyAtOnce};
+    REQUIRE(model.settle());
+  }
+  CHECK(model.is_whole());
+  CHECK(model.append(model.make_file(), 1));
+}
+
+TEST_CASE("copies lie in different racks while these have room", "[hosts]") {
+  std::vector<ModelDisk> disks = hosts_with(6, {600});
+  for (std::size_t i = 0; i < disks.size(); ++i) disks[i].rack = i < 4 ? "large" : "small";
+  ClusterModel model(disks);
+  fill_to(model, 0.85);
+  for (const auto& [range, list] : model.lists().lists())
+    CHECK(Topology(model.ring).crowding(list.slots()) == Crowding{});
+  model.fill(kMiB, 20 * kMiB);
+  CHECK(model.written >= 0.9 * 1800 * kMiB);
+}
+
+TEST_CASE("volatile stores hold all copies only if there are no others", "[hosts]") {
+  std::vector<ModelDisk> disks = hosts_with(3, {600});
+  for (ModelDisk& disk : disks) disk.is_volatile = true;
+  ClusterModel model(disks);
+  fill_to(model, 0.3);
+  const Slot durable = model.add({.host = "h0", .size = 600 * kMiB});
+  REQUIRE(model.settle());
+  fill_to(model, 2);
+  CHECK(model.written > 550 * kMiB);
+  for (const auto& [range, list] : model.lists().lists()) CHECK(list.has(durable));
+  CHECK(model.count_sharing_a_host() == 0);
+}
+
+TEST_CASE("a cluster that is two thirds full replaces a dead server", "[hosts]") {
+  const double size = GENERATE(100.0, 600.0, kMiB);
+  const int count = GENERATE(4, 5, 12);
+  ClusterModel model(GENERATE(false, true) ? hosts_with(count, {size}) : hosts_with(1, std::vector(count, size)));
+  model.fill(size * kMiB / 100, std::max(300 * kMiB, size * kMiB / 50), model.capacity() * 2 / 3);
+  model.servers[1].is_up = false;
+  model.run(kUntilReplaced);
+  CAPTURE(size, count);
+  CHECK(model.is_whole());
+  CHECK(model.fullest_after_a_move <= 31.0 / 32);
+}
+
+TEST_CASE("no copy is begun that would fill a disk", "[hosts]") {
+  ClusterModel model(hosts_with(4, {600}));
+  fill_to(model, 0.85);
+  model.servers[1].is_up = false;
+  model.run(kUntilReplaced);
+  CHECK_FALSE(model.is_whole());
+  CHECK(model.moved > 0);
+  CHECK(model.fullest_after_a_move <= 31.0 / 32);
+}
+
+TEST_CASE("a drain says beforehand whether it fits", "[hosts]") {
+  ClusterModel model(hosts_with(3, {600, 600}));
+  fill_to(model, 0.75);
+  model.step();
+  // A host has 900 MiB, and the others have 600 MiB free.
+  CHECK(missing_for(model, {4, 5}).value_or(0) >= 300U << 20);
+  CHECK(missing_for(model, {4, 5}).value_or(0) <= 550U << 20);
+  model.delete_all();
+  fill_to(model, 0.55);
+  model.step();
+  REQUIRE_FALSE(missing_for(model, {4, 5}));
+  model.ring.leaving[4] = model.ring.leaving[5] = {};
+  REQUIRE(model.settle());
+  CHECK(model.servers[4].complete.empty());
+  CHECK(model.servers[5].complete.empty());
+  CHECK(model.is_whole());
+  CHECK(model.count_sharing_a_host() == 0);
+  // The other disk of its host would have to take all, though the other host has as much room.
+  CHECK(missing_for(model, {0}));
+}
+
+TEST_CASE("a drain that is stopped leaves no half-made copies", "[hosts]") {
+  ClusterModel model(hosts_with(4, {600}));
+  fill_to(model, 0.5);
+  model.ring.leaving[2] = {};
+  REQUIRE(model.step() > 0);
+  model.step();
+  REQUIRE_FALSE(model.is_whole());
+  model.ring.leaving.clear();
+  for (const SetHolders::Change& change : without_half_made(model.ring, model.watch, {2})) model.apply(change);
+  CHECK(model.is_whole());
+  REQUIRE(model.settle());
+  CHECK(model.moved == 0);
+}
+
+TEST_CASE("a move is given up when the disk that it goes to fills meanwhile", "[hosts]") {
+  ClusterModel model(hosts_with(3, {600}));
+  fill_to(model, 0.3);
+  model.ring.leaving[2] = {};
+  REQUIRE(model.step() > 0);
+  for (const Slot slot : {0U, 1U}) model.servers[slot].size = model.servers[slot].used + kMiB;
+  REQUIRE(model.settle());
+  CHECK(model.is_whole());
+  CHECK(model.moved == 0);
+}
+
+}  // namespace mendfs::metaserver
