@@ -113,8 +113,8 @@ void Replica::follow_lists(const std::vector<Range>& changed) {
 }
 void Replica::confirm_term(std::uint64_t term) { impl_->primaries.confirm_term(term); }
 void Replica::grant_writes_until(Time until) {
+  if (!impl_->licence.is_fresh(impl_->node.env.loop.now())) impl_->node.changed.notify_all();
   impl_->licence.grant_until(until);
-  impl_->node.changed.notify_all();
 }
 void Replica::fence(const SessionId& session) {
   impl_->licence.fence(session);

@@ -17,6 +17,8 @@ class Licence {
  public:
   /// Renewed by each call of the metaserver (docs/internals/protocol.md, "Terms and adoption").
   void grant_until(Time until) { until_ = until; }
+  /// It is enough for all reads, and so for writes.
+  bool is_fresh(Time now) const { return now + (timing::kWriteGrant - timing::kReadGrant) < until_; }
   /// Takes no write of this session any more. Idempotent.
   void fence(const SessionId& session) { fenced_.insert(session); }
 
@@ -29,7 +31,7 @@ class Licence {
   /// (docs/decisions/0025-lists-of-holders.md, rule 8).
   bool may_read(const HolderList& list, Time now) const {
     if (until_ == Time::min()) return false;
-    return list.write_min >= list.copy_count || now + (timing::kWriteGrant - timing::kReadGrant) < until_;
+    return list.write_min >= list.copy_count || is_fresh(now);
   }
   Result<void> check_session(const SessionId& session) const {
     if (!fenced_.contains(session)) return {};

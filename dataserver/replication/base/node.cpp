@@ -25,29 +25,20 @@ bool is_about_own_files(ErrorCode code) {
 
 void Node::join_ring() {
   if (std::exchange(joined_, true)) return;
-  follow_addresses();
   follow_lists();
 }
 
 void Node::follow_addresses() {
-  if (!joined_) return;
+  for (const auto& [peer, channel] : channels_) follow_address(peer, *channel);
+}
+
+void Node::follow_address(Slot peer, protocol::Channel& channel) {
   const std::vector<std::string>& addresses = store.superblock().addresses;
-  for (Slot peer = 0; peer < addresses.size(); ++peer) {
-    // One that has left for good has none.
-    if (peer == slot() || addresses[peer].empty()) continue;
-    Result<Address> address = parse_address(addresses[peer]);
-    if (!address) {
-      env.log.error("cannot read the address of a dataserver slot={} address=\"{}\"", peer, addresses[peer]);
-      continue;
-    }
-    std::unique_ptr<protocol::Channel>& channel = channels_[peer];
-    if (channel) {
-      channel->move_to(std::move(*address));
-    } else {
-      channel = std::make_unique<protocol::Channel>(env.loop, env.network, std::move(*address),
-                                                    [this, peer] { return make_hello(peer); });
-    }
-  }
+  // One that has left for good has none.
+  if (peer >= addresses.size() || addresses[peer].empty()) return;
+  Result<Address> address = parse_address(addresses[peer]);
+  if (address) return channel.move_to(std::move(*address));
+  env.log.error("cannot read the address of a dataserver slot={} address=\"{}\"", peer, addresses[peer]);
 }
 
 std::uint64_t Node::list_number(Range range) const {
@@ -98,9 +89,14 @@ bool Node::is_in_doubt(Range range, Version version) const {
 }
 
 protocol::Channel& Node::channel(Slot peer) {
-  auto found = channels_.find(peer);
-  MENDFS_ASSERT(found != channels_.end());
-  return *found->second;
+  MENDFS_ASSERT(joined_ && peer != slot());
+  std::unique_ptr<protocol::Channel>& channel = channels_[peer];
+  if (channel) return *channel;
+  channel = std::make_unique<protocol::Channel>(
+      env.loop, env.network, Address(), [this, peer] { return make_hello(peer); },
+      protocol::Channel::Connect::OnDemand);
+  follow_address(peer, *channel);
+  return *channel;
 }
 
 Completeness Node::completeness(Range range) const {

@@ -37,18 +37,22 @@ class Node {
   Signal changed;
   std::uint64_t blocks_mended = 0;  // since the start
 
-  /// Connects to the other slots that the superblock names. Once.
+  /// From now on the other slots that the superblock names can be called. Once.
   void join_ring();
   bool joined() const { return joined_; }
   /// The superblock may name other addresses than before, and more of them.
   void follow_addresses();
   /// From now on the lists that the superblock has are heeded: all at the same moment, and no sooner than they survive
   /// a power cut.
-  void follow_lists() { lists_ = store.superblock().lists; }
+  void follow_lists() {
+    lists_ = store.superblock().lists;
+    ranges_ = lists_.ranges_of(slot());
+    std::erase_if(no_source_, [this](const auto& known) { return !holds(known.first); });
+  }
 
   Slot slot() const { return store.superblock().slot; }
   /// Of which this server has a copy, or is being given one.
-  std::vector<Range> ranges() const { return lists_.ranges_of(slot()); }
+  std::vector<Range> ranges() const { return ranges_; }
   /// Who holds the range, as was heard last. Nullptr: nobody has told of it.
   const HolderList* list(Range range) const { return lists_.find(range); }
   /// To be sent with each question about the range: whoever does not know this list may have been taken off it.
@@ -68,7 +72,7 @@ class Node {
   /// (protocol::WriteAnewRequest).
   bool is_in_doubt(Range range, Version version) const;
 
-  /// Requires: joined, and `peer` is another slot.
+  /// It connects on demand, and costs nothing while it is idle. Requires: joined, and `peer` is another slot.
   protocol::Channel& channel(Slot peer);
 
   Completeness completeness(Range range) const;
@@ -111,10 +115,12 @@ class Node {
   Error answer_for(const Error& error);
 
  private:
+  void follow_address(Slot peer, protocol::Channel& channel);
   protocol::HelloRequest make_hello(Slot peer) const;
 
   std::function<void(Error)> stop_;
   HolderTable lists_;
+  std::vector<Range> ranges_;
   bool joined_ = false;
   bool stopped_ = false;
   std::map<Range, bool> no_source_;

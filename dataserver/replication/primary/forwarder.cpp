@@ -19,6 +19,7 @@ Forwarder::Forwarder(Node& node, Range range, Slot holder, const Versions& versi
 
 void Forwarder::add(ForwardQueue::Entry entry) {
   queue_.add(std::move(entry));
+  if (!connected_) connected_.emplace(node_.channel(holder_));
   send_what_may_be_sent();
 }
 
@@ -61,6 +62,7 @@ Task<void> Forwarder::send(ForwardQueue::Message message) {
     position_ = answer->reply;
     if (position_.full) ask_while_full();
     queue_.delivered(message);
+    if (queue_.empty()) connected_.reset();
     for (const ForwardQueue::Entry& entry : message.entries) on_delivered_(entry.id, position_);
     send_what_may_be_sent();
     co_return;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "dataserver/replication/base/node.h"
 #include "dataserver/replication/base/versions.h"
@@ -50,6 +51,7 @@ class Forwarder {
   std::function<bool()> may_send_;
   OnDelivered on_delivered_;
   ForwardQueue queue_;
+  std::optional<protocol::Channel::Use> connected_;  // while the queue has something
   protocol::HolderPosition position_;
   bool has_no_space_ = false;
   bool asking_ = false;

@@ -1,6 +1,7 @@
 #include "dataserver/replication/repair/handshake.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "dataserver/replication/repair/range_pull.h"
@@ -30,7 +31,11 @@ bool Handshake::is_current() const { return done_ && reply_.generation == node_.
 Task<void> Handshake::run(std::uint64_t term) {
   protocol::Channel& channel = node_.channel(holder_);
   Duration again_after = kAgainAfterFirst;
+  // Later, whoever has something to send connects. Only then does it matter whether another store answers.
+  std::optional<protocol::Channel::Use> connected;
   for (;;) {
+    if (is_current()) connected.reset();
+    if (!is_current() && !connected) connected.emplace(channel);
     if (channel.is_up() && !is_current()) {
       Result<void> shaken = co_await shake(term);
       if (!shaken) {

@@ -1,0 +1,133 @@
+// A dataserver and its disk: what it tells of it, a disk that is missing or emptied, the scrub over restarts.
+#include "dataserver/service/missing_disk.h"
+#include "dataserver/service/scrub_record.h"
+#include "protocol/common/timing.h"
+#include "tests/unit/dataserver/service/two_servers.h"
+
+namespace mendfs::dataserver::test {
+namespace {
+
+Location mounted_at(const std::string& mount) { return {.host = "h1", .mount = mount}; }
+
+std::int64_t number_in(const rpc::Struct& members, const std::string& name) {
+  return std::get<std::int64_t>(members.at(name).any());
+}
+
+TEST_CASE("only a new store in the place of a disk that is not mounted is refused", "[dataserver][disks]") {
+  const Generation confirmed{1, 1};
+  const Generation blank{2, 2};
+  protocol::HeartbeatRequest request;
+  request.confirmed_generation = confirmed;
+  request.known_location = mounted_at("/mnt/disk");
+  const auto is_refused = [&](const StorePlace& place, const Generation& generation) {
+    return check_mounted(place, generation, request).code() == ErrorCode::Refused;
+  };
+  CHECK(is_refused({mounted_at("/"), "/mnt/disk/store"}, blank));
+  CHECK(is_refused({mounted_at("/mnt"), "/mnt/disk"}, blank));
+  CHECK_FALSE(is_refused({mounted_at("/"), "/mnt/disk/store", true}, blank));
+  CHECK_FALSE(is_refused({mounted_at("/"), "/mnt/disk/store"}, confirmed));
+  CHECK_FALSE(is_refused({mounted_at("/mnt/disk"), "/mnt/disk/store"}, blank));
+  CHECK_FALSE(is_refused({mounted_at("/mnt/disk/store"), "/mnt/disk/store"}, blank));
+  CHECK_FALSE(is_refused({mounted_at("/"), "/mnt/disk2/store"}, blank));
+  CHECK_FALSE(is_refused({{.host = "h2", .mount = "/"}, "/mnt/disk/store"}, blank));
+  request.known_location = mounted_at("");
+  CHECK_FALSE(is_refused({mounted_at("/"), "/mnt/disk/store"}, blank));
+}
+
+TEST_CASE_METHOD(TwoServers, "a dataserver without its disk ends before it is adopted", "[dataserver][disks]") {
+  DataServerOptions given = options(0);
+  given.location = mounted_at("/");
+  given.full_directory = "/mnt/disk/store";
+  const std::shared_ptr<Host> host = start(given);
+  protocol::HeartbeatRequest request = heartbeat(0);
+  request.known_location = mounted_at("/mnt/disk");
+  CHECK(beat(request).code() == ErrorCode::Refused);
+  CHECK(host->ended().find("nothing is mounted at /mnt/disk") != std::string::npos);
+  CHECK_FALSE(host->server().store()->superblock().adopted);
+}
+
+TEST_CASE_METHOD(TwoServers, "an empty store in the place of one that was used is an event", "[dataserver][disks]") {
+  start_all();
+  REQUIRE(beat(heartbeat(0)).ok());
+  CHECK(call_array(0, "events.list").empty());
+  protocol::HeartbeatRequest request = heartbeat(1);
+  request.confirmed_term = 3;
+  for (int i = 0; i < 2; ++i) REQUIRE(beat(request).ok());
+  world.run_for(2s);
+  process(1).kill();
+  REQUIRE(start(options(1))->serving());
+  const rpc::Array events = call_array(1, "events.list");
+  REQUIRE(events.size() == 1);
+  CHECK(std::get<rpc::Struct>(events[0].any()).at("what") == rpc::Value("emptied"));
+}
+
+TEST_CASE_METHOD(TwoServers, "heartbeats tell the location and the bytes of each range", "[dataserver][disks]") {
+  DataServerOptions given = options(0);
+  given.location = {.host = "h1", .rack = "r1"};
+  REQUIRE((start(given)->serving() && start(options(1))->serving()));
+  make_all_ready();
+  (void)call_struct(0, "block.put", {7, 4, kData, 0});
+  const protocol::HeartbeatReply reply = beat(heartbeat(0)).value();
+  CHECK(reply.location == given.location);
+  REQUIRE(reply.ranges.size() == 2);
+  CHECK(reply.ranges[0].bytes > kContent.size());
+  CHECK(reply.ranges[1].bytes == 0);
+  CHECK(reply.stored_bytes == reply.ranges[0].bytes);
+}
+
+TEST_CASE_METHOD(TwoServers, "idle dataservers do not talk to each other", "[dataserver][disks]") {
+  start_all();
+  make_all_ready();
+  (void)call_struct(0, "block.put", {7, 4, kData, 0});
+  world.run_for(20s);
+  const std::uint64_t sent = world.network().delivered_count();
+  world.run_for(60s);
+  CHECK(world.network().delivered_count() == sent);
+}
+
+TEST_CASE_METHOD(TwoServers, "a scrub comes when it is due, however often the server restarts", "[dataserver][scrub]") {
+  const auto restart_after = [&](Duration duration) {
+    world.run_for(duration);
+    process(0).kill();
+    REQUIRE(start(options(0))->serving());
+  };
+  start_all();
+  make_all_ready();
+  (void)call_struct(0, "block.put", {7, 4, kData, 0});
+  process(1).kill();
+  restart_after(timing::kScrubFirst - 1min);
+  world.run_for(2min);
+  CHECK(number_in(call_struct(0, "scrub.status"), "passes") == 1);
+  restart_after(1min);
+  world.run_for(timing::kScrubFirst + 1min);
+  CHECK(number_in(call_struct(0, "scrub.status"), "passes") == 0);
+  CHECK(number_in(call_struct(0, "scrub.status"), "blocks_checked") == 1);
+}
+
+TEST_CASE_METHOD(TwoServers, "a scrub goes on after a restart where it was", "[dataserver][scrub]") {
+  constexpr int kBlocks = 120;
+  DataServerOptions given = options(0);
+  given.store.segment_size = 4096;
+  REQUIRE((start(given)->serving() && start(options(1))->serving()));
+  make_all_ready();
+  for (int block = 0; block < kBlocks; ++block) (void)call_struct(block % 2, "block.put", {7, block, kData, 0});
+  process(0).disk().set_latency(200ms, 200ms);
+  (void)call_struct(0, "scrub.start");
+  const auto saved = [&] { return unpack<ScrubRecord>(process(0).disk().content("scrub").value()).value(); };
+  REQUIRE(world.run_until([&] { return saved().blocks_checked > 0; }));
+  REQUIRE(saved().is_running);
+  process(0).disk().set_latency(1ms, 1ms);
+  // One that it has passed, and one of each range that it has not.
+  for (const int block : {0, kBlocks - 2, kBlocks - 1}) (void)call_struct(0, "block.corrupt", {7, block, "flip", 5});
+  process(0).kill();
+  REQUIRE(start(given)->serving());
+  CHECK(call_struct(0, "scrub.status").at("running") == rpc::Value(true));
+  world.run_for(30s);
+  const rpc::Struct status = call_struct(0, "scrub.status");
+  CHECK(number_in(status, "passes") == 1);
+  CHECK(number_in(status, "blocks_checked") >= kBlocks);
+  CHECK(number_in(status, "blocks_bad") == 2);
+}
+
+}  // namespace
+}  // namespace mendfs::dataserver::test
