@@ -11,6 +11,8 @@ inline Result<void> check_writable(const Options& options) {
   return {};
 }
 
+inline Error lost_lock() { return {ErrorCode::Io, "the lock on the file was lost: open it again"}; }
+
 /// For an fsync of names or attributes, once.
 inline Error lost_in_a_power_cut() {
   return {ErrorCode::Io, "changes were lost when the metaserver's machine lost power"};

@@ -142,6 +142,8 @@ Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, Writ
   if (is_append) {
     MENDFS_CO_TRY(turn, co_await find_end(file));
   }
+  // Under a new session these bytes would land on those of the next owner of the lock.
+  if (handle->has_lost_lock) co_return lost_lock();
   // The file ends before what was given up meanwhile: these bytes would follow a gap.
   if (file->use().last_loss != loss_before) co_return handle->loss_for_write().value_or(*file->use().last_loss);
   const std::uint32_t block_size = file->layout().block_size;
@@ -191,6 +193,7 @@ Task<Result<void>> FileIo::allocate(HandleId id, AllocateMode mode, std::uint64_
     MENDFS_CO_TRY_VOID(co_await make_hole(handle, offset, end));
   const bool extends = mode == AllocateMode::Extend || mode == AllocateMode::ZeroRange;
   if (!extends) co_return Result<void>{};
+  if (handle->has_lost_lock) co_return lost_lock();
   Task<Result<void>> work = grow(file, end);
   co_return co_await background_.run(std::move(work));
 }
@@ -202,6 +205,7 @@ Task<Result<void>> FileIo::make_hole(std::shared_ptr<Handle> handle, std::uint64
   // Again if the file was moved meanwhile: what is queued of a hole does not follow it.
   while (moves != file->writes().move_count()) {
     MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
+    if (handle->has_lost_lock) co_return lost_lock();
     if (offset >= file->size()) co_return Result<void>{};
     moves = file->writes().move_count();
     const Ticket ticket = writer_.write_hole(file, offset, std::min(end, file->size()) - offset);

@@ -50,7 +50,7 @@ Result<std::shared_ptr<Handle>> Handles::find(HandleId id) const {
   const auto found = handles_.find(id);
   if (found == handles_.end()) return Error{ErrorCode::StaleHandle, "not an open handle"};
   if (found->second->file->is_gone()) return Error{ErrorCode::StaleHandle, "the file is gone"};
-  if (found->second->has_lost_lock) return Error{ErrorCode::Io, "the lock on the file was lost: open it again"};
+  if (found->second->has_lost_lock) return lost_lock();
   return found->second;
 }
 

@@ -182,7 +182,13 @@ Task<void> Sender::connect(Range range) {
   for (const Slot slot : holders) co_await servers_.connect(slot);
 }
 
-bool Sender::is_blocked(Range range) const { return full_disks_.contains(range) || !are_all_up(range); }
+bool Sender::is_blocked(Range range) const {
+  const HolderList* list = servers_.find(range);
+  if (full_disks_.contains(range) || list == nullptr || list->holders.size() < list->write_min) return true;
+  // A server to which it takes long to connect is not known to be away.
+  return !std::all_of(list->holders.begin(), list->holders.end(),
+                      [this](const Holder& holder) { return servers_.is_reachable(holder.slot); });
+}
 
 bool Sender::are_all_up(Range range) const {
   const HolderList* list = servers_.find(range);

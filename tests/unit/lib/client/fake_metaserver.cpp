@@ -297,8 +297,7 @@ Result<ReadDirectoryReply> FakeMetaserver::handle(const ReadDirectoryRequest&) {
 
 /// Grants all: only the right to append is asked for.
 Result<LockRequest::Answer> FakeMetaserver::handle(const LockRequest& request) {
-  REQUIRE(request.lock.owner.kind == LockKind::Append);
-  names_.appending.insert(request.inode);
+  if (request.lock.owner.kind == LockKind::Append) names_.appending.insert(request.inode);
   MENDFS_TRY(Attributes attributes, find(request.inode));
   return LockRequest::Answer{LockResult::Granted, std::move(attributes), false};
 }

@@ -1,0 +1,30 @@
+#include <catch2/catch.hpp>
+
+#include "tests/unit/lib/client/mounted.h"
+
+namespace mendfs::client {
+
+TEST_CASE("a write that waits while its lock is lost is not stored", "[client]") {
+  using namespace std::chrono_literals;
+  Mounted mount(2);
+  const Opened file = mount.create("a");
+  LockWish wish;
+  wish.handle = file.handle;
+  wish.inode = file.attributes.inode;
+  wish.lock.owner.number = 7;
+  wish.lock.type = protocol::LockType::Exclusive;
+  REQUIRE(mount.cluster.run(mount.filesystem->lock(wish)));
+  // The write waits for a connection.
+  mount.cluster.server(0).loop().set_paused(true);
+  std::optional<Result<std::uint32_t>> written;
+  Scope scope;
+  scope.spawn(sim::detail::keep_result(mount.write_task(file.handle, 0, pattern(100, 1)), &written));
+  mount.cluster.names.sessions.clear();
+  REQUIRE(mount.cluster.run(mount.filesystem->statfs()));
+  mount.cluster.server(0).loop().set_paused(false);
+  mount.cluster.world.run_for(5s);
+  CHECK((written && written->code() == ErrorCode::Io));
+  for (const FakeStore& store : mount.cluster.stores) CHECK(store.blocks.empty());
+}
+
+}  // namespace mendfs::client
