@@ -89,8 +89,10 @@ void check_metaserver(KeptBytes& kept) {
   kept.check<LeavingRecord>("LeavingRecord");
   kept.check<LeftOpenRecord>("LeftOpenRecord");
   kept.check<LockedFile>("LockedFile");
+  kept.check<PoolRecord>("PoolRecord");
   kept.check<ReplyRecord>("ReplyRecord");
   kept.check<RingRecord>("RingRecord");
+  kept.check<RingUse>("RingUse");
   kept.check<SessionRecord>("SessionRecord");
   kept.check<SlotRecord>("SlotRecord");
   kept.check<VersionRecord>("VersionRecord");

@@ -175,6 +175,36 @@ TEST_CASE("what cannot be is refused, and nothing changes", "[holders]") {
   CHECK(status->get<rpc::Struct>()->at("lists").get<rpc::Array>()->size() == 2);
 }
 
+TEST_CASE("the rings of a setting that nothing has any more end, and the setting can be had again", "[holders]") {
+  const auto cluster = cluster_with(2, 2, 4);
+  const auto list_count = [&] {
+    return cluster->call_by_hand("ring.status").value().get<rpc::Struct>()->at("lists").get<rpc::Array>()->size();
+  };
+  REQUIRE(cluster->call_by_hand("ns.set_redundancy", {"/", 3, 2, 0}).ok());
+  CHECK(list_count() == 8);
+  cluster->live(kSessionA, 15s);
+  CHECK(list_count() == 4);
+  CHECK(cluster->store(0)->lists.has_ended(Range{0}));
+  CHECK(holders_of(*cluster).at(0).empty());
+  REQUIRE(cluster->call_by_hand("ns.set_redundancy", {"/", 2, 2, 0}).ok());
+  const auto made = cluster->make(kSessionA, 1, "f");
+  REQUIRE(made.ok());
+  CHECK(ring_index(made.reply.layout.ring) == 2);
+  cluster->live(kSessionA, 15s);
+  CHECK(list_count() == 4);
+}
+
+TEST_CASE("a drain for which the others have no space is refused, and nothing changes", "[holders]") {
+  const auto cluster = cluster_with(2, 2);
+  cluster->node(0).free_bytes = 0;
+  cluster->live(kSessionA, 2s);
+  const Result<rpc::Value> drained = cluster->call_by_hand("ring.drain_server", {2});
+  REQUIRE_FALSE(drained.ok());
+  CHECK_THAT(drained.error().message, Catch::Contains("1 MiB of space is missing"));
+  cluster->live(kSessionA, 5s);
+  CHECK(holders_of(*cluster).empty());
+}
+
 TEST_CASE("a folder's redundancy is set and read by hand and as attributes", "[holders]") {
   const auto cluster = cluster_with(2, 2, 4);
   const Result<rpc::Value> set = cluster->call_by_hand("ns.set_redundancy", {"/", 3, 2, 4096});

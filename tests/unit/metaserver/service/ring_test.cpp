@@ -243,18 +243,19 @@ TEST_CASE("garbage in every packed method is refused and changes nothing", "[rin
   CHECK(cluster->lookup(kSessionA, "a").meta.code == ErrorCode::NotFound);
 }
 
-TEST_CASE("what is free is what the fullest dataserver leaves", "[ring]") {
+TEST_CASE("an empty filesystem uses nothing, and what is free can be written", "[ring]") {
   const auto cluster = mounted_cluster(3);
   REQUIRE(cluster);
   cluster->world().run_for(2s);
   protocol::StatFsRequest request;
   request.call.session = kSessionA;
-  CHECK(cluster->call(request).reply.total_bytes == 1500);
-  CHECK(cluster->call(request).reply.free_bytes == 900);
+  // Two copies of everything, and 17 bytes hold 16 of a file.
+  CHECK(cluster->call(request).reply.total_bytes == 900 * 16 / 17);
+  CHECK(cluster->call(request).reply.free_bytes == 900 * 16 / 17);
   cluster->node(2).free_bytes = 10;
   cluster->world().run_for(2s);
-  CHECK(cluster->call(request).reply.total_bytes == (400 + 400 + 990) / 2 + 15);
-  CHECK(cluster->call(request).reply.free_bytes == 15);
+  CHECK(cluster->call(request).reply.total_bytes == 605 * 16 / 17);
+  CHECK(cluster->call(request).reply.free_bytes == 605 * 16 / 17);
 }
 
 TEST_CASE("a disk that dataservers share counts once", "[ring]") {
@@ -264,9 +265,9 @@ TEST_CASE("a disk that dataservers share counts once", "[ring]") {
   cluster->world().run_for(2s);
   protocol::StatFsRequest request;
   request.call.session = kSessionA;
-  // A third of 600 and of 1000 each, and two copies of everything.
-  CHECK(cluster->call(request).reply.free_bytes == 300);
-  CHECK(cluster->call(request).reply.total_bytes == 499);
+  // A third of 600 each, and two copies of everything.
+  CHECK(cluster->call(request).reply.free_bytes == 300 * 16 / 17);
+  CHECK(cluster->call(request).reply.total_bytes == 300 * 16 / 17);
 }
 
 }  // namespace mendfs::metaserver
