@@ -131,8 +131,10 @@ class InRedis(Scenario):
         redis.ask("SETRANGE", "ballast", 16 * MIB, "x")
         fill(file)
         self.assertGreater(file.stat().st_size, 8 * MIB)
-        redis.ask("CONFIG", "SET", "maxmemory", "8mb")
         self.system.dataserver(1).kill()
+        # The first read has the file's new end recorded, for which the reserve has room.
+        self.assertTrue(is_filled(self.system.mount().path / "file"))
+        redis.ask("CONFIG", "SET", "maxmemory", "8mb")
         self.assertTrue(is_filled(self.system.mount().path / "file"))
         redis.ask("CONFIG", "SET", "maxmemory", "48mb")
         self.system.dataserver(1).start()
