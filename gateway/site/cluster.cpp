@@ -73,7 +73,7 @@ Task<Json> Cluster::refresh(Json slot, ClockLook metaserver) {
   clock.shown = time_in(*now);
   if (clock.shown != 0 && metaserver.shown != 0) slot["clock_lead_ms"] = clock_lead_ms(clock, metaserver);
   for (const char* name : {"blocks", "blocks_mended", "blocks_found_damaged", "blocks_not_mended", "free_bytes",
-                           "total_bytes", "stored_bytes", "uptime_seconds", "ranges"})
+                           "total_bytes", "uptime_seconds", "ranges"})
     if (now->contains(name)) slot[name] = (*now)[name];
   slot.erase("writes_blocked");
   const Json blocked = member_of(*now, "blocked_seconds");

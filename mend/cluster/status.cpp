@@ -88,7 +88,7 @@ Task<Outcome> show_status(Servers* servers, bool as_json) {
 }  // namespace
 
 void refresh(rpc::Struct& slot, const rpc::Struct& now) {
-  for (const char* name : {"blocks", "blocks_mended", "free_bytes", "total_bytes", "stored_bytes"})
+  for (const char* name : {"blocks", "blocks_mended", "free_bytes", "total_bytes"})
     if (now.contains(name)) slot[name] = now.at(name);
   for (const char* name : {"writes_blocked", "blocked_on", "blocked_ms"}) slot.erase(name);
   if (number(now, "writes_blocked") == 0) return;

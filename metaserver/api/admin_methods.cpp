@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "metaserver/health/hosts.h"
 #include "protocol/common/timing.h"
 #include "rpc/arguments.h"
 
@@ -35,7 +36,8 @@ void AdminMethods::add(rpc::MethodTable& methods, std::string name, std::string 
 
 void AdminMethods::add_to(rpc::MethodTable& methods) {
   add(methods, "ring.status", "S:",
-      "ring.status(): the dataservers (state up, rebuilding or down; blocks_left, rate, eta_s; blocks mended; writes "
+      "ring.status(): the dataservers (host, rack, disk; state up, rebuilding or down; blocks_left, rate, eta_s; "
+      "blocks mended; writes "
       "blocked, "
       "on whom, for how long), sessions, work left. Example: ring.status()['slots'][0]['state'] -> 'up'",
       &AdminMethods::status, Rights::Status);
@@ -67,6 +69,8 @@ Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
     out["blocks_mended"] = view.last->blocks_mended;
     out["total_bytes"] = view.last->total_bytes;
     out["free_bytes"] = view.last->free_bytes;
+    out["stored_bytes"] = view.last->stored_bytes;
+    if (view.last->disk_id != 0) out["disk"] = view.last->disk_id;
     if (view.reachable && view.last->writes_blocked > 0) {
       out["writes_blocked"] = view.last->writes_blocked;
       out["blocked_on"] = view.last->blocked_on;
@@ -81,7 +85,8 @@ Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
   out["blocks_per_second"] = rate;
   if (left > 0 && rate > 0) out["eta_s"] = left / rate;
   out["no_source"] = no_source;
-  out["range_count"] = std::uint64_t{ring.lists->ranges_of(slot).size()};
+  out["rack"] = rpc::text_or_bytes(record.location.rack);
+  out["volatile"] = record.location.is_volatile;
   out["leaving"] = ring.leaving.contains(slot);
   out["term"] = record.confirmed_term;
   out["writable"] = record.granted_term != 0 && record.confirmed_term == record.granted_term && view.reachable;
@@ -117,9 +122,18 @@ Result<Struct> AdminMethods::describe_ring() {
   MENDFS_TRY(const std::vector<PendingRecovery> sizes, submitter_.checked(names_.recoveries(0, kSizesCounted)));
   Array slots;
   Array lost;
+  const std::vector<std::string> hosts = ring ? host_names(*ring) : std::vector<std::string>();
   if (ring) {
-    for (Slot slot = 0; slot < ring->slots.size(); ++slot)
-      if (!ring->cluster.addresses[slot].empty()) slots.emplace_back(describe_slot(slot, *ring));
+    std::vector<std::uint64_t> range_counts(ring->slots.size());
+    for (const auto& [range, list] : ring->lists->lists())
+      for (const Holder& holder : list.holders) ++range_counts[holder.slot];
+    for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
+      if (ring->cluster.addresses[slot].empty()) continue;
+      Struct described = describe_slot(slot, *ring);
+      described["host"] = rpc::text_or_bytes(hosts[slot]);
+      described["range_count"] = range_counts[slot];
+      slots.emplace_back(std::move(described));
+    }
     for (const LostRange& range : ring->cluster.lost) lost.emplace_back(static_cast<std::uint32_t>(range.range));
   }
   Array sessions;
@@ -130,6 +144,7 @@ Result<Struct> AdminMethods::describe_ring() {
   }
   Struct out;
   out["slots"] = std::move(slots);
+  out["host_count"] = count_named(hosts);
   out["sessions"] = std::move(sessions);
   out["lost_ranges"] = std::move(lost);
   if (ring) out["lists"] = describe_lists(*ring);

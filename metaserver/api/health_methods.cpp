@@ -7,7 +7,9 @@
 #include <set>
 #include <utility>
 
+#include "metaserver/cluster/topology.h"
 #include "metaserver/health/file_loss.h"
+#include "metaserver/health/hosts.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
@@ -22,7 +24,7 @@ constexpr std::size_t kPagesForOneAnswer = 64;
 /// Others wait for so many at once.
 constexpr std::size_t kFilesSimulatedAtOnce = 256;
 
-Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& view) {
+Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& view, std::string host) {
   const SlotRecord& record = ring.slots[slot];
   Health::Dataserver server;
   server.slot = slot;
@@ -31,7 +33,10 @@ Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& v
   server.is_taken_out = view.trouble.find("node.start") != std::string::npos;
   server.takes_writes = record.granted_term != 0 && record.confirmed_term == record.granted_term;
   server.is_leaving = ring.leaving.contains(slot);
+  server.host = std::move(host);
+  server.is_volatile = record.location.is_volatile;
   if (!view.reachable) return server;
+  if (view.last->boot != Uuid{}) server.boot = to_string(view.last->boot);
   for (const protocol::RangeProgress& progress : view.last->ranges) {
     server.is_filling |= !progress.complete;
     server.blocks_left += progress.complete ? 0 : progress.blocks_left;
@@ -54,6 +59,7 @@ rpc::Struct describe_verdict(const Verdict& verdict, const Health& health) {
   return {{"is_well", verdict.is_well()},
           {"headline", verdict.headline()},
           {"findings", std::move(findings)},
+          {"ranges_sharing_a_host", std::uint64_t{count_sharing_a_host(health)}},
           {"unreadable_files", health.unreadable_files}};
 }
 
@@ -71,19 +77,21 @@ struct LossTally {
 using LossTallies = std::map<std::pair<std::uint32_t, std::uint32_t>, LossTally>;
 
 void tally_loss(const protocol::Attributes& file, const std::set<Slot>& gone, const RingState& ring,
-                const RingWatch& watch, LossTallies& tallies) {
+                const Topology& topology, const RingWatch& watch, LossTallies& tallies) {
   if (!S_ISREG(file.mode) || file.link_count == 0) return;
   const HolderList* first = ring.lists->find(range_of(0, file.layout));
   if (first == nullptr) return;
-  const auto left_of = [&](const std::vector<Slot>& slots) {
-    return std::ranges::count_if(slots, [&](Slot slot) { return !gone.contains(slot); });
+  const auto left_of = [&](std::vector<Slot> slots) {
+    std::erase_if(slots, [&](Slot slot) { return gone.contains(slot); });
+    return slots;
   };
   bool is_lost = false;
   bool is_read_only = false;
   for (const FileColumn& column : columns_of(file.layout, file.size)) {
     const HolderList& list = *ring.lists->find(column.range);
-    is_lost |= left_of(readable_holders(list, watch)) == 0;
-    is_read_only |= left_of(list.slots()) < list.write_min;
+    is_lost |= left_of(readable_holders(list, watch)).empty();
+    const std::vector<Slot> left = left_of(list.slots());
+    is_read_only |= left.size() < list.write_min || !topology.keeps_hosts(list, left);
   }
   LossTally& tally = tallies[{first->copy_count, first->write_min}];
   if (is_lost)
@@ -122,8 +130,10 @@ Result<Health> HealthMethods::gather() {
   }
   if (!ring) return found;
   const RingWatch& watch = *map_.watch();
+  const std::vector<std::string> hosts = host_names(*ring);
   for (Slot slot = 0; slot < ring->slots.size(); ++slot)
-    if (!ring->cluster.addresses[slot].empty()) found.dataservers.push_back(health_of(slot, *ring, watch.view(slot)));
+    if (!ring->cluster.addresses[slot].empty())
+      found.dataservers.push_back(health_of(slot, *ring, watch.view(slot), hosts[slot]));
   for (const auto& [range, list] : ring->lists->lists()) {
     Health::Copies& copies = found.ranges.emplace_back();
     copies.holders = list.slots();
@@ -214,7 +224,8 @@ Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
     is_done = !ring || files.empty();
     if (is_done) break;
     after = files.back().inode;
-    for (const protocol::Attributes& file : files) tally_loss(file, gone, *ring, *map_.watch(), tallies);
+    const Topology topology(*ring);
+    for (const protocol::Attributes& file : files) tally_loss(file, gone, *ring, topology, *map_.watch(), tallies);
   }
   rpc::Array kinds;
   for (const auto& [kind, tally] : tallies) {

@@ -28,6 +28,7 @@ constexpr Metric kSlotMetrics[] = {
     {"rebuild_blocks_left", "gauge", "Blocks that the dataserver is still to fetch.", "blocks_left"},
     {"blocked_ops", "gauge", "Writes at the dataserver that wait for another one.", "writes_blocked"},
     {"dataserver_free_bytes", "gauge", "Free disk space of the dataserver.", "free_bytes"},
+    {"dataserver_stored_bytes", "gauge", "What the copies on the dataserver take.", "stored_bytes"},
 };
 
 /// Blocks that have fewer good copies than they should, as far as servers that are away or being rebuilt explain it.
@@ -52,6 +53,9 @@ std::string write_metrics(const rpc::Struct& status, const CallTable& calls) {
     text.tell(prefix + "all_is_well", "gauge", "The verdict of mend status.", rpc::flag(*verdict, "is_well"));
     text.tell(prefix + "unreadable_files", "gauge", "Files that cannot be read: mend damaged lists them.",
               static_cast<double>(rpc::number(*verdict, "unreadable_files")));
+    text.tell(prefix + "ranges_sharing_a_host", "gauge",
+              "Placement groups with two copies on one host, although another host has none.",
+              static_cast<double>(rpc::number(*verdict, "ranges_sharing_a_host")));
   }
   text.tell(prefix + "sessions", "gauge", "Mounts and gateways.",
             static_cast<double>(rpc::list(status, "sessions").size()));
@@ -65,6 +69,13 @@ std::string write_metrics(const rpc::Struct& status, const CallTable& calls) {
   };
   text.begin(prefix + "dataserver_up", "gauge", "Whether the dataserver answers the metaserver.");
   for (const rpc::Struct& slot : slots) text.add(rpc::text(slot, "state") != "down", label(slot));
+  text.begin(prefix + "dataserver_info", "gauge", "Where the dataserver stands.");
+  for (const rpc::Struct& slot : slots) {
+    MetricsText::Labels labels = label(slot);
+    labels.emplace_back("host", rpc::text(slot, "host"));
+    labels.emplace_back("rack", rpc::text(slot, "rack"));
+    text.add(1, labels);
+  }
   for (const Metric& metric : kSlotMetrics) {
     text.begin(prefix + metric.name, metric.type, metric.help);
     for (const rpc::Struct& slot : slots) text.add(static_cast<double>(rpc::number(slot, metric.member)), label(slot));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "block/placement.h"
+#include "metaserver/health/hosts.h"
 #include "protocol/meta/layout_value.h"
 #include "rpc/arguments.h"
 
@@ -150,6 +151,11 @@ Task<Result<Value>> NameMethods::locate(Parameters parameters) {
   Array addresses;
   for (const std::string& address : ring->cluster.addresses) addresses.emplace_back(address);
   out["addresses"] = std::move(addresses);
+  const std::vector<std::string> names = host_names(*ring);
+  Array hosts;
+  for (const std::string& name : names) hosts.push_back(rpc::text_or_bytes(name));
+  out["hosts"] = std::move(hosts);
+  out["host_count"] = count_named(names);
   Array holders;
   for (const Range range : all_ranges(layout)) {
     Array slots;

@@ -1,6 +1,7 @@
 #include "metaserver/api/server_methods.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "env/network.h"
@@ -12,6 +13,18 @@ namespace {
 Result<Slot> slot_in(const std::vector<rpc::Value>& parameters) {
   MENDFS_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "slot"));
   return static_cast<Slot>(std::min<std::uint64_t>(slot, UINT32_MAX));
+}
+
+/// One slot, or a list of them. Ascending, and each once.
+Result<std::vector<Slot>> slots_in(const std::vector<rpc::Value>& parameters) {
+  const rpc::Array* listed = parameters.empty() ? nullptr : parameters[0].get<rpc::Array>();
+  std::set<Slot> slots;
+  for (const rpc::Value& value : listed == nullptr ? parameters : *listed) {
+    MENDFS_TRY(const Slot slot, slot_in({value}));
+    slots.insert(slot);
+  }
+  if (slots.empty()) return Error{ErrorCode::InvalidArgument, "name a dataserver: mend server list shows all of them"};
+  return std::vector<Slot>(slots.begin(), slots.end());
 }
 
 Result<std::string> address_in(const std::vector<rpc::Value>& parameters, std::size_t index) {
@@ -37,12 +50,12 @@ void ServerMethods::add_to(rpc::MethodTable& methods) {
       "its "
       "number. Example: ring.add_server('d5:2222') -> 5",
       &ServerMethods::add_server);
-  add(methods, "ring.drain_server", "b:i",
-      "ring.drain_server(slot): others get the blocks of this dataserver, and then it leaves for good. Example: "
-      "ring.drain_server(2) -> True",
+  add(methods, "ring.drain_server", "b:i,b:A",
+      "ring.drain_server(slot): others get the blocks of this dataserver, and then it leaves for good. Of a list of "
+      "slots all are drained, or none if the others lack the space. Example: ring.drain_server(2) -> True",
       &ServerMethods::drain_server);
-  add(methods, "ring.keep_server", "b:i",
-      "ring.keep_server(slot): ends ring.drain_server. Example: ring.keep_server(2) -> True",
+  add(methods, "ring.keep_server", "b:i,b:A",
+      "ring.keep_server(slot): ends ring.drain_server, also for a list of slots. Example: ring.keep_server(2) -> True",
       &ServerMethods::keep_server);
   add(methods, "ring.replace_server", "i:is",
       "ring.replace_server(slot, address): a dataserver that was started with --join takes the place of this one, "
@@ -53,7 +66,8 @@ void ServerMethods::add_to(rpc::MethodTable& methods) {
       "ns.set_redundancy(path, copies, write_min, block_size): how files in this folder are kept; 0: as it is. What is "
       "there already is migrated: 'following' folders have files that are still kept as before, and those in 'waiting' "
       "could not be migrated yet. Example: ns.set_redundancy('/thesis', 3, 2, 0) -> {'copies': 3, 'write_min': 2, "
-      "'block_size': 512, 'survives': 'survives the loss of 2 servers for reading, 1 for writing', 'following': 1, "
+      "'block_size': 512, 'survives': 'survives the loss of 2 hosts for reading, 1 for writing', 'warning': '', "
+      "'following': 1, "
       "'waiting': [{'path': '/thesis/log', 'reason': 'it is open for writing'}]}",
       &ServerMethods::set_redundancy);
 }
@@ -65,15 +79,13 @@ Task<Result<rpc::Value>> ServerMethods::add_server(Parameters parameters) {
 }
 
 Task<Result<rpc::Value>> ServerMethods::drain_server(Parameters parameters) {
-  MENDFS_CO_TRY(const Slot slot, slot_in(parameters));
-  std::vector<Slot> slots(1, slot);
+  MENDFS_CO_TRY(std::vector<Slot> slots, slots_in(parameters));
   MENDFS_CO_TRY_VOID(co_await servers_.drain(std::move(slots)));
   co_return rpc::Value(true);
 }
 
 Task<Result<rpc::Value>> ServerMethods::keep_server(Parameters parameters) {
-  MENDFS_CO_TRY(const Slot slot, slot_in(parameters));
-  std::vector<Slot> slots(1, slot);
+  MENDFS_CO_TRY(std::vector<Slot> slots, slots_in(parameters));
   MENDFS_CO_TRY_VOID(co_await servers_.keep(std::move(slots)));
   co_return rpc::Value(true);
 }
@@ -101,13 +113,15 @@ Task<Result<rpc::Value>> ServerMethods::set_redundancy(Parameters parameters) {
   if (!is_question) redundancy = co_await redundancy_.set(found.inode, std::move(wanted));
   if (!redundancy.ok()) co_return redundancy.error();
   MENDFS_CO_TRY(const Follower::Left left, co_await follower_.left_in(found.inode));
+  MENDFS_CO_TRY(const Protection protection, redundancy_.protection_by(*redundancy));
   rpc::Array waiting;
   for (const Follower::Left::File& file : left.files)
     waiting.emplace_back(rpc::Struct{{"path", rpc::text_or_bytes(file.path)}, {"reason", file.reason}});
   co_return rpc::Value(rpc::Struct{{"copies", redundancy->copy_count},
                                    {"write_min", redundancy->write_min},
                                    {"block_size", redundancy->block_size},
-                                   {"survives", survival_of(*redundancy)},
+                                   {"survives", protection.survives},
+                                   {"warning", protection.warning},
                                    {"following", left.folder_count},
                                    {"waiting", std::move(waiting)}});
 }

@@ -87,6 +87,19 @@ std::vector<std::string> host_names(const std::vector<Location>& locations) {
   return names;
 }
 
+std::vector<std::string> host_names(const RingState& ring) {
+  std::vector<Location> locations(ring.slots.size());
+  for (Slot slot = 0; slot < ring.slots.size(); ++slot)
+    if (!ring.cluster.addresses[slot].empty()) locations[slot] = ring.slots[slot].location;
+  return host_names(locations);
+}
+
+std::uint64_t count_named(const std::vector<std::string>& hosts) {
+  std::set<std::string> different(hosts.begin(), hosts.end());
+  different.erase("");
+  return different.size();
+}
+
 std::size_t count_sharing_a_host(const Health& health) { return CopySpread(health).sharing_count; }
 
 std::vector<Finding> judge_hosts(const Health& health) {

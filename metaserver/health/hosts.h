@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "block/location.h"
+#include "metaserver/cluster/ring_watch.h"
 #include "metaserver/health/verdict.h"
 
 namespace mendfs::metaserver {
@@ -12,6 +13,10 @@ namespace mendfs::metaserver {
 /// A name for the host of each, which no other host has: machines with one host name become NAME/MACHINE, with the
 /// beginning of their machine id. Empty where the host is not known.
 std::vector<std::string> host_names(const std::vector<Location>& locations);
+/// The same by slot. Dataservers that have left have none.
+std::vector<std::string> host_names(const RingState& ring);
+/// Of the different ones among these names.
+std::uint64_t count_named(const std::vector<std::string>& hosts);
 
 /// How many ranges have copies on fewer hosts than they could: two share a host, and another host has none.
 std::size_t count_sharing_a_host(const Health& health);

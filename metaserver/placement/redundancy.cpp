@@ -8,6 +8,8 @@
 #include <charconv>
 #include <utility>
 
+#include "metaserver/cluster/topology.h"
+
 namespace mendfs::metaserver {
 namespace {
 
@@ -40,14 +42,30 @@ Result<Redundancy> check(const Redundancy& present, const RedundancyKeeper::Want
                     .write_min = static_cast<std::uint32_t>(write_min)};
 }
 
+std::string survival_text(const char* unit, std::size_t for_reading, std::size_t for_writing) {
+  if (for_reading == 0) return fmt::format("survives the loss of no {}", unit);
+  return fmt::format("survives the loss of {} {}{} for reading, {} for writing", for_reading, unit,
+                     for_reading == 1 ? "" : "s", for_writing == 0 ? "none" : std::to_string(for_writing));
+}
+
 }  // namespace
 
-std::string survival_of(const Redundancy& redundancy) {
-  const auto lost = [](std::uint32_t count) { return count == 0 ? "none" : std::to_string(count); };
-  const std::uint32_t for_reading = redundancy.copy_count - 1;
-  if (for_reading == 0) return "survives the loss of no server";
-  return fmt::format("survives the loss of {} server{} for reading, {} for writing", lost(for_reading),
-                     for_reading == 1 ? "" : "s", lost(redundancy.copy_count - redundancy.write_min));
+Result<Protection> RedundancyKeeper::protection_by(const Redundancy& redundancy) {
+  MENDFS_TRY(const SharedRing ring, map_.state());
+  const Topology topology(*ring);
+  const std::uint32_t copies = redundancy.copy_count;
+  const std::size_t hosts = topology.host_count();
+  if (hosts == 1)
+    return Protection{survival_text("server", copies - 1, copies - redundancy.write_min),
+                      copies == 1 ? "" : "all copies are on one host, and are lost with it"};
+  const Topology::Survival survived = topology.hosts_survived(copies, redundancy.write_min);
+  Protection protection{survival_text("host", survived.for_reading, survived.for_writing), ""};
+  if (copies > hosts)
+    protection.warning = fmt::format(
+        "there are only {} hosts for {} copies, so one host that fails can take several copies with it. Add a host, "
+        "or take {} copies",
+        hosts, copies, hosts);
+  return protection;
 }
 
 Result<Redundancy> RedundancyKeeper::of(InodeNumber inode) {
@@ -88,7 +106,8 @@ Result<std::string> RedundancyKeeper::attribute(InodeNumber inode, std::string_v
   if (name == kCopiesName) return std::to_string(redundancy->copy_count);
   if (name == kWriteMinName) return std::to_string(redundancy->write_min);
   if (name == kBlockSizeName) return std::to_string(redundancy->block_size);
-  return fmt::format("{} copies of each block: {}", redundancy->copy_count, survival_of(*redundancy));
+  MENDFS_TRY(const Protection protection, protection_by(*redundancy));
+  return fmt::format("{} copies of each block: {}", redundancy->copy_count, protection.survives);
 }
 
 Task<Result<Outcome>> RedundancyKeeper::set_attribute(protocol::SetXattrRequest request) {

@@ -16,8 +16,11 @@
 
 namespace mendfs::metaserver {
 
-/// "survives the loss of 2 servers for reading, 1 for writing"
-std::string survival_of(const Redundancy& redundancy);
+/// What a setting is good for, in words.
+struct Protection {
+  std::string survives;  // "survives the loss of 2 hosts for reading, 1 for writing"; on one host it counts servers
+  std::string warning;   // the risk, if there are more copies than hosts
+};
 
 class RedundancyKeeper {
  public:
@@ -28,6 +31,8 @@ class RedundancyKeeper {
 
   /// Of a file, as it is kept now; of a folder, as it is set.
   Result<Redundancy> of(InodeNumber inode);
+  /// With the hosts that there are now.
+  Result<Protection> protection_by(const Redundancy& redundancy);
   /// What is not named stays, as far as it can. Setting what is set already has files follow that came from elsewhere.
   struct Wanted {
     std::optional<std::uint64_t> block_size = {};
