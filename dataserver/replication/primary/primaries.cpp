@@ -26,6 +26,7 @@ void Primaries::follow_lists(const std::vector<Range>& changed) {
 void Primaries::confirm_term(std::uint64_t term) {
   if (std::exchange(term_, term_ == 0 ? term : term_) != 0) return;
   for (const auto& [range, primary] : primaries_) begin(range, Version());
+  node_.changed.notify_all();
 }
 
 void Primaries::begin(Range range, Version last_given) {
