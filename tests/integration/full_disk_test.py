@@ -27,9 +27,10 @@ class FullDisk(Scenario):
         probe = subprocess.run([*ON_SMALL_DISK, "1m", "/tmp", "true"], capture_output=True, text=True)
         if probe.returncode != 0:
             self.skipTest(f"no filesystem can be mounted here: {probe.stderr.strip()}")
-        system = self.cluster(start=False)
+        # A third one would take the place of the small one.
+        system = self.cluster(dataservers=2, start=False)
         server = system.dataserver(1)
-        server.command = [*ON_SMALL_DISK, "125m", str(server.store), *server.command]
+        server.command = [*ON_SMALL_DISK, "85m", str(server.store), *server.command]
         system.restart_servers()
         system.mount()
         # Somebody else's, on the same disk.

@@ -74,6 +74,8 @@ TEST_CASE("nobody waits for a dataserver that is away when it is to be emptied",
     for (const std::uint32_t block_size : {1024u, 2048u, kBlockSizeDefault}) {
       scenario.human.set_redundancy(2, block_size);
       scenario.until_answered();
+      // A ring without a file would end.
+      (void)scenario.make_synced("in " + std::to_string(block_size), 'c');
     }
     scenario.human.drain(1);
     scenario.until_answered();
