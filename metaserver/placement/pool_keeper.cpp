@@ -38,10 +38,12 @@ Task<void> PoolKeeper::count_inodes() {
 }
 
 Task<void> PoolKeeper::run() {
+  bool was_ok = true;
   while (!submitter_.failure()) {
     co_await sleep_for(env_.loop, kPoolsLookEvery);
     const Result<void> decided = co_await decide();
-    if (!decided.ok()) env_.log.warn("the rings for new files stay as they are error=\"{}\"", decided.error().message);
+    if (std::exchange(was_ok, decided.ok()) && !decided.ok())
+      env_.log.warn("the rings for new files stay as they are error=\"{}\"", decided.error().message);
   }
 }
 

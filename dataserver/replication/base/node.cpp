@@ -74,6 +74,7 @@ std::uint32_t Node::copy_of(Range range, Slot holder) const {
 }
 
 std::uint64_t Node::refused_below(Range range) const {
+  if (lists_.has_ended(range)) return UINT64_MAX;
   const store::RangeState* state = std::as_const(store.superblock()).range_state(range);
   return std::max(state == nullptr ? 0 : state->refused_below, list_number(range));
 }
