@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "metaserver/health/hosts.h"
 #include "protocol/common/timing.h"
@@ -97,6 +98,10 @@ Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
 }
 
 Array AdminMethods::describe_lists(const RingState& ring) const {
+  std::set<std::uint32_t> in_pools;
+  if (const Result<std::vector<PoolRecord>> pools = submitter_.checked(names_.pools()); pools.ok())
+    for (const PoolRecord& pool : *pools)
+      for (const PoolRecord::Ring& one : pool.rings) in_pools.insert(ring_index(one.number));
   Array lists;
   for (const auto& [range, list] : ring.lists->lists()) {
     Array holders;
@@ -109,6 +114,7 @@ Array AdminMethods::describe_lists(const RingState& ring) const {
                               {"copies", list.copy_count},
                               {"write_min", list.write_min},
                               {"no_source", map_.watch()->is_without_source(range, ring)},
+                              {"takes_files", in_pools.contains(ring_index(range))},
                               {"holders", std::move(holders)},
                               {"complete", std::move(complete)}});
   }
