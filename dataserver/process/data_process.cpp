@@ -8,6 +8,12 @@
 #include "dataserver/store/store_parts.h"
 
 namespace mendfs::dataserver {
+namespace {
+
+/// Each start saves the superblock, and serves nothing before.
+constexpr std::uint64_t kRoomToStart = 128u << 10;
+
+}  // namespace
 
 DataProcess::DataProcess(Env& env, ProcessOptions options)
     : env_(env), options_(std::move(options)), failure_(make_promise<Error>(env.loop)) {}
@@ -37,11 +43,11 @@ Result<void> DataProcess::limit(Disk& disk) {
   const std::string& directory = options_.server.full_directory;
   MENDFS_TRY(limited_, LimitedDisk::over(env_.loop, disk, {options_.max_size, directory, store::kIndexName}));
   // Half of the index may be left over from its compaction: a full store must start again after a kill.
-  if (limited_->file_bytes() + limited_->kv_bytes() / 2 <= options_.max_size) return {};
+  if (limited_->file_bytes() + limited_->kv_bytes() / 2 + kRoomToStart <= options_.max_size) return {};
   const std::uint64_t stored = limited_->file_bytes() + limited_->kv_bytes();
   const std::uint64_t enough = stored + 2 * store::sizes_for(options_.server.store, stored).reserve;
   return Error{ErrorCode::InvalidArgument,
-               fmt::format("the store in {} takes {} already, more than {}: pass --max-size {} or more. To make it "
+               fmt::format("the store in {} takes {} already, too much for {}: pass --max-size {} or more. To make it "
                            "smaller, delete files or drain this dataserver first",
                            options_.server.directory, byte_size_text(stored), byte_size_text(options_.max_size),
                            byte_size_text(enough))};

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "block/checksum.h"
 #include "block/copy_sum.h"
 #include "env/future.h"
 
@@ -32,6 +33,42 @@ Result<void> check_holder(const Node& node, std::uint64_t lists, Range range) {
 
 store::ReadWhat what_of(protocol::ReadMode mode) {
   return mode == protocol::ReadMode::Data ? store::ReadWhat::Data : store::ReadWhat::VerifiedDigests;
+}
+
+/// The piece ends after `size` bytes, and its last block is filled up with zeros. Requires: its data is verified.
+void keep_front(store::ReadPiece& piece, std::uint64_t size, std::uint32_t block_size) {
+  piece.blocks.count = static_cast<std::uint32_t>((size + block_size - 1) / block_size);
+  if (piece.state != BlockState::Data) return;
+  Buffer kept = Buffer::allocate(std::size_t{piece.blocks.count} * block_size);
+  std::memset(kept.writable().data(), 0, kept.size());
+  std::uint64_t done = 0;
+  for (const Buffer& bytes : piece.data) {
+    const std::uint64_t count = std::min<std::uint64_t>(bytes.size(), size - done);
+    std::copy_n(bytes.data(), count, kept.writable().data() + done);
+    done += count;
+  }
+  piece.digests = digests_of(kept, block_size);
+  piece.data = {kept};
+}
+
+/// As the store would have answered, had it known the file's cuts. Requires: the pieces were read as VerifiedData.
+std::vector<store::ReadPiece> with_cuts(std::vector<store::ReadPiece> pieces, const protocol::FileRef& file,
+                                        protocol::ReadMode mode) {
+  const std::uint32_t block_size = file.layout.block_size;
+  std::vector<store::ReadPiece> seen;
+  for (store::ReadPiece& piece : pieces) {
+    const BlockRun all = piece.blocks;
+    const std::uint64_t limit = piece.state == BlockState::Absent ? UINT64_MAX : file.cuts.limit_for(piece.cut);
+    std::uint64_t size = 0;
+    for (std::uint32_t i = 0; i < all.count && all.at(i) * block_size < limit; ++i)
+      size += std::min<std::uint64_t>(block_size, limit - all.at(i) * block_size);
+    if (size < std::uint64_t{all.count} * block_size) keep_front(piece, size, block_size);
+    if (mode != protocol::ReadMode::Data) piece.data.clear();
+    const std::uint32_t kept = piece.blocks.count;
+    if (kept > 0) seen.push_back(std::move(piece));
+    if (kept < all.count) seen.emplace_back().blocks = {all.at(kept), all.step, all.count - kept};
+  }
+  return seen;
 }
 
 /// Takes blocks off the front of buffers that hold them one after another; a block may lie in two.
@@ -107,12 +144,15 @@ protocol::ServedTask<ReadRequest> Reader::read(ReadRequest request, protocol::Ro
     co_return Error{ErrorCode::Malformed, "a read of more than fits into one answer"};
   for (const protocol::ReadPart& part : request.parts) co_await node_.store.load_index(request.file.inode, part.blocks);
   // Until the index is asked nothing waits: what is absent there is so only if the range was complete at that moment.
-  MENDFS_CO_TRY_VOID(node_.admit_cuts(request.file));
+  const Result<void> admitted = node_.admit_cuts(request.file);
+  // A store without a free byte can still be read: the cuts that it cannot record count for this read.
+  if (!admitted && admitted.code() != ErrorCode::NoSpace) co_return admitted.error();
   std::vector<Completeness> before;
   std::vector<store::ReadWish> wishes;
   for (const protocol::ReadPart& part : request.parts) {
     before.push_back(completeness_for(caller, range_of(part.blocks.first, request.file.layout)));
-    if (before.back() == Completeness::Complete) wishes.push_back({part.blocks, what_of(part.mode)});
+    if (before.back() != Completeness::Complete) continue;
+    wishes.push_back({part.blocks, admitted ? what_of(part.mode) : store::ReadWhat::VerifiedData});
   }
   Result<std::vector<std::vector<store::ReadPiece>>> found =
       co_await node_.store.read_all(request.file.inode, std::move(wishes));
@@ -125,6 +165,7 @@ protocol::ServedTask<ReadRequest> Reader::read(ReadRequest request, protocol::Ro
   for (std::uint32_t i = 0; i < request.parts.size(); ++i) {
     const protocol::ReadPart& part = request.parts[i];
     if (before[i] == Completeness::Complete) {
+      if (!admitted) *pieces = with_cuts(std::move(*pieces), request.file, part.mode);
       add_part(request.file, i, part, std::move(*pieces++), &answer);
       continue;
     }

@@ -78,7 +78,9 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
   if (log.durable() > recorded_durable_)
     sync_point.add(RecordType::Sync, pack(SyncMeta{log.durable(), watermark_list()}));
   const std::uint64_t size = sync_point.size() + batch.size();
-  MENDFS_TRY_VOID(space.admit(size, space_left_by(use)));
+  // What frees space is tried anyway: a Redis or a part of a disk that has nothing free still takes a little.
+  if (Result<void> admitted = space.admit(size, space_left_by(use)); !admitted && use != SpaceUse::Reserve)
+    return admitted;
   MENDFS_TRY(const Position base, log.prepare(size, sizes.segment_for(segments.live_bytes())));
   const Position recorded = log.durable();
   std::vector<ByteView> pieces = sync_point.encode(base);

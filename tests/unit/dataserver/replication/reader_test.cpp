@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "block/checksum.h"
 #include "tests/unit/dataserver/replication/ring_fixture.h"
 
 namespace mendfs::test {
@@ -24,6 +25,28 @@ TEST_CASE("each holder says where data is", "[replica]") {
       CHECK(map.data == (map.range == Range{0} ? std::vector<BlockRun>{{3, 3, 2}} : std::vector<BlockRun>()));
       CHECK(map.known_until == RangeMap::kAll);
     }
+  }
+}
+
+TEST_CASE("a store without a free byte serves a file whose truncation it cannot record", "[replica]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'a')).ok());
+  ring.process(0).disk().set_capacity(0);
+  const std::string expected = filled(kBlock + 10, 'a') + std::string(kBlock - 10, '\0');
+  for (const ReadMode mode : {ReadMode::Data, ReadMode::Digest}) {
+    ReadRequest read;
+    read.file = ring.file(5);
+    read.file.cuts.add({1, 3 * kBlock + 10});
+    read.parts.push_back({mode, {0, 3, 3}});
+    auto answer = sim::run(ring.world, ring.channel(0).call(std::move(read), std::vector<Buffer>(), ring.soon()));
+    REQUIRE(answer.ok());
+    CHECK(ring.server(0).store->cuts(5)->cuts.number() == 0);
+    REQUIRE(answer->reply.runs.size() == 2);
+    CHECK(answer->reply.runs[0].digests == digests_of(bytes_of(expected), kBlock));
+    CHECK(answer->reply.runs[1].state == BlockState::Absent);
+    CHECK(answer->reply.runs[1].blocks == BlockRun{6, 3, 1});
+    CHECK(text_of(answer->data) == (mode == ReadMode::Data ? expected : std::string()));
   }
 }
 
