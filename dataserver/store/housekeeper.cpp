@@ -44,7 +44,7 @@ Task<void> Housekeeper::run() {
     appended_ = 0;
     if (!parts_.usable()) co_return;
     if (!compacting_.is_locked() &&
-        (!is_early || dead_.are_too_many() || parts_.space.room() == SpaceGuard::Room::Scarce))
+        (!is_early || dead_.are_too_many() || parts_.space.room() != SpaceGuard::Room::Ample))
       scope_.spawn(reclaim());
     if (!trimming_.is_locked()) scope_.spawn(trim_beside());
     if (!flusher_.due()) continue;
