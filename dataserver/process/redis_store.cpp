@@ -112,6 +112,13 @@ Result<bool> RedisStore::has_store(const std::optional<Note>& note, const redis:
   }
   // What it has loaded may be an old dump.
   if (about.text.starts_with(facts.run_id) || (about.text.ends_with("durable") && facts.syncs_each_write)) return true;
+  // Nobody has agreed to lose this store.
+  if (note && !note->is_volatile)
+    return Error{
+        ErrorCode::Refused,
+        fmt::format("{} has restarted and does not sync each write, so --volatile would wipe the blocks of {}: "
+                    "make it sync each write for one start. To give them up, empty that directory",
+                    redis_->name(), directory_)};
   env_.log.warn("{} has restarted, and is volatile: the store begins empty", redis_->name());
   return false;
 }

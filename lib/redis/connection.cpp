@@ -19,7 +19,8 @@ struct FreeReply {
 };
 
 Error refusal_of(const std::string& name, std::string_view said) {
-  if (said.starts_with("OOM"))
+  // The commands of a transaction take memory while they wait, so it may be EXEC that finds Redis full.
+  if (said.starts_with("OOM") || said.starts_with("EXECABORT Transaction discarded because of: OOM"))
     return {ErrorCode::NoSpace, fmt::format("{} is full: raise its maxmemory, or delete what else it keeps", name)};
   if (said.starts_with("LOADING")) return {ErrorCode::Unavailable, fmt::format("{} is loading its data", name)};
   if (said.starts_with("NOAUTH") || said.starts_with("WRONGPASS"))

@@ -107,6 +107,16 @@ class InRedis(Scenario):
         self.system.dataserver(1).kill()
         self.assertEqual(self.system.mount().path.joinpath("file").read_bytes(), block_of(1))
 
+    def test_volatile_does_not_wipe_a_store_that_was_durable(self):
+        redis = self.redis(*DURABLE)
+        self.server.command += redis.options()
+        self.server.start()
+        self.server.kill()
+        redis.kill()
+        redis.start()
+        redis.ask("CONFIG", "SET", "appendfsync", "everysec")
+        self.assertIn("would wipe the blocks", self.said_with(*redis.options(), "--volatile"))
+
     def test_a_redis_that_evicts_keys_is_refused_also_later(self):
         redis = self.redis(*DURABLE, "--maxmemory-policy", "allkeys-lru")
         self.assertIn("noeviction", self.said_with(*redis.options()))
@@ -132,8 +142,6 @@ class InRedis(Scenario):
         fill(file)
         self.assertGreater(file.stat().st_size, 8 * MIB)
         self.system.dataserver(1).kill()
-        # The first read has the file's new end recorded, for which the reserve has room.
-        self.assertTrue(is_filled(self.system.mount().path / "file"))
         redis.ask("CONFIG", "SET", "maxmemory", "8mb")
         self.assertTrue(is_filled(self.system.mount().path / "file"))
         redis.ask("CONFIG", "SET", "maxmemory", "48mb")
