@@ -177,8 +177,14 @@ bool PoolDesign::is_safe(const Columns& columns) const {
   const Topology& topology = ground_.topology;
   const bool may_be_volatile = topology.least_crowding(1).is_all_volatile;
   const auto has_term = [this](Slot slot) { return ground_.ring.slots[slot].confirmed_term != 0; };
+  // A store that is being rebuilt fetches even a new range. Without a source, that range would be declared lost.
+  const auto begins_complete = [this](Slot slot) {
+    const auto& last = ground_.watch.view(slot).last;
+    return !last || last->identity.generation == ground_.ring.slots[slot].generation;
+  };
   return std::ranges::all_of(columns, [&](const std::vector<Slot>& holders) {
-    return topology.count_hosts(holders) >= topology.hosts_needed(setting_.write_min) &&
+    return std::ranges::any_of(holders, begins_complete) &&
+           topology.count_hosts(holders) >= topology.hosts_needed(setting_.write_min) &&
            (may_be_volatile || !topology.crowding(holders).is_all_volatile) && std::ranges::all_of(holders, has_term);
   });
 }

@@ -62,7 +62,7 @@ std::vector<std::uint64_t> digest_of(const PoolState& state, const PoolGround& g
     const SlotRecord& record = ground.ring.slots[slot];
     digest.insert(digest.end(), {slot, steps(disks.free(slot)), steps(disks.used(slot)), record.confirmed_term,
                                  ground.watch.view(slot).reachable, ground.topology.host(slot),
-                                 ground.topology.rack(slot), record.location.is_volatile});
+                                 ground.topology.rack(slot), record.location.is_volatile, record.generation.low});
   }
   for (const auto& [record, use] : state.rings)
     digest.insert(digest.end(), {use && use->files == 0, use && use->directories == 0});

@@ -153,4 +153,19 @@ TEST_CASE("a ring does not end while it has a file, or stores bytes of which the
   CHECK(model.lists().lists().size() == 4);
 }
 
+TEST_CASE("no new range lies only on stores that are being rebuilt", "[pool]") {
+  ClusterModel model(hosts_with(4, {kMiB}));
+  // The first two answer with other stores than those that are confirmed.
+  const std::vector<SlotRecord> confirmed = model.ring.slots;
+  model.ring.slots[0].generation = {9, 90};
+  model.ring.slots[1].generation = {9, 91};
+  const Slot joined = model.add({.host = "h4", .size = kTiB});
+  model.run(3);
+  CHECK(model.lists().ranges_of(joined).empty());
+  model.ring.slots[0] = confirmed[0];
+  model.ring.slots[1] = confirmed[1];
+  model.run(3);
+  CHECK_FALSE(model.lists().ranges_of(joined).empty());
+}
+
 }  // namespace mendfs::metaserver
