@@ -15,15 +15,13 @@ TEST_CASE("a file that was just moved is opened for writing while a dataserver i
   const Result<client::Opened> before = run(world, reader->open(inode, client::OpenFlags()));
   REQUIRE(before.ok());
 
-  // Of the metaserver, only the mount that moves files speaks the block protocol.
-  bool is_moving = false;
-  world.network().set_frame_hook([&](std::uint64_t, ProcessId from, ProcessId, const Frame&) {
-    is_moving = is_moving || from == files.cluster.meta().id();
-  });
   files.human.set_redundancy(2, 4096);
-  REQUIRE(world.run_until([&] { return is_moving; }, 60s));
-  world.network().set_frame_hook({});
+  REQUIRE(world.run_until([&] { return !files.human.is_busy(); }, 60s));
+  // The file is moved within a second, and only after two does the metaserver find that this one hangs.
+  files.cluster.data(0).loop().set_paused(true);
+  world.run_for(1500ms);
   files.cluster.data(0).kill();
+  files.cluster.data(0).loop().set_paused(false);
   world.run_for(5s);
   REQUIRE(run(world, files.filesystem->get_attributes(inode))->data() != inode);
 
