@@ -230,6 +230,8 @@ protocol::HeartbeatReply Control::make_reply() const {
     reply.blocks = space->block_count;
     reply.stored_bytes = space->run_bytes;
     reply.dead_bytes = space->dead_bytes;
+    reply.whole_disk_id = space->whole_disk_id;
+    reply.whole_free_bytes = space->whole_free_bytes;
   }
   const replication::ReplicaStatus status = parts_.replica.status();
   reply.blocks_mended = status.blocks_mended;

@@ -189,6 +189,8 @@ Result<StoreSpace> BlockStore::space() const {
   space.total_bytes = disk.total_bytes;
   space.disk_id = disk.id;
   space.free_bytes = disk.free_bytes - std::min(disk.free_bytes, parts.space.reserve_size());
+  space.whole_disk_id = disk.whole_id;
+  space.whole_free_bytes = disk.whole_free_bytes - std::min(disk.whole_free_bytes, parts.space.reserve_size());
   space.live_bytes = parts.segments.live_bytes();
   space.stored_bytes = parts.segments.stored_bytes();
   space.run_bytes = parts.segments.run_bytes();

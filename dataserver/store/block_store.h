@@ -160,6 +160,9 @@ struct StoreSpace {
   std::uint64_t run_bytes = 0;     // of the runs that count: of all ranges together
   std::uint64_t dead_bytes = 0;    // what compaction could give back
   std::uint64_t block_count = 0;   // of data that counts
+  // See DiskSpace; without the reserve.
+  std::uint64_t whole_disk_id = 0;
+  std::uint64_t whole_free_bytes = 0;
 };
 
 class BlockStore {

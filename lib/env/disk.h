@@ -67,6 +67,9 @@ struct DiskSpace {
   std::uint64_t total_bytes = 0;
   std::uint64_t free_bytes = 0;
   std::uint64_t id = 0;  // which space: the same for all directories of a machine that share it
+  // Of the whole disk, if this is a part of one; else 0.
+  std::uint64_t whole_id = 0;
+  std::uint64_t whole_free_bytes = 0;
 };
 
 /// Space that nobody else can take until it is given back, or this or the process ends.

@@ -137,6 +137,8 @@ Result<DiskSpace> LimitedDisk::space() {
   MENDFS_TRY(DiskSpace space, below_.space());
   if (options_.size >= space.total_bytes) return space;
   space.total_bytes = options_.size;
+  space.whole_id = space.id;
+  space.whole_free_bytes = space.free_bytes;
   space.free_bytes = std::min(space.free_bytes, options_.size - std::min(options_.size, file_bytes_ + kv_bytes()));
   space.id ^= std::hash<std::string>()(options_.name);
   return space;

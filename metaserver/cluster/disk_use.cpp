@@ -56,6 +56,7 @@ void DiskUse::measure_disks(const RingWatch& watch) {
     found.total = static_cast<double>(last->total_bytes);
     found.size += static_cast<double>(last->stored_bytes + last->dead_bytes);
   }
+  share_whole_disks(watch);
   for (Disk& each : disks_) each.size = std::max(each.size + each.free, 1.0);
   Disk mean{.sharers = 1};
   const auto answered = static_cast<double>(std::ranges::count(servers_, true, &Server::has_answered));
@@ -68,6 +69,31 @@ void DiskUse::measure_disks(const RingWatch& watch) {
   if (answered == 0) mean.total = mean.size = mean.free = 1;
   for (const Server& server : servers_)
     if (!server.has_answered) disks_[server.disk] = mean;
+}
+
+/// The limits of stores may add up to more than their disk has. Then each gets its share of what is free.
+void DiskUse::share_whole_disks(const RingWatch& watch) {
+  struct Whole {
+    std::optional<double> free;  // nothing: no store on it has a limit
+    std::set<std::size_t> parts;
+  };
+  std::map<std::uint64_t, Whole> wholes;
+  for (const Slot slot : members_) {
+    const auto& last = watch.view(slot).last;
+    if (!last) continue;
+    const bool is_part = last->whole_disk_id != 0;
+    Whole& whole = wholes[is_part ? last->whole_disk_id : last->disk_id];
+    whole.parts.insert(servers_[slot].disk);
+    if (is_part && (!whole.free || watch.view(slot).reachable))
+      whole.free = static_cast<double>(last->whole_free_bytes);
+  }
+  for (const auto& [id, whole] : wholes) {
+    double promised = 0;
+    for (const std::size_t part : whole.parts) promised += disks_[part].free;
+    const double there = whole.free.value_or(promised);
+    if (promised <= there) continue;
+    for (const std::size_t part : whole.parts) disks_[part].free *= there / promised;
+  }
 }
 
 void DiskUse::count_copies_under_way(const RingState& ring, const RingWatch& watch) {

@@ -73,6 +73,7 @@ class DiskUse {
   const Disk& disk(Slot slot) const { return disks_[servers_[slot].disk]; }
   void measure_ranges(const RingState& ring, const RingWatch& watch);
   void measure_disks(const RingWatch& watch);
+  void share_whole_disks(const RingWatch& watch);
   void count_copies_under_way(const RingState& ring, const RingWatch& watch);
 
   std::vector<Server> servers_;

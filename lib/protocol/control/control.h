@@ -132,6 +132,9 @@ struct HeartbeatReply {
   Location location = {};
   std::uint64_t stored_bytes = 0;  // of all its copies, also of those in `left`, without dead records
   std::uint64_t dead_bytes = 0;    // what compaction could give back
+  // Of the disk of which --max-size gives it a part; else 0.
+  std::uint64_t whole_disk_id = 0;
+  std::uint64_t whole_free_bytes = 0;
   template <class V>
   void fields(V& v) {
     v("identity", identity);
@@ -156,6 +159,8 @@ struct HeartbeatReply {
     v.since(17, "location", location);
     v.since(17, "stored_bytes", stored_bytes);
     v.since(17, "dead_bytes", dead_bytes);
+    v.since(17, "whole_disk_id", whole_disk_id);
+    v.since(17, "whole_free_bytes", whole_free_bytes);
   }
 };
 

@@ -50,6 +50,8 @@ TEST_CASE_METHOD(LimitedWorld, "a limited disk loses space to its index, and to 
   REQUIRE(below.make_directory("index"));
   REQUIRE(write(below, "index/table", 4 * kPage) == ErrorCode::Ok);
   CHECK(disk->space()->free_bytes == 6 * kPage);
+  CHECK(disk->space()->whole_id == below.space()->id);
+  CHECK(disk->space()->whole_free_bytes == below.space()->free_bytes);
   process.disk().set_capacity(20 * kPage);
   REQUIRE(write(below, "other", 15 * kPage) == ErrorCode::Ok);
   CHECK(disk->space()->free_bytes == kPage);

@@ -62,6 +62,15 @@ TEST_CASE("free is what can be written", "[space]") {
     for (protocol::HeartbeatReply& reply : disks.replies) reply.disk_id = 7;
     CHECK(disks.space().free == 800);
   }
+  SECTION("parts of one disk have no more than it has") {
+    for (protocol::HeartbeatReply& reply : disks.replies) {
+      reply.whole_disk_id = 7;
+      reply.whole_free_bytes = 3400;
+    }
+    CHECK(disks.space().free == 1600);
+    for (protocol::HeartbeatReply& reply : disks.replies) reply.whole_free_bytes = 10000;
+    CHECK(disks.space().free == 3200);
+  }
   SECTION("a host holds one copy") {
     disks.ring.slots[1].location = disks.ring.slots[2].location = disks.ring.slots[0].location;
     CHECK(disks.space().free == 1600);
