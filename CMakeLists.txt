@@ -45,7 +45,8 @@ target_compile_options(mendfs_flags INTERFACE -Wall -Wextra -Wconversion -Wshado
 target_compile_options(mendfs_flags INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 # g++ 12 sees ghosts in std::string and std::variant at -O2.
 target_compile_options(mendfs_flags INTERFACE
-  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict -Wno-maybe-uninitialized -Wno-mismatched-new-delete -Wno-array-bounds>)
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict -Wno-maybe-uninitialized -Wno-mismatched-new-delete -Wno-array-bounds>
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-stringop-overread -Wno-stringop-overflow>)
 if(MENDFS_SANITIZE)
   target_compile_options(mendfs_flags INTERFACE -fsanitize=${MENDFS_SANITIZE} -fno-omit-frame-pointer
     -fno-sanitize-recover=undefined)

@@ -65,9 +65,6 @@ mendfs_test(unit_decisions "${features}" mendfs_metaservice mendfs_simworld)
 mendfs_simulation(unit_placement unit/metaserver/placement mendfs_metaservice mendfs_simworld)
 mendfs_run(unit_placement unit unit_placement)
 mendfs_test(unit_metaservice unit/metaserver/service mendfs_metaservice mendfs_simworld)
-# One more ghost that g++ 12 sees in std::string, in this file alone.
-set_source_files_properties(unit/metaserver/service/recovery_test.cpp PROPERTIES
-  COMPILE_OPTIONS $<$<CXX_COMPILER_ID:GNU>:-Wno-stringop-overflow>)
 mendfs_test(unit_store unit/dataserver/store mendfs_store mendfs_simworld)
 mendfs_test(unit_replication unit/dataserver/replication mendfs_replication mendfs_simworld)
 mendfs_test(unit_rebuild unit/dataserver/rebuild mendfs_rebuild mendfs_simworld)
