@@ -5,3 +5,7 @@ add_executable(microbench checksum_bench.cpp frame_bench.cpp kv_bench.cpp log_be
   protocol_bench.cpp store_bench.cpp xml_bench.cpp)
 target_link_libraries(microbench PRIVATE mendfs_log mendfs_namespace mendfs_store mendfs_kv mendfs_posix
   benchmark::benchmark benchmark::benchmark_main)
+
+# Counts of clusters that are too large for one machine: scripts/bench --simulated.
+add_executable(simulated_servers simulated_servers.cpp)
+target_link_libraries(simulated_servers PRIVATE mendfs_simcluster)

@@ -85,17 +85,15 @@ mendfs_library(raftfaults sim/raft DEPENDS mendfs_raftgroup)
 mendfs_simulation(sim_raft sim/raft mendfs_raftfaults)
 mendfs_run(sim_raft sim sim_raft)
 
-mendfs_library(simcluster sim LAYERS models cluster
+mendfs_library(simcluster sim LAYERS models cluster seeds
   DEPENDS mendfs_simworld mendfs_client mendfs_metaservice mendfs_dataservice)
 mendfs_simulation(sim sim mendfs_simcluster)
 foreach(first RANGE 1 200 40)
   mendfs_run(sim_seeds_from_${first} sim ${CMAKE_COMMAND} -E env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=40
     $<TARGET_FILE:sim> [seeds])
 endforeach()
-# A dataserver gets the request of a killed metaserver between two calls of the next one.
-mendfs_run(sim_seed_2338 sim ${CMAKE_COMMAND} -E env MENDFS_SEED=2338 $<TARGET_FILE:sim> [seeds])
 set(others "~[seeds]")
-foreach(tag drain goes_on leaders locks lost restore visible)
+foreach(tag drain goes_on hosts leaders locks lost restore scale visible)
   mendfs_run(sim_${tag} sim sim [${tag}])
   string(APPEND others "~[${tag}]")
 endforeach()

@@ -10,7 +10,7 @@
 #include <catch2/catch.hpp>
 #include <cstdlib>
 
-#include "tests/sim/cluster/simulation.h"
+#include "tests/sim/seeds/simulation.h"
 
 namespace mendfs::sim {
 namespace {

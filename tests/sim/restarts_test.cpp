@@ -21,7 +21,38 @@ struct TwoMounts : SmallFiles {
   InodeNumber inode = 0;
 };
 
+/// A start asks each dataserver whom it obeys, and then to obey itself. That second call is `late` on its way.
+void start_with_late_calls(Cluster& cluster, Duration late) {
+  SimNetwork& network = cluster.world().network();
+  const ProcessId meta = cluster.meta().id();
+  std::set<ProcessId> asked;
+  network.set_delivery_hook([&](ProcessId from, ProcessId to) {
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+      if (from == meta && to == cluster.data(slot).id() && asked.insert(to).second) network.clog(meta, to, late);
+  });
+  cluster.start(cluster.meta());
+  REQUIRE(cluster.world().run_until([&] { return asked.size() == cluster.slot_count(); }, 5s));
+  cluster.world().run_for(50ms);
+  network.set_delivery_hook({});
+  network.heal_all();
+}
+
 }  // namespace
+
+TEST_CASE("a metaserver leads though a call of the killed one arrives between its own two", "[leaders]") {
+  SmallFiles files(1, 2);
+  Cluster& cluster = files.cluster;
+  const auto obeyed = [&] { return cluster.store(0)->superblock().leader.epoch; };
+  const std::uint64_t first = obeyed();
+  cluster.meta().kill();
+  files.world.run_for(100ms);
+  start_with_late_calls(cluster, 1s);
+  start_with_late_calls(cluster, 1500ms);
+  REQUIRE(obeyed() == first);
+  REQUIRE(files.world.run_until([&] { return obeyed() == first + 1; }, 5s));
+  REQUIRE(files.world.run_until([&] { return obeyed() == first + 2; }, 5s));
+  files.make("file");
+}
 
 TEST_CASE("truncated bytes do not come back though a power cut took the news of them", "[lost]") {
   const std::uint64_t seed = GENERATE(range(1, 13));

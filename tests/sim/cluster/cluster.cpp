@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include <numeric>
+#include <algorithm>
 
 namespace mendfs::sim {
 
@@ -18,19 +18,53 @@ Cluster::Cluster(SimWorld& world, std::uint32_t slot_count, std::size_t member_c
     : Cluster(world, slot_count, member_count, Redundancy()) {}
 
 Cluster::Cluster(SimWorld& world, std::uint32_t slot_count, std::size_t member_count, Redundancy redundancy)
+    : Cluster(world, std::vector<Seat>(slot_count), member_count, redundancy) {}
+
+Cluster::Cluster(SimWorld& world, const std::vector<Seat>& seats, std::size_t member_count, Redundancy redundancy)
     : world_(world),
-      first_count_(slot_count),
+      first_count_(static_cast<std::uint32_t>(seats.size())),
       redundancy_(redundancy),
-      data_ports_(slot_count),
       meta_(member_count),
-      meta_hosts_(member_count),
-      data_hosts_(slot_count),
-      start_counts_(slot_count) {
+      meta_hosts_(member_count) {
   for (std::size_t member = 0; member < member_count; ++member)
     meta_[member] = &world.process(member == 0 ? "meta" : fmt::format("meta{}", member));
-  std::iota(data_ports_.begin(), data_ports_.end(), std::uint16_t{2000});
-  for (Slot slot = 0; slot < slot_count; ++slot) data_.push_back(&world.process(fmt::format("data{}", slot)));
+  for (const Seat& seat : seats) make_data(seat);
 }
+
+std::uint64_t Cluster::Seat::reserve_size() const {
+  return std::clamp<std::uint64_t>(disk_size / 16, 64 << 10, 256 << 10);
+}
+
+void Cluster::make_data(Seat seat) {
+  const Slot slot = slot_count();
+  seats_.push_back(seat);
+  data_.push_back(&world_.process(fmt::format("data{}", slot)));
+  data_.back()->disk().set_capacity(seat.disk_size);
+  data_ports_.push_back(static_cast<std::uint16_t>((slot == 0 ? 2000 : data_ports_.front()) + slot));
+  data_hosts_.emplace_back();
+  start_counts_.push_back(0);
+}
+
+store::BlockStore* Cluster::store(Slot slot) {
+  DataHost* host = data_host(slot);
+  return host == nullptr ? nullptr : host->server().store();
+}
+
+std::vector<std::size_t> Cluster::hosts() const {
+  std::set<std::size_t> hosts;
+  for (Slot slot = 0; slot < slot_count(); ++slot)
+    if (!is_retired(slot)) hosts.insert(seats_[slot].host);
+  return {hosts.begin(), hosts.end()};
+}
+
+std::vector<Slot> Cluster::slots_on(std::size_t host) const {
+  std::vector<Slot> slots;
+  for (Slot slot = 0; slot < slot_count(); ++slot)
+    if (!is_retired(slot) && seats_[slot].host == host) slots.push_back(slot);
+  return slots;
+}
+
+std::size_t Cluster::next_host() const { return std::ranges::max(seats_, {}, &Seat::host).host + 1; }
 
 void Cluster::start_all() {
   for (std::size_t member = 0; member < meta_.size(); ++member)
@@ -39,19 +73,16 @@ void Cluster::start_all() {
     if (const DataHost* host = data_host(slot); host == nullptr || !host->ended().empty()) start(*data_[slot]);
 }
 
-Slot Cluster::add_data() {
-  const Slot slot = slot_count();
-  data_.push_back(&world_.process(fmt::format("data{}", slot)));
-  data_ports_.push_back(static_cast<std::uint16_t>(data_ports_.front() + slot));
-  data_hosts_.emplace_back();
-  start_counts_.push_back(0);
-  start(*data_[slot]);
-  return slot;
+Slot Cluster::add_data(Seat seat) {
+  make_data(seat);
+  start(*data_.back());
+  return slot_count() - 1;
 }
 
 void Cluster::retire(Slot slot) {
   retired_.insert(slot);
   data_[slot]->kill();
+  started_at_ = world_.now();
 }
 
 void Cluster::start(SimProcess& process) {
@@ -98,6 +129,11 @@ metaserver::MetaServerOptions Cluster::meta_options(std::size_t member) const {
   options.copy_count = redundancy_.copy_count;
   options.write_min = redundancy_.write_min;
   options.plan.replace_after = redundancy_.replace_after;
+  if (const std::uint64_t size = seats_.front().disk_size; size < Seat::kLargeDisk) {
+    options.plan.move_bytes_min = 32 << 10;
+    options.plan.range_bytes_min = 16 << 10;
+    options.plan.pool_ahead = size;
+  }
   // Longer than any fault, and short enough that a run can see the end of it.
   options.keep_left_open = 40s;
   return options;
@@ -113,9 +149,11 @@ dataserver::DataServerOptions Cluster::data_options(Slot slot) const {
     options.addresses.push_back(data_address(slot));
     options.metaservers = meta_addresses();
   }
+  const Seat& seat = seats_[slot];
+  options.location.host = seat.hides_host ? data_[slot]->name() : fmt::format("host{}", seat.host);
   // Small, so that a short run fills, closes, flushes and compacts many.
-  options.store.segment_size = 256 << 10;
-  options.store.reserve_size = 256 << 10;
+  options.store.reserve_size = seat.reserve_size();
+  options.store.segment_size = seat.disk_size < Seat::kLargeDisk ? seat.reserve_size() / 4 : 256 << 10;
   options.store.index_flush_size = 32 << 10;
   options.store.replay_size_max = 1 << 20;
   options.store.cached_runs_max = 100;
@@ -123,28 +161,24 @@ dataserver::DataServerOptions Cluster::data_options(Slot slot) const {
 }
 
 RingNumber Cluster::ring() {
-  for (Slot slot = 0; slot < slot_count(); ++slot) {
-    DataHost* host = data_host(slot);
-    store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
-    if (store != nullptr && store->superblock().adopted) return store->superblock().ring;
-  }
+  for (Slot slot = 0; slot < slot_count(); ++slot)
+    if (store::BlockStore* own = store(slot); own != nullptr && own->superblock().adopted)
+      return own->superblock().ring;
   return 0;
 }
 
-HolderTable Cluster::complete_holders() {
-  HolderTable complete;
+std::vector<std::vector<Slot>> Cluster::complete_holders() {
+  std::vector<std::vector<Slot>> complete;
   const HolderTable all = lists();
   for (const auto& [range, list] : all.lists()) {
-    HolderList good = list;
-    std::erase_if(good.holders, [&, range = range](const Holder& holder) {
-      DataHost* host = data_host(holder.slot);
-      store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
+    std::vector<Slot>& good = complete.emplace_back();
+    for (const Holder& holder : list.holders) {
+      store::BlockStore* own = store(holder.slot);
+      const store::RangeState* state = own == nullptr ? nullptr : own->superblock().range_state(range);
+      const bool is_complete = state != nullptr && state->complete && !state->behind && state->since >= holder.since;
       // One that is down has all if nobody can write without it.
-      if (store == nullptr) return list.write_min < list.copy_count;
-      const store::RangeState* state = store->superblock().range_state(range);
-      return state == nullptr || !state->complete || state->behind || state->since < holder.since;
-    });
-    complete.update(std::move(good));
+      if (own == nullptr ? list.write_min >= list.copy_count : is_complete) good.push_back(holder.slot);
+    }
   }
   return complete;
 }
@@ -152,21 +186,42 @@ HolderTable Cluster::complete_holders() {
 HolderTable Cluster::lists() {
   HolderTable newest;
   for (Slot slot = 0; slot < slot_count(); ++slot) {
-    DataHost* host = data_host(slot);
-    store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
-    if (store == nullptr) continue;
-    for (const auto& [range, list] : store->superblock().lists.lists()) newest.update(list);
+    store::BlockStore* own = store(slot);
+    if (own == nullptr) continue;
+    const HolderTable& known = own->superblock().lists;
+    for (HolderList& list : known.above(newest.newest())) newest.update(std::move(list));
+    for (const auto& [range, list] : known.lists())
+      if (const HolderList* other = newest.find(range); other == nullptr || other->number < list.number)
+        newest.update(list);
   }
   return newest;
 }
 
-std::size_t Cluster::count_fenced(const std::string& client) {
+Placement Cluster::placement() {
+  Placement placement;
+  placement.lists = lists();
   for (Slot slot = 0; slot < slot_count(); ++slot) {
-    DataHost* host = data_host(slot);
-    store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
-    if (store == nullptr) continue;
-    for (const SessionId& session : store->superblock().fenced) fenced_.insert(to_string(session));
+    if (is_retired(slot)) continue;
+    Placement::Disk& disk = placement.disks[slot];
+    disk = {.host = seats_[slot].host, .room = seats_[slot].disk_size - seats_[slot].reserve_size()};
+    store::BlockStore* own = store(slot);
+    if (own == nullptr) continue;
+    if (const Result<store::StoreSpace> space = own->space(); space.ok()) disk.free = space->free_bytes;
+    for (const store::RangeState& state : own->superblock().ranges) {
+      const std::uint64_t bytes = own->run_bytes(state.range);
+      disk.used += bytes;
+      const HolderList* list = placement.lists.find(state.range);
+      if (list != nullptr && list->has(slot))
+        placement.bytes[state.range] = std::max(placement.bytes[state.range], bytes);
+    }
   }
+  return placement;
+}
+
+std::size_t Cluster::count_fenced(const std::string& client) {
+  for (Slot slot = 0; slot < slot_count(); ++slot)
+    if (store::BlockStore* own = store(slot))
+      for (const SessionId& session : own->superblock().fenced) fenced_.insert(to_string(session));
   std::size_t count = 0;
   for (const std::string& session : monitor_.sessions_of(client)) count += fenced_.count(session);
   return count;

@@ -1,5 +1,5 @@
 // A whole cluster in one simulated world: one metaserver or a group of them, N
-// dataservers and some clients, each on a machine of its own.
+// dataservers on one host or on several, and some clients.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,7 @@
 #include "metaserver/service/meta_server.h"
 #include "tests/sim/cluster/hosted.h"
 #include "tests/sim/cluster/monitor.h"
+#include "tests/sim/models/placement_rules.h"
 #include "tests/sim/world/world.h"
 
 namespace mendfs::sim {
@@ -31,6 +32,19 @@ class Cluster {
     Duration replace_after = std::chrono::minutes(10);
   };
 
+  /// Where a dataserver stands. With a small disk, the sizes in the servers' options are small too.
+  struct Seat {
+    static constexpr std::uint64_t kLargeDisk = 1ULL << 40;
+    std::size_t host = 0;
+    std::uint64_t disk_size = kLargeDisk;
+    /// It says that its host is one of its own, as in a container without --host.
+    bool hides_host = false;
+
+    std::uint64_t reserve_size() const;
+  };
+
+  Cluster(SimWorld& world, const std::vector<Seat>& seats, std::size_t member_count, Redundancy redundancy);
+  /// All on one host, with large disks.
   Cluster(SimWorld& world, std::uint32_t slot_count, std::size_t member_count = 1);
   Cluster(SimWorld& world, std::uint32_t slot_count, std::size_t member_count, Redundancy redundancy);
 
@@ -49,6 +63,16 @@ class Cluster {
   }
   DataHost* data_host(Slot slot) { return data_[slot]->alive() ? data_hosts_[slot].lock().get() : nullptr; }
 
+  /// Null: it does not run, or has not opened it yet.
+  store::BlockStore* store(Slot slot);
+
+  const Seat& seat(Slot slot) const { return seats_[slot]; }
+  /// Those with a dataserver that is not retired, and these dataservers.
+  std::vector<std::size_t> hosts() const;
+  std::vector<Slot> slots_on(std::size_t host) const;
+  /// A number that no host has had.
+  std::size_t next_host() const;
+
   /// Starts whatever is dead, and whatever has ended by itself anew.
   void start_all();
   /// Starts one server; what still runs in it is killed.
@@ -56,7 +80,7 @@ class Cluster {
   /// How often a dataserver's program was started.
   std::uint64_t start_count(Slot slot) const { return start_counts_[slot]; }
   /// One more dataserver runs, without a place in the filesystem yet.
-  Slot add_data();
+  Slot add_data(Seat seat);
   /// It has left for good: it is not started again.
   void retire(Slot slot);
   bool is_retired(Slot slot) const { return retired_.contains(slot); }
@@ -76,8 +100,14 @@ class Cluster {
 
   /// The newest lists of holders that any dataserver knows.
   HolderTable lists();
-  /// Of these, only holders that have all that was acknowledged.
-  HolderTable complete_holders();
+  /// Of each of these, the holders that have all that was acknowledged.
+  std::vector<std::vector<Slot>> complete_holders();
+  /// As the stores that run have it.
+  Placement placement();
+  /// See Monitor.
+  std::set<std::uint32_t> rings_for_new_files(std::uint64_t copies) const {
+    return monitor_.rings_for_new_files(copies);
+  }
   /// As the metaserver made it; zero before the first mount.
   ClusterId cluster_id() const { return monitor_.cluster(); }
   /// The first one's number, as dataservers were told.
@@ -93,6 +123,7 @@ class Cluster {
   std::string describe();
 
  private:
+  void make_data(Seat seat);
   void start_meta(std::size_t member);
   metaserver::MetaServerOptions meta_options(std::size_t member) const;
   dataserver::DataServerOptions data_options(Slot slot) const;
@@ -101,6 +132,7 @@ class Cluster {
   const std::uint32_t first_count_;  // of dataservers
   const Redundancy redundancy_;
   std::uint16_t meta_port_ = 1111;
+  std::vector<Seat> seats_;
   std::vector<std::uint16_t> data_ports_;
   std::vector<SimProcess*> meta_;
   std::vector<SimProcess*> data_;
@@ -110,7 +142,7 @@ class Cluster {
   std::set<Slot> retired_;
   std::set<std::string> fenced_;
   std::uint32_t client_count_ = 0;
-  Time started_at_{0};  // the last server that was
+  Time started_at_{0};  // the last server that was, or was retired
   Monitor monitor_;
 };
 

@@ -26,9 +26,12 @@ Task<void> Operator::run(Task<void> job) {
   is_busy_ = false;
 }
 
-void Operator::add() { begin(add_one()); }
-void Operator::drain(Slot slot) { begin(drain_one(slot)); }
-void Operator::replace(Slot slot) { begin(replace_one(slot)); }
+void Operator::add(std::vector<Cluster::Seat> seats) { begin(add_all(std::move(seats))); }
+void Operator::drain(std::vector<Slot> slots) { begin(drain_all(std::move(slots))); }
+void Operator::replace(Slot slot) { begin(replace_one(slot, cluster_.seat(slot).host)); }
+void Operator::give_up_host(std::vector<Slot> slots, bool tries_drain) {
+  begin(give_up_all(std::move(slots), tries_drain));
+}
 void Operator::set_redundancy(std::uint32_t copies, std::uint32_t block_size) { begin(set_one(copies, block_size)); }
 
 /// The answer to the last attempt; a refusal is an answer.
@@ -45,21 +48,37 @@ Task<Result<rpc::Value>> Operator::ask(std::string method, std::vector<rpc::Valu
   }
 }
 
-Task<void> Operator::add_one() {
-  const Slot slot = cluster_.add_data();
-  std::vector<rpc::Value> parameters;
-  parameters.emplace_back(to_string(cluster_.data_address(slot)));
-  (void)co_await ask("ring.add_server", std::move(parameters));
+Task<void> Operator::add_all(std::vector<Cluster::Seat> seats) {
+  for (const Cluster::Seat& seat : seats) {
+    std::vector<rpc::Value> parameters;
+    parameters.emplace_back(to_string(cluster_.data_address(cluster_.add_data(seat))));
+    (void)co_await ask("ring.add_server", std::move(parameters));
+  }
 }
 
-Task<void> Operator::drain_one(Slot slot) {
+Task<void> Operator::drain_all(std::vector<Slot> slots) {
+  for (const Slot slot : slots) (void)co_await ask_to_drain(slot);
+}
+
+Task<bool> Operator::ask_to_drain(Slot slot) {
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(slot);
-  (void)co_await ask("ring.drain_server", std::move(parameters));
+  const Result<rpc::Value> answer = co_await ask("ring.drain_server", std::move(parameters));
+  co_return answer.ok();
 }
 
-Task<void> Operator::replace_one(Slot slot) {
-  const Slot heir = cluster_.add_data();
+Task<void> Operator::give_up_all(std::vector<Slot> slots, bool tries_drain) {
+  const std::size_t host = cluster_.next_host();
+  for (const Slot slot : slots) {
+    if (tries_drain) tries_drain = co_await ask_to_drain(slot);
+    if (!tries_drain) co_await replace_one(slot, host);
+  }
+}
+
+Task<void> Operator::replace_one(Slot slot, std::size_t host) {
+  // A move leaves some room free, so the disk of a full one has to be larger.
+  const std::uint64_t size = cluster_.seat(slot).disk_size;
+  const Slot heir = cluster_.add_data({host, std::min(size + size / 4, Cluster::Seat::kLargeDisk)});
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(slot);
   parameters.emplace_back(to_string(cluster_.data_address(heir)));

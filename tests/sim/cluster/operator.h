@@ -1,4 +1,4 @@
-// Whoever looks after the dataservers: adds some, empties some, replaces one whose machine is lost, and has all files
+// Whoever looks after the dataservers: adds some, empties some, replaces those that are lost, and has all files
 // kept otherwise. One job at a time, each repeated until the metaserver has answered it.
 #pragma once
 
@@ -22,11 +22,14 @@ class Operator {
   Operator& operator=(const Operator&) = delete;
 
   bool is_busy() const { return is_busy_; }
-  void add();
+  void add(std::vector<Cluster::Seat> seats = {{}});
   /// It leaves when others have all that it has, or is not let go; then it goes on.
-  void drain(Slot slot);
+  void drain(Slot slot) { drain(std::vector<Slot>{slot}); }
+  void drain(std::vector<Slot> slots);
   /// Requires: it is gone for good.
   void replace(Slot slot);
+  /// The same for all dataservers of a host: a new host takes its place, unless `tries_drain` and the others can.
+  void give_up_host(std::vector<Slot> slots, bool tries_drain);
   /// All files have so many copies from now on, and blocks of this size. Those that are there already follow.
   void set_redundancy(std::uint32_t copies, std::uint32_t block_size);
   /// Waits until they have.
@@ -44,9 +47,11 @@ class Operator {
  private:
   void begin(Task<void> job);
   Task<void> run(Task<void> job);
-  Task<void> add_one();
-  Task<void> drain_one(Slot slot);
-  Task<void> replace_one(Slot slot);
+  Task<void> add_all(std::vector<Cluster::Seat> seats);
+  Task<void> drain_all(std::vector<Slot> slots);
+  Task<bool> ask_to_drain(Slot slot);
+  Task<void> replace_one(Slot slot, std::size_t host);
+  Task<void> give_up_all(std::vector<Slot> slots, bool tries_drain);
   Task<void> set_one(std::uint32_t copies, std::uint32_t block_size);
   Task<void> until_followed();
   Task<Result<rpc::Value>> ask(std::string method, std::vector<rpc::Value> parameters);

@@ -92,9 +92,10 @@ void ProtocolWatch::see_server(Slot slot) {
     for (const HolderList& list : superblock.lists.above(invariants_.lists().newest()))
       for (const Holder& holder : list.holders)
         if (holder.since == list.number && invariants_.lists().find(list.range)) journal_.reset(holder.slot);
-    for (const auto& [range, list] : superblock.lists.lists()) invariants_.see(list);
+    for (const HolderList& list : superblock.lists.all()) invariants_.see(list);
   }
   for (const store::RangeState& state : superblock.ranges) {
+    if (superblock.lists.has_ended(state.range)) continue;  // it is about to be freed
     const HolderList* own = superblock.lists.find(state.range);
     const std::uint64_t number = own == nullptr ? 0 : own->number;
     view.ranges.push_back({state.range, state.complete && !state.behind, std::max(state.refused_below, number),

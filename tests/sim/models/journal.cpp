@@ -37,12 +37,8 @@ void Journal::lose_unsynced() {
 }
 
 bool Journal::hold_a_block(const std::set<Slot>& slots) const {
-  const HolderTable table = lists();
-  return std::any_of(table.lists().begin(), table.lists().end(), [&](const auto& known) {
-    const std::vector<Holder>& holders = known.second.holders;
-    return std::all_of(holders.begin(), holders.end(),
-                       [&](const Holder& holder) { return slots.contains(holder.slot); });
-  });
+  const auto is_there = [&](Slot slot) { return slots.contains(slot); };
+  return std::ranges::any_of(holders(), [&](const auto& of_range) { return std::ranges::all_of(of_range, is_there); });
 }
 
 }  // namespace mendfs::sim

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "base/error.h"
-#include "block/holders.h"
 #include "block/types.h"
 #include "env/loop.h"
 #include "tests/sim/models/file_model.h"
@@ -74,7 +73,7 @@ struct Journal {
   Shared shared;
   std::string failure;  // empty: none
   /// Which servers hold a block together now.
-  std::function<HolderTable()> lists;
+  std::function<std::vector<std::vector<Slot>>()> holders;
   /// Power cuts of the metaserver.
   std::uint64_t meta_losses = 0;
 

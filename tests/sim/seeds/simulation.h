@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "tests/sim/cluster/cluster.h"
-#include "tests/sim/cluster/fault_plan.h"
 #include "tests/sim/cluster/file_worker.h"
+#include "tests/sim/seeds/fault_plan.h"
 
 namespace mendfs::sim {
 

@@ -1,12 +1,17 @@
-#include "tests/sim/cluster/simulation.h"
+#include "tests/sim/seeds/simulation.h"
 
 #include <fmt/core.h>
+#include <sys/stat.h>
 
+#include "block/placement.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/copy_audit.h"
 #include "tests/sim/cluster/deletion_audit.h"
 #include "tests/sim/cluster/protocol_watch.h"
 #include "tests/sim/cluster/users.h"
+#include "tests/sim/seeds/ballast.h"
+#include "tests/sim/seeds/disk_watch.h"
+#include "tests/sim/seeds/host_audit.h"
 
 namespace mendfs::sim {
 namespace {
@@ -17,27 +22,22 @@ constexpr auto kFaultsLast = 25s;
 constexpr auto kWorkEndsWithin = 120s;
 constexpr auto kWholeWithin = 120s;
 
-/// Half of the runs have what a new filesystem has. Drawn, so that it goes with every number of servers and of faults.
-Cluster::Redundancy redundancy_of(std::uint64_t seed) {
-  SimRandom random(~seed);
-  Cluster::Redundancy redundancy;
-  if (random.one_in(2)) return redundancy;
-  redundancy.copy_count = static_cast<std::uint32_t>(random.between(1, 2 + seed % 4));
-  redundancy.write_min = static_cast<std::uint32_t>(random.between(1, redundancy.copy_count));
-  redundancy.replace_after = 8s;
-  return redundancy;
-}
+/// So full is a cluster that is full, of what its disks can hold.
+constexpr std::uint64_t kFullPercent = 85;
+constexpr std::size_t kFilesAddedAtEnd = 3;
 
 class Run {
  public:
   explicit Run(std::uint64_t seed)
-      : world_(seed),
-        cluster_(world_, static_cast<std::uint32_t>(2 + seed % 4), seed % 5 == 0 ? 3 : 1, redundancy_of(seed)),
+      : shape_(shape_of(seed)),
+        world_(seed),
+        cluster_(world_, shape_.seats, shape_.member_count, shape_.redundancy),
+        ballast_(cluster_),
         watch_(cluster_, journal_),
         users_(cluster_, journal_),
-        faults_(cluster_, users_, journal_, world_.random().next(), seed / 4 % 2 == 0, seed / 8 % 2 == 0),
+        faults_(shape_, cluster_, users_, journal_, world_.random().next(), seed / 4 % 2 == 0, seed / 8 % 2 == 0),
         has_sharers_(seed % 3 == 0) {
-    journal_.lists = [this] { return cluster_.complete_holders(); };
+    journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
     journal_.is_recovered = [this](const std::string& client, Time died) {
       return cluster_.is_recovered(client, died);
@@ -46,6 +46,8 @@ class Run {
 
   Outcome execute() {
     cluster_.start_all();
+    if (shape_.disk_unit != 0) disks_.emplace(cluster_, journal_);
+    if (shape_.is_full) perform("filling the disks", &Run::fill, 300s);
     start_users();
     // The ring is made in peace: making it needs every server at once.
     if (!world_.run_until([&] { return is_all_made(); }, 60s))
@@ -53,6 +55,7 @@ class Run {
     faults_.begin();
     (void)world_.run_until([&] { return stuck_or_done(); }, kFaultsLast);
     faults_.stop();
+    if (shape_.is_full && !users_.done()) perform("the work on full disks", &Run::keep_room, kWorkEndsWithin);
     if (!world_.run_until([&] { return stuck_or_done(); }, kWorkEndsWithin))
       journal_.fail("the users are stuck although all is well: " + describe());
     users_.stop_reader();
@@ -71,11 +74,11 @@ class Run {
  private:
   void start_users() {
     WorkerOptions options;
-    options.disks_fill = faults_.fills_disks();
-    options.writes_fail = faults_.fills_disks() || faults_.strands_copies();
+    options.disks_fill = faults_.fills_disks() || shape_.is_full;
+    options.writes_fail = options.disks_fill || faults_.strands_copies();
     options.unlinks = faults_.has_all();
     users_.start(options, faults_.has_all());
-    if (has_sharers_) users_.start_sharers(faults_.fills_disks());
+    if (has_sharers_) users_.start_sharers(options.disks_fill);
   }
 
   bool is_all_made() const {
@@ -93,55 +96,112 @@ class Run {
       journal_.fail("the cluster does not become whole: " + cluster_.describe());
     if (!journal_.failure.empty()) return;
     journal_.good_copy_may_be_away = false;
-    SimProcess& machine = cluster_.new_client();
-    client::Options mount = cluster_.mount_options(machine);
-    Scope scope;
-    bool done = false;
-    scope.spawn(detail::keep_end(audit(machine.env(), this, std::move(mount)), &done));
-    if (!world_.run_until([&] { return done || !journal_.failure.empty(); }, 160s))
-      journal_.fail("the last audit is stuck: " + describe());
+    if (journal_.excused.contains("ENOSPC") && !faults_.fills_disks() && !disks_->has_seen_full_disk())
+      journal_.fail("a write met ENOSPC, but no disk was ever full");
+    perform("the last audit", &Run::audit, 400s);
+    lose_a_host();
   }
 
-  static Task<void> audit(Env& env, Run* self, client::Options mount) {
-    std::unique_ptr<client::Filesystem> filesystem = co_await mount_patiently(env, std::move(mount));
+  /// Runs a job to its end, with a mount that knows nothing.
+  using Job = Task<void> (Run::*)(Env& env, client::Filesystem& filesystem);
+  void perform(const char* what, Job job, Duration limit) {
+    if (!journal_.failure.empty()) return;
+    Scope scope;
+    bool done = false;
+    scope.spawn(detail::keep_end(with_mount(cluster_.new_client(), job), &done));
+    if (!world_.run_until([&] { return done || !journal_.failure.empty(); }, limit))
+      journal_.fail(fmt::format("{} is stuck: {}", what, describe()));
+  }
+
+  Task<void> with_mount(SimProcess& machine, Job job) {
+    Env& env = machine.env();
+    const std::unique_ptr<client::Filesystem> filesystem =
+        co_await mount_patiently(env, cluster_.mount_options(machine));
+    co_await (this->*job)(env, *filesystem);
+    co_await filesystem->unmount(env.loop.now() + 5s);
+  }
+
+  void note(const std::string& wrong) {
+    if (!wrong.empty()) journal_.fail(wrong);
+  }
+
+  Task<void> fill(Env& env, client::Filesystem& filesystem) {
+    note(co_await ballast_.fill(env.loop, filesystem, shape_.redundancy.copy_count, kFullPercent, SIZE_MAX));
+  }
+
+  /// What the users have added may not fit. Then somebody deletes files.
+  Task<void> keep_room(Env& env, client::Filesystem& filesystem) {
+    while (!users_.done()) {
+      note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, kFullPercent));
+      const Time freed = env.loop.now() + 10s;
+      while (!users_.done() && env.loop.now() < freed) co_await sleep_for(env.loop, 200ms);
+    }
+  }
+
+  Task<void> read_files(Env& env, client::Filesystem& filesystem) {
+    for (const auto& file : journal_.files) {
+      if (file->inode == 0 || file->unlinked) continue;
+      const bool good = co_await check_file(filesystem, journal_, *file, "the last audit");
+      if (!good) co_return;
+    }
+    if (has_sharers_) (void)co_await check_shared_file(env, &filesystem, journal_);
+  }
+
+  Task<void> read_ballast(Env&, client::Filesystem& filesystem) { note(co_await ballast_.check(filesystem)); }
+
+  Task<void> read_all(Env& env, client::Filesystem& filesystem) {
+    co_await read_files(env, filesystem);
+    co_await read_ballast(env, filesystem);
+  }
+
+  /// All that is there can be read without any one host, unless no other one had room for a copy.
+  void lose_a_host() {
+    const std::vector<std::size_t> hosts = cluster_.hosts();
+    if (!journal_.failure.empty()) return;
+    const std::size_t host = hosts[world_.random().below(hosts.size())];
+    const std::string within = find_range_within(cluster_, host);
+    if (faults_.keeps_hosts_apart()) note(within);
+    // A damaged block of the ballast is mended only once it was read, or scrubbed.
+    if (!within.empty() || faults_.has_flipped()) perform("reading the ballast", &Run::read_ballast, 60s);
+    if (!within.empty()) return;
+    if (faults_.has_flipped()) world_.run_for(2s);
+    for (const Slot slot : cluster_.slots_on(host)) cluster_.data(slot).kill();
+    perform("reading without a host", &Run::read_all, 60s);
+  }
+
+  Task<void> audit(Env& env, client::Filesystem& filesystem) {
     // A read checks no copy of a server that the mount has not reached yet.
     co_await sleep_for(env.loop, 2s);
-    for (std::size_t i = 0; i < self->journal_.files.size(); ++i) {
-      Journal::File& file = *self->journal_.files[i];
-      if (file.inode == 0 || file.unlinked) continue;
-      const bool good = co_await check_file(*filesystem, self->journal_, file, "the last audit");
-      if (!good) co_return;
-    }
-    if (self->has_sharers_) {
-      const bool good = co_await check_shared_file(env, filesystem.get(), self->journal_);
-      if (!good) co_return;
-    }
+    co_await read_files(env, filesystem);
     // Reading has reported what was bad; the mending is to be over by now.
     co_await sleep_for(env.loop, 5s);
     // A dataserver that others could not reach at the end of the faults leaves its lists, and comes back after a pause.
-    while (!self->faults_.has_settled() || !self->cluster_.healthy()) co_await sleep_for(env.loop, 1s);
-    const std::string difference = co_await compare_copies(env, self, filesystem.get());
-    if (!difference.empty()) self->journal_.fail("the copies differ: " + difference);
-    std::set<InodeNumber> inodes = self->users_.names().nodes();
+    while (!faults_.has_settled() || !cluster_.healthy()) co_await sleep_for(env.loop, 1s);
+    const std::string difference = co_await compare_copies(env, this, &filesystem);
+    if (!difference.empty()) journal_.fail("the copies differ: " + difference);
+    const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
+    note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
+    std::set<InodeNumber> inodes = users_.names().nodes();
     std::set<InodeNumber> lost;  // with their creation
-    for (std::size_t i = 0; i < self->journal_.files.size(); ++i) {
-      const Journal::File& file = *self->journal_.files[i];
-      const Result<protocol::Attributes> found = co_await filesystem->get_attributes(file.inode);
-      bool is_there = !file.unlinked;
-      if (file.may_be_back || file.may_be_gone) is_there = found.ok() && found->link_count > 0;
-      if (is_there) inodes.insert(file.inode);
-      if (is_there) self->check_kept(file.name, found);
-      if (!is_there && file.may_be_gone) lost.insert(file.inode);
+    for (const auto& file : journal_.files) {
+      const Result<protocol::Attributes> found = co_await filesystem.get_attributes(file->inode);
+      bool is_there = !file->unlinked;
+      if (file->may_be_back || file->may_be_gone) is_there = found.ok() && found->link_count > 0;
+      if (is_there) inodes.insert(file->inode);
+      if (is_there) check_kept(file->name, found);
+      if (!is_there && file->may_be_gone) lost.insert(file->inode);
     }
-    if (self->has_sharers_) inodes.insert(self->journal_.shared.inode);
+    if (has_sharers_) inodes.insert(journal_.shared.inode);
+    inodes.merge(ballast_.inodes());
     std::set<InodeNumber> files;
+    std::set<std::uint32_t> rings;
     for (const InodeNumber inode : inodes) {
-      const Result<protocol::Attributes> found = co_await filesystem->get_attributes(inode);
+      const Result<protocol::Attributes> found = co_await filesystem.get_attributes(inode);
       files.insert(found.ok() ? found->data() : inode);
+      if (found.ok() && S_ISREG(found->mode)) rings.insert(ring_index(found->layout.ring));
     }
-    const std::string leftovers = co_await find_leftovers(env, self->cluster_, std::move(files), std::move(lost));
-    if (!leftovers.empty()) self->journal_.fail(leftovers);
-    co_await filesystem->unmount(env.loop.now() + 5s);
+    note(co_await find_leftovers(env, cluster_, std::move(files), std::move(lost)));
+    note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies));
   }
 
   void check_kept(const std::string& name, const Result<protocol::Attributes>& file) {
@@ -193,16 +253,19 @@ class Run {
   std::string summary() const {
     const double seconds = std::chrono::duration<double>(world_.now()).count();
     return fmt::format(
-        "{} servers, {:.0f} s, {} messages; {} writes, {} "
+        "{}; {} servers, {:.0f} s, {} messages; {} writes, {} "
         "reads, {} syncs, {} cuts, {} unlinks, {} full disks, {} names, {} and {} shared, {} from kept pages; {}",
-        cluster_.slot_count(), seconds, world_.network().delivered_count(), journal_.writes, journal_.reads,
-        journal_.syncs, journal_.cuts, journal_.unlinks, journal_.full_disks, users_.names().changes,
+        shape_.describe(), cluster_.slot_count(), seconds, world_.network().delivered_count(), journal_.writes,
+        journal_.reads, journal_.syncs, journal_.cuts, journal_.unlinks, journal_.full_disks, users_.names().changes,
         journal_.shared.writes, journal_.shared.reads, journal_.shared.kept_reads, faults_.describe());
   }
 
+  const Shape shape_;
   Journal journal_;
   mutable SimWorld world_;
   Cluster cluster_;
+  Ballast ballast_;
+  std::optional<DiskWatch> disks_;
   ProtocolWatch watch_;
   Users users_;
   FaultPlan faults_;

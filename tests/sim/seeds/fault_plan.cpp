@@ -1,4 +1,4 @@
-#include "tests/sim/cluster/fault_plan.h"
+#include "tests/sim/seeds/fault_plan.h"
 
 #include <fmt/core.h>
 
@@ -8,18 +8,20 @@ namespace mendfs::sim {
 namespace {
 
 constexpr const char* kNames[] = {
-    "kill data", "kill meta",   "power cut data", "partition",   "break connections", "pause",
-    "flip bits", "wipe victim", "clog",           "kill client", "power cut meta",    "power cut all",
-    "fill disk", "add server",  "drain server",   "lose server", "set redundancy"};
+    "kill data",  "kill meta",   "power cut data", "partition",      "break connections", "pause",
+    "flip bits",  "wipe victim", "clog",           "kill client",    "power cut meta",    "power cut all",
+    "fill disk",  "add server",  "drain server",   "lose server",    "set redundancy",    "add host",
+    "drain host", "lose host",   "kill host",      "power cut host", "unplug host",       "wipe host"};
 /// On a disk that is nearly full: from nothing to a few segments and the reserve.
 constexpr std::uint64_t kRoomMax = 1 << 20;
-constexpr std::uint64_t kCapacity = 1ULL << 40;
 static_assert(std::size(kNames) == static_cast<std::size_t>(Fault::kCount));
 
 }  // namespace
 
-FaultPlan::FaultPlan(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, bool has_all, bool has_moves)
-    : cluster_(cluster),
+FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed,
+                     bool has_all, bool has_moves)
+    : shape_(shape),
+      cluster_(cluster),
       users_(users),
       world_(cluster.world()),
       journal_(journal),
@@ -31,7 +33,7 @@ FaultPlan::FaultPlan(Cluster& cluster, Users& users, Journal& journal, std::uint
       has_moves_(has_moves),
       operator_(cluster) {
   const auto kinds = static_cast<std::uint64_t>(has_all ? Fault::AddServer : Fault::KillClient);
-  for (std::uint64_t i = 0; i < kinds; ++i) enabled_[i] = random_.one_in(2);
+  for (std::uint64_t i = 0; i < kinds; ++i) draw(static_cast<Fault>(i));
   const Cluster::Redundancy& redundancy = cluster.redundancy();
   const auto disable = [this](Fault fault) { enabled_[static_cast<std::size_t>(fault)] = false; };
   // What was written to one copy only may be lost with it.
@@ -40,15 +42,21 @@ FaultPlan::FaultPlan(Cluster& cluster, Users& users, Journal& journal, std::uint
     disable(Fault::WipeVictim);
   }
   if (has_moves) {
-    enabled_[static_cast<std::size_t>(Fault::AddServer)] = random_.one_in(2);
-    enabled_[static_cast<std::size_t>(Fault::DrainServer)] = random_.one_in(2);
-    enabled_[static_cast<std::size_t>(Fault::LoseServer)] =
-        !enabled(Fault::FlipBits) && !enabled(Fault::WipeVictim) && redundancy.write_min > 1 && random_.one_in(2);
-    enabled_[static_cast<std::size_t>(Fault::SetRedundancy)] = redundancy.copy_count > 1 && random_.one_in(2);
+    draw(Fault::AddServer);
+    draw(Fault::DrainServer);
+    if (!enabled(Fault::FlipBits) && !enabled(Fault::WipeVictim) && redundancy.write_min > 1) draw(Fault::LoseServer);
+    // A migration needs room.
+    if (redundancy.copy_count > 1 && !shape.is_full) draw(Fault::SetRedundancy);
   }
+  draw_host_faults();
   NetworkFaults& network = world_.network().faults();
   if (random_.one_in(3)) network.lost_per_million = static_cast<std::uint32_t>(random_.between(100, 5'000));
   if (random_.one_in(3)) network.late_per_million = static_cast<std::uint32_t>(random_.between(1'000, 50'000));
+}
+
+void FaultPlan::draw(Fault fault) {
+  kinds_.push_back(fault);
+  enabled_[static_cast<std::size_t>(fault)] = random_.one_in(2);
 }
 
 void FaultPlan::begin() {
@@ -65,10 +73,8 @@ void FaultPlan::stop() {
   waiting_strike_ = nullptr;
   world_.network().faults() = NetworkFaults{};
   world_.network().heal_all();
-  for (const auto& process : world_.processes()) {
-    process->loop().set_paused(false);
-    process->disk().set_capacity(kCapacity);
-  }
+  for (const auto& process : world_.processes()) process->loop().set_paused(false);
+  cluster_.data(victim_).disk().set_capacity(cluster_.seat(victim_).disk_size);
   cluster_.start_all();
   users_.restart_dead();
 }
@@ -93,8 +99,7 @@ void FaultPlan::schedule_next() {
 }
 
 void FaultPlan::strike() {
-  const Fault last = has_moves_ ? Fault::kCount : has_all_ ? Fault::AddServer : Fault::KillClient;
-  const auto fault = static_cast<Fault>(random_.below(static_cast<std::uint64_t>(last)));
+  const Fault fault = kinds_[random_.below(kinds_.size())];
   if (!enabled(fault)) return;
   perform(fault);
   journal_.good_copy_may_be_away = has_flipped_ && (has_drained_other_ || replaces_soon());
@@ -105,65 +110,53 @@ void FaultPlan::perform(Fault fault) {
   ++counts_[static_cast<std::size_t>(fault)];
   switch (fault) {
     case Fault::KillData:
-      at_some_message([this] { kill_data(); });
-      break;
+      return at_some_message([this] { kill_data(); });
     case Fault::KillMeta:
-      at_some_message([this] {
-        SimProcess& process = any_meta();
-        log_.debug("kill {}", process.name());
-        process.kill();
-        restart_later(process);
-      });
-      break;
+      return at_some_message([this] { kill_meta(); });
     case Fault::PowerCutData:
-      at_some_message([this] { cut_power(); });
-      break;
+      return at_some_message([this] { cut_power(); });
     case Fault::Partition:
-      partition();
-      break;
+      return partition();
     case Fault::BreakConnections:
-      world_.network().break_connections(any_server().id(), any_server().id());
-      break;
+      return world_.network().break_connections(any_server().id(), any_server().id());
     case Fault::Pause:
-      pause();
-      break;
+      return pause();
     case Fault::FlipBits:
-      flip_bits();
-      break;
+      return flip_bits();
     case Fault::WipeVictim:
-      wipe_victim();
-      break;
-    case Fault::Clog: {
-      const ProcessId from = any_server().id();
-      const ProcessId to = any_server().id();
-      world_.network().clog(from, to, some_time(1s));
-      world_.after(some_time(3s), [this, from, to] { world_.network().clog(from, to, Duration(0)); });
-      break;
-    }
+      return wipe_victim();
+    case Fault::Clog:
+      return clog();
     case Fault::KillClient:
-      at_some_message([this] { kill_client(); });
-      break;
+      return at_some_message([this] { kill_client(); });
     case Fault::PowerCutMeta:
-      at_some_message([this] { cut_meta_power(); });
-      break;
+      return at_some_message([this] { cut_meta_power(); });
     case Fault::PowerCutAll:
-      at_some_message([this] { cut_all_power(); });
-      break;
+      return at_some_message([this] { cut_all_power(); });
     case Fault::FillDisk:
-      fill_disk();
-      break;
+      return fill_disk();
     case Fault::AddServer:
-      add_server();
-      break;
+      return add_server();
     case Fault::DrainServer:
-      drain_server();
-      break;
+      return drain({static_cast<Slot>(random_.below(cluster_.slot_count()))});
     case Fault::LoseServer:
-      lose_server();
-      break;
+      return lose_server();
     case Fault::SetRedundancy:
-      set_redundancy();
-      break;
+      return set_redundancy();
+    case Fault::AddHost:
+      return add_host();
+    case Fault::DrainHost:
+      return drain(cluster_.slots_on(any_host()));
+    case Fault::LoseHost:
+      return lose_host();
+    case Fault::KillHost:
+      return at_some_message([this] { stop_host(false); });
+    case Fault::PowerCutHost:
+      return at_some_message([this] { stop_host(true); });
+    case Fault::UnplugHost:
+      return unplug_host();
+    case Fault::WipeHost:
+      return wipe_host();
     case Fault::kCount:
       break;
   }
@@ -175,52 +168,21 @@ bool FaultPlan::has_settled() {
   return !operator_.is_busy();
 }
 
-void FaultPlan::add_server() {
-  constexpr Slot kServersMax = 8;
-  if (operator_.is_busy() || cluster_.slot_count() >= kServersMax) return;
-  log_.debug("add a server");
-  operator_.add();
-}
-
-void FaultPlan::drain_server() {
-  if (operator_.is_busy()) return;
-  const auto slot = static_cast<Slot>(random_.below(cluster_.slot_count()));
-  has_drained_other_ = has_drained_other_ || slot != victim_;
-  log_.debug("drain {}", cluster_.data(slot).name());
-  operator_.drain(slot);
-}
-
-/// The machine burns. Another one takes its place.
-void FaultPlan::lose_server() {
-  operator_.switch_off_left();
-  if (operator_.is_busy() || cluster_.is_retired(victim_) || !cluster_.healthy()) return;
-  log_.debug("lose {}", cluster_.data(victim_).name());
-  reset({victim_});
-  cluster_.retire(victim_);
-  operator_.replace(victim_);
-}
-
-void FaultPlan::set_redundancy() {
-  if (operator_.is_busy()) return;
-  const auto copies = static_cast<std::uint32_t>(random_.between(2, std::min(4u, cluster_.slot_count())));
-  const std::uint32_t block_size = kBlockSizeDefault << random_.below(3);
-  log_.debug("keep {} copies in blocks of {} bytes", copies, block_size);
-  operator_.set_redundancy(copies, block_size);
-}
-
 void FaultPlan::at_some_message(std::function<void()> strike) {
   if (messages_left_ > 0) return;
   messages_left_ = random_.between(1, 200);
   waiting_strike_ = std::move(strike);
 }
 
-void FaultPlan::restart_later(SimProcess& process) {
+void FaultPlan::restart_later(const std::vector<SimProcess*>& processes) {
   // Mostly short; sometimes longer than any lease or silence.
   const Duration down = random_.one_in(6) ? some_time(15s) : some_time(2s);
-  world_.after(down, [this, &process] {
-    if (!active_ || process.alive()) return;
-    log_.debug("restart {}", process.name());
-    cluster_.start(process);
+  world_.after(down, [this, processes] {
+    for (SimProcess* process : processes) {
+      if (!active_ || process->alive()) continue;
+      log_.debug("restart {}", process->name());
+      cluster_.start(*process);
+    }
   });
 }
 
@@ -239,6 +201,20 @@ void FaultPlan::kill_data() {
   log_.debug("kill {}", process.name());
   process.kill();
   restart_later(process);
+}
+
+void FaultPlan::kill_meta() {
+  SimProcess& process = any_meta();
+  log_.debug("kill {}", process.name());
+  process.kill();
+  restart_later(process);
+}
+
+void FaultPlan::clog() {
+  const ProcessId from = any_server().id();
+  const ProcessId to = any_server().id();
+  world_.network().clog(from, to, some_time(1s));
+  world_.after(some_time(3s), [this, from, to] { world_.network().clog(from, to, Duration(0)); });
 }
 
 void FaultPlan::cut_power() {
@@ -375,13 +351,14 @@ void FaultPlan::cut_all_power() {
 void FaultPlan::fill_disk() {
   SimProcess& process = cluster_.data(victim_);
   SimDisk& disk = process.disk();
-  if (disk.capacity() < kCapacity) return;
+  const std::uint64_t size = cluster_.seat(victim_).disk_size;
+  if (disk.capacity() < size) return;
   const Result<DiskSpace> space = disk.space();
   if (!space.ok()) return;
   const std::uint64_t room = random_.below(kRoomMax);
   log_.debug("leave {} bytes free on {}", room, process.name());
-  disk.set_capacity(space->total_bytes - space->free_bytes + room);
-  world_.after(some_time(2 * timing::kSpaceWait), [&disk] { disk.set_capacity(kCapacity); });
+  disk.set_capacity(std::min(size, space->total_bytes - space->free_bytes + room));
+  world_.after(some_time(2 * timing::kSpaceWait), [&disk, size] { disk.set_capacity(size); });
 }
 
 void FaultPlan::kill_client() {

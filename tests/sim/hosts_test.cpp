@@ -1,0 +1,152 @@
+// Each check that the seeds make of hosts, disks and rings says no to a cluster that deserves it.
+#include <catch2/catch.hpp>
+
+#include "block/placement.h"
+#include "tests/sim/cluster/client_program.h"
+#include "tests/sim/cluster/operator.h"
+#include "tests/sim/seeds/ballast.h"
+#include "tests/sim/seeds/disk_watch.h"
+#include "tests/sim/seeds/host_audit.h"
+#include "tests/sim/seeds/shape.h"
+
+namespace mendfs::sim {
+namespace {
+
+using Catch::Contains;
+
+constexpr std::uint64_t kSmall = 1 << 20;
+
+struct Hosts {
+  explicit Hosts(const std::vector<Cluster::Seat>& seats)
+      : cluster(world, seats, 1, {}), ballast(cluster), machine(cluster.new_client()) {
+    cluster.start_all();
+    filesystem = run(world, mount_patiently(machine.env(), cluster.mount_options(machine)));
+    REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
+  }
+  std::string fill(std::uint64_t percent) {
+    return run(world, ballast.fill(machine.loop(), *filesystem, 2, percent, SIZE_MAX));
+  }
+  std::string misplaced(std::uint64_t copies) {
+    return run(world, find_misplaced(machine.loop(), cluster, {}, copies));
+  }
+  /// Whether all can be read while this host is off.
+  bool survives_without(std::size_t host) {
+    for (const Slot slot : cluster.slots_on(host)) cluster.data(slot).power_cut();
+    std::optional<std::string> wrong;
+    Scope scope;
+    scope.spawn(detail::keep_result(ballast.check(*filesystem), &wrong));
+    return world.run_until([&] { return wrong.has_value(); }, 20s) && wrong->empty();
+  }
+
+  SimWorld world;
+  Cluster cluster;
+  Ballast ballast;
+  SimProcess& machine;
+  std::unique_ptr<client::Filesystem> filesystem;
+};
+
+/// Two disks on host 0 and one on host 1, with room for 1000 bytes each, and one range of 400 bytes.
+Placement three_disks(Slot first, Slot second) {
+  Placement placement;
+  placement.disks = {{0, {0, 1000, 400, 600}}, {1, {0, 1000, 400, 600}}, {2, {1, 1000, 400, 600}}};
+  placement.lists.update({Range{0}, 1, 2, 2, {{first, 0}, {second, 0}}});
+  placement.bytes[Range{0}] = 400;
+  return placement;
+}
+
+}  // namespace
+
+TEST_CASE("copies on one host are found, and so is their loss with that host", "[hosts]") {
+  const bool hides = GENERATE(false, true);
+  std::vector<Cluster::Seat> seats{{0}, {0}, {1}, {1}};
+  for (Cluster::Seat& seat : seats) seat.hides_host = hides;
+  Hosts hosts(seats);
+  REQUIRE(run(hosts.world, hosts.ballast.add(*hosts.filesystem, 16 << 10)).ok());
+  const std::string wrong = hosts.misplaced(2);
+  CHECK((hides ? wrong.find("share a host") != std::string::npos : wrong.empty()));
+  CHECK(find_range_within(hosts.cluster, 0).empty() == !hides);
+  CHECK(hosts.survives_without(0) == !hides);
+}
+
+TEST_CASE("copies may share a host only if no other has room", "[hosts]") {
+  CHECK(find_shared_host(three_disks(0, 2)).empty());
+  Placement placement = three_disks(0, 1);
+  CHECK_THAT(find_shared_host(placement), Contains("data2 has 600 free"));
+  placement.disks[2].free = 400;
+  CHECK(find_shared_host(placement).empty());
+  // The last tenth is used only for the copies that a write needs.
+  placement.disks[2].free = 90;
+  placement.bytes[Range{0}] = 10;
+  CHECK_FALSE(find_shared_host(placement).empty());
+  placement.lists.update({Range{0}, 2, 2, 1, {{0, 0}, {1, 0}}});
+  CHECK(find_shared_host(placement).empty());
+  placement.disks[2].free = 100;
+  CHECK_FALSE(find_shared_host(placement).empty());
+}
+
+TEST_CASE("a host with most of the space cannot be filled", "[hosts]") {
+  Placement placement = three_disks(0, 2);
+  CHECK(placement.capacity(1) == 3000);
+  CHECK(placement.capacity(2) == 2000);
+  placement.disks[1].host = 2;
+  CHECK(placement.capacity(2) == 3000);
+}
+
+TEST_CASE("a move that fills a disk is found", "[hosts]") {
+  Placement placement = three_disks(0, 2);
+  placement.lists.update({Range{1}, 2, 2, 2, {{1, 0}, {2, 2}}});
+  placement.bytes[Range{1}] = 600;
+  CHECK(find_overfull_disk(placement, 2, Range{1}).empty());
+  placement.bytes[Range{1}] = 601;
+  CHECK_THAT(find_overfull_disk(placement, 2, Range{1}), Contains("a move fills a disk"));
+}
+
+TEST_CASE("a dataserver that says it has more room than it has is caught when copies move to it", "[hosts]") {
+  const bool lies = GENERATE(false, true);
+  Hosts hosts({{0, kSmall}, {1, kSmall}});
+  Journal journal;
+  const DiskWatch watch(hosts.cluster, journal);
+  REQUIRE(hosts.fill(70).empty());
+  hosts.world.run_for(5s);
+  Operator human(hosts.cluster);
+  human.add({{2, kSmall / 4}});
+  if (lies) hosts.cluster.data(2).disk().set_capacity(4 * kSmall);
+  hosts.world.run_for(60s);
+  CHECK(journal.failure.empty() == !lies);
+}
+
+TEST_CASE("writes that fail while the disks should have room are found", "[hosts]") {
+  Hosts hosts({{0, kSmall}, {1, kSmall}});
+  Journal journal;
+  const DiskWatch watch(hosts.cluster, journal);
+  CHECK(hosts.fill(30).empty());
+  CHECK_FALSE(watch.has_seen_full_disk());
+  hosts.cluster.data(1).disk().set_capacity(kSmall / 2);
+  CHECK_THAT(hosts.fill(85), Contains("writes fail although"));
+  CHECK(watch.has_seen_full_disk());
+}
+
+TEST_CASE("a ring without files is found, unless new files are made in it", "[hosts]") {
+  Hosts hosts({{0}, {1}});
+  CHECK(hosts.misplaced(2).empty());
+  // As if the folder were set to three copies, and the ring for two had stayed.
+  CHECK_THAT(hosts.misplaced(3), Contains("has not ended"));
+}
+
+TEST_CASE("the seeds have all shapes of clusters", "[hosts]") {
+  std::size_t several = 0;
+  std::size_t full = 0;
+  std::size_t wide = 0;
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    const Shape shape = shape_of(seed);
+    several += shape.host_count() > 1 ? 1U : 0U;
+    full += shape.is_full ? 1U : 0U;
+    wide += shape.seats.size() > 8 ? 1U : 0U;
+  }
+  CHECK(several >= 100);
+  CHECK(several <= 150);
+  CHECK(full >= 20);
+  CHECK(wide >= 10);
+}
+
+}  // namespace mendfs::sim

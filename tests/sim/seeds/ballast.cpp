@@ -1,0 +1,116 @@
+#include "tests/sim/seeds/ballast.h"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cstring>
+
+#include "env/future.h"
+
+namespace mendfs::sim {
+namespace {
+
+constexpr auto kWritesWorkWithin = 60s;
+/// The metaserver hears of free space once a second, and disks of a real size take far longer than that to fill.
+constexpr auto kFillingTakes = 10s;
+constexpr std::uint64_t kFilesInFullCluster = 128;
+constexpr std::uint64_t kBallastSizeMax = 64 << 10;
+
+Buffer content_of(InodeNumber inode, std::uint32_t size) {
+  SimRandom random(inode);
+  Buffer content = Buffer::allocate(size);
+  std::byte* bytes = content.writable().data();
+  for (std::size_t i = 0; i < size; i += 8) {
+    const std::uint64_t word = random.next();
+    std::memcpy(bytes + i, &word, std::min<std::size_t>(8, size - i));
+  }
+  return content;
+}
+
+Task<Result<void>> write_synced(client::Filesystem& filesystem, client::HandleId handle, Buffer content) {
+  client::PreparedWrite prepared = client::prepare_write(0, std::move(content), client::block_size_of(handle));
+  MENDFS_CO_TRY_VOID(co_await filesystem.write(handle, std::move(prepared)));
+  co_return co_await filesystem.fsync(handle, false);
+}
+
+Task<Result<void>> remove_named(client::Filesystem& filesystem, std::string name) {
+  protocol::RemoveRequest removal;
+  removal.parent = kRootInode;
+  removal.name = std::move(name);
+  co_return co_await filesystem.remove(std::move(removal));
+}
+
+}  // namespace
+
+Task<Result<protocol::Attributes>> Ballast::add(client::Filesystem& filesystem, std::uint32_t size) {
+  const std::string name = fmt::format("ballast-{}", names_++);
+  protocol::MakeRequest request;
+  request.parent = kRootInode;
+  request.name = name;
+  request.mode = S_IFREG | 0644;
+  client::OpenFlags flags;
+  flags.write = true;
+  MENDFS_CO_TRY(const client::Opened opened, co_await filesystem.create(std::move(request), flags));
+  const InodeNumber inode = opened.attributes.inode;
+  const Result<void> written = co_await write_synced(filesystem, opened.handle, content_of(inode, size));
+  filesystem.release(opened.handle);
+  if (written.ok()) {
+    files_.push_back({name, inode, size});
+    co_return opened.attributes;
+  }
+  MENDFS_CO_TRY_VOID(co_await remove_named(filesystem, name));
+  co_return written.error();
+}
+
+Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std::uint32_t copy_count,
+                                std::uint64_t percent, std::size_t count_max) {
+  const std::uint64_t capacity = cluster_.placement().capacity(copy_count);
+  const std::uint64_t size = std::min(kBallastSizeMax, capacity / copy_count / kFilesInFullCluster);
+  Time worked = loop.now();
+  for (std::size_t added = 0; added < count_max && cluster_.placement().used() * 100 < capacity * percent;) {
+    const Result<protocol::Attributes> made = co_await add(filesystem, static_cast<std::uint32_t>(size));
+    if (made.ok()) {
+      ++added;
+      worked = loop.now();
+    } else if (made.code() != ErrorCode::NoSpace || loop.now() > worked + kWritesWorkWithin) {
+      co_return fmt::format("writes fail although only {} of {} bytes are used: {}", cluster_.placement().used(),
+                            capacity, made.error().message);
+    }
+    co_await sleep_for(loop, made.ok() ? Duration(kFillingTakes) / std::int64_t{kFilesInFullCluster} : Duration(1s));
+  }
+  const Result<void> synced = co_await filesystem.sync_directory(kRootInode);
+  co_return synced.ok() ? std::string() : synced.error().message;
+}
+
+Task<std::string> Ballast::make_room(client::Filesystem& filesystem, std::uint32_t copy_count, std::uint64_t percent) {
+  const Placement placement = cluster_.placement();
+  const std::uint64_t wanted = placement.capacity(copy_count) * percent / 100;
+  for (std::uint64_t freed = 0; placement.used() > wanted + freed && !files_.empty(); files_.pop_back()) {
+    const Result<void> removed = co_await remove_named(filesystem, files_.back().name);
+    if (!removed.ok()) co_return "a file cannot be removed: " + removed.error().message;
+    freed += std::uint64_t{files_.back().size} * copy_count;
+  }
+  co_return std::string();
+}
+
+Task<std::string> Ballast::check(client::Filesystem& filesystem) const {
+  for (const File& file : files_) {
+    const Result<client::Opened> opened = co_await filesystem.open(file.inode, client::OpenFlags());
+    if (!opened.ok()) co_return fmt::format("the synced file {}: {}", file.inode, opened.error().message);
+    const Result<Buffer> bytes = co_await filesystem.read(opened->handle, 0, file.size + 1);
+    filesystem.release(opened->handle);
+    if (!bytes.ok()) co_return fmt::format("the synced file {}: {}", file.inode, bytes.error().message);
+    if (text_of(bytes->view()) != text_of(content_of(file.inode, file.size).view()))
+      co_return fmt::format("the synced file {} has other bytes than were written", file.inode);
+  }
+  co_return std::string();
+}
+
+std::set<InodeNumber> Ballast::inodes() const {
+  std::set<InodeNumber> inodes;
+  for (const File& file : files_) inodes.insert(file.inode);
+  return inodes;
+}
+
+}  // namespace mendfs::sim

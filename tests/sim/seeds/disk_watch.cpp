@@ -1,0 +1,51 @@
+#include "tests/sim/seeds/disk_watch.h"
+
+#include <algorithm>
+
+#include "env/future.h"
+
+namespace mendfs::sim {
+namespace {
+
+constexpr auto kDisksLookEvery = 500ms;
+/// The metaserver decides by heartbeats, and its decision takes a moment to arrive. What was written in so many looks
+/// it need not have known.
+constexpr std::size_t kLooksUnknown = 8;
+
+}  // namespace
+
+DiskWatch::DiskWatch(Cluster& cluster, Journal& journal) : cluster_(cluster), journal_(journal) {
+  scope_.spawn(watch(cluster.world().process("monitor").loop()));
+}
+
+Task<void> DiskWatch::watch(Loop& loop) {
+  for (;;) {
+    co_await sleep_for(loop, kDisksLookEvery);
+    look();
+  }
+}
+
+void DiskWatch::look() {
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
+    const Result<DiskSpace> space = cluster_.data(slot).disk().space();
+    // Writes leave the reserve free, and room for a segment and for what is on its way.
+    if (space.ok() && space->free_bytes < 2 * cluster_.seat(slot).reserve_size()) has_seen_full_disk_ = true;
+  }
+  Placement placement = cluster_.placement();
+  recent_bytes_.push_back(placement.bytes);
+  if (recent_bytes_.size() > kLooksUnknown) recent_bytes_.pop_front();
+  for (auto& [range, bytes] : placement.bytes)
+    for (const auto& earlier : recent_bytes_) {
+      const auto found = earlier.find(range);
+      bytes = std::min(bytes, found == earlier.end() ? 0 : found->second);
+    }
+  for (const auto& [range, list] : placement.lists.lists())
+    for (const Holder& holder : list.holders) {
+      // One that comes back has its copy still.
+      if (!held_.emplace(range, holder.slot).second) continue;
+      const std::string overfull = find_overfull_disk(placement, holder.slot, range);
+      if (!overfull.empty()) journal_.fail(overfull);
+    }
+}
+
+}  // namespace mendfs::sim

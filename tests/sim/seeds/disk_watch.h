@@ -1,0 +1,36 @@
+// Looks at the disks of a cluster twice a second: no move may fill one.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/models/journal.h"
+
+namespace mendfs::sim {
+
+class DiskWatch {
+ public:
+  /// From now on, a move that does not fit fails the run. Both outlive it.
+  DiskWatch(Cluster& cluster, Journal& journal);
+
+  /// Whether any disk had ever so little room that a write may have been refused.
+  bool has_seen_full_disk() const { return has_seen_full_disk_; }
+
+ private:
+  Task<void> watch(Loop& loop);
+  void look();
+
+  Cluster& cluster_;
+  Journal& journal_;
+  std::deque<std::map<Range, std::uint64_t>> recent_bytes_;
+  std::set<std::pair<Range, Slot>> held_;  // ever
+  bool has_seen_full_disk_ = false;
+  Scope scope_;
+};
+
+}  // namespace mendfs::sim

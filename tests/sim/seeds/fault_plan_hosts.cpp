@@ -1,0 +1,156 @@
+// The part of the fault plan in which whole hosts fail, and hosts and dataservers come and go.
+#include <algorithm>
+
+#include "tests/sim/seeds/fault_plan.h"
+#include "tests/sim/seeds/host_audit.h"
+
+namespace mendfs::sim {
+
+void FaultPlan::draw_host_faults() {
+  const Cluster::Redundancy& redundancy = cluster_.redundancy();
+  const bool has_hosts = shape_.host_count() > 1;
+  // The good copy of a damaged block may be anywhere.
+  const bool may_lose = has_hosts && !enabled(Fault::FlipBits);
+  if (has_hosts) draw(Fault::KillHost);
+  if (has_hosts) draw(Fault::UnplugHost);
+  if (may_lose) draw(Fault::PowerCutHost);
+  if (may_lose && redundancy.write_min > 1 && redundancy.write_min == redundancy.copy_count) draw(Fault::WipeHost);
+  if (!has_moves_) return;
+  draw(Fault::AddHost);
+  if (has_hosts) draw(Fault::DrainHost);
+  if (may_lose && redundancy.write_min > 1) draw(Fault::LoseHost);
+}
+
+std::size_t FaultPlan::any_host() {
+  const std::vector<std::size_t> hosts = cluster_.hosts();
+  return hosts[random_.below(hosts.size())];
+}
+
+/// The members of a group of metaservers stand on the first hosts, on disks that are never lost.
+std::vector<SimProcess*> FaultPlan::processes_on(std::size_t host) {
+  std::vector<SimProcess*> processes;
+  for (const Slot slot : cluster_.slots_on(host)) processes.push_back(&cluster_.data(slot));
+  if (cluster_.member_count() > 1 && host < cluster_.member_count()) processes.push_back(&cluster_.meta(host));
+  return processes;
+}
+
+void FaultPlan::stop_host(bool loses_power) {
+  const std::size_t host = any_host();
+  log_.debug("{} host{}", loses_power ? "power cut" : "kill", host);
+  if (loses_power) reset(cluster_.slots_on(host));
+  const std::vector<SimProcess*> processes = processes_on(host);
+  for (SimProcess* process : processes) loses_power ? process->power_cut() : process->kill();
+  restart_later(processes);
+}
+
+/// Its processes still reach each other.
+void FaultPlan::unplug_host() {
+  const std::size_t host = any_host();
+  const std::vector<SimProcess*> inside = processes_on(host);
+  std::vector<std::pair<ProcessId, ProcessId>> pairs;
+  for (const auto& other : world_.processes())
+    if (std::find(inside.begin(), inside.end(), other.get()) == inside.end())
+      for (const SimProcess* process : inside) pairs.emplace_back(process->id(), other->id());
+  const Duration length = random_.one_in(6) ? some_time(15s) : some_time(3s);
+  log_.debug("unplug host{} for {} ms", host, length / 1ms);
+  for (const auto& [a, b] : pairs) world_.network().block_both_ways(a, b);
+  world_.after(length, [this, pairs] {
+    for (const auto& [a, b] : pairs) {
+      world_.network().unblock(a, b);
+      world_.network().unblock(b, a);
+    }
+  });
+}
+
+/// If each write had to reach two hosts, it must be. Otherwise it is, once the copies have moved apart.
+bool FaultPlan::is_dispensable(std::size_t host) {
+  const std::string within = find_range_within(cluster_, host);
+  if (!within.empty() && keeps_hosts_apart()) journal_.fail(within);
+  return within.empty();
+}
+
+void FaultPlan::wipe_host() {
+  const std::size_t host = any_host();
+  if (operator_.is_busy() || !cluster_.healthy() || !is_dispensable(host)) return;
+  log_.debug("wipe host{}", host);
+  const std::vector<Slot> slots = cluster_.slots_on(host);
+  reset(slots);
+  const std::vector<SimProcess*> processes = processes_on(host);
+  for (SimProcess* process : processes) process->power_cut();
+  for (const Slot slot : slots) cluster_.data(slot).wipe();
+  restart_later(processes);
+}
+
+/// It burns, or is unplugged for good: others hear nothing of it again. It is drained, or replaced by a new one.
+void FaultPlan::lose_host() {
+  operator_.switch_off_left();
+  const std::size_t host = any_host();
+  if (operator_.is_busy() || !may_grow() || !cluster_.healthy() || !is_dispensable(host)) return;
+  const std::vector<Slot> slots = cluster_.slots_on(host);
+  // With fewer hosts than a write needs, nobody could give up its copies.
+  const bool is_drained = cluster_.hosts().size() > cluster_.redundancy().write_min && random_.one_in(2);
+  log_.debug("lose host{}, and {} it", host, is_drained ? "drain" : "replace");
+  reset(slots);
+  for (const Slot slot : slots) {
+    cluster_.data(slot).power_cut();
+    cluster_.retire(slot);
+  }
+  operator_.give_up_host(slots, is_drained);
+}
+
+bool FaultPlan::may_grow() const {
+  constexpr std::size_t kServersAddedMax = 4;
+  return cluster_.slot_count() < shape_.seats.size() + kServersAddedMax;
+}
+
+void FaultPlan::add_host() {
+  if (operator_.is_busy() || !may_grow()) return;
+  std::vector<Cluster::Seat> seats(random_.between(1, 2));
+  for (Cluster::Seat& seat : seats) seat = {cluster_.next_host(), shape_.any_disk_size(random_)};
+  log_.debug("add host{} with {} disks", cluster_.next_host(), seats.size());
+  operator_.add(std::move(seats));
+}
+
+void FaultPlan::add_server() {
+  if (operator_.is_busy() || !may_grow()) return;
+  const Cluster::Seat seat{any_host(), shape_.any_disk_size(random_)};
+  log_.debug("add a server to host{}", seat.host);
+  operator_.add({seat});
+}
+
+void FaultPlan::drain(std::vector<Slot> slots) {
+  if (operator_.is_busy()) return;
+  for (const Slot slot : slots) {
+    log_.debug("drain {}", cluster_.data(slot).name());
+    has_drained_other_ = has_drained_other_ || slot != victim_;
+    drained_.insert(slot);
+  }
+  operator_.drain(std::move(slots));
+}
+
+bool FaultPlan::keeps_hosts_apart() const {
+  std::set<std::size_t> hosts;
+  for (Slot slot = 0; slot < shape_.seats.size(); ++slot)
+    if (!drained_.contains(slot) && !cluster_.is_retired(slot)) hosts.insert(shape_.seats[slot].host);
+  return hosts.size() > 1 && cluster_.redundancy().write_min > 1;
+}
+
+/// Its disk burns. Another one takes its place.
+void FaultPlan::lose_server() {
+  operator_.switch_off_left();
+  if (operator_.is_busy() || cluster_.is_retired(victim_) || !cluster_.healthy()) return;
+  log_.debug("lose {}", cluster_.data(victim_).name());
+  reset({victim_});
+  cluster_.retire(victim_);
+  operator_.replace(victim_);
+}
+
+void FaultPlan::set_redundancy() {
+  if (operator_.is_busy()) return;
+  const auto copies = static_cast<std::uint32_t>(random_.between(2, std::min(4u, cluster_.slot_count())));
+  const std::uint32_t block_size = kBlockSizeDefault << random_.below(3);
+  log_.debug("keep {} copies in blocks of {} bytes", copies, block_size);
+  operator_.set_redundancy(copies, block_size);
+}
+
+}  // namespace mendfs::sim

@@ -1,0 +1,68 @@
+#include "tests/sim/seeds/shape.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+
+namespace mendfs::sim {
+namespace {
+
+/// Small, since each byte on a full disk costs time.
+constexpr std::uint64_t kFullDiskUnit = 512 << 10;
+/// Large enough for all that the users write, with any number of copies.
+constexpr std::uint64_t kRoomyDiskUnit = 4 << 20;
+
+/// Half of the runs have what a new filesystem has.
+Cluster::Redundancy any_redundancy(SimRandom& random, std::uint64_t copies_max) {
+  Cluster::Redundancy redundancy;
+  if (random.one_in(2)) return redundancy;
+  redundancy.copy_count = static_cast<std::uint32_t>(random.between(1, copies_max));
+  redundancy.write_min = static_cast<std::uint32_t>(random.between(1, redundancy.copy_count));
+  redundancy.replace_after = 8s;
+  return redundancy;
+}
+
+}  // namespace
+
+std::uint64_t Shape::any_disk_size(SimRandom& random) const {
+  constexpr std::array<std::uint64_t, 10> kUnits{1, 1, 1, 2, 2, 2, 3, 4, 5, 8};
+  return disk_unit == 0 ? Cluster::Seat::kLargeDisk : disk_unit * kUnits.at(random.below(kUnits.size()));
+}
+
+std::string Shape::describe() const {
+  std::string text;
+  for (std::size_t i = 0; i < seats.size(); ++i) {
+    if (i > 0) text += seats[i].host == seats[i - 1].host ? "+" : " ";
+    text += std::to_string(disk_unit == 0 ? 1 : seats[i].disk_size / disk_unit);
+  }
+  return fmt::format("disks {}{}, {} copies, write minimum {}", text, is_full ? " full" : "", redundancy.copy_count,
+                     redundancy.write_min);
+}
+
+Shape shape_of(std::uint64_t seed) {
+  SimRandom random(~seed);
+  Shape shape;
+  shape.member_count = seed % 5 == 0 ? 3 : 1;
+  if (random.below(8) < 3) {
+    shape.seats.resize(2 + seed % 4);
+    shape.redundancy = any_redundancy(random, shape.seats.size());
+    return shape;
+  }
+  const bool is_wide = random.one_in(6);
+  const std::uint64_t server_count = is_wide ? random.between(9, 11) : random.between(3, 6);
+  const std::uint64_t host_count = random.between(is_wide ? 3 : 2, std::min<std::uint64_t>(server_count, 4));
+  if (random.one_in(2)) {
+    shape.is_full = random.one_in(2);
+    shape.disk_unit = shape.is_full ? kFullDiskUnit : kRoomyDiskUnit;
+  }
+  // Host by host, as people list them.
+  std::vector<std::size_t> hosts(server_count);
+  for (std::size_t i = 0; i < hosts.size(); ++i) hosts[i] = i < host_count ? i : random.below(host_count);
+  std::sort(hosts.begin(), hosts.end());
+  for (const std::size_t host : hosts) shape.seats.push_back({host, shape.any_disk_size(random)});
+  shape.redundancy = any_redundancy(random, shape.is_full ? host_count : std::min<std::uint64_t>(server_count, 4));
+  return shape;
+}
+
+}  // namespace mendfs::sim

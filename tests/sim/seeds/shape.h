@@ -1,0 +1,30 @@
+// The cluster of a seed: its hosts, their disks, and how its files are kept. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tests/sim/cluster/cluster.h"
+
+namespace mendfs::sim {
+
+struct Shape {
+  std::vector<Cluster::Seat> seats;
+  std::size_t member_count = 1;
+  Cluster::Redundancy redundancy;
+  /// Each disk has 1 to 8 times this size. Zero: all are so large that it does not matter.
+  std::uint64_t disk_unit = 0;
+  /// It is filled to 85 % before its users come.
+  bool is_full = false;
+
+  std::size_t host_count() const { return seats.back().host + 1; }
+  std::uint64_t any_disk_size(SimRandom& random) const;
+  std::string describe() const;
+};
+
+/// Three of eight have one host. Of the others, half have disks of several sizes, half of those are full, and every
+/// sixth has more dataservers than one ring has columns.
+Shape shape_of(std::uint64_t seed);
+
+}  // namespace mendfs::sim
