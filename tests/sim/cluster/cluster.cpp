@@ -238,7 +238,11 @@ bool Cluster::healthy() {
     if (host == nullptr || !host->serving() || data_[slot]->loop().paused()) return false;
   }
   const std::optional<Time> all_up = monitor_.all_up_at();
-  return all_up && *all_up > started_at_ + kReportAgeMax && *all_up + 2s > world_.now();
+  if (!all_up || *all_up <= started_at_ + kReportAgeMax || *all_up + 2s <= world_.now()) return false;
+  // A move may have begun since that report.
+  const HolderTable table = lists();
+  const auto is_moving = [](const auto& known) { return known.second.holders.size() > known.second.copy_count; };
+  return std::ranges::none_of(table.lists(), is_moving);
 }
 
 std::string Cluster::describe() {

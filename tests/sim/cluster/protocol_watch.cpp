@@ -83,7 +83,7 @@ void ProtocolWatch::see_server(Slot slot) {
   if (superblock.term_confirmed == superblock.term_granted) view.term = superblock.term_confirmed;
   view.term_for = superblock.term_for;
   view.fence = superblock.fence_number;
-  view.takes_writes = host->server().replica()->status().takes_writes;
+  view.takes_writes = view.fence < invariants_.enforced() && host->server().replica()->status().takes_writes;
   view.position = store->position();
   view.durable = store->durable();
   if (invariants_.lists().lists().empty() || superblock.lists.newest() > invariants_.lists().newest()) {

@@ -74,8 +74,8 @@ struct ServerView {
   Uuid boot;
   std::uint64_t term = 0;  // confirmed; 0: none for this start yet
   Uuid term_for;
-  std::uint64_t fence = 0;  // enforces all up to this one
-  bool takes_writes = false;
+  std::uint64_t fence = 0;    // enforces all up to this one
+  bool takes_writes = false;  // needed only while it does not know a fence that is enforced
   store::Position position = 0;
   store::Position durable = 0;
   std::vector<RangeView> ranges;
@@ -108,6 +108,7 @@ class Invariants {
   void see(const ServerView& now);
   /// The metaserver counts all fences up to this one as enforced.
   void see_enforced(std::uint64_t fence) { enforced_ = std::max(enforced_, fence); }
+  std::uint64_t enforced() const { return enforced_; }
   /// The greatest that any dataserver was told.
   std::uint64_t newest_fence() const { return newest_fence_; }
 

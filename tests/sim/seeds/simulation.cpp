@@ -175,9 +175,15 @@ class Run {
     co_await read_files(env, filesystem);
     // Reading has reported what was bad; the mending is to be over by now.
     co_await sleep_for(env.loop, 5s);
-    // A dataserver that others could not reach at the end of the faults leaves its lists, and comes back after a pause.
-    while (!faults_.has_settled() || !cluster_.healthy()) co_await sleep_for(env.loop, 1s);
-    const std::string difference = co_await compare_copies(env, this, &filesystem);
+    std::string difference;
+    // A move that begins meanwhile adds a holder that has nothing yet.
+    for (std::optional<std::uint64_t> compared; compared != cluster_.lists().newest();) {
+      // A dataserver that others could not reach at the end of the faults leaves its lists, and is back after a pause.
+      while (!faults_.has_settled() || !cluster_.healthy()) co_await sleep_for(env.loop, 1s);
+      compared = cluster_.lists().newest();
+      difference = co_await compare_copies(env, this, &filesystem);
+      if (difference.empty()) break;
+    }
     if (!difference.empty()) journal_.fail("the copies differ: " + difference);
     const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
     note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
