@@ -31,7 +31,7 @@ find_package(Boost REQUIRED)
 pkg_check_modules(fuse3 REQUIRED IMPORTED_TARGET fuse3)
 pkg_check_modules(rocksdb REQUIRED IMPORTED_TARGET rocksdb)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
-pkg_check_modules(hiredis REQUIRED IMPORTED_TARGET hiredis)
+find_library(HIREDIS_LIBRARY hiredis REQUIRED)  # its .pc file defines a macro that precompiled headers do not have
 pkg_check_modules(uring REQUIRED IMPORTED_TARGET liburing)
 find_library(IPSEC_MB_LIBRARY IPSec_MB)  # Debian has it for amd64 only; without it OpenSSL hashes all
 find_library(JEMALLOC_LIBRARY jemalloc REQUIRED)
@@ -138,7 +138,7 @@ mendfs_library(env lib/env DEPENDS mendfs_block)
 mendfs_library(posix lib/env/posix LAYERS system disk sockets network
   DEPENDS mendfs_env mendfs_block spdlog::spdlog Boost::headers OpenSSL::SSL PkgConfig::uring Threads::Threads)
 mendfs_library(kv lib/kv DEPENDS mendfs_posix PkgConfig::rocksdb)
-mendfs_library(redis lib/redis DEPENDS mendfs_env PkgConfig::hiredis)
+mendfs_library(redis lib/redis DEPENDS mendfs_env ${HIREDIS_LIBRARY})
 mendfs_library(rpc lib/rpc DEPENDS mendfs_env ${XMLRPC_LIBRARY} ${XMLRPC_UTIL_LIBRARY})
 mendfs_library(protocol lib/protocol LAYERS common meta block control DEPENDS mendfs_block mendfs_rpc)
 mendfs_library(client lib/client LAYERS base session cache state read write ops DEPENDS mendfs_protocol)
