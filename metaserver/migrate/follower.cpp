@@ -3,8 +3,10 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "metaserver/placement/pool_plan.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -127,17 +129,26 @@ Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::
 }
 
 Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
-  MENDFS_CO_TRY(const std::optional<Space> space, space_.measure());
-  MENDFS_CO_TRY(const protocol::Attributes file, submitter_.checked(names_.attributes(inode)));
-  const auto fits = [&space](std::uint64_t size) {
-    return !space || space->free >= size + (space->free + space->used) / kSpaceKeptFree;
+  // Nothing: a copy of this size has no room.
+  const auto choose_ring = [this, folder, inode](std::uint64_t size) -> Result<std::optional<RingNumber>> {
+    MENDFS_TRY(const std::optional<Space> space, space_.measure());
+    if (space && space->free < size + (space->free + space->used) / kSpaceKeptFree) return std::optional<RingNumber>();
+    MENDFS_TRY(const SharedRing ring, map_.state());
+    MENDFS_TRY(const protocol::Attributes directory, submitter_.checked(names_.attributes(folder)));
+    MENDFS_TRY(const Redundancy setting, submitter_.checked(names_.setting_of(directory.layout)));
+    MENDFS_TRY(const std::vector<PoolRecord> pools, submitter_.checked(names_.pools()));
+    const auto pool = std::ranges::find(pools, setting, &PoolRecord::setting);
+    if (!space || pool == pools.end()) return std::optional<RingNumber>(directory.layout.ring);
+    return ring_with_room(*pool, *ring->lists, DiskUse(*ring, *map_.watch()), inode, size);
   };
-  if (!fits(file.size)) {
+  MENDFS_CO_TRY(const protocol::Attributes file, submitter_.checked(names_.attributes(inode)));
+  MENDFS_CO_TRY(std::optional<RingNumber> chosen, choose_ring(file.size));
+  if (!chosen) {
     MENDFS_CO_TRY(const std::uint64_t used, co_await mover_.used_size(file));
-    if (!fits(used)) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
+    MENDFS_CO_TRY(chosen, choose_ring(used));
   }
-  MENDFS_CO_TRY(const protocol::Attributes directory, submitter_.checked(names_.attributes(folder)));
-  MENDFS_CO_TRY_VOID(co_await mover_.move(inode, directory.layout.ring));
+  if (!chosen) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
+  MENDFS_CO_TRY_VOID(co_await mover_.move(inode, *chosen));
   ++moved_count_;
   co_return Result<void>();
 }

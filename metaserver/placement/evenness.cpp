@@ -22,6 +22,13 @@ constexpr double kPartAfterMax = 15.0 / 16;
 /// A smaller part of what a dataserver holds is not worth a move.
 constexpr double kPartMovedMin = 1.0 / 128;
 
+/// Not on the move already, and waiting for no repair or drain.
+bool is_free_to_move(const RingLook& look, const HolderList& list) {
+  const auto is_leaving = [&](const Holder& holder) { return look.ring.leaving.contains(holder.slot); };
+  return list.holders.size() == list.copy_count && look.is_whole(list) &&
+         std::ranges::none_of(list.holders, is_leaving);
+}
+
 }  // namespace
 
 /// One look at all lists.
@@ -30,14 +37,14 @@ class Evenness::Round {
   Round(const Evenness& evenness, RingLook& look) : evenness_(evenness), look_(look), held_(look.ring.slots.size()) {
     for (const auto& [range, list] : look.ring.lists->lists()) {
       for (const Holder& holder : list.holders) ++servers_of_rings_[ring_index(range)][holder.slot];
-      if (list.holders.size() != list.copy_count) continue;
+      if (!is_free_to_move(look, list)) continue;
       for (const Holder& holder : list.holders) held_[holder.slot].push_back(&list);
     }
   }
 
   void spread() {
     for (const auto& [range, list] : look_.ring.lists->lists()) {
-      if (list.holders.size() != list.copy_count) continue;
+      if (!is_free_to_move(look_, list)) continue;
       const Crowding present = look_.topology.crowding(list.slots());
       if (present <= kind_of(list).tolerated) continue;
       for (const Holder& holder : list.holders) {

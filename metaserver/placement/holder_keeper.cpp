@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -35,6 +36,7 @@ bool is_handing_over(const SlotView& view, const RingState& ring) {
 }  // namespace
 
 void HolderKeeper::start(const PlanOptions& options) {
+  MENDFS_ASSERT(!plan_.has_value());
   plan_.emplace(options);
   scope_.spawn(run());
 }
@@ -63,6 +65,8 @@ Task<bool> HolderKeeper::change_lists(const RingState* ring) {
   if (command.changes.empty()) co_return false;
   primary_plan_.restart();
   const std::vector<SetHolders::Change> changes = command.changes;
+  for (const SetHolders::Change& change : changes)
+    MENDFS_ASSERT(ring->lists->find(change.range) != nullptr && !change.holders.empty());
   Command::Body body = std::move(command);
   const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   const Result<void> refused = refusal_of(outcome);

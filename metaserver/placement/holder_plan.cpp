@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "metaserver/placement/primaries.h"
 
 namespace mendfs::metaserver {
@@ -49,6 +50,13 @@ bool has_leaving_holder(const RingLook& look, const HolderList& list) {
                              [&](const Holder& holder) { return look.ring.leaving.contains(holder.slot); });
 }
 
+/// A holder is being filled, or may come back soon.
+bool awaits_a_holder(const RingLook& look, const HolderList& list) {
+  return std::ranges::any_of(list.holders, [&](const Holder& holder) {
+    return !look.watch.is_source(holder.slot, list, look.ring) && !look.stays_away(holder.slot);
+  });
+}
+
 }  // namespace
 
 std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const RingWatch& watch, Time now) {
@@ -58,12 +66,10 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
     return look.is_well(slot) && watch.is_source(slot, list, ring);
   };
   std::vector<const HolderList*> unsettled;
-  bool is_copy_wanted = false;
   for (const auto& [range, list] : ring.lists->lists()) {
     const bool is_emptied = has_leaving_holder(look, list);
     if (list.holders.size() == list.copy_count && !is_emptied && look.is_whole(list) && !look.blocker(list)) continue;
     unsettled.push_back(&list);
-    is_copy_wanted = is_copy_wanted || is_emptied || sources_of(look, list).size() < list.copy_count;
   }
   std::erase_if(missing_, [&](const auto& known) {
     const HolderList* const list = ring.lists->find(known.first);
@@ -74,12 +80,21 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
   for (const HolderList* const list : unsettled) {
     std::optional<std::vector<Slot>> holders = next_holders(look, *list);
     if (!holders) continue;
+    MENDFS_ASSERT(std::ranges::any_of(*holders, [list](Slot slot) { return list->has(slot); }));
+    MENDFS_ASSERT(std::set<Slot>(holders->begin(), holders->end()).size() == holders->size());
     changes.push_back(
         {.range = list->range, .seen = list->number, .holders = primaries.order(*list, std::move(*holders), is_fit)});
   }
   muted_ = look.muted;
   evenness_.note(look);
-  if (is_copy_wanted || !changes.empty() || !muted_.empty()) return changes;
+  // Repairs and drains go first. But one that cannot go on must not stop the moves of all other ranges.
+  const auto goes_first = [&](const HolderList* list) {
+    if (!has_leaving_holder(look, *list) && sources_of(look, *list).size() >= list->copy_count) return false;
+    const auto missing = missing_.find(list->range);
+    const bool is_awaited = missing != missing_.end() && now < missing->second.since + options_.replace_after;
+    return is_awaited || awaits_a_holder(look, *list);
+  };
+  if (!changes.empty() || !muted_.empty() || std::ranges::any_of(unsettled, goes_first)) return changes;
   return evenness_.next(look);
 }
 

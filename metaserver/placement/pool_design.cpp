@@ -49,6 +49,7 @@ PoolDesign::PoolDesign(const PoolGround& ground, const Redundancy& setting)
   std::vector<double> sizes(room_.size());
   for (const Slot slot : disks.members()) {
     sizes[slot] = disks.size(slot);
+    if (ground.gone.contains(slot)) continue;
     room_[slot] = std::max(disks.free(slot) - sizes[slot] * kPartForGrowth, 0.0);
     if (room_[slot] > 0) with_room_.push_back(slot);
   }

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "metaserver/cluster/disk_use.h"
@@ -24,6 +25,8 @@ struct PoolGround {
   const RingWatch& watch;
   const Topology topology;
   const DiskUse disks;
+  /// Nobody waits for these dataservers any more. They have no room for new files.
+  std::set<Slot> gone;
 };
 
 /// Those that new rings can be made of, whether or not they answer or have room.

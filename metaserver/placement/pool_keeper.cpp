@@ -11,6 +11,7 @@ namespace {
 /// Twice for each heartbeat: a small disk fills within seconds.
 constexpr auto kPoolsLookEvery = std::chrono::milliseconds(500);
 constexpr std::uint32_t kInodesCountedAtOnce = 1024;
+constexpr auto kCountAgainAfter = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -21,7 +22,7 @@ void PoolKeeper::start() {
 
 /// Once, for a filesystem of level 16.
 Task<void> PoolKeeper::count_inodes() {
-  for (;;) {
+  while (!submitter_.failure()) {
     const Result<SharedRing> ring = map_.state();
     if (!ring.ok() || !*ring) co_return;
     const Result<std::optional<RingUse>> use = submitter_.checked(names_.ring_use((*ring)->cluster.ring));
@@ -32,7 +33,11 @@ Task<void> PoolKeeper::count_inodes() {
     }
     Command::Body body = CountInodes{.count_max = kInodesCountedAtOnce};
     const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
-    if (!refusal_of(outcome).ok()) co_return;
+    const Result<void> counted = refusal_of(outcome);
+    if (!counted.ok() && !submitter_.failure()) {
+      env_.log.warn("the files of the rings are counted later error=\"{}\"", counted.error().message);
+      co_await sleep_for(env_.loop, kCountAgainAfter);
+    }
     co_await turn_for_long(env_.loop);
   }
 }

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <cstdlib>
 #include <memory>
+#include <set>
 #include <utility>
+
+#include "base/assert.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -12,6 +15,8 @@ namespace {
 constexpr double kStepsOfADisk = 512;
 /// Smaller changes of the weights, as a part of their sum, are not worth an entry of the log.
 constexpr std::int64_t kWeightChangeMin = 32;
+/// Of a disk: what a file that is migrated leaves free.
+constexpr double kPartKeptByMigration = 1.0 / 32;
 
 PoolDesign design_of(const Redundancy& setting, const PoolState& state, const PoolGround& ground) {
   PoolDesign design(ground, setting);
@@ -30,6 +35,7 @@ PoolDesign design_of(const Redundancy& setting, const PoolState& state, const Po
 
 bool is_worth_logging(const SetPool& next, const PoolRecord* present) {
   if (present == nullptr) return !next.kept.empty() || !next.added.empty();
+  MENDFS_ASSERT(next.setting == present->setting);
   if (!next.added.empty() || next.kept.size() != present->rings.size()) return true;
   std::int64_t sum = 0;
   std::int64_t change = 0;
@@ -52,8 +58,40 @@ bool is_calm(const PoolGround& ground) {
          std::ranges::all_of(ground.ring.lists->lists(), is_full_length);
 }
 
+/// They are away for twice as long as they are waited for, so others have had time to take their ranges.
+std::set<Slot> find_gone(const PoolGround& ground, Time now) {
+  std::set<Slot> gone;
+  for (Slot slot = 0; slot < ground.ring.slots.size(); ++slot) {
+    const SlotView& view = ground.watch.view(slot);
+    const bool is_away = !ground.ring.cluster.addresses[slot].empty() && !view.reachable;
+    if (is_away && now >= view.since + 2 * ground.options.replace_after) gone.insert(slot);
+  }
+  return gone;
+}
+
+/// What cannot be repaired may stay so for ever. New files need rings all the same.
+bool are_only_gone_ones_away(const PoolGround& ground) {
+  for (const Slot slot : servers_for_new_rings(ground.ring))
+    if (!ground.watch.view(slot).reachable && !ground.gone.contains(slot)) return false;
+  return !ground.gone.empty();
+}
+
+bool has_room_for(RingNumber number, const HolderTable& lists, const DiskUse& disks, double bytes) {
+  const Range first = range_at(0, number);
+  const std::uint32_t column_count = lists.column_count(first);
+  std::map<Slot, double> more;
+  for (const Range range : AllRanges(first, column_count)) {
+    const HolderList* const list = lists.find(range);
+    if (list == nullptr) return false;
+    for (const Holder& holder : list->holders) more[holder.slot] += bytes / column_count;
+  }
+  return std::ranges::all_of(more, [&](const auto& each) {
+    return disks.free(each.first) - each.second >= disks.size(each.first) * kPartKeptByMigration;
+  });
+}
+
 std::vector<std::uint64_t> digest_of(const PoolState& state, const PoolGround& ground) {
-  std::vector<std::uint64_t> digest{ground.ring.lists->newest(), state.pools.size()};
+  std::vector<std::uint64_t> digest{ground.ring.lists->newest(), state.pools.size(), ground.gone.size()};
   const DiskUse& disks = ground.disks;
   for (const Slot slot : disks.members()) {
     const auto steps = [&](double bytes) {
@@ -95,6 +133,8 @@ Result<PoolState> PoolState::read(Namespace& names) {
     state.rings.push_back({std::move(record), use});
   }
   MENDFS_TRY(state.pools, names.pools());
+  MENDFS_TRY(const AcceptedLoss accepted, names.accepted_loss());
+  state.restored_in = accepted.epoch;
   return state;
 }
 
@@ -131,21 +171,38 @@ std::vector<NewRing> first_pool(const PlanOptions& options, const Redundancy& se
   const PoolGround ground(options, ring, watch);
   PoolDesign design(ground, setting);
   (void)design.grow();
+  MENDFS_ASSERT(design.has_rings() || servers.size() < setting.copy_count);
   return design.pool().added;
+}
+
+std::optional<RingNumber> ring_with_room(const PoolRecord& pool, const HolderTable& lists, const DiskUse& disks,
+                                         InodeNumber inode, std::uint64_t bytes) {
+  const bool has_weights =
+      std::ranges::any_of(pool.rings, [](const PoolRecord::Ring& ring) { return ring.weight > 0; });
+  const double on_disk =
+      static_cast<double>(bytes) * (1 + static_cast<double>(sizeof(Digest)) / pool.setting.block_size);
+  PoolRecord open = pool;
+  std::erase_if(open.rings, [&](const PoolRecord::Ring& ring) {
+    return (has_weights && ring.weight == 0) || (bytes > 0 && !has_room_for(ring.number, lists, disks, on_disk));
+  });
+  if (open.rings.empty()) return std::nullopt;
+  return open.ring_for(inode);
 }
 
 std::vector<Command::Body> PoolPlan::next(const PoolState& state, const RingState& ring, const RingWatch& watch,
                                           Time now) {
-  const PoolGround ground(options_, ring, watch);
+  PoolGround ground(options_, ring, watch);
+  ground.gone = find_gone(ground, now);
   std::vector<Command::Body> commands;
   const auto was_called = [&](Slot slot) { return watch.view(slot).was_called(); };
   if (!std::ranges::all_of(ground.disks.members(), was_called)) return commands;
   if (std::vector<std::uint64_t> digest = digest_of(state, ground); digest != settled_) {
     const bool may_change_rings = is_calm(ground);
+    const bool may_grow = may_change_rings || are_only_gone_ones_away(ground);
     const std::vector<Redundancy> settings = state.settings();
     for (const Redundancy& setting : settings) {
       PoolDesign design = design_of(setting, state, ground);
-      const bool has_grown = (may_change_rings || !design.has_rings()) && design.grow();
+      const bool has_grown = (may_grow || !design.has_rings()) && design.grow();
       if (may_change_rings && !has_grown) design.shrink();
       if (SetPool pool = design.pool(); is_worth_logging(pool, state.pool_of(setting)))
         commands.emplace_back(std::move(pool));
@@ -175,6 +232,8 @@ EndRings PoolPlan::find_ends(const PoolState& state, const PoolGround& ground, T
   std::map<RingNumber, Time> unused;
   for (const auto& [record, use] : state.rings) {
     if (record.has_ended || !use || use->files > 0) continue;
+    // A newer checkpoint may know files in it that store no byte. Its restore would take them for deleted.
+    if (record.number >> kEpochShift < state.restored_in) continue;
     const PoolRecord* const pool = state.pool_of(record.setting());
     if ((pool != nullptr && pool->has(record.number)) || !stores_nothing(record, ground)) continue;
     const Time since = unused[record.number] = unused_since_.try_emplace(record.number, now).first->second;

@@ -20,6 +20,8 @@ struct PoolState {
   };
   std::vector<Ring> rings;
   std::vector<PoolRecord> pools;
+  /// The last epoch in which old metadata was accepted. Rings of earlier ones may have files that are not counted.
+  std::uint64_t restored_in = 0;
 
   static Result<PoolState> read(Namespace& names);
   bool is_counted() const { return rings.empty() || rings.front().use.has_value(); }
@@ -32,6 +34,10 @@ struct PoolState {
 /// What a new filesystem begins with. `servers`: what each has said of itself, by slot.
 std::vector<NewRing> first_pool(const PlanOptions& options, const Redundancy& setting,
                                 const std::vector<protocol::ReserveReply>& servers);
+
+/// A ring of the pool whose disks have room for a file of so many bytes, by weight. Nothing: there is none.
+std::optional<RingNumber> ring_with_room(const PoolRecord& pool, const HolderTable& lists, const DiskUse& disks,
+                                         InodeNumber inode, std::uint64_t bytes);
 
 class PoolPlan {
  public:

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "metaserver/placement/drain_plan.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -100,6 +101,7 @@ Task<Result<Slot>> ServerKeeper::join(std::string address, std::optional<Slot> j
   const Time deadline = env_.loop.now() + timing::kRingCreationMax;
   for (;;) {
     MENDFS_CO_TRY(const RingState ring, state());
+    MENDFS_ASSERT(*joined < ring.slots.size());
     if (ring.slots[*joined].confirmed_term != 0) co_return joined;
     if (env_.loop.now() >= deadline)
       co_return Error{
@@ -180,7 +182,10 @@ Task<void> ServerKeeper::until_all_called() {
 
 Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
   MENDFS_TRY(RingState ring, state());
-  for (const SetLeaving& server : command.servers) ring.leaving[server.slot] = {.heir = server.heir};
+  for (const SetLeaving& server : command.servers) {
+    MENDFS_ASSERT(server.is_leaving && server.slot < ring.slots.size() && server.heir != server.slot);
+    ring.leaving[server.slot] = {.heir = server.heir};
+  }
   const std::optional<std::uint64_t> missing = space_missing(options_, ring, *map_.watch(), env_.loop.now());
   if (!missing) return {};
   return refused(

@@ -1,5 +1,6 @@
 // Files whose bytes are moved to another data number, because their folder's settings have changed.
 #include <utility>
+#include <vector>
 
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -33,6 +34,14 @@ Result<void> forget_copy(Context& context, InodeNumber copy) {
   return {};
 }
 
+/// The leader has chosen a ring of the pool that has room. For any other one the pool chooses.
+Result<Layout> layout_for_copy(State& state, const RingRecord& ring, InodeNumber copy) {
+  MENDFS_TRY(const std::vector<PoolRecord> pools, load_pools(state));
+  for (const PoolRecord& pool : pools)
+    if (pool.has(ring.number)) return layout_of(ring);
+  return layout_for_file(state, layout_of(ring), copy);
+}
+
 }  // namespace
 
 Body apply_body(Context& context, const MakeCopy& command) {
@@ -45,7 +54,7 @@ Body apply_body(Context& context, const MakeCopy& command) {
   ++counters.inode_count;
   store_counters(context.state, counters);
   copy.attributes.mode = S_IFREG;
-  MENDFS_TRY(copy.attributes.layout, layout_for_file(context.state, layout_of(ring), copy.inode()));
+  MENDFS_TRY(copy.attributes.layout, layout_for_copy(context.state, ring, copy.inode()));
   copy.attributes.layout.start = file.attributes.layout.start % copy.attributes.layout.slot_count;
   MENDFS_TRY_VOID(enter_ring(context.state, copy));
   touch_content(context, copy);

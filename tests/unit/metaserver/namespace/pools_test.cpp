@@ -42,6 +42,14 @@ TEST_CASE_METHOD(PoolsFixture, "new files follow the weights of their pool close
   CHECK(by_width[3] + by_width[5] == 40);
 }
 
+TEST_CASE_METHOD(PoolsFixture, "the copy of a file goes to the ring of the pool that is asked for", "[namespace]") {
+  const InodeNumber inode = file(kRootInode, "f");
+  const std::vector<NewRing> added{{{{0, 2}, {3, 0}}, 1000}};
+  REQUIRE(apply(SetPool{.setting = {}, .kept = {{ring(0), 1}}, .added = added}).code == ErrorCode::Ok);
+  for (const RingNumber wanted : {ring(0), ring(0), ring(1)})
+    CHECK(unpack<Attributes>(apply(MakeCopy{inode, wanted}).body)->layout.ring == wanted);
+}
+
 TEST_CASE_METHOD(PoolsFixture, "a pool of rings that cannot be is refused", "[namespace]") {
   const auto code_of = [&](const Columns& columns) {
     return apply(SetPool{.setting = {}, .kept = {}, .added = {{columns, 1}}}).code;

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "metaserver/placement/drain_plan.h"
+#include "metaserver/placement/space_meter.h"
 #include "tests/unit/metaserver/placement/cluster_model.h"
 
 namespace mendfs::metaserver {
@@ -193,6 +194,29 @@ TEST_CASE("a move is given up when the disk that it goes to fills meanwhile", "[
   REQUIRE(model.settle());
   CHECK(model.is_whole());
   CHECK(model.moved == 0);
+}
+
+TEST_CASE("a range that cannot be repaired does not keep others from moving", "[hosts]") {
+  ClusterModel model(hosts_with(4, {600}), {.copy_count = 1, .write_min = 1});
+  fill_to(model, 0.7);
+  model.servers[3].is_up = false;
+  model.run(kUntilReplaced);
+  const double moved_before = model.moved;
+  model.add({.host = "new", .size = 6000 * kMiB});
+  model.run(60);
+  CHECK_FALSE(model.is_whole());
+  CHECK(model.moved > moved_before);
+}
+
+TEST_CASE("rings on one host still count as free space when a small second host joins", "[hosts]") {
+  ClusterModel model(hosts_with(1, {600, 600, 600}));
+  const auto available = [&] {
+    return static_cast<double>(measure_space(model.ring, model.watch).value_or(Space{}).free);
+  };
+  const double before = available();
+  REQUIRE(before > 800 * kMiB);
+  model.add({.host = "small", .size = 150 * kMiB});
+  CHECK(available() >= 0.95 * before);
 }
 
 }  // namespace mendfs::metaserver

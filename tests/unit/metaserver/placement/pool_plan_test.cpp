@@ -168,4 +168,27 @@ TEST_CASE("no new range lies only on stores that are being rebuilt", "[pool]") {
   CHECK_FALSE(model.lists().ranges_of(joined).empty());
 }
 
+TEST_CASE("a ring from before a restore does not end: a newer checkpoint may know empty files in it", "[pool]") {
+  ClusterModel model(hosts_with(3, {kMiB}));
+  model.state.restored_in = 1;
+  model.make_file();
+  model.add({.host = "h3", .size = kTiB});
+  REQUIRE(model.settle());
+  model.delete_all();
+  REQUIRE(model.settle());
+  CHECK_FALSE(model.state.rings.front().record.has_ended);
+  model.state.restored_in = 0;
+  REQUIRE(model.settle());
+  CHECK(model.state.rings.front().record.has_ended);
+}
+
+TEST_CASE("a file is migrated only to a ring that has room for it", "[pool]") {
+  ClusterModel model(hosts_with(40, {600}));
+  const DiskUse disks(model.ring, model.watch);
+  const PoolRecord& pool = model.state.pools.front();
+  CHECK(ring_with_room(pool, model.lists(), disks, 7, 100U << 20).has_value());
+  // A quarter of what the cluster takes, and more than 8 disks do.
+  CHECK_FALSE(ring_with_room(pool, model.lists(), disks, 7, 3000U << 20).has_value());
+}
+
 }  // namespace mendfs::metaserver
