@@ -1,4 +1,5 @@
 // Dataservers are emptied: what mounts read meanwhile, and who waits for whom.
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 #include "tests/sim/cluster/small_files.h"
@@ -46,7 +47,10 @@ TEST_CASE("a dataserver that has not heard that it has left gives no old bytes t
     REQUIRE(scenario.read(*reader, "file") == std::string(kSize, 'a'));
     scenario.human.drain(1);
     // From the moment in which the other one has everything, only mounts reach it.
-    const auto is_copied = [&] { return scenario.cluster.complete_holders().find(Range{1})->has(0); };
+    const auto is_copied = [&] {
+      const std::vector<Slot> complete = scenario.cluster.complete_holders().at(1);
+      return std::find(complete.begin(), complete.end(), 0U) != complete.end();
+    };
     REQUIRE(scenario.world.run_until(is_copied, 60s));
     const auto has_left = [&] { return scenario.cluster.meta().log().contains("before=\"1 0\" now=\"0\""); };
     REQUIRE(scenario.world.run_until(has_left, 60s));
