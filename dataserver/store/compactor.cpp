@@ -127,7 +127,9 @@ Result<std::string> Compactor::trim_runs(InodeNumber inode, const CutEntry& cut,
 }
 
 bool Compactor::is_worth_emptying(SegmentNumber number, const SegmentSummary& summary) const {
-  if (!parts_.log.closed(number) || flusher_.is_retired(number) || stuck_.contains(number)) return false;
+  if (!parts_.log.closed(number) || flusher_.is_retired(number)) return false;
+  if (const auto stuck = stuck_.find(number); stuck != stuck_.end() && stuck->second == summary.kept_bytes())
+    return false;
   return static_cast<double>(summary.kept_bytes()) <= static_cast<double>(summary.size) * live_max_;
 }
 
@@ -166,11 +168,12 @@ Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
     if (done.code() == ErrorCode::NoSpace) break;
     if (!done) co_return done.error();
     if (*done) {
+      stuck_.erase(number);
       flusher_.retire(number);
       const std::uint64_t size = parts_.segments.at(number).size;
       emptied = {emptied.count + 1, emptied.dead_bytes + size - std::min(size, live_bytes)};
     } else {
-      stuck_.insert(number);
+      stuck_[number] = parts_.segments.at(number).kept_bytes();
     }
   }
   co_return emptied;

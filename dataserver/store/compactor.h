@@ -4,8 +4,8 @@
 // A record that cannot be read any more stays where it is, and its segment with it, until it has been repaired.
 #pragma once
 
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -60,7 +60,8 @@ class Compactor {
   const DeadBytes& dead_;
   RoomToMove room_;
   double live_max_ = 0;
-  std::set<SegmentNumber> stuck_;  // with live records that cannot be read
+  /// With live records that cannot be read, and their kept bytes then. Repairs and deletions make these fewer.
+  std::map<SegmentNumber, std::uint64_t> stuck_;
 };
 
 }  // namespace mendfs::store

@@ -258,6 +258,15 @@ std::string Cluster::describe() {
   };
   for (std::size_t member = 0; member < meta_.size(); ++member) describe_host(*meta_[member], meta_host(member));
   for (Slot slot = 0; slot < slot_count(); ++slot) describe_host(*data_[slot], data_host(slot));
+  const Placement now = placement();
+  for (const auto& [slot, disk] : now.disks) {
+    if (seats_[slot].disk_size == Seat::kLargeDisk) continue;
+    text += fmt::format("data{} on host{} uses {} of {} KiB, {} are free (", slot, disk.host, disk.used >> 10,
+                        disk.room >> 10, disk.free >> 10);
+    for (const Range range : now.lists.ranges_of(slot))
+      text += fmt::format(" {}:{}", static_cast<std::uint32_t>(range), now.bytes_of(range) >> 10);
+    text += " ), ";
+  }
   return text + "ring.status:" + monitor_.text();
 }
 

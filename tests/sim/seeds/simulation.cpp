@@ -131,6 +131,8 @@ class Run {
 
   /// What the users have added may not fit. Then somebody deletes files.
   Task<void> keep_room(Env& env, client::Filesystem& filesystem) {
+    // A damaged segment gives its space back once its blocks are mended, and so they are read.
+    if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
     while (!users_.done()) {
       note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, kFullPercent));
       const Time freed = env.loop.now() + 10s;

@@ -127,6 +127,23 @@ TEST_CASE("deletions outlive what they were written beside, and take little room
   CHECK(told.size() == kFiles);
 }
 
+TEST_CASE("a damaged segment is freed once nothing in it counts any more", "[store]") {
+  StoreFixture fixture;
+  fixture.append({.inode = 8, .first = 0, .count = 8, .version = {1, 1}});
+  const std::string segment = fixture.segments().front();
+  for (std::uint64_t i = 0; fixture.segments().size() < 3; ++i) {
+    REQUIRE(i < 1000);
+    fixture.append({.inode = 7, .first = 24 * i, .count = 8, .version = {1, i + 2}});
+  }
+  fixture.process.disk().make_unreadable(segment, 0);
+  REQUIRE(fixture.store->add_cuts({7, CutList(), true}));
+  fixture.compact();
+  REQUIRE(fixture.segments().front() == segment);
+  REQUIRE(fixture.store->add_cuts({8, CutList(), true}));
+  fixture.compact();
+  CHECK(fixture.segments().front() != segment);
+}
+
 TEST_CASE("a damaged list of deletions is not thrown away with the dead records around it", "[store]") {
   StoreFixture fixture;
   const Result<Position> end = fixture.store->add_cuts({8, CutList(), true});
