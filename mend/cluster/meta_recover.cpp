@@ -74,8 +74,8 @@ std::string describe_recovery(const std::string& address, const rpc::Struct& fin
     page += "no member has more: nothing is lost\n";
   else
     page +=
-        "files that were made in lost changes are gone, and renames are undone. Later writes, cuts and deletions are "
-        "taken from the dataservers. A file whose deletion had not reached them comes back\n";
+        "files that were made in lost changes are gone, and renames are undone. Later writes, truncates and "
+        "deletions are taken from the dataservers. A file whose deletion had not reached them comes back\n";
   if (!dataservers.empty())
     page += fmt::format("what only these dataservers know is left out, as they do not answer: {}\n", dataservers);
   return page;

@@ -108,7 +108,7 @@ Task<Result<CheckedFile>> check_copies(Servers* servers, std::string path) {
         (checked.silent.empty() || file.holders == checked.file.holders))
       co_return checked;
   }
-  co_return Error{ErrorCode::Refused, path + " is replaced, cut or moved again and again: try later"};
+  co_return Error{ErrorCode::Refused, path + " is replaced, truncated or moved again and again: try later"};
 }
 
 Task<Mended> mend_copies(Servers* servers, CheckedFile checked) {

@@ -8,9 +8,6 @@
 
 namespace mendfs::metaserver {
 
-/// What `df` shows. Rings that were made when there were fewer hosts count too: they still take writes.
-std::optional<Space> measure_space(const RingState& ring, const RingWatch& watch);
-
 class SpaceMeter {
  public:
   explicit SpaceMeter(ClusterMap& map) : map_(map) {}
@@ -19,7 +16,7 @@ class SpaceMeter {
   Result<std::optional<Space>> measure() {
     MENDFS_TRY(const SharedRing ring, map_.state());
     if (!ring) return std::optional<Space>();
-    return measure_space(*ring, *map_.watch());
+    return DiskUse(*ring, *map_.watch()).space(Topology(*ring), ring->setting);
   }
 
  private:

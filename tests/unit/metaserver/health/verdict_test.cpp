@@ -75,6 +75,9 @@ TEST_CASE_METHOD(WellCluster, "a full disk is not well, and a nearly full one is
   CHECK(judge(health).findings.at(0).title == "The disk of dataserver 2 is 95 % full");
   server(2).free_bytes = 7u << 20;
   CHECK(worst().title == "The disk of dataserver 2 is full");
+  // Moves may leave so little on a small disk, which takes writes all the same.
+  server(2).total_bytes = 150u << 20;
+  CHECK(judge(health).is_well());
   health.free_bytes = 0;
   CHECK(worst().title == "The disk of the metaserver that leads is full");
 }

@@ -2,7 +2,6 @@
 #include <catch2/catch.hpp>
 
 #include "metaserver/placement/drain_plan.h"
-#include "metaserver/placement/space_meter.h"
 #include "tests/unit/metaserver/placement/cluster_model.h"
 
 namespace mendfs::metaserver {
@@ -208,15 +207,15 @@ TEST_CASE("a range that cannot be repaired does not keep others from moving", "[
   CHECK(model.moved > moved_before);
 }
 
-TEST_CASE("rings on one host still count as free space when a small second host joins", "[hosts]") {
+TEST_CASE("df promises no more than a small second host can take", "[hosts]") {
   ClusterModel model(hosts_with(1, {600, 600, 600}));
   const auto available = [&] {
-    return static_cast<double>(measure_space(model.ring, model.watch).value_or(Space{}).free);
+    const DiskUse disks(model.ring, model.watch);
+    return static_cast<double>(disks.space(Topology(model.ring), model.ring.setting).value_or(Space{}).free);
   };
-  const double before = available();
-  REQUIRE(before > 800 * kMiB);
+  REQUIRE(available() > 800 * kMiB);
   model.add({.host = "small", .size = 150 * kMiB});
-  CHECK(available() >= 0.95 * before);
+  CHECK(available() <= 150 * kMiB);
 }
 
 }  // namespace mendfs::metaserver
