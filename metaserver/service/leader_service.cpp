@@ -26,6 +26,37 @@
 #include "protocol/control/control.h"
 
 namespace mendfs::metaserver {
+namespace {
+
+/// Until each dataserver has told its room, or has had its time to do so.
+Task<Result<void>> until_all_are_called(Env* env, ClusterMap* map) {
+  const Time end = env->loop.now() + timing::kHeartbeatTimeout;
+  MENDFS_CO_TRY(const SharedRing ring, map->state());
+  for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
+    if (ring->cluster.addresses[slot].empty()) continue;
+    while (!map->watch()->view(slot).was_called() && env->loop.now() < end) {
+      auto changed = map->changed().next();
+      (void)co_await changed.until(end);
+    }
+  }
+  co_return Result<void>();
+}
+
+/// All rings of a restored pool may have ended since the checkpoint. No file can be made until it has new ones.
+Task<Result<void>> replace_ended_pools(Env* env, Namespace* names, ClusterMap* map, PoolKeeper* pools,
+                                       Mutex* copies_mutex) {
+  const Mutex::Lock lock = co_await copies_mutex->lock();
+  MENDFS_CO_TRY(const PoolState state, PoolState::read(*names));
+  for (const auto& ring : state.rings) {
+    const bool is_named = !ring.use || ring.use->directories > 0;
+    if (!ring.record.has_ended || !is_named || state.pool_of(ring.record.setting()) != nullptr) continue;
+    MENDFS_CO_TRY_VOID(co_await until_all_are_called(env, map));
+    MENDFS_CO_TRY_VOID(co_await pools->ensure_pool(ring.record.setting()));
+  }
+  co_return Result<void>();
+}
+
+}  // namespace
 
 /// In the order in which each uses those before it.
 struct LeaderService::Parts {
@@ -224,6 +255,10 @@ Task<Result<void>> LeaderService::restore() {
   NewerData newer_data(env_, member_, parts_->names, parts_->submitter, parts_->map, parts_->calls, say,
                        parts_->leadership.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
+  const Result<void> replaced =
+      co_await replace_ended_pools(&env_, &parts_->names, &parts_->map, &parts_->pools, &parts_->copies_mutex);
+  // All that is there can be served, and the PoolKeeper tries again.
+  if (!replaced.ok()) env_.log.warn("the rings for new files are made later error=\"{}\"", replaced.error().message);
   co_return co_await member_.end_restore();
 }
 

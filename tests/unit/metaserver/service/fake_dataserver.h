@@ -206,7 +206,7 @@ class FakeDataserver : public ConnectionHandler {
     reply.leader = store_->leader;
     reply.durable_index = store_->durable_index;
     reply.addresses = store_->addresses;
-    for (const auto& [range, list] : store_->lists.lists()) reply.lists.push_back(list);
+    reply.lists = store_->lists.all();
     reply.lost = lost;
     reply.slot = store_->identity.index;
     reply.confirmed_generation = store_->confirmed_generation;
