@@ -8,6 +8,8 @@
 
 #include "block/checksum.h"
 #include "gateway/files/beside_loop.h"
+#include "gateway/files/patience.h"
+#include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"
 
 namespace mendfs::gateway {
@@ -24,6 +26,32 @@ constexpr std::size_t kPieceSize = 1u << 20;
 constexpr std::uint64_t kSpaceMin = 16u << 20;
 /// Hashing more than this takes longer than asking another core.
 constexpr std::size_t kHashedHereMax = 64u << 10;
+
+/// Whether writes of the file wait, but for no server that is away.
+bool is_held_by_live_servers(const client::Filesystem& filesystem, const protocol::Attributes& file) {
+  bool is_held = false;
+  for (const client::Blocked& wait : filesystem.blocked()) {
+    if (wait.inode != file.inode) continue;
+    if (!wait.slot || !filesystem.is_reachable(*wait.slot)) return false;
+    is_held = true;
+  }
+  return is_held;
+}
+
+/// As Tree::in_time(), for a step that waits for the file's bytes. Its disks may be full while others have room, and
+/// the filesystem takes kSpaceWait to say so: servers that answer get that much longer.
+template <class T>
+Task<Result<T>> stored_in_time(Tree* tree, const protocol::Attributes* file, Task<Result<T>> step) {
+  auto pair = make_promise<Result<T>>(tree->loop());
+  Scope scope;
+  scope.spawn(detail::tell(std::move(step), pair.first));
+  const Time end = tree->loop().now() + kServerWaitMax + timing::kSpaceWait;
+  do {
+    std::optional<Result<T>> result = co_await pair.second.until(tree->loop().now() + kServerWaitMax);
+    if (result) co_return std::move(*result);
+  } while (tree->loop().now() < end && is_held_by_live_servers(tree->filesystem(), *file));
+  co_return Error{ErrorCode::Unavailable, "a server of the filesystem does not answer; try again"};
+}
 
 }  // namespace
 
@@ -110,7 +138,7 @@ Task<Result<void>> Uploads::fill(const client::Opened* file, ByteSource* source)
     const bool is_doubtful = !tree_.is_writable(file->attributes.layout, {offset, size});
     Task<Result<std::uint32_t>> work =
         is_doubtful ? write_alone(handle, std::move(write)) : tree_.filesystem().write(handle, std::move(write));
-    MENDFS_CO_TRY_VOID(co_await tree_.in_time(std::move(work)));
+    MENDFS_CO_TRY_VOID(co_await stored_in_time(&tree_, &file->attributes, std::move(work)));
     offset += size;
     if (size < kPieceSize) break;
   }
@@ -119,12 +147,13 @@ Task<Result<void>> Uploads::fill(const client::Opened* file, ByteSource* source)
   protocol::SetAttributesRequest end;
   end.inode = file->attributes.inode;
   end.mtime = protocol::TimeChange{.now = true};
-  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().set_attributes(std::move(end))));
-  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().flush(handle)));
+  MENDFS_CO_TRY_VOID(
+      co_await stored_in_time(&tree_, &file->attributes, tree_.filesystem().set_attributes(std::move(end))));
+  MENDFS_CO_TRY_VOID(co_await stored_in_time(&tree_, &file->attributes, tree_.filesystem().flush(handle)));
   co_return Result<void>{};
 }
 
-/// A write to a full disk waits, since the space of deleted files comes back: longer than a client does.
+/// While files are deleted, a write to a full disk waits for their space: longer than a client does.
 Task<Result<void>> Uploads::check_space() {
   const Result<protocol::StatFsReply> space = co_await tree_.in_time(tree_.filesystem().statfs());
   const bool is_known = space && space->total_bytes > 0;  // not before the dataservers' first reports
@@ -191,6 +220,8 @@ Task<Result<Draft>> Uploads::receive(Tree::Place place, ByteSource& source) {
   MENDFS_CO_TRY(const client::Opened opened, co_await begin(&place, name));
   Draft draft(*this, {opened.handle, opened.attributes.inode, place.directory.inode, std::move(name)});
   const Result<void> filled = co_await fill(&opened, &source);
+  if (filled.code() == ErrorCode::NoSpace)
+    co_return Error{ErrorCode::NoSpace, "a disk that is to hold this file is full; delete files, or add a dataserver"};
   const bool may_be_full = filled.code() == ErrorCode::Unavailable;
   if (may_be_full) MENDFS_CO_TRY_VOID(co_await check_space());
   if (!filled) co_return filled.error();
