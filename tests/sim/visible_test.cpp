@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <catch2/catch.hpp>
+#include <set>
 
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/models/kernel_cache.h"
@@ -64,12 +65,12 @@ class Mount {
   /// The kernel answers at any time, also while the mount stands still.
   void look_into_kernel() {
     const RegisterModel::Moment now = ++tree_.clock;
+    // Until its own change has returned, it may show what was there before (docs/operating/fault-model.md).
     for (const auto& [place, kept] : kernel_.names())
-      if (const auto inode = kernel_.find(kernel_.names(), place)) {
+      if (const auto inode = kernel_.find(kernel_.names(), place); inode && !being_changed_.contains(place)) {
         ++tree_.from_kernel;
         tree_.check_name("a kernel", place, *inode, now);
       }
-    // Until its own change has returned, it may show what was there before (docs/operating/fault-model.md).
     if (chmods_under_way_ > 0) return;
     for (const auto& [inode, kept] : kernel_.modes())
       if (const auto mode = kernel_.find(kernel_.modes(), inode); mode && tree_.modes.contains(inode)) {
@@ -151,7 +152,9 @@ class Mount {
       request.parent = place.first;
       request.name = place.second;
       name.begin(0);
+      being_changed_.insert(place);
       const Result<void> removed = co_await filesystem_.remove(std::move(request));
+      being_changed_.erase(place);
       if (!removed.ok()) co_return tree_.fail("remove: " + removed.error().message);
       kernel_.remove(place);
       name.returned(0, ++tree_.clock);
@@ -183,7 +186,16 @@ class Mount {
     const std::uint64_t inode = from.newest();
     from.begin(0);
     to.begin(inode);
-    const Result<void> renamed = co_await filesystem_.rename(std::move(request));
+    being_changed_.insert({first, second});
+    Result<void> renamed = co_await filesystem_.rename(request);
+    // Linux then looks the names up again, and tries once more (retry_estale() in fs/namei.c).
+    if (renamed.code() == ErrorCode::StaleHandle) {
+      const Result<protocol::Attributes> found = co_await filesystem_.lookup(first.first, first.second);
+      if (found.ok()) kernel_.take_in(filesystem_, first, *found);
+      renamed = co_await filesystem_.rename(std::move(request));
+    }
+    being_changed_.erase(first);
+    being_changed_.erase(second);
     if (!renamed.ok()) co_return tree_.fail("rename: " + renamed.error().message);
     kernel_.move(first, second);
     from.returned(0, ++tree_.clock);
@@ -230,6 +242,7 @@ class Mount {
   client::Filesystem filesystem_;
   std::uint32_t done_ = 0;
   std::uint32_t chmods_under_way_ = 0;
+  std::set<Place> being_changed_;  // by this mount
   Scope scope_;
 };
 
