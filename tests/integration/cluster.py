@@ -201,7 +201,7 @@ class Cluster:
     def close(self, show_logs=False):
         if show_logs:
             for process in [*self.servers, *self.mounts]:
-                print(f"--- {process.name}\n{process.last_words()}", file=sys.stderr)
+                print(f"--- {process.name} ({process.state()})\n{process.last_words()}", file=sys.stderr)
         for mount in self.mounts:
             mount.clear()
         for server in self.servers:

@@ -82,6 +82,12 @@ class Process:
     def wait(self, deadline=DEADLINE):
         return self._process.wait(deadline)
 
+    def state(self):
+        """For the report of a failed test: a process that a signal has ended says nothing in its log."""
+        if self._process is None:
+            return "not started"
+        return "running" if self.alive() else f"ended with {self._process.returncode}"
+
     def last_words(self, count=15):
         try:
             return "\n".join(self.log.read_text(errors="replace").splitlines()[-count:])
