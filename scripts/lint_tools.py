@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 from collections.abc import Iterator
 
-BATCH_SIZE = 12
+BATCH_SIZE = 40
 
 
 def findings_of(command: list[str], root: pathlib.Path) -> list[str]:
@@ -33,12 +33,18 @@ def compiler_flags(database: pathlib.Path) -> list[str]:
     return ["-std=c++20", *flags]
 
 
-def batches(files: list[str]) -> Iterator[list[str]]:
-    """Most of the time goes into headers, so the files of a folder are read together. Programs stand alone."""
-    folders: dict[str, list[str]] = {}
+def batches(files: list[str], depth: int | None = None) -> Iterator[list[str]]:
+    """Most of the time goes into headers, so the files of a folder are read together. Programs stand alone.
+
+    With `depth`, so are all files whose paths begin with so many same folders, not counting tests/unit.
+    """
+    folders: dict[tuple[str, ...], list[str]] = {}
     for name in files:
         is_program = name.endswith(("/main.cpp", "_fuzz.cpp", "_bench.cpp"))
-        folders.setdefault(name if is_program else os.path.dirname(name), []).append(name)
+        folder = pathlib.PurePath(name).parent.parts
+        if depth is not None:
+            folder = folder[:depth + 2 * name.startswith("tests/unit/") + name.startswith("tests/sim/")]
+        folders.setdefault((name,) if is_program else folder, []).append(name)
     for names in folders.values():
         for first in range(0, len(names), BATCH_SIZE):
             yield names[first:first + BATCH_SIZE]
@@ -60,4 +66,7 @@ def tidy(files: list[str], root: pathlib.Path) -> list[str]:
         return [line.removeprefix(f"{root}/") for line in lines if ": error: " in line] or lines
 
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        return [line for lines in pool.map(check, batches(files)) for line in lines]
+        # Files of different folders may use one name for two things. So only a folder by itself can be blamed.
+        large = list(batches(files, depth=1))
+        suspects = [name for batch, lines in zip(large, pool.map(check, large)) if lines for name in batch]
+        return [line for lines in pool.map(check, batches(suspects)) for line in lines]
