@@ -100,6 +100,7 @@ Task<Result<std::vector<Candidate>>> ClusterCreator::reserve_all(std::vector<std
                                                                  ClusterId cluster) {
   const Time deadline = env_.loop.now() + timing::kRingCreationMax;
   std::vector<Candidate> candidates;
+  candidates.reserve(addresses.size());
   for (std::string& address : addresses)
     candidates.push_back({.address = std::move(address), .identity = {}, .refusal = {}});
   while (true) {
@@ -121,8 +122,8 @@ Task<bool> ClusterCreator::reserve_one(Candidate* candidate, ClusterId cluster, 
   protocol::ReserveRequest request;
   request.cluster = cluster;
   Result<Address> address = parse_address(candidate->address);
-  Result<protocol::ReserveReply> reply = co_await protocol::call_control<protocol::ReserveRequest>(
-      env_.network, std::move(*address), std::move(request), deadline);
+  Result<protocol::ReserveReply> reply =
+      co_await protocol::call_control<protocol::ReserveRequest>(env_.network, std::move(*address), request, deadline);
   if (reply.ok()) {
     candidate->identity = reply->identity;
     candidate->told = std::move(*reply);

@@ -79,19 +79,19 @@ Task<Result<LockOutcome>> LockProtocol::lock(LockWish wish) {
     // flock(2) gives the old lock up before it waits for the new one: else two that share it would wait for ever.
     LockWish at_once = wish;
     at_once.waits = false;
-    const Result<LockOutcome> outcome = co_await ask(file, std::move(at_once));
+    const Result<LockOutcome> outcome = co_await ask(file, at_once);
     if (!outcome || *outcome != LockOutcome::Taken) co_return outcome;
     const Result<LockOutcome> released = co_await unlock(wish.inode, owner, ByteSpan{});
     if (!released) co_return released;
     if (!wish.waits) co_return outcome;
   }
-  co_return co_await ask(file, std::move(wish));
+  co_return co_await ask(file, wish);
 }
 
 Task<Result<LockOutcome>> LockProtocol::ask(Locked file, LockWish wish) {
   auto pending = std::make_shared<Pending>();
   pending->wait = ++last_wait_;
-  pending->wish = std::move(wish);
+  pending->wish = wish;
   Waiter waiter(*this, file, pending);
   // By itself: a lock that is granted must be known here, whoever still waits for it.
   scope_.spawn(answer(file, pending));
@@ -129,7 +129,7 @@ Task<Result<LockOutcome>> LockProtocol::take(Locked file, std::shared_ptr<Pendin
     request.lock = pending->wish.lock;
     request.wait = pending->wait;
     std::function<bool()> is_over = [pending] { return !pending->is_wanted; };
-    const LockCalls::News news = co_await calls_.wait(std::move(request), std::move(is_over));
+    const LockCalls::News news = co_await calls_.wait(request, std::move(is_over));
     if (news == LockCalls::News::Deadlock) co_return LockOutcome::Deadlock;
   }
   co_return LockOutcome::Taken;
@@ -235,7 +235,7 @@ Task<Result<LockOutcome>> LockProtocol::send_unlock(Locked file, LockOwner owner
   request.bytes = bytes;
   request.has_written = changes != file->changes_reported;
   file->held.begin_question();
-  const auto answer = co_await calls_.change(std::move(request));
+  const auto answer = co_await calls_.change(request);
   file->held.end_question();
   if (!answer) co_return answer.error();
   file->changes_reported = changes;
@@ -269,7 +269,7 @@ Task<Result<std::optional<FileLock>>> LockProtocol::test(InodeNumber inode, File
   protocol::TestLockRequest request;
   request.inode = inode;
   request.lock = lock;
-  const auto answer = co_await meta_.call(std::move(request), inode);
+  const auto answer = co_await meta_.call(request, inode);
   if (!answer) co_return answer.error();
   std::optional<FileLock> found = answer->reply.lock;
   // A process of another machine, which has no number here.

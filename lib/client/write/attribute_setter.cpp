@@ -15,7 +15,7 @@ using protocol::SetAttributesRequest;
 Task<Result<Attributes>> AttributeSetter::set_attributes(SetAttributesRequest request) {
   MENDFS_CO_TRY_VOID(check_writable(options_));
   if (request.size && *request.size > kFileSizeMax) co_return Error{ErrorCode::FileTooBig, "beyond the largest file"};
-  Task<Result<Attributes>> work = set(std::move(request));
+  Task<Result<Attributes>> work = set(request);
   co_return co_await background_.run(std::move(work));
 }
 
@@ -23,10 +23,10 @@ Task<Result<Attributes>> AttributeSetter::set(SetAttributesRequest request) {
   const InodeNumber inode = request.inode;
   if (request.atime) co_await read_times_.forget(inode);
   if (const File file = inodes_.find(inode)) {
-    Task<Result<Attributes>> work = set_on_open_file(file, std::move(request));
+    Task<Result<Attributes>> work = set_on_open_file(file, request);
     co_return co_await std::move(work);
   }
-  auto answer = co_await meta_.call(std::move(request), inode);
+  auto answer = co_await meta_.call(request, inode);
   if (!answer) co_return answer.error();
   co_return inodes_.view(answer->reply, answer->change.epoch);
 }
@@ -88,7 +88,7 @@ Task<Result<void>> AttributeSetter::set_by_itself(File file, SetAttributesReques
   if (size) pause.emplace(file);
   const std::uint64_t cut_before = file->attributes().cuts.number();
   SetAttributesRequest message = request;
-  auto answer = co_await meta_.call(std::move(message), file->inode);
+  auto answer = co_await meta_.call(message, file->inode);
   pause.reset();
   if (!answer) {
     writer_.send_now(file);

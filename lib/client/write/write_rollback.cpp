@@ -26,7 +26,7 @@ Task<void> WriteRollback::truncate(File file) {
       protocol::AbandonRequest request;
       request.inode = file->inode;
       request.size = std::max(from, file->attributes().size);
-      auto answer = co_await meta_.call(std::move(request), file->inode);
+      auto answer = co_await meta_.call(request, file->inode);
       if (answer) {
         cache_.forget_given(file->inode);
         file->learn(answer->reply, answer->change.epoch);
