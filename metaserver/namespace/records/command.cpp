@@ -22,7 +22,7 @@ void become(std::variant<All...>& body, std::size_t tag) {
 Command::Body::Body() = default;
 Command::Body::Body(std::size_t place, void* kind) {
   become(*this, place);
-  std::visit([kind]<class Kind>(Kind& body) { body = std::move(*static_cast<Kind*>(kind)); }, *this);
+  std::visit([kind]<class Kind>(Kind& own) { own = std::move(*static_cast<Kind*>(kind)); }, *this);
 }
 Command::Body::Body(const Body& other) = default;
 Command::Body::Body(Body&& other) noexcept = default;
