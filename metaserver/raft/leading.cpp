@@ -64,7 +64,7 @@ bool Raft::send_next(const MemberId& id, Progress& progress) {
   if (!progress.is_matched || progress.is_reading || progress.snapshot) return false;
   // Whatever is in flight: if it is lost, nobody can send it again.
   if (progress.next <= log_.base().index) {
-    progress.snapshot.emplace();
+    progress.snapshot = Progress::Outgoing();
     want_piece(id, progress);
     return false;
   }

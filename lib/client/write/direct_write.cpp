@@ -9,7 +9,7 @@ using protocol::DirectWriteReply;
 using protocol::WriteReply;
 
 DirectWrite::DirectWrite(Loop& loop, Servers& servers, protocol::DirectWriteRequest common)
-    : loop_(loop), servers_(servers), common_(std::move(common)), answered_(loop) {}
+    : servers_(servers), common_(std::move(common)), answered_(loop) {}
 
 bool DirectWrite::is_small(const WriteMessage& message) {
   constexpr std::size_t kSizeMax = 64u << 10;

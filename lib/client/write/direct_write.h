@@ -46,7 +46,6 @@ class DirectWrite {
   };
   Task<void> send_to(Slot holder, protocol::DirectWriteRequest request, std::vector<Buffer> data, Time deadline);
 
-  Loop& loop_;
   Servers& servers_;
   protocol::DirectWriteRequest common_;
   std::map<Range, Part> ranges_;
