@@ -52,7 +52,7 @@ class Rebuild::Impl {
           is_primary(node.list(range)->primary() == source),
           list(node.list_number(range)),
           pull(node, range, source, above, lack.is_behind && !lack.is_returned ? kKeepOlder : kMarkLost) {
-      if (lack.is_returned) pull.want_all_cuts();
+      pull.want_all_cuts();
     }
     SourceReport report() const {
       return {reached_end, pull.source_was_complete(), pull.source_is_rebuilding(), pull.source_is_damaged(),

@@ -310,8 +310,11 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   // What comes here while the listing runs may not be in it.
   const bool was_complete = node_.is_complete(request.range);
   const Version watermark = node_.store.watermark(request.range);
-  Result<store::Listed> listed =
-      co_await node_.store.list(request.range, request.above, request.cursor, run_count, request.all_cuts);
+  const store::Position position = node_.store.position();
+  Task<Result<store::Listed>> listing =
+      request.only_cuts ? node_.store.list_cuts(request.cursor)
+                        : node_.store.list(request.range, request.above, request.cursor, run_count, request.cuts_from);
+  Result<store::Listed> listed = co_await std::move(listing);
   if (!listed) {
     node_.stop_if_store_failed(listed.error());
     co_return listed.error();
@@ -331,6 +334,7 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   reply.generation = node_.store.generation();
   reply.blocks_total = node_.store.block_count(request.range);
   reply.watermark = watermark;
+  reply.position = position;
   if (reply.complete) reply.lost_below = node_.lost_below(request.range);
   co_return answer;
 }

@@ -161,12 +161,14 @@ Result<std::uint64_t> BlockStore::first_gap(InodeNumber inode, const Layout& lay
 }
 
 Task<Result<Listed>> BlockStore::list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
-                                      bool all_cuts) {
-  return impl_->lister.list(range, above, cursor, run_count_max, all_cuts);
+                                      Position cuts_from) {
+  return impl_->lister.list(range, above, cursor, run_count_max, above.is_zero() ? 0 : cuts_from);
 }
 
+Task<Result<Listed>> BlockStore::list_cuts(std::uint64_t cursor) { return impl_->lister.list_indexed_cuts(cursor); }
+
 Task<Result<Listed>> BlockStore::list_all(std::uint64_t cursor, std::uint32_t run_count_max) {
-  return impl_->lister.list(std::nullopt, Version{}, cursor, run_count_max, false);
+  return impl_->lister.list(std::nullopt, Version{}, cursor, run_count_max, UINT64_MAX);
 }
 
 std::uint64_t BlockStore::block_count(Range range) const { return impl_->parts.segments.size_of(range).block_count; }

@@ -230,12 +230,14 @@ class BlockStore {
   /// The first byte from `from` on that lies in this range and was never written here.
   Result<std::uint64_t> first_gap(InodeNumber inode, const Layout& layout, Range range, std::uint64_t from);
 
-  /// Current runs of a range with a version above `above`, and the cuts recorded on the way (all there are with
-  /// `all_cuts` or when `above` is zero), from `cursor` (0: the start) on, in the order of the segments. May return few
-  /// or none before the end. A block that is overwritten meanwhile is listed all the same, in one version or more; then
-  /// its writer and digests may be missing.
+  /// Current runs of a range with a version above `above`, from `cursor` (0: the start) on, in the order of the
+  /// segments. With them come the cuts on the way: all from `cuts_from` on, and all there are when `above` is zero. May
+  /// return few or none before the end. A block that is overwritten meanwhile is listed all the same, in one version or
+  /// more; then its writer and digests may be missing.
   Task<Result<Listed>> list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
-                            bool all_cuts = false);
+                            Position cuts_from = UINT64_MAX);
+  /// The cuts and deletions of all files, from `cursor` (0: the start) on. Reads no segment.
+  Task<Result<Listed>> list_cuts(std::uint64_t cursor);
   /// The same for all ranges in one walk, without cuts.
   Task<Result<Listed>> list_all(std::uint64_t cursor, std::uint32_t run_count_max);
   /// Blocks of data of the range. What was cut counts until it is trimmed, a moment later.

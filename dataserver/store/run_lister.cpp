@@ -62,20 +62,20 @@ Result<std::vector<StoredRun>> live_parts(StoreParts& parts, const RunHeader& he
   return live;
 }
 
-bool RunLister::worth_reading(const SegmentSummary& summary, const Request& request) const {
+bool RunLister::worth_reading(SegmentNumber number, const SegmentSummary& summary, const Request& request) const {
   if (!request.range) return summary.live_bytes > 0;
-  return (summary.has_cuts && request.all_cuts) || summary.newest(*request.range) > request.above;
+  return (summary.has_cuts && number >= segment_of(request.cuts_from)) ||
+         summary.newest(*request.range) > request.above;
 }
 
 Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, std::uint64_t cursor,
-                                     std::uint32_t run_count_max, bool all_cuts) {
+                                     std::uint32_t run_count_max, Position cuts_from) {
   MENDFS_CO_TRY_VOID(parts_.usable());
   Request request;
   request.range = range;
   request.above = above;
   request.run_count_max = std::max(run_count_max, 1u);
-  // A store that is filled anew needs them too. One that is only behind is told those it lacks by the metaserver.
-  request.all_cuts = range && (all_cuts || above.is_zero());
+  request.cuts_from = cuts_from;
   const Position end = request.end = parts_.log.end();
   std::size_t records = 0;
   const auto is_enough = [&] {
@@ -91,7 +91,7 @@ Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, 
     }
     const SegmentNumber number = segment->first;
     const std::uint64_t size = number == segment_of(end) ? offset_of(end) : segment->second.size;
-    const bool read_it = worth_reading(segment->second, request);
+    const bool read_it = worth_reading(number, segment->second, request);
     const Result<std::shared_ptr<File>> file = parts_.log.file(number);
     if (!file && file.code() != ErrorCode::NotFound) co_return file.error();
     if (!file) request.listed.damaged = true;
@@ -128,6 +128,7 @@ Task<Result<void>> RunLister::list_record(Request* request, SegmentReader* reade
   const StoredRun whole = stored_run(*header, record.position);
   if (!request->wants(whole)) co_return Result<void>{};
   MENDFS_CO_TRY_VOID(list_successors(*request, class_of(header->inode, header->blocks), whole));
+  MENDFS_CO_TRY_VOID(list_late_cut(*request, header->inode, header->cut));
   MENDFS_CO_TRY(const std::vector<StoredRun> live, live_parts(parts_, *header, record.position));
   if (live.empty()) co_return Result<void>{};
   // Damaged digests are passed on as they are: fetch() finds that their blocks do not fit.
@@ -157,6 +158,35 @@ Result<void> RunLister::list_successors(Request& request, const ClassKey& key, c
   return {};
 }
 
+/// Likewise a cut during this call. It hides a run of number `cut`, and its own record lies behind the end.
+Result<void> RunLister::list_late_cut(Request& request, InodeNumber inode, std::uint64_t cut) {
+  if (!request.range || parts_.log.end() == request.end) return {};
+  MENDFS_TRY(const CutEntry* const entry, parts_.checked(parts_.cuts->get(inode)));
+  if (entry->deleted || entry->cuts.number() > cut) request.listed.cuts.push_back(entry->record_of(inode));
+  return {};
+}
+
+Task<Result<Listed>> RunLister::list_indexed_cuts(InodeNumber after) {
+  MENDFS_CO_TRY_VOID(parts_.usable());
+  const std::string begin = keys::numbered(keys::kCuts, after) + '\0';
+  co_await parts_.kv->load(begin, keys::end_of(keys::kCuts));
+  Listed listed;
+  bool is_damaged = false;
+  const auto visit = [&](std::string_view entry_key, std::string_view value) {
+    const std::optional<InodeNumber> inode = keys::number_of<InodeNumber>(entry_key);
+    const Result<CutEntry> entry = unpack<CutEntry>(value);
+    is_damaged = !inode || !entry;
+    if (is_damaged) return false;
+    listed.cuts.push_back(entry->record_of(*inode));
+    listed.cursor = *inode;
+    return listed.cuts.size() < kCutsPerCall;
+  };
+  MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->scan(begin, keys::end_of(keys::kCuts), visit)));
+  if (is_damaged) co_return fail_for_index();
+  listed.end = listed.cuts.size() < kCutsPerCall;
+  co_return listed;
+}
+
 Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord damage) {
   const Position begin = damage.position;
   if (!unreadable_.contains(begin)) {
@@ -174,6 +204,7 @@ Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord dama
       if (run.position == indexed.run.position)
         request->listed.runs.push_back({indexed_header(parts_, indexed.key, run, RunKind::Lost), {}});
     MENDFS_CO_TRY_VOID(list_successors(*request, indexed.key, indexed.run));
+    MENDFS_CO_TRY_VOID(list_late_cut(*request, indexed.key.inode, indexed.run.cut));
   }
   co_return Result<void>{};
 }
@@ -214,7 +245,7 @@ Result<void> RunLister::list_cuts(Request& request, const FoundRecord& record) {
 }
 
 Result<void> RunLister::list_deletions(Request& request, const FoundRecord& record) {
-  if (!request.all_cuts) return {};
+  if (segment_of(record.position) < segment_of(request.cuts_from)) return {};
   MENDFS_TRY(const DeletionsMeta stored, decode_meta<DeletionsMeta>(record.prefix, record.head));
   for (const InodeNumber inode : stored.inodes) request.listed.cuts.push_back({inode, {}, true});
   return {};

@@ -24,7 +24,8 @@ class RunLister {
 
   /// No `range`: of all ranges, and no cuts.
   Task<Result<Listed>> list(std::optional<Range> range, Version above, std::uint64_t cursor,
-                            std::uint32_t run_count_max, bool all_cuts);
+                            std::uint32_t run_count_max, Position cuts_from);
+  Task<Result<Listed>> list_indexed_cuts(InodeNumber after);
   Result<std::vector<FileCount>> list_files(InodeNumber after, std::size_t count_max);
   Result<std::optional<Layout>> find_layout(InodeNumber inode);
   Task<Result<DataBlocks>> list_data(InodeNumber inode, BlockIndex first, std::uint32_t step);
@@ -34,14 +35,15 @@ class RunLister {
     std::optional<Range> range;
     Version above;
     std::uint32_t run_count_max = 0;
-    bool all_cuts = false;
+    Position cuts_from = UINT64_MAX;
     Position end = 0;  // of the log, when the call began
     Listed listed;
     bool wants(const StoredRun& run) const { return run.version > above && (!range || run.range == *range); }
   };
-  bool worth_reading(const SegmentSummary& summary, const Request& request) const;
+  bool worth_reading(SegmentNumber number, const SegmentSummary& summary, const Request& request) const;
   Task<Result<void>> list_record(Request* request, SegmentReader* reader, FoundRecord record);
   Result<void> list_successors(Request& request, const ClassKey& key, const StoredRun& run);
+  Result<void> list_late_cut(Request& request, InodeNumber inode, std::uint64_t cut);
   Result<void> list_cuts(Request& request, const FoundRecord& record);
   Result<void> list_deletions(Request& request, const FoundRecord& record);
   Task<Result<void>> list_unreadable(Request* request, FoundRecord damage);

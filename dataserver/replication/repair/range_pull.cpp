@@ -47,7 +47,8 @@ Task<Result<bool>> RangePull::step() {
   request.cursor = cursor_;
   request.run_count_max = kRunsPerPage;
   request.withdrawn = withdrawn_;
-  request.all_cuts = all_cuts_;
+  request.only_cuts = only_cuts_;
+  request.cuts_from = cuts_from_;
   const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
   auto listed = co_await node_.channel(source_).call(std::move(request), std::vector<Buffer>(), deadline);
   if (!listed) co_return listed.error();
@@ -69,7 +70,10 @@ Task<Result<bool>> RangePull::step() {
     on_listed_(run);
   }
   cursor_ = page.cursor;
-  co_return page.end;
+  if (!only_cuts_ || !page.end) co_return page.end;
+  only_cuts_ = false;
+  cursor_ = 0;
+  co_return false;
 }
 
 Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
@@ -77,6 +81,7 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
     // Its positions mean nothing in another store.
     pages_ = 0;
     cursor_ = 0;
+    only_cuts_ = all_cuts_;
     blocks_listed_ = 0;
     source_was_complete_ = true;
     without_copy_.clear();
@@ -84,6 +89,7 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
   }
   generation_ = reply.generation;
   if (pages_ == 0) watermark_ = reply.watermark;
+  if (pages_ == 0 && all_cuts_) cuts_from_ = reply.position;
   pages_ += 1;
   source_was_complete_ = source_was_complete_ && reply.complete;
   source_is_rebuilding_ = reply.rebuilding;

@@ -31,8 +31,9 @@ class RangePull {
   /// To be told to the source with each question: see protocol::ListRequest.
   void withdraw_promises(Version up_to) { withdrawn_ = up_to; }
 
-  /// Also of files of which nothing else is pulled: this server has been no holder for a while.
-  void want_all_cuts() { all_cuts_ = true; }
+  /// Also of files of which nothing else is pulled. A cut hides runs from the listing, so a server that lacks both
+  /// would say that they were never written. Call it before the first step.
+  void want_all_cuts() { all_cuts_ = only_cuts_ = !above_.is_zero(); }
 
   /// `hear` is called with each run that the source has.
   void on_listed(std::function<void(const RunSummary&)> hear) { on_listed_ = std::move(hear); }
@@ -87,7 +88,9 @@ class RangePull {
   Unverifiable unverifiable_;
 
   Version withdrawn_;
-  bool all_cuts_ = false;
+  bool all_cuts_ = false;   // they must be asked for; a listing from zero has them anyway
+  bool only_cuts_ = false;  // the listing is at these, and the runs follow
+  std::uint64_t cuts_from_ = UINT64_MAX;
   std::function<void(const RunSummary&)> on_listed_ = [](const RunSummary&) {};
   std::function<void(const Run&)> on_pulled_ = [](const Run&) {};
   std::uint64_t cursor_ = 0;

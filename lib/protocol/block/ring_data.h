@@ -112,6 +112,7 @@ struct ListReply {
   std::uint64_t blocks_total = 0;  // of the range here, roughly: for progress
   Version watermark;               // all versions up to it are committed, and stored here
   std::uint64_t lost_below = 0;    // as SyncReply::lost_below, once this server is complete
+  std::uint64_t position = 0;      // of the end of its log, when the request came
   template <class V>
   void fields(V& v) {
     v("runs", runs);
@@ -124,11 +125,15 @@ struct ListReply {
     v("blocks_total", blocks_total);
     v("watermark", watermark);
     v("lost_below", lost_below);
+    v("position", position);
   }
 };
 /// What a server holds of a range with a version above `above`, in the order of its segments: current runs only,
-/// without their digests, and every cut and deletion. The end is reached when the cursor has passed all that was there
-/// at the last request.
+/// without their digests, and the cuts and deletions beside them (all, if `above` is zero). The end is reached when the
+/// cursor has passed all that was there at the last request.
+///
+/// To get all cuts without a walk through all segments, first list with `only_cuts` to the end. Then list the runs,
+/// with the `position` of the first reply as `cuts_from`.
 struct ListRequest {
   static constexpr MessageType kType = MessageType::List;
   using Reply = ListReply;
@@ -137,8 +142,9 @@ struct ListRequest {
   Version above;
   std::uint64_t cursor = 0;  // 0: from the start
   std::uint32_t run_count_max = 4096;
-  Version withdrawn;      // a primary's: it has promised no version up to this one any more (write_data.h)
-  bool all_cuts = false;  // also those of files of which nothing is listed: the caller has been no holder for a while
+  Version withdrawn;       // a primary's: it has promised no version up to this one any more (write_data.h)
+  bool only_cuts = false;  // of all files, from the index
+  std::uint64_t cuts_from = UINT64_MAX;  // also all cuts that were recorded from this position on
   template <class V>
   void fields(V& v) {
     v("lists", lists);
@@ -147,7 +153,8 @@ struct ListRequest {
     v("cursor", cursor);
     v("run_count_max", run_count_max);
     v("withdrawn", withdrawn);
-    v("all_cuts", all_cuts);
+    v("only_cuts", only_cuts);
+    v("cuts_from", cuts_from);
   }
 };
 

@@ -32,6 +32,38 @@ TEST_CASE("a write that is under way to one holder is not lost with the reboot o
   CHECK(ring.read(1, 10, 0)->bytes == content(10, 0));
 }
 
+TEST_CASE("a server that lost a write with its power learns of the cut that hides it at the source", "[rebuild]") {
+  Ring ring;
+  attach_rebuild(ring);
+  REQUIRE(ring.become_ready());
+  for (int i = 0; i < 5 && ring.server(1).store->watermark(Range{0}).is_zero(); ++i) {
+    REQUIRE(ring.write(9, 0, content(9, 0)).ok());
+    ring.world.run_for(6s);
+  }
+  REQUIRE_FALSE(ring.server(1).store->watermark(Range{0}).is_zero());
+  REQUIRE(ring.write(5000, 0, content(5000, 0)).ok());
+  ring.cut_power(1);
+  // More than one page of them.
+  std::vector<CutRecord> records;
+  for (InodeNumber inode = 3000; inode <= 5000; ++inode) records.push_back({inode, {}, true});
+  const bool is_truncate = GENERATE(false, true);
+  if (is_truncate) {
+    records.back().deleted = false;
+    records.back().cuts.add({1, 0});
+    // The cut goes into a segment that has no run.
+    ring.kill(0);
+    ring.start(0);
+    REQUIRE(ring.world.run_until([&] { return ring.server(0).listener != nullptr; }));
+  }
+  REQUIRE(ring.server(0).store->add_cuts(records).ok());
+  ring.start(1);
+  REQUIRE(ring.until_complete(1));
+  CHECK(ring.server(1).store->cuts(3000)->deleted);
+  CHECK(ring.server(1).store->cuts(5000)->deleted == !is_truncate);
+  CHECK(ring.server(1).store->cuts(5000)->cuts == records.back().cuts);
+  CHECK_FALSE(ring.read(1, 5000, 0).ok());
+}
+
 TEST_CASE("clients can sync what they have written while another range waits for a dead server", "[rebuild]") {
   Ring ring;
   attach_rebuild(ring);
