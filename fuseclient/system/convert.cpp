@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "base/name_size.h"
 #include "protocol/meta/mode.h"
 
 namespace mendfs::fuse {
@@ -81,7 +82,7 @@ struct statvfs to_statvfs(const protocol::StatFsReply& reply) {
   status.f_files = reply.inode_count + status.f_bfree;
   status.f_ffree = status.f_bfree;
   status.f_favail = status.f_bfree;
-  status.f_namemax = protocol::kNameSizeMax;
+  status.f_namemax = kNameSizeMax;
   return status;
 }
 

@@ -14,6 +14,8 @@ namespace {
 constexpr std::size_t kValueSizeMax = 4u << 20;
 /// To look through more JSON than this takes longer than to ask another core.
 constexpr std::size_t kParsedHereMax = 16u << 10;
+/// Longer keys are shortened to it. It never changes: their files are stored under these names.
+constexpr std::size_t kKeyFileNameSizeMax = 255;
 
 Result<Path> path_of_key(const Backend& backend, const std::string& key) {
   if (key.empty()) return Error{ErrorCode::InvalidArgument, "the key is missing: it stands behind /api/kv/"};
@@ -88,7 +90,7 @@ Answer delete_value(const Request* request, Backend* backend, std::string key) {
 std::string file_name_of_key(const std::string& key) {
   std::string name = encode_percent(key);
   const std::string digest = "+" + id_of_name(key);
-  if (name.size() > kNameSizeMax) return name.substr(0, kNameSizeMax - digest.size()) + digest;
+  if (name.size() > kKeyFileNameSizeMax) return name.substr(0, kKeyFileNameSizeMax - digest.size()) + digest;
   if (!check_name(name) || is_draft_name(name)) name.replace(0, 1, "%2E");
   return name;
 }

@@ -6,6 +6,7 @@
 #include <boost/beast/http/status.hpp>
 #include <charconv>
 
+#include "base/name_size.h"
 #include "base/text.h"
 
 namespace mendfs::gateway {
@@ -107,7 +108,7 @@ Result<void> check_name(std::string_view name) {
     return Error{ErrorCode::InvalidArgument, "a path leads down only: it has no \".\" and no \"..\""};
   if (name.find('/') != std::string::npos || name.find('\0') != std::string::npos)
     return Error{ErrorCode::InvalidArgument, "a file's name has no / and no NUL in it"};
-  if (name.size() > kNameSizeMax) return Error{ErrorCode::NameTooLong, "a file's name has at most 255 bytes"};
+  if (name.size() > kNameSizeMax) return name_too_long();
   return {};
 }
 

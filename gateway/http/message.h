@@ -60,8 +60,6 @@ Target split_target(std::string_view text);
 std::optional<std::string> decode_percent(std::string_view text);
 /// For one name in the path of a URL.
 std::string encode_percent(std::string_view name);
-/// Of a file.
-constexpr std::size_t kNameSizeMax = 255;
 /// InvalidArgument for "." and "..", and for what no file can be called.
 Result<void> check_name(std::string_view name);
 /// The names in a path, each checked.

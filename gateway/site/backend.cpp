@@ -6,13 +6,13 @@
 #include <charconv>
 #include <utility>
 
+#include "base/name_size.h"
 #include "block/placement.h"
 #include "gateway/http/text_source.h"
 
 namespace mendfs::gateway {
 namespace {
 
-constexpr std::size_t kFieldSizeMax = 255;
 constexpr std::string_view kNodePrefix = "node";
 
 Error no_file() {
@@ -42,7 +42,7 @@ Task<Result<FormFile>> take_form_file(Exchange& exchange, Backend& backend, std:
       if (!received) co_return received.error();
       file.emplace(std::move(*received));
     } else if (is_named_by_field && part->name == naming_field) {
-      MENDFS_CO_TRY(name, co_await read_text(form, kFieldSizeMax));
+      MENDFS_CO_TRY(name, co_await read_text(form, kNameSizeMax));
       MENDFS_CO_TRY_VOID(check_name(name));
       // The ID of a file that is there stands for its name.
       const Result<Collection::Item> known = co_await backend.files.find(name);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/name_size.h"
 #include "client/base/errors.h"
 #include "env/addresses.h"
 #include "protocol/meta/known_rename.h"
@@ -32,7 +33,7 @@ bool is_known_to_lack(MetaCache& cache, const Inodes& inodes, InodeNumber inode,
 }  // namespace
 
 Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
-  if (name.size() > kNameSizeMax) co_return Error{ErrorCode::NameTooLong, "a name has at most 255 bytes"};
+  if (name.size() > kNameSizeMax) co_return name_too_long();
   // Who has a file handle (NFS, open_by_handle_at) asks for these, of files too.
   if (name == ".") co_return co_await inodes_.get_attributes(parent);
   const std::optional<InodeNumber> known = name == ".." ? std::nullopt : cache_.find(parent, name);

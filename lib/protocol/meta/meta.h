@@ -19,7 +19,6 @@
 
 namespace mendfs::protocol {
 
-constexpr std::size_t kNameSizeMax = 255;
 constexpr std::size_t kPathSizeMax = 4096;
 constexpr std::size_t kSymlinkSizeMax = 4095;
 constexpr std::uint32_t kLinkCountMax = 65000;

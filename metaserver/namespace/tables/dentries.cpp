@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/name_size.h"
 #include "block/checksum.h"
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -10,7 +11,7 @@ namespace mendfs::metaserver {
 
 Result<void> check_name(std::string_view name) {
   if (name.empty()) return Error{ErrorCode::NotFound, "an empty name names nothing"};
-  if (name.size() > protocol::kNameSizeMax) return Error{ErrorCode::NameTooLong, "names have at most 255 bytes"};
+  if (name.size() > kNameSizeMax) return name_too_long();
   if (name.find('/') != std::string_view::npos || name.find('\0') != std::string_view::npos)
     return Error{ErrorCode::InvalidArgument, "names have no '/' and no NUL in them"};
   return {};

@@ -13,10 +13,13 @@ namespace mendfs::metaserver {
 
 namespace {
 
+/// The kernel's XATTR_NAME_MAX, whatever the names of files may have.
+constexpr std::size_t kXattrNameSizeMax = 255;
+
 bool is_acl(std::string_view name) { return name == protocol::kAccessAclName || name == protocol::kDefaultAclName; }
 
 Result<void> check_xattr_name(std::string_view name) {
-  if (name.empty() || name.size() > protocol::kNameSizeMax)
+  if (name.empty() || name.size() > kXattrNameSizeMax)
     return Error{ErrorCode::TooSmall, "names of extended attributes have 1 to 255 bytes"};
   if (name.find('\0') != std::string_view::npos)
     return Error{ErrorCode::InvalidArgument, "the name of an extended attribute has no NUL in it"};

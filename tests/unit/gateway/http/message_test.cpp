@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "base/name_size.h"
+
 namespace mendfs::gateway {
 
 TEST_CASE("Paths lead down only, however they are written", "[gateway]") {
@@ -11,7 +13,7 @@ TEST_CASE("Paths lead down only, however they are written", "[gateway]") {
     CHECK_FALSE(names_in(path).ok());
   CHECK(names_in("/...")->size() == 1);
   CHECK(names_in("/" + std::string(255, 'x')).ok());
-  CHECK(names_in("/" + std::string(256, 'x')).code() == ErrorCode::NameTooLong);
+  CHECK(names_in("/" + std::string(kNameSizeMax + 1, 'x')).code() == ErrorCode::NameTooLong);
 }
 
 TEST_CASE("Every name comes back from its encoded form", "[gateway]") {

@@ -1,3 +1,4 @@
+#include "base/name_size.h"
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"
 
 namespace mendfs::metaserver {
@@ -30,7 +31,7 @@ TEST_CASE_METHOD(NamespaceFixture, "links are refused as by link(2)", "[namespac
   CHECK(code(link_request(inode, kRootInode, "..")) == ErrorCode::Exists);
   CHECK(code(link_request(inode, inode, "x")) == ErrorCode::NotDirectory);
   CHECK(code(link_request(99, kRootInode, "x")) == ErrorCode::StaleHandle);
-  CHECK(code(link_request(inode, kRootInode, std::string(256, 'x'))) == ErrorCode::NameTooLong);
+  CHECK(code(link_request(inode, kRootInode, std::string(kNameSizeMax + 1, 'x'))) == ErrorCode::NameTooLong);
 }
 
 TEST_CASE_METHOD(NamespaceFixture, "a file has a limit of names", "[namespace]") {
@@ -55,7 +56,7 @@ TEST_CASE_METHOD(NamespaceFixture, "removals are refused as by unlink(2) and rmd
         Case{"file", true, ErrorCode::NotDirectory}, Case{"empty", false, ErrorCode::IsDirectory},
         Case{"full", true, ErrorCode::NotEmpty}, Case{".", true, ErrorCode::InvalidArgument},
         Case{"..", true, ErrorCode::NotEmpty}, Case{".", false, ErrorCode::IsDirectory},
-        Case{"", false, ErrorCode::NotFound}, Case{std::string(256, 'x'), false, ErrorCode::NameTooLong},
+        Case{"", false, ErrorCode::NotFound}, Case{std::string(kNameSizeMax + 1, 'x'), false, ErrorCode::NameTooLong},
         Case{"file", false, ErrorCode::Ok}, Case{"empty", true, ErrorCode::Ok}}) {
     INFO(each.name << " " << each.directory);
     CHECK(code(remove_request(kRootInode, each.name, each.directory)) == each.expected);

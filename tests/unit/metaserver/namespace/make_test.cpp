@@ -1,3 +1,4 @@
+#include "base/name_size.h"
 #include "block/placement.h"
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"
 
@@ -64,12 +65,13 @@ TEST_CASE_METHOD(NamespaceFixture, "names are judged as on Linux", "[namespace]"
   for (const Case& each :
        {Case{"", ErrorCode::NotFound}, Case{".", ErrorCode::Exists}, Case{"..", ErrorCode::Exists},
         Case{"a/b", ErrorCode::InvalidArgument}, Case{std::string("a\0b", 3), ErrorCode::InvalidArgument},
-        Case{std::string(255, 'n'), ErrorCode::Ok}, Case{std::string(256, 'n'), ErrorCode::NameTooLong},
-        Case{"taken", ErrorCode::Exists}, Case{"line\nbreak \xff\xfe", ErrorCode::Ok}, Case{"...", ErrorCode::Ok}}) {
+        Case{std::string(kNameSizeMax, 'n'), ErrorCode::Ok},
+        Case{std::string(kNameSizeMax + 1, 'n'), ErrorCode::NameTooLong}, Case{"taken", ErrorCode::Exists},
+        Case{"line\nbreak \xff\xfe", ErrorCode::Ok}, Case{"...", ErrorCode::Ok}}) {
     INFO(each.name);
     CHECK(code(make_request(kRootInode, each.name, S_IFREG | 0644)) == each.expected);
   }
-  CHECK(names->lookup(kRootInode, std::string(256, 'n')).code() == ErrorCode::NameTooLong);
+  CHECK(names->lookup(kRootInode, std::string(kNameSizeMax + 1, 'n')).code() == ErrorCode::NameTooLong);
   CHECK(names->lookup(kRootInode, "nothing").code() == ErrorCode::NotFound);
 }
 

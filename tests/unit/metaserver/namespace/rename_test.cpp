@@ -1,3 +1,4 @@
+#include "base/name_size.h"
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"
 
 namespace mendfs::metaserver {
@@ -50,7 +51,7 @@ TEST_CASE_METHOD(RenameFixture, "renames are refused as by renameat2(2)", "[name
       {kRootInode, "file", kRootInode, ".", None, ErrorCode::Busy},
       {kRootInode, "file", kRootInode, "..", NoReplace, ErrorCode::Exists},
       {kRootInode, "", kRootInode, "x", None, ErrorCode::NotFound},
-      {kRootInode, "file", kRootInode, std::string(256, 'x'), None, ErrorCode::NameTooLong},
+      {kRootInode, "file", kRootInode, std::string(kNameSizeMax + 1, 'x'), None, ErrorCode::NameTooLong},
       {kRootInode, "file", kRootInode, "a/b", None, ErrorCode::InvalidArgument},
       {file_inode, "x", kRootInode, "x", None, ErrorCode::NotDirectory},
       {kRootInode, "file", other, "x", None, ErrorCode::NotDirectory},
