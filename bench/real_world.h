@@ -18,7 +18,7 @@
 
 #include "env/future.h"
 #include "env/posix/posix_world.h"
-#include "kv/rocks_kv.h"
+#include "kv/disk_kv.h"
 
 namespace mendfs {
 
@@ -67,7 +67,7 @@ class RealWorld {
   }
 
   std::unique_ptr<PosixWorld> posix_;
-  RocksKvFactory kv_;
+  DiskKvFactory kv_;
   Env env_;
 };
 

@@ -1,5 +1,5 @@
-// An ordered map of byte strings on disk, in a few calls. RocksDB without its own log in lib/kv, a map with crashes
-// in tests/sim/world.
+// An ordered map of byte strings on disk, in a few calls. lib/kv/disk_kv.h chooses the real one; a map with crashes
+// is in tests/sim/world.
 //
 // It is state up to some moment of a log that its owner keeps: after a kill or a power cut it comes back as exactly
 // what it was after some batch (a prefix), at least the one of the last finished checkpoint(). So each batch carries
@@ -50,6 +50,12 @@ class KvView {
                             const std::function<bool(std::string_view key, std::string_view value)>& visit) = 0;
 };
 
+/// What a copy has in common with its store.
+enum class Sharing {
+  Files,    // it takes a moment and little space, but damage in one of the two is in both
+  Nothing,  // all is written anew, and checked. NoSpace: the store would be left too little
+};
+
 /// Damage found in it (Corruption) makes every later call fail too: report it and stop, do not go on.
 class Kv {
  public:
@@ -67,11 +73,15 @@ class Kv {
   /// neighbours. Errors are left to the call that asks for them.
   virtual Task<void> load(std::string begin, std::string end) = 0;
   virtual Result<void> apply(const KvBatch& batch) = 0;
-  /// Everything applied before the call is on disk when it ends. One at a time. NoSpace: it stays in memory, and the
-  /// next call tries again.
+  /// A flush: everything applied before the call is on disk when it ends. One at a time. NoSpace: it stays in memory,
+  /// and the next call tries again.
   virtual Task<Result<void>> checkpoint() = 0;
   /// Bytes applied since the last checkpoint() began, roughly: says when the next is due (32 MiB is a good moment).
   virtual std::size_t unflushed_size() const = 0;
+  /// Makes the store `name` beside this one, as of the last checkpoint() that has ended, and keeps the loop free. The
+  /// metaserver's checkpoints are such copies. A crash may leave a part of it under that name with a dot and more
+  /// behind it. Requires: there is no store of that name.
+  virtual Task<Result<void>> copy_to(std::string name, Sharing sharing) = 0;
 };
 
 class KvFactory {

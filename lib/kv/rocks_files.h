@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/error.h"
-#include "env/kv_copy.h"
+#include "env/kv.h"
 
 namespace mendfs {
 

@@ -13,7 +13,6 @@
 #include <utility>
 
 #include "env/future.h"
-#include "env/kv_copy.h"
 #include "env/posix/disk/free_space.h"
 #include "env/posix/system/thread_pool.h"
 #include "kv/rocks_files.h"
@@ -93,7 +92,7 @@ class Listener final : public rocksdb::EventListener {
   std::weak_ptr<Reports> reports_;
 };
 
-class RocksKv final : public Kv, public CopyableKv {
+class RocksKv final : public Kv {
  public:
   RocksKv(Loop& loop, std::shared_ptr<Reports> reports, std::unique_ptr<rocksdb::DB> db, std::uint64_t spare_bytes)
       : loop_(loop), spare_bytes_(spare_bytes), reports_(std::move(reports)), db_(std::move(db)) {

@@ -12,14 +12,14 @@
 #include "env/future.h"
 #include "env/posix/posix_world.h"
 #include "env/posix/system/service_manager.h"
-#include "kv/rocks_kv.h"
+#include "kv/disk_kv.h"
 
 namespace mendfs {
 
 struct ServerProgram {
   std::string name;
   WorldOptions world;
-  RocksOptions kv;
+  DiskKvOptions kv;
   Address known_as;  // where others call it
   /// What stop() waits for survives anyway, as it survives a kill: it gets this long.
   Duration stop_max = std::chrono::milliseconds(1500);
@@ -60,7 +60,7 @@ int run_server(const ServerProgram& program, const Options& options) {
   auto world = PosixWorld::make(world_options);
   if (!world.ok()) return cli::report(program.name, world.error());
   PosixLoop& loop = (*world)->loop();
-  RocksKvFactory kv(program.world.directory, loop, program.kv);
+  DiskKvFactory kv(program.world.directory, loop, program.kv);
   Env env = (*world)->env(kv);
 
   int exit_code = cli::kExitOk;

@@ -159,10 +159,8 @@ Task<Result<void>> Member::save() {
 Task<Result<void>> Member::copy_state(std::string name, Sharing sharing) {
   while (is_saving_) (void)co_await idle_.next();
   MENDFS_CO_TRY_VOID(co_await save());
-  auto* copyable = dynamic_cast<CopyableKv*>(&state_.kv());
-  if (copyable == nullptr) co_return Error{ErrorCode::Unavailable, "this store cannot be copied"};
   is_copying_ = true;
-  const Result<void> copied = co_await copyable->copy_to(std::move(name), sharing);
+  const Result<void> copied = co_await state_.kv().copy_to(std::move(name), sharing);
   is_copying_ = false;
   idle_.notify_all();
   co_return copied;

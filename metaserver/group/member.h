@@ -15,7 +15,7 @@
 
 #include "env/env.h"
 #include "env/future.h"
-#include "env/kv_copy.h"
+#include "env/kv.h"
 #include "metaserver/group/peers.h"
 #include "metaserver/group/state_keeper.h"
 #include "metaserver/log/segmented_log.h"

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "env/future.h"
-#include "env/kv_copy.h"
 #include "metaserver/group/gone_files.h"
 #include "metaserver/namespace/namespace.h"
 
@@ -75,16 +74,14 @@ Task<Result<LogIndex>> take_state(Env& env, std::string name) {
   MENDFS_CO_TRY_VOID(names->load());
   const LogIndex index = names->applied_index();
   names.reset();
-  auto* copyable = dynamic_cast<CopyableKv*>(kv.get());
-  if (copyable == nullptr) co_return Error{ErrorCode::Unavailable, "this store cannot be copied"};
   // One that was not finished has the name that the copy needs.
   MENDFS_CO_TRY_VOID(env.kv.destroy(checkpoint_path(kCopyName)));
   const Sharing sharing = name == daily_checkpoint(env.disk) ? Sharing::Nothing : Sharing::Files;
-  Result<void> copied = co_await copyable->copy_to(kCopyName, sharing);
+  Result<void> copied = co_await kv->copy_to(kCopyName, sharing);
   if (copied.code() == ErrorCode::NoSpace && sharing == Sharing::Nothing) {
     // The next checkpoint becomes the daily one.
     MENDFS_CO_TRY_VOID(env.disk.remove_now(kDailyName));
-    copied = co_await copyable->copy_to(kCopyName, Sharing::Files);
+    copied = co_await kv->copy_to(kCopyName, Sharing::Files);
   }
   MENDFS_CO_TRY_VOID(copied);
   kv.reset();

@@ -1,7 +1,6 @@
 #include "tests/sim/world/sim_kv.h"
 
 #include "env/future.h"
-#include "env/kv_copy.h"
 
 namespace mendfs::sim {
 namespace {
@@ -54,7 +53,7 @@ class SimKvView : public KvView {
 
 using Stores = std::map<std::string, std::shared_ptr<KvStore>>;
 
-class SimKv : public Kv, public CopyableKv {
+class SimKv : public Kv {
  public:
   SimKv(SimLoop& loop, Stores& stores, std::string name, std::shared_ptr<bool> is_full, std::uint64_t seed)
       : loop_(loop),

@@ -79,6 +79,9 @@ struct CountingKv final : Kv {
   }
   Task<Result<void>> checkpoint() override { return kv.checkpoint(); }
   std::size_t unflushed_size() const override { return kv.unflushed_size(); }
+  Task<Result<void>> copy_to(std::string name, Sharing sharing) override {
+    return kv.copy_to(std::move(name), sharing);
+  }
 
   Kv& kv;
   std::size_t floors = 0;

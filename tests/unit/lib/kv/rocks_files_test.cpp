@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <fstream>
 
-#include "env/kv_copy.h"
 #include "env/posix/system/file_descriptor.h"
 #include "kv/rocks_kv.h"
 #include "tests/unit/lib/env/posix/real_world.h"
@@ -36,9 +35,7 @@ struct Stores {
       if (entry.path().extension() == ".sst") return entry.path();
     return {};
   }
-  Result<void> copy(Kv& kv, const std::string& name) {
-    return run_to_end(loop, dynamic_cast<CopyableKv&>(kv).copy_to(name, Sharing::Nothing));
-  }
+  Result<void> copy(Kv& kv, const std::string& name) { return run_to_end(loop, kv.copy_to(name, Sharing::Nothing)); }
 };
 
 }  // namespace

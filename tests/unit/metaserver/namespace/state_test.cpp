@@ -113,6 +113,7 @@ struct FullKv final : Kv {
   Result<void> apply(const KvBatch&) override { return full(); }
   Task<Result<void>> checkpoint() override { co_return full(); }
   std::size_t unflushed_size() const override { return 0; }
+  Task<Result<void>> copy_to(std::string, Sharing) override { co_return full(); }
 };
 
 TEST_CASE("a store that is full has failed, and refuses no command", "[namespace]") {

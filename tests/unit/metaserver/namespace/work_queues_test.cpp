@@ -39,6 +39,7 @@ class PassedOver final : public Kv {
   }
   Task<Result<void>> checkpoint() override { co_return Result<void>{}; }
   std::size_t unflushed_size() const override { return 0; }
+  Task<Result<void>> copy_to(std::string, Sharing) override { co_return Error{ErrorCode::NotSupported, "not here"}; }
 
   std::uint64_t removed_passed = 0;
 

@@ -1,0 +1,14 @@
+// Which key-value store the servers and the benchmarks use. This is the one place that chooses it.
+//
+// Another one implements all of env/kv.h, in this folder. CMakeLists.txt and scripts/packages name its library.
+#pragma once
+
+#include "kv/rocks_kv.h"
+
+namespace mendfs {
+
+/// Made of a directory, a loop and, if wanted, options.
+using DiskKvFactory = RocksKvFactory;
+using DiskKvOptions = RocksOptions;
+
+}  // namespace mendfs
