@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <cstdlib>
 #include <system_error>
 #include <utility>
@@ -17,6 +18,8 @@
 
 namespace mendfs::dataserver {
 namespace {
+
+constexpr int kScrubDaysMax = 365;
 
 Error wrong(std::string sentence) { return {ErrorCode::InvalidArgument, std::move(sentence)}; }
 
@@ -86,6 +89,28 @@ void add_location(CLI::App& app, DataServerOptions& server) {
       ->type_name("NAME");
   app.add_flag("--allow-unmounted", server.allows_unmounted,
                "Fill --dir anew, although it was on a disk of its own and that is not mounted now");
+}
+
+/// Zero if `text` is no number of days that may pass between scrubs.
+std::chrono::days scrub_days_in(const std::string& text) {
+  int days = 0;
+  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), days);
+  const bool is_number = error == std::errc{} && rest == text.data() + text.size();
+  return std::chrono::days(is_number && days >= 1 && days <= kScrubDaysMax ? days : 0);
+}
+
+std::string check_scrub_days(const std::string& text) {
+  if (scrub_days_in(text).count() > 0) return {};
+  return fmt::format("give a whole number of days from 1 to {}", kScrubDaysMax);
+}
+
+void add_scrub(CLI::App& app, ScrubOptions& scrub) {
+  app.add_option_function<std::string>(
+         "--scrub-every", [&scrub](const std::string& text) { scrub.every = scrub_days_in(text); },
+         fmt::format("Read and verify all blocks again so many days after the last scrub has ended ({})",
+                     std::chrono::floor<std::chrono::days>(scrub.every).count()))
+      ->check(CLI::Validator(check_scrub_days, ""))
+      ->type_name("DAYS");
 }
 
 struct DiskWords {
@@ -170,6 +195,7 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   add_location(line.app(), server);
   DiskWords disk;
   add_disk(line.app(), disk);
+  add_scrub(line.app(), server.scrub);
   std::string listen;
   cli::add_listen(line.app(), listen);
   cli::add_plain(line.app(), options.plain);

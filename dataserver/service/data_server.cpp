@@ -27,7 +27,7 @@ namespace {
 /// What stands on an open store. Members are destroyed from the last to the first.
 struct Service {
   Service(Env& env, std::unique_ptr<store::BlockStore> opened, const Control::Settings& settings,
-          std::function<void(Error)> fail)
+          const ScrubOptions& scrub, std::function<void(Error)> fail)
       : store(std::move(opened)),
         replica(env, *store, fail),
         rebuild(env, *store, replica),
@@ -36,7 +36,7 @@ struct Service {
         block_methods(env, *store, replica),
         check_methods(env.loop, *store, replica),
         event_methods(env, replica, calls),
-        scrubber(env, *store, replica) {
+        scrubber(env, *store, replica, scrub) {
     control.add_methods(table);
     node_methods.add_methods(table);
     block_methods.add_methods(table);
@@ -108,7 +108,8 @@ Task<HttpReply> DataServer::Parts::on_guest(HttpRequest request, Rights rights) 
   if (request.target == "/metrics") {
     const Result<rpc::Struct> status = service->node_methods.status_struct();
     if (!status) co_return text_reply(500, status.error().message + "\n");
-    HttpReply reply = text_reply(200, write_metrics(*status, service->calls, service->scrubber.age()));
+    HttpReply reply =
+        text_reply(200, write_metrics(*status, service->calls, service->scrubber.age(), options.scrub.every));
     reply.content_type = kMetricsContentType;
     co_return reply;
   }
@@ -189,7 +190,7 @@ Task<Result<void>> DataServer::Parts::open() {
   MENDFS_CO_TRY_VOID(check_store(store->superblock(), settings.line, options.directory));
 
   std::function<void(Error)> fail = [promise = failure.first](Error error) { promise.set(std::move(error)); };
-  service = std::make_unique<Service>(env, std::move(store), settings, std::move(fail));
+  service = std::make_unique<Service>(env, std::move(store), settings, options.scrub, std::move(fail));
   service->table.measure(env.loop);
   service->table.add({"node.stop", "b:",
                       "Takes this dataserver out, as if its process was killed, to see what happens then. It answers "

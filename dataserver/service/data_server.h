@@ -18,6 +18,7 @@
 
 #include "base/error.h"
 #include "block/location.h"
+#include "dataserver/service/scrub_options.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
 #include "env/task.h"
@@ -39,6 +40,7 @@ struct DataServerOptions {
   std::string full_directory;     // absolute, without links
   bool allows_unmounted = false;  // missing_disk.h
   store::StoreOptions store;
+  ScrubOptions scrub;
 };
 
 class DataServer {

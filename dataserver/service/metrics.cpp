@@ -30,7 +30,7 @@ constexpr Metric kMetrics[] = {
 
 }  // namespace
 
-std::string write_metrics(const rpc::Struct& status, const CallTable& calls, Duration scrub_age) {
+std::string write_metrics(const rpc::Struct& status, const CallTable& calls, Duration scrub_age, Duration scrub_every) {
   const std::string prefix = "mendfs_dataserver_";
   MetricsText text;
   for (const Metric& metric : kMetrics)
@@ -42,6 +42,8 @@ std::string write_metrics(const rpc::Struct& status, const CallTable& calls, Dur
   text.tell(prefix + "takes_writes", "gauge", "Whether it takes writes.", rpc::flag(status, "takes_writes"));
   text.tell(prefix + "scrub_age_seconds", "gauge", "Time since all blocks were read and checked, or since the start.",
             std::chrono::duration<double>(scrub_age).count());
+  text.tell(prefix + "scrub_every_seconds", "gauge", "Time from the end of one scrub to the start of the next.",
+            std::chrono::duration<double>(scrub_every).count());
   text.tell_calls(prefix + "call", calls);
   return text.take();
 }

@@ -10,6 +10,6 @@
 namespace mendfs::dataserver {
 
 /// `status`: as node.status tells it. `scrub_age`: since all was read.
-std::string write_metrics(const rpc::Struct& status, const CallTable& calls, Duration scrub_age);
+std::string write_metrics(const rpc::Struct& status, const CallTable& calls, Duration scrub_age, Duration scrub_every);
 
 }  // namespace mendfs::dataserver

@@ -6,7 +6,6 @@
 #include "block/placement.h"
 #include "dataserver/replication/repair/repairer.h"
 #include "protocol/common/fields.h"
-#include "protocol/common/timing.h"
 
 namespace mendfs::dataserver {
 namespace {
@@ -25,8 +24,8 @@ double seconds_in(Duration duration) { return std::chrono::duration<double>(dura
 
 }  // namespace
 
-Scrubber::Scrubber(Env& env, store::BlockStore& store, replication::Replica& replica)
-    : env_(env), store_(store), replica_(replica), wanted_(env.loop) {}
+Scrubber::Scrubber(Env& env, store::BlockStore& store, replication::Replica& replica, const ScrubOptions& options)
+    : env_(env), store_(store), replica_(replica), options_(options), wanted_(env.loop) {}
 
 void Scrubber::start() { scope_.spawn(run()); }
 
@@ -54,7 +53,7 @@ Task<void> Scrubber::run() {
     pass_.all_read = env_.loop.wall_now();
     co_await save();
   }
-  Duration wait = (pass_.has_passed ? timing::kScrubEvery : timing::kScrubFirst) - age();
+  Duration wait = (pass_.has_passed ? options_.every : options_.first) - age();
   if (pass_.is_running || wait < kScrubAfterStart) wait = kScrubAfterStart;
   for (Time next = env_.loop.now() + wait;;) {
     auto wanted = wanted_.next();
@@ -66,7 +65,7 @@ Task<void> Scrubber::run() {
     const Result<void> done = co_await scrub();
     pass_.is_running = is_reading_ = false;
     ended_ = env_.loop.now();
-    next = ended_ + timing::kScrubEvery;
+    next = ended_ + options_.every;
     if (done.ok()) {
       ++passes_;
       pass_.has_passed = true;
@@ -162,7 +161,7 @@ Task<void> Scrubber::keep_pace() {
   co_await store_.clients().make_way(store::BackgroundWork::Scrub);
   if (is_hasty_) co_return;
   const auto due = std::chrono::duration<double>(static_cast<double>(pass_.bytes_read - bytes_before_) /
-                                                 static_cast<double>(timing::kScrubBytesPerSecond));
+                                                 static_cast<double>(options_.bytes_per_second));
   auto wanted = wanted_.next();
   (void)co_await wanted.until(begun_ + std::chrono::duration_cast<Duration>(due));
 }

@@ -1,7 +1,7 @@
 // Reads everything that is stored here, compares it with its digests, and has what is damaged or lost mended from the
-// other holders: so damage is found before the second copy goes too. It goes once through the segments, an hour
-// after the first start and then a week after each pass, slowly; or at once, as fast as clients leave room for. After a
-// restart it goes on where it was. Loop thread only.
+// other holders: so damage is found before the second copy goes too. It goes once through the segments, slowly
+// and as often as its options say; or at once, as fast as clients leave room for. After a restart it goes on where it
+// was. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 
 #include "block/run.h"
 #include "dataserver/replication/replica.h"
+#include "dataserver/service/scrub_options.h"
 #include "dataserver/service/scrub_record.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
@@ -19,7 +20,7 @@ namespace mendfs::dataserver {
 
 class Scrubber {
  public:
-  Scrubber(Env& env, store::BlockStore& store, replication::Replica& replica);
+  Scrubber(Env& env, store::BlockStore& store, replication::Replica& replica, const ScrubOptions& options);
 
   /// Passes begin by themselves from now on.
   void start();
@@ -41,6 +42,7 @@ class Scrubber {
   Env& env_;
   store::BlockStore& store_;
   replication::Replica& replica_;
+  ScrubOptions options_;
   ScrubRecord pass_;
   // Since this process has started:
   bool is_reading_ = false;  // a pass that was interrupted runs too, but waits at first

@@ -81,10 +81,10 @@ groups:
           description: "`mend status` says why."
 
       - alert: MendfsNotScrubbed
-        expr: mendfs_dataserver_scrub_age_seconds > 1209600
+        expr: mendfs_dataserver_scrub_age_seconds > mendfs_dataserver_scrub_every_seconds + 604800
         labels: { severity: warning }
         annotations:
-          summary: The dataserver {{ $labels.instance }} has not checked all of its blocks for two weeks
+          summary: The dataserver {{ $labels.instance }} is over a week late with checking all of its blocks
           description: "Start a check on the dashboard's page Servers, or call scrub.start."
 
       - alert: MendfsClocksDiffer

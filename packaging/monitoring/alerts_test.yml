@@ -86,3 +86,23 @@ tests:
               description: "`mend events` names the files. Bring back the servers that are away, or restore from a backup."
       - eval_time: 5m
         alertname: MendfsWritesWait
+
+  # Both have finished no scrub for 15 days. One scrubs every 7 days, the other every 30.
+  - interval: 1m
+    input_series:
+      - series: 'mendfs_dataserver_scrub_age_seconds{instance="d0:2222"}'
+        values: "1296000"
+      - series: 'mendfs_dataserver_scrub_every_seconds{instance="d0:2222"}'
+        values: "604800"
+      - series: 'mendfs_dataserver_scrub_age_seconds{instance="d1:2222"}'
+        values: "1296000"
+      - series: 'mendfs_dataserver_scrub_every_seconds{instance="d1:2222"}'
+        values: "2592000"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: MendfsNotScrubbed
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: "d0:2222" }
+            exp_annotations:
+              summary: The dataserver d0:2222 is over a week late with checking all of its blocks
+              description: "Start a check on the dashboard's page Servers, or call scrub.start."

@@ -6,6 +6,7 @@ import pathlib
 import random
 import re
 import subprocess
+import urllib.request
 
 import cluster
 from cluster import BIN, Scenario, eventually
@@ -130,11 +131,22 @@ class Disks(Scenario):
         eventually(lambda: int(server.rpc.node.status()["blocks"]) == MIB // 512, "it is rebuilt")
         self.assertRegex(self.events(system), r"^[-\d :.]+ dataserver 1 started with an empty store[^\n]*\n$")
 
+    def test_the_days_between_scrubs_are_an_option(self):
+        system = self.cluster(dataservers=2, start=False)
+        for number, options, days in ((0, [], 7), (1, ["--scrub-every", "30"], 30)):
+            server = system.dataserver(number)
+            server.command += options
+            server.start()
+            with urllib.request.urlopen(f"http://127.0.0.1:{server.port}/metrics", timeout=DEADLINE) as page:
+                seconds = re.search(r"^mendfs_dataserver_scrub_every_seconds (.+)$", page.read().decode(), re.M)[1]
+            self.assertEqual(float(seconds), days * 86400)
+
     def test_wrong_options_are_refused_with_what_would_work(self):
         command = self.cluster(dataservers=2, start=False).dataserver(0).command
         for options, said in ((["--max-size", "lots"], "512M"), (["--max-size", "500"], "at least 16M"),
                               (["--host", ""], "1 to 64 bytes"), (["--host", "a\nb"], "one line"),
                               (["--rack", "r" * 65], "1 to 64 bytes"), (["--host", "3"], "name it h3"),
+                              *((["--scrub-every", days], "days from 1 to 365") for days in ("0", "366", "1.5", "12h")),
                               (["--volatile"], "goes with --redis"), (["--redis", "1"], "--max-size 512M"),
                               (["--redis", "elsewhere.invalid:1", "--max-size", "1G"], "--redis 127.0.0.1:1")):
             with self.subTest(options):

@@ -2,7 +2,8 @@
 // (docs/operating/fault-model.md, "Times").
 //
 // Not here: the short pauses within one algorithm, which stand beside it, and what sockets, locks and a stopping
-// process wait for, which stands in lib/env/posix and lib/program.
+// process wait for, which stands in lib/env/posix and lib/program. The scrub's times are in
+// dataserver/service/scrub_options.h.
 #pragma once
 
 #include <chrono>
@@ -77,10 +78,7 @@ constexpr auto kReadyWait = 1s;             // a write waits this long for a han
 constexpr auto kBlockedAfter = 1s;          // a write waiting longer for another holder counts as blocked
 constexpr auto kSourceLookEvery = 200ms;    // a rebuild looks again for a holder that can be fetched from
 constexpr auto kProgressLogEvery = 5s;      // a start that takes long says how far it is
-constexpr auto kScrubFirst = 1h;            // a first scrub this long after the start
-constexpr auto kScrubEvery = 168h;          // and each next one after the end of the last
-constexpr std::uint64_t kScrubBytesPerSecond = 32u << 20;  // of a scrub that nobody asked for
-constexpr std::size_t kForwardBytesMax = 256u << 20;       // parked for one holder; beyond it writes are refused
+constexpr std::size_t kForwardBytesMax = 256u << 20;  // parked for one holder; beyond it writes are refused
 
 // Client.
 constexpr auto kListsLookEvery = 200ms;  // so often a client asks who holds what, while a holder does not do its part

@@ -125,7 +125,7 @@ TEST_CASE_METHOD(TwoServers, "a scrub begins by itself", "[dataserver][scrub]") 
   make_all_ready();
   (void)call_struct(0, "block.put", {7, 4, kData, 0});
   (void)call_struct(1, "block.corrupt", {7, 4, "flip", 5});
-  world.run_for(timing::kScrubFirst);
+  world.run_for(ScrubOptions().first);
   REQUIRE(world.run_until([&] { return call_struct(1, "scrub.status").at("passes") == rpc::Value(1); }));
   CHECK(call_struct(1, "scrub.status").at("blocks_mended") == rpc::Value(1));
 }

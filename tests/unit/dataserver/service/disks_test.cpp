@@ -1,7 +1,6 @@
 // A dataserver and its disk: what it tells of it, a disk that is missing or emptied, the scrub over restarts.
 #include "dataserver/service/missing_disk.h"
 #include "dataserver/service/scrub_record.h"
-#include "protocol/common/timing.h"
 #include "tests/unit/dataserver/service/two_servers.h"
 
 namespace mendfs::dataserver::test {
@@ -95,13 +94,31 @@ TEST_CASE_METHOD(TwoServers, "a scrub comes when it is due, however often the se
   make_all_ready();
   (void)call_struct(0, "block.put", {7, 4, kData, 0});
   process(1).kill();
-  restart_after(timing::kScrubFirst - 1min);
+  restart_after(ScrubOptions().first - 1min);
   world.run_for(2min);
   CHECK(number_in(call_struct(0, "scrub.status"), "passes") == 1);
   restart_after(1min);
-  world.run_for(timing::kScrubFirst + 1min);
+  world.run_for(ScrubOptions().first + 1min);
   CHECK(number_in(call_struct(0, "scrub.status"), "passes") == 0);
   CHECK(number_in(call_struct(0, "scrub.status"), "blocks_checked") == 1);
+}
+
+TEST_CASE_METHOD(TwoServers, "scrubs come as often as the options say, also after a restart", "[dataserver][scrub]") {
+  DataServerOptions given = options(0);
+  given.scrub.first = 1min;
+  given.scrub.every = 10min;
+  const auto passes_after = [&](Duration duration) {
+    world.run_for(duration);
+    return number_in(call_struct(0, "scrub.status"), "passes");
+  };
+  REQUIRE(start(given)->serving());
+  CHECK(passes_after(10min) == 1);
+  CHECK(passes_after(2min) == 2);
+  process(0).kill();
+  given.scrub.every = 5min;
+  REQUIRE(start(given)->serving());
+  CHECK(passes_after(3min) == 0);
+  CHECK(passes_after(2min) == 1);
 }
 
 TEST_CASE_METHOD(TwoServers, "a scrub goes on after a restart where it was", "[dataserver][scrub]") {
