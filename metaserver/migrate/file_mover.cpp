@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/filesystem.h"
 #include "env/network.h"
 #include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"
@@ -41,6 +42,12 @@ class OpenHandle {
 };
 
 }  // namespace
+
+FileMover::FileMover(Env& env, Namespace& names, Submitter& submitter, const Incarnation& incarnation, CutTeller& cuts,
+                     SessionKeeper& sessions)
+    : env_(env), names_(names), submitter_(submitter), incarnation_(incarnation), cuts_(cuts), sessions_(sessions) {}
+
+FileMover::~FileMover() = default;
 
 Task<void> FileMover::begin() {
   const Result<std::vector<OpenSessionInfo>> open = submitter_.checked(names_.open_sessions());

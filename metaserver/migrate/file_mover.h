@@ -2,9 +2,9 @@
 // client does, through a mount of its own that lasts as long as there is something to move. Loop thread only.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
-#include "client/filesystem.h"
 #include "env/env.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/commit/incarnation.h"
@@ -12,13 +12,19 @@
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/session_keeper.h"
 
+// Not included: whoever includes this header would get the client with it.
+namespace mendfs::client {
+class Filesystem;
+using HandleId = std::uint64_t;
+}  // namespace mendfs::client
+
 namespace mendfs::metaserver {
 
 class FileMover {
  public:
   FileMover(Env& env, Namespace& names, Submitter& submitter, const Incarnation& incarnation, CutTeller& cuts,
-            SessionKeeper& sessions)
-      : env_(env), names_(names), submitter_(submitter), incarnation_(incarnation), cuts_(cuts), sessions_(sessions) {}
+            SessionKeeper& sessions);
+  ~FileMover();
 
   /// Before anything else. What a start before this one was copying is given free.
   Task<void> begin();

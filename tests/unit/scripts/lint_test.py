@@ -47,13 +47,14 @@ class Lint(unittest.TestCase):
                                      "mendfs_library(meta metaserver LAYERS migrate api\n  DEPENDS mendfs_client)\n")
         self.write("tests/CMakeLists.txt", "")
         self.write("lib/client/low/a.h", "")
-        for name in ("lib/client/high/b.h", "metaserver/migrate/c.h"):
+        for name in ("lib/client/high/b.h", "metaserver/migrate/c.cpp"):
             self.write(name, '#include "client/low/a.h"\n')
         self.assertEqual(self.lint("includes"), (0, ""))
         self.write("lib/client/low/a.h", '#include "client/high/b.h"\n')
         self.assert_finds("includes", "lib/client/high is a higher layer")
-        self.write("metaserver/api/d.h", '#include "client/low/a.h"\n')
-        self.assert_finds("includes", "only metaserver/migrate may include")
+        for name in ("metaserver/api/d.cpp", "metaserver/main.cpp", "metaserver/migrate/c.h"):
+            self.write(name, '#include "client/low/a.h"\n')
+            self.assert_finds("includes", f"{name}:1: of the metaserver, only the .cpp files of metaserver/migrate may")
 
     def test_format(self):
         self.write("lib/new.cpp", "int   number;\n")
