@@ -9,6 +9,8 @@
 //
 // Errors of the Result that apply() and commit() return mean a damaged or failing store: stop the server. Refusals are
 // outcomes. Reads return refusals as errors; Corruption and Io among them mean the store.
+//
+// A new read is declared here and written in reads.cpp. records/state_keys.h lists all that it can find in the store.
 // Loop thread only. Commands and reads take microseconds; nothing scans more than it returns.
 #pragma once
 
@@ -161,7 +163,7 @@ class Namespace {
   /// Whether another session has made the file and is still to report its size, or has died before that.
   Result<bool> is_size_owed(InodeNumber inode, const SessionId& asking);
 
-  // Locks (locked_files.cpp).
+  // Locks (lock_reads.cpp).
   Result<protocol::FileLocks> locks(InodeNumber inode);
   /// Files on which somebody has a lock, above `after`, in their order.
   Result<std::vector<InodeNumber>> locked_files(InodeNumber after, std::size_t count_max);
