@@ -60,6 +60,12 @@ Task<Result<void>> Tree::check(protocol::Attributes inode, unsigned wanted) {
 Task<Result<Tree::Reached>> Tree::walk(const Path* path) {
   Reached reached;
   MENDFS_CO_TRY(reached.last, co_await in_time(filesystem_.get_attributes(kRootInode)));
+  for (const std::string& name : home_) {
+    Result<protocol::Attributes> next = co_await in_time(filesystem_.lookup(reached.last.inode, name));
+    if (next.code() == ErrorCode::NotFound || (next && !S_ISDIR(next->mode)))
+      co_return Error{ErrorCode::NotFound, "the home folder is missing"};
+    MENDFS_CO_TRY(reached.last, std::move(next));
+  }
   for (; reached.count < path->size(); ++reached.count) {
     if (S_ISLNK(reached.last.mode)) co_return check_is_file(reached.last).error();
     if (!S_ISDIR(reached.last.mode)) break;
@@ -124,24 +130,43 @@ Task<Result<protocol::Attributes>> Tree::make_directory(Path path, Condition con
   co_return co_await make_directory_in(place.directory.inode, place.name);
 }
 
-Task<Result<void>> Tree::make_directories(Path path) {
+Task<Result<void>> Tree::make_directories(Path path, std::string mark) {
   MENDFS_CO_TRY(Reached reached, co_await walk(&path));
   for (std::size_t i = reached.count; i < path.size(); ++i) MENDFS_CO_TRY_VOID(check_new_name({path[i]}));
   for (std::size_t i = reached.count; i < path.size(); ++i) {
     if (!S_ISDIR(reached.last.mode)) co_return no_folder();
     MENDFS_CO_TRY_VOID(co_await check(reached.last, kMayWrite | kMaySearch));
     Result<protocol::Attributes> next = co_await make_directory_in(reached.last.inode, path[i]);
+    if (next && !mark.empty()) {
+      protocol::SetXattrRequest request;
+      request.inode = next->inode;
+      request.name = mark;
+      MENDFS_CO_TRY_VOID(co_await in_time(filesystem_.set_xattr(std::move(request))));
+    }
     if (next.code() == ErrorCode::Exists) next = co_await in_time(filesystem_.lookup(reached.last.inode, path[i]));
     MENDFS_CO_TRY(reached.last, std::move(next));
   }
   co_return Result<void>{};
 }
 
-Task<Result<void>> Tree::check_condition(Condition condition, std::optional<protocol::Attributes> now) {
-  if (!now) co_return condition.check(std::nullopt);
-  if (!condition.names_version() || !S_ISREG(now->mode)) co_return condition.check(validators_of(*now));
-  MENDFS_CO_TRY(const OpenFile file, co_await open_inode(now->inode));
-  co_return condition.check(file.validators);
+Task<Result<std::optional<protocol::Expected>>> Tree::check_condition(Condition condition,
+                                                                      std::optional<protocol::Attributes> now) {
+  std::optional<Validators> validators;
+  if (now) validators = validators_of(*now);
+  if (now && condition.names_version() && S_ISREG(now->mode)) {
+    Result<OpenFile> file = co_await open_inode(now->inode);
+    if (file.code() == ErrorCode::StaleHandle) co_return Error{ErrorCode::Stale, "the file has changed since"};
+    if (!file) co_return file.error();
+    now = file->attributes;
+    validators = file->validators;
+  }
+  MENDFS_CO_TRY_VOID(condition.check(validators));
+  std::optional<protocol::Expected> expected;
+  if (now && condition.names_version())
+    expected = protocol::Expected{now->inode, now->change};
+  else if (condition.if_match)
+    expected.emplace();
+  co_return expected;
 }
 
 Task<Result<Path>> Tree::existing_part(Path path) {
@@ -162,11 +187,11 @@ Task<Result<protocol::Attributes>> Tree::make_directory_in(InodeNumber parent, s
 
 Task<Result<void>> Tree::remove(Path path, Condition condition) {
   MENDFS_CO_TRY(Place place, co_await find_changeable(path));
-  const NameLocks::Lock lock = co_await locks_.lock({place.directory.inode, place.name});
+  const NameLocks::Lock lock = co_await locks().lock({place.directory.inode, place.name});
   MENDFS_CO_TRY(place, co_await find_changeable(std::move(path)));
   if (!place.now) co_return Error{ErrorCode::NotFound, "there is no such file"};
-  MENDFS_CO_TRY_VOID(co_await check_condition(std::move(condition), place.now));
   protocol::RemoveRequest request;
+  MENDFS_CO_TRY(request.expected, co_await check_condition(std::move(condition), place.now));
   request.parent = place.directory.inode;
   request.name = place.name;
   request.directory = S_ISDIR(place.now->mode);
@@ -198,13 +223,13 @@ Task<Result<bool>> Tree::move(Path from, Path to, Replace replace, Condition con
   // Both names change. All who lock two do it in this order, so they cannot wait for one another.
   const std::set<NameLocks::Name> names{{old_place.directory.inode, old_place.name},
                                         {new_place.directory.inode, new_place.name}};
-  std::vector<NameLocks::Lock> locks;
-  for (const NameLocks::Name& name : names) locks.push_back(co_await locks_.lock(name));
+  std::vector<NameLocks::Lock> held;
+  for (const NameLocks::Name& name : names) held.push_back(co_await locks().lock(name));
   MENDFS_CO_TRY(old_place, co_await find_changeable(std::move(from)));
   MENDFS_CO_TRY(new_place, co_await find_destination(std::move(to)));
   MENDFS_CO_TRY_VOID(co_await check_movable(&old_place, &new_place));
-  MENDFS_CO_TRY_VOID(co_await check_condition(std::move(condition), old_place.now));
   protocol::RenameRequest request;
+  MENDFS_CO_TRY(request.expected, co_await check_condition(std::move(condition), old_place.now));
   request.parent = old_place.directory.inode;
   request.name = old_place.name;
   request.new_parent = new_place.directory.inode;
@@ -233,7 +258,7 @@ bool Tree::is_writable(const Layout& layout, Bytes bytes) const {
 Task<Result<OpenFile>> Tree::open_inode(InodeNumber inode) {
   client::OpenFlags flags;
   MENDFS_CO_TRY(client::Opened opened, co_await in_time(filesystem_.open(inode, flags)));
-  if (!opened.is_unchanged) kept_.forget(inode);
+  if (!opened.is_unchanged) shared_->kept.forget(inode);
   // The times of writes are told a little later than the bytes: a tag made of them would stay the same meanwhile.
   Validators validators = validators_of(opened.attributes);
   if (opened.is_written_elsewhere)
@@ -253,11 +278,11 @@ Task<Result<OpenFile>> Tree::open(Path path) {
 
 Task<Result<Buffer>> Tree::read(const OpenFile* file, std::uint64_t offset, std::uint32_t size) {
   const InodeNumber inode = file->attributes.inode;
-  if (std::optional<Buffer> bytes = kept_.find(inode, offset, size)) co_return std::move(*bytes);
-  const std::uint64_t life = kept_.life(inode);
+  if (std::optional<Buffer> bytes = shared_->kept.find(inode, offset, size)) co_return std::move(*bytes);
+  const std::uint64_t life = shared_->kept.life(inode);
   Piece piece{inode, life, offset, size};
-  Result<Buffer> bytes = co_await fetches_.get(piece, in_time(filesystem_.read(file->handle(), offset, size)));
-  if (bytes) kept_.keep(inode, offset, *bytes, file->attributes.size, life);
+  Result<Buffer> bytes = co_await shared_->fetches.get(piece, in_time(filesystem_.read(file->handle(), offset, size)));
+  if (bytes) shared_->kept.keep(inode, offset, *bytes, file->attributes.size, life);
   co_return bytes;
 }
 

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,7 +25,7 @@
 
 namespace mendfs::gateway {
 
-/// From the root of the filesystem; none is ".", ".." or has a "/".
+/// From the root of the filesystem, or a user's home; none is ".", ".." or has a "/".
 using Path = std::vector<std::string>;
 std::string to_string(const Path& path);
 
@@ -39,12 +40,14 @@ class OpenFile {
       : filesystem_(&filesystem),
         handle_(opened.handle),
         attributes(std::move(opened.attributes)),
-        validators(std::move(its_validators)) {}
+        validators(std::move(its_validators)),
+        is_being_written(opened.is_written_elsewhere) {}
   OpenFile(OpenFile&& other) noexcept
       : filesystem_(std::exchange(other.filesystem_, nullptr)),
         handle_(other.handle_),
         attributes(std::move(other.attributes)),
-        validators(std::move(other.validators)) {}
+        validators(std::move(other.validators)),
+        is_being_written(other.is_being_written) {}
   OpenFile& operator=(OpenFile&&) = delete;
   ~OpenFile() {
     if (filesystem_ != nullptr) filesystem_->release(handle_);
@@ -58,19 +61,33 @@ class OpenFile {
  public:
   protocol::Attributes attributes;  // when it was opened
   Validators validators;            // then; while a mount writes the file, another one each time, newer than any date
+  bool is_being_written;            // then, by a mount
 };
 
 class Tree {
  public:
   Tree(Loop& loop, Random& random, client::Filesystem& filesystem, User user)
-      : loop_(loop), random_(random), filesystem_(filesystem), user_(std::move(user)), locks_(loop), fetches_(loop) {}
+      : loop_(loop),
+        random_(random),
+        filesystem_(filesystem),
+        user_(std::move(user)),
+        shared_(std::make_shared<Shared>(loop)) {}
+  /// The same files with the rights of another user. All its paths begin in `home`, whatever the rights of the folders
+  /// above that are. Cheap enough for each request.
+  Tree(Tree& other, User user, Path home = {})
+      : loop_(other.loop_),
+        random_(other.random_),
+        filesystem_(other.filesystem_),
+        user_(std::move(user)),
+        home_(std::move(home)),
+        shared_(other.shared_) {}
 
   Task<Result<protocol::Attributes>> find(Path path);
   /// A page of a directory after `cookie`, as Filesystem::read_directory().
   Task<Result<protocol::ReadDirectoryReply>> list(Path path, std::uint64_t cookie, std::uint32_t count_max);
   Task<Result<protocol::Attributes>> make_directory(Path path, Condition condition = {});
-  /// Makes all folders of the path that are missing.
-  Task<Result<void>> make_directories(Path path);
+  /// Makes all folders of the path that are missing. Each gets the extended attribute `mark`, unless that is empty.
+  Task<Result<void>> make_directories(Path path, std::string mark = "");
   /// A file, or an empty directory.
   Task<Result<void>> remove(Path path, Condition condition);
   enum class Replace { No, Yes };
@@ -102,28 +119,31 @@ class Tree {
   Task<Result<Place>> place_for_file(Path path);
   /// One in which the user may do that.
   Task<Result<protocol::Attributes>> find_open_directory(Path path);
-  /// Whether a change may be made that was asked for under this condition.
-  Task<Result<void>> check_condition(Condition condition, std::optional<protocol::Attributes> now);
+  /// Whether a change may be made that was asked for under this condition. If so, what the metaserver must still find
+  /// under the name when it makes the change.
+  Task<Result<std::optional<protocol::Expected>>> check_condition(Condition condition,
+                                                                  std::optional<protocol::Attributes> now);
+  /// AccessDenied unless the user has these rights (rights.h).
+  Task<Result<void>> check(protocol::Attributes inode, unsigned wanted);
   /// The beginning of the path that is there.
   Task<Result<Path>> existing_part(Path path);
   /// Without a look at rights and names.
   Task<Result<protocol::Attributes>> make_directory_in(InodeNumber parent, std::string name);
   /// What was read of the file may be wrong.
-  void forget(InodeNumber inode) { kept_.forget(inode); }
+  void forget(InodeNumber inode) { shared_->kept.forget(inode); }
 
   Loop& loop() { return loop_; }
   Random& random() { return random_; }
   client::Filesystem& filesystem() { return filesystem_; }
   const User& user() const { return user_; }
-  NameLocks& locks() { return locks_; }
+  const Path& home() const { return home_; }
+  NameLocks& locks() { return shared_->locks; }
   template <class T>
   Task<Result<T>> in_time(Task<Result<T>> operation) {
     return within(loop_, kServerWaitMax, std::move(operation));
   }
 
  private:
-  Task<Result<void>> check(protocol::Attributes inode, unsigned wanted);
-
   /// How far a path leads.
   struct Reached {
     std::size_t count = 0;  // of its names
@@ -138,6 +158,13 @@ class Tree {
     std::uint32_t size;
     auto operator<=>(const Piece&) const = default;
   };
+  /// By the trees of all users.
+  struct Shared {
+    explicit Shared(Loop& loop) : locks(loop), fetches(loop) {}
+    NameLocks locks;
+    KeptPieces kept{kKeptMax};
+    Fetches<Piece> fetches;
+  };
   Task<Result<OpenFile>> open_inode(InodeNumber inode);
   Task<Result<Place>> find_destination(Path path);
   Task<Result<void>> check_movable(const Place* from, const Place* to);
@@ -146,9 +173,8 @@ class Tree {
   Random& random_;
   client::Filesystem& filesystem_;
   const User user_;
-  NameLocks locks_;
-  KeptPieces kept_{kKeptMax};
-  Fetches<Piece> fetches_;
+  const Path home_;
+  std::shared_ptr<Shared> shared_;
 };
 
 }  // namespace mendfs::gateway

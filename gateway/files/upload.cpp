@@ -26,6 +26,10 @@ constexpr std::size_t kPieceSize = 1u << 20;
 constexpr std::uint64_t kSpaceMin = 16u << 20;
 /// Hashing more than this takes longer than asking another core.
 constexpr std::size_t kHashedHereMax = 64u << 10;
+/// Somebody may remove an empty folder just before a file gets there; then it is made again.
+constexpr int kFolderAttemptsMax = 8;
+
+bool has_lost_folder(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
 
 /// Whether writes of the file wait, but for no server that is away.
 bool is_held_by_live_servers(const client::Filesystem& filesystem, const protocol::Attributes& file) {
@@ -121,7 +125,7 @@ Task<client::PreparedWrite> Uploads::prepare(std::uint64_t offset, Buffer bytes,
 /// only one upload at a time tries whether they can be stored, and none that would give up soon.
 Task<Result<std::uint32_t>> Uploads::write_alone(client::HandleId handle, client::PreparedWrite bytes) {
   const Time begun = tree_.loop().now();
-  const Mutex::Lock turn = co_await doubtful_.lock();
+  const Mutex::Lock turn = co_await first_.doubtful_.lock();
   if (tree_.loop().now() - begun > kServerWaitMax / 2)
     co_return Error{ErrorCode::Unavailable, "too few servers of the filesystem are there to store this; try again"};
   co_return co_await tree_.filesystem().write(handle, std::move(bytes));
@@ -167,7 +171,7 @@ Task<Result<void>> Uploads::copy_attributes(protocol::Attributes from, InodeNumb
   client::Filesystem& filesystem = tree_.filesystem();
   MENDFS_CO_TRY(const std::vector<std::string> names, co_await tree_.in_time(filesystem.list_xattrs(from.inode)));
   for (const std::string& name : names) {
-    if (name == protocol::kCapabilityName) continue;
+    if (name == protocol::kCapabilityName || name.starts_with(protocol::kS3RecordName)) continue;
     protocol::SetXattrRequest request;
     request.inode = to;
     request.name = name;
@@ -188,38 +192,61 @@ Task<Result<void>> Uploads::copy_attributes(protocol::Attributes from, InodeNumb
   co_return Result<void>{};
 }
 
-Task<Result<void>> Uploads::put_in_place(Draft* draft, const Tree::Place* place, bool is_new) {
+Task<Result<void>> Uploads::put_in_place(Draft* draft, const Tree::Place* place, bool is_new,
+                                         std::optional<protocol::Expected> expected) {
   protocol::RenameRequest request;
   request.parent = draft->file_.directory;
   request.name = draft->file_.name;
   request.new_parent = place->directory.inode;
   request.new_name = place->name;
   request.no_replace = is_new;
+  request.new_expected = expected;
   MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().rename(std::move(request))));
   draft->is_in_place_ = true;
   co_return Result<void>{};
 }
 
 Task<Result<Stored>> Uploads::store(Path path, ByteSource& source, Condition condition) {
-  // What cannot be put there is refused before its bytes come.
-  Result<Tree::Place> found = co_await tree_.place_for_file(path);
-  if (found.code() == ErrorCode::NotFound) {
-    // Folders are made when the whole file is there. It begins in the one that they will inherit from.
-    MENDFS_CO_TRY(Path there, co_await tree_.existing_part(path));
-    found = Tree::Place();
-    MENDFS_CO_TRY(found->directory, co_await tree_.find_open_directory(std::move(there)));
-  }
-  MENDFS_CO_TRY(Tree::Place place, std::move(found));
-  MENDFS_CO_TRY_VOID(co_await tree_.check_condition(condition, place.now));
-  MENDFS_CO_TRY(Draft draft, co_await receive(std::move(place), source));
+  MENDFS_CO_TRY(Draft draft, co_await receive_for(path, source, condition));
   co_return co_await put(std::move(draft), std::move(path), std::move(condition));
+}
+
+/// Folders are made when the whole file is there. It begins in the one that they will inherit from.
+Task<Result<Tree::Place>> Uploads::place_for_draft(Path path) {
+  Result<Tree::Place> found = co_await tree_.place_for_file(path);
+  if (found.code() != ErrorCode::NotFound) co_return found;
+  path.pop_back();
+  MENDFS_CO_TRY(Path there, co_await tree_.existing_part(std::move(path)));
+  Tree::Place place;
+  MENDFS_CO_TRY(place.directory, co_await tree_.find_open_directory(std::move(there)));
+  co_return place;
+}
+
+Task<Result<Draft>> Uploads::receive_for(Path path, ByteSource& source, Condition condition) {
+  for (int attempt = 1;; ++attempt) {
+    const Result<Tree::Place> place = co_await place_for_draft(path);
+    const bool may_repeat = attempt < kFolderAttemptsMax;
+    if (may_repeat && has_lost_folder(place.code())) continue;
+    if (!place) co_return place.error();
+    MENDFS_CO_TRY_VOID(co_await tree_.check_condition(condition, place->now));
+    std::string name = draft_name();
+    Result<client::Opened> opened = co_await begin(&*place, name);
+    if (may_repeat && has_lost_folder(opened.code())) continue;
+    if (!opened) co_return opened.error();
+    co_return co_await receive_into(std::move(*opened), place->directory.inode, std::move(name), &source);
+  }
 }
 
 Task<Result<Draft>> Uploads::receive(Tree::Place place, ByteSource& source) {
   std::string name = draft_name();
-  MENDFS_CO_TRY(const client::Opened opened, co_await begin(&place, name));
-  Draft draft(*this, {opened.handle, opened.attributes.inode, place.directory.inode, std::move(name)});
-  const Result<void> filled = co_await fill(&opened, &source);
+  MENDFS_CO_TRY(client::Opened opened, co_await begin(&place, name));
+  co_return co_await receive_into(std::move(opened), place.directory.inode, std::move(name), &source);
+}
+
+Task<Result<Draft>> Uploads::receive_into(client::Opened opened, InodeNumber directory, std::string name,
+                                          ByteSource* source) {
+  Draft draft(first_, {opened.handle, opened.attributes.inode, directory, std::move(name)});
+  const Result<void> filled = co_await fill(&opened, source);
   if (filled.code() == ErrorCode::NoSpace)
     co_return Error{ErrorCode::NoSpace, "a disk that is to hold this file is full; delete files, or add a dataserver"};
   const bool may_be_full = filled.code() == ErrorCode::Unavailable;
@@ -242,25 +269,46 @@ Task<Result<std::uint32_t>> Uploads::count_version(InodeNumber old, InodeNumber 
   co_return version;
 }
 
-Task<Result<Stored>> Uploads::put(Draft draft, Path path, Condition condition, Versions versions) {
-  Result<Tree::Place> found = co_await tree_.place_for_file(path);
-  if (found.code() == ErrorCode::NotFound) {
-    Path folder(path.begin(), path.end() - 1);
-    MENDFS_CO_TRY_VOID(co_await tree_.make_directories(std::move(folder)));
-    found = co_await tree_.place_for_file(path);
+Task<Result<void>> Uploads::sync(const Draft* draft) {
+  MENDFS_ASSERT(draft->file_.handle.has_value());
+  protocol::Attributes file;
+  file.inode = draft->file_.inode;
+  co_return co_await stored_in_time(&tree_, &file, tree_.filesystem().fsync(draft->file_.handle.value_or(0), false));
+}
+
+/// Those that the file at `path` is to be in. Not for a draft that somebody has deleted, perhaps with its folder.
+Task<Result<void>> Uploads::make_folders(const Draft* draft, Path path, std::string folder_mark) {
+  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().lookup(draft->file_.directory, draft->file_.name)));
+  path.pop_back();
+  co_return co_await tree_.make_directories(std::move(path), std::move(folder_mark));
+}
+
+Task<Result<Stored>> Uploads::put(Draft draft, Path path, Condition condition, Versions versions,
+                                  std::string folder_mark) {
+  for (int attempt = 1;; ++attempt) {
+    Result<Stored> stored = co_await replace(&draft, path, condition, versions);
+    if (draft.is_in_place_ || !has_lost_folder(stored.code()) || attempt == kFolderAttemptsMax) co_return stored;
+    if (condition.if_match && stored.code() == ErrorCode::NotFound) co_return condition.check(std::nullopt).error();
+    const Result<void> made = co_await make_folders(&draft, path, folder_mark);
+    if (!made && !has_lost_folder(made.code())) co_return made.error();
   }
-  MENDFS_CO_TRY(Tree::Place place, std::move(found));
+}
+
+Task<Result<Stored>> Uploads::replace(Draft* draft, Path path, Condition condition, Versions versions) {
+  MENDFS_CO_TRY(Tree::Place place, co_await tree_.place_for_file(path));
   const NameLocks::Lock lock = co_await tree_.locks().lock({place.directory.inode, place.name});
   MENDFS_CO_TRY(place, co_await tree_.place_for_file(std::move(path)));
-  MENDFS_CO_TRY_VOID(co_await tree_.check_condition(condition, place.now));
-  const InodeNumber inode = draft.file_.inode;
+  MENDFS_CO_TRY(const std::optional<protocol::Expected> expected, co_await tree_.check_condition(condition, place.now));
+  const InodeNumber inode = draft->file_.inode;
   Stored stored;
+  stored.directory = place.directory.inode;
   stored.is_new = !place.now;
   if (place.now) MENDFS_CO_TRY_VOID(co_await copy_attributes(*place.now, inode));
   if (place.now && versions == Versions::Counted) {
     MENDFS_CO_TRY(stored.version, co_await count_version(place.now->inode, inode));
   }
-  const Result<void> placed = co_await put_in_place(&draft, &place, condition.wants_new());
+  const bool must_be_new = condition.wants_new() || (!place.now && condition.names_version());
+  const Result<void> placed = co_await put_in_place(draft, &place, must_be_new, expected);
   if (placed.code() == ErrorCode::Exists) co_return Error{ErrorCode::Stale, "there is such a file already"};
   MENDFS_CO_TRY_VOID(placed);
   MENDFS_CO_TRY(stored.attributes, co_await tree_.in_time(tree_.filesystem().get_attributes(inode)));
@@ -290,9 +338,9 @@ Task<Result<protocol::Attributes>> Uploads::make_folder(Path path, Keeping keepi
   if (place.now) co_return Error{ErrorCode::Exists, "the name is taken"};
   std::string name = draft_name();
   MENDFS_CO_TRY(const protocol::Attributes made, co_await tree_.make_directory_in(place.directory.inode, name));
-  Draft draft(*this, {std::nullopt, made.inode, place.directory.inode, std::move(name)});
+  Draft draft(first_, {std::nullopt, made.inode, place.directory.inode, std::move(name)});
   MENDFS_CO_TRY_VOID(co_await set_once(made.inode, keeping));
-  MENDFS_CO_TRY_VOID(co_await put_in_place(&draft, &place, true));
+  MENDFS_CO_TRY_VOID(co_await put_in_place(&draft, &place, true, std::nullopt));
   co_return made;
 }
 

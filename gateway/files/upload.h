@@ -32,6 +32,7 @@ std::string draft_mark(const std::string& client_name);
 
 struct Stored {
   protocol::Attributes attributes;
+  InodeNumber directory = 0;
   bool is_new = false;
   std::uint32_t version = 1;  // with Versions::Counted
 };
@@ -49,6 +50,7 @@ class Draft {
         is_in_place_(other.is_in_place_) {}
   Draft& operator=(Draft&&) = delete;
   ~Draft();
+  InodeNumber inode() const { return file_.inode; }
 
  private:
   friend class Uploads;
@@ -69,7 +71,10 @@ class Uploads {
  public:
   /// `mark`: of this gateway.
   Uploads(Tree& tree, Threads& threads, std::string mark)
-      : tree_(tree), threads_(threads), mark_(std::move(mark)), doubtful_(tree.loop()) {}
+      : first_(*this), tree_(tree), threads_(threads), mark_(std::move(mark)), doubtful_(tree.loop()) {}
+  /// For the user of another tree. Cheap enough for each request. `other` outlives it.
+  Uploads(Uploads& other, Tree& tree)
+      : first_(other.first_), tree_(tree), threads_(other.threads_), mark_(other.mark_), doubtful_(tree.loop()) {}
 
   /// All that the source has becomes the file at `path`. If that is there already, its mode, ACL and other attributes
   /// stay. Folders that are missing are made. Ending the task, or any error, leaves everything as it was.
@@ -77,8 +82,14 @@ class Uploads {
   /// The first half: the bytes are on all copies afterwards. The draft gets these as new files of the place's directory
   /// do. `place.now`: what it will replace, if that is known.
   Task<Result<Draft>> receive(Tree::Place place, ByteSource& source);
-  /// The second half.
-  Task<Result<Stored>> put(Draft draft, Path path, Condition condition, Versions versions = Versions::Ignored);
+  /// The same for a file that is to be at `path`. What cannot be put there is refused before its bytes come.
+  Task<Result<Draft>> receive_for(Path path, ByteSource& source, Condition condition);
+  /// Its bytes and attributes survive a power cut afterwards.
+  Task<Result<void>> sync(const Draft* draft);
+  /// The second half. The metaserver decides the condition, so of two that race for it, one wins. `folder_mark`: as for
+  /// Tree::make_directories().
+  Task<Result<Stored>> put(Draft draft, Path path, Condition condition, Versions versions = Versions::Ignored,
+                           std::string folder_mark = "");
   /// How the files of a folder are kept.
   struct Keeping {
     std::uint32_t copies = 0;
@@ -97,15 +108,21 @@ class Uploads {
 
   std::string draft_name();
   Task<Result<client::Opened>> begin(const Tree::Place* place, std::string name);
+  Task<Result<Draft>> receive_into(client::Opened opened, InodeNumber directory, std::string name, ByteSource* source);
   Task<Result<std::uint32_t>> write_alone(client::HandleId handle, client::PreparedWrite bytes);
   Task<Result<void>> fill(const client::Opened* file, ByteSource* source);
   Task<client::PreparedWrite> prepare(std::uint64_t offset, Buffer bytes, std::uint32_t block_size);
   Task<Result<void>> check_space();
   Task<Result<void>> copy_attributes(protocol::Attributes from, InodeNumber to);
   Task<Result<std::uint32_t>> count_version(InodeNumber old, InodeNumber now);
-  Task<Result<void>> put_in_place(Draft* draft, const Tree::Place* place, bool is_new);
+  Task<Result<Tree::Place>> place_for_draft(Path path);
+  Task<Result<void>> make_folders(const Draft* draft, Path path, std::string folder_mark);
+  Task<Result<Stored>> replace(Draft* draft, Path path, Condition condition, Versions versions);
+  Task<Result<void>> put_in_place(Draft* draft, const Tree::Place* place, bool is_new,
+                                  std::optional<protocol::Expected> expected);
   Task<void> discard(Draft::File file);
 
+  Uploads& first_;  // its doubtful_ and background_ serve all users
   Tree& tree_;
   Threads& threads_;
   const std::string mark_;

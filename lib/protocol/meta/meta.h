@@ -117,6 +117,17 @@ struct MakeRequest {
   }
 };
 
+/// What a name must lead to when a change is made, as whoever asks has seen it. Otherwise the answer is Stale.
+struct Expected {
+  InodeNumber inode = 0;     // 0: any will do
+  std::uint64_t change = 0;  // of that inode, which no other session may have open for writing
+  template <class V>
+  void fields(V& v) {
+    v("inode", inode);
+    v("change", change);
+  }
+};
+
 struct RemoveRequest {
   static constexpr const char* kMethod = "fs.remove";
   static constexpr bool kMayChange = true;
@@ -125,12 +136,14 @@ struct RemoveRequest {
   InodeNumber parent = 0;
   std::string name;
   bool directory = false;  // rmdir instead of unlink
+  std::optional<Expected> expected = std::nullopt;
   template <class V>
   void fields(V& v) {
     v("call", call);
     v("parent", parent);
     v("name", name);
     v("directory", directory);
+    v.since(17, "expected", expected);
   }
 };
 
@@ -162,6 +175,8 @@ struct RenameRequest {
   std::string new_name;
   bool no_replace = false;
   bool exchange = false;
+  std::optional<Expected> expected = std::nullopt;      // under `name`
+  std::optional<Expected> new_expected = std::nullopt;  // under `new_name`
   template <class V>
   void fields(V& v) {
     v("call", call);
@@ -171,6 +186,8 @@ struct RenameRequest {
     v("new_name", new_name);
     v("no_replace", no_replace);
     v("exchange", exchange);
+    v.since(17, "expected", expected);
+    v.since(17, "new_expected", new_expected);
   }
 };
 

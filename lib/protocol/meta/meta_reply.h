@@ -61,6 +61,8 @@ struct Attributes {
   CutList cuts;
   /// Under which number dataservers keep the file's bytes, if it is not that of the inode (DataPlace).
   InodeNumber moved_data = 0;
+  /// What `change` was when the bytes last changed, or a directory's names. 0: not since level 17.
+  std::uint64_t content_change = 0;
 
   InodeNumber data() const { return moved_data != 0 ? moved_data : inode; }
   bool operator==(const Attributes&) const = default;
@@ -68,6 +70,7 @@ struct Attributes {
   void fields(V& v) {
     first_fields(v);
     v("moved_data", moved_data);
+    v.since(17, "content_change", content_change);
   }
   /// Those that the metaserver has stored from the beginning.
   template <class V>

@@ -21,17 +21,22 @@ constexpr std::uint32_t kSizeIsOwed = 1u << 20;
 /// Of files: a writer whose session has lapsed left bytes beyond the end. The next truncate cuts them off.
 constexpr std::uint32_t kHasStrays = 1u << 22;
 
+/// It was written by S3. A listing asks only such files for their ETags.
+constexpr std::uint32_t kHasS3Record = 1u << 27;
+
 constexpr bool may_have_holes(std::uint32_t mode) { return (mode & kMayHaveHoles) != 0; }
 
 constexpr std::string_view kCapabilityName = "security.capability";
 constexpr std::string_view kAccessAclName = "system.posix_acl_access";
 constexpr std::string_view kDefaultAclName = "system.posix_acl_default";
+constexpr std::string_view kS3RecordName = "user.mendfs.s3";
 
 /// The bit that says whether an inode has this extended attribute; 0 for those that have none.
 constexpr std::uint32_t mark_of(std::string_view xattr) {
   if (xattr == kCapabilityName) return kHasCapability;
   if (xattr == kAccessAclName) return kHasAccessAcl;
   if (xattr == kDefaultAclName) return kHasDefaultAcl;
+  if (xattr == kS3RecordName) return kHasS3Record;
   return 0;
 }
 

@@ -1,5 +1,6 @@
 #include "metaserver/namespace/commands/links.h"
 
+#include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -14,6 +15,17 @@ void drop_name(Context& context, InodeRecord& record) {
     --record.attributes.link_count;
   touch(context, record);
   if (record.is_orphan()) context.queues.add(context.state, keys::kOrphanTag, record.inode());
+}
+
+Result<void> check_expected(const std::optional<protocol::Expected>& expected, const InodeRecord* found,
+                            const SessionId& session) {
+  if (!expected) return {};
+  if (found == nullptr) return Error{ErrorCode::Stale, "there is no such file any more"};
+  if (expected->inode == 0) return {};
+  const bool is_the_same = found->inode() == expected->inode && found->attributes.change == expected->change;
+  if (!is_the_same || is_written_elsewhere(*found, session))
+    return Error{ErrorCode::Stale, "the file has changed since"};
+  return {};
 }
 
 Result<void> check_empty(const InodeRecord& directory) {
@@ -64,6 +76,7 @@ Body apply_body(Context& context, const protocol::RemoveRequest& request) {
   MENDFS_TRY(const std::optional<InodeNumber> named, dentries.find(request.name));
   if (!named) return Error{ErrorCode::NotFound, "no such name"};
   MENDFS_TRY(InodeRecord record, load_named_inode(context.state, *named));
+  MENDFS_TRY_VOID(check_expected(request.expected, &record, request.call.session));
   if (request.directory) {
     if (!record.is_directory()) return Error{ErrorCode::NotDirectory, "not a directory"};
     MENDFS_TRY_VOID(check_empty(record));

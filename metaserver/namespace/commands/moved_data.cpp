@@ -87,7 +87,7 @@ Body apply_body(Context& context, const MoveData& command) {
     context.queues.add(context.state, keys::kCutTag, command.inode);
   }
   file.attributes.moved_data = copy.moved_to.number;
-  raise_change(context, file);
+  raise_inode_change(context, file);
   store_inode(context.state, file);
   store_inode(context.state, copy);
   return apply_body(context, DeleteInode{.inode = command.copy});
@@ -102,7 +102,7 @@ Body apply_body(Context& context, const TakePlace& command) {
   file.attributes.cuts = {};
   file.attributes.mode |= protocol::kMayHaveHoles;
   context.queues.remove(context.state, keys::kCutTag, command.inode);
-  raise_change(context, file);
+  raise_inode_change(context, file);
   store_inode(context.state, file);
   return done();
 }

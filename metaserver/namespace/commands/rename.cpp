@@ -127,6 +127,8 @@ Body apply_body(Context& context, const protocol::RenameRequest& request) {
     MENDFS_TRY(InodeRecord target_record, load_named_inode(state, *target));
     move.target = inodes.add(std::move(target_record));
   }
+  MENDFS_TRY_VOID(check_expected(request.expected, move.source, request.call.session));
+  MENDFS_TRY_VOID(check_expected(request.new_expected, move.target, request.call.session));
   MENDFS_TRY_VOID(check_no_circle(state, request, move));
   // Two names of one file: POSIX wants both kept.
   if (move.source == move.target) return pack(protocol::Nothing{});

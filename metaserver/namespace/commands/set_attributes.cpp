@@ -27,10 +27,12 @@ Result<void> set_size(Context& context, InodeRecord& record, std::uint64_t size,
 
 Body set(Context& context, InodeRecord record, const protocol::SetAttributesRequest& request, bool is_cut) {
   protocol::Attributes& attributes = record.attributes;
+  const bool changes_bytes = request.size && (is_cut || *request.size != attributes.size);
   if (request.size) MENDFS_TRY_VOID(set_size(context, record, *request.size, is_cut));
   if (request.clear_suid) MENDFS_TRY_VOID(take_privileges(context.state, record));
   MENDFS_TRY_VOID(set_mode_and_owner(context.state, record, request.mode, request.uid, request.gid));
   touch(context, record);
+  if (changes_bytes) attributes.content_change = attributes.change;
   const WallTime now = attributes.ctime;
   if (request.size) attributes.mtime = now;
   if (request.atime) attributes.atime = request.atime->now ? now : request.atime->time;

@@ -65,6 +65,7 @@ struct InodeRecord {
     v("recovery", recovery);
     v("xattr_count", xattr_count);
     v("xattr_bytes", xattr_bytes);
+    v.since(17, "content_change", attributes.content_change);
     v.tail("moved_data", attributes.moved_data);
     v.tail("moved_to", moved_to);
   }

@@ -53,19 +53,25 @@ Result<InodeNumber> next_inode_number(Counters& counters) {
   return counters.inode_high;
 }
 
-void raise_change(const Context& context, InodeRecord& record) {
+void raise_inode_change(const Context& context, InodeRecord& record) {
   // The epoch in the high bits: a number seen in changes that a power cut took is never given to other changes.
   record.attributes.change = std::max(record.attributes.change + 1, context.epoch << kEpochShift);
 }
 
+void raise_change(const Context& context, InodeRecord& record) {
+  raise_inode_change(context, record);
+  record.attributes.content_change = record.attributes.change;
+}
+
 void touch(const Context& context, InodeRecord& record) {
   record.attributes.ctime = protocol::time_of_change(record.attributes.ctime, context.time);
-  raise_change(context, record);
+  raise_inode_change(context, record);
 }
 
 void touch_content(const Context& context, InodeRecord& record) {
   touch(context, record);
   record.attributes.mtime = record.attributes.ctime;
+  record.attributes.content_change = record.attributes.change;
 }
 
 }  // namespace mendfs::metaserver

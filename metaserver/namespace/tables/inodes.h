@@ -25,11 +25,13 @@ void store_inode(State& state, const InodeRecord& record);
 /// A number never used before: epoch and a count in it. NoSpace after 2^40 in one epoch.
 Result<InodeNumber> next_inode_number(Counters& counters);
 
-/// Only the change number: its bytes may be others.
+/// Only the change numbers: its bytes may be others.
 void raise_change(const Context& context, InodeRecord& record);
-/// Something about the inode changed: ctime and the change number.
+/// The same while the bytes stay what they were.
+void raise_inode_change(const Context& context, InodeRecord& record);
+/// Something about the inode changed, but not its bytes: ctime and the change number.
 void touch(const Context& context, InodeRecord& record);
-/// A directory got or lost a name: mtime too.
+/// A directory got or lost a name, or a file has other bytes: mtime too.
 void touch_content(const Context& context, InodeRecord& record);
 
 }  // namespace mendfs::metaserver

@@ -1,6 +1,7 @@
 """Entity tags of the gateway, and the conditions that name them."""
 
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 import cluster
 from cluster import eventually
@@ -21,6 +22,15 @@ class Tags(WithGateway):
         self.assertEqual(self.gateway.ask("DELETE", "/fs/page", headers={"If-Match": second})[0], 204)
         self.assertEqual(self.gateway.ask("PUT", "/fs/page", b"x", {"If-Match": "*"})[0], 412)
         self.assertEqual(self.names(), [])
+
+    def test_of_writers_with_one_tag_one_wins_whichever_gateway_they_ask(self):
+        gateways = [self.gateway, self.start_gateway(name="second")] * 2
+        tag = self.put("/fs/page", b"first")
+        with ThreadPoolExecutor(len(gateways)) as pool:
+            for _ in range(15):
+                answers = list(pool.map(lambda each: each.ask("PUT", "/fs/page", b"mine", {"If-Match": tag}), gateways))
+                self.assertEqual(sorted(status for status, _, _ in answers), [200, 412, 412, 412])
+                tag = next(fields["etag"] for status, fields, _ in answers if status == 200)
 
     def test_a_tag_stays_until_the_file_changes(self):
         other = self.system.mount().path

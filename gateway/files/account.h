@@ -1,0 +1,31 @@
+// Who may use the gateway with a key of their own. Loop thread only.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "env/task.h"
+#include "gateway/files/rights.h"
+#include "gateway/files/tree.h"
+
+namespace mendfs::gateway {
+
+struct Account {
+  std::string name;
+  std::string access_key;
+  std::string secret_key;
+  User user;
+  Path home;
+  bool is_admin = false;
+};
+
+class Accounts {
+ public:
+  virtual ~Accounts() = default;
+  /// NotFound: nobody has this key.
+  virtual Task<Result<Account>> find(std::string access_key) = 0;
+  virtual Task<Result<std::vector<Account>>> all() = 0;
+};
+
+}  // namespace mendfs::gateway
