@@ -1,4 +1,5 @@
 find_package(Catch2 2 REQUIRED)
+set(MENDFS_TEST_BATCH_SIZE 12 CACHE STRING "How many files of a test program are compiled together at most")
 
 # Catch2's main is compiled once; its header, the slowest to read, is precompiled there and shared by the unit tests.
 # They run for a moment, so to optimise them would take longer than it saves.
@@ -16,11 +17,19 @@ function(mendfs_run name label)
     ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt")
 endfunction()
 
+# mendfs_use_batches(program): its files are compiled together if those of the libraries are. CMake leaves a file with
+# COMPILE_DEFINITIONS of its own alone.
+function(mendfs_use_batches program)
+  set_target_properties(${program} PROPERTIES
+    UNITY_BUILD "${compile_together}" UNITY_BUILD_BATCH_SIZE ${MENDFS_TEST_BATCH_SIZE})
+endfunction()
+
 # mendfs_test(name folders libraries...): the sources of some folders of unit tests as one test program.
 function(mendfs_test name folders)
   list(TRANSFORM folders APPEND /*.cpp)
   file(GLOB sources CONFIGURE_DEPENDS ${folders})
   add_executable(${name} ${sources})
+  mendfs_use_batches(${name})
   target_link_libraries(${name} PRIVATE mendfs_catch ${ARGN})
   target_compile_options(${name} PRIVATE -O0)
   target_precompile_headers(${name} REUSE_FROM mendfs_catch)
@@ -32,6 +41,7 @@ endfunction()
 function(mendfs_simulation name folder)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cpp)
   add_executable(${name} ${sources})
+  mendfs_use_batches(${name})
   target_link_libraries(${name} PRIVATE mendfs_catch ${ARGN})
   if(NOT MENDFS_SANITIZE)  # which have their own malloc
     target_link_libraries(${name} PRIVATE ${JEMALLOC_LIBRARY})

@@ -6,7 +6,7 @@
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
 
-namespace mendfs::sim {
+namespace mendfs::sim::addresses_test {
 namespace {
 
 constexpr std::uint32_t kServers = 4;
@@ -108,4 +108,4 @@ TEST_CASE("a metaserver that starts at another address is found", "[addresses]")
   CHECK(scenario.goes_on(30s));
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::addresses_test

@@ -8,7 +8,7 @@
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/small_files.h"
 
-namespace mendfs::sim {
+namespace mendfs::sim::appends_test {
 namespace {
 
 constexpr std::uint32_t kMounts = 3;
@@ -308,4 +308,4 @@ TEST_CASE("an append is not written over because the metaserver has lost the siz
   }
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::appends_test

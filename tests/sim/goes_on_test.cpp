@@ -9,7 +9,7 @@
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/operator.h"
 
-namespace mendfs::sim {
+namespace mendfs::sim::goes_on_test {
 namespace {
 
 /// What is promised to programs.
@@ -195,4 +195,4 @@ TEST_CASE("writes go on if a dataserver stops while another one is emptied", "[g
   }
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::goes_on_test

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace mendfs::sim {
+namespace mendfs::sim::invariants_test {
 namespace {
 
 using protocol::HolderPosition;
@@ -292,4 +292,4 @@ TEST_CASE("a byte that was cut off and is served is noticed", "[invariants]") {
   CHECK(cluster.fails(invariant::kCutBytesAreDead));
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::invariants_test

@@ -8,7 +8,7 @@
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
 
-namespace mendfs::sim {
+namespace mendfs::sim::leaders_test {
 namespace {
 
 /// What is promised to programs.
@@ -114,4 +114,4 @@ TEST_CASE("whatever happens to the leader, a mount waits less than 2 s", "[leade
   CHECK(waits[waits.size() / 2] < 1s);
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::leaders_test

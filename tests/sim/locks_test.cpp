@@ -8,7 +8,7 @@
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
 
-namespace mendfs::sim {
+namespace mendfs::sim::locks_test {
 namespace {
 
 using client::LockOutcome;
@@ -304,4 +304,4 @@ TEST_CASE("locks let in one at a time whatever fails, and no step under them is 
   CHECK(Run(seed).execute() == "");
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::locks_test

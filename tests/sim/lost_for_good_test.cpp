@@ -5,7 +5,7 @@
 #include "protocol/common/timing.h"
 #include "tests/sim/cluster/small_files.h"
 
-namespace mendfs::sim {
+namespace mendfs::sim::lost_for_good_test {
 namespace {
 
 constexpr std::uint32_t kServers = 3;  // each block is on two of them
@@ -81,4 +81,4 @@ TEST_CASE("an fsync that counted on a dead dataserver does not succeed without t
   CHECK(succeeded < 40);
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::lost_for_good_test

@@ -9,7 +9,7 @@
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/small_files.h"
 
-namespace mendfs::sim {
+namespace mendfs::sim::lost_truncate_test {
 namespace {
 
 constexpr std::uint64_t kSize = 4096;
@@ -87,4 +87,4 @@ TEST_CASE("a truncate cuts bytes off though the metaserver has lost the size tha
   }
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::lost_truncate_test

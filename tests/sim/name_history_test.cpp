@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace mendfs::sim {
+namespace mendfs::sim::name_history_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -66,4 +66,4 @@ TEST_CASE("a change that was under way comes on top of what is left", "[oracle]"
   CHECK_FALSE(allows(history, tree({{"c", 7}}), unknown));
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::name_history_test

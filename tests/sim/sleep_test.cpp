@@ -8,7 +8,7 @@
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
 
-namespace mendfs::sim {
+namespace mendfs::sim::sleep_test {
 namespace {
 
 constexpr std::size_t kSize = 5000;
@@ -116,4 +116,4 @@ TEST_CASE("a machine that was suspended goes on with files that have no name any
   CHECK(run_with(seed) == "");
 }
 
-}  // namespace mendfs::sim
+}  // namespace mendfs::sim::sleep_test

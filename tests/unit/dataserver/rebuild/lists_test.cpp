@@ -3,7 +3,7 @@
 #include "dataserver/rebuild/taken_lists.h"
 #include "tests/unit/dataserver/rebuild/rebuild_fixture.h"
 
-namespace mendfs::test {
+namespace mendfs::test::lists_test {
 namespace {
 
 /// The metaserver has changed who holds a range, and all that run hear of it.
@@ -194,4 +194,4 @@ TEST_CASE("what the first source cannot read is had from another holder", "[rebu
 }
 
 }  // namespace
-}  // namespace mendfs::test
+}  // namespace mendfs::test::lists_test

@@ -4,7 +4,7 @@
 #include "protocol/common/timing.h"
 #include "tests/unit/dataserver/replication/ring_fixture.h"
 
-namespace mendfs::test {
+namespace mendfs::test::direct_write_test {
 namespace {
 
 constexpr InodeNumber kFile = 5;
@@ -350,4 +350,4 @@ TEST_CASE("a holder refuses direct writes that its primary would have to order o
   writes.check('a');
 }
 
-}  // namespace mendfs::test
+}  // namespace mendfs::test::direct_write_test

@@ -4,7 +4,7 @@
 
 #include "block/checksum.h"
 
-namespace mendfs::replication {
+namespace mendfs::replication::incoming_test {
 namespace {
 
 constexpr std::uint32_t kBlock = 512;
@@ -41,4 +41,4 @@ TEST_CASE("runs that were asked for are refused when their bytes are not those o
   CHECK(verify_runs({hole}).ok());
 }
 
-}  // namespace mendfs::replication
+}  // namespace mendfs::replication::incoming_test

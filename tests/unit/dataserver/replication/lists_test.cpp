@@ -5,7 +5,7 @@
 #include "protocol/common/timing.h"
 #include "tests/unit/dataserver/replication/ring_fixture.h"
 
-namespace mendfs::test {
+namespace mendfs::test::lists_test {
 namespace {
 
 constexpr InodeNumber kFile = 5;
@@ -376,4 +376,4 @@ TEST_CASE("whatever becomes of the lists, no acknowledged write is lost or undon
   }
 }
 
-}  // namespace mendfs::test
+}  // namespace mendfs::test::lists_test

@@ -4,7 +4,7 @@
 #include "dataserver/replication/repair/range_pull.h"
 #include "tests/unit/dataserver/replication/ring_fixture.h"
 
-namespace mendfs::test {
+namespace mendfs::test::moved_test {
 namespace {
 
 constexpr InodeNumber kFile = 5;
@@ -129,4 +129,4 @@ TEST_CASE("nothing is written anew of a file that is gone", "[replica]") {
   CHECK(sim::run(ring.world, ring.server(0).replica->serve(request, Buffer(), holder)).ok());
 }
 
-}  // namespace mendfs::test
+}  // namespace mendfs::test::moved_test

@@ -4,7 +4,7 @@
 
 #include "protocol/common/timing.h"
 
-namespace mendfs::replication {
+namespace mendfs::replication::promises_test {
 namespace {
 
 constexpr InodeNumber kFile = 5;
@@ -99,4 +99,4 @@ TEST_CASE("each version for a first write is used once, in any order, by its ses
   CHECK(f.promises.empty());
 }
 
-}  // namespace mendfs::replication
+}  // namespace mendfs::replication::promises_test

@@ -8,7 +8,7 @@
 #include "block/checksum.h"
 #include "tests/sim/world/random.h"
 
-namespace mendfs::replication {
+namespace mendfs::replication::write_plan_test {
 namespace {
 
 constexpr std::uint32_t kBlock = 512;
@@ -160,4 +160,4 @@ TEST_CASE("parts of one block must not overlap, and come in their order", "[writ
   CHECK(code_of(20, 0) == ErrorCode::Malformed);
 }
 
-}  // namespace mendfs::replication
+}  // namespace mendfs::replication::write_plan_test

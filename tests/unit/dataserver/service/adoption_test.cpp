@@ -4,7 +4,7 @@
 
 #include "protocol/common/timing.h"
 
-namespace mendfs::dataserver {
+namespace mendfs::dataserver::adoption_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -274,4 +274,4 @@ TEST_CASE("leave to write runs from the last reply that the metaserver has heard
 }
 
 }  // namespace
-}  // namespace mendfs::dataserver
+}  // namespace mendfs::dataserver::adoption_test

@@ -4,7 +4,7 @@
 
 #include "tests/unit/dataserver/store/store_fixture.h"
 
-namespace mendfs::store::test {
+namespace mendfs::store::test::cut_table_test {
 namespace {
 
 /// A record of cuts as versions stored it that knew of no moves.
@@ -191,4 +191,4 @@ TEST_CASE("an index of an earlier version is read", "[store]") {
   CHECK((entry->position == 77 && entry->moved_to.number == 0));
 }
 
-}  // namespace mendfs::store::test
+}  // namespace mendfs::store::test::cut_table_test

@@ -5,7 +5,7 @@
 
 #include "tests/unit/dataserver/store/store_fixture.h"
 
-namespace mendfs::store::test {
+namespace mendfs::store::test::recovery_test {
 namespace {
 
 RunSpec spec_of(std::uint64_t number) {
@@ -296,4 +296,4 @@ TEST_CASE("a crash while the superblock is saved leaves the old or the new one",
   CHECK((fixture.store->superblock().term_confirmed == 1 || fixture.store->superblock().term_confirmed == 2));
 }
 
-}  // namespace mendfs::store::test
+}  // namespace mendfs::store::test::recovery_test

@@ -4,7 +4,7 @@
 
 #include "tests/unit/dataserver/store/store_fixture.h"
 
-namespace mendfs::store::test {
+namespace mendfs::store::test::segment_bytes_test {
 namespace {
 
 constexpr std::uint64_t kRuns = 40;
@@ -143,4 +143,4 @@ TEST_CASE("a disk that has failed altogether is an error, not damage", "[store]"
 }
 
 }  // namespace
-}  // namespace mendfs::store::test
+}  // namespace mendfs::store::test::segment_bytes_test

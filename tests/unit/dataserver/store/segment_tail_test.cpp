@@ -4,7 +4,7 @@
 
 #include "tests/unit/dataserver/store/store_fixture.h"
 
-namespace mendfs::store::test {
+namespace mendfs::store::test::segment_tail_test {
 namespace {
 
 constexpr std::uint64_t kRuns = 12;
@@ -119,4 +119,4 @@ TEST_CASE("the last record before the zeros is damage, not a torn write, when it
   CHECK(test.found() == kRuns - 1);
 }
 
-}  // namespace mendfs::store::test
+}  // namespace mendfs::store::test::segment_tail_test

@@ -5,7 +5,7 @@
 
 #include "tests/sim/world/random.h"
 
-namespace mendfs::store {
+namespace mendfs::store::stored_run_test {
 namespace {
 
 StoredRun run_at(Unit first, std::uint32_t count, std::uint64_t version, Position position) {
@@ -110,4 +110,4 @@ TEST_CASE("a part of a run knows the size of its own last unit", "[store]") {
   REQUIRE(part_of(part_of(run, 12, 15), 13, 14).skip == 3);
 }
 
-}  // namespace mendfs::store
+}  // namespace mendfs::store::stored_run_test

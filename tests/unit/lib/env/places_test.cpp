@@ -6,7 +6,7 @@
 
 #include "tests/sim/world/world.h"
 
-namespace mendfs {
+namespace mendfs::places_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -79,4 +79,4 @@ TEST_CASE_METHOD(Users, "who goes away gives its place or its turn to the next",
   CHECK(served.back() == (served[2] == 2 ? 3 : 4));
 }
 
-}  // namespace mendfs
+}  // namespace mendfs::places_test

@@ -13,7 +13,7 @@
 #include "protocol/meta/session.h"
 #include "protocol/meta/xattr.h"
 
-namespace mendfs {
+namespace mendfs::fields_test {
 namespace {
 
 using Random = std::mt19937_64;
@@ -196,4 +196,4 @@ TEMPLATE_TEST_CASE("random and flipped bytes never harm", "[fields]", Everything
   }
 }
 
-}  // namespace mendfs
+}  // namespace mendfs::fields_test

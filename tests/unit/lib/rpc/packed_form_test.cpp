@@ -5,7 +5,7 @@
 
 #include "rpc/xml.h"
 
-namespace mendfs::rpc {
+namespace mendfs::rpc::packed_form_test {
 namespace {
 
 std::string bytes_of_size(std::size_t size) {
@@ -87,4 +87,4 @@ TEST_CASE("whatever is recognised means the same to xmlrpc-c", "[rpc]") {
 }
 
 }  // namespace
-}  // namespace mendfs::rpc
+}  // namespace mendfs::rpc::packed_form_test

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace mendfs::metaserver {
+namespace mendfs::metaserver::slot_move_test {
 namespace {
 
 constexpr Generation kStore{1, 1};
@@ -69,4 +69,4 @@ TEST_CASE("a dataserver of another place in the ring is refused", "[slot_move]")
   CHECK(moving.check(true).code() == ErrorCode::Refused);
 }
 
-}  // namespace mendfs::metaserver
+}  // namespace mendfs::metaserver::slot_move_test

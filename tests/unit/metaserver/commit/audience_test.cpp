@@ -8,7 +8,7 @@
 #include "protocol/common/timing.h"
 #include "tests/sim/world/random.h"
 
-namespace mendfs::metaserver {
+namespace mendfs::metaserver::audience_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -301,4 +301,4 @@ TEST_CASE("whatever comes late or never, nobody trusts what was before an answer
   }
 }
 
-}  // namespace mendfs::metaserver
+}  // namespace mendfs::metaserver::audience_test

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace mendfs::metaserver {
+namespace mendfs::metaserver::ring_news_test {
 namespace {
 
 constexpr RingNumber kRing = RingNumber{1} << kEpochShift | 1;
@@ -182,4 +182,4 @@ TEST_CASE("what was declared lost stays so", "[newer_ring]") {
   CHECK_FALSE(find_newer_ring(declared, answers).is_news);
 }
 
-}  // namespace mendfs::metaserver
+}  // namespace mendfs::metaserver::ring_news_test

@@ -15,7 +15,7 @@
 #include "protocol/common/timing.h"
 #include "tests/sim/world/random.h"
 
-namespace mendfs::client {
+namespace mendfs::client::meta_cache_history_test {
 namespace {
 
 constexpr InodeNumber kDirectory = 1;
@@ -286,4 +286,4 @@ TEST_CASE("whatever happened to the log, what is served was so since the feed la
   }
 }
 
-}  // namespace mendfs::client
+}  // namespace mendfs::client::meta_cache_history_test

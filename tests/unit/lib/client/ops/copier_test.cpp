@@ -4,7 +4,7 @@
 
 #include "tests/unit/lib/client/mounted.h"
 
-namespace mendfs::client {
+namespace mendfs::client::copier_test {
 namespace {
 
 constexpr std::uint64_t kMiB = 1u << 20;
@@ -59,4 +59,4 @@ TEST_CASE("who copies very much is told how far it came", "[copier]") {
 }
 
 }  // namespace
-}  // namespace mendfs::client
+}  // namespace mendfs::client::copier_test

@@ -7,7 +7,7 @@
 #include "protocol/common/timing.h"
 #include "tests/unit/lib/client/mounted.h"
 
-namespace mendfs::client {
+namespace mendfs::client::kept_checks_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -121,4 +121,4 @@ TEST_CASE("parts of a file are joined, and never many", "[client]") {
   CHECK(parts.all().front() == Stretch{5, 101});  // the smallest gap
 }
 
-}  // namespace mendfs::client
+}  // namespace mendfs::client::kept_checks_test

@@ -7,7 +7,7 @@
 #include "block/checksum.h"
 #include "env/network.h"
 
-namespace mendfs::client {
+namespace mendfs::client::write_queue_test {
 namespace {
 
 constexpr std::uint32_t kBlock = 512;
@@ -366,4 +366,4 @@ TEST_CASE("a cut forgets what waits beyond it and nothing else", "[client]") {
 }
 
 }  // namespace
-}  // namespace mendfs::client
+}  // namespace mendfs::client::write_queue_test

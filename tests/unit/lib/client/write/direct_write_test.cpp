@@ -5,7 +5,7 @@
 
 #include "tests/unit/lib/client/mounted.h"
 
-namespace mendfs::client {
+namespace mendfs::client::direct_write_test {
 namespace {
 
 /// A file whose writes are each followed by an fsync.
@@ -153,4 +153,4 @@ TEST_CASE("a version that was promised after a file was made is not used for it"
   CHECK(files.ordinary_and_direct() == Sent{0, 4});
 }
 
-}  // namespace mendfs::client
+}  // namespace mendfs::client::direct_write_test
