@@ -138,6 +138,8 @@ std::string describe_leaving(const rpc::Struct& status, const rpc::Struct& slot)
   if (left > 0 && rate > 0)
     said += fmt::format(", {}/s, {} for these", grouped(rate),
                         duration(static_cast<double>(left) / static_cast<double>(rate)));
+  if (const std::uint64_t missing = number(status, "drain_space_missing"); missing > 0)
+    said += fmt::format("; the others lack {} MiB for that: delete files, or add a dataserver", grouped(missing >> 20));
   return said + "\n";
 }
 

@@ -155,6 +155,7 @@ Result<Struct> AdminMethods::describe_ring() {
   out["lost_ranges"] = std::move(lost);
   if (ring) out["lists"] = describe_lists(*ring);
   out["cluster"] = ring ? to_string(ring->cluster.cluster) : std::string();
+  out["drain_space_missing"] = ring ? health_.drain_space_missing(*ring) : 0;
   out["inodes"] = inodes;
   out["sizes_pending"] = std::uint64_t{sizes.size()};
   out["cuts_pending"] = std::uint64_t{cuts_.pending_count()};

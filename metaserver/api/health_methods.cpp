@@ -10,6 +10,7 @@
 #include "metaserver/cluster/topology.h"
 #include "metaserver/health/file_loss.h"
 #include "metaserver/health/hosts.h"
+#include "metaserver/placement/drain_plan.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
@@ -119,6 +120,15 @@ void HealthMethods::add_to(rpc::MethodTable& methods) {
                .handler = [this](Parameters parameters) { return loss(std::move(parameters)); }});
 }
 
+std::uint64_t HealthMethods::drain_space_missing(const RingState& ring) const {
+  const RingWatch& watch = *map_.watch();
+  if (ring.leaving.empty()) return 0;
+  // A new leader knows nothing yet of their disks.
+  if (!std::ranges::all_of(ring.holders(), [&](Slot slot) { return watch.view(slot).was_called(); })) return 0;
+  const std::optional<std::uint64_t> missing = space_missing(plan_, ring, watch, env_.loop.now());
+  return missing ? ((*missing >> 20) + 1) << 20 : 0;
+}
+
 Result<Health> HealthMethods::gather() {
   MENDFS_TRY(const SharedRing ring, map_.state());
   Health found;
@@ -129,6 +139,7 @@ Result<Health> HealthMethods::gather() {
     found.metaservers.push_back({member.member.address, answers, member.member.votes, member.is_replaced});
   }
   if (!ring) return found;
+  found.space_missing = drain_space_missing(*ring);
   const RingWatch& watch = *map_.watch();
   const std::vector<std::string> hosts = host_names(*ring);
   for (Slot slot = 0; slot < ring->slots.size(); ++slot)

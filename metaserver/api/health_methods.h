@@ -15,6 +15,7 @@
 #include "metaserver/health/verdict.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/tree_walk.h"
+#include "metaserver/placement/plan_options.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::metaserver {
@@ -22,7 +23,7 @@ namespace mendfs::metaserver {
 class HealthMethods {
  public:
   HealthMethods(Env& env, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
-                const ReadOnlyMode& read_only, ClusterMap& map)
+                const ReadOnlyMode& read_only, ClusterMap& map, const PlanOptions& plan)
       : env_(env),
         member_(member),
         names_(names),
@@ -30,11 +31,14 @@ class HealthMethods {
         incarnation_(incarnation),
         read_only_(read_only),
         map_(map),
+        plan_(plan),
         survey_(env, names, submitter, map) {}
 
   void add_to(rpc::MethodTable& methods);
   /// For ring.health. Waits so long at most for a new count of the files that cannot be read.
   Task<Result<rpc::Struct>> verdict(std::uint64_t seconds);
+  /// The bytes that the other dataservers lack for what those hold that are being emptied, rounded up to a MiB.
+  std::uint64_t drain_space_missing(const RingState& ring) const;
 
  private:
   using Parameters = std::vector<rpc::Value>;
@@ -52,6 +56,7 @@ class HealthMethods {
   const Incarnation& incarnation_;
   const ReadOnlyMode& read_only_;
   ClusterMap& map_;
+  const PlanOptions plan_;
   DamageSurvey survey_;
   std::map<std::uint64_t, TreeWalk> walks_;  // of ns.damaged, between two pages
   std::uint64_t last_walk_ = 0;

@@ -43,6 +43,7 @@ class Judge {
     for (const Health::Dataserver& server : health_.dataservers) judge_presence(server);
     for (const Health::Dataserver& server : health_.dataservers) judge_disk(server);
     for (const Health::Dataserver& server : health_.dataservers) judge_writes(server);
+    judge_drains();
     judge_copies();
     for (Finding& finding : judge_hosts(health_)) found_.push_back(std::move(finding));
     if (!health_.unchecked.empty())
@@ -191,6 +192,14 @@ class Judge {
         fmt::format("They have waited for {} s. {}", server.blocked_ms / 1000,
                     answers(server.blocked_on) ? "Look at its disk, and at the network between the two."
                                                : "They go on when it is back."));
+  }
+
+  void judge_drains() {
+    if (health_.space_missing == 0) return;
+    add(Warn, "dataservers", "A drain has run out of space",
+        fmt::format("The other disks have filled since it began, and {} MiB are missing. Delete files, add a "
+                    "dataserver, or end it with `mend server drain NUMBER --stop`.",
+                    health_.space_missing >> 20));
   }
 
   void judge_copies() {

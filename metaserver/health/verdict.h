@@ -50,6 +50,7 @@ struct Health {
   std::vector<Metaserver> metaservers;
   std::string read_only;                    // why; empty: it is not
   std::optional<std::uint64_t> free_bytes;  // of the leader's disk
+  std::uint64_t space_missing = 0;          // for what the dataservers that are being emptied hold
   std::uint64_t unreadable_files = 0;
   std::string unchecked;  // why there may be more of them; empty: all were counted
 };

@@ -89,7 +89,7 @@ struct LeaderService::Parts {
         follower(env.loop, names, submitter, read_only, map, space, sessions, redundancy, mover),
         mounts(names, submitter, heartbeats, lists, creator, space, locks, sessions),
         paths(env.loop, names, submitter),
-        health(env, member, names, submitter, incarnation, read_only, map),
+        health(env, member, names, submitter, incarnation, read_only, map, options.plan),
         fs_methods(env.loop, member, names, submitter, feed, incarnation, read_only, lists, cuts, locks, sessions,
                    sizes, truncates, redundancy, mounts),
         name_methods(names, submitter, map, sizes),

@@ -126,6 +126,29 @@ TEST_CASE("writes that fail while the disks should have room are found", "[hosts
   CHECK(watch.has_seen_full_disk());
 }
 
+TEST_CASE("a drain whose space is taken says so, and ends when there is space again", "[hosts]") {
+  Hosts hosts({{0, kSmall}, {1, kSmall}, {2, kSmall}});
+  REQUIRE(hosts.fill(40).empty());
+  hosts.world.run_for(3s);
+  // The metaserver hears of this with the next heartbeat only.
+  for (const Slot slot : {0U, 1U}) {
+    SimDisk& disk = hosts.cluster.data(slot).disk();
+    disk.set_capacity(kSmall - hosts.cluster.placement().disks.at(slot).free + kSmall / 16);
+  }
+  Operator human(hosts.cluster);
+  human.drain(2);
+  REQUIRE(hosts.world.run_until([&] { return hosts.cluster.is_drain_short(); }, 30s));
+  const auto has_left = [&] {
+    human.switch_off_left();
+    return hosts.cluster.is_retired(2);
+  };
+  CHECK_FALSE(hosts.world.run_until(has_left, 20s));
+  for (const Slot slot : {0U, 1U}) hosts.cluster.data(slot).disk().set_capacity(kSmall);
+  CHECK(hosts.world.run_until(has_left, 60s));
+  CHECK_FALSE(hosts.cluster.is_drain_short());
+  CHECK(run(hosts.world, hosts.ballast.check(*hosts.filesystem)).empty());
+}
+
 TEST_CASE("a ring without files is found, unless new files are made in it", "[hosts]") {
   Hosts hosts({{0}, {1}});
   CHECK(hosts.misplaced(2).empty());

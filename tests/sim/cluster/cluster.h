@@ -109,6 +109,7 @@ class Cluster {
     return monitor_.rings_for_new_files(copies);
   }
   /// As the metaserver made it; zero before the first mount.
+  bool is_drain_short() const { return monitor_.is_drain_short(); }
   ClusterId cluster_id() const { return monitor_.cluster(); }
   /// The first one's number, as dataservers were told.
   RingNumber ring();

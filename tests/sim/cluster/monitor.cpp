@@ -59,6 +59,8 @@ std::set<std::uint32_t> Monitor::rings_for_new_files(std::uint64_t copy_count) c
   return rings;
 }
 
+bool Monitor::is_drain_short() const { return rpc::number(status_, "drain_space_missing") > 0; }
+
 void Monitor::take(rpc::Struct status, Time asked) {
   status_ = std::move(status);
   reported_ = asked;

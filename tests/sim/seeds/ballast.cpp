@@ -85,7 +85,8 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
 
 Task<std::string> Ballast::make_room(client::Filesystem& filesystem, std::uint32_t copy_count, std::uint64_t percent) {
   const Placement placement = cluster_.placement();
-  const std::uint64_t wanted = placement.capacity(copy_count) * percent / 100;
+  std::uint64_t wanted = placement.capacity(copy_count) * percent / 100;
+  if (cluster_.is_drain_short()) wanted = std::min(wanted, placement.used() - placement.used() / 16);
   for (std::uint64_t freed = 0; placement.used() > wanted + freed && !files_.empty(); files_.pop_back()) {
     const Result<void> removed = co_await remove_named(filesystem, files_.back().name);
     if (!removed.ok()) co_return "a file cannot be removed: " + removed.error().message;

@@ -21,7 +21,8 @@ class Ballast {
   /// may meet a full disk on the way, but must work again within a minute.
   Task<std::string> fill(Loop& loop, client::Filesystem& filesystem, std::uint32_t copy_count, std::uint64_t percent,
                          std::size_t count_max);
-  /// Removes files until the cluster holds no more than that, once their space is back.
+  /// Removes files until the cluster holds no more than that, once their space is back. While the metaserver says
+  /// that a drain lacks space, each call removes a sixteenth of what is stored.
   Task<std::string> make_room(client::Filesystem& filesystem, std::uint32_t copy_count, std::uint64_t percent);
   /// Reads them all.
   Task<std::string> check(client::Filesystem& filesystem) const;

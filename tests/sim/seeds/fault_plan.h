@@ -71,6 +71,8 @@ class FaultPlan {
   void stop();
   /// Dataservers have come and gone as they were to, and files have followed.
   bool has_settled();
+  /// The disks of dataservers that have left count no more.
+  void switch_off_left() { (void)operator_.switch_off_left(); }
   /// Then: how all files are kept.
   const std::optional<Operator::Kept>& kept() const { return operator_.kept(); }
   bool fills_disks() const { return enabled(Fault::FillDisk); }

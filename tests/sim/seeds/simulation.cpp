@@ -92,8 +92,14 @@ class Run {
   void converge() {
     if (!world_.run_until([&] { return users_.reader_done() || !journal_.failure.empty(); }, 60s))
       journal_.fail("the reader is stuck: " + describe());
-    if (!world_.run_until([&] { return faults_.has_settled() && cluster_.healthy(); }, kWholeWithin))
-      journal_.fail("the cluster does not become whole: " + cluster_.describe());
+    const auto is_whole = [&] { return faults_.has_settled() && cluster_.healthy(); };
+    const auto lacks_space = [&] { return shape_.is_full && cluster_.is_drain_short(); };
+    for (const Time end = world_.now() + kWholeWithin; journal_.failure.empty() && !is_whole();) {
+      if (world_.now() >= end || !world_.run_until([&] { return is_whole() || lacks_space(); }, end - world_.now()))
+        journal_.fail("the cluster does not become whole: " + cluster_.describe());
+      else if (lacks_space())
+        perform("making room for a drain", &Run::make_room, kWorkEndsWithin);
+    }
     if (!journal_.failure.empty()) return;
     journal_.good_copy_may_be_away = false;
     if (journal_.excused.contains("ENOSPC") && !faults_.fills_disks() && !disks_->has_seen_full_disk())
@@ -134,10 +140,17 @@ class Run {
     // A damaged segment gives its space back once its blocks are mended, and so they are read.
     if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
     while (!users_.done()) {
+      faults_.switch_off_left();
       note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, kFullPercent));
       const Time freed = env.loop.now() + 10s;
       while (!users_.done() && env.loop.now() < freed) co_await sleep_for(env.loop, 200ms);
     }
+  }
+
+  Task<void> make_room(Env& env, client::Filesystem& filesystem) {
+    if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
+    note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, kFullPercent));
+    co_await sleep_for(env.loop, 10s);
   }
 
   Task<void> read_files(Env& env, client::Filesystem& filesystem) {

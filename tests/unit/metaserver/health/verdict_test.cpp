@@ -44,6 +44,14 @@ TEST_CASE_METHOD(WellCluster, "all is well after a drain, and before the first m
   CHECK(judge(Health()).findings.at(0).title == "There are no dataservers yet");
 }
 
+TEST_CASE_METHOD(WellCluster, "a drain without space does not count as work that ends by itself", "[verdict]") {
+  server(1).is_leaving = true;
+  CHECK(worst().level == Finding::Level::Busy);
+  health.space_missing = 3u << 20;
+  CHECK(worst().level == Finding::Level::Warn);
+  CHECK_THAT(worst().advice, Contains("3 MiB are missing"));
+}
+
 TEST_CASE_METHOD(WellCluster, "a dataserver that is away is named by its number, with what follows", "[verdict]") {
   lose(3);
   CHECK(worst().title == "Dataserver 3 does not answer");
