@@ -27,7 +27,7 @@ std::string client_name(const std::string& mountpoint) {
   return fmt::format("{}:{}:{}", host, ::getpid(), mountpoint);
 }
 
-fuse::MountPlan make_plan(const fuse::Options& options, std::string mountpoint) {
+fuse::MountPlan make_plan(const fuse::Options& options, std::string mountpoint, PosixWorld& world) {
   fuse::MountPlan plan;
   plan.options = options.mount;
   plan.client.metaservers = options.metaservers;
@@ -42,6 +42,7 @@ fuse::MountPlan make_plan(const fuse::Options& options, std::string mountpoint) 
   plan.client.noatime = options.mount.noatime || options.mount.read_only;
   plan.client.keep_pages = options.mount.auto_cache;
   plan.client.audit = options.mount.audit;
+  plan.client.verifiers = world.spare_threads();
   plan.mountpoint = std::move(mountpoint);
   return plan;
 }
@@ -52,6 +53,7 @@ int run(const fuse::Options& options, std::string mountpoint, fuse::Background b
   world_options.log_file = options.log_file;
   world_options.key_file = options.key_file;
   world_options.look_for = kLookFor;
+  world_options.thread_count = options.mount.thread_count;
   auto made = PosixWorld::make(world_options);
   if (!made.ok()) {
     background.failed(made.error().message);
@@ -67,7 +69,7 @@ int run(const fuse::Options& options, std::string mountpoint, fuse::Background b
     world.loop().stop();
   };
   events.on_ended = [&] { world.loop().stop(); };
-  fuse::Mount mount(world.env(), world.readiness(), world.threads(), make_plan(options, std::move(mountpoint)),
+  fuse::Mount mount(world.env(), world.readiness(), world.threads(), make_plan(options, std::move(mountpoint), world),
                     std::move(events));
   world.loop().on_terminate([&] { mount.end(); });
   mount.start();

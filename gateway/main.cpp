@@ -61,6 +61,7 @@ int main(int argc, char** argv) {
   PosixLoop& loop = (*world)->loop();
   Logger& log = (*world)->log();
   options.gateway.client.client_name = client_name(options.gateway.address);
+  options.gateway.client.verifiers = (*world)->spare_threads();
   if (options.gateway.password_hash.empty())
     if (const auto warning = cli::listening_warning(options.gateway.address, options.gateway.address))
       log.warn("{}", *warning);

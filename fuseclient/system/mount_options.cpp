@@ -62,6 +62,16 @@ Result<void> set_metrics_port(std::string_view value, MountOptions& options) {
   return {};
 }
 
+Result<void> set_thread_count(std::string_view value, MountOptions& options) {
+  constexpr int kCountMax = 64;
+  int count = 0;
+  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), count);
+  if (error != std::errc() || end != value.data() + value.size() || count < 1 || count > kCountMax)
+    return Error{ErrorCode::InvalidArgument, fmt::format("-o threads={}: must be a count, 1 to {}", value, kCountMax)};
+  options.thread_count = count;
+  return {};
+}
+
 /// As libfuse has it, a comma after a backslash belongs to the word.
 std::string take_word(std::string_view& list) {
   std::string word;
@@ -97,6 +107,7 @@ Result<void> add_word(std::string_view word, MountOptions& options) {
   }
   if (word.starts_with("timeout=")) return set_timeout(word.substr(8), options);
   if (word.starts_with("metrics=")) return set_metrics_port(word.substr(8), options);
+  if (word.starts_with("threads=")) return set_thread_count(word.substr(8), options);
   if (word.starts_with("fsname=") && word.size() > 7) {
     options.fsname = word.substr(7);
     return {};

@@ -23,6 +23,8 @@ struct MountOptions {
   std::chrono::seconds timeout{0};
   /// Where to tell /metrics, on this machine alone. Zero: nowhere.
   std::uint16_t metrics_port = 0;
+  /// Beside the loop, for hashing. Zero: as the cores allow.
+  int thread_count = 0;
   std::string fsname = "mendfs";
   /// dev, suid and exec and their opposites, as libfuse takes them: empty or ",word,word".
   std::string kernel_flags;

@@ -34,7 +34,7 @@ Filesystem::Parts::Parts(Loop& its_loop, Network& its_network, Random& random, L
       watch(loop, background, meta, cache, forgetting, inodes, writer, reporter),
       finder(loop, network, meta, servers),
       auditor(loop, servers, log, random.next(), options.audit),
-      reader(loop, log, waits, inodes, servers, auditor, options.timeout),
+      reader(loop, log, waits, inodes, servers, auditor, options.timeout, options.verifiers),
       kept_checks(loop, options, kernel.kept_pages, inodes, auditor),
       read_ahead(loop, reader),
       names(options, background, meta, cache, inodes, writer, syncer, reporter),

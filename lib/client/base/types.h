@@ -9,6 +9,7 @@
 
 #include "env/loop.h"
 #include "env/network.h"
+#include "env/threads.h"
 #include "protocol/meta/locks.h"
 #include "protocol/meta/meta.h"
 
@@ -33,6 +34,8 @@ struct Options {
   bool keep_pages = false;
   /// Off: a read checks the copy that it gives out, and the scrub alone the others and what the kernel keeps.
   bool audit = true;
+  /// They verify large reads, and outlive the filesystem. Null: the loop does.
+  Threads* verifiers = nullptr;
 };
 
 /// What a front end does when the core asks. Called on the loop thread; must not call back into the core at once.

@@ -156,58 +156,56 @@ Result<std::vector<ReadGather::Part>> ReadGather::accept(const SlotBlocks& asked
   return parts;
 }
 
-void ReadGather::take(const Part& part) {
+ReadGather::Verdict ReadGather::verify(const Part& part) {
+  // So many blocks stay in the processor's cache for all three steps. The sums come first: they read straight on, which
+  // brings the bytes near for the hash, which reads in many places.
+  constexpr std::size_t kPiece = 64;
+  const std::uint32_t block_size = file_.layout.block_size;
+  const std::size_t count = part.digests.size();
+  const auto block = [&](std::size_t i) { return part.data.subspan(i * block_size, block_size); };
+  Verdict verdict;
+  verdict.sums.reserve(count);
+  for (std::size_t first = 0; first < count; first += kPiece) {
+    const std::size_t end = std::min(first + kPiece, count);
+    for (std::size_t i = first; i < end; ++i) verdict.sums.push_back(sum_.of(block(i), part.digests[i]));
+    const ByteView piece = part.data.subspan(first * block_size, (end - first) * block_size);
+    if (!digests_match(piece, block_size, part.digests.subspan(first, end - first))) {
+      verdict.is_good.resize(count, true);
+      for (std::size_t i = first; i < end; ++i) verdict.is_good[i] = sha256(block(i)) == part.digests[i];
+    }
+    // Bad ones too: they are not given out, and what is given out for them is written over them.
+    for (std::size_t i = first; i < end; ++i)
+      std::memcpy(place_of(part.blocks.at(static_cast<std::uint32_t>(i))), block(i).data(), block_size);
+  }
+  return verdict;
+}
+
+void ReadGather::take(const Part& part, const Verdict& verdict) {
   Share& share = share_with(part.blocks.first);
   const std::uint32_t copy = copy_on(share, part.slot);
   const auto begin = static_cast<std::uint32_t>((part.blocks.first - share.blocks.first) / share.blocks.step);
-  const CopyView view{copy_state_of(part.state), part.version};
-  std::vector<std::uint64_t> sums;
-  if (view.state != CopyState::Data || verify(part.data, part.digests, sums))
-    return note(share, begin, begin + part.blocks.count, copy, {view, part.data, sums});
+  if (verdict.is_good.empty())
+    return note(share, begin, begin + part.blocks.count, copy,
+                {{copy_state_of(part.state), part.version}, verdict.sums});
   for (std::uint32_t i = 0; i < part.blocks.count; ++i) {
-    const ByteView block = part.data.subspan(std::size_t{i} * file_.layout.block_size, file_.layout.block_size);
-    const bool is_good = sha256(block) == part.digests[i];
-    const CopyView seen{is_good ? CopyState::Data : CopyState::Bad, part.version};
-    note(share, begin + i, begin + i + 1, copy, {seen, block, std::span(sums).subspan(i, 1)});
+    const CopyView seen{verdict.is_good[i] ? CopyState::Data : CopyState::Bad, part.version};
+    note(share, begin + i, begin + i + 1, copy, {seen, std::span(verdict.sums).subspan(i, 1)});
   }
-}
-
-/// Whether all blocks are right; also gives the sum of each.
-bool ReadGather::verify(ByteView data, std::span<const Digest> digests, std::vector<std::uint64_t>& sums) const {
-  // The sums come first: they read straight on, which brings the bytes near for the hash, which reads in many places.
-  constexpr std::size_t kPiece = 64;
-  const std::size_t block_size = file_.layout.block_size;
-  bool is_right = true;
-  sums.reserve(digests.size());
-  for (std::size_t first = 0; first < digests.size(); first += kPiece) {
-    const std::size_t end = std::min(first + kPiece, digests.size());
-    for (std::size_t i = first; i < end; ++i)
-      sums.push_back(sum_.of(data.subspan(i * block_size, block_size), digests[i]));
-    const ByteView piece = data.subspan(first * block_size, (end - first) * block_size);
-    is_right = is_right && digests_match(piece, file_.layout.block_size, digests.subspan(first, end - first));
-  }
-  return is_right;
 }
 
 void ReadGather::note(Share& share, std::uint32_t begin, std::uint32_t end, std::uint32_t copy, const Said& said) {
-  const std::size_t block_size = file_.layout.block_size;
   std::size_t at = share.split_at(begin);
   const std::size_t after = share.split_at(end);
   for (; at < after; ++at) {
     Stretch& stretch = share.stretches[at];
+    MENDFS_ASSERT(!stretch.served);  // or verify() would have written over good bytes
     stretch.copies[copy] = said.view;
-    if (stretch.served) continue;
     const ReadDecision decision = decide_read(stretch.copies);
     if (decision.step != ReadStep::Serve) continue;
     // A copy with bytes is given out as soon as it is here, so it can only be this one.
     if (stretch.copies[decision.copy].state == CopyState::Data) {
-      const std::size_t done = stretch.begin - begin;
-      const std::span<const std::uint64_t> sums = said.sums.subspan(done, stretch.count);
+      const std::span<const std::uint64_t> sums = said.sums.subspan(stretch.begin - begin, stretch.count);
       stretch.sums.assign(sums.begin(), sums.end());
-      const std::byte* source = said.data.data() + done * block_size;
-      std::byte* target = place_of(share.blocks.at(stretch.begin));
-      for (std::uint32_t i = 0; i < stretch.count; ++i, source += block_size, target += block_size * share.blocks.step)
-        std::memcpy(target, source, block_size);
     }
     serve(share, stretch, decision.copy);
   }

@@ -1,8 +1,9 @@
 // Puts the blocks of one read together from the answers of several servers. Decides which server is asked for what,
-// each at most once a round, verifies what comes, and says what is left to do. Pure; one thread.
+// each at most once a round, verifies what comes, and says what is left to do. Pure; one thread, but for
+// verify().
 //
 //   until next_round() asks nobody:
-//     for each of its requests: send; accept() the answer and take() each part of it, or refuse()
+//     for each of its requests: send; accept() the answer, verify() and take() each part of it; or refuse()
 //   then every block is served, or failed, or nobody can say now.
 #pragma once
 
@@ -30,7 +31,7 @@ class ReadGather {
   using Lists = std::shared_ptr<const HolderTable>;
 
   /// Blocks [first, first + count). `file`: as it is known now, for all requests: a server that knows of a cut or a
-  /// move since then says so. `sum` is for the audit, and outlives this. Requires: count > 0.
+  /// move since then says so. `sum` is for the audit. Requires: count > 0.
   ReadGather(protocol::FileRef file, BlockIndex first, std::uint32_t count, const CopySum& sum, Lists lists);
 
   const protocol::FileRef& file() const { return file_; }
@@ -53,8 +54,15 @@ class ReadGather {
   /// An answer to what next_round() asked, for take(). Malformed when it does not answer that: the server counts as
   /// NoAnswer.
   Result<std::vector<Part>> accept(const SlotBlocks& asked, const protocol::ReadReply& reply, ByteView data);
-  /// Verifies it and puts it in its place, which takes up to a fifth of a millisecond.
-  void take(const Part& part);
+  struct Verdict {
+    std::vector<std::uint64_t> sums;  // of each block with bytes
+    std::vector<bool> is_good;        // of each block; empty: all are
+  };
+  /// Hashes its blocks and copies them to their places, which takes up to a fifth of a millisecond. A round asks one
+  /// server for each block, so all its parts may be verified at once, on any threads and beside the other calls.
+  Verdict verify(const Part& part);
+  /// Gives out the good blocks. The next round begins only when all parts that were verified are taken.
+  void take(const Part& part, const Verdict& verdict);
   /// There is none.
   void refuse(const SlotBlocks& asked);
 
@@ -102,7 +110,6 @@ class ReadGather {
   /// What one answer says of blocks side by side.
   struct Said {
     CopyView view;
-    ByteView data;
     std::span<const std::uint64_t> sums;
   };
 
@@ -111,7 +118,6 @@ class ReadGather {
   std::byte* place_of(BlockIndex block) {
     return bytes_.writable().data() + (block - first_) * file_.layout.block_size;
   }
-  bool verify(ByteView data, std::span<const Digest> digests, std::vector<std::uint64_t>& sums) const;
   void note(Share& share, std::uint32_t begin, std::uint32_t end, std::uint32_t copy, const Said& said);
   /// Gives out this copy; its bytes, if it has any, are in place.
   void serve(const Share& share, Stretch& stretch, std::uint32_t copy);
@@ -120,7 +126,7 @@ class ReadGather {
   protocol::FileRef file_;
   BlockIndex first_;
   std::uint32_t count_;
-  const CopySum& sum_;
+  const CopySum sum_;  // a copy: verify() may outlive the mount
   Lists lists_;
   Buffer bytes_;
   std::vector<Share> shares_;  // of the ranges that have some, ascending by range

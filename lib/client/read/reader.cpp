@@ -16,6 +16,8 @@ constexpr std::uint64_t kRotationBytes = 1u << 20;
 
 /// To verify so much takes 30 us: what is short has its turn before it goes on.
 constexpr std::size_t kLongToVerify = 64u << 10;
+/// Less is verified in the time that it takes to wake another thread, and to be woken by it.
+constexpr std::size_t kAsideSizeMin = 128u << 10;
 
 }  // namespace
 
@@ -123,32 +125,27 @@ Task<Result<void>> Reader::run_rounds(InodeNumber inode, Gather gather, bool onl
         [&](Slot slot) { return only_quick ? servers_.is_quick(slot) : !servers_.is_down(slot); }, rotation);
     if (requests.empty()) co_return Result<void>{};
     std::vector<Task<Result<void>>> tasks;
-    for (SlotBlocks& request : requests) tasks.push_back(ask(gather.get(), std::move(request)));
+    for (SlotBlocks& request : requests) tasks.push_back(ask(gather, std::move(request)));
     const std::vector<Result<void>> answers = co_await all_of(loop_, std::move(tasks));
     for (const Result<void>& answer : answers)
       if (!answer) co_return answer;
   }
 }
 
-Task<Result<void>> Reader::ask(ReadGather* gather, SlotBlocks request) {
+Task<Result<void>> Reader::ask(Gather gather, SlotBlocks request) {
   protocol::ReadRequest message{gather->file(), {}};
   for (const BlockRun& run : request.blocks) message.parts.push_back({protocol::ReadMode::Data, run});
   auto answer = co_await servers_.call(request.slot, std::move(message), {}, loop_.now() + timing::kReadHedgeAfter);
   if (answer) {
-    const auto parts = gather->accept(request, answer->reply, answer->data);
+    auto parts = gather->accept(request, answer->reply, answer->data);
     if (!parts) {
       log_.error("read refused server={} error=\"{}\"", request.slot, parts.error().message);
       co_return Result<void>{};
     }
-    std::size_t in_this_turn = 0;
-    for (const ReadGather::Part& part : *parts) {
-      in_this_turn += part.data.size();
-      if (in_this_turn >= kLongToVerify) {
-        co_await turn_for_long(loop_);
-        in_this_turn = 0;
-      }
-      gather->take(part);
-    }
+    if (verifiers_ != nullptr && answer->data.size() >= kAsideSizeMin)
+      co_await verify_aside(gather, std::move(*answer), std::move(*parts));
+    else
+      co_await verify_here(gather, std::move(*parts));
     co_return Result<void>{};
   }
   gather->refuse(request);
@@ -156,6 +153,41 @@ Task<Result<void>> Reader::ask(ReadGather* gather, SlotBlocks request) {
   ++counters_.hedged;
   if (answer.code() == ErrorCode::OutcomeUnknown) servers_.record_slow(request.slot);
   co_return Result<void>{};
+}
+
+Task<void> Reader::verify_here(Gather gather, std::vector<ReadGather::Part> parts) {
+  std::size_t in_this_turn = 0;
+  for (const ReadGather::Part& part : parts) {
+    in_this_turn += part.data.size();
+    if (in_this_turn >= kLongToVerify) {
+      co_await turn_for_long(loop_);
+      in_this_turn = 0;
+    }
+    gather->take(part, gather->verify(part));
+  }
+}
+
+/// The parts look at the answer, whose digests and bytes stay where they are when it is moved.
+Task<void> Reader::verify_aside(Gather gather, Answer answer, std::vector<ReadGather::Part> parts) {
+  // It owns all that it touches: it goes on if the read is given up.
+  struct Job {
+    Gather gather;
+    Answer answer;
+    std::vector<ReadGather::Part> parts;
+    std::vector<ReadGather::Verdict> verdicts;
+  };
+  const auto job = std::make_shared<Job>();
+  job->gather = std::move(gather);
+  job->answer = std::move(answer);
+  job->parts = std::move(parts);
+  auto done = make_promise<Unit>(loop_);
+  verifiers_->run(
+      [job] {
+        for (const ReadGather::Part& part : job->parts) job->verdicts.push_back(job->gather->verify(part));
+      },
+      [promise = done.first] { promise.set({}); });
+  (void)co_await done.second;
+  for (std::size_t i = 0; i < job->parts.size(); ++i) job->gather->take(job->parts[i], job->verdicts[i]);
 }
 
 }  // namespace mendfs::client

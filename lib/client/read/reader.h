@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "base/logger.h"
 #include "client/base/wait_log.h"
@@ -14,6 +15,7 @@
 #include "env/future.h"
 #include "env/loop.h"
 #include "env/task.h"
+#include "env/threads.h"
 
 namespace mendfs::client {
 
@@ -24,15 +26,17 @@ struct ReadCounters {
 
 class Reader {
  public:
-  /// `timeout`: as in Options.
-  Reader(Loop& loop, Logger& log, WaitLog& waits, Inodes& inodes, Servers& servers, Auditor& auditor, Duration timeout)
+  /// `timeout`, `verifiers`: as in Options.
+  Reader(Loop& loop, Logger& log, WaitLog& waits, Inodes& inodes, Servers& servers, Auditor& auditor, Duration timeout,
+         Threads* verifiers)
       : loop_(loop),
         log_(log),
         waits_(waits),
         inodes_(inodes),
         servers_(servers),
         auditor_(auditor),
-        timeout_(timeout) {}
+        timeout_(timeout),
+        verifiers_(verifiers) {}
 
   /// Bytes [offset, offset + size) as the servers and this mount's queue have them; zeros where nothing was written.
   /// Io when a block in it is lost. Requires: size > 0.
@@ -46,13 +50,16 @@ class Reader {
 
  private:
   using Gather = std::shared_ptr<ReadGather>;
+  using Answer = protocol::Answer<protocol::ReadRequest>;
   enum class Patience { AtOnce, UntilItCanBeHad };
   Task<Result<Buffer>> read(File file, std::uint64_t offset, std::uint32_t size, Patience patience);
   Gather begin(const OpenFile& file, std::uint64_t offset, std::uint32_t size) const;
   Task<Result<Gather>> gather_at_once(File file, std::uint64_t offset, std::uint32_t size);
   Task<Result<Gather>> gather(File file, std::uint64_t offset, std::uint32_t size);
   Task<Result<void>> run_rounds(InodeNumber inode, Gather gather, bool only_quick);
-  Task<Result<void>> ask(ReadGather* gather, SlotBlocks request);
+  Task<Result<void>> ask(Gather gather, SlotBlocks request);
+  Task<void> verify_here(Gather gather, std::vector<ReadGather::Part> parts);
+  Task<void> verify_aside(Gather gather, Answer answer, std::vector<ReadGather::Part> parts);
 
   Loop& loop_;
   Logger& log_;
@@ -61,6 +68,7 @@ class Reader {
   Servers& servers_;
   Auditor& auditor_;
   const Duration timeout_;
+  Threads* const verifiers_;
   ReadCounters counters_;
 };
 

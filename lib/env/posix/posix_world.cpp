@@ -16,6 +16,8 @@ namespace mendfs {
 namespace {
 
 constexpr auto kTrimMemoryEvery = std::chrono::minutes(1);
+/// With fewer, they take their cores from the programs and servers that the loop waits for.
+constexpr int kSpareThreadsMin = 3;
 
 }  // namespace
 
@@ -24,6 +26,7 @@ Result<std::unique_ptr<PosixWorld>> PosixWorld::make(const WorldOptions& options
   std::unique_ptr<PosixWorld> world(new PosixWorld());
   MENDFS_TRY(world->log_, SpdlogLogger::make(options.log_level, options.log_file));
   world->loop_ = std::make_unique<PosixLoop>(options.look_for);
+  world->thread_count_ = options.thread_count;
   world->random_ = std::make_unique<PosixRandom>();
   Access access;
   access.open_address = options.open_address;
@@ -58,8 +61,14 @@ Env PosixWorld::env(KvFactory& kv) { return Env{*loop_, *network_, *disk_, kv, *
 Env PosixWorld::env() { return env(*no_kv_); }
 
 Threads& PosixWorld::threads() {
-  if (!threads_) threads_ = std::make_unique<PosixThreads>(*loop_);
+  if (!threads_)
+    threads_ =
+        std::make_unique<PosixThreads>(*loop_, thread_count_ > 0 ? thread_count_ : PosixThreads::default_count());
   return *threads_;
+}
+
+Threads* PosixWorld::spare_threads() {
+  return thread_count_ > 0 || PosixThreads::default_count() >= kSpareThreadsMin ? &threads() : nullptr;
 }
 
 }  // namespace mendfs

@@ -23,6 +23,7 @@ struct WorldOptions {
   std::string key_file;                  // empty: kKeyFile, if it is there and this user may read it
   bool is_server = false;                // it does not start if kKeyFile is there and it may not
   std::optional<Address> open_address;   // Access::open_address
+  int thread_count = 0;                  // of threads(); 0: as the cores allow
   std::string directory;  // where `disk` keeps its files, made if missing; empty: the program keeps nothing
 };
 
@@ -45,6 +46,8 @@ class PosixWorld {
 
   /// Made when first asked for.
   Threads& threads();
+  /// The same if their count was given, or if there are cores enough that the loop is a process's limit. Else null.
+  Threads* spare_threads();
   Readiness& readiness() { return *readiness_; }
 
  private:
@@ -52,6 +55,7 @@ class PosixWorld {
   void trim_memory_later();
 
   std::shared_ptr<TlsContext> tls_;
+  int thread_count_ = 0;
 
   // Destroyed from the last to the first: the disk's threads post to the loop until they have ended.
   std::unique_ptr<Logger> log_;

@@ -6,6 +6,7 @@ import mmap
 import os
 import random
 import threading
+from pathlib import Path
 
 import cluster
 from twin import FALLOC_KEEP_SIZE, FALLOC_PUNCH_HOLE, FALLOC_ZERO_RANGE, Twin, fallocate
@@ -252,6 +253,22 @@ class Bytes(Twin):
             for i in range(32):
                 self.assertTrue(file.read(1 << 20) == block[i:] + block[:i], f"MiB {i}")
             self.assertEqual(file.read(1), b"")
+
+    def test_other_threads_verify_large_reads_and_find_damage(self):
+        content = random.Random(8).randbytes(16 << 20)
+        (self.mnt / "verified").write_bytes(content)
+        # Only one dataserver, so a good copy is left. Each MiB begins with other servers, so some damage is met.
+        for seed in range(12):
+            self.system.corrupt(0, "/verified", "--seed", seed)
+        mount = self.system.mount(options=["threads=3"])
+
+        def nanoseconds_beside_the_loop():
+            threads = Path(f"/proc/{mount.pid}/task").iterdir()
+            return sum(int((one / "schedstat").read_text().split()[0]) for one in threads if one.name != str(mount.pid))
+
+        before = nanoseconds_beside_the_loop()
+        self.assertTrue((mount.path / "verified").read_bytes() == content)
+        self.assertGreater(nanoseconds_beside_the_loop() - before, 2_000_000, "no CPU hashes 8 GiB a second")
 
 
 if __name__ == "__main__":

@@ -7,8 +7,9 @@ using namespace mendfs::fuse;
 
 TEST_CASE("mount options are taken as mount takes them, later words win", "[fuse]") {
   MountOptions options;
-  REQUIRE(add_mount_options("ro,allow_other,timeout=30,noatime,fsname=box,metrics=9100", options).ok());
+  REQUIRE(add_mount_options("ro,allow_other,timeout=30,noatime,fsname=box,metrics=9100,threads=3", options).ok());
   CHECK(options.metrics_port == 9100);
+  CHECK(options.thread_count == 3);
   CHECK((options.audit && options.auto_cache));
   REQUIRE(add_mount_options("rw,suid,,noexec,default_permissions,noaudit,noauto_cache", options).ok());
   CHECK_FALSE(options.read_only);
@@ -33,9 +34,9 @@ TEST_CASE("permissions are the kernel's to check, whatever is asked", "[fuse]") 
 }
 
 TEST_CASE("a wrong mount option is named", "[fuse]") {
-  const std::string word =
-      GENERATE(as<std::string>(), "alow_other", "timeout=", "timeout=soon", "timeout=-1", "timeout=9999999999",
-               "timeout=1.5", "metrics=0", "metrics=65536", "metrics=localhost", "fsname=", "ro ");
+  const std::string word = GENERATE(as<std::string>(), "alow_other", "timeout=", "timeout=soon", "timeout=-1",
+                                    "timeout=9999999999", "timeout=1.5", "metrics=0", "metrics=65536",
+                                    "metrics=localhost", "threads=0", "threads=65", "threads=2x", "fsname=", "ro ");
   MountOptions options;
   const Result<void> added = add_mount_options("noatime," + word, options);
   REQUIRE_FALSE(added.ok());

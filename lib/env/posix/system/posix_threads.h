@@ -1,4 +1,4 @@
-// Threads over a ThreadPool with a thread for each core but the loop's.
+// Threads over a ThreadPool.
 #pragma once
 
 #include "env/posix/system/thread_pool.h"
@@ -8,7 +8,10 @@ namespace mendfs {
 
 class PosixThreads final : public Threads {
  public:
-  explicit PosixThreads(Loop& loop);
+  /// One for each core but the loop's, within bounds.
+  static int default_count();
+
+  explicit PosixThreads(Loop& loop, int count = default_count());
   void run(std::function<void()> job, std::function<void()> done) override;
 
  private:

@@ -91,7 +91,7 @@ std::vector<Slot> run(ReadGather& gather, const Ring& ring, const std::function<
       const auto [reply, data] = ring.answer(request);
       const auto parts = gather.accept(request, reply, data);
       REQUIRE(parts);
-      for (const ReadGather::Part& part : *parts) gather.take(part);
+      for (const ReadGather::Part& part : *parts) gather.take(part, gather.verify(part));
     }
   }
 }
@@ -142,7 +142,7 @@ TEST_CASE("a long answer is taken in short parts", "[client]") {
   REQUIRE(parts);
   for (const ReadGather::Part& part : *parts) {
     CHECK(part.data.size() <= 256u << 10);
-    gather.take(part);
+    gather.take(part, gather.verify(part));
   }
   check_content(gather, kCount);
 }

@@ -79,6 +79,70 @@ TEST_CASE("others get their turn while a long answer is verified", "[client]") {
   CHECK(mount.cluster.world.now() - begin >= 4 * 200us);
 }
 
+/// Jobs run when the test says so.
+class HeldVerifiers final : public Threads {
+ public:
+  void run(std::function<void()> job, std::function<void()> done) override {
+    held.emplace_back(std::move(job), std::move(done));
+  }
+  void run_last_first() {
+    for (; !held.empty(); held.pop_back()) {
+      held.back().first();
+      held.back().second();
+    }
+  }
+
+  std::vector<std::pair<std::function<void()>, std::function<void()>>> held;
+};
+
+/// A read of 1 MiB whose two answers wait for the verifiers. Each 101st block is damaged on its primary.
+struct ReadAside {
+  ReadAside() {
+    mount.write(file.handle, 0, bytes);
+    mount.flush(file.handle);
+    for (FakeStore& store : mount.cluster.stores)
+      for (auto& [key, block] : store.blocks)
+        block.is_damaged =
+            key.second % 101 == 0 && mount.cluster.primary(key.second, file.attributes.layout) == store.slot;
+    scope.spawn(sim::detail::keep_result(mount.filesystem->read(file.handle, 0, 1 << 20), &read));
+    mount.cluster.world.run_for(100ms);
+    REQUIRE(verifiers.held.size() == 2);
+    REQUIRE_FALSE(read);
+  }
+  Options options() {
+    Options with_verifiers;
+    with_verifiers.verifiers = &verifiers;
+    return with_verifiers;
+  }
+
+  HeldVerifiers verifiers;
+  Mounted mount{4, options()};
+  const Opened file = mount.create("a");
+  const std::vector<std::byte> bytes = pattern(1 << 20, 1);
+  std::optional<Result<Buffer>> read;
+  Scope scope;
+};
+
+TEST_CASE_METHOD(ReadAside, "other threads verify a large read, and find its damage", "[client]") {
+  // A small read neither needs them nor waits for them.
+  CHECK((mount.read(file.handle, 512, 512) == std::vector<std::byte>(bytes.begin() + 512, bytes.begin() + 1024)));
+  verifiers.run_last_first();
+  mount.cluster.world.run_for(900ms);
+  REQUIRE((read && read->ok()));
+  CHECK((to_vector(**read) == bytes));
+  for (const FakeStore& store : mount.cluster.stores)
+    for (const auto& [key, block] : store.blocks) REQUIRE_FALSE(block.is_damaged);
+  CHECK(mount.filesystem->counters().blocks_mended == 21);
+}
+
+TEST_CASE_METHOD(ReadAside, "a read and its mount may end before their verifiers", "[client]") {
+  scope.cancel_all();
+  mount.filesystem.reset();
+  verifiers.run_last_first();
+  mount.cluster.world.run_for(100ms);
+  CHECK_FALSE(read);
+}
+
 TEST_CASE("reads go on while one server is away", "[client]") {
   Mounted mount(4);
   const Opened file = mount.create("a");
