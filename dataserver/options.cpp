@@ -72,20 +72,24 @@ std::string check_name(const std::string& name) {
                      Location::kNameSizeMax);
 }
 
-std::string check_host_name(const std::string& name) {
-  if (name.empty() || name.find_first_not_of("0123456789") != std::string::npos) return check_name(name);
-  return fmt::format("mend would take a number for a dataserver's ID: name it h{}, for example", name);
+/// `letter` begins the name that is proposed for a number.
+CLI::Validator name_of_place(char letter) {
+  const auto check = [letter](const std::string& name) {
+    if (name.empty() || name.find_first_not_of("0123456789") != std::string::npos) return check_name(name);
+    return fmt::format("mend would take a number for a dataserver's ID: name it {}{}, for example", letter, name);
+  };
+  return {check, ""};
 }
 
 void add_location(CLI::App& app, DataServerOptions& server) {
   app.add_option("--host", server.location.host,
                  "The machine that it runs on: copies are kept on different ones. Containers and virtual machines need "
                  "it (host name and machine id)")
-      ->check(CLI::Validator(check_host_name, ""))
+      ->check(name_of_place('h'))
       ->type_name("NAME");
   app.add_option("--rack", server.location.rack,
                  "The rack or room of that machine: copies are kept in different ones, where there are enough")
-      ->check(CLI::Validator(check_name, ""))
+      ->check(name_of_place('r'))
       ->type_name("NAME");
   app.add_flag("--allow-unmounted", server.allows_unmounted,
                "Fill --dir anew, although it was on a disk of its own and that is not mounted now");

@@ -11,8 +11,8 @@
 
 namespace mendfs::mend {
 
-/// The slots that are meant by numbers, hosts or addresses. `status`: ring.status(). InvalidArgument: a name fits
-/// nothing, fits different things, or says nothing new.
+/// The slots that are meant by numbers, addresses, hosts or racks. `status`: ring.status(). NotFound: there is no such
+/// number. InvalidArgument: a name fits nothing, fits different things, or says nothing new.
 Result<std::set<std::uint64_t>> find_servers(const rpc::Struct& status, const std::vector<std::string>& names);
 
 /// For the end of a line about a dataserver: " (host h1)". Nothing if its host is not known, or if there is no other.

@@ -74,7 +74,9 @@ Task<Outcome> drain(Servers* servers, ServerChange change) {
   const Result<rpc::Struct> status = members_of(co_await servers->ask("ring.status"));
   if (!status.ok()) co_return complain(status.error());
   const Result<std::set<std::uint64_t>> slots = find_servers(*status, change.names);
-  if (!slots.ok()) co_return Outcome{kExitNotWell, "", slots.error().message};
+  // A number that is not there is a refusal, as it is for `replace` and `move`.
+  if (slots.code() == ErrorCode::NotFound) co_return Outcome{kExitNotWell, "", slots.error().message};
+  if (!slots.ok()) co_return complain(slots.error());
   std::vector<rpc::Value> parameters;
   if (slots->size() == 1)
     parameters.emplace_back(*slots->begin());
@@ -130,10 +132,10 @@ void add_server_add(CLI::App& group, Choice& choice) {
 void add_server_drain(CLI::App& group, Choice& choice) {
   auto change = std::make_shared<ServerChange>();
   CLI::App& app = add_command(group, "drain",
-                              "Gives the blocks of a dataserver, or of all on a host, to the others, while files are "
+                              "Gives the blocks of a dataserver, a host or a rack to the others, while files are "
                               "in use. Then it leaves. Refused if the others lack the space.",
                               choice);
-  app.add_option("servers", change->names, "Their IDs, hosts or addresses, as in `mend server list`")
+  app.add_option("servers", change->names, "Their IDs, addresses, hosts or racks, as in `mend status`")
       ->required()
       ->type_name("SERVER...");
   app.add_flag("--wait", change->waits, "Return when it is empty, and print how far it is");

@@ -57,8 +57,9 @@ void add_simulate(CLI::App& app, Choice& choice) {
   auto options = std::make_shared<LossOptions>();
   CLI::App& loss = add_command(
       group, "loss",
-      "Says how many files would be lost, read-only or unaffected if these dataservers or hosts were gone.", choice);
-  loss.add_option("servers", options->servers, "Their numbers, hosts or addresses, as in `mend server list`")
+      "Says how many files would be lost, read-only or unaffected if these dataservers, hosts or racks were gone.",
+      choice);
+  loss.add_option("servers", options->servers, "Their IDs, addresses, hosts or racks, as in `mend status`")
       ->required()
       ->type_name("SERVER...");
   loss.add_flag("--json", options->as_json, "Print JSON");

@@ -146,6 +146,7 @@ class Disks(Scenario):
         for options, said in ((["--max-size", "lots"], "512M"), (["--max-size", "500"], "at least 16M"),
                               (["--host", ""], "1 to 64 bytes"), (["--host", "a\nb"], "one line"),
                               (["--rack", "r" * 65], "1 to 64 bytes"), (["--host", "3"], "name it h3"),
+                              (["--rack", "3"], "name it r3"),
                               *((["--scrub-every", days], "days from 1 to 365") for days in ("0", "366", "1.5", "12h")),
                               (["--volatile"], "goes with --redis"), (["--redis", "1"], "--max-size 512M"),
                               (["--redis", "elsewhere.invalid:1", "--max-size", "1G"], "--redis 127.0.0.1:1")):

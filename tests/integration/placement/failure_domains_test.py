@@ -49,7 +49,10 @@ class FailureDomains(Machines):
                          [host for host, _ in PAIRS])
         self.assertIn(f"\n2 127.0.0.1:{self.system.dataserver(2).port} up (host h2)\n", self.mend("server", "list"))
         self.assertRegex(self.mend("info", "/file0"), r"\ndataserver [45] .* good \(host h3\)\n")
-        self.assertIn("there is no dataserver or host h4", self.refused("server", "drain", "h4"))
+        for name, code in (("h4", 2), ("6", 1)):
+            done = self.run_mend("server", "drain", name)
+            self.assertEqual(done.returncode, code)
+            self.assertIn(f"there is no dataserver, host or rack {name}", done.stderr)
 
         (self.mnt / "four").mkdir()
         said = self.mend("set", "--copies", 4, "--write-min", 2, "/four")

@@ -8,11 +8,13 @@ namespace {
 using Named = std::set<std::uint64_t>;
 
 /// Dataserver i is at the address di:2222.
-rpc::Struct status_on(const std::vector<std::string>& hosts) {
+rpc::Struct status_on(const std::vector<std::string>& hosts, const std::vector<std::string>& racks = {}) {
   rpc::Array slots;
   for (std::uint64_t slot = 0; slot < hosts.size(); ++slot)
-    slots.emplace_back(
-        rpc::Struct{{"slot", slot}, {"address", "d" + std::to_string(slot) + ":2222"}, {"host", hosts[slot]}});
+    slots.emplace_back(rpc::Struct{{"slot", slot},
+                                   {"address", "d" + std::to_string(slot) + ":2222"},
+                                   {"host", hosts[slot]},
+                                   {"rack", racks.empty() ? std::string() : racks[slot]}});
   return {{"slots", slots}};
 }
 
@@ -21,9 +23,19 @@ TEST_CASE("dataservers are named by number, host or address", "[mend]") {
   CHECK(find_servers(status, {"0", "d2"}).value() == Named{0, 2});
   CHECK(find_servers(status, {"d1:2222"}).value() == Named{1});
   CHECK(find_servers(status, {"h1"}).value() == Named{0, 1});
-  CHECK(find_servers(status, {"4"}).error().message == "there is no dataserver or host 4: mend server list shows all");
+  CHECK(find_servers(status, {"4"}).error().message == "there is no dataserver, host or rack 4: mend status shows all");
   CHECK_FALSE(find_servers(status, {""}).ok());
   CHECK(find_servers(status, {"1", "d1"}).error().message == "dataserver d1 is named twice");
+}
+
+TEST_CASE("a rack stands for all its dataservers, unless its name means others too", "[mend]") {
+  const rpc::Struct status =
+      status_on({"h1", "h2", "lab", "h4", "attic", "h6"}, {"r1", "r1", "lab", "lab", "attic", ""});
+  CHECK(find_servers(status, {"r1"}).value() == Named{0, 1});
+  CHECK(find_servers(status, {"attic", "h6"}).value() == Named{4, 5});
+  CHECK_THAT(find_servers(status, {"lab"}).error().message,
+             Catch::StartsWith("lab is the rack of dataserver 2, 3, but also stands for dataserver 2:"));
+  CHECK_FALSE(find_servers(status, {""}).ok());
 }
 
 TEST_CASE("a name that fits different dataservers is refused", "[mend]") {
