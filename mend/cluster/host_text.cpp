@@ -50,17 +50,27 @@ std::string describe_host(const HostGroup& group) {
 }
 
 std::string describe_disks(const std::vector<rpc::Struct>& slots) {
-  std::uint64_t free = 0;
   std::uint64_t total = 0;
   std::uint64_t stored = 0;
   std::set<std::uint64_t> disks;
+  // The limits of the stores on a disk may add up to more than it has.
+  struct Free {
+    std::uint64_t promised = 0;
+    std::uint64_t there = UINT64_MAX;
+  };
+  std::map<std::uint64_t, Free> by_disk;
   for (const rpc::Struct& slot : slots) {
     stored += number(slot, "stored_bytes");
-    if (slot.contains("disk") && !disks.insert(number(slot, "disk")).second) continue;
-    free += number(slot, "free_bytes");
+    const bool is_part = slot.contains("whole_disk");
+    if (!is_part && slot.contains("disk") && !disks.insert(number(slot, "disk")).second) continue;
+    Free& disk = by_disk[number(slot, is_part ? "whole_disk" : "disk")];
+    disk.promised += number(slot, "free_bytes");
+    if (is_part) disk.there = std::min(disk.there, number(slot, "whole_free_bytes"));
     total += number(slot, "total_bytes");
   }
   if (total == 0) return "size not known";
+  std::uint64_t free = 0;
+  for (const auto& [id, disk] : by_disk) free += std::min(disk.promised, disk.there);
   return fmt::format("{} free of {}, {} stored", space_text(free), space_text(total), space_text(stored));
 }
 

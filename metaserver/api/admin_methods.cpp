@@ -72,6 +72,10 @@ Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
     out["free_bytes"] = view.last->free_bytes;
     out["stored_bytes"] = view.last->stored_bytes;
     if (view.last->disk_id != 0) out["disk"] = view.last->disk_id;
+    if (view.last->whole_disk_id != 0) {
+      out["whole_disk"] = view.last->whole_disk_id;
+      out["whole_free_bytes"] = view.last->whole_free_bytes;
+    }
     if (view.reachable && view.last->writes_blocked > 0) {
       out["writes_blocked"] = view.last->writes_blocked;
       out["blocked_on"] = view.last->blocked_on;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 namespace mendfs::metaserver {
 
@@ -24,6 +25,8 @@ DiskUse::DiskUse(const RingState& ring, const RingWatch& watch) : servers_(ring.
   }
   measure_disks(watch);
   count_copies_under_way(ring, watch);
+  share_whole_disks(watch);
+  settle_disks();
 }
 
 void DiskUse::measure_ranges(const RingState& ring, const RingWatch& watch) {
@@ -45,9 +48,9 @@ void DiskUse::measure_disks(const RingWatch& watch) {
   for (Slot slot = 0; slot < servers_.size(); ++slot) {
     const auto& last = watch.view(slot).last;
     // What another one said may be very old.
-    const bool is_shared = last && servers_[slot].is_member;
+    const bool is_shared = last && servers_[slot].is_member && last->whole_disk_id == 0;
     const std::size_t index = is_shared ? by_id.try_emplace(last->disk_id, disks_.size()).first->second : disks_.size();
-    servers_[slot].disk = index;
+    servers_[slot].disk = servers_[slot].whole = index;
     if (index == disks_.size()) disks_.emplace_back();
     Disk& found = disks_[index];
     ++found.sharers;
@@ -56,7 +59,9 @@ void DiskUse::measure_disks(const RingWatch& watch) {
     found.total = static_cast<double>(last->total_bytes);
     found.size += static_cast<double>(last->stored_bytes + last->dead_bytes);
   }
-  share_whole_disks(watch);
+}
+
+void DiskUse::settle_disks() {
   for (Disk& each : disks_) each.size = std::max(each.size + each.free, 1.0);
   Disk mean{.sharers = 1};
   const auto answered = static_cast<double>(std::ranges::count(servers_, true, &Server::has_answered));
@@ -69,13 +74,17 @@ void DiskUse::measure_disks(const RingWatch& watch) {
   if (answered == 0) mean.total = mean.size = mean.free = 1;
   for (const Server& server : servers_)
     if (!server.has_answered) disks_[server.disk] = mean;
+  for (Disk& each : disks_) each.free -= each.coming;
 }
 
-/// The limits of stores may add up to more than their disk has. Then each gets its share of what is free.
+/// The limits of stores may add up to more than their disk has. Then copies under way come first, and each store gets
+/// its share of the rest.
 void DiskUse::share_whole_disks(const RingWatch& watch) {
   struct Whole {
-    std::optional<double> free;  // nothing: no store on it has a limit
+    // The least that a store with a limit has said: their reserves differ. Those that are down may say old things.
+    std::optional<std::pair<bool, double>> down_and_free;
     std::set<std::size_t> parts;
+    std::size_t first = 0;
   };
   std::map<std::uint64_t, Whole> wholes;
   for (const Slot slot : members_) {
@@ -83,16 +92,27 @@ void DiskUse::share_whole_disks(const RingWatch& watch) {
     if (!last) continue;
     const bool is_part = last->whole_disk_id != 0;
     Whole& whole = wholes[is_part ? last->whole_disk_id : last->disk_id];
+    if (whole.parts.empty()) whole.first = servers_[slot].disk;
     whole.parts.insert(servers_[slot].disk);
-    if (is_part && (!whole.free || watch.view(slot).reachable))
-      whole.free = static_cast<double>(last->whole_free_bytes);
+    servers_[slot].whole = whole.first;
+    const std::pair said(!watch.view(slot).reachable, static_cast<double>(last->whole_free_bytes));
+    if (is_part) whole.down_and_free = std::min(whole.down_and_free.value_or(said), said);
   }
+  const auto share = [](double there, double wanted) { return wanted > 0 ? std::clamp(there / wanted, 0.0, 1.0) : 0; };
   for (const auto& [id, whole] : wholes) {
+    if (!whole.down_and_free) continue;
+    const double there = whole.down_and_free->second;
     double promised = 0;
-    for (const std::size_t part : whole.parts) promised += disks_[part].free;
-    const double there = whole.free.value_or(promised);
-    if (promised <= there) continue;
-    for (const std::size_t part : whole.parts) disks_[part].free *= there / promised;
+    double all_booked = 0;
+    for (const std::size_t part : whole.parts) {
+      promised += disks_[part].free;
+      all_booked += std::min(disks_[part].free, disks_[part].coming);
+    }
+    for (const std::size_t part : whole.parts) {
+      double& left = disks_[part].free;
+      const double booked = std::min(left, disks_[part].coming);
+      left = booked * share(there, all_booked) + (left - booked) * share(there - all_booked, promised - all_booked);
+    }
   }
 }
 
@@ -106,7 +126,7 @@ void DiskUse::count_copies_under_way(const RingState& ring, const RingWatch& wat
       if (list != nullptr && list->has(slot))
         lacking -= held.complete ? bytes(held.range) : static_cast<double>(held.bytes);
     }
-    disks_[servers_[slot].disk].free -= std::max(lacking, 0.0);
+    disks_[servers_[slot].disk].coming += std::max(lacking, 0.0);
   }
 }
 
@@ -134,7 +154,7 @@ std::size_t DiskUse::count_disk_pairs(const std::vector<Slot>& slots) const {
   std::size_t count = 0;
   for (auto one = slots.begin(); one != slots.end(); ++one)
     for (auto before = slots.begin(); before != one; ++before)
-      if (servers_[*before].disk == servers_[*one].disk) ++count;
+      if (servers_[*before].whole == servers_[*one].whole) ++count;
   return count;
 }
 

@@ -1,5 +1,6 @@
 // How full the dataservers are, by their last heartbeats. Copies that are being made count as if they were complete.
-// Dataservers that share a disk have an equal part of it each. All sizes are bytes on the disks. Pure.
+// Dataservers that share a disk have an equal part of it each. A store with a limit counts as a disk, but those on one
+// disk have no more free than it has. All sizes are bytes on the disks. Pure.
 #pragma once
 
 #include <cstddef>
@@ -63,16 +64,19 @@ class DiskUse {
     double size = 0;
     double free = 0;  // below 0: more is on its way than fits
     double sharers = 0;
+    double coming = 0;  // what copies under way still need
   };
   struct Server {
     bool is_member = false;
     bool has_answered = false;
     std::size_t disk = 0;
+    std::size_t whole = 0;  // the same for all parts of one disk
     double used = 0;
   };
   const Disk& disk(Slot slot) const { return disks_[servers_[slot].disk]; }
   void measure_ranges(const RingState& ring, const RingWatch& watch);
   void measure_disks(const RingWatch& watch);
+  void settle_disks();
   void share_whole_disks(const RingWatch& watch);
   void count_copies_under_way(const RingState& ring, const RingWatch& watch);
 

@@ -4,6 +4,7 @@
 
 #include "mend/base/answer.h"
 #include "mend/base/command.h"
+#include "mend/cluster/host_text.h"
 #include "mend/cluster/status_text.h"
 
 using namespace mendfs;
@@ -63,6 +64,19 @@ TEST_CASE("the state of a server in words", "[mend]") {
   CHECK(state_of(slot) == "rebuilding, 5,000,000,000 blocks left, 100,000/s, 13.9 h to go");
   slot["no_source"] = true;
   CHECK_THAT(state_of(slot), Catch::StartsWith("cannot rebuild: no other server has its blocks either"));
+}
+
+TEST_CASE("stores with limits have no more free than their disk", "[mend]") {
+  const auto line_with = [](int disk_free) {
+    const rpc::Struct part{{"disk", 1},
+                           {"whole_disk", 7},
+                           {"whole_free_bytes", disk_free << 20},
+                           {"free_bytes", 100 << 20},
+                           {"total_bytes", 200 << 20}};
+    return describe_disks({part, part});
+  };
+  CHECK(line_with(150) == "150 MiB free of 400 MiB, 0 MiB stored");
+  CHECK(line_with(900) == "200 MiB free of 400 MiB, 0 MiB stored");
 }
 
 TEST_CASE("the page has a line for everything", "[mend]") {

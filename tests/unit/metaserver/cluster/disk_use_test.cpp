@@ -89,4 +89,37 @@ TEST_CASE("free is what can be written", "[space]") {
   }
 }
 
+TEST_CASE("stores with limits on one disk promise no more than it has", "[space]") {
+  Disks disks(4);
+  for (const Slot slot : {1U, 3U}) {
+    disks.replies[slot].whole_disk_id = 7;
+    disks.replies[slot].whole_free_bytes = 2000;
+  }
+  const auto use = [&] {
+    (void)disks.space();
+    return DiskUse(disks.ring, disks.watch);
+  };
+  const auto both_free = [&] { return Approx(use().free(1) + use().free(3)); };
+  CHECK(both_free() == 2000);
+  SECTION("they are lost together") {
+    CHECK(use().count_disk_pairs({1, 3}) == 1);
+    CHECK(use().count_disk_pairs({0, 1, 2}) == 0);
+  }
+  SECTION("the larger reserve counts") {
+    disks.replies[1].whole_free_bytes = 1800;
+    CHECK(both_free() == 1800);
+  }
+  SECTION("one that is rebuilt needs more than its share") {
+    disks.replies[0].ranges[0].bytes = 1500;
+    disks.replies[1].ranges[0].complete = false;
+    CHECK(both_free() == 500);
+  }
+  SECTION("in containers they have the same directory") {
+    disks.replies[1].disk_id = disks.replies[3].disk_id;
+    disks.replies[1].free_bytes = 0;
+    CHECK(use().free(1) == 0);
+    CHECK(use().free(3) == 1700);
+  }
+}
+
 }  // namespace mendfs::metaserver
