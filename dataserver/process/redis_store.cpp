@@ -62,20 +62,30 @@ Task<Result<void>> RedisStore::open(std::uint64_t size) {
   name_ = plain_name(note ? note->name : name_);
   keys_.prefix = fmt::format("mendfs:{}:", name_);
   MENDFS_CO_TRY(redis_, redis::Connection::to(options_.address, options_.password));
-  for (bool said = false; redis_->call(redis::Command(1, "DBSIZE")).code() == ErrorCode::Unavailable; said = true) {
-    if (!said) env_.log.info("waiting for {} to load its data", redis_->name());
-    co_await sleep_for(env_.loop, kRedisAskAgainAfter);
-  }
-  MENDFS_CO_TRY(const redis::ServerFacts facts, redis::check_server(*redis_, !options_.is_volatile));
+  MENDFS_CO_TRY_VOID(co_await wait_until_fit());
   MENDFS_CO_TRY_VOID(co_await lock());
-  MENDFS_CO_TRY(const bool is_there, has_store(note, facts));
+  MENDFS_CO_TRY(const bool is_there, has_store(note, facts_));
   MENDFS_CO_TRY_VOID(check_room(size, !is_there && !note));
-  MENDFS_CO_TRY_VOID(take_over(facts, is_there));
+  MENDFS_CO_TRY_VOID(take_over(facts_, is_there));
+  redis_->set_check([this] { return check_still_there(); });
   const std::string text =
       fmt::format("{}\n{}\n{}\n", to_string(options_.address), name_, options_.is_volatile ? "volatile" : "durable");
   MENDFS_CO_TRY_VOID(co_await replace_file(env_.disk, kRedisNote, text));
   env_.log.info("the blocks are kept in {}, under the keys {}*", redis_->name(), keys_.prefix);
   co_return Result<void>();
+}
+
+Task<Result<void>> RedisStore::wait_until_fit() {
+  for (bool said = false; redis_->call(redis::Command(1, "DBSIZE")).code() == ErrorCode::Unavailable; said = true) {
+    if (!said) env_.log.info("waiting for {} to load its data", redis_->name());
+    co_await sleep_for(env_.loop, kRedisAskAgainAfter);
+  }
+  for (bool said = false;; said = true) {
+    MENDFS_CO_TRY(facts_, redis::check_server(*redis_, !options_.is_volatile));
+    if (options_.is_volatile || !(facts_.is_rewriting || facts_.will_rewrite)) co_return Result<void>();
+    if (!said) env_.log.info("waiting for {} to write its append-only file", redis_->name());
+    co_await sleep_for(env_.loop, kRedisAskAgainAfter);
+  }
 }
 
 /// The name of the connection is the lock: it ends with the process.
@@ -155,12 +165,14 @@ Result<void> RedisStore::take_over(const redis::ServerFacts& facts, bool is_ther
 Task<Error> RedisStore::failed() {
   for (;;) {
     co_await sleep_for(env_.loop, kRedisLookEvery);
-    if (const Result<void> there = check_still_there(); !there) co_return there.error();
+    if (const Result<void> there = redis_->confirm(); !there) co_return there.error();
   }
 }
 
 Result<void> RedisStore::check_still_there() {
-  MENDFS_TRY_VOID(redis::check_server(*redis_, !options_.is_volatile));
+  MENDFS_TRY(redis::ServerFacts facts, redis::check_server(*redis_, !options_.is_volatile));
+  MENDFS_TRY_VOID(redis::check_meanwhile(*redis_, facts_, facts, !options_.is_volatile));
+  facts_ = std::move(facts);
   MENDFS_TRY(const redis::Reply about, redis_->call({"GET", keys_.about()}));
   if (!about.text.empty()) return {};
   return Error{ErrorCode::Io,

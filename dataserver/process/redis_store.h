@@ -37,7 +37,8 @@ class RedisStore {
   Task<Result<void>> open(std::uint64_t size);
   /// Requires: it is open.
   Disk& disk() { return *disk_; }
-  /// Ends when Redis is gone, was emptied, or has got settings that would lose blocks. Requires: it is open.
+  /// Ends when Redis is gone, was emptied, or has got settings that would lose blocks. No write or sync succeeds after
+  /// any of these. Requires: it is open.
   Task<Error> failed();
 
  private:
@@ -48,6 +49,7 @@ class RedisStore {
     bool is_volatile = false;
   };
   Result<std::optional<Note>> read_note();
+  Task<Result<void>> wait_until_fit();
   Task<Result<void>> lock();
   Result<void> set_client_name();
   Result<bool> has_store(const std::optional<Note>& note, const redis::ServerFacts& facts);
@@ -60,6 +62,7 @@ class RedisStore {
   std::string directory_;
   std::string name_;
   redis::Keys keys_;
+  redis::ServerFacts facts_;  // at the last look
   std::shared_ptr<redis::Connection> redis_;
   std::unique_ptr<redis::RedisDisk> disk_;
 };

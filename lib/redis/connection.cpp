@@ -107,7 +107,14 @@ Result<void> Connection::transact(std::vector<Command> commands) {
   commands.insert(commands.begin(), Command{"MULTI"});
   commands.push_back({"EXEC"});
   MENDFS_TRY_VOID(call_all(commands));
-  return {};
+  // Not within the transaction: Redis syncs later, just before it answers, by the settings that it has then.
+  return confirm();
+}
+
+Result<void> Connection::confirm() {
+  if (failure_ || !check_) return usable();
+  if (const Result<void> checked = check_(); !checked) failure_.emplace(ErrorCode::Io, checked.error().message);
+  return usable();
 }
 
 }  // namespace mendfs::redis

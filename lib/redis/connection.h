@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/error.h"
@@ -35,8 +37,13 @@ class Connection {
   Result<Reply> call(Command command);
   /// In one round trip. Answers the first error, if there is one.
   Result<std::vector<Reply>> call_all(const std::vector<Command>& commands);
-  /// All of them happen, or none.
+  /// All of them happen, or none. Then it confirms.
   Result<void> transact(std::vector<Command> commands);
+
+  /// `check` says whether Redis still has, and keeps, what it was given. What it uses outlives all calls of confirm().
+  void set_check(std::function<Result<void>()> check) { check_ = std::move(check); }
+  /// Io: the check has failed, which breaks the connection.
+  Result<void> confirm();
 
   /// Why it has broken, if it has.
   Result<void> usable() const;
@@ -49,6 +56,7 @@ class Connection {
 
   redisContext* context_;
   std::string name_;
+  std::function<Result<void>()> check_;
   std::optional<Error> failure_;
 };
 

@@ -76,7 +76,7 @@ Result<std::unique_ptr<File>> RedisDisk::open(const std::string& name, OpenMode 
 }
 
 Task<Result<void>> RedisDisk::remove_later(std::string name) { co_return remove_now(name); }
-Task<Result<void>> RedisDisk::is_usable() { co_return redis_->usable(); }
+Task<Result<void>> RedisDisk::confirm() { co_return redis_->confirm(); }
 
 /// Without a transaction, which a full Redis would refuse.
 Result<void> RedisDisk::remove_now(const std::string& name) {

@@ -23,7 +23,7 @@ class RedisDisk final : public Disk {
   Result<void> rename(const std::string& from, const std::string& to) override;
   Result<std::vector<DirectoryEntry>> list(const std::string& directory) override;
   Result<void> make_directory(const std::string& /*name*/) override { return {}; }
-  Task<Result<void>> sync_directory(const std::string& /*directory*/) override { return is_usable(); }
+  Task<Result<void>> sync_directory(const std::string& /*directory*/) override { return confirm(); }
   Result<DiskSpace> space() override;
   Result<std::unique_ptr<HeldSpace>> hold(std::uint64_t size) override;
   std::string boot_id() override { return run_id_; }
@@ -33,7 +33,7 @@ class RedisDisk final : public Disk {
   Result<void> read_entries();
   Result<void> delete_stray_chunks();
   Task<Result<void>> remove_later(std::string name);
-  Task<Result<void>> is_usable();
+  Task<Result<void>> confirm();
   Error not_found(const std::string& name) const;
 
   std::shared_ptr<Connection> redis_;

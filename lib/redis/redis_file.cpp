@@ -80,7 +80,7 @@ class RedisFile final : public File {
     co_return read_now(offset, size);
   }
   /// Redis has synced each write before it answered, or never does.
-  Result<void> sync_now() override { return file_->redis->usable(); }
+  Result<void> sync_now() override { return file_->redis->confirm(); }
   Task<Result<void>> sync() override { co_return sync_now(); }
   Result<std::uint64_t> size() override { return file_->size; }
   Result<void> preallocate(std::uint64_t /*size*/) override {

@@ -1,6 +1,8 @@
 """Dataservers that keep their blocks in Debian's redis-server, which each test starts for itself."""
 
+import os
 import re
+import signal
 import subprocess
 
 import cluster
@@ -9,6 +11,18 @@ from disks_test import MIB, block_of, fill, is_filled, taken_by
 from processes import DEADLINE, Process
 
 DURABLE = ("--appendonly", "yes", "--appendfsync", "always")
+SLOW_REWRITES = "CONFIG SET rdb-key-save-delay 100000000"
+OFF_AND_ON = ("CONFIG SET appendonly no", "CONFIG SET appendonly yes")
+WRITER = """
+import subprocess
+file = os.open({path!r}, os.O_WRONLY | os.O_CREAT | os.O_SYNC)
+os.write(file, b"before")
+say("before")
+subprocess.run(["redis-cli", "-h", "127.0.0.1", "-p", "{port}"], stdout=subprocess.DEVNULL, text=True,
+               input="\\n".join(["MULTI", *{commands!r}, "EXEC", ""]))
+os.write(file, b"after")
+say("after")
+"""
 
 
 class Redis(Process):
@@ -26,6 +40,10 @@ class Redis(Process):
     def ask(self, *words):
         return subprocess.run(["redis-cli", "-h", "127.0.0.1", "-p", str(self.port), *map(str, words)],
                               capture_output=True, text=True, timeout=DEADLINE).stdout.strip()
+
+    def at_once(self, *commands):
+        subprocess.run(["redis-cli", "-h", "127.0.0.1", "-p", str(self.port)], stdout=subprocess.DEVNULL, text=True,
+                       input="\n".join(["MULTI", *commands, "EXEC\n"]), timeout=DEADLINE, check=True)
 
     def used(self):
         return int(re.search(r"used_memory:(\d+)", self.ask("INFO", "memory"))[1])
@@ -126,6 +144,59 @@ class InRedis(Scenario):
         redis.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
         self.assertEqual(self.server.wait(), 1)
         self.assertIn("noeviction", self.server.last_words(1))
+
+    def durable_redis(self):
+        redis = self.redis(*DURABLE)
+        # It ends the process of a rewrite.
+        self.addCleanup(redis.ask, "CONFIG", "SET", "appendonly", "no")
+        self.server.command += redis.options()
+        return redis
+
+    def assert_no_sync_after(self, commands, said):
+        redis = self.durable_redis()
+        writer = self.user(self.system, WRITER.format(path=str(self.mount()), port=redis.port, commands=commands))
+        self.assertEqual(self.server.wait(), 1)
+        self.assertIn(said, self.server.last_words(1))
+        self.assertEqual(writer.said(), ["before"])
+
+    def test_nothing_is_acknowledged_after_a_flushall(self):
+        self.assert_no_sync_after(["FLUSHALL"], "has been emptied")
+
+    def test_nothing_is_acknowledged_once_redis_syncs_less(self):
+        self.assert_no_sync_after(["CONFIG SET appendfsync everysec"], "does not sync each write")
+
+    def test_nothing_is_acknowledged_during_the_first_rewrite(self):
+        self.assert_no_sync_after([SLOW_REWRITES, *OFF_AND_ON], "may sync nothing meanwhile")
+
+    def test_keys_that_were_evicted_between_two_looks_are_noticed(self):
+        redis = self.durable_redis()
+        self.server.start()
+        self.server.signal(signal.SIGSTOP)
+        redis.ask("SETEX", "other", 1000, "x")
+        redis.ask("CONFIG", "SET", "maxmemory-policy", "volatile-lru", "maxmemory", 1)
+        eventually(lambda: redis.ask("EXISTS", "other") == "0", "it is evicted")
+        redis.ask("CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", 0)
+        self.server.signal(signal.SIGCONT)
+        self.assertEqual(self.server.wait(), 1)
+        self.assertIn("has evicted keys", self.server.last_words(1))
+
+    def test_a_start_waits_for_the_first_rewrite_and_later_ones_stop_nothing(self):
+        redis = self.durable_redis()
+        redis.at_once("SET other x", SLOW_REWRITES, *OFF_AND_ON)
+        self.server.start(wait=False)
+        eventually(lambda: "to write its append-only file" in self.server.last_words(), "it waits")
+        self.assertEqual(redis.ask("KEYS", "mendfs:*"), "")
+        redis.at_once("CONFIG SET rdb-key-save-delay 0", *OFF_AND_ON)
+        eventually(self.server.healthy, "it starts")
+        self.system.metaserver.start()
+        self.system.dataserver(1).start()
+        with open(self.system.mount().path / "file", "wb", buffering=0) as file:
+            for command in (SLOW_REWRITES, "BGREWRITEAOF", "CONFIG SET maxmemory 1gb"):
+                redis.ask(*command.split())
+                file.write(b"x")
+                os.fsync(file.fileno())
+        self.assertIn("aof_rewrite_in_progress:1", redis.ask("INFO"))
+        self.assertTrue(self.server.alive())
 
     def test_a_directory_with_blocks_is_not_taken_for_redis(self):
         self.server.start()
