@@ -6,6 +6,7 @@
 
 #include "base/byte_size.h"
 #include "dataserver/store/store_parts.h"
+#include "dataserver/store/tables/spare_file.h"
 
 namespace mendfs::dataserver {
 namespace {
@@ -43,7 +44,8 @@ Result<void> DataProcess::limit(Disk& disk) {
   const std::string& directory = options_.server.full_directory;
   MENDFS_TRY(limited_, LimitedDisk::over(env_.loop, disk, {options_.max_size, directory, store::kIndexName}));
   // Half of the index may be left over from its compaction: a full store must start again after a kill.
-  if (limited_->file_bytes() + limited_->kv_bytes() / 2 + kRoomToStart <= options_.max_size) return {};
+  const std::uint64_t needed = limited_->file_bytes() + limited_->kv_bytes() / 2 + kRoomToStart;
+  if (needed <= options_.max_size + store::SpareFile(disk).size() / 2) return {};
   const std::uint64_t stored = limited_->file_bytes() + limited_->kv_bytes();
   const std::uint64_t enough = stored + 2 * store::sizes_for(options_.server.store, stored).reserve;
   return Error{ErrorCode::InvalidArgument,

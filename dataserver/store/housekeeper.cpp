@@ -43,6 +43,7 @@ Task<void> Housekeeper::run() {
     const bool is_early = (co_await work.until(parts_.env.loop.now() + kHousekeepingEvery)).has_value();
     appended_ = 0;
     if (!parts_.usable()) co_return;
+    parts_.space.keep_spare();
     if (!compacting_.is_locked() &&
         (!is_early || dead_.are_too_many() || parts_.space.room() != SpaceGuard::Room::Ample))
       scope_.spawn(reclaim());

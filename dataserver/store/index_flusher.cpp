@@ -31,7 +31,14 @@ Task<Result<void>> IndexFlusher::flush() {
 
 /// Belongs to the store, not to whoever asked, who may be let go.
 Task<void> IndexFlusher::run_flush() {
-  const Result<void> done = co_await flush_once();
+  Result<void> done = co_await flush_once();
+  const std::uint64_t lent = parts_.space.spare().size();
+  if (done.code() == ErrorCode::NoSpace && lent > 0 && has_retired()) {
+    // The segments that it removes give the space back.
+    parts_.space.spare().resize(0);
+    done = co_await flush_once();
+    parts_.space.spare().resize(lent);
+  }
   const bool had_no_space = last_.code() == ErrorCode::NoSpace;
   last_ = done;
   if (!done && done.code() == ErrorCode::NoSpace) {

@@ -26,6 +26,7 @@ SegmentNumber number_after(Position position) { return segment_of(position) + (o
 
 Task<Result<Recovery>> StoreRecovery::run() {
   progress_logged_ = parts_.env.loop.now();
+  parts_.space.make_room_to_start();
   MENDFS_CO_TRY_VOID(co_await open_superblock());
   MENDFS_CO_TRY_VOID(co_await find_segments());
   MENDFS_CO_TRY_VOID(open_index());

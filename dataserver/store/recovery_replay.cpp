@@ -37,7 +37,9 @@ Task<Result<void>> StoreRecovery::replay_segment(SegmentNumber number) {
     // Memory stays bounded. The remembered position stays as well: a start after a crash now replays the same again.
     MENDFS_CO_TRY_VOID(co_await file->sync());
     MENDFS_CO_TRY_VOID(parts_.complete_index());
-    MENDFS_CO_TRY_VOID(co_await parts_.kv->checkpoint());
+    // On a full disk it stays in memory, as it does while the store runs.
+    const Result<void> flushed = co_await parts_.kv->checkpoint();
+    if (!flushed && flushed.code() != ErrorCode::NoSpace) co_return flushed;
   }
 }
 

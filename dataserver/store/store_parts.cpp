@@ -50,7 +50,14 @@ Task<Result<void>> StoreParts::save_superblock() {
   ++superblock.save_number;
   superblock.durable = std::max(superblock.durable, log.durable());
   Superblock content = superblock;
-  co_return co_await write_superblock(env.disk, std::move(content));
+  Result<void> saved = co_await write_superblock(env.disk, content);
+  const std::uint64_t lent = space.spare().size();
+  if (saved.code() != ErrorCode::NoSpace || lent == 0) co_return saved;
+  // The files that are replaced give the space back.
+  space.spare().resize(0);
+  saved = co_await write_superblock(env.disk, std::move(content));
+  space.spare().resize(lent);
+  co_return saved;
 }
 
 std::uint64_t StoreParts::space_left_by(SpaceUse use) const {

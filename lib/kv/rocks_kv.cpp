@@ -10,6 +10,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "env/future.h"
@@ -279,7 +280,8 @@ rocksdb::Options options_for(const RocksOptions& wanted) {
   // Nothing is flushed but by checkpoint(): not when memory fills, not at the end, not after an error.
   options.write_buffer_size = kMemtableSizeMax;
   // No filter in the memtable: it saves a mkdir 1 us, and costs an unlink 1 us.
-  options.arena_block_size = 1u << 20;
+  // A flush waits for as much free space as the memtables have, and they count whole blocks.
+  options.arena_block_size = std::clamp<std::size_t>(wanted.spare_bytes / 16, 32u << 10, 1u << 20);
   options.max_write_buffer_number = 32;  // one more for each flush that found no space
   options.avoid_flush_during_shutdown = true;
   options.avoid_flush_during_recovery = true;

@@ -8,7 +8,7 @@ import subprocess
 
 import cluster
 from cluster import Scenario, eventually
-from processes import LET_GO_OF_MOUNTS
+from processes import LET_GO_OF_MOUNTS, Process
 
 MIB = 1 << 20
 # Alone in its mount namespace, so that the small filesystem goes with the process. Whoever is not root may not let go of
@@ -22,6 +22,15 @@ def content_of(size):
     return b"".join(hashlib.sha256(b"%d" % i).digest() for i in range(size // 32 + 1))[:size]
 
 
+def fill_to_the_last_byte(path):
+    with open(path, "ab", buffering=0) as file:
+        try:
+            while True:
+                file.write(bytes(64 << 10))
+        except OSError as error:
+            assert error.errno == errno.ENOSPC, error
+
+
 class FullDisk(Scenario):
     def full_cluster(self):
         probe = subprocess.run([*ON_SMALL_DISK, "1m", "/tmp", "true"], capture_output=True, text=True)
@@ -30,11 +39,19 @@ class FullDisk(Scenario):
         # A third one would take the place of the small one.
         system = self.cluster(dataservers=2, start=False)
         server = system.dataserver(1)
-        server.command = [*ON_SMALL_DISK, "85m", str(server.store), *server.command]
+        # It keeps the disk over restarts of the server.
+        keeper = Process("disk", [*ON_SMALL_DISK, "85m", server.store, "sleep", "infinity"],
+                         system.directory / "disk.log", system.directory)
+        self.addCleanup(keeper.kill)
+        keeper.start()
+        eventually(lambda: pathlib.Path(f"/proc/{keeper.pid}/comm").read_text() == "sleep\n", "the disk is mounted")
+        as_root = ["--user", "--preserve-credentials"] if AS_ROOT else []
+        server.command = ["nsenter", f"--target={keeper.pid}", *as_root, "--mount",
+                          "env", f"--chdir={server.directory}", *server.command]
         system.restart_servers()
         system.mount()
         # Somebody else's, on the same disk.
-        ballast = pathlib.Path(f"/proc/{server.pid}/root{server.store}/ballast")
+        ballast = pathlib.Path(f"/proc/{keeper.pid}/root{server.store}/ballast")
         ballast.write_bytes(bytes(20 * MIB))
         return system, ballast
 
@@ -90,9 +107,10 @@ class FullDisk(Scenario):
                 file.write(b"x")
                 file.flush()
                 os.fsync(file.fileno())
-        with open(ballast, "ab", buffering=0) as file, self.assertRaises(OSError):
-            while True:
-                file.write(bytes(64 << 10))
+        eventually((ballast.parent / "spare").exists, "the server has set space aside")
+        # As on a filesystem that sets nothing aside.
+        (ballast.parent / "spare").unlink()
+        fill_to_the_last_byte(ballast)
         (system.mnt / "large").unlink()
         eventually(lambda: b"could not be flushed" in server.log.read_bytes(), "the index finds no space")
         self.assertTrue(server.alive())
@@ -111,6 +129,25 @@ class FullDisk(Scenario):
                    "what was deleted is gone from the disk")
         (system.mnt / "new").write_bytes(content_of(20 * MIB))
         self.assertEqual(system.mount().path.joinpath("new").read_bytes(), content_of(20 * MIB))
+
+    def test_a_server_starts_on_a_disk_without_a_free_byte_and_frees_space(self):
+        system, ballast = self.full_cluster()
+        server, kept = system.dataserver(1), content_of(MIB)
+        (system.mnt / "kept").write_bytes(kept)
+        (system.mnt / "large").write_bytes(kept * 30)
+        eventually((ballast.parent / "spare").exists, "the server has set space aside")
+        system.dataserver(0).kill()
+        for _ in range(2):
+            server.kill()
+            fill_to_the_last_byte(ballast)
+            self.assertEqual(os.statvfs(ballast).f_bavail, 0)
+            server.start()
+            self.assertEqual(system.mount().path.joinpath("kept").read_bytes(), kept)
+        system.dataserver(0).start()
+        (system.mnt / "large").unlink()
+        eventually(lambda: int(server.rpc.node.status()["free_bytes"]) > 20 * MIB, "what was deleted is free")
+        (system.mnt / "new").write_bytes(kept * 10)
+        self.assertEqual(system.mount().path.joinpath("new").read_bytes(), kept * 10)
 
     def fill_from(self, path, data, begin, end):
         with open(path, "r+b", buffering=0) as file:

@@ -14,6 +14,7 @@ constexpr std::size_t kOpenFilesMax = 64;
 constexpr std::uint64_t kWritebackEvery = 1u << 20;
 /// Zeros are written ahead once two write-outs in a row were smaller than this.
 constexpr std::uint64_t kSmallSync = 32u << 10;
+constexpr std::uint64_t kZerosInFreeSpace = 4;
 constexpr Duration kDescriptorPause = std::chrono::milliseconds(100);
 constexpr std::string_view kSuffix = ".segment";
 constexpr std::size_t kNumberDigits = 8;
@@ -128,7 +129,9 @@ void SegmentLog::extend_with_zeros() {
   if (small_syncs_ < 2 || current_ == nullptr || zeros_end_ >= end + kSmallSync) return;
   const std::uint64_t target = std::min(end + zeros_ahead_, segment_size_);
   if (target <= std::max(end, zeros_end_)) return;
-  // Without them it goes on as well.
+  // Without them it goes on as well. The last of a disk is needed to free some of it.
+  const Result<DiskSpace> space = env_.disk.space();
+  if (!space || space->free_bytes < kZerosInFreeSpace * zeros_ahead_) return;
   if (current_->preallocate(target)) zeros_end_ = target;
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <bit>
 
 namespace mendfs::store {
 namespace {
@@ -12,6 +13,10 @@ constexpr std::uint64_t kAskEvery = 4u << 20;
 constexpr std::uint64_t kAskEveryPart = 16;
 /// The reserve of a small disk lasts writers only a moment: space is made long before they reach it.
 constexpr std::uint64_t kScarcePart = 16;
+constexpr std::uint64_t kSparesInReserve = 4;
+// The spare file must have room for a flush of the index. That is small while the store is.
+constexpr std::uint64_t kSpareOfSmallStore = 2u << 20;
+constexpr std::uint64_t kSparesInStore = 16;
 
 }  // namespace
 
@@ -34,7 +39,27 @@ Result<void> SpaceGuard::ask_disk() {
 
 std::uint64_t SpaceGuard::for_index() const { return std::min(index_size_, reserve_.max - reserve_.usual); }
 
+void SpaceGuard::keep_spare() {
+  const std::uint64_t stored = segments_.stored_bytes();
+  if (stored == 0) return;
+  const std::uint64_t wanted =
+      std::min(reserve_.usual / kSparesInReserve, std::bit_ceil(std::max(kSpareOfSmallStore, stored / kSparesInStore)));
+  if (wanted == spare_.size() || !ask_disk()) return;
+  if (wanted > spare_.size() && !admit(wanted - spare_.size(), left_by_copies())) return;
+  spare_.resize(wanted);
+  (void)ask_disk();
+}
+
+void SpaceGuard::make_room_to_start() {
+  const Result<DiskSpace> space = disk_.space();
+  if (space && space->free_bytes < spare_.size()) spare_.resize(spare_.size() / 2);
+}
+
 std::uint64_t SpaceGuard::reserve_size() const {
+  return with_spare() - std::min(spare_.size(), reserve_.usual / kSparesInReserve);
+}
+
+std::uint64_t SpaceGuard::with_spare() const {
   const std::uint64_t largest = segments_.largest_size();
   const std::uint64_t for_largest = largest - std::min(largest, reserve_.usual / kSegmentsInReserve);
   return std::min(reserve_.max, reserve_.usual + for_index() + for_largest);

@@ -1,5 +1,5 @@
 // Keeps the last of the disk for what must go on when it is full: forwards, cuts, repairs, compaction, the index.
-// Loop thread only.
+// Up to a quarter of that reserve is a file, which others cannot take either. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 
 #include "base/error.h"
 #include "dataserver/store/tables/segment_table.h"
+#include "dataserver/store/tables/spare_file.h"
 #include "env/disk.h"
 
 namespace mendfs::store {
@@ -23,7 +24,7 @@ class SpaceGuard {
   };
   /// `disk` and `segments` outlive it.
   SpaceGuard(Disk& disk, const SegmentTable& segments, std::string owner, Reserve reserve)
-      : disk_(disk), segments_(segments), owner_(std::move(owner)), reserve_(reserve) {}
+      : disk_(disk), segments_(segments), owner_(std::move(owner)), reserve_(reserve), spare_(disk) {}
 
   /// NoSpace, with a sentence that names the server, when fewer than `size` and `left` bytes are free.
   Result<void> admit(std::uint64_t size, std::uint64_t left);
@@ -39,18 +40,26 @@ class SpaceGuard {
   std::uint64_t free_bytes() const { return free_bytes_; }
   Result<void> ask_disk();
 
+  /// Gives the spare file the size that suits the store, if there is room.
+  void keep_spare();
+  /// On a full disk, frees half of the spare file for the index and for deletions. The rest is only lent.
+  void make_room_to_start();
+  SpareFile& spare() { return spare_; }
+
   // What stays free after writes of clients, after copies, and after compaction.
   std::uint64_t reserve_size() const;
-  std::uint64_t left_by_copies() const { return reserve_size() - reserve_.usual * 5 / 8; }
+  std::uint64_t left_by_copies() const { return with_spare() - reserve_.usual * 5 / 8; }
   std::uint64_t left_by_moves() const { return reserve_.usual / 8 + for_index(); }
 
  private:
   std::uint64_t for_index() const;
+  std::uint64_t with_spare() const;
 
   Disk& disk_;
   const SegmentTable& segments_;
   std::string owner_;
   Reserve reserve_;
+  SpareFile spare_;
   std::uint64_t index_size_ = 0;
   // The disk is asked again after some megabytes, and whenever it seems full; others may write to it too.
   std::uint64_t free_bytes_ = 0;

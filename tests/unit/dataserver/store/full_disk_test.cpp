@@ -57,4 +57,40 @@ TEST_CASE("where zeros written ahead are no reserve, a full disk refuses and goe
     CHECK(bytes_of_piece(fixture.read_one(3 * i)) == expected_block(spec_of(i), 0));
 }
 
+TEST_CASE("a store starts on a disk without a free byte, and frees what is deleted", "[store]") {
+  const bool power_cut = GENERATE(false, true);
+  StoreFixture fixture;
+  sim::SimDisk& disk = fixture.process.disk();
+  const auto fill_disk = [&] { disk.set_capacity(disk.capacity() - disk.space()->free_bytes); };
+  fixture.append(spec_of(0));
+  for (std::uint64_t i = 1; fixture.segments().size() < 8; ++i)
+    fixture.append({.inode = 8, .first = 60 * i, .count = 20, .version = {1, i + 1}});
+  fixture.sync();
+  fixture.world.run_for(2s);
+  fixture.stop(power_cut);
+  fill_disk();
+  fixture.open();
+  CHECK(bytes_of_piece(fixture.read_one(0)) == expected_block(spec_of(0), 0));
+  REQUIRE(fixture.store->add_cuts({8, CutList(), true}));
+  fixture.compact();
+  CHECK(fixture.segments().size() < 3);
+
+  // However often the last byte is taken.
+  for (int i = 0; i < 30; ++i) {
+    fill_disk();
+    REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
+  }
+}
+
+TEST_CASE("a store starts although the index that it builds anew finds no space", "[store]") {
+  StoreFixture fixture;
+  for (std::uint64_t i = 0; i < 10; ++i) fixture.append(spec_of(20 * i));
+  fixture.stop(false);
+  fixture.process.kv().corrupt("index", ErrorCode::Corruption);
+  fixture.process.kv().set_full(true);
+  fixture.options.index_flush_size = 1;
+  fixture.open();
+  CHECK(bytes_of_piece(fixture.read_one(540)) == expected_block(spec_of(180), 0));
+}
+
 }  // namespace mendfs::store::test
