@@ -12,6 +12,7 @@
 
 #include "env/disk.h"
 #include "env/posix/disk/device_pace.h"
+#include "env/posix/disk/past_cache.h"
 #include "env/posix/disk/read_around.h"
 #include "env/posix/disk/read_ring.h"
 #include "env/posix/system/file_descriptor.h"
@@ -31,7 +32,8 @@ struct ReadTools {
 class FileReads {
  public:
   /// `name` is for messages.
-  FileReads(const ReadTools& tools, std::shared_ptr<FileDescriptor> descriptor, std::string name);
+  FileReads(const ReadTools& tools, std::shared_ptr<FileDescriptor> descriptor, std::shared_ptr<PastCache> past_cache,
+            std::string name);
 
   /// As File::read(). Whoever began it may let go of the file meanwhile.
   static Task<Result<Buffer>> read(std::shared_ptr<FileReads> self, std::uint64_t offset, std::size_t size,
@@ -42,7 +44,6 @@ class FileReads {
  private:
   bool copy_cached(std::uint64_t offset, std::span<std::byte> target) const;
   void fetch_around(std::uint64_t offset, std::size_t size) const;
-  const std::shared_ptr<FileDescriptor>& past_cache();
   Task<std::optional<Buffer>> read_past_cache(std::uint64_t offset, std::size_t size);
 
   Loop& loop_;
@@ -51,7 +52,7 @@ class FileReads {
   DevicePace& pace_;
   ReadAround& around_;
   std::shared_ptr<FileDescriptor> descriptor_;
-  std::shared_ptr<FileDescriptor> past_cache_;  // the same file for reads past the page cache; nothing: not yet opened
+  std::shared_ptr<PastCache> past_cache_;
   std::string name_;
 };
 

@@ -125,7 +125,8 @@ Result<std::unique_ptr<File>> PosixDisk::open(const std::string& name, OpenMode 
   FileDescriptor descriptor(::openat(root_->get(), name.c_str(), flags, 0600));
   if (!descriptor.valid()) return failure("open", where(name));
   return std::unique_ptr<File>(std::make_unique<PosixFile>(ReadTools{loop_, *threads_, *ring_, pace_, around_},
-                                                           sync_pace_, std::move(descriptor), where(name)));
+                                                           sync_pace_, append_pace_, std::move(descriptor),
+                                                           where(name)));
 }
 
 // The name is copied by the call: when the task is awaited, the caller's may be gone.

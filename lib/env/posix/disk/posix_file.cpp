@@ -14,6 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "env/posix/disk/page_cache.h"
+
 namespace mendfs {
 namespace {
 
@@ -23,6 +25,8 @@ constexpr std::uint64_t kZeroedSizeMax = 16u << 20;
 
 /// Of a file at once; the next write-out covers what came meanwhile.
 constexpr int kWritebacksMax = 2;
+/// Less keeps no sync waiting, and is not worth waking a thread.
+constexpr std::size_t kWritebackSizeMin = 256u << 10;
 
 /// Takes `written` bytes off the front of the pieces still to be written.
 void consume(std::span<iovec>& pieces, std::size_t written) {
@@ -64,15 +68,55 @@ Error failure(const char* operation, const std::string& name) {
   return error_from_errno(error_number, fmt::format("{} {}", operation, name));
 }
 
-PosixFile::PosixFile(const ReadTools& tools, SyncPace& sync_pace, FileDescriptor descriptor, std::string name)
+PosixFile::PosixFile(const ReadTools& tools, SyncPace& sync_pace, AppendPace& append_pace, FileDescriptor descriptor,
+                     std::string name)
     : loop_(tools.loop),
       threads_(tools.threads),
       sync_pace_(sync_pace),
+      append_pace_(append_pace),
       descriptor_(std::make_shared<FileDescriptor>(std::move(descriptor))),
-      reads_(std::make_shared<FileReads>(tools, descriptor_, name)),
+      past_cache_(std::make_shared<PastCache>(descriptor_)),
+      reads_(std::make_shared<FileReads>(tools, descriptor_, past_cache_, name)),
       name_(std::move(name)) {}
 
 Result<void> PosixFile::write(std::uint64_t offset, std::span<const ByteView> pieces) {
+  std::size_t count = 0;
+  for (const ByteView& piece : pieces) count += piece.size();
+  *unsynced_size_ += count;
+  if (is_large_append(offset, count) && append_pace_.goes_past_cache(count))
+    return write_past_cache(offset, pieces, count);
+  return write_to_cache(offset, pieces);
+}
+
+/// Within the file, the cache may have pages of the same place, which would have to be written out first.
+bool PosixFile::is_large_append(std::uint64_t offset, std::size_t count) {
+  if (count < std::max(AppendPace::kSizeMin, 2 * page_cache::page_size()) || count > AppendPace::kSizeMax) return false;
+  const Result<std::uint64_t> end = size();
+  return end && *end == offset;
+}
+
+/// Only whole pages go that way. The two that it shares with its neighbours go through the cache, as does whatever the
+/// filesystem refuses: errors are those of any write. It goes from front to back, so a kill leaves no hole in it.
+Result<void> PosixFile::write_past_cache(std::uint64_t offset, std::span<const ByteView> pieces, std::size_t count) {
+  const std::size_t page_size = page_cache::page_size();
+  Buffer joined = allocate_pages(page_cache::pages_of(offset, count, page_size).count).slice(offset % page_size, count);
+  std::byte* target = joined.writable().data();
+  for (const ByteView& piece : pieces) target = std::copy(piece.begin(), piece.end(), target);
+
+  const ByteView front = joined.view().first((page_size - offset % page_size) % page_size);
+  const ByteView pages = joined.view().subspan(front.size(), (count - front.size()) / page_size * page_size);
+  MENDFS_TRY_VOID(write_to_cache(offset, {&front, 1}));
+  const Time began = loop_.now();
+  const std::size_t written = past_cache_->write(offset + front.size(), pages);
+  if (written == pages.size())
+    append_pace_.record_written(written, loop_.now() - began);
+  else
+    append_pace_.pause();
+  const ByteView rest = joined.view().subspan(front.size() + written);
+  return write_to_cache(offset + front.size() + written, {&rest, 1});
+}
+
+Result<void> PosixFile::write_to_cache(std::uint64_t offset, std::span<const ByteView> pieces) {
   std::vector<iovec> vectors;
   vectors.reserve(pieces.size());
   for (const ByteView& piece : pieces) vectors.push_back({const_cast<std::byte*>(piece.data()), piece.size()});
@@ -84,7 +128,7 @@ Result<void> PosixFile::write(std::uint64_t offset, std::span<const ByteView> pi
     if (written < 0 && errno == EINTR) continue;
     if (written < 0) return failure("write", name_);
     offset += static_cast<std::uint64_t>(written);
-    *unsynced_size_ += static_cast<std::size_t>(written);
+    dirty_size_ += static_cast<std::size_t>(written);
     consume(rest, static_cast<std::size_t>(written));
   }
   return {};
@@ -161,7 +205,8 @@ Result<void> PosixFile::write_zeros(std::uint64_t begin, std::uint64_t end) {
 
 void PosixFile::start_writeback() {
   // On a thread: it blocks while the device's queue is full. The others are for reads and syncs.
-  if (writebacks_->load() == kWritebacksMax) return;
+  if (dirty_size_ < kWritebackSizeMin || writebacks_->load() == kWritebacksMax) return;
+  dirty_size_ = 0;
   ++*writebacks_;
   threads_.submit([descriptor = descriptor_, count = writebacks_] {
     (void)::sync_file_range(descriptor->get(), 0, 0, SYNC_FILE_RANGE_WRITE);

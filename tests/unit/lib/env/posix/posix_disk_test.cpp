@@ -1,13 +1,18 @@
 #include "env/posix/disk/posix_disk.h"
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
 #include <catch2/catch.hpp>
+#include <csignal>
 #include <filesystem>
 
+#include "env/posix/disk/page_cache.h"
+#include "env/posix/disk/past_cache.h"
+#include "env/posix/system/file_descriptor.h"
 #include "tests/unit/lib/env/posix/real_world.h"
 
 namespace mendfs {
@@ -103,6 +108,74 @@ TEST_CASE_METHOD(DiskFixture, "large reads give the same bytes wherever they beg
   text.replace(500'000, 5, "fresh");
   REQUIRE(write_text(*file, 500'000, "fresh").ok());
   check(400'000, 300'000);
+}
+
+/// No two pages of it are the same.
+std::string numbered_text(std::size_t size, int first) {
+  std::string text;
+  for (int i = first; text.size() < size; ++i) text += std::to_string(i);
+  text.resize(size);
+  return text;
+}
+
+TEST_CASE_METHOD(DiskFixture, "large appends are in the file at once, wherever they begin and end", "[posix]") {
+  const std::unique_ptr<File> file = create("data");
+  std::string text;
+  for (const std::size_t size : {262'144, 131'073, 4095, 278'696, 7, 278'696, 3 << 20, 200'000}) {
+    const std::string more = numbered_text(size, static_cast<int>(text.size()));
+    REQUIRE(write_text(*file, text.size(), more.substr(0, 5), more.substr(5)).ok());
+    text += more;
+    REQUIRE(file->size().value() == text.size());
+    // As the next process would find it after a kill.
+    const std::unique_ptr<File> again = disk->open("data", OpenMode::Existing).value();
+    REQUIRE((text_of(again->read_now(0, text.size()).value()) == text));
+  }
+  REQUIRE(run_to_end(loop, file->sync()).ok());
+  forget_pages("data");
+  CHECK((text_of(file->read_now(0, text.size()).value()) == text));
+}
+
+TEST_CASE_METHOD(DiskFixture, "a large append leaves out the page cache where the filesystem can", "[posix]") {
+  constexpr std::size_t kSize = 256u << 10;
+  const std::unique_ptr<File> file = create("data");
+  const FileDescriptor direct(::open((directory.path() + "/store/data").c_str(), O_RDWR | O_DIRECT));
+  Buffer aligned = allocate_pages(1);
+  std::fill_n(aligned.writable().data(), aligned.size(), std::byte{1});
+  // Not every filesystem knows how, and tmpfs only pretends to.
+  if (::pwrite(direct.get(), aligned.data(), aligned.size(), 0) < 0 || page_cache::has_all(direct.get(), 0, 1)) return;
+  REQUIRE(write_text(*file, aligned.size(), numbered_text(kSize, 0)).ok());
+  CHECK_FALSE(page_cache::has_all(direct.get(), aligned.size(), kSize));
+}
+
+TEST_CASE_METHOD(DiskFixture, "a large append goes through the cache if the way past it cannot be opened", "[posix]") {
+  const std::unique_ptr<File> file = create("data");
+  const std::string text = numbered_text(300'000, 0);
+  rlimit before{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
+  const rlimit none{0, before.rlim_max};
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
+  const Result<void> written = write_text(*file, 0, text);
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &before) == 0);
+  REQUIRE(written.ok());
+  CHECK((text_of(file->read_now(0, 400'000).value()) == text));
+}
+
+TEST_CASE_METHOD(DiskFixture, "a large append that does not fit fails, and leaves only its front", "[posix]") {
+  // The kernel shortens a write to the limit. Past the cache it then refuses one that does not end at a sector.
+  const rlim_t limit = GENERATE(131'072, 131'073, 299'999);
+  const std::unique_ptr<File> file = create("data");
+  const std::string text = numbered_text(300'000, 0);
+  REQUIRE(write_text(*file, 0, text.substr(0, 100)).ok());
+  rlimit before{};
+  REQUIRE(::getrlimit(RLIMIT_FSIZE, &before) == 0);
+  const rlimit small{limit, before.rlim_max};
+  const auto handler = std::signal(SIGXFSZ, SIG_IGN);
+  REQUIRE(::setrlimit(RLIMIT_FSIZE, &small) == 0);
+  const Result<void> written = write_text(*file, 100, text.substr(100));
+  REQUIRE(::setrlimit(RLIMIT_FSIZE, &before) == 0);
+  std::signal(SIGXFSZ, handler);
+  CHECK(written.code() == ErrorCode::FileTooBig);
+  CHECK((text_of(file->read_now(0, 400'000).value()) == text.substr(0, limit)));
 }
 
 TEST_CASE_METHOD(DiskFixture, "more pieces than one system call takes are all written", "[posix]") {
