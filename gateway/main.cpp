@@ -7,6 +7,7 @@
 
 #include "cli/command_line.h"
 #include "env/posix/network/byte_server.h"
+#include "env/posix/network/tls_network.h"
 #include "env/posix/posix_world.h"
 #include "env/posix/sockets/time_client.h"
 #include "env/posix/system/kernel_clock.h"
@@ -62,7 +63,8 @@ int main(int argc, char** argv) {
   Logger& log = (*world)->log();
   options.gateway.client.client_name = client_name(options.gateway.address);
   options.gateway.client.verifiers = (*world)->spare_threads();
-  if (options.gateway.password_hash.empty())
+  const gateway::GuardOptions& guard = options.gateway.guard;
+  if (guard.password_hash.empty() && guard.anonymous != gateway::GuardOptions::Anonymous::Never)
     if (const auto warning = cli::listening_warning(options.gateway.address, options.gateway.address))
       log.warn("{}", *warning);
 
@@ -76,6 +78,13 @@ int main(int argc, char** argv) {
   std::optional<Key> key;
   if ((*world)->has_key() && !options.is_for_everybody) key = *(*world)->key();
   PosixByteNetwork byte_network(loop, log, std::move(key));
+  std::unique_ptr<ByteNetwork> tls;
+  if (!options.tls_certificate_file.empty() || !options.tls_key_file.empty()) {
+    auto made = make_tls_network(loop, log, byte_network, options.tls_certificate_file, options.tls_key_file);
+    if (!made.ok()) return cli::report("gateway", made.error());
+    tls = std::move(*made);
+    options.gateway.tls = tls.get();
+  }
   gateway::Gateway gateway((*world)->env(), byte_network, (*world)->threads(), std::move(options.gateway));
   Scope scope;
   bool stopping = false;

@@ -27,6 +27,7 @@ struct Words {
   std::string folder = "/files";
   std::vector<std::string> time_servers;
   bool no_password = false;
+  bool anonymous = false;
 };
 
 Result<User> find_user(const std::string& name) {
@@ -82,16 +83,40 @@ Result<void> take(const Words& words, GatewayOptions& options) {
   if (options.text_ports.size() == 1)
     return Error{ErrorCode::InvalidArgument, "--text-ports names the master's port, and then one for each dataserver"};
   if (!words.password_file.empty()) {
-    MENDFS_TRY(options.password_hash, read_hash(words.password_file));
+    MENDFS_TRY(options.guard.password_hash, read_hash(words.password_file));
   }
-  if (!is_loopback(words.listen) && options.password_hash.empty() && !words.no_password)
-    return Error{ErrorCode::InvalidArgument,
-                 "--listen " + words.listen +
-                     " lets other machines in: set --password-file, or say --no-password to give them all files"};
-  if (!is_loopback(words.listen) && !words.no_password && !options.text_ports.empty())
+  if (words.anonymous) options.guard.anonymous = GuardOptions::Anonymous::Always;
+  if (is_loopback(words.listen) || words.no_password || words.anonymous) return {};
+  // Other machines are never let in just because the last user has gone.
+  if (words.password_file.empty()) options.guard.anonymous = GuardOptions::Anonymous::Never;
+  if (!options.text_ports.empty())
     return Error{ErrorCode::InvalidArgument,
                  "the text protocol knows no password: leave --text-ports away, or say --no-password"};
   return {};
+}
+
+void add_access_options(CLI::App& app, Words& words, Options& options) {
+  app.add_option("--user", words.user,
+                 "With whose rights those without an account read and write files (default: who runs the gateway)");
+  app.add_option("--listen", words.listen, "Address to listen on")->capture_default_str();
+  CLI::Option* password =
+      app.add_option("--password-file", words.password_file,
+                     "File with the hash of the password, or token, for those without an account; openssl passwd -6 "
+                     "makes one")
+          ->type_name("FILE");
+  app.add_flag("--no-password", words.no_password,
+               "While there are no users, let everybody in: other machines, and users who may not read the key");
+  app.add_flag("--anonymous", words.anonymous, "Ask for no account, even if there are users (mend user add)")
+      ->excludes(password);
+  CLI::Option* certificate = app.add_option("--tls-cert", options.tls_certificate_file,
+                                            "Serve HTTPS with this certificate and its chain (PEM)")
+                                 ->type_name("FILE");
+  CLI::Option* key =
+      app.add_option("--tls-key", options.tls_key_file, "The private key of that certificate (PEM)")->type_name("FILE");
+  certificate->needs(key);
+  key->needs(certificate);
+  app.add_option("--host-name", options.gateway.guard.own_names, "A name by which browsers may call the gateway")
+      ->allow_extra_args(false);
 }
 
 }  // namespace
@@ -107,16 +132,7 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
       ->required();
   cli::add_addresses(app, "dataservers", options.gateway.client.dataservers,
                      "Those of the filesystem. If there is none yet, it is made of them");
-  app.add_option("--user", words.user, "The user with whose rights files are read and written (default: who runs it)");
-  app.add_option("--listen", words.listen, "Address to listen on")->capture_default_str();
-  app.add_option(
-         "--password-file", words.password_file,
-         "File with the hash of the password, or token, that everybody has to give; openssl passwd -6 makes one")
-      ->type_name("FILE");
-  app.add_flag("--no-password", words.no_password,
-               "Let everybody in: other machines, and users who may not read the key");
-  app.add_option("--host-name", options.gateway.host_names, "A name by which browsers may call the gateway")
-      ->allow_extra_args(false);
+  add_access_options(app, words, options);
   app.add_option("--folder", words.folder, "Where the files are that clients know by IDs")->capture_default_str();
   app.add_option("--time-server", words.time_servers, "A time server (SNTP) to compare the clock with; can be repeated")
       ->allow_extra_args(false)

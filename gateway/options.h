@@ -13,6 +13,8 @@ struct Options {
   LogLevel log_level = LogLevel::Info;
   std::string log_file;
   std::string key_file;
+  std::string tls_certificate_file;  // empty: no TLS
+  std::string tls_key_file;
   bool is_for_everybody = false;  // --no-password: also for those who may not read the key
 };
 

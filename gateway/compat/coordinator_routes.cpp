@@ -165,7 +165,9 @@ Answer unless_away(Exchange* exchange, Backend* backend, std::uint32_t slot, Act
 
 void add_coordinator_routes(Routes& routes, Backend& backend) {
   Backend* const shared = &backend;
-  routes.add("GET", "/", [=](Exchange& exchange, Arguments) { return show_start_page(&exchange.request(), shared); });
+  routes.add_for_users("GET", "/", [=](Exchange& exchange, const Caller& caller, Arguments) {
+    return caller.is_admin() ? show_start_page(&exchange.request(), shared) : show_bare_start_page();
+  });
   routes.add("POST", "/files", [=](Exchange& exchange, Arguments) { return upload(exchange, shared); });
   routes.add("GET", "/files/*",
              [=](Exchange& exchange, Arguments names) { return download(exchange, shared, std::move(names[0])); });

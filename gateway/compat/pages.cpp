@@ -97,6 +97,13 @@ Answer show_start_page(const Request* request, Backend* backend) {
   co_return page_reply(kStartPage, std::move(page));
 }
 
+Answer show_bare_start_page() {
+  MENDFS_CO_TRY(std::string page, content_of(kStartPage));
+  fill_in(page, "{{nodes}}", "");
+  fill_in(page, "{{files}}", "");
+  co_return page_reply(kStartPage, std::move(page));
+}
+
 Answer show_web_file(std::string name) {
   MENDFS_CO_TRY(std::string content, content_of(name));
   co_return page_reply(name, std::move(content));

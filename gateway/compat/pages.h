@@ -23,6 +23,8 @@ std::vector<WebFile> web_files();
 std::string escape_html(std::string_view text);
 
 Answer show_start_page(const Request* request, Backend* backend);
+/// Without the files and the dataservers, which are for administrators.
+Answer show_bare_start_page();
 Answer show_web_file(std::string name);
 
 }  // namespace mendfs::gateway

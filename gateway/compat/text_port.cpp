@@ -68,13 +68,15 @@ Task<void> TextPort::serve(ByteStream* stream) {
     Result<bool> has_more = co_await receive(stream, &request, loop_.now() + kIdleMax);
     if (has_more.code() == ErrorCode::Interrupted) (void)co_await send_text(stream, kTooLate);
     if (!has_more || !*has_more) co_return;
+    bool is_refused = is_guest;
+    if (!is_refused && is_closed_) is_refused = co_await is_closed_();
     std::optional<std::string> text;
-    while (!is_guest && has_more && *has_more) {
+    while (!is_refused && has_more && *has_more) {
       text = co_await answer(request, stream->own());
       has_more = false;
       if (request.size() > kPacketSize) has_more = co_await receive(stream, &request, loop_.now());
     }
-    std::string said = text.value_or(is_guest ? kNotForGuests : kNotUnderstood);
+    std::string said = text.value_or(is_refused ? kNotForGuests : kNotUnderstood);
     const Result<void> sent = co_await send_text(stream, std::move(said));
     if (!sent || !text) co_return;
   }

@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/logger.h"
 #include "env/byte_stream.h"
@@ -24,6 +26,8 @@ class TextPort : public ByteHandler {
   static constexpr std::size_t kRequestSizeMax = 8u << 20;
 
   TextPort(Loop& loop, Logger& log) : loop_(loop), log_(log) {}
+  /// While it says so, all requests are refused as those of guests are.
+  void close_while(std::function<Task<bool>()> is_closed) { is_closed_ = std::move(is_closed); }
 
  protected:
   /// Nothing: this is no request. The same one comes again if more of it arrives before the client has the answer.
@@ -37,6 +41,7 @@ class TextPort : public ByteHandler {
 
   Loop& loop_;
   Logger& log_;
+  std::function<Task<bool>()> is_closed_;
 };
 
 }  // namespace mendfs::gateway

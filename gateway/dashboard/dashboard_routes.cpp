@@ -9,6 +9,7 @@
 
 #include "env/future.h"
 #include "gateway/http/text_source.h"
+#include "gateway/site/home.h"
 #include "gateway/site/replies.h"
 
 namespace mendfs::gateway {
@@ -142,8 +143,10 @@ Json copy_of(const Result<Json>& listed, BlockIndex block, std::uint32_t slot) {
 }
 
 /// Each copy is read and verified where it lies.
-Answer tell_blocks(Backend* backend, std::uint64_t first, Path path) {
-  MENDFS_CO_TRY(const protocol::Attributes file, co_await backend->tree.find(std::move(path)));
+Answer tell_blocks(Backend* backend, Home& home, std::uint64_t first, Path path) {
+  MENDFS_CO_TRY(const protocol::Attributes file, co_await home.tree.find(std::move(path)));
+  // The digest of a short block gives its bytes away.
+  if (!home.caller.is_admin()) MENDFS_CO_TRY_VOID(co_await home.tree.check(file, kMayRead));
   if (!S_ISREG(file.mode)) co_return Error{ErrorCode::InvalidArgument, "only files have blocks"};
   const Layout layout = file.layout;
   const std::uint64_t all = (file.size + layout.block_size - 1) / layout.block_size;
@@ -169,11 +172,12 @@ Answer tell_blocks(Backend* backend, std::uint64_t first, Path path) {
 }
 
 /// {"path": "/docs/a.txt", "block": 3, "copy": 0, "mode": "flip"}: really damages one copy of a block.
-Answer damage(Exchange& exchange, Backend* backend) {
+Answer damage(Exchange& exchange, Backend* backend, Home& home) {
+  if (!home.caller.is_admin()) co_return Error{ErrorCode::AccessDenied, "this is for administrators"};
   MENDFS_CO_TRY(const std::string body, co_await read_text(exchange, kLabRequestMax));
   const Json wish = parse_json(body);
   MENDFS_CO_TRY(Path path, names_in(text_in(wish, "path")));
-  MENDFS_CO_TRY(const protocol::Attributes file, co_await backend->tree.find(std::move(path)));
+  MENDFS_CO_TRY(const protocol::Attributes file, co_await home.tree.find(std::move(path)));
   const std::uint64_t block = whole_number(wish, "block");
   const std::uint64_t copy = whole_number(wish, "copy");
   const std::vector<Slot> holders = holders_of(*backend, block, file.layout);
@@ -185,6 +189,11 @@ Answer damage(Exchange& exchange, Backend* backend) {
   MENDFS_CO_TRY(Json damage, co_await backend->cluster.ask(slot, "block.corrupt", std::move(parameters)));
   damage["node"] = node_name(slot);
   co_return json_reply(damage);
+}
+
+Answer tell_caller(const Caller* caller) {
+  const Json answer = {{"name", caller->account ? Json(caller->account->name) : Json()}, {"admin", caller->is_admin()}};
+  co_return json_reply(answer);
 }
 
 }  // namespace
@@ -200,12 +209,15 @@ void add_dashboard_routes(Routes& routes, Backend& backend, const History& histo
   routes.add("GET", "/api/history", [=](Exchange& exchange, Arguments) {
     return tell_history(samples, number_in_query(exchange.request(), "after"));
   });
-  routes.add("GET", "/api/blocks/**", [=](Exchange& exchange, Arguments path) {
+  routes.add_for_users("GET", "/api/me",
+                       [](Exchange&, const Caller& caller, Arguments) { return tell_caller(&caller); });
+  const auto blocks = [=](Exchange& exchange, Home& home, Path path) {
     const double first = number_in_query(exchange.request(), "first");
-    return tell_blocks(shared, first > 0 ? static_cast<std::uint64_t>(first) : 0, std::move(path));
-  });
-  if (with_lab)
-    routes.add("POST", "/api/lab/damage", [=](Exchange& exchange, Arguments) { return damage(exchange, shared); });
+    return tell_blocks(shared, home, first > 0 ? static_cast<std::uint64_t>(first) : 0, std::move(path));
+  };
+  routes.add_for_users("GET", "/api/blocks/**", in_home(backend.tree, backend.uploads, blocks));
+  const auto lab = [=](Exchange& exchange, Home& home, const Path&) { return damage(exchange, shared, home); };
+  if (with_lab) routes.add_for_users("POST", "/api/lab/damage", in_home(backend.tree, backend.uploads, lab));
 }
 
 }  // namespace mendfs::gateway

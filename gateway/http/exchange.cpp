@@ -127,6 +127,7 @@ void Exchange::take_head() {
       request_.fields.push_back({std::string(field.name_string()), std::string(field.value())});
   request_.peer = stream_.peer();
   request_.own = stream_.own();
+  request_.is_encrypted = stream_.is_encrypted();
   if (!syntax_->parser.chunked()) request_.body_size = syntax_->parser.content_length().value_or(0);
   body_left_ = request_.body_size.value_or(0);
   // HTTP/1.0 knows neither chunks (RFC 9112, 6.1) nor "100 Continue" (RFC 9110, 10.1.1).
@@ -145,8 +146,6 @@ std::optional<Refusal> Exchange::reason_to_refuse() const {
   if (host_count == 0 && !is_http_1_0_) return Refusal{400, "A request of HTTP/1.1 needs the field Host."};
   if (!equals_in_any_case(request_.find("Transfer-Encoding").value_or("chunked"), "chunked"))
     return Refusal{501, "The only Transfer-Encoding that is known here is \"chunked\"."};
-  if (!equals_in_any_case(request_.find("Content-Encoding").value_or("identity"), "identity"))
-    return Refusal{415, "Bodies are stored as they come: send this one without a Content-Encoding."};
   return std::nullopt;
 }
 

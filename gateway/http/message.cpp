@@ -8,6 +8,7 @@
 
 #include "base/name_size.h"
 #include "base/text.h"
+#include "env/addresses.h"
 
 namespace mendfs::gateway {
 namespace {
@@ -38,6 +39,8 @@ std::optional<std::uint64_t> number_in(std::string_view text) {
 bool equals_in_any_case(std::string_view a, std::string_view b) {
   return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return lower(x) == lower(y); });
 }
+
+bool Request::is_private() const { return is_encrypted || is_loopback(peer.host); }
 
 std::optional<std::string> Request::find(std::string_view name) const {
   std::optional<std::string> value;

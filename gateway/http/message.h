@@ -27,7 +27,10 @@ struct Request {
   std::optional<std::uint64_t> body_size;  // nothing: it is known when the body ends
   Address peer;
   Address own;  // where the client has reached the gateway
+  bool is_encrypted = false;
 
+  /// Nobody on the way can have read it: it has come by TLS, or over loopback.
+  bool is_private() const;
   /// The value of the field with this name, in any case. Several lines count as one list (RFC 9110, 5.3).
   std::optional<std::string> find(std::string_view name) const;
 };

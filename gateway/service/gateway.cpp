@@ -55,10 +55,11 @@ Gateway::Gateway(Env env, ByteNetwork& byte_network, Threads& threads, GatewayOp
       uploads_(tree_, threads, draft_mark(options_.client.client_name)),
       files_(tree_, uploads_, threads, options_.folder),
       cluster_(env.loop, env.network, options_.client.metaservers),
+      accounts_(env.loop, [this](std::string edition) { return cluster_.users(std::move(edition)); }),
       history_(env.loop, cluster_),
       clock_(env.loop, env.log, options_.clock),
       backend_{tree_, uploads_, files_, cluster_, threads, options_.node_ports},
-      guard_(env.loop, threads, env.random, options_.host_names, options_.password_hash),
+      guard_(env.loop, threads, env.random, accounts_, options_.guard),
       chunks_(backend_, env.log) {
   add_main_site();
   for (std::uint32_t slot = 0; slot < options_.node_ports.size(); ++slot)
@@ -92,7 +93,8 @@ void Gateway::add_main_site() {
       const double now = static_cast<double>(env_.loop.wall_now()) / 1e9;
       return tell_time(&cluster_, clock_.now(), now);
     });
-    routes.add("GET", "/web/*", [](Exchange&, Arguments names) { return show_web_file(std::move(names[0])); });
+    routes.add_for_users("GET", "/web/*",
+                         [](Exchange&, const Caller&, Arguments names) { return show_web_file(std::move(names[0])); });
     add_tree_routes(routes, tree_, uploads_);
     add_coordinator_routes(routes, backend_);
     add_key_routes(routes, backend_);
@@ -121,25 +123,40 @@ Result<void> Gateway::listen_for_text() {
   if (!chunk_ports.empty()) chunk_ports.erase(chunk_ports.begin());
   master_ = std::make_unique<MasterPort>(backend_, env_.log, std::move(chunk_ports));
   for (std::size_t i = 0; i < options_.text_ports.size(); ++i) {
-    ByteHandler& handler = i == 0 ? static_cast<ByteHandler&>(*master_) : chunks_;
+    TextPort& handler = i == 0 ? static_cast<TextPort&>(*master_) : chunks_;
+    handler.close_while([this] { return guard_.needs_account(); });
     const Address address{options_.address.host, options_.text_ports[i]};
     MENDFS_TRY(text_listeners_.emplace_back(), byte_network_.listen(address, kTextConnectionsMax, handler));
   }
   return {};
 }
 
+Task<Result<void>> Gateway::load_accounts() {
+  MENDFS_CO_TRY_VOID(co_await accounts_.load());
+  const bool users_exist = co_await accounts_.exist();
+  if (users_exist || options_.guard.anonymous != GuardOptions::Anonymous::Never) co_return Result<void>{};
+  co_return Error{ErrorCode::InvalidArgument, "--listen " + options_.address.host +
+                                                  " lets other machines in: add a user (mend user add), set "
+                                                  "--password-file, or say --no-password to give them all files"};
+}
+
 Task<Result<void>> Gateway::start() {
   MENDFS_CO_TRY_VOID(co_await filesystem_.mount());
+  const Result<void> loaded = co_await load_accounts();
+  if (!loaded) {
+    co_await filesystem_.unmount(env_.loop.now() + kAnswerWaitMax);
+    co_return loaded;
+  }
   for (const Port& port : sites_) {
     const Address address{options_.address.host, port.number};
-    MENDFS_CO_TRY_VOID(port.site->server().listen(byte_network_, address));
+    MENDFS_CO_TRY_VOID(port.site->server().listen(http_network(), address));
   }
   MENDFS_CO_TRY_VOID(listen_for_text());
   clock_.start();
   history_.start();
   sweeper_.emplace(tree_, cluster_, draft_mark(options_.client.client_name)).start();
-  env_.log.info("serving http address={} metaserver={}", to_string(options_.address),
-                to_string(options_.client.metaservers));
+  env_.log.info("serving {} address={} metaserver={}", options_.tls != nullptr ? "https" : "http",
+                to_string(options_.address), to_string(options_.client.metaservers));
   co_return Result<void>{};
 }
 

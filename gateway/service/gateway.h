@@ -21,6 +21,7 @@
 #include "gateway/site/clock_watch.h"
 #include "gateway/site/cluster.h"
 #include "gateway/site/history.h"
+#include "gateway/site/known_accounts.h"
 #include "gateway/site/site.h"
 #include "gateway/site/sweeper.h"
 
@@ -29,9 +30,9 @@ namespace mendfs::gateway {
 struct GatewayOptions {
   Address address;
   client::Options client;
-  User user;                              // with whose rights everything is done
-  std::vector<std::string> host_names;    // by which browsers may call it, besides its addresses
-  std::string password_hash;              // empty: everybody may ask
+  User user;  // with whose rights is done what comes without an account
+  GuardOptions guard;
+  ByteNetwork* tls = nullptr;             // for all ports of HTTP, instead of the plain network; outlives the gateway
   Path folder;                            // of the files that have IDs
   std::vector<std::uint16_t> node_ports;  // the k-th stands for the k-th dataserver
   std::vector<std::uint16_t> text_ports;  // of the master, then one for each dataserver; empty: none
@@ -52,6 +53,8 @@ class Gateway {
  private:
   void add_site(std::uint16_t port, const std::function<void(Routes&)>& fill);
   void add_main_site();
+  ByteNetwork& http_network() { return options_.tls != nullptr ? *options_.tls : byte_network_; }
+  Task<Result<void>> load_accounts();
   Result<void> listen_for_text();
   client::Hooks core_hooks();
   Answer tell_metrics();
@@ -64,6 +67,7 @@ class Gateway {
   Uploads uploads_;
   Collection files_;
   Cluster cluster_;
+  KnownAccounts accounts_;
   History history_;
   ClockWatch clock_;
   std::optional<Sweeper> sweeper_;  // while the filesystem may be used

@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "gateway/site/home.h"
 #include "gateway/site/replies.h"
 #include "gateway/site/send_file.h"
 
@@ -62,7 +63,8 @@ Answer list_folder(const Request* request, Tree* tree, Path path, Validators val
   co_return json_reply(answer);
 }
 
-Answer get(Exchange& exchange, Tree* tree, Path path) {
+Answer get(Exchange& exchange, Home& home, Path path) {
+  Tree* const tree = &home.tree;
   MENDFS_CO_TRY(const protocol::Attributes found, co_await tree->find(path));
   if (S_ISDIR(found.mode))
     co_return co_await list_folder(&exchange.request(), tree, std::move(path), validators_of(found));
@@ -70,12 +72,12 @@ Answer get(Exchange& exchange, Tree* tree, Path path) {
   co_return co_await send_file(exchange, *tree, std::move(file), path.back());
 }
 
-Answer put(Exchange& exchange, Uploads* uploads, Path path) {
+Answer put(Exchange& exchange, Home& home, Path path) {
   if (exchange.request().find("Content-Range"))
     co_return error_reply(400, "A file is replaced as a whole: PUT takes no Content-Range.");
   const std::string address = address_of(path);
   Condition condition = condition_of(exchange.request());
-  MENDFS_CO_TRY(const Stored stored, co_await uploads->store(std::move(path), exchange, std::move(condition)));
+  MENDFS_CO_TRY(const Stored stored, co_await home.uploads.store(std::move(path), exchange, std::move(condition)));
   Json described = {{"url", address}};
   described.update(describe(stored.attributes));
   co_return json_reply(described, stored.is_new ? 201 : 200)
@@ -83,15 +85,16 @@ Answer put(Exchange& exchange, Uploads* uploads, Path path) {
       .with("Location", address);
 }
 
-Answer remove(const Request* request, Tree* tree, Path path) {
-  MENDFS_CO_TRY_VOID(co_await tree->remove(std::move(path), condition_of(*request)));
+Answer remove(Exchange& exchange, Home& home, Path path) {
+  MENDFS_CO_TRY_VOID(co_await home.tree.remove(std::move(path), condition_of(exchange.request())));
   co_return Reply{204, {}, ""};
 }
 
-Answer make_folder(const Request* request, Tree* tree, Path path) {
-  if (request->body_size != 0) co_return error_reply(415, "MKCOL takes no body.");
+Answer make_folder(Exchange& exchange, Home& home, Path path) {
+  const Request& request = exchange.request();
+  if (request.body_size != 0) co_return error_reply(415, "MKCOL takes no body.");
   const std::string address = address_of(path);
-  const Result<protocol::Attributes> made = co_await tree->make_directory(std::move(path), condition_of(*request));
+  const Result<protocol::Attributes> made = co_await home.tree.make_directory(std::move(path), condition_of(request));
   if (made.code() == ErrorCode::Exists)
     co_return error_reply(405, "The name is taken.").with("Allow", "GET, HEAD, PUT, DELETE, MOVE");
   if (made.code() == ErrorCode::NotFound) co_return error_reply(409, "What the folder is to be in does not exist.");
@@ -115,11 +118,12 @@ Result<Tree::Replace> overwrite_of(const Request& request) {
   return Error{ErrorCode::InvalidArgument, "the field Overwrite is T or F"};
 }
 
-Answer move(const Request* request, Tree* tree, Path path) {
-  MENDFS_CO_TRY(Path to, destination_of(*request));
-  MENDFS_CO_TRY(const Tree::Replace replace, overwrite_of(*request));
+Answer move(Exchange& exchange, Home& home, Path path) {
+  const Request& request = exchange.request();
+  MENDFS_CO_TRY(Path to, destination_of(request));
+  MENDFS_CO_TRY(const Tree::Replace replace, overwrite_of(request));
   const std::string address = address_of(to);
-  const Result<bool> replaced = co_await tree->move(std::move(path), std::move(to), replace, condition_of(*request));
+  const Result<bool> replaced = co_await home.tree.move(std::move(path), std::move(to), replace, condition_of(request));
   if (replaced.code() == ErrorCode::Exists) co_return error_reply(412, "The new name is taken.");
   if (!replaced) co_return replaced.error();
   co_return Reply{*replaced ? 204u : 201u, {{"Location", address}}, ""};
@@ -128,19 +132,14 @@ Answer move(const Request* request, Tree* tree, Path path) {
 }  // namespace
 
 void add_tree_routes(Routes& routes, Tree& tree, Uploads& uploads) {
-  const auto add = [&](const char* method, auto action, auto* object) {
-    routes.add(method, "/fs/**", [=](Exchange& exchange, Arguments path) {
-      if constexpr (std::is_invocable_v<decltype(action), Exchange&, decltype(object), Path>)
-        return action(exchange, object, std::move(path));
-      else
-        return action(&exchange.request(), object, std::move(path));
-    });
+  const auto add = [&](const char* method, Answer (*action)(Exchange&, Home&, Path)) {
+    routes.add_for_users(method, "/fs/**", in_home(tree, uploads, action));
   };
-  add("GET", &get, &tree);
-  add("PUT", &put, &uploads);
-  add("DELETE", &remove, &tree);
-  add("MKCOL", &make_folder, &tree);
-  add("MOVE", &move, &tree);
+  add("GET", &get);
+  add("PUT", &put);
+  add("DELETE", &remove);
+  add("MKCOL", &make_folder);
+  add("MOVE", &move);
 }
 
 }  // namespace mendfs::gateway

@@ -1,4 +1,4 @@
-// The whole tree under /fs/PATH:
+// The caller's home, or without an account the whole tree, under /fs/PATH:
 //
 //   GET, HEAD     a file, or a range of it; of a folder: a page of its entries as JSON (?limit=N&after=CURSOR)
 //   PUT           the body becomes the file, in one step

@@ -67,6 +67,18 @@ std::optional<std::string> decode_base64(const std::string& text) {
   return bytes;
 }
 
+Admission turned_down(Reply reply) { return {std::move(reply), {}}; }
+
+Admission ask_to_log_in(const std::string& sentence) {
+  return turned_down(error_reply(401, sentence).with("WWW-Authenticate", "Basic realm=\"mendfs\""));
+}
+
+/// Not 401 where a client would answer that by sending its secret for all to read.
+Admission ask_for_account(const Request& request) {
+  if (request.is_private()) return ask_to_log_in("This needs an account: its access key as the name, and its secret.");
+  return turned_down(error_reply(403, "From other machines, accounts need TLS: see --tls-cert of the gateway."));
+}
+
 }  // namespace
 
 std::optional<std::string> foreign_site(const Request& request, const std::vector<std::string>& own_names) {
@@ -87,7 +99,9 @@ bool leads_elsewhere(const Request& request, const std::vector<std::string>& own
   if (!authority || equals_in_any_case(*authority, request.find("Host").value_or(""))) return false;
   const std::string host = host_in(*authority);
   if (is_among(host, own_names)) return false;  // with any port: a proxy may stand before the gateway
-  const std::string port = host.size() < authority->size() ? authority->substr(host.size() + 1) : "80";
+  const std::string port = host.size() < authority->size() ? authority->substr(host.size() + 1)
+                           : request.is_encrypted          ? "443"
+                                                           : "80";
   const bool is_here = host == "localhost" ? is_loopback(request.own.host) : host == host_in(to_string(request.own));
   return !is_here || port != std::to_string(request.own.port);
 }
@@ -100,18 +114,18 @@ bool is_for_guests(const Request& request) {
          (request.path.starts_with("/web/") || std::find(kPaths.begin(), kPaths.end(), request.path) != kPaths.end());
 }
 
-std::optional<std::string> secret_in(const Request& request) {
+std::optional<Credentials> credentials_in(const Request& request) {
   const std::string field = request.find("Authorization").value_or("");
   const std::size_t space = field.find(' ');
   if (space == std::string::npos) return std::nullopt;
   const std::string scheme = in_lower_case(field.substr(0, space));
   const std::string value = field.substr(
       field.find_first_not_of(' ', space) == std::string::npos ? field.size() : field.find_first_not_of(' ', space));
-  if (scheme == "bearer") return value;
+  if (scheme == "bearer") return Credentials{"", value};
   if (scheme != "basic") return std::nullopt;
   const std::optional<std::string> pair = decode_base64(value);
   if (!pair || pair->find(':') == std::string::npos) return std::nullopt;
-  return pair->substr(pair->find(':') + 1);
+  return Credentials{pair->substr(0, pair->find(':')), pair->substr(pair->find(':') + 1)};
 }
 
 Result<std::string> Password::hash_in(std::string_view text) {
@@ -149,31 +163,58 @@ Task<bool> Password::is_right(std::string secret) {
   co_return is_right;
 }
 
-Guard::Guard(Loop& loop, Threads& threads, Random& random, std::vector<std::string> own_names,
-             std::string password_hash)
-    : own_names_(std::move(own_names)) {
-  if (!password_hash.empty()) password_.emplace(loop, threads, random, std::move(password_hash));
+Guard::Guard(Loop& loop, Threads& threads, Random& random, KnownAccounts& accounts, GuardOptions options)
+    : accounts_(accounts), options_(std::move(options)) {
+  if (!options_.password_hash.empty()) password_.emplace(loop, threads, random, options_.password_hash);
 }
 
-Task<std::optional<Reply>> Guard::refuse(Exchange* exchange) {
+bool Guard::needs_account(bool users_exist) const {
+  if (password_ || options_.anonymous == GuardOptions::Anonymous::Always) return false;
+  return users_exist || options_.anonymous == GuardOptions::Anonymous::Never;
+}
+
+Task<bool> Guard::needs_account() {
+  const bool users_exist = co_await accounts_.exist();
+  co_return needs_account(users_exist);
+}
+
+Task<Admission> Guard::identify(Exchange* exchange) {
   const Request& request = exchange->request();
-  if (const std::optional<std::string> sentence = foreign_site(request, own_names_))
-    co_return error_reply(403, *sentence);
-  if (password_ && request.path != "/health") {
-    const std::optional<std::string> secret = secret_in(request);
+  const bool users_exist = co_await accounts_.exist();
+  const std::optional<Credentials> given = credentials_in(request);
+  if (users_exist && given) {
+    Result<Account> account = co_await accounts_.find(given->name);
+    if (account && request.is_private() && are_equal(given->secret, account->secret_key)) {
+      Admission admission;
+      admission.caller.account = std::move(*account);
+      co_return admission;
+    }
+    // Who has mistyped a key is not to work in the whole tree instead of a home.
+    if (account || !password_) co_return ask_for_account(request);
+  }
+  if (needs_account(users_exist)) co_return ask_for_account(request);
+  if (password_) {
     bool is_right = false;
-    if (secret) is_right = co_await password_->is_right(*secret);
-    if (!is_right)
-      co_return error_reply(401, "This needs a password.").with("WWW-Authenticate", "Basic realm=\"mendfs\"");
+    if (given) is_right = co_await password_->is_right(given->secret);
+    co_return is_right ? Admission() : ask_to_log_in("This needs a password.");
   }
-  if (!password_ && !is_for_guests(request) && exchange->is_from_guest()) {
-    co_return error_reply(403,
-                          "Only users who may read the filesystem's key can do this. To let others in, start the "
-                          "gateway with --password-file.");
-  }
-  if (request.method == "MOVE" && leads_elsewhere(request, own_names_))
-    co_return error_reply(502, "The Destination is on another server. Files are moved within this one only.");
-  co_return std::nullopt;
+  if (is_for_guests(request) || !exchange->is_from_guest()) co_return Admission();
+  if (users_exist) co_return ask_for_account(request);
+  co_return turned_down(error_reply(403,
+                                    "Only users who may read the filesystem's key can do this. To let others in, give "
+                                    "them accounts (mend user add), or start the gateway with --password-file."));
+}
+
+Task<Admission> Guard::admit(Exchange* exchange) {
+  const Request& request = exchange->request();
+  if (const std::optional<std::string> sentence = foreign_site(request, options_.own_names))
+    co_return turned_down(error_reply(403, *sentence));
+  if (request.path == "/health" && is_for_guests(request)) co_return Admission();
+  Admission admission = co_await identify(exchange);
+  const bool has_destination = request.method == "MOVE" || request.method == "COPY";
+  if (!admission.refusal && has_destination && leads_elsewhere(request, options_.own_names))
+    admission.refusal = error_reply(502, "The Destination is on another server. Files are moved within this one only.");
+  co_return admission;
 }
 
 }  // namespace mendfs::gateway

@@ -1,5 +1,5 @@
-// Who may ask: refuses what a foreign web site makes a browser send, and those who lack the password. Where there is no
-// password, those who may not read the filesystem's key may only ask how it is doing. Loop thread only.
+// Who may ask: refuses what a foreign web site makes a browser send, and those who lack an account or the password.
+// Where neither is needed, those who may not read the filesystem's key may only ask how it is doing. Loop thread only.
 #pragma once
 
 #include <optional>
@@ -12,6 +12,8 @@
 #include "env/task.h"
 #include "env/threads.h"
 #include "gateway/http/exchange.h"
+#include "gateway/site/known_accounts.h"
+#include "gateway/site/routes.h"
 
 namespace mendfs::gateway {
 
@@ -25,8 +27,12 @@ bool leads_elsewhere(const Request& request, const std::vector<std::string>& own
 /// Whether it only asks how the filesystem is doing, as the servers let every user of their machine. Pure.
 bool is_for_guests(const Request& request);
 
-/// What follows "Basic" (the password, of whatever user) or "Bearer" in the field Authorization. Pure.
-std::optional<std::string> secret_in(const Request& request);
+struct Credentials {
+  std::string name;  // empty with "Bearer"
+  std::string secret;
+};
+/// What follows "Basic" or "Bearer" in the field Authorization. Pure.
+std::optional<Credentials> credentials_in(const Request& request);
 
 /// Knows a secret by its hash, as `openssl passwd -6` and mkpasswd(1) write it (crypt(5)).
 class Password {
@@ -51,16 +57,34 @@ class Password {
   Mutex turn_;
 };
 
-/// Who may ask what, in one place for all ports of HTTP.
+struct GuardOptions {
+  std::vector<std::string> own_names;  // by which browsers may call the gateway, besides its addresses
+  std::string password_hash;           // for those without an account; empty: none
+  /// Who is let in without an account, if there is no password.
+  enum class Anonymous { UntilUsersExist, Always, Never };
+  Anonymous anonymous = Anonymous::UntilUsersExist;
+};
+
+struct Admission {
+  std::optional<Reply> refusal;  // nothing: the request may go on
+  Caller caller;
+};
+
+/// Who may ask, in one place for all ports. What each caller may ask is in the Routes.
 class Guard {
  public:
-  /// `password_hash`: empty if everybody may ask.
-  Guard(Loop& loop, Threads& threads, Random& random, std::vector<std::string> own_names, std::string password_hash);
-  /// Nothing: the request may go on. What tells whether the gateway lives needs no password.
-  Task<std::optional<Reply>> refuse(Exchange* exchange);
+  Guard(Loop& loop, Threads& threads, Random& random, KnownAccounts& accounts, GuardOptions options);
+  /// What tells whether the gateway lives is for everybody.
+  Task<Admission> admit(Exchange* exchange);
+  /// Whether there is no way in without an account.
+  Task<bool> needs_account();
 
  private:
-  const std::vector<std::string> own_names_;
+  Task<Admission> identify(Exchange* exchange);
+  bool needs_account(bool users_exist) const;
+
+  KnownAccounts& accounts_;
+  const GuardOptions options_;
   std::optional<Password> password_;
 };
 

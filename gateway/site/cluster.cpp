@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "env/future.h"
+#include "protocol/common/fields.h"
 #include "rpc/client.h"
 
 namespace mendfs::gateway {
@@ -57,6 +58,15 @@ Task<Result<Json>> Cluster::ask_metaserver(std::string method, std::vector<rpc::
   const Result<rpc::Value> answer = co_await metaservers_.call(std::move(method), std::move(parameters), wait_max);
   if (!answer) co_return answer.error();
   co_return to_json(*answer);
+}
+
+Task<Result<protocol::UserTable>> Cluster::users(std::string known_edition) {
+  std::vector<rpc::Value> parameters{rpc::Value(std::move(known_edition))};
+  MENDFS_CO_TRY(const rpc::Value answer,
+                co_await metaservers_.call(protocol::UserTable::kMethod, std::move(parameters), kAnswerWaitMax));
+  const rpc::Bytes* packed = answer.get<rpc::Bytes>();
+  if (packed == nullptr) co_return Error{ErrorCode::Malformed, "the metaserver's answer is no table of users"};
+  co_return unpack<protocol::UserTable>(packed->bytes);
 }
 
 /// The metaserver hears of these once a second; the dataserver knows them now.

@@ -12,6 +12,7 @@
 #include "env/task.h"
 #include "gateway/site/replies.h"
 #include "protocol/meta/metaservers.h"
+#include "protocol/meta/users.h"
 #include "rpc/value.h"
 
 namespace mendfs::gateway {
@@ -29,6 +30,8 @@ class Cluster {
 
   /// The one that leads.
   const Address& metaserver() const { return metaservers_.leader(); }
+  /// For KnownAccounts.
+  Task<Result<protocol::UserTable>> users(std::string known_edition);
   /// ring.status of the metaserver, with what each dataserver says now and whether it "answers", "group" (meta.status),
   /// and "state": ok or degraded.
   Task<Result<Json>> status();

@@ -45,10 +45,18 @@ Answer answer_with(Reply reply) { co_return reply; }
 }  // namespace
 
 void Routes::add(std::string method, std::string_view pattern, Action action) {
+  UserAction for_admins = [action = std::move(action)](Exchange& exchange, const Caller& caller, Arguments arguments) {
+    if (caller.is_admin()) return action(exchange, std::move(arguments));
+    return answer_with(error_reply(403, "This is for administrators. Your files are under /fs/."));
+  };
+  add_for_users(std::move(method), pattern, std::move(for_admins));
+}
+
+void Routes::add_for_users(std::string method, std::string_view pattern, UserAction action) {
   routes_.push_back({std::move(method), *names_in(pattern), std::move(action)});
 }
 
-Answer Routes::begin(Exchange& exchange) const {
+Answer Routes::begin(Exchange& exchange, const Caller& caller) const {
   const Request& request = exchange.request();
   const std::string method = request.method == "HEAD" ? "GET" : request.method;
   std::string allowed;
@@ -56,15 +64,15 @@ Answer Routes::begin(Exchange& exchange) const {
     Result<std::optional<Arguments>> arguments = match(route.pattern, request.path);
     if (!arguments) return answer_with(error_reply(arguments.error()));
     if (!*arguments) continue;
-    if (route.method == method) return route.action(exchange, std::move(**arguments));
+    if (route.method == method) return route.action(exchange, caller, std::move(**arguments));
     allowed.append(allowed.empty() ? "" : ", ").append(route.method == "GET" ? "GET, HEAD" : route.method);
   }
   if (allowed.empty()) return answer_with(error_reply(404, "There is nothing under this address."));
   return answer_with(error_reply(405, "This address takes other methods: " + allowed + ".").with("Allow", allowed));
 }
 
-Task<void> Routes::serve(Exchange& exchange) const {
-  Result<Reply> reply = co_await begin(exchange);
+Task<void> Routes::serve(Exchange& exchange, Caller caller) const {
+  Result<Reply> reply = co_await begin(exchange, caller);
   if (exchange.has_begun()) co_return;
   if (!reply) reply = error_reply(reply.error());
   (void)co_await exchange.answer(std::move(*reply));

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "env/task.h"
+#include "gateway/files/account.h"
 #include "gateway/http/exchange.h"
 
 namespace mendfs::gateway {
@@ -18,21 +20,31 @@ using Arguments = std::vector<std::string>;
 using Answer = Task<Result<Reply>>;
 using Action = std::function<Answer(Exchange&, Arguments)>;
 
+/// Whom the Guard has let in.
+struct Caller {
+  std::optional<Account> account;  // none: it acts as the gateway's own user
+  bool is_admin() const { return !account || account->is_admin; }
+};
+/// The caller lives until the answer is given.
+using UserAction = std::function<Answer(Exchange&, const Caller&, Arguments)>;
+
 class Routes {
  public:
-  /// `pattern`: "/files/*", "/fs/**". A GET also answers HEAD.
+  /// `pattern`: "/files/*", "/fs/**". A GET also answers HEAD. For administrators: others get 403.
   void add(std::string method, std::string_view pattern, Action action);
+  /// The same for all who are let in.
+  void add_for_users(std::string method, std::string_view pattern, UserAction action);
 
   /// Answers the request: also 404 where nothing is, and 405 where other methods would do.
-  Task<void> serve(Exchange& exchange) const;
+  Task<void> serve(Exchange& exchange, Caller caller) const;
 
  private:
   struct Route {
     std::string method;
     std::vector<std::string> pattern;
-    Action action;
+    UserAction action;
   };
-  Answer begin(Exchange& exchange) const;
+  Answer begin(Exchange& exchange, const Caller& caller) const;
 
   std::vector<Route> routes_;
 };

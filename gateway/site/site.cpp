@@ -7,12 +7,15 @@
 namespace mendfs::gateway {
 
 Task<void> Site::serve(Exchange& exchange) {
-  std::optional<Reply> refusal = co_await guard_.refuse(&exchange);
-  if (refusal) {
-    (void)co_await exchange.answer(std::move(*refusal));
+  Admission admission = co_await guard_.admit(&exchange);
+  if (!admission.refusal &&
+      !equals_in_any_case(exchange.request().find("Content-Encoding").value_or("identity"), "identity"))
+    admission.refusal = error_reply(415, "Bodies are stored as they come: send this one without a Content-Encoding.");
+  if (admission.refusal) {
+    (void)co_await exchange.answer(std::move(*admission.refusal));
     co_return;
   }
-  co_await routes_.serve(exchange);
+  co_await routes_.serve(exchange, std::move(admission.caller));
 }
 
 Reply Site::reply_to(const Refusal& refusal) const { return error_reply(refusal.status, refusal.sentence); }

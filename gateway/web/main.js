@@ -16,18 +16,22 @@ const LOOK_EVERY = 2000;
 const main = document.getElementById("main");
 const nav = document.getElementById("nav");
 let status = { state: "unknown", slots: [] };
+let me;
 let shown = "";
 let timer;
+
+/** Who is no administrator has only files. */
+const isForMe = (name) => me?.admin !== false || name === "files";
 
 /** "#files/docs/a%20b" -> ["files", "docs", "a b"]. */
 function place() {
   const [name, ...rest] = location.hash.slice(1).split("/");
-  const isView = Object.hasOwn(views, name) && (name !== "lab" || status.lab !== false);
-  return [isView ? name : "overview", ...rest.filter(Boolean).map(nameIn)];
+  const isView = Object.hasOwn(views, name) && isForMe(name) && (name !== "lab" || status.lab !== false);
+  return [isView ? name : Object.keys(views).find(isForMe), ...rest.filter(Boolean).map(nameIn)];
 }
 
 function showNav(current) {
-  const names = Object.keys(views).filter((name) => name !== "lab" || status.lab);
+  const names = Object.keys(views).filter(isForMe).filter((name) => name !== "lab" || status.lab);
   update(nav, el("nav", {}, names.map((name) =>
     el("a", { href: `#${name}`, "aria-current": name === current ? "page" : null }, views[name].title))));
 }
@@ -41,11 +45,13 @@ function trouble(name) {
 
 async function refresh() {
   clearTimeout(timer);
+  // If the gateway does not answer, the next question says so.
+  me ??= await get("/api/me").catch(() => undefined);
   const [name, ...path] = place();
   const hash = location.hash;
   let content;
   try {
-    status = await get("/api/status");
+    status = me?.admin === false ? { state: "ok", slots: [], lab: false } : await get("/api/status");
     content = await views[name].show({ status, path, refresh });
   } catch (error) {
     content = el("p", { class: "card bad" }, error.message);

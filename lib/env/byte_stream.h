@@ -31,6 +31,7 @@ class ByteStream {
   /// The filesystem has a key, and the other side is no process of this machine whose user may read it. The kernel is
   /// asked the first time.
   virtual bool is_guest() = 0;
+  virtual bool is_encrypted() const { return false; }
 };
 
 /// What a server does with each connection.

@@ -22,6 +22,7 @@ void add_set(CLI::App& group, Choice& choice);
 void add_simulate(CLI::App& app, Choice& choice);
 void add_meta(CLI::App& app, Choice& choice);
 void add_checkpoint(CLI::App& app, Choice& choice);
+void add_user(CLI::App& app, Choice& choice);
 
 inline void add_commands(CLI::App& app, Choice& choice) {
   app.require_subcommand(1);
@@ -50,6 +51,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_server_replace(server, choice);
   add_meta(app, choice);
   add_checkpoint(app, choice);
+  add_user(app, choice);
   CLI::App& key = *app.add_subcommand("key", "The key that all hosts of a filesystem share");
   key.require_subcommand(1);
   add_key_new(key, choice);

@@ -36,6 +36,7 @@ void AdminMethods::add(rpc::MethodTable& methods, std::string name, std::string 
 }
 
 void AdminMethods::add_to(rpc::MethodTable& methods) {
+  users_.add_to(methods);
   add(methods, "ring.status", "S:",
       "ring.status(): the dataservers (host, rack, disk; state up, rebuilding or down; blocks_left, rate, eta_s; "
       "blocks mended; writes "

@@ -33,7 +33,7 @@ bool is_of_files_or_sessions(const Command& command) {
   return call_of(command) != nullptr ||
          is_one_of<AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, OpenSession, CloseSession, EndLocks,
                    UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing,
-                   CountInodes>(command.body);
+                   CountInodes, ChangeUser>(command.body);
 }
 
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.
@@ -182,7 +182,9 @@ void Submitter::on_failed() {
 void Submitter::tell_feed(LogIndex index, const Command& command, const Outcome& outcome) {
   const protocol::CallHeader* call = call_of(command);
   const SessionId origin = call != nullptr ? call->session : SessionId{};
-  feed_.add(index, origin, outcome.touched, !origin.is_zero() && is_shown(command.body));
+  // Mounts are to hear of a new home at once, too.
+  const bool is_awaited = !origin.is_zero() || std::holds_alternative<ChangeUser>(command.body);
+  feed_.add(index, origin, outcome.touched, is_awaited && is_shown(command.body));
   const InodeNumber inode = answered_inode(command.body);
   if (call != nullptr && inode != 0) feed_.audience().tell(origin, inode, index);
 }

@@ -176,6 +176,9 @@ class Namespace {
   /// Whether the size of a file that the session has locked is still to be recovered.
   Result<bool> has_unsure_locked_file(const SessionId& session);
 
+  /// Those of the gateways, by name, unless `known_edition` is the present one (users.cpp).
+  Result<protocol::UserTable> users(const std::string& known_edition);
+
   // The map of clients of another kind (version_map.cpp).
   Result<std::optional<VersionRecord>> version_of(const std::string& name);
   Result<std::map<std::string, VersionRecord>> versions();

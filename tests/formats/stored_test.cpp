@@ -95,6 +95,7 @@ void check_metaserver(KeptBytes& kept) {
   kept.check<RingUse>("RingUse");
   kept.check<SessionRecord>("SessionRecord");
   kept.check<SlotRecord>("SlotRecord");
+  kept.check<protocol::UserRecord>("UserRecord");
   kept.check<VersionRecord>("VersionRecord");
   // Within kept replies.
   kept.check<protocol::Attributes>("Attributes");

@@ -12,6 +12,8 @@
 //   m pool <block size> <copies> <write min>      PoolRecord
 //   m use <index>                                 RingUse
 //   m counted                                     the last inode that is counted in these
+//   m people                                      the edition of the users: where in the log they changed last
+//   a <name>                                      UserRecord
 //   e <epoch>                                     the log index at which it began
 //   b <epoch>                                     Uuid of the start that began it
 //   s <session>                                   SessionRecord, of open and fenced sessions
@@ -96,6 +98,7 @@ constexpr char kKeptBytesTag = 'h';
 constexpr char kLeftOpenTag = 'u';
 constexpr char kHoldersTag = 'p';
 constexpr char kFollowingTag = 'y';
+constexpr char kUserTag = 'a';
 
 inline std::string version() { return "mversion"; }
 inline std::string counters() { return "mcounters"; }
@@ -189,6 +192,9 @@ inline std::string lock_mark(const SessionId& session, InodeNumber inode) {
 }
 constexpr std::size_t kLockMarkSessionOffset = 1;
 constexpr std::size_t kLockMarkInodeOffset = 17;
+
+inline std::string users_edition() { return "mpeople"; }
+inline std::string user(std::string_view name) { return std::string(1, kUserTag).append(name); }
 
 inline std::string version_of(std::string_view name) { return std::string(1, kVersionTag).append(name); }
 inline std::string kept_bytes(std::string_view hash) { return std::string(1, kKeptBytesTag).append(hash); }

@@ -85,6 +85,8 @@ Body apply_body(Context& context, const MakeCopy& command);
 Body apply_body(Context& context, const MoveData& command);
 Body apply_body(Context& context, const TakePlace& command);
 Body apply_body(Context& context, const EndFollowing& command);
+// users.cpp
+Body apply_body(Context& context, const ChangeUser& command);
 // version_map.cpp
 Body apply_body(Context& context, const UpdateVersion& command);
 Body apply_body(Context& context, const KeepBytes& command);

@@ -6,7 +6,7 @@ import sys
 import browser
 import cluster
 from cluster import eventually
-from gateway import WithGateway
+from gateway import WithGateway, login
 
 AWKWARD = "<b>\"it's\" 100% 🎉.txt"
 
@@ -73,6 +73,17 @@ class Dashboard(WithGateway):
         self.assertNotIn("node", page.text())
         page.click("nav a", "Events")
         page.wait_for("The events of dataserver 2 are missing here")
+
+    def test_a_user_has_only_the_files_of_the_home(self):
+        ann = self.add_user("ann", "--home", "/ann")
+        self.put("/fs/hers", b"x" * 2000, **login(ann))
+        page = self.browser()
+        # The browser keeps what the address says. A page at such an address could ask nothing.
+        page.open(f"http://{ann['access_key']}:{ann['secret_key']}@127.0.0.1:{self.gateway.port}/")
+        page.open(f"http://127.0.0.1:{self.gateway.port}/?again")
+        page.click("td a", "hers")
+        page.wait_for("4 blocks of 512 bytes")
+        self.assertEqual(page.run("return document.getElementById('nav').innerText"), "Files")
 
     def test_a_file_whose_name_is_no_text(self):
         (self.mnt / os.fsdecode(b"caf\xe9 \xc3\xa9.txt")).write_bytes(b"x" * 2000)

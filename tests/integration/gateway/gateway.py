@@ -1,22 +1,24 @@
 """A gateway of a cluster, and how tests talk to it."""
 
+import base64
 import http.client
 import json
 import os
 import socket
+import subprocess
 
 from cluster import BIN, Scenario
-from processes import Server
+from processes import DEADLINE, Server
 
 
 class Gateway(Server):
     """`gateway` on a free port of a cluster."""
 
-    def __init__(self, system, *options, name="gateway"):
+    def __init__(self, system, *options, name="gateway", wait=True):
         port = system.ports.take()
         super().__init__(name, [BIN / "gateway", port, system.metaserver.port, *options, "--log-level", "debug"],
                          system.directory / f"{name}.log", system.directory, port, None)
-        self.start()
+        self.start(wait)
 
     def ask(self, method, target, body=None, headers=None, port=None):
         """Status, fields (lower-case names) and body of the answer."""
@@ -48,6 +50,13 @@ def encode(name):
     return "".join(f"%{byte:02X}" for byte in name.encode())
 
 
+def login(user):
+    """The fields for what `mend user add --json` has printed, or for None."""
+    if user is None:
+        return {}
+    return {"Authorization": "Basic " + base64.b64encode(f"{user['access_key']}:{user['secret_key']}".encode()).decode()}
+
+
 class WithGateway(Scenario):
     def setUp(self):
         self.system = self.cluster()
@@ -66,3 +75,13 @@ class WithGateway(Scenario):
 
     def names(self, folder=""):
         return sorted(os.listdir(self.mnt / folder))
+
+    def mend(self, *arguments):
+        command = [BIN / "mend", *arguments, "--metaserver", self.system.metaserver.port]
+        return subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=DEADLINE)
+
+    def add_user(self, name, *options):
+        """What `mend user add --json` prints."""
+        done = self.mend("user", "add", name, *options, "--json")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return json.loads(done.stdout)

@@ -41,7 +41,7 @@ SimGateway::SimGateway(std::uint64_t seed)
   open_ = start(open_process_, std::move(open));
   gateway::GatewayOptions guarded;
   guarded.address = address_of(Door::Guarded);
-  guarded.password_hash = "$1$salt$qJH7.N4xYta3aEG/dfqo/0";  // of a kind that is quick to make
+  guarded.guard.password_hash = "$1$salt$qJH7.N4xYta3aEG/dfqo/0";  // of a kind that is quick to make
   guarded_ = start(guarded_process_, std::move(guarded));
   MENDFS_ASSERT(world_.run_until([&] { return cluster_.healthy(); }));
 }

@@ -38,8 +38,11 @@ Answer throw_later(Loop* loop) {
   throw std::out_of_range("too far");
 }
 
+Task<Result<protocol::UserTable>> no_users(std::string) { co_return protocol::UserTable(); }
+
 struct SmallSite {
   SmallSite() {
+    REQUIRE(sim::run(world, accounts.load()).ok());
     site.routes().add("PUT", "/echo", &echo);
     site.routes().add("GET", "/fails", &send_failing_text);
     site.routes().add("GET", "/throws", [this](Exchange&, const Arguments&) { return throw_later(&process.loop()); });
@@ -55,7 +58,8 @@ struct SmallSite {
   sim::SimWorld world;
   sim::SimProcess& process = world.process("gateway");
   sim::SimThreads threads{process.loop()};
-  Guard guard{process.loop(), threads, process.random(), {}, ""};
+  KnownAccounts accounts{process.loop(), &no_users};
+  Guard guard{process.loop(), threads, process.random(), accounts, {}};
   Site site{process.loop(), process.log(), guard};
 };
 

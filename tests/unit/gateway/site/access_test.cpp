@@ -15,7 +15,8 @@ bool is_foreign(const std::string& host, const std::string& origin = "") {
 std::optional<std::string> secret(const std::string& authorization) {
   Request request;
   request.fields = {{"Authorization", authorization}};
-  return secret_in(request);
+  const std::optional<Credentials> given = credentials_in(request);
+  return given ? std::optional(given->secret) : std::nullopt;
 }
 
 }  // namespace

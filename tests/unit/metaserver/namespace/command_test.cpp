@@ -74,7 +74,8 @@ std::vector<Command> one_of_each() {
       SetManyLeaving{{{2, true, 5}}},
       SetPool{{}, {{1, 5}}, {{{{0, 1}, {1, 0}}, 7}}},
       EndRings{{1, 2}},
-      CountInodes{5}};
+      CountInodes{5},
+      ChangeUser{ChangeUser::Change::Rotate, {"ann", "key", "secret", 5, {6}, "/a", true}}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {

@@ -1,0 +1,46 @@
+// The users of the filesystem, as the metaserver has told them. They are asked for only while requests come. A change
+// holds here by the time that `mend user` has made it, unless no metaserver answers this gateway: then the last table
+// stays. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "env/future.h"
+#include "gateway/files/account.h"
+#include "protocol/meta/users.h"
+
+namespace mendfs::gateway {
+
+class KnownAccounts final : public Accounts {
+ public:
+  /// Calls UserTable::kMethod, and ends within seconds.
+  using Ask = std::function<Task<Result<protocol::UserTable>>(std::string edition)>;
+  KnownAccounts(Loop& loop, Ask ask) : loop_(loop), ask_(std::move(ask)), answered_(loop) {}
+
+  /// Gets the first table. Requires: it has succeeded before anything else is called.
+  Task<Result<void>> load();
+  Task<Result<Account>> find(std::string access_key) override;
+  Task<Result<std::vector<Account>>> all() override;
+  /// Whether the filesystem has a user.
+  Task<bool> exist();
+
+ private:
+  Task<Result<void>> fetch();
+  Task<void> fetch_until_told();
+  Task<void> catch_up();
+
+  Loop& loop_;
+  const Ask ask_;
+  std::map<std::string, Account> by_key_;
+  std::string edition_;
+  Time asked_at_{0};  // for the table that is here
+  bool is_cut_off_ = false;
+  Signal answered_;
+  Scope fetching_;  // last: its coroutine uses all of the above
+};
+
+}  // namespace mendfs::gateway

@@ -1,0 +1,70 @@
+#include "gateway/site/known_accounts.h"
+
+#include <catch2/catch.hpp>
+
+#include "tests/sim/world/world.h"
+
+namespace mendfs::gateway {
+namespace {
+
+struct AccountsBeforeMetaserver {
+  AccountsBeforeMetaserver() { REQUIRE(sim::run(world, accounts.load()).ok()); }
+
+  Task<Result<protocol::UserTable>> answer(std::string edition) {
+    ++question_count;
+    const bool was_away = is_away;
+    protocol::UserTable table;
+    table.edition = key;
+    protocol::UserRecord user;
+    user.access_key = key;
+    user.home = "/students/ann";
+    if (edition != key) table.users = std::vector{user};
+    co_await sleep_for(loop, std::chrono::milliseconds(was_away ? 4000 : 10));
+    if (was_away) co_return Error{ErrorCode::Unavailable, "no answer"};
+    co_return table;
+  }
+  bool knows(const std::string& access_key) { return sim::run(world, accounts.find(access_key)).ok(); }
+
+  sim::SimWorld world;
+  Loop& loop = world.process("gateway").loop();
+  std::string key = "old";
+  bool is_away = false;
+  int question_count = 0;
+  KnownAccounts accounts{loop, [this](std::string edition) { return answer(std::move(edition)); }};
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(AccountsBeforeMetaserver, "A table of users is not used beyond its lease", "[gateway]") {
+  CHECK(sim::run(world, accounts.find("old"))->home == Path{"students", "ann"});
+  const Time first_asked = loop.now() - std::chrono::milliseconds(10);
+  key = "new";
+  world.run_for(first_asked + protocol::kUserTableLease - loop.now());
+  CHECK(question_count == 1);
+  CHECK_FALSE(knows("old"));
+  CHECK(knows("new"));
+}
+
+TEST_CASE_METHOD(AccountsBeforeMetaserver, "A busy gateway never waits for its users", "[gateway]") {
+  for (int i = 0; i < 100; ++i) {
+    world.run_for(std::chrono::milliseconds(100));
+    const Time begun = loop.now();
+    REQUIRE(knows("old"));
+    REQUIRE(loop.now() == begun);
+  }
+  CHECK(question_count <= 21);
+}
+
+TEST_CASE_METHOD(AccountsBeforeMetaserver, "Users stay while the metaserver is away, and no longer", "[gateway]") {
+  is_away = true;
+  world.run_for(std::chrono::seconds(5));
+  const Time begun = loop.now();
+  for (int i = 0; i < 3; ++i) CHECK(knows("old"));
+  CHECK(loop.now() - begun == std::chrono::seconds(2));
+  is_away = false;
+  key = "new";
+  world.run_for(std::chrono::seconds(5));
+  CHECK_FALSE(knows("old"));
+}
+
+}  // namespace mendfs::gateway
