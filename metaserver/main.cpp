@@ -17,6 +17,8 @@ int main(int argc, char** argv) {
   program.world.key_file = options.key_file;
   program.world.open_address = options.plain;
   program.world.directory = options.directory;
+  // Most calls change nothing, and must not wait for the device.
+  program.world.may_sync_on_loop = false;
   program.known_as = options.known_as;
   metaserver::MetaServerOptions server_options;
   server_options.address = options.address;

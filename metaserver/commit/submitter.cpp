@@ -65,7 +65,7 @@ bool must_be_durable_first(const Command::Body& body) {
 }
 
 Submitter::Submitter(Loop& loop, Member& member, ChangeFeed& feed, raft::Term term)
-    : loop_(loop), member_(member), feed_(feed), term_(term), arrived_(loop), applied_(loop) {
+    : loop_(loop), member_(member), feed_(feed), term_(term), news_(loop) {
   member_.listen(this);
   scope_.spawn(run());
 }
@@ -78,7 +78,7 @@ Task<Result<Outcome>> Submitter::submit(Command::Body body) {
   if (failure()) co_return unavailable();
   auto [promise, future] = make_promise<Result<Outcome>>(loop_);
   queue_.push_back({std::move(body), promise});
-  arrived_.notify_all();
+  news_.notify_all();
   co_return co_await future;
 }
 
@@ -101,16 +101,22 @@ Task<void> Submitter::run() {
   for (;;) {
     if (failure()) {
       for (const Pending& pending : std::exchange(queue_, {})) pending.answer.set(unavailable());
+      for (const Answer& answer : std::exchange(under_way_, {})) answer.set(unavailable());
     }
-    if (queue_.empty()) {
-      (void)co_await arrived_.next();
+    if (queue_.empty() || !may_propose()) {
+      (void)co_await news_.next();
       continue;
     }
     // A batch costs the other members the same, however large it is: what has arrived by now comes too.
     if (!member_.is_alone()) co_await turn_for_long(loop_);
     Batch batch = take_batch();
-    if (!batch.answers.empty()) co_await commit(std::move(batch));
+    if (!batch.answers.empty()) co_await propose(std::move(batch));
   }
+}
+
+/// Alone, it makes sure that its log has room, which holds for one batch at a time.
+bool Submitter::may_propose() const {
+  return member_.is_alone() ? under_way_.empty() : under_way_.size() < kBatchCountMax;
 }
 
 Submitter::Batch Submitter::take_batch() {
@@ -137,9 +143,8 @@ Submitter::Batch Submitter::take_batch() {
   return batch;
 }
 
-Task<void> Submitter::commit(Batch batch) {
+Task<void> Submitter::propose(Batch batch) {
   // Outcomes find their callers by their order alone.
-  MENDFS_ASSERT(under_way_.empty());
   MENDFS_ASSERT(batch.answers.size() == batch.entries.size());
   Result<void> refused;
   if (member_.is_alone()) refused = co_await member_.make_room(std::move(batch.sizes));
@@ -147,37 +152,32 @@ Task<void> Submitter::commit(Batch batch) {
     refused = Error{ErrorCode::NoSpace, "the metaserver's disk is full: " + refused.error().message};
   else if (!refused.ok())
     fail(refused.error());
-  // Alone, it may come back before propose() has ended.
-  under_way_ = std::move(batch.answers);
+  if (failure()) refused = unavailable();
   if (refused.ok()) {
+    // First: alone, they may come back before Member::propose() has ended.
+    under_way_.insert(under_way_.end(), batch.answers.begin(), batch.answers.end());
     const auto survives = batch.durable_first ? raft::Survives::PowerCut : raft::Survives::Kill;
     const Result<LogIndex> proposed = member_.propose(std::move(batch.entries), survives);
-    if (!proposed.ok()) refused = proposed.error();
+    if (proposed.ok()) co_return;
+    under_way_.erase(under_way_.end() - std::ssize(batch.answers), under_way_.end());
+    refused = proposed.error();
   }
-  if (failure()) refused = unavailable();
-  while (refused.ok() && !under_way_.empty()) {
-    (void)co_await applied_.next();
-    if (failure()) refused = unavailable();
-  }
-  for (const Answer& answer : std::exchange(under_way_, {})) answer.set(refused.error());
+  for (const Answer& answer : batch.answers) answer.set(refused.error());
 }
 
-/// While this metaserver leads, all commands come from here, one batch after the other.
+/// While this metaserver leads, all commands come from here.
 void Submitter::on_applied(raft::EntryId entry, const Command& command, Outcome outcome) {
   if (!is_of_files_or_sessions(command)) ++cluster_version_;
   if (entry.term != term_ || under_way_.empty()) return;  // another one leads
   tell_feed(entry.index, command, outcome);
   under_way_.front().set(std::move(outcome));
   under_way_.pop_front();
+  if (!queue_.empty()) news_.notify_all();
   if (!under_way_.empty()) return;
-  applied_.notify_all();
   if (!sync_planned_ && member_.durable() < member_.applied()) scope_.spawn(sync_soon());
 }
 
-void Submitter::on_failed() {
-  arrived_.notify_all();
-  applied_.notify_all();
-}
+void Submitter::on_failed() { news_.notify_all(); }
 
 void Submitter::tell_feed(LogIndex index, const Command& command, const Outcome& outcome) {
   const protocol::CallHeader* call = call_of(command);

@@ -2,6 +2,8 @@
 //
 //   submit -> queue -> Member::propose -> (on the devices of a majority) -> on_applied -> answer
 //
+// In a group, the next batch sets out while earlier ones are under way. Those that meet at a device share its sync.
+//
 // A metaserver that is alone answers before it syncs its log, which it does in the background a moment later. It syncs
 // first before a command is applied that dataservers will be told of (a term, a fence, a shrink), since what they have
 // recorded cannot be taken back; and for submit_durable() before the answer. A failure of log or store is final:
@@ -78,7 +80,8 @@ class Submitter final : private Member::Listener {
 
   Task<void> run();
   Batch take_batch();
-  Task<void> commit(Batch batch);
+  bool may_propose() const;
+  Task<void> propose(Batch batch);
   void on_applied(raft::EntryId entry, const Command& command, Outcome outcome) override;
   void on_failed() override;
   void tell_feed(LogIndex index, const Command& command, const Outcome& outcome);
@@ -92,9 +95,8 @@ class Submitter final : private Member::Listener {
   std::uint64_t epoch_ = 0;
   std::uint64_t cluster_version_ = 0;
   std::deque<Pending> queue_;
-  Signal arrived_;
-  std::deque<Answer> under_way_;  // of the batch that is being logged
-  Signal applied_;
+  std::deque<Answer> under_way_;  // proposed, in the order of the log
+  Signal news_;                   // either has changed, or the server has failed
   bool sync_planned_ = false;
   Scope scope_;  // last: its coroutines use all of the above
 };

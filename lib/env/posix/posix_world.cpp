@@ -40,7 +40,9 @@ Result<std::unique_ptr<PosixWorld>> PosixWorld::make(const WorldOptions& options
   if (options.directory.empty()) {
     world->disk_ = std::make_unique<RefusingDisk>();
   } else {
-    MENDFS_TRY(world->disk_, PosixDisk::open(*world->loop_, options.directory));
+    MENDFS_TRY(std::unique_ptr<PosixDisk> disk, PosixDisk::open(*world->loop_, options.directory));
+    if (!options.may_sync_on_loop) disk->keep_syncs_off_loop();
+    world->disk_ = std::move(disk);
   }
   world->trim_memory_later();
   return world;

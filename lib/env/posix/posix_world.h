@@ -24,7 +24,8 @@ struct WorldOptions {
   bool is_server = false;                // it does not start if kKeyFile is there and it may not
   std::optional<Address> open_address;   // Access::open_address
   int thread_count = 0;                  // of threads(); 0: as the cores allow
-  std::string directory;  // where `disk` keeps its files, made if missing; empty: the program keeps nothing
+  std::string directory;         // where `disk` keeps its files, made if missing; empty: the program keeps nothing
+  bool may_sync_on_loop = true;  // SyncPace
 };
 
 class PosixWorld {

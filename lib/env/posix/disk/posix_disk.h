@@ -37,6 +37,9 @@ class PosixDisk final : public Disk {
   Result<std::unique_ptr<HeldSpace>> hold(std::uint64_t size) override;
   std::string boot_id() override;
 
+  /// File::sync() never blocks the loop from now on, not even on a quick device.
+  void keep_syncs_off_loop() { sync_pace_.keep_off_loop(); }
+
  private:
   PosixDisk(PosixLoop& loop, std::string directory, FileDescriptor root, FileDescriptor lock);
   std::string where(const std::string& name) const;

@@ -16,7 +16,9 @@ class SyncPace {
   /// Write-outs of more are not for the loop, and the device may be busy for a while after one.
   static constexpr std::size_t kSizeMax = 64u << 10;
 
-  bool is_quick() const { return quick_in_row_ >= kProof; }
+  bool is_quick() const { return !is_kept_off_loop_ && quick_in_row_ >= kProof; }
+  /// No device is quick enough from now on.
+  void keep_off_loop() { is_kept_off_loop_ = true; }
   void note(std::size_t size, Duration took) {
     quick_in_row_ = size <= kSizeMax && took <= kQuick ? quick_in_row_ + 1 : 0;
   }
@@ -26,6 +28,7 @@ class SyncPace {
   static constexpr std::size_t kProof = 16;
 
   std::size_t quick_in_row_ = 0;
+  bool is_kept_off_loop_ = false;
 };
 
 }  // namespace mendfs
