@@ -45,7 +45,13 @@ class OpenHandle {
 
 FileMover::FileMover(Env& env, Namespace& names, Submitter& submitter, const Incarnation& incarnation, CutTeller& cuts,
                      SessionKeeper& sessions)
-    : env_(env), names_(names), submitter_(submitter), incarnation_(incarnation), cuts_(cuts), sessions_(sessions) {}
+    : env_(env),
+      names_(names),
+      submitter_(submitter),
+      incarnation_(incarnation),
+      cuts_(cuts),
+      sessions_(sessions),
+      mounting_(env.loop) {}
 
 FileMover::~FileMover() = default;
 
@@ -64,6 +70,7 @@ Task<void> FileMover::begin() {
 }
 
 Task<Result<void>> FileMover::mount() {
+  const Mutex::Lock lock = co_await mounting_.lock();
   if (filesystem_ != nullptr) co_return Result<void>();
   client::Options options;
   MENDFS_CO_TRY(Address self, parse_address(incarnation_.self));

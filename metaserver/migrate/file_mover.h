@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "env/env.h"
+#include "env/mutex.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/commit/incarnation.h"
 #include "metaserver/commit/submitter.h"
@@ -29,11 +30,11 @@ class FileMover {
   /// Before anything else. What a start before this one was copying is given free.
   Task<void> begin();
   /// The file lies in this ring then, or in the one that has taken its place. Busy: somebody has it open for writing,
-  /// or has changed it meanwhile. StaleHandle: it is gone, or the copy is.
+  /// or has changed it meanwhile. StaleHandle: it is gone, or the copy is. Many files may be moved at once.
   Task<Result<void>> move(InodeNumber inode, RingNumber ring);
   /// How many bytes a copy of the file has: its holes do not count.
   Task<Result<std::uint64_t>> used_size(protocol::Attributes file);
-  /// There is nothing to move for a while.
+  /// There is nothing to move for a while. Requires: no other call is under way.
   Task<void> rest();
 
  private:
@@ -48,6 +49,7 @@ class FileMover {
   const Incarnation& incarnation_;
   CutTeller& cuts_;
   SessionKeeper& sessions_;
+  Mutex mounting_;
   std::unique_ptr<client::Filesystem> filesystem_;
 };
 

@@ -23,6 +23,10 @@ constexpr int kPausePerAttempt = 2;
 /// So much is looked at before others have their turn.
 constexpr std::size_t kFoldersAtOnce = 64;
 constexpr std::uint32_t kNamesAtOnce = 32;
+/// A small file waits for three syncs and little else, and all that are moved together share these. Large ones gain
+/// nothing from each other, and their bytes would keep the loop from people's questions: they go alone.
+constexpr std::size_t kMovingCountMax = 64;
+constexpr std::uint64_t kMovingSizeMax = 2u << 20;
 /// A copy takes space before its file gives some free. The last percents are for people.
 constexpr std::uint64_t kSpaceKeptFree = 20;  // one part in so many
 
@@ -45,10 +49,11 @@ Task<bool> Follower::follow_all() {
   for (InodeNumber after = 0;;) {
     const Result<Folders> folders = submitter_.checked(names_.following(after, kFoldersAtOnce));
     if (!folders.ok() || folders->empty()) co_return have_some_followed;
-    for (const auto& [folder, record] : *folders) {
-      const bool has_followed = co_await follow(folder, record);
-      have_some_followed = have_some_followed || has_followed;
-    }
+    std::vector<Task<bool>> all;
+    all.reserve(folders->size());
+    for (const auto& [folder, record] : *folders) all.push_back(follow(folder, record));
+    const std::vector<bool> have_followed = co_await all_of(loop_, std::move(all));
+    have_some_followed = have_some_followed || std::ranges::count(have_followed, true) > 0;
     after = folders->rbegin()->first;
   }
 }
@@ -58,17 +63,19 @@ Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
   if (folders_[folder].since != since) {
     folders_[folder] = {};
     // Files that are renamed meanwhile may have been passed over: once more, until there is nothing left to do.
-    for (std::uint64_t moved_before = UINT64_MAX; moved_before != moved_count_;) {
-      moved_before = moved_count_;
+    for (std::uint64_t moved_before = UINT64_MAX; moved_before != folders_[folder].moved_count;) {
+      moved_before = folders_[folder].moved_count;
       std::vector<Redundancy> before = record.before;
       const Result<void> walked = co_await walk(folder, std::move(before));
+      co_await until_files_are_tried(folder);
       if (!walked.ok() && walked.code() != ErrorCode::StaleHandle) co_return false;
     }
     folders_[folder].since = since;
   } else {
     const std::map<InodeNumber, Waiting> files = folders_[folder].files;
     for (const auto& [inode, file] : files)
-      if (loop_.now() >= file.next) co_await follow_as_file(folder, inode, file.name);
+      if (loop_.now() >= file.next) co_await begin_file(folder, inode, file.name);
+    co_await until_files_are_tried(folder);
   }
   if (!folders_[folder].files.empty()) co_return false;
   folders_.erase(folder);
@@ -79,16 +86,19 @@ Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
 
 Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<Redundancy> before) {
   for (std::uint64_t cookie = 0;;) {
+    {
+      const std::optional<Places::Guard> turn = co_await turns_.take(Time::max());
+      co_await turn_for_long(loop_);
+    }
     MENDFS_CO_TRY(const protocol::ReadDirectoryReply page,
                   submitter_.checked(names_.read_directory(folder, cookie, kNamesAtOnce)));
     for (const protocol::Dentry& entry : page.entries) {
       const protocol::Attributes& found = entry.attributes;
       if (S_ISDIR(found.mode)) MENDFS_CO_TRY_VOID(co_await follow_as_folder(folder, found.inode, before));
-      if (S_ISREG(found.mode)) co_await follow_as_file(folder, found.inode, entry.name);
+      if (S_ISREG(found.mode)) co_await begin_file(folder, found.inode, entry.name);
     }
     if (page.end || page.entries.empty()) co_return Result<void>();
     cookie = page.entries.back().cookie;
-    co_await turn_for_long(loop_);
   }
 }
 
@@ -105,34 +115,71 @@ Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber fo
   co_return Result<void>();
 }
 
-Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::string name) {
+bool Follower::is_to_follow(InodeNumber folder, InodeNumber inode) {
   const Result<Redundancy> wanted = redundancy_.of(folder);
   const Result<Redundancy> present = redundancy_.of(inode);
-  const bool is_to_follow = wanted.ok() && present.ok() && *present != *wanted;
-  Result<void> moved;
-  if (is_to_follow) moved = co_await until_safe();
+  return wanted.ok() && present.ok() && *present != *wanted && !folders_[folder].linked.contains(inode);
+}
+
+/// Waits until the file can be moved beside those that are, and no longer.
+Task<void> Follower::begin_file(InodeNumber folder, InodeNumber inode, std::string name) {
+  if (!is_to_follow(folder, inode)) {
+    folders_[folder].files.erase(inode);
+    co_return;
+  }
+  const std::optional<Places::Guard> turn = co_await turns_.take(Time::max());
+  // What people have asked goes first.
+  co_await turn_for_long(loop_);
+  const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(inode));
+  const std::uint64_t size = file.ok() ? file->size : 0;
+  while (!may_begin(inode, size)) (void)co_await moved_.next();
+  moving_[inode] = size;
+  moving_size_ += size;
+  ++folders_[folder].moving_count;
+  scope_.spawn(follow_as_file(folder, inode, std::move(name)));
+}
+
+bool Follower::may_begin(InodeNumber inode, std::uint64_t size) const {
+  if (moving_.empty()) return true;
+  return !moving_.contains(inode) && moving_.size() < kMovingCountMax && moving_size_ + size <= kMovingSizeMax;
+}
+
+Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::string name) {
+  Result<void> moved = co_await until_safe();
   const Time begun = loop_.now();
-  if (is_to_follow && moved.ok()) moved = co_await move(folder, inode);
+  if (moved.ok() && is_to_follow(folder, inode)) moved = co_await move(folder, inode);
+  record_attempt(folder, inode, std::move(name), moved, loop_.now() - begun);
+  moving_size_ -= moving_.extract(inode).mapped();
+  --folders_[folder].moving_count;
+  moved_.notify_all();
+}
+
+void Follower::record_attempt(InodeNumber folder, InodeNumber inode, std::string name, const Result<void>& moved,
+                              Duration taken) {
   std::map<InodeNumber, Waiting>& files = folders_[folder].files;
   // The copy may be gone, too: then the file is still there.
-  const bool is_gone = submitter_.checked(names_.attributes(inode)).code() == ErrorCode::StaleHandle;
-  if (moved.ok() || is_gone) {
+  if (moved.ok() || submitter_.checked(names_.attributes(inode)).code() == ErrorCode::StaleHandle) {
     files.erase(inode);
-    co_return;
+    return;
   }
   Waiting& file = files[inode];
   file.name = std::move(name);
   file.reason = moved.error().message;
-  const Duration taken = loop_.now() - begun;
   file.pause = std::max(std::clamp(2 * file.pause, kFirstPause, kLastPause), kPausePerAttempt * taken);
   file.next = loop_.now() + file.pause;
+}
+
+Task<void> Follower::until_files_are_tried(InodeNumber folder) {
+  while (folders_[folder].moving_count > 0) (void)co_await moved_.next();
 }
 
 Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   // Nothing: a copy of this size has no room.
   const auto choose_ring = [this, folder, inode](std::uint64_t size) -> Result<std::optional<RingNumber>> {
     MENDFS_TRY(const std::optional<Space> space, space_.measure());
-    if (space && space->free < size + (space->free + space->used) / kSpaceKeptFree) return std::optional<RingNumber>();
+    const std::uint64_t needed = size + moving_size_ - moving_.at(inode);
+    if (space && space->free < needed + (space->free + space->used) / kSpaceKeptFree)
+      return std::optional<RingNumber>();
     MENDFS_TRY(const SharedRing ring, map_.state());
     MENDFS_TRY(const protocol::Attributes directory, submitter_.checked(names_.attributes(folder)));
     MENDFS_TRY(const Redundancy setting, submitter_.checked(names_.setting_of(directory.layout)));
@@ -149,7 +196,8 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   }
   if (!chosen) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
   MENDFS_CO_TRY_VOID(co_await mover_.move(inode, *chosen));
-  ++moved_count_;
+  ++folders_[folder].moved_count;
+  if (file.link_count > 1) folders_[folder].linked.insert(inode);
   co_return Result<void>();
 }
 

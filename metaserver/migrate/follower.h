@@ -1,15 +1,18 @@
-// When a folder is kept otherwise from now on (`mend set`), what is in it already follows in the background: files one
-// after the other, and folders that were set as it was. Loop thread only.
+// When a folder is kept otherwise from now on (`mend set`), what is in it already follows in the background: files,
+// many at once, and folders that were set as it was. Loop thread only.
 //
 // Which folders are left is in the metadata (FollowingRecord), so the next metaserver that leads goes on with them.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "env/future.h"
 #include "env/loop.h"
+#include "env/places.h"
 #include "env/task.h"
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/commit/read_only_mode.h"
@@ -34,7 +37,9 @@ class Follower {
         space_(space),
         sessions_(sessions),
         redundancy_(redundancy),
-        mover_(mover) {}
+        mover_(mover),
+        turns_(loop, 1),
+        moved_(loop) {}
 
   /// Once clients may ask: it is one of them.
   void start() { scope_.spawn(run()); }
@@ -62,6 +67,10 @@ class Follower {
   struct Folder {
     std::uint64_t since = 0;  // as FollowingRecord, once all files in it were tried; 0: not yet
     std::map<InodeNumber, Waiting> files;
+    std::size_t moving_count = 0;
+    std::uint64_t moved_count = 0;
+    /// Those with several names that have followed. Another folder may want them otherwise, and take them back.
+    std::set<InodeNumber> linked;
   };
 
   Task<void> run();
@@ -69,7 +78,13 @@ class Follower {
   Task<bool> follow(InodeNumber folder, FollowingRecord record);
   Task<Result<void>> walk(InodeNumber folder, std::vector<Redundancy> before);
   Task<Result<void>> follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<Redundancy> before);
+  bool is_to_follow(InodeNumber folder, InodeNumber inode);
+  Task<void> begin_file(InodeNumber folder, InodeNumber inode, std::string name);
+  bool may_begin(InodeNumber inode, std::uint64_t size) const;
   Task<void> follow_as_file(InodeNumber folder, InodeNumber inode, std::string name);
+  void record_attempt(InodeNumber folder, InodeNumber inode, std::string name, const Result<void>& moved,
+                      Duration taken);
+  Task<void> until_files_are_tried(InodeNumber folder);
   Task<Result<void>> move(InodeNumber folder, InodeNumber inode);
   Task<Result<void>> until_safe();
 
@@ -82,8 +97,11 @@ class Follower {
   SessionKeeper& sessions_;
   RedundancyKeeper& redundancy_;
   FileMover& mover_;
-  std::map<InodeNumber, Folder> folders_;  // those with files that wait
-  std::uint64_t moved_count_ = 0;
+  std::map<InodeNumber, Folder> folders_;        // those that are being gone through, or have files that wait
+  std::map<InodeNumber, std::uint64_t> moving_;  // files, with their sizes
+  std::uint64_t moving_size_ = 0;
+  Places turns_;  // one folder at a time reads a page of its names, or begins with a file
+  Signal moved_;
   Scope scope_;  // last: its coroutines use all of the above
 };
 

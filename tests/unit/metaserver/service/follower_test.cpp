@@ -34,6 +34,14 @@ class FollowerFixture {
     request.inodes = {inode};
     REQUIRE(cluster->call(request).ok());
   }
+  void link(InodeNumber inode, InodeNumber parent, const std::string& name) {
+    protocol::LinkRequest request;
+    request.call = {.session = kSessionA, .sequence = ++sequence_, .answered_below = 0};
+    request.inode = inode;
+    request.parent = parent;
+    request.name = name;
+    REQUIRE(cluster->call(request).ok());
+  }
   std::uint32_t copies_of(InodeNumber inode) {
     protocol::GetAttributesRequest request;
     request.call.session = kSessionA;
@@ -112,6 +120,17 @@ TEST_CASE_METHOD(FollowerFixture, "setting a folder as it is has files follow th
   set("/top", 3);
   REQUIRE(has_followed("/"));
   CHECK(copies_of(moved) == 3);
+}
+
+TEST_CASE_METHOD(FollowerFixture, "two folders that want one file otherwise do not pass it to and fro", "[follower]") {
+  const InodeNumber one = folder(kRootInode, "one");
+  const InodeNumber shared = file(one, "f");
+  link(shared, one, "g");
+  link(shared, folder(kRootInode, "three"), "f");
+  set("/one", 1);
+  set("/three", 3);
+  REQUIRE(has_followed("/"));
+  CHECK(copies_of(shared) != 2);
 }
 
 TEST_CASE_METHOD(FollowerFixture, "nothing is moved while a dataserver does not answer, and a new start goes on",
