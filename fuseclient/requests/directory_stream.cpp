@@ -60,13 +60,14 @@ class Listing {
 
 }  // namespace
 
-Task<Result<void>> DirectoryStream::load(client::Filesystem* filesystem, std::uint64_t after) {
+Task<Result<void>> DirectoryStream::load(client::Filesystem* filesystem, std::uint64_t after, ListForm form) {
   const std::uint32_t count = page_size_;
   page_size_ = std::min(count * kGrowth, protocol::kDirectoryPageMax);
-  auto page = co_await filesystem->read_directory(inode_, after, count);
+  auto page = co_await filesystem->read_directory(inode_, after, count, form);
   if (!page.ok()) co_return page.error();
   page_ = std::move(*page);
   page_after_ = after;
+  page_form_ = form;
   loaded_ = true;
   co_return Result<void>();
 }
@@ -85,9 +86,10 @@ Task<Result<std::string>> DirectoryStream::list(client::Filesystem* filesystem, 
   std::uint64_t after = offset > kAfterParent ? offset : 0;
   // From the start means looking anew, also after rewinddir(3).
   if (offset == 0) loaded_ = false;
+  if (form != ListForm::Names && page_form_ == ListForm::Names) loaded_ = false;
   if (!position_after(after)) {
     page_size_ = after == 0 ? protocol::kDirectoryPageMax : kNamesAfterJump;
-    auto loaded = co_await load(filesystem, after);
+    auto loaded = co_await load(filesystem, after, form);
     if (!loaded.ok()) co_return loaded.error();
   }
   Listing listing(request, size, form);
@@ -106,7 +108,7 @@ Task<Result<std::string>> DirectoryStream::list(client::Filesystem* filesystem, 
       after = entry.cookie;
     }
     if (page_.end || !listing.empty()) co_return listing.take();
-    auto loaded = co_await load(filesystem, after);
+    auto loaded = co_await load(filesystem, after, form);
     if (!loaded.ok()) co_return loaded.error();
     next = position_after(after).value_or(page_.entries.size());
     if (page_.entries.empty()) co_return listing.take();

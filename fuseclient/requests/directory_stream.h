@@ -13,7 +13,7 @@
 
 namespace mendfs::fuse {
 
-enum class ListForm { Names, NamesWithAttributes };
+using client::ListForm;
 
 class DirectoryStream {
  public:
@@ -25,12 +25,13 @@ class DirectoryStream {
                                  std::size_t size, ListForm form);
 
  private:
-  Task<Result<void>> load(client::Filesystem* filesystem, std::uint64_t after);
+  Task<Result<void>> load(client::Filesystem* filesystem, std::uint64_t after, ListForm form);
   /// The place in page_ behind the entry with this cookie, or of the first one if the page begins after it.
   std::optional<std::size_t> position_after(std::uint64_t cookie) const;
 
   InodeNumber inode_;
   bool loaded_ = false;
+  ListForm page_form_ = ListForm::Names;
   std::uint32_t page_size_ = 0;   // names to ask for next
   std::uint64_t page_after_ = 0;  // the cookie that page_ begins after
   protocol::ReadDirectoryReply page_;

@@ -60,9 +60,9 @@ Task<Result<std::string>> Filesystem::read_link(InodeNumber inode) {
   return parts_->names.read_link(inode);
 }
 Task<Result<ReadDirectoryReply>> Filesystem::read_directory(InodeNumber inode, std::uint64_t cookie,
-                                                            std::uint32_t count_max) {
+                                                            std::uint32_t count_max, ListForm form) {
   if (cookie == 0) parts_->read_times.record(inode);
-  return parts_->names.read_directory(inode, cookie, count_max);
+  return parts_->names.read_directory(inode, cookie, count_max, form);
 }
 Task<Result<std::string>> Filesystem::get_xattr(InodeNumber inode, std::string name) {
   return parts_->names.get_xattr(inode, std::move(name));

@@ -20,6 +20,7 @@
 #include "base/error.h"
 #include "base/logger.h"
 #include "block/holders.h"
+#include "client/base/list_form.h"
 #include "client/base/prepared_write.h"
 #include "client/base/types.h"
 #include "client/base/wait_log.h"
@@ -61,7 +62,8 @@ class Filesystem {
   Task<Result<std::string>> read_link(InodeNumber inode);
   /// A page of entries after `cookie` (0: from the start), without "." and "..".
   Task<Result<protocol::ReadDirectoryReply>> read_directory(InodeNumber inode, std::uint64_t cookie,
-                                                            std::uint32_t count_max);
+                                                            std::uint32_t count_max,
+                                                            ListForm form = ListForm::NamesWithAttributes);
   Task<Result<std::string>> get_xattr(InodeNumber inode, std::string name);
   Task<Result<std::vector<std::string>>> list_xattrs(InodeNumber inode);
   Task<Result<void>> set_xattr(protocol::SetXattrRequest request);

@@ -119,7 +119,8 @@ class Mount {
       else if (what < 4)
         co_await self->make_or_remove();
       if (what < 4) self->tree_.longest = std::max(self->tree_.longest, self->env_.loop.now() - begun);
-      if (what >= 4) co_await self->look();
+      if (what == 4) co_await self->list();
+      if (what > 4) co_await self->look();
       // Mostly at once; now and then long enough for a kernel to be trusted again.
       const std::uint64_t pause_ms = self->env_.random.next() % 10 == 0 ? 2500 : 20;
       co_await sleep_for(self->env_.loop, std::chrono::milliseconds(self->env_.random.next() % pause_ms));
@@ -215,6 +216,21 @@ class Mount {
     if (!changed.ok()) co_return tree_.fail("chmod: " + changed.error().message);
     kernel_.drop(filesystem_, changed->inode);
     mode.returned(changed->mode, ++tree_.clock);
+  }
+
+  /// As ls(1), a name at a time.
+  Task<void> list() {
+    const InodeNumber directory = draw().first;
+    const RegisterModel::Moment since = ++tree_.clock;
+    std::map<std::string, InodeNumber> listed;
+    for (std::uint64_t cookie = 0;;) {
+      const Result<protocol::ReadDirectoryReply> page = co_await filesystem_.read_directory(directory, cookie, 1);
+      if (!page.ok()) co_return tree_.fail("list: " + page.error().message);
+      for (const protocol::Dentry& entry : page->entries) listed[entry.name] = entry.attributes.inode;
+      if (page->end) break;
+      cookie = page->entries.back().cookie;
+    }
+    for (const std::string& name : kNames) tree_.check_name("a listing", {directory, name}, listed[name], since);
   }
 
   /// As stat(2): what the kernel has not, it asks for.

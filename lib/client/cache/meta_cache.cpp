@@ -7,14 +7,6 @@
 #include <utility>
 
 namespace mendfs::client {
-namespace {
-
-/// Look-ups in a directory after which the rest of it is fetched as well; more in large ones, so that a directory that
-/// others keep changing is not read again and again for a few names.
-constexpr std::size_t kAskedMin = 4;
-constexpr std::size_t kAskedShare = 8;
-
-}  // namespace
 
 std::uint64_t MetaCache::key_of(InodeNumber inode) { return std::hash<InodeNumber>{}(inode)*0x9e3779b97f4a7c15u; }
 
@@ -62,11 +54,12 @@ void MetaCache::begin(std::uint64_t index, Time trusted_until) {
 
 void MetaCache::reset() {
   is_kept_true_ = false;
-  while (!by_use_.empty()) tell_and_erase(by_use_.back());
+  forget_before(0);
 }
 
 void MetaCache::forget_before(std::uint64_t index) {
   floor_ = std::max(floor_, index);
+  listings_.clear();
   while (!by_use_.empty()) tell_and_erase(by_use_.back());
 }
 
@@ -75,6 +68,7 @@ void MetaCache::changed_here(const protocol::Touched& touched, std::uint64_t ind
   for (const InodeNumber inode : touched.gone) {
     note(key_of(inode), index);
     erase_node(inode);
+    listings_.drop(inode);
   }
   for (const protocol::Attributes& attributes : touched.inodes) {
     note(key_of(attributes.inode), index);
@@ -89,6 +83,8 @@ void MetaCache::changed_here(const protocol::Touched& touched, std::uint64_t ind
   for (const protocol::NameState& name : touched.names) {
     const std::uint64_t key = key_of(name.parent, name.name);
     note(key, index);
+    listings_.drop(name.parent);
+    listings_.drop(name.inode);  // its ".." may be another one
     Node* parent = find_node(name.parent);
     Directory* directory = parent == nullptr ? nullptr : parent->directory.get();
     if (directory != nullptr && !is_fresh(key, index)) {
@@ -114,6 +110,7 @@ void MetaCache::changed_here(const protocol::Touched& touched, std::uint64_t ind
 std::vector<InodeNumber> MetaCache::changed_elsewhere(const protocol::ChangesRequest::Answer& changes) {
   for (const InodeNumber inode : changes.inodes) {
     note(key_of(inode), changes.newest);
+    listings_.drop(inode);
     Node* known = find_node(inode);
     if (known == nullptr) continue;
     if (known->as_of < changes.newest) known->attributes.reset();
@@ -124,6 +121,7 @@ std::vector<InodeNumber> MetaCache::changed_elsewhere(const protocol::ChangesReq
   for (const protocol::NameState& name : changes.names) {
     note(key_of(name.parent, name.name), changes.newest);
     note(key_of_names(name.parent), changes.newest);
+    listings_.drop(name.parent);
     Node* parent = find_node(name.parent);
     if (parent == nullptr || parent->directory == nullptr) continue;
     parents.insert(name.parent);
@@ -141,6 +139,11 @@ std::vector<InodeNumber> MetaCache::changed_elsewhere(const protocol::ChangesReq
   std::vector<InodeNumber> kept;
   for (const InodeNumber parent : parents)
     if (still_has_names(parent)) kept.push_back(parent);
+  // After a chmod of a directory its names are as true as before, and others have to keep them so.
+  for (const InodeNumber inode : changes.inodes) {
+    const Node* known = find_node(inode);
+    if (known != nullptr && known->directory != nullptr && parents.insert(inode).second) kept.push_back(inode);
+  }
   return kept;
 }
 
@@ -192,28 +195,6 @@ void MetaCache::learn_name(InodeNumber parent, const std::string& name, InodeNum
   make_room();
 }
 
-void MetaCache::learn_page(InodeNumber inode, std::uint64_t cookie, const protocol::ReadDirectoryReply& page,
-                           std::uint64_t as_of) {
-  // A change of the directory that the page does not know of may have been a name that it lacks.
-  if (cookie == 0 && is_fresh(key_of(inode), as_of)) directory(inode).listed_up_to = 0;
-  if (Node* listed = find_node(inode); listed != nullptr && listed->directory != nullptr)
-    listed->directory->is_used = true;
-  for (const protocol::Dentry& entry : page.entries) {
-    learn(entry.attributes, as_of);
-    learn_name(inode, entry.name, entry.attributes.inode, as_of);
-  }
-  Node* read = find_node(inode);
-  if (read == nullptr || read->directory == nullptr || read->directory->listed_up_to != cookie) return;
-  Directory& names = *read->directory;
-  names.listed_up_to.reset();
-  if (!is_kept_true_ || as_of < floor_) return;
-  if (page.end) {
-    names.is_whole = true;
-  } else if (!page.entries.empty()) {
-    names.listed_up_to = page.entries.back().cookie;
-  }
-}
-
 void MetaCache::learn_alone(InodeNumber inode, bool is_alone, std::uint64_t as_of) {
   Node* known = find_node(inode);
   if (known == nullptr || known->directory == nullptr) return;
@@ -228,6 +209,12 @@ void MetaCache::learn_new_directory(InodeNumber inode, std::uint64_t as_of) {
 }
 
 void MetaCache::drop_name(const protocol::NameState& name) {
+  listings_.drop(name.parent);
+  lose_name(name);
+}
+
+/// Nothing is known of the name any more.
+void MetaCache::lose_name(const protocol::NameState& name) {
   if (Node* named = find_node(name.inode)) named->parent = 0;
   Node* known = find_node(name.parent);
   if (known == nullptr || known->directory == nullptr) return;
@@ -272,14 +259,6 @@ std::optional<protocol::NameState> MetaCache::name_of(InodeNumber inode) const {
   const Node* known = find_node(inode);
   if (known == nullptr || known->parent == 0) return std::nullopt;
   return protocol::NameState{known->parent, known->name, inode};
-}
-
-bool MetaCache::is_worth_reading(InodeNumber inode) {
-  if (!is_kept_true_) return false;
-  Directory& names = directory(inode);
-  if (++names.asked < std::max(kAskedMin, names.names.size() / kAskedShare)) return false;
-  names.asked = 0;
-  return !names.is_whole;
 }
 
 MetaCache::Node* MetaCache::find_node(InodeNumber inode) {
@@ -337,7 +316,15 @@ void MetaCache::tell_and_erase(InodeNumber inode) {
 }
 
 void MetaCache::make_room() {
-  while (size_ > limits_.entries && by_use_.size() > 1) tell_and_erase(by_use_.back());
+  while (size_ > limits_.entries && by_use_.size() > 1) {
+    const InodeNumber oldest = by_use_.back();
+    // A directory that is in use never goes, so its names alone would fill the cache, and then all memory.
+    const std::optional<protocol::NameState> name = name_of(oldest);
+    const Node* parent = name ? find_node(name->parent) : nullptr;
+    if (parent != nullptr && parent->directory != nullptr && are_too_many(parent->directory->names.size()))
+      lose_name(*name);
+    tell_and_erase(oldest);
+  }
 }
 
 }  // namespace mendfs::client

@@ -11,7 +11,8 @@
 // the lock of the directory, which whoever is making a name there holds until the metaserver answers. If two kernels
 // had names of one directory, each could wait for the other.
 //
-// A directory all of whose names are here is whole: it also answers for names that do not exist.
+// A directory all of whose names are here is whole: it also answers for names that do not exist. One that was
+// listed is listed again from here, until it changes.
 // Pure but for its hooks; loop thread only. Bounded: what was not looked at for longest goes first.
 #pragma once
 
@@ -28,6 +29,8 @@
 #include <vector>
 
 #include "block/types.h"
+#include "client/base/list_form.h"
+#include "client/cache/listings.h"
 #include "env/loop.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
@@ -50,12 +53,13 @@ class MetaCache {
     std::function<void(InodeNumber parent, Span)> outlast_name;
   };
   struct Limits {
-    std::size_t entries = 200'000;  // inodes and names, some 200 bytes each
-    std::size_t recent = 65'536;    // changes remembered, so that answers overtaken by them are known
+    std::size_t entries = 250'000;         // inodes and names, some 200 bytes each
+    std::size_t recent = 65'536;           // changes remembered, so that answers overtaken by them are known
+    std::size_t listed_bytes = 80u << 20;  // a million names of 24 bytes
   };
 
   explicit MetaCache(Hooks hooks) : MetaCache(std::move(hooks), Limits{}) {}
-  MetaCache(Hooks hooks, Limits limits) : hooks_(std::move(hooks)), limits_(limits) {}
+  MetaCache(Hooks hooks, Limits limits) : hooks_(std::move(hooks)), limits_(limits), listings_(limits.listed_bytes) {}
 
   /// Every change after log entry `index` will be told: answers as of then or later may be kept, and trusted until
   /// that time.
@@ -89,6 +93,9 @@ class MetaCache {
   std::optional<protocol::Attributes> attributes(InodeNumber inode);
   /// The inode of a name; 0 when it does not exist; nothing when that is not known.
   std::optional<InodeNumber> find(InodeNumber parent, const std::string& name);
+  /// A page of a listing, as the metaserver would answer it. It may have fewer names. Nothing: that is not known.
+  std::optional<protocol::ReadDirectoryReply> find_page(InodeNumber directory, std::uint64_t cookie,
+                                                        std::uint32_t count_max, ListForm form);
   /// The name under which the inode was last seen: the kernel may still come to it by that.
   std::optional<protocol::NameState> name_of(InodeNumber inode) const;
 
@@ -192,6 +199,9 @@ class MetaCache {
   const Node* find_node(InodeNumber inode) const;
   Node& node(InodeNumber inode);
   Directory& directory(InodeNumber inode);
+  /// Whether so many names cannot be here with their inodes.
+  bool are_too_many(std::size_t names) const { return names > limits_.entries / 2; }
+  void lose_name(const protocol::NameState& name);
   void erase_name(InodeNumber parent, Directory& directory, const std::string& name);
   void erase_node(InodeNumber inode);
   void tell_and_erase(InodeNumber inode);
@@ -204,6 +214,7 @@ class MetaCache {
   std::unordered_map<InodeNumber, Node> nodes_;
   std::list<InodeNumber> by_use_;  // latest first
   std::size_t size_ = 0;
+  Listings listings_;
   Looks looks_;
   /// Names that the front end was told to forget, and until when it may have them, unless it asks anew.
   std::map<std::pair<InodeNumber, std::string>, Time> leaving_;

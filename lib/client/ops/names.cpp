@@ -126,9 +126,7 @@ Task<Result<void>> Names::rename(RenameRequest request) {
 /// Before a file takes another one's place: one copy of each of its blocks is durable, so that a power cut leaves the
 /// old content or the new, not neither.
 Task<Result<void>> Names::protect_source(const RenameRequest* request) {
-  const auto& files = inodes_.open_files();
-  const auto is_unsynced = [](const auto& entry) { return !entry.second->unsynced().empty(); };
-  if (std::none_of(files.begin(), files.end(), is_unsynced)) co_return Result<void>{};
+  if (!may_be_unsynced(request->parent, request->name)) co_return Result<void>{};
   const Result<Attributes> target = co_await lookup(request->new_parent, request->new_name);
   if (!target) co_return Result<void>{};
   const Result<Attributes> source = co_await lookup(request->parent, request->name);
@@ -139,12 +137,29 @@ Task<Result<void>> Names::protect_source(const RenameRequest* request) {
   co_return co_await syncer_.sync_one_copy(file);
 }
 
-Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::uint64_t cookie,
-                                                       std::uint32_t count_max) {
+/// Asks nobody.
+bool Names::may_be_unsynced(InodeNumber parent, const std::string& name) {
+  // First: thousands of files may have been closed a moment ago.
+  if (const std::optional<InodeNumber> inode = cache_.find(parent, name)) {
+    const File file = inodes_.find(*inode);
+    if (file == nullptr || (file->unsynced().empty() && !file->writes().has_queued())) return false;
+  }
+  const auto& files = inodes_.open_files();
+  return std::any_of(files.begin(), files.end(), [](const auto& entry) { return !entry.second->unsynced().empty(); });
+}
+
+Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::uint64_t cookie, std::uint32_t count_max,
+                                                       ListForm form) {
+  count_max = std::min(count_max, kDirectoryPageMax);
+  if (std::optional<ReadDirectoryReply> known = cache_.find_page(inode, cookie, count_max, form)) {
+    if (form == ListForm::NamesWithAttributes)
+      for (Dentry& entry : known->entries) entry.attributes = inodes_.view(entry.attributes, 0);
+    co_return std::move(*known);
+  }
   ReadDirectoryRequest request;
   request.inode = inode;
   request.cookie = cookie;
-  request.count_max = std::min(count_max, kDirectoryPageMax);
+  request.count_max = count_max;
   auto answer = co_await meta_.call(std::move(request), inode);
   if (!answer) co_return answer.error();
   cache_.learn_page(inode, cookie, answer->reply, answer->as_of);
@@ -157,7 +172,8 @@ Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::u
 Task<void> Names::read_whole(InodeNumber directory) {
   std::uint64_t cookie = 0;
   for (std::size_t i = 0; i < kWholePagesMax; ++i) {
-    const Result<ReadDirectoryReply> page = co_await read_directory(directory, cookie, kDirectoryPageMax);
+    const Result<ReadDirectoryReply> page =
+        co_await read_directory(directory, cookie, kDirectoryPageMax, ListForm::NamesWithAttributes);
     if (!page || page->end || page->entries.empty()) break;
     cookie = page->entries.back().cookie;
   }

@@ -45,7 +45,7 @@ class Names {
   Task<Result<protocol::Attributes>> link(protocol::LinkRequest request);
   Task<Result<void>> rename(protocol::RenameRequest request);
   Task<Result<protocol::ReadDirectoryReply>> read_directory(InodeNumber inode, std::uint64_t cookie,
-                                                            std::uint32_t count_max);
+                                                            std::uint32_t count_max, ListForm form);
   Task<Result<std::string>> read_link(InodeNumber inode);
   Task<Result<std::string>> get_xattr(InodeNumber inode, std::string name);
   Task<Result<std::vector<std::string>>> list_xattrs(InodeNumber inode);
@@ -71,6 +71,7 @@ class Names {
   Task<Result<void>> change_directory(Request request);
   Task<Result<void>> record_change(InodeNumber directory, Change change);
   Task<Result<void>> protect_source(const protocol::RenameRequest* request);
+  bool may_be_unsynced(InodeNumber parent, const std::string& name);
   Task<void> read_whole(InodeNumber directory);
 
   const Options& options_;
