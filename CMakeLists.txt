@@ -35,6 +35,7 @@ pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 find_library(HIREDIS_LIBRARY hiredis REQUIRED)  # its .pc file defines a macro that precompiled headers do not have
 pkg_check_modules(uring REQUIRED IMPORTED_TARGET liburing)
 find_library(IPSEC_MB_LIBRARY IPSec_MB)  # Debian has it for amd64 only; without it OpenSSL hashes all
+find_library(ISAL_LIBRARY isal REQUIRED)
 find_library(JEMALLOC_LIBRARY jemalloc REQUIRED)
 find_library(CRYPT_LIBRARY crypt REQUIRED)
 find_library(XMLRPC_LIBRARY xmlrpc REQUIRED)
@@ -163,8 +164,9 @@ mendfs_library(corrupt corrupt DEPENDS mendfs_protocol mendfs_cli nlohmann_json:
 mendfs_library(mend mend LAYERS base files cluster DEPENDS mendfs_protocol mendfs_cli nlohmann_json::nlohmann_json)
 mendfs_library(http gateway/http DEPENDS mendfs_env Boost::headers EXPAT::EXPAT)
 mendfs_library(files gateway/files DEPENDS mendfs_client mendfs_http)
+mendfs_library(s3 gateway/s3 LAYERS wire store service DEPENDS mendfs_files OpenSSL::Crypto ${ISAL_LIBRARY})
 mendfs_library(gateway gateway LAYERS site compat dashboard service
-  DEPENDS mendfs_files nlohmann_json::nlohmann_json OpenSSL::Crypto ${CRYPT_LIBRARY})
+  DEPENDS mendfs_files mendfs_s3 nlohmann_json::nlohmann_json OpenSSL::Crypto ${CRYPT_LIBRARY})
 include(gateway/web_files.cmake)
 target_sources(mendfs_gateway PRIVATE ${web_source})
 # Nobody waits for this code: it reads command lines, and prints what servers answer.

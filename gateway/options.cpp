@@ -133,6 +133,9 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
   cli::add_addresses(app, "dataservers", options.gateway.client.dataservers,
                      "Those of the filesystem. If there is none yet, it is made of them");
   add_access_options(app, words, options);
+  app.add_option("--s3", options.gateway.s3_port, "Serve the users' files by S3 on this port (mend user add)")
+      ->check(CLI::Range(1, 65535))
+      ->type_name("PORT");
   app.add_option("--folder", words.folder, "Where the files are that clients know by IDs")->capture_default_str();
   app.add_option("--time-server", words.time_servers, "A time server (SNTP) to compare the clock with; can be repeated")
       ->allow_extra_args(false)

@@ -27,6 +27,8 @@ struct Condition {
   std::optional<std::int64_t> if_unmodified_since;
   std::optional<std::int64_t> if_modified_since;
 
+  /// There is one that a change has to meet.
+  bool is_given() const { return if_match || if_none_match || if_unmodified_since; }
   /// The name must be free.
   bool wants_new() const;
   /// It matters which version is there, not only whether one is.

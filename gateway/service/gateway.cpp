@@ -147,6 +147,11 @@ Task<Result<void>> Gateway::start() {
     co_await filesystem_.unmount(env_.loop.now() + kAnswerWaitMax);
     co_return loaded;
   }
+  // Before the port that says whether the gateway is up.
+  if (options_.s3_port != 0) {
+    s3_.emplace(tree_, uploads_, accounts_, backend_.threads, env_.log);
+    MENDFS_CO_TRY_VOID(s3_->start(http_network(), {options_.address.host, options_.s3_port}));
+  }
   for (const Port& port : sites_) {
     const Address address{options_.address.host, port.number};
     MENDFS_CO_TRY_VOID(port.site->server().listen(http_network(), address));
@@ -164,6 +169,7 @@ Task<void> Gateway::stop(Time deadline) {
   sweeper_.reset();
   text_listeners_.clear();
   sites_.clear();
+  s3_.reset();
   while (!uploads_.is_tidy() && env_.loop.now() < deadline) co_await sleep_for(env_.loop, kTidyPause);
   co_await filesystem_.unmount(deadline);
 }

@@ -16,6 +16,7 @@
 #include "gateway/files/collection.h"
 #include "gateway/files/tree.h"
 #include "gateway/files/upload.h"
+#include "gateway/s3/service/service.h"
 #include "gateway/site/access.h"
 #include "gateway/site/backend.h"
 #include "gateway/site/clock_watch.h"
@@ -36,6 +37,7 @@ struct GatewayOptions {
   Path folder;                            // of the files that have IDs
   std::vector<std::uint16_t> node_ports;  // the k-th stands for the k-th dataserver
   std::vector<std::uint16_t> text_ports;  // of the master, then one for each dataserver; empty: none
+  std::uint16_t s3_port = 0;              // 0: none
   ClockOptions clock;
   bool has_lab = false;  // the dashboard may damage blocks
 };
@@ -78,6 +80,7 @@ class Gateway {
     std::unique_ptr<Site> site;
   };
   std::vector<Port> sites_;  // the main one first
+  std::optional<s3::Service> s3_;
   std::unique_ptr<MasterPort> master_;
   ChunkPort chunks_;
   std::vector<std::unique_ptr<Listener>> text_listeners_;  // before what they serve

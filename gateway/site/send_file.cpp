@@ -5,13 +5,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "gateway/files/send_bytes.h"
 #include "gateway/http/date.h"
 #include "gateway/site/replies.h"
 
 namespace mendfs::gateway {
 namespace {
-
-constexpr std::uint32_t kSentPieceSize = KeptPieces::kPieceSize;
 
 std::vector<Field> fields_of(const OpenFile& file, const std::string& file_name, WallTime now) {
   std::vector<Field> fields = validator_fields(file.validators, now);
@@ -62,17 +61,7 @@ Answer send_file(Exchange& exchange, Tree& tree, OpenFile file, std::string file
   // Whoever does not want what a cache has gets what the servers have.
   if (exchange.request().find("Cache-Control").value_or("").find("no-cache") != std::string::npos)
     tree.forget(attributes.inode);
-  std::uint64_t sent = 0;
-  while (sent < size && exchange.wants_body()) {
-    const auto piece_size = static_cast<std::uint32_t>(std::min<std::uint64_t>(kSentPieceSize, size - sent));
-    MENDFS_CO_TRY(const Buffer piece, co_await tree.read(&file, begin + sent, piece_size));
-    if (piece.empty()) co_return Error{ErrorCode::Stale, "the file was truncated meanwhile"};
-    // What cannot be read at all is told with a status; later the client sees that the body is too short.
-    if (!exchange.has_begun()) exchange.begin(status, fields, size);
-    MENDFS_CO_TRY_VOID(co_await exchange.write(piece));
-    sent += piece.size();
-  }
-  if (!exchange.has_begun()) exchange.begin(status, fields, size);
+  MENDFS_CO_TRY_VOID(co_await send_bytes(exchange, status, std::move(fields), tree, &file, wanted.bytes));
   co_return Reply{};
 }
 

@@ -16,3 +16,6 @@ mendfs_fuzzer(record_fuzz mendfs_store)
 # Only on request: it needs nearly all libraries, which take many minutes. sim_gateway runs the same in every build.
 mendfs_fuzzer(gateway_fuzz mendfs_simgateway)
 set_target_properties(gateway_fuzz PROPERTIES EXCLUDE_FROM_ALL ON)
+# The same: it needs the client's library. unit_s3 gives it some thousand inputs in every build.
+mendfs_fuzzer(s3_fuzz mendfs_s3)
+set_target_properties(s3_fuzz PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -25,12 +25,14 @@ class Scripts(Scenario):
         self.ports = Ports()
         self.addCleanup(self.ports.release)
         self.meta_port, self.gateway_port, mount_port, *self.data_ports = [self.ports.take() for _ in range(8)]
+        self.s3_port = self.ports.take()
         shutil.copytree(SCRIPTS, self.root / "scripts")
         (self.root / "build").symlink_to(BIN.parent.resolve())
         for name in ("build", "deps"):  # what is tested is built and installed
             (self.root / "scripts" / name).write_text("#!/bin/sh\n")
         self.replace("cluster.sh", r"^metaserver_port=.*", f"metaserver_port={self.meta_port}")
         self.replace("cluster.sh", r"^gateway_port=.*", f"gateway_port={self.gateway_port}")
+        self.replace("cluster.sh", r"^s3_port=.*", f"s3_port={self.s3_port}")
         self.replace("cluster.sh", r"^mount_port=\S+", f"mount_port={mount_port}")
         self.replace("cluster.sh", r"^dataserver_ports=.*", f"dataserver_ports=({' '.join(map(str, self.data_ports))})")
         self.addCleanup(self.end)
@@ -88,6 +90,14 @@ class Scripts(Scenario):
         self.assertEqual((self.mnt / "file").read_bytes(), b"kept")
         self.assertEqual(self.script("down", "--wipe")[0], 0)
         self.assertFalse((self.root / ".mendfs").exists())
+
+    def test_up_prints_keys_for_s3(self):
+        keys = re.findall(r"export AWS_\w+_KEY\w*=(\w+)", self.up())
+        self.assertEqual(os.listdir(self.mnt), [])
+        subprocess.run(["curl", "-fsS", "--noproxy", "*", "-X", "PUT", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u",
+                        ":".join(keys), "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD",
+                        f"http://127.0.0.1:{self.s3_port}/photos"], check=True, timeout=LONG_DEADLINE)
+        self.assertEqual(os.listdir(self.mnt), ["photos"])
 
     def test_up_starts_what_was_killed(self):
         self.up()

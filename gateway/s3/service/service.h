@@ -1,0 +1,38 @@
+// The port of S3: finds out who asks and for what, and has it done with that user's rights. Loop thread only.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "env/threads.h"
+#include "gateway/files/account.h"
+#include "gateway/files/upload.h"
+#include "gateway/http/server.h"
+
+namespace mendfs::gateway::s3 {
+
+class Service final : private HttpHandler {
+ public:
+  /// `tree` and `uploads`: the gateway's own.
+  Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log);
+  ~Service() override;
+
+  /// Begins to serve, and to remove uploads that have expired. The network outlives the service.
+  Result<void> start(ByteNetwork& network, const Address& address);
+
+ private:
+  struct Parts;
+
+  Task<void> serve(Exchange& exchange) override;
+  Reply reply_to(const Refusal& refusal) const override;
+  Task<Result<Reply>> answer(Exchange* exchange, std::string request_id);
+
+  Tree& tree_;
+  Uploads& uploads_;
+  Accounts& accounts_;
+  Threads& threads_;
+  std::unique_ptr<Parts> parts_;
+  HttpServer server_;  // last: its connections use all of the above
+};
+
+}  // namespace mendfs::gateway::s3

@@ -1,0 +1,17 @@
+// A copy can take longer than a client waits for a byte. As with Amazon, such an answer begins with 200, has a space
+// now and then, and ends with the result or with an error. Clients expect that of copies and of completed uploads. Loop
+// thread only.
+#pragma once
+
+#include <string>
+
+#include "env/loop.h"
+#include "gateway/http/exchange.h"
+
+namespace mendfs::gateway::s3 {
+
+/// What `work` gives, if that is there soon. Otherwise the exchange has been answered. `work` gives XML of at most 16
+/// KiB, and does not use the exchange.
+Task<Result<Reply>> answer_slowly(Loop& loop, Exchange& exchange, std::string request_id, Task<Result<Reply>> work);
+
+}  // namespace mendfs::gateway::s3

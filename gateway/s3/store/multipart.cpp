@@ -1,0 +1,260 @@
+#include "gateway/s3/store/multipart.h"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "gateway/files/file_source.h"
+#include "gateway/s3/store/buckets.h"
+#include "gateway/s3/store/side_by_side.h"
+
+namespace mendfs::gateway::s3 {
+namespace {
+
+/// Of all parts but the last.
+constexpr std::uint64_t kPartSizeMin = 5u << 20;
+/// Others make and remove the same folders.
+constexpr int kUploadTriesMax = 8;
+
+/// The time of its beginning and a random number, each in 16 hex digits.
+bool is_upload_id(const std::string& text) {
+  return text.size() == 32 && text.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
+std::string part_name(std::uint64_t number) { return fmt::format("{:05}", number); }
+
+Error no_such_upload() {
+  return fault(kNoSuchUpload, "there is no such upload; it may be finished, aborted or expired");
+}
+
+/// The bytes of the parts, one after the other.
+class PartsSource final : public ByteSource {
+ public:
+  PartsSource(Tree& tree, const Upload& upload, const std::vector<Part>& parts)
+      : tree_(tree), upload_(upload), parts_(parts) {}
+
+  Task<Result<std::size_t>> read(Buffer room) override {
+    std::size_t filled = 0;
+    while (filled < room.size()) {
+      if (source_ && source_->size_min() > 0) {
+        MENDFS_CO_TRY(const std::size_t size, co_await source_->read(room.slice(filled, room.size() - filled)));
+        filled += size;
+        continue;
+      }
+      if (next_ == parts_.size()) break;
+      const Part& part = parts_[next_++];
+      Result<OpenFile> file = co_await tree_.open(upload_.key_of_part(part.number).path);
+      if (file ? content_of(file->attributes) != part.record.content : file.code() == ErrorCode::NotFound)
+        co_return fault(kInvalidPart, fmt::format("part {} was replaced or removed meanwhile", part.number));
+      if (!file) co_return file.error();
+      source_ = std::make_unique<FileSource>(tree_, std::move(*file), 0, part.attributes.size);
+    }
+    co_return filled;
+  }
+
+ private:
+  Tree& tree_;
+  const Upload& upload_;
+  const std::vector<Part>& parts_;
+  std::size_t next_ = 0;
+  std::unique_ptr<FileSource> source_;
+};
+
+/// Those that the client lists, if they are what it says.
+Result<std::vector<Part>> choose_parts(const std::vector<Part>& stored, const std::vector<ListedPart>& listed) {
+  std::vector<Part> chosen;
+  auto part = stored.begin();
+  for (const ListedPart& wanted : listed) {
+    part = std::find_if(part, stored.end(), [&](const Part& each) { return each.number == wanted.number; });
+    const bool is_there = part != stored.end() && part->record.etag == wanted.etag &&
+                          (wanted.checksum.value.empty() || wanted.checksum.value == part->record.checksum.value);
+    if (!is_there)
+      return fault(kInvalidPart, fmt::format("there is no part {} with this ETag and checksum", wanted.number));
+    if (part->attributes.size > kPartSizeMax) return fault(kEntityTooLarge, "a part has less than 1 TiB");
+    if (!chosen.empty() && chosen.back().attributes.size < kPartSizeMin)
+      return fault(kEntityTooSmall, "each part but the last has at least 5 MiB");
+    chosen.push_back(*part);
+  }
+  return chosen;
+}
+
+/// All but a checksum of the whole bytes, which is taken while they are copied.
+Result<NewObject> object_of(const Upload& upload, const std::vector<Part>& parts, const Completion& completion) {
+  NewObject wish;
+  wish.condition = completion.condition;
+  std::string md5s;
+  std::string checksums;
+  std::uint64_t size = 0;
+  for (const Part& part : parts) {
+    md5s += from_hex(part.record.etag).value_or(part.record.etag);
+    checksums += from_base64(part.record.checksum.value).value_or("");
+    size += part.attributes.size;
+    wish.parts.push_back({part.attributes.size, upload.record.checksum.algorithm ? part.record.checksum.value : ""});
+  }
+  if (completion.size.value_or(size) != size)
+    return fault(kInvalidRequest, "the parts do not add up to x-amz-mp-object-size");
+  const std::string count = fmt::format("-{}", parts.size());
+  Record& record = wish.record = upload.record;
+  record.key.clear();
+  record.upload_id = upload.id;
+  record.etag = to_hex(hash_of(Algorithm::Md5, md5s)) + count;
+  const Checksum& given = completion.checksum;
+  if (given.algorithm && record.checksum.algorithm && given.algorithm != record.checksum.algorithm)
+    return fault(kInvalidRequest, "the upload was begun with another kind of checksum");
+  if (!record.checksum.is_composite || !record.checksum.algorithm) return wish;
+  const std::string composite = to_base64(hash_of(*record.checksum.algorithm, checksums));
+  record.checksum.value = composite + count;
+  if (!given.value.empty() && given.value != composite && given.value != record.checksum.value)
+    return fault(kBadDigest, "the checksums of the parts make another checksum than the one that is given");
+  return wish;
+}
+
+}  // namespace
+
+std::int64_t Upload::begun() const { return static_cast<std::int64_t>(number_of(id.substr(0, 16), 16).value_or(0)); }
+
+Key Upload::key_of_part(std::uint32_t number) const {
+  Key key{folder};
+  key.path.push_back(part_name(number));
+  return key;
+}
+
+Path folder_of_upload(const std::string& bucket, const std::string& id) { return {bucket, kUploadsFolder, id}; }
+
+Task<Result<std::vector<protocol::Dentry>>> upload_folders(Tree& tree, std::string bucket) {
+  Path folder(1, bucket);
+  folder.emplace_back(kUploadsFolder);
+  std::function<bool(const protocol::Dentry&)> is_upload = [](const protocol::Dentry& entry) {
+    return S_ISDIR(entry.attributes.mode) && is_upload_id(entry.name);
+  };
+  Result<std::vector<protocol::Dentry>> found = co_await entries_of(tree, std::move(folder), std::move(is_upload));
+  if (found.code() == ErrorCode::NotFound) co_return std::vector<protocol::Dentry>();
+  co_return found;
+}
+
+Task<Result<void>> remove_upload_folder(Tree& tree, Path folder) {
+  const std::function<bool(const protocol::Dentry&)> any = [](const protocol::Dentry&) { return true; };
+  Result<void> removed = Error{ErrorCode::NotEmpty, "parts keep coming"};
+  for (int tries = 0; tries < kUploadTriesMax && removed.code() == ErrorCode::NotEmpty; ++tries) {
+    const Result<std::vector<protocol::Dentry>> entries = co_await entries_of(tree, folder, any);
+    if (entries.code() == ErrorCode::NotFound) co_return Result<void>{};
+    if (!entries) co_return entries.error();
+    std::vector<Task<Result<void>>> removals;
+    for (const protocol::Dentry& entry : *entries) {
+      Path path = folder;
+      path.push_back(entry.name);
+      removals.push_back(tree.remove(std::move(path), Condition()));
+    }
+    // What could not be removed keeps the folder.
+    (void)co_await side_by_side(tree.loop(), std::move(removals));
+    removed = co_await tree.remove(folder, Condition());
+  }
+  if (!removed && removed.code() != ErrorCode::NotFound) co_return removed;
+  folder.pop_back();
+  (void)co_await tree.remove(std::move(folder), Condition());
+  co_return Result<void>{};
+}
+
+Task<Result<std::string>> Multipart::begin(std::string bucket, Record record) {
+  std::string id = fmt::format("{:016x}{:016x}", tree_.loop().wall_now(), tree_.random().next());
+  const Path path = folder_of_upload(bucket, id);
+  const Path above(path.begin(), path.end() - 1);
+  Result<protocol::Attributes> folder = co_await tree_.make_directory(path);
+  for (int tries = 0; tries < kUploadTriesMax; ++tries) {
+    if (folder.code() != ErrorCode::NotFound && folder.code() != ErrorCode::StaleHandle) break;
+    const Result<protocol::Attributes> made = co_await tree_.make_directory(above);
+    if (!made && made.code() != ErrorCode::Exists) co_return made.error();
+    folder = co_await tree_.make_directory(path);
+  }
+  if (!folder) co_return folder.error();
+  // The object may be meant for a folder that others cannot read.
+  protocol::SetAttributesRequest hide;
+  hide.inode = folder->inode;
+  hide.mode = 0700;
+  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().set_attributes(hide)));
+  record.content = content_of(*folder);
+  MENDFS_CO_TRY_VOID(co_await records_.write(folder->inode, std::move(record)));
+  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().sync_directory(folder->inode)));
+  co_return id;
+}
+
+Task<Result<Upload>> Multipart::find(ObjectName name, std::string id) {
+  if (!is_upload_id(id)) co_return no_such_upload();
+  Upload upload;
+  upload.folder = folder_of_upload(name.bucket, id);
+  upload.id = std::move(id);
+  const Result<protocol::Attributes> folder = co_await tree_.find(upload.folder);
+  if (!folder) co_return folder.code() == ErrorCode::NotFound ? no_such_upload() : folder.error();
+  MENDFS_CO_TRY_VOID(co_await tree_.check(*folder, kMayRead | kMayWrite));
+  MENDFS_CO_TRY(upload.record, co_await records_.of(*folder));
+  if (upload.record.key != name.key) co_return no_such_upload();
+  co_return upload;
+}
+
+Task<Result<std::vector<Upload>>> Multipart::list(std::string bucket) {
+  MENDFS_CO_TRY(const std::vector<protocol::Dentry> folders, co_await upload_folders(tree_, bucket));
+  std::vector<Upload> uploads;
+  for (const protocol::Dentry& folder : folders) {
+    if (!may(tree_.user(), folder.attributes, "", kMayRead)) continue;
+    Result<Record> record = co_await records_.of(folder.attributes);
+    if (!record && record.code() != ErrorCode::StaleHandle) co_return record.error();
+    if (record && !record->key.empty())
+      uploads.push_back({folder.name, folder_of_upload(bucket, folder.name), std::move(*record)});
+  }
+  std::stable_sort(uploads.begin(), uploads.end(),
+                   [](const Upload& a, const Upload& b) { return a.record.key < b.record.key; });
+  co_return uploads;
+}
+
+Task<Result<Part>> Multipart::describe_part(protocol::Dentry entry) {
+  Part part;
+  part.number = static_cast<std::uint32_t>(number_of(entry.name).value_or(0));
+  MENDFS_CO_TRY(part.record, co_await records_.of(entry.attributes));
+  part.attributes = std::move(entry.attributes);
+  co_return part;
+}
+
+Task<Result<std::vector<Part>>> Multipart::parts_of(const Upload* upload) {
+  std::function<bool(const protocol::Dentry&)> is_part = [](const protocol::Dentry& entry) {
+    const std::uint64_t number = number_of(entry.name).value_or(0);
+    return S_ISREG(entry.attributes.mode) && number <= kPartNumberMax && part_name(number) == entry.name;
+  };
+  Result<std::vector<protocol::Dentry>> entries = co_await entries_of(tree_, upload->folder, std::move(is_part));
+  if (!entries) co_return entries.code() == ErrorCode::NotFound ? no_such_upload() : entries.error();
+  std::vector<Task<Result<Part>>> questions;
+  for (protocol::Dentry& entry : *entries) questions.push_back(describe_part(std::move(entry)));
+  std::vector<Result<Part>> answers = co_await side_by_side(tree_.loop(), std::move(questions));
+  std::vector<Part> parts;
+  for (Result<Part>& answer : answers) {
+    MENDFS_CO_TRY(parts.emplace_back(), std::move(answer));
+  }
+  co_return parts;
+}
+
+Task<Result<Object>> Multipart::complete(Upload upload, Key key, Completion completion) {
+  MENDFS_CO_TRY(const std::vector<Part> stored, co_await parts_of(&upload));
+  MENDFS_CO_TRY(const std::vector<Part> parts, choose_parts(stored, completion.parts));
+  MENDFS_CO_TRY(NewObject wish, object_of(upload, parts, completion));
+  Payload payload;
+  payload.needs_md5 = false;
+  if (!upload.record.checksum.is_composite)
+    payload.checksum = completion.checksum.algorithm ? completion.checksum : upload.record.checksum;
+  PartsSource source(tree_, upload, parts);
+  Body body(tree_.loop(), threads_, source, std::move(payload));
+  MENDFS_CO_TRY(Object object, co_await objects_.put(std::move(key), body, std::move(wish)));
+  // The object is there whatever comes of this. What is left expires.
+  (void)co_await abort(std::move(upload));
+  co_return object;
+}
+
+Task<Result<void>> Multipart::abort(Upload upload) {
+  // Without its record it is no upload any more, even if the rest is broken off.
+  MENDFS_CO_TRY(const protocol::Attributes folder, co_await tree_.find(upload.folder));
+  MENDFS_CO_TRY_VOID(co_await records_.remove(folder.inode));
+  MENDFS_CO_TRY_VOID(co_await remove_upload_folder(tree_, std::move(upload.folder)));
+  co_return co_await tree_.in_time(tree_.filesystem().sync_directory(folder.inode));
+}
+
+}  // namespace mendfs::gateway::s3

@@ -1,0 +1,70 @@
+// Uploads in parts. Each is a folder in its bucket's kUploadsFolder, with a file for each part, so any gateway can go
+// on with it. For one user; loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "gateway/s3/store/objects.h"
+#include "gateway/s3/wire/documents.h"
+
+namespace mendfs::gateway::s3 {
+
+struct Upload {
+  std::string id;  // those of one key are in the order of their beginnings
+  Path folder;
+  Record record;  // what the object is to have
+
+  std::int64_t begun() const;
+  Key key_of_part(std::uint32_t number) const;
+};
+
+struct Part {
+  std::uint32_t number = 0;
+  protocol::Attributes attributes;
+  Record record;
+};
+
+/// What CompleteMultipartUpload says.
+struct Completion {
+  std::vector<ListedPart> parts;
+  Checksum checksum;  // of the object
+  std::optional<std::uint64_t> size;
+  Condition condition;
+};
+
+class Multipart {
+ public:
+  Multipart(Tree& tree, Objects& objects, Records& records, Threads& threads)
+      : tree_(tree), objects_(objects), records_(records), threads_(threads) {}
+
+  /// Its ID.
+  Task<Result<std::string>> begin(std::string bucket, Record record);
+  /// NoSuchUpload.
+  Task<Result<Upload>> find(ObjectName name, std::string id);
+  /// By key and ID.
+  Task<Result<std::vector<Upload>>> list(std::string bucket);
+  /// By number.
+  Task<Result<std::vector<Part>>> parts_of(const Upload* upload);
+  /// Copies the parts into the object, and then removes the upload.
+  Task<Result<Object>> complete(Upload upload, Key key, Completion completion);
+  Task<Result<void>> abort(Upload upload);
+
+ private:
+  Task<Result<Part>> describe_part(protocol::Dentry entry);
+
+  Tree& tree_;
+  Objects& objects_;
+  Records& records_;
+  Threads& threads_;
+};
+
+/// The folders of a bucket's uploads, also those whose beginning or removal was broken off.
+Task<Result<std::vector<protocol::Dentry>>> upload_folders(Tree& tree, std::string bucket);
+Path folder_of_upload(const std::string& bucket, const std::string& id);
+/// With all parts. kUploadsFolder goes with the last one.
+Task<Result<void>> remove_upload_folder(Tree& tree, Path folder);
+
+}  // namespace mendfs::gateway::s3

@@ -1,0 +1,188 @@
+#include "gateway/s3/store/objects.h"
+
+#include <sys/stat.h>
+
+#include <utility>
+
+#include "gateway/http/date.h"
+#include "gateway/s3/wire/fault.h"
+
+namespace mendfs::gateway::s3 {
+namespace {
+
+/// Of a folder that no client has asked for.
+constexpr const char* kImpliedName = "user.mendfs.s3.implied";
+/// An empty folder may be removed while it becomes an object.
+constexpr int kFolderTriesMax = 8;
+
+Error no_such_key() { return fault(kNoSuchKey, "there is no object with this key"); }
+
+Error in_the_way(const Error& error) {
+  if (error.code != ErrorCode::IsDirectory && error.code != ErrorCode::NotDirectory) return error;
+  return fault(kInvalidRequest, "objects are files: the keys \"a\" and \"a/b\" cannot both exist");
+}
+
+bool is_folder_gone(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
+
+}  // namespace
+
+std::uint64_t Object::size() const { return S_ISDIR(attributes.mode) ? 0 : attributes.size; }
+
+Validators Object::validators() const { return {record.quoted_etag(), second_of(attributes.mtime)}; }
+
+Task<Result<Object>> Objects::open(Key key) {
+  Object object;
+  MENDFS_CO_TRY(object.attributes, co_await tree_.find(key.path));
+  const std::uint32_t mode = object.attributes.mode;
+  const bool is_object = key.is_folder ? S_ISDIR(mode) && has_record(object.attributes) : S_ISREG(mode);
+  if (!is_object) co_return no_such_key();
+  if (key.is_folder) {
+    MENDFS_CO_TRY_VOID(co_await tree_.check(object.attributes, kMayRead));
+  } else {
+    MENDFS_CO_TRY(OpenFile file, co_await tree_.open(std::move(key.path)));
+    object.attributes = file.attributes;
+    object.file.emplace(std::move(file));
+  }
+  MENDFS_CO_TRY(object.record, co_await records_.of(object.attributes));
+  co_return object;
+}
+
+/// Checks a condition on the object, and makes one of it that the metaserver can decide: that it is still this file.
+Task<Result<Condition>> Objects::pin(Key key, Condition condition) {
+  Condition pinned;
+  if (!condition.is_given()) co_return pinned;
+  const Result<Object> now = co_await open(std::move(key));
+  if (failed_with(now, kNoSuchKey) && !condition.if_match) {
+    pinned.if_none_match = "*";
+    co_return pinned;
+  }
+  if (!now) co_return now.error();
+  MENDFS_CO_TRY_VOID(condition.check(now->validators()));
+  pinned.if_match = condition.if_match == "*" && !condition.if_none_match ? "*" : tag_of(now->attributes);
+  co_return pinned;
+}
+
+/// The metaserver has refused a pinned condition. That of the client may still hold: then it is to try again.
+Task<Error> Objects::why_stale(Key key, Condition condition) {
+  const Result<Condition> again = co_await pin(std::move(key), std::move(condition));
+  if (!again) co_return again.error();
+  co_return fault(kConditionalRequestConflict, "somebody else is changing the object, or has it open for writing");
+}
+
+Task<Result<Object>> Objects::put(Key key, Body& body, NewObject wish) {
+  if (key.is_folder) co_return co_await put_folder(std::move(key), body, std::move(wish));
+  MENDFS_CO_TRY_VOID(co_await pin(key, wish.condition));
+  Result<Draft> draft = co_await uploads_.receive_for(key.path, body, Condition());
+  if (!draft) co_return in_the_way(draft.error());
+  MENDFS_CO_TRY(Body::Sums sums, co_await body.finish());
+  Object object;
+  MENDFS_CO_TRY(object.attributes, co_await tree_.in_time(tree_.filesystem().get_attributes(draft->inode())));
+  object.record = std::move(wish.record);
+  object.record.content = content_of(object.attributes);
+  if (object.record.etag.empty()) object.record.etag = to_hex(sums.md5);
+  if (object.record.checksum.value.empty()) object.record.checksum = std::move(sums.checksum);
+  MENDFS_CO_TRY_VOID(co_await records_.write(draft->inode(), object.record));
+  if (!wish.parts.empty()) MENDFS_CO_TRY_VOID(co_await records_.write_parts_of(draft->inode(), std::move(wish.parts)));
+  // The bytes before the name: a power cut leaves the old object or the new one.
+  MENDFS_CO_TRY_VOID(co_await uploads_.sync(&*draft));
+  MENDFS_CO_TRY(Condition pinned, co_await pin(key, wish.condition));
+  const Result<Stored> stored =
+      co_await uploads_.put(std::move(*draft), key.path, std::move(pinned), Versions::Ignored, kImpliedName);
+  if (stored.code() == ErrorCode::Stale) co_return co_await why_stale(std::move(key), std::move(wish.condition));
+  if (!stored) co_return in_the_way(stored.error());
+  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().sync_directory(stored->directory)));
+  co_return object;
+}
+
+Task<Result<Object>> Objects::put_folder(Key key, Body& body, NewObject wish) {
+  const bool must_be_new = wish.condition.wants_new();
+  if (wish.condition.if_match || wish.condition.if_unmodified_since || (wish.condition.if_none_match && !must_be_new))
+    co_return fault(kNotImplemented, "for a key that ends with \"/\", the only condition is If-None-Match: *");
+  const Result<std::string> bytes = co_await body.read_all(0);
+  if (bytes.code() == ErrorCode::TooBig)
+    co_return fault(kInvalidRequest, "a key that ends with \"/\" is a folder, and has no bytes");
+  if (!bytes) co_return bytes.error();
+  Object object;
+  object.record = std::move(wish.record);
+  object.record.etag = to_hex(hash_of(Algorithm::Md5, ""));
+  const Records::Replace replace = must_be_new ? Records::Replace::No : Records::Replace::Yes;
+  for (int tries = 0; tries < kFolderTriesMax; ++tries) {
+    const Result<void> made = co_await tree_.make_directories(key.path, kImpliedName);
+    if (!made && !is_folder_gone(made.code())) co_return in_the_way(made.error());
+    Result<protocol::Attributes> folder = co_await tree_.find_open_directory(key.path);
+    if (is_folder_gone(folder.code())) continue;
+    if (!folder) co_return in_the_way(folder.error());
+    object.record.content = content_of(*folder);
+    const Result<void> written = co_await records_.write(folder->inode, object.record, replace);
+    if (written.code() == ErrorCode::Exists) co_return fault(kPreconditionFailed, "there is such an object already");
+    if (!written && !is_folder_gone(written.code())) co_return written.error();
+    folder = co_await tree_.find(key.path);
+    if (!written || !folder || content_of(*folder) != object.record.content) continue;
+    MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().sync_directory(folder->inode)));
+    object.attributes = std::move(*folder);
+    co_return object;
+  }
+  co_return Error{ErrorCode::Unavailable, "somebody keeps removing the folder; try again"};
+}
+
+Task<Result<void>> Objects::rewrite(const Object* object, Record record) {
+  MENDFS_CO_TRY_VOID(co_await tree_.check(object->attributes, kMayWrite));
+  MENDFS_CO_TRY_VOID(co_await records_.write(object->attributes.inode, std::move(record)));
+  co_return co_await tree_.in_time(tree_.filesystem().sync_directory(object->attributes.inode));
+}
+
+Task<Result<void>> Objects::remove(Key key, Condition condition) {
+  if (key.is_folder && condition.if_match)
+    co_return fault(kNotImplemented, "a key that ends with \"/\" is deleted without a condition");
+  Path above(key.path.begin(), key.path.end() - 1);
+  const Result<protocol::Attributes> folder = co_await tree_.find(above);
+  const Result<protocol::Attributes> found = co_await tree_.find(key.path);
+  if (folder.code() == ErrorCode::NotFound || found.code() == ErrorCode::NotFound) co_return Result<void>{};
+  if (!folder || !found) co_return folder ? found.error() : folder.error();
+  if (key.is_folder ? !S_ISDIR(found->mode) : !S_ISREG(found->mode)) co_return Result<void>{};
+  Result<void> removed;
+  if (key.is_folder) {
+    removed = co_await remove_folder(key.path, *found);
+  } else {
+    MENDFS_CO_TRY(Condition pinned, co_await pin(key, condition));
+    removed = co_await tree_.remove(key.path, std::move(pinned));
+  }
+  if (removed.code() == ErrorCode::Stale) co_return co_await why_stale(std::move(key), std::move(condition));
+  if (!removed && !is_folder_gone(removed.code())) co_return removed;
+  co_await remove_implied(std::move(above));
+  co_return co_await tree_.in_time(tree_.filesystem().sync_directory(folder->inode));
+}
+
+/// One that has something in it stays for as long as that does.
+Task<Result<void>> Objects::remove_folder(Path path, protocol::Attributes folder) {
+  Result<void> removed = co_await tree_.remove(path, Condition());
+  if (removed.code() != ErrorCode::NotEmpty) co_return removed;
+  if (!has_record(folder)) co_return Result<void>{};
+  MENDFS_CO_TRY_VOID(co_await tree_.check(folder, kMayWrite));
+  protocol::SetXattrRequest mark;
+  mark.inode = folder.inode;
+  mark.name = kImpliedName;
+  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(mark))));
+  MENDFS_CO_TRY_VOID(co_await records_.remove(folder.inode));
+  // The last thing in it may have gone meanwhile.
+  co_await remove_implied(std::move(path));
+  co_return Result<void>{};
+}
+
+/// This folder and those above it, as far as they are marked and empty. What fails leaves only an empty folder.
+Task<void> Objects::remove_implied(Path path) {
+  for (; path.size() > 1; path.pop_back()) {
+    const Result<protocol::ReadDirectoryReply> first = co_await tree_.list(path, 0, 1);
+    if (!first || !first->entries.empty()) co_return;
+    const Result<protocol::Attributes> folder = co_await tree_.find(path);
+    if (!folder || has_record(*folder)) co_return;
+    const Result<std::string> mark = co_await tree_.in_time(tree_.filesystem().get_xattr(folder->inode, kImpliedName));
+    if (!mark) co_return;
+    Condition unchanged;  // it may become an object meanwhile
+    unchanged.if_match = tag_of(*folder);
+    const Result<void> removed = co_await tree_.remove(path, std::move(unchanged));
+    if (!removed) co_return;
+  }
+}
+
+}  // namespace mendfs::gateway::s3

@@ -1,0 +1,59 @@
+// Objects are files, and those whose key ends with "/" are folders with a record. Whatever is answered with success
+// survives a power cut. For one user; loop thread only.
+//
+// A folder that is made because a key leads through it is marked, and goes with the last thing in it. Other folders
+// stay.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "gateway/files/upload.h"
+#include "gateway/s3/store/body.h"
+#include "gateway/s3/store/records.h"
+#include "gateway/s3/wire/keys.h"
+
+namespace mendfs::gateway::s3 {
+
+struct Object {
+  protocol::Attributes attributes;
+  Record record;
+  std::optional<OpenFile> file;  // of a file that was opened
+
+  std::uint64_t size() const;
+  Validators validators() const;
+};
+
+struct NewObject {
+  Record record;  // ETag and checksum are those of the body, unless they are given
+  std::vector<PartSummary> parts;
+  Condition condition;  // with the ETags of S3
+};
+
+class Objects {
+ public:
+  Objects(Tree& tree, Uploads& uploads, Records& records) : tree_(tree), uploads_(uploads), records_(records) {}
+
+  /// To read it. NoSuchKey.
+  Task<Result<Object>> open(Key key);
+  /// All of the body becomes the object, or nothing changes.
+  Task<Result<Object>> put(Key key, Body& body, NewObject wish);
+  /// Gives an object another record. Its bytes stay.
+  Task<Result<void>> rewrite(const Object* object, Record record);
+  /// Also succeeds if there is no such object.
+  Task<Result<void>> remove(Key key, Condition condition);
+
+ private:
+  Task<Result<Condition>> pin(Key key, Condition condition);
+  Task<Error> why_stale(Key key, Condition condition);
+  Task<Result<Object>> put_folder(Key key, Body& body, NewObject wish);
+  Task<Result<void>> remove_folder(Path path, protocol::Attributes folder);
+  Task<void> remove_implied(Path path);
+
+  Tree& tree_;
+  Uploads& uploads_;
+  Records& records_;
+};
+
+}  // namespace mendfs::gateway::s3

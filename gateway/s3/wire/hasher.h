@@ -1,0 +1,42 @@
+// The hashes and CRCs that S3 knows. Pure; one thread at a time.
+#pragma once
+
+#include <array>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace mendfs::gateway::s3 {
+
+enum class Algorithm { Md5, Crc32, Crc32c, Crc64Nvme, Sha1, Sha256 };
+/// Those that a client may choose for the checksum of an object.
+constexpr std::array kChecksumAlgorithms{Algorithm::Crc32, Algorithm::Crc32c, Algorithm::Crc64Nvme, Algorithm::Sha1,
+                                         Algorithm::Sha256};
+
+/// "CRC32".
+std::string name_of(Algorithm algorithm);
+/// "x-amz-checksum-crc32".
+std::string field_of(Algorithm algorithm);
+/// One of kChecksumAlgorithms, in any case.
+std::optional<Algorithm> algorithm_named(std::string_view name);
+
+class Hasher {
+ public:
+  explicit Hasher(Algorithm algorithm);
+  ~Hasher();
+  void add(std::string_view bytes);
+  /// The sum of what was added since the last one, as bytes.
+  std::string finish();
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+std::string hash_of(Algorithm algorithm, std::string_view bytes);
+std::string hmac_sha256(std::string_view key, std::string_view text);
+/// In a time that does not tell where they differ.
+bool is_same_secret(std::string_view a, std::string_view b);
+
+}  // namespace mendfs::gateway::s3

@@ -1,0 +1,107 @@
+#include "gateway/s3/wire/head.h"
+
+#include <algorithm>
+#include <array>
+
+#include "gateway/s3/wire/fault.h"
+
+namespace mendfs::gateway::s3 {
+namespace {
+
+constexpr std::string_view kAmazonPrefix = "x-amz-";
+
+/// Behind kAmazonPrefix: what is obeyed, or asks for nothing. With "=", only that value is.
+constexpr std::string_view kKnownFields =
+    " acl=private acl=bucket-owner-full-control acl=bucket-owner-read algorithm api-version"
+    " bucket-object-lock-enabled=false bypass-governance-retention checksum-algorithm checksum-crc32 checksum-crc32c"
+    " checksum-crc64nvme checksum-mode checksum-sha1 checksum-sha256 checksum-type content-sha256 copy-source"
+    " copy-source-if-match copy-source-if-modified-since copy-source-if-none-match copy-source-if-unmodified-since"
+    " copy-source-range credential date decoded-content-length expires max-parts metadata-directive=copy"
+    " metadata-directive=replace mp-object-size object-attributes object-ownership=bucketownerenforced"
+    " optional-object-attributes part-number-marker request-payer sdk-checksum-algorithm signature signedheaders"
+    " storage-class=standard tagging tagging-directive=copy tagging-directive=replace te trailer user-agent ";
+
+bool is_known_field(const std::string& word) {
+  return word.find(' ') == std::string::npos && kKnownFields.find(" " + word + " ") != std::string_view::npos;
+}
+
+}  // namespace
+
+Result<Head> head_of(const Request& request) {
+  const std::optional<std::string> path = decode_percent(request.path);
+  std::optional<Fields> query = parse_query(request.query);
+  if (!path || !query || !path->starts_with('/'))
+    return fault(kInvalidUri, "the URL has a % without two hex digits, or a parameter twice");
+  Head head;
+  head.method = request.method;
+  head.path = request.path;
+  std::string_view rest = std::string_view(*path).substr(1);
+  head.bucket = take_until(rest, '/');
+  head.key = rest;
+  if (head.bucket.empty() && !head.key.empty()) return fault(kInvalidUri, "the URL names no bucket");
+  head.query = std::move(*query);
+  for (const Field& field : request.fields) {
+    const auto [place, is_new] = head.fields.emplace(lower_case(field.name), field.value);
+    if (!is_new) place->second.append(",").append(field.value);
+  }
+  return head;
+}
+
+void take_fields_from_query(Head& head) {
+  std::erase_if(head.query, [&](const auto& parameter) {
+    const std::string name = lower_case(parameter.first);
+    if (!name.starts_with(kAmazonPrefix)) return false;
+    head.fields.emplace(name, parameter.second);
+    return true;
+  });
+}
+
+Result<void> check_fields(const Head& head) {
+  for (const auto& [name, value] : head.fields) {
+    if (!name.starts_with(kAmazonPrefix) || name.starts_with("x-amz-meta-")) continue;
+    const std::string word = name.substr(kAmazonPrefix.size());
+    if (!value.empty() && !is_known_field(word) && !is_known_field(word + "=" + lower_case(value)))
+      return fault(kNotImplemented, "what the field " + name + " asks for is not implemented");
+  }
+  return {};
+}
+
+Result<std::uint32_t> count_of(const std::optional<std::string>& text, std::uint32_t max) {
+  if (!text) return max;
+  const std::optional<std::uint64_t> count = number_of(*text);
+  if (!count) return fault(kInvalidArgument, "\"" + *text + "\" is no count");
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(*count, max));
+}
+
+Result<ObjectName> copy_source_of(std::string_view text) {
+  const std::optional<std::string> path = decode_percent(take_until(text, '?'));
+  const std::optional<Fields> query = parse_query(text);
+  Error wrong = fault(kInvalidArgument, "x-amz-copy-source is BUCKET/KEY, percent-encoded");
+  if (!path || !query || query->size() > query->count("versionId")) return wrong;
+  MENDFS_TRY_VOID(check_version(find_in(*query, "versionId")));
+  std::string_view rest = std::string_view(*path).substr(path->starts_with('/') ? 1 : 0);
+  ObjectName name;
+  name.bucket = take_until(rest, '/');
+  name.key = rest;
+  if (name.bucket.empty() || name.key.empty()) return wrong;
+  return name;
+}
+
+Result<ByteRange> copy_range_of(const std::optional<std::string>& text, std::uint64_t size) {
+  if (!text) return ByteRange{0, size};
+  std::string_view rest = *text;
+  const std::string_view unit = take_until(rest, '=');
+  const std::optional<std::uint64_t> first = number_of(take_until(rest, '-'));
+  const std::optional<std::uint64_t> last = number_of(rest);
+  if (unit != "bytes" || !first || !last || *last < *first)
+    return fault(kInvalidArgument, "x-amz-copy-source-range is bytes=FIRST-LAST");
+  if (*last >= size) return fault(kInvalidRange, "the source is shorter than that");
+  return ByteRange{*first, *last - *first + 1};
+}
+
+Result<void> check_version(const std::optional<std::string>& version_id) {
+  if (version_id.value_or("null") == "null") return {};
+  return fault(kNotImplemented, "versions are not implemented: an object has only the version \"null\"");
+}
+
+}  // namespace mendfs::gateway::s3

@@ -1,0 +1,46 @@
+// What a request to S3 says before its body. The bucket is the first name of the path. Pure; any thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/error.h"
+#include "gateway/http/message.h"
+#include "gateway/s3/wire/text.h"
+
+namespace mendfs::gateway::s3 {
+
+struct Head {
+  std::string method;
+  std::string path;    // as it came
+  std::string bucket;  // empty: the request is about all of them
+  std::string key;     // empty: it is about the bucket
+  Fields query;
+  Fields fields;  // names in lower case
+
+  std::optional<std::string> field(std::string_view name) const { return find_in(fields, name); }
+  std::optional<std::string> parameter(std::string_view name) const { return find_in(query, name); }
+};
+Result<Head> head_of(const Request& request);
+
+/// A presigned URL may have fields in its query. Once its signature is verified, they count as fields.
+void take_fields_from_query(Head& head);
+/// NotImplemented if a field asks for something that is not there: encryption, locks, public access and the like.
+Result<void> check_fields(const Head& head);
+/// A count such as max-keys. More than `max`, or none, count as `max`.
+Result<std::uint32_t> count_of(const std::optional<std::string>& text, std::uint32_t max);
+
+struct ObjectName {
+  std::string bucket;
+  std::string key;
+};
+/// Of x-amz-copy-source.
+Result<ObjectName> copy_source_of(std::string_view text);
+/// Of x-amz-copy-source-range, for a source of `size` bytes.
+Result<ByteRange> copy_range_of(const std::optional<std::string>& text, std::uint64_t size);
+/// NotImplemented unless it names the only version that an object has.
+Result<void> check_version(const std::optional<std::string>& version_id);
+
+}  // namespace mendfs::gateway::s3

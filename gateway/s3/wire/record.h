@@ -1,0 +1,51 @@
+// What S3 knows of a file or folder beyond its attributes. It is kept in extended attributes, which a mount can write
+// too: nothing in them is trusted. Pure; any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/error.h"
+#include "gateway/s3/wire/payload.h"
+#include "gateway/s3/wire/text.h"
+
+namespace mendfs::gateway::s3 {
+
+struct Record {
+  std::string content;  // names the bytes that it was made for
+  std::string etag;     // without quotes
+  Checksum checksum;
+  std::string upload_id;  // of an object that was put together from parts
+  std::string key;        // of an upload's folder: what the object is to be called
+  std::string location;   // of a bucket
+  Fields metadata;        // by the names of their fields, in lower case
+  Fields tags;
+
+  std::string quoted_etag() const { return '"' + etag + '"'; }
+};
+std::string write_record(const Record& record);
+/// For the bytes that `content` names. If the record was made for others, what it says of them is left out, and the
+/// ETag is `content`.
+Record read_record(std::string_view text, const std::string& content);
+
+/// The fields of a request that are kept with its object.
+Result<Fields> metadata_of(const Head& head);
+Result<void> check_tags(const Fields& tags);
+/// Of x-amz-tagging.
+Result<Fields> tags_of(const Head& head);
+
+constexpr std::uint32_t kPartNumberMax = 10'000;
+constexpr std::uint64_t kPartSizeMax = (std::uint64_t{1} << 40) - 1;
+/// Of a finished object.
+struct PartSummary {
+  std::uint64_t size = 0;
+  std::string checksum;  // in base64; empty: none
+};
+/// It fits into an extended attribute. Checksums are left out if they do not.
+std::string write_parts(const std::vector<PartSummary>& parts);
+/// None, unless they add up to `size`.
+std::vector<PartSummary> read_parts(std::string_view text, std::uint64_t size);
+
+}  // namespace mendfs::gateway::s3
