@@ -42,7 +42,8 @@ function(mendfs_simulation name folder)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cpp)
   add_executable(${name} ${sources})
   mendfs_use_batches(${name})
-  target_link_libraries(${name} PRIVATE mendfs_catch ${ARGN})
+  # The linker takes the first copy of a template, and those in mendfs_catch are not optimised.
+  target_link_libraries(${name} PRIVATE ${ARGN} mendfs_catch)
   if(NOT MENDFS_SANITIZE)  # which have their own malloc
     target_link_libraries(${name} PRIVATE ${JEMALLOC_LIBRARY})
   endif()

@@ -190,18 +190,21 @@ bool PoolDesign::is_safe(const Columns& columns) const {
   });
 }
 
-void PoolDesign::shrink() {
+bool PoolDesign::shrink() {
   const Filling filling = fill(Flaw::None);
-  if (filling.sum == 0 || with_room_.size() < setting_.copy_count) return;
+  if (filling.sum == 0 || with_room_.size() < setting_.copy_count) return false;
   const double present_lack = lack(filling);
-  std::erase_if(rings_, [](const Ring& ring) { return ring.is_empty && ring.flaw >= Flaw::Misshapen; });
+  const auto is_useless = [](const Ring& ring) { return ring.is_empty && ring.flaw >= Flaw::Misshapen; };
+  const bool had_useless = std::erase_if(rings_, is_useless) > 0;
   std::size_t empty_columns = 0;
   for (const Ring& ring : rings_) empty_columns += ring.is_empty ? ring.columns.size() : 0;
-  if (empty_columns == 0) return;
+  if (empty_columns == 0) return had_useless;
   std::vector<Ring> present = rings_;
   std::erase_if(rings_, [](const Ring& ring) { return ring.is_empty; });
-  if (add_while_it_helps(empty_columns / 2) > present_lack || fill(Flaw::None).sum == 0) rings_ = std::move(present);
+  const bool is_worse = add_while_it_helps(empty_columns / 2) > present_lack || fill(Flaw::None).sum == 0;
+  if (is_worse) rings_ = std::move(present);
   MENDFS_ASSERT(!rings_.empty());
+  return had_useless || !is_worse;
 }
 
 SetPool PoolDesign::pool() const {

@@ -44,8 +44,9 @@ class PoolDesign {
   /// Adds rings until the pool reaches nearly all free space, or no further one helps. Afterwards there is one, if
   /// there are as many dataservers as copies. Whether any was added.
   bool grow();
-  /// Leaves out the empty rings that are of no use, and all of them if half as many new ones do as well.
-  void shrink();
+  /// Leaves out the empty rings that are of no use, and all of them if half as many new ones do as well. Whether any
+  /// was left out.
+  bool shrink();
   SetPool pool() const;
 
  private:

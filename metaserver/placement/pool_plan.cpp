@@ -17,6 +17,8 @@ constexpr double kStepsOfADisk = 512;
 constexpr std::int64_t kWeightChangeMin = 32;
 /// Of a disk: what a file that is migrated leaves free.
 constexpr double kPartKeptByMigration = 1.0 / 32;
+constexpr auto kShrinkPauseMin = std::chrono::seconds(1);
+constexpr auto kShrinkPauseMax = std::chrono::hours(24);
 
 PoolDesign design_of(const Redundancy& setting, const PoolState& state, const PoolGround& ground) {
   PoolDesign design(ground, setting);
@@ -196,14 +198,22 @@ std::vector<Command::Body> PoolPlan::next(const PoolState& state, const RingStat
   std::vector<Command::Body> commands;
   const auto was_called = [&](Slot slot) { return watch.view(slot).was_called(); };
   if (!std::ranges::all_of(ground.disks.members(), was_called)) return commands;
-  if (std::vector<std::uint64_t> digest = digest_of(state, ground); digest != settled_) {
+  if (members_ != ground.disks.members()) shrink_pause_ = {};
+  members_ = ground.disks.members();
+  const bool may_shrink = now >= shrunk_at_ + shrink_pause_;
+  std::vector<std::uint64_t> digest = digest_of(state, ground);
+  digest.push_back(may_shrink ? 1 : 0);
+  if (digest != settled_) {
     const bool may_change_rings = is_calm(ground);
     const bool may_grow = may_change_rings || are_only_gone_ones_away(ground);
     const std::vector<Redundancy> settings = state.settings();
     for (const Redundancy& setting : settings) {
       PoolDesign design = design_of(setting, state, ground);
       const bool has_grown = (may_grow || !design.has_rings()) && design.grow();
-      if (may_change_rings && !has_grown) design.shrink();
+      if (may_change_rings && may_shrink && !has_grown && design.shrink()) {
+        shrunk_at_ = now;
+        shrink_pause_ = std::clamp<Duration>(2 * shrink_pause_, kShrinkPauseMin, kShrinkPauseMax);
+      }
       if (SetPool pool = design.pool(); is_worth_logging(pool, state.pool_of(setting)))
         commands.emplace_back(std::move(pool));
     }

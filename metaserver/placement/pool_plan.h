@@ -55,6 +55,11 @@ class PoolPlan {
   const PlanOptions options_;
   std::vector<std::uint64_t> settled_;  // a digest of what was looked at last, if nothing was to be done then
   std::map<RingNumber, Time> unused_since_;
+  // Free space that comes and goes would have rings made and ended for ever. So each shrink waits twice as long as the
+  // one before, until dataservers come or go.
+  std::vector<Slot> members_;
+  Duration shrink_pause_{};
+  Time shrunk_at_{};
 };
 
 }  // namespace mendfs::metaserver

@@ -103,6 +103,23 @@ TEST_CASE("a cluster that grows from 3 to 30 servers keeps few ranges on each", 
   for (const ClusterModel::Server& server : model.servers) CHECK_FALSE(server.complete.empty());
 }
 
+TEST_CASE("free space that comes and goes does not make and end rings all the time", "[pool]") {
+  ClusterModel model(hosts_with(4, {200, 200, 200}));
+  REQUIRE(model.append(model.make_file(), 20 * kMiB));
+  // Other programs free the disks and fill them again. Large disks need fewer rings.
+  const auto swing = [&](int times) {
+    for (int i = 0; i < times; ++i) {
+      for (const double factor : {1024.0, 1 / 1024.0}) {
+        for (ClusterModel::Server& server : model.servers) server.size *= factor;
+        model.run(15);
+      }
+    }
+    return model.state.rings.size();
+  };
+  const std::size_t at_first = swing(20);
+  CHECK(swing(20) - at_first <= at_first / 4);
+}
+
 TEST_CASE("one server down of 40 stops writes to few files, and to no new ones", "[pool]") {
   const bool has_grown = GENERATE(false, true);
   const Redundancy setting = GENERATE(Redundancy{}, Redundancy{.copy_count = 3, .write_min = 3});
