@@ -6,23 +6,45 @@
 #include "metaserver/placement/ring_look.h"
 
 namespace mendfs::metaserver {
+namespace {
+
+/// Those that are being emptied and have a copy of the range: its holders, and those that left the list when they
+/// failed.
+std::vector<Slot> leavers_of(const HolderList& list, const RingState& ring, const RingWatch& watch) {
+  std::vector<Slot> leavers;
+  std::size_t places = list.holders.size();
+  for (const auto& [slot, record] : ring.leaving) {
+    if (list.has(slot)) {
+      leavers.push_back(slot);
+    } else if (places < list.copy_count) {
+      const SlotView& view = watch.view(slot);
+      const auto is_it = [&](const protocol::RangeProgress& held) { return held.range == list.range; };
+      const bool had_it = !view.last || std::ranges::count(view.last->left, list.range) > 0 ||
+                          std::ranges::any_of(view.last->ranges, is_it);
+      if (!had_it) continue;
+      leavers.push_back(slot);
+      ++places;
+    }
+  }
+  return leavers;
+}
+
+}  // namespace
 
 std::optional<std::uint64_t> space_missing(const PlanOptions& options, const RingState& ring, const RingWatch& watch,
                                            Time now) {
   const Trust trust(options);
   RingLook look(options, trust, ring, watch, now);
-  const auto is_leaving = [&](const Holder& holder) { return ring.leaving.contains(holder.slot); };
   std::vector<const HolderList*> lists;
   for (const auto& [range, list] : ring.lists->lists())
-    if (std::ranges::any_of(list.holders, is_leaving)) lists.push_back(&list);
+    if (!leavers_of(list, ring, watch).empty()) lists.push_back(&list);
   look.put_largest_first(lists);
   std::optional<std::uint64_t> missing;
   for (const HolderList* const present : lists) {
     HolderList list = *present;
-    for (const Holder& leaver : present->holders) {
-      if (!is_leaving(leaver)) continue;
-      if (list.holders.size() <= list.copy_count) {
-        const std::optional<Slot> heir = look.choose(list, leaver.slot, RingLook::Purpose::Estimate);
+    for (const Slot leaver : leavers_of(list, ring, watch)) {
+      if (list.holders.size() - (list.has(leaver) ? 1 : 0) < list.copy_count) {
+        const std::optional<Slot> heir = look.choose(list, leaver, RingLook::Purpose::Estimate);
         if (heir) {
           look.give(*heir, list.range);
           list.holders.push_back({.slot = *heir, .since = 0});
@@ -30,7 +52,7 @@ std::optional<std::uint64_t> space_missing(const PlanOptions& options, const Rin
           missing = missing.value_or(0) + static_cast<std::uint64_t>(look.disks.bytes(list.range));
         }
       }
-      std::erase(list.holders, leaver);
+      std::erase_if(list.holders, [&](const Holder& holder) { return holder.slot == leaver; });
     }
   }
   return missing;

@@ -170,6 +170,16 @@ TEST_CASE("a drain says beforehand whether it fits", "[hosts]") {
   CHECK(missing_for(model, {0}));
 }
 
+TEST_CASE("a drain counts the copies of a dataserver that has left its lists", "[hosts]") {
+  ClusterModel model(hosts_with(3, {600}), {.copy_count = 2, .write_min = 1});
+  const bool fits = GENERATE(false, true);
+  fill_to(model, fits ? 0.5 : 0.8);
+  model.servers[2].is_up = false;
+  model.run(10);
+  REQUIRE(model.lists().ranges_of(2).empty());
+  CHECK(missing_for(model, {2}).has_value() == !fits);
+}
+
 TEST_CASE("a drain that is stopped leaves no half-made copies", "[hosts]") {
   ClusterModel model(hosts_with(4, {600}));
   fill_to(model, 0.5);
