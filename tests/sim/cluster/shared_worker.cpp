@@ -81,12 +81,17 @@ Task<bool> SharedProgram::make() {
   const Result<client::Opened> opened = co_await filesystem_->create(std::move(request), flags);
   if (!opened.ok()) co_return failed(&first, "creation", opened.error());
   const std::string content = any_bytes(random_, Journal::Shared::kSize);
-  client::PreparedWrite prepared =
-      client::prepare_write(0, Buffer::copy_of(bytes_of(content)), client::block_size_of(opened->handle));
-  const Result<std::uint32_t> written = co_await filesystem_->write(opened->handle, std::move(prepared));
-  if (!written.ok()) co_return failed(&first, "write", written.error());
-  const Result<void> synced = co_await filesystem_->fsync(opened->handle, false);
-  if (!synced.ok()) co_return failed(&first, "fsync", synced.error());
+  for (;;) {
+    client::PreparedWrite prepared =
+        client::prepare_write(0, Buffer::copy_of(bytes_of(content)), client::block_size_of(opened->handle));
+    const Result<std::uint32_t> written = co_await filesystem_->write(opened->handle, std::move(prepared));
+    Result<void> synced = co_await filesystem_->fsync(opened->handle, false);
+    if (!written.ok()) synced = written.error();
+    if (synced.ok()) break;
+    // The others wait for this file, and somebody makes room.
+    if (!disks_fill_ || synced.code() != ErrorCode::NoSpace) co_return failed(&first, "first write", synced.error());
+    co_await sleep_for(env_.loop, 1s);
+  }
   const Result<void> named = co_await filesystem_->sync_directory(kRootInode);
   if (!named.ok()) co_return failed(&first, "fsync of its directory", named.error());
   filesystem_->release(opened->handle);
