@@ -45,7 +45,8 @@ class PartsSource final : public ByteSource {
       }
       if (next_ == parts_.size()) break;
       const Part& part = parts_[next_++];
-      Result<OpenFile> file = co_await tree_.open(upload_.key_of_part(part.number).path);
+      Key key = upload_.key_of_part(part.number);
+      Result<OpenFile> file = co_await tree_.open(std::move(key.path));
       if (file ? content_of(file->attributes) != part.record.content : file.code() == ErrorCode::NotFound)
         co_return fault(kInvalidPart, fmt::format("part {} was replaced or removed meanwhile", part.number));
       if (!file) co_return file.error();
