@@ -167,10 +167,10 @@ TEST_CASE("requests that are nearly right harm no parser", "[s3]") {
       kExampleUrl,
       std::string(kUnsignedChunks) + "\n2\r\nab\r\n0\r\nx-amz-checksum-crc32:SUM\r\n\r\n",
       ("PUT /b/a/b/\nx-amz-copy-source:/b/k?versionId=null\nx-amz-copy-source-range:bytes=0-9\nx-amz-tagging:a=b\n\n"
-      "content=1-1&algorithm=SHA1&field.expires=1&tag.a=b"),
-      "POST "
-      "/b/k\n\n<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>a</ETag><Checksum>b</Checksum></Part>"
-      "</CompleteMultipartUpload>"),
+       "content=1-1&algorithm=SHA1&field.expires=1&tag.a=b"),
+      ("POST /b/k\n\n"
+       "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>a</ETag><Checksum>b</Checksum></Part>"
+       "</CompleteMultipartUpload>"),
       "POST /b\n\n<Delete><Object><Key>a</Key></Object></Delete>"};
   std::mt19937 random(1);
   for (int round = 0; round < 3000; ++round) {
