@@ -139,7 +139,7 @@ Task<Result<LockOutcome>> Filesystem::unlock(InodeNumber inode, LockOwner owner,
   return parts_->lock_protocol.unlock(inode, owner, bytes);
 }
 Task<Result<std::optional<FileLock>>> Filesystem::test_lock(InodeNumber inode, FileLock lock) {
-  return parts_->lock_protocol.test(inode, lock);
+  return parts_->lock_decider.test(inode, lock);
 }
 bool Filesystem::has_locks(InodeNumber inode, std::uint64_t owner) const {
   return parts_->locks.has_locks(inode, owner);
@@ -159,7 +159,9 @@ Counters Filesystem::counters() const {
           .reads_hedged = parts_->reader.counters().hedged,
           .bytes_queued = parts_->writer.queued_size(),
           .cache_hits = parts_->cache.looks().hits,
-          .cache_misses = parts_->cache.looks().misses};
+          .cache_misses = parts_->cache.looks().misses,
+          .locks_granted_here = parts_->lock_decider.granted_here(),
+          .recalls = parts_->recall_count};
 }
 
 bool Filesystem::is_reachable(Slot slot) const { return parts_->servers.is_reachable(slot); }

@@ -44,10 +44,11 @@ Filesystem::Parts::Parts(Loop& its_loop, Network& its_network, Random& random, L
       lock_calls(loop, meta, reporter, lock_table),
       lock_flusher(inodes, writer, reporter),
       lock_invalidator(cache, kernel, inodes, handles),
-      lock_protocol(loop, meta, cache, lock_table, lock_calls, lock_flusher, lock_invalidator),
-      locks(lock_table, lock_calls, lock_flusher, lock_invalidator, lock_protocol),
+      lock_decider(loop, meta, cache, lock_table, lock_calls, lock_flusher, lock_invalidator),
+      lock_protocol(loop, lock_table, lock_calls, lock_decider, lock_invalidator),
+      locks(lock_table, lock_calls, lock_flusher, lock_invalidator, lock_decider, lock_protocol),
       holes(loop, kernel, inodes, servers),
-      appends(loop, background, meta, inodes, writer, reporter, lock_protocol),
+      appends(loop, background, inodes, writer, reporter, lock_protocol),
       io(loop, options, background, meta, cache, kernel, inodes, read_times, handles, writer, syncer, reporter, setter,
          read_ahead, appends),
       copier(loop, handles, holes, io) {
@@ -108,7 +109,7 @@ void Filesystem::Parts::start(const protocol::OpenSessionRequest::Answer& sessio
   hello.session = meta.session();
   servers.set_hello(hello);
   is_started = true;
-  background.spawn(watch.watch_changes());
+  background.spawn(watch.watch_changes([this](const auto& recalls) { on_recalls(recalls); }));
   background.spawn(finder.run());
   background.spawn(run_housekeeping());
   background.spawn(watch_waits());
@@ -137,6 +138,17 @@ void Filesystem::Parts::follow(const protocol::RingInfo& ring) {
 void Filesystem::Parts::on_server_return() {
   kernel.kept_pages.forget_all();  // they may have what a power cut took from the servers
   syncer.sync_in_background(open_files());
+}
+
+void Filesystem::Parts::on_recalls(const std::vector<protocol::Recall>& recalls) {
+  recall_count += recalls.size();
+  std::vector<InodeNumber> sizes;
+  for (const auto& [inode, right] : recalls) {
+    if (right == protocol::Right::Size) sizes.push_back(inode);
+    if (right == protocol::Right::Append) appends.recall(inode);
+    if (right == protocol::Right::Locks) lock_decider.recall(inode);
+  }
+  reporter.report_wanted(sizes);
 }
 
 Task<Result<Opened>> Filesystem::Parts::open(InodeNumber inode, OpenFlags flags, Handles::Came came) {
@@ -174,6 +186,7 @@ Task<void> Filesystem::Parts::run_housekeeping() {
     names.forget_durable();
     handles.forget_old_read_ahead();
     appends.give_back_unused();
+    lock_decider.give_back_unused();
     lock_table.forget_unused();
   }
 }

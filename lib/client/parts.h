@@ -51,6 +51,7 @@ struct Filesystem::Parts {
   const Options options;
   const Hooks hooks;
   bool is_started = false;
+  std::uint64_t recall_count = 0;
 
   // Each uses only those before it.
   Background background;
@@ -81,6 +82,7 @@ struct Filesystem::Parts {
   LockCalls lock_calls;
   LockFlusher lock_flusher;
   LockInvalidator lock_invalidator;
+  LockDecider lock_decider;
   LockProtocol lock_protocol;
   Locks locks;
   Holes holes;
@@ -94,6 +96,7 @@ struct Filesystem::Parts {
   std::vector<File> open_files() const;
   void follow(const protocol::RingInfo& ring);
   void on_server_return();
+  void on_recalls(const std::vector<protocol::Recall>& recalls);
   void on_loss(const File& file, const Error& error);
   Task<void> run_housekeeping();
   Task<void> watch_waits();

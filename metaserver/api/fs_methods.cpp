@@ -110,9 +110,8 @@ void FsMethods::add_to(rpc::MethodTable& methods) {
   add<ListXattrRequest>(methods, "The names of an inode's extended attributes.");
   add<LockRequest>(methods, "Takes a lock on bytes of a file.");
   add<AwaitLockRequest>(methods, "Waits until a lock could be taken.");
-  add<AwaitAppendersRequest>(methods, "Waits until others want to append where this session alone may.");
   add<EndWaitRequest>(methods, "Nobody waits any more for a lock.");
-  add<UnlockRequest>(methods, "Gives locked bytes free.");
+  add<UnlockRequest>(methods, "Gives locked bytes free, or a delegation back.");
   add<TestLockRequest>(methods, "Says which lock would keep another one from being granted.");
   add<ClaimLocksRequest>(methods, "All locks that a session has, after a restart of the metaserver.");
   add<StatFsRequest>(methods, "Space and inodes of the filesystem.");
@@ -147,7 +146,7 @@ Task<std::string> FsMethods::serve(std::string packed) {
     reply.repeated = outcome->repeated;
     reply.touched = std::move(outcome->touched);
     std::erase_if(reply.touched.inodes,
-                  [&](const Attributes& attributes) { return sizes_.is_owed(attributes, session); });
+                  [&](const Attributes& attributes) { return delegations_.is_owed(attributes, session); });
     reply.body = std::move(outcome->body);
   } else {
     reply.message = outcome.error().message;
@@ -167,7 +166,7 @@ template <class Request>
 Task<Result<Outcome>> FsMethods::answer(Request request) {
   if constexpr (kTellsOfInode<Request>) {
     std::vector<InodeNumber> inodes{request.inode};
-    MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(inodes), request.call.session));
+    MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(inodes), request.call.session));
   }
   if constexpr (std::is_same_v<Request, RenewRequest>) co_await lists_.until_published(request.lists);
   if constexpr (std::is_same_v<Request, OpenSessionRequest>) {
@@ -197,8 +196,8 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     // From now on it stays where it is.
     MENDFS_CO_TRY_VOID(co_await cuts_.until_moved(inode));
     co_return opened;
-  } else if constexpr (std::is_same_v<Request, AwaitLockRequest> || std::is_same_v<Request, AwaitAppendersRequest>) {
-    const Result<typename Request::Answer> news = co_await locks_.wait(std::move(request));
+  } else if constexpr (std::is_same_v<Request, AwaitLockRequest> || std::is_same_v<Request, TestLockRequest>) {
+    const Result<typename Request::Answer> news = co_await locks_.answer(std::move(request));
     co_return to_outcome(news);
   } else if constexpr (kIsOfLocks<Request>) {
     MENDFS_CO_TRY_VOID(read_only_.check());
@@ -221,11 +220,11 @@ Task<Result<Outcome>> FsMethods::look(Request request) {
     std::vector<InodeNumber> owed;
     if (reply.ok())
       for (const Attributes& attributes : found_in(*reply))
-        if (sizes_.is_owed(attributes, session)) owed.push_back(attributes.inode);
+        if (delegations_.is_owed(attributes, session)) owed.push_back(attributes.inode);
     if (owed.empty()) co_return co_await tell(std::move(request), std::move(reply));
     // Whoever makes more files here reports them at once from now on, so that this comes to an end.
     feed_.audience().tell(session, directory_of(request), names_.applied_index());
-    MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(owed), session));
+    MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(owed), session));
   }
 }
 

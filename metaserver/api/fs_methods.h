@@ -14,8 +14,8 @@
 #include "metaserver/group/member.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
+#include "metaserver/sessions/delegations.h"
 #include "metaserver/sessions/lock_keeper.h"
-#include "metaserver/sessions/owed_sizes.h"
 #include "metaserver/sessions/session_keeper.h"
 #include "metaserver/sessions/truncates.h"
 #include "protocol/meta/meta.h"
@@ -29,7 +29,7 @@ class FsMethods {
  public:
   FsMethods(Loop& loop, Member& member, Namespace& names, Submitter& submitter, ChangeFeed& feed,
             const Incarnation& incarnation, const ReadOnlyMode& read_only, ListPublisher& lists, CutTeller& cuts,
-            LockKeeper& locks, SessionKeeper& sessions, OwedSizes& sizes, Truncates& truncates,
+            LockKeeper& locks, SessionKeeper& sessions, Delegations& delegations, Truncates& truncates,
             RedundancyKeeper& redundancy, MountCalls& mounts)
       : loop_(loop),
         member_(member),
@@ -42,7 +42,7 @@ class FsMethods {
         cuts_(cuts),
         locks_(locks),
         sessions_(sessions),
-        sizes_(sizes),
+        delegations_(delegations),
         truncates_(truncates),
         redundancy_(redundancy),
         mounts_(mounts) {}
@@ -76,9 +76,6 @@ class FsMethods {
   Result<protocol::ListXattrReply> read(const protocol::ListXattrRequest& request);
   Result<protocol::StatFsReply> read(const protocol::StatFsRequest&) { return mounts_.stat_fs(); }
   Result<protocol::Nothing> read(const protocol::EndWaitRequest& request) { return locks_.read(request); }
-  Result<protocol::TestLockRequest::Answer> read(const protocol::TestLockRequest& request) {
-    return locks_.read(request);
-  }
   Result<protocol::RenewRequest::Answer> read(const protocol::RenewRequest& request) { return mounts_.renew(request); }
 
   Loop& loop_;
@@ -92,7 +89,7 @@ class FsMethods {
   CutTeller& cuts_;
   LockKeeper& locks_;
   SessionKeeper& sessions_;
-  OwedSizes& sizes_;
+  Delegations& delegations_;
   Truncates& truncates_;
   RedundancyKeeper& redundancy_;
   MountCalls& mounts_;

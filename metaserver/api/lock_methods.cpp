@@ -37,6 +37,7 @@ Struct describe_lock(const FileLock& lock, const char* state, WallTime now) {
   Struct out;
   out["state"] = state;
   out["kind"] = lock.owner.kind == LockKind::Flock ? "flock" : "fcntl";
+  if (lock.owner.kind == LockKind::Delegation) out["kind"] = "delegation";
   out["type"] = lock.type == LockType::Shared ? "shared" : "exclusive";
   out["bytes"] = to_text(lock.bytes);
   out["session"] = to_string(lock.owner.session);
@@ -52,7 +53,8 @@ void LockMethods::add_to(rpc::MethodTable& methods) {
                .signature = "A:,A:i,A:s",
                .help = "locks.list([after]): who has locks on files, and who waits for one, of up to 1024 files; to go "
                        "on, give the last entry's inode. `client` is the mount, and `pid` a process of its machine; "
-                       "without `client`, the mount has died, and its locks end within seconds. Example: locks.list() "
+                       "without `client`, the mount has died, and its locks end within seconds. The kind "
+                       "'delegation' stands for whatever locks a mount has that does not answer. Example: locks.list() "
                        "-> [{'path': '/db', 'inode': '1099511627777', 'state': 'held', 'kind': 'fcntl', 'type': "
                        "'exclusive', 'bytes': '0-end', 'client': 'host:77:/mnt', 'pid': 812, 'since_ms': 2100, ...}]",
                .handler = [this](Parameters parameters) { return list(std::move(parameters)); }});
@@ -96,6 +98,7 @@ Task<Result<Value>> LockMethods::list(Parameters parameters) {
     MENDFS_CO_TRY(const std::vector<InodeNumber> inodes, submitter_.checked(names_.locked_files(after, kFilesMax)));
     if (inodes.empty()) break;
     after = inodes.back();
+    (void)co_await delegations_.until_locks_are_known(inodes, SessionId());
     MENDFS_CO_TRY(const auto paths, co_await paths_of(inodes));
     for (const InodeNumber inode : inodes) {
       if (entries.size() >= kLocksListedMax) break;
@@ -127,6 +130,8 @@ Task<Result<Value>> LockMethods::break_locks(Parameters parameters) {
   } else {
     MENDFS_CO_TRY(inode, rpc::as_integer(parameters, 0, "file"));
   }
+  std::vector<InodeNumber> inodes{inode};
+  (void)co_await delegations_.until_locks_are_known(std::move(inodes), SessionId());
   const WallTime asked = loop_.wall_now();
   const Time deadline = loop_.now() + kBreakMax;
   std::optional<std::size_t> count;

@@ -9,6 +9,7 @@
 #include "metaserver/api/path_finder.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
+#include "metaserver/sessions/delegations.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "rpc/method_table.h"
 
@@ -16,8 +17,9 @@ namespace mendfs::metaserver {
 
 class LockMethods {
  public:
-  LockMethods(Loop& loop, Namespace& names, Submitter& submitter, LockKeeper& locks, PathFinder& paths)
-      : loop_(loop), names_(names), submitter_(submitter), locks_(locks), paths_(paths) {}
+  LockMethods(Loop& loop, Namespace& names, Submitter& submitter, LockKeeper& locks, Delegations& delegations,
+              PathFinder& paths)
+      : loop_(loop), names_(names), submitter_(submitter), locks_(locks), delegations_(delegations), paths_(paths) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -31,6 +33,7 @@ class LockMethods {
   Namespace& names_;
   Submitter& submitter_;
   LockKeeper& locks_;
+  Delegations& delegations_;
   PathFinder& paths_;
 };
 

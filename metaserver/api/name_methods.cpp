@@ -100,9 +100,9 @@ Task<Result<protocol::Attributes>> NameMethods::resolve(Parameters parameters) {
   if (!cluster) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   for (;;) {
     Result<protocol::Attributes> found = submitter_.checked(names_.resolve(path));
-    if (!found.ok() || !sizes_.is_owed(*found, {})) co_return found;
+    if (!found.ok() || !delegations_.is_owed(*found, {})) co_return found;
     std::vector<InodeNumber> owed{found->inode};
-    MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(owed), {}));
+    MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(owed), {}));
   }
 }
 
@@ -123,9 +123,9 @@ Task<Result<Value>> NameMethods::list(Parameters parameters) {
   MENDFS_CO_TRY(protocol::ReadDirectoryReply page, read());
   std::vector<InodeNumber> owed;
   for (const protocol::Dentry& entry : page.entries)
-    if (sizes_.is_owed(entry.attributes, {})) owed.push_back(entry.attributes.inode);
+    if (delegations_.is_owed(entry.attributes, {})) owed.push_back(entry.attributes.inode);
   if (!owed.empty()) {
-    MENDFS_CO_TRY_VOID(co_await sizes_.until_reported(std::move(owed), {}));
+    MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(owed), {}));
     MENDFS_CO_TRY(page, read());
   }
   Array entries;

@@ -8,15 +8,15 @@
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
-#include "metaserver/sessions/owed_sizes.h"
+#include "metaserver/sessions/delegations.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::metaserver {
 
 class NameMethods {
  public:
-  NameMethods(Namespace& names, Submitter& submitter, ClusterMap& map, OwedSizes& sizes)
-      : names_(names), submitter_(submitter), map_(map), sizes_(sizes) {}
+  NameMethods(Namespace& names, Submitter& submitter, ClusterMap& map, Delegations& delegations)
+      : names_(names), submitter_(submitter), map_(map), delegations_(delegations) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -35,7 +35,7 @@ class NameMethods {
   Namespace& names_;
   Submitter& submitter_;
   ClusterMap& map_;
-  OwedSizes& sizes_;
+  Delegations& delegations_;
 };
 
 }  // namespace mendfs::metaserver

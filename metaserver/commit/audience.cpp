@@ -154,6 +154,12 @@ std::optional<Time> Audience::waits_until(const SessionId& asking, const std::ve
   return latest;
 }
 
+std::optional<Time> Audience::last_asked(const SessionId& session) const {
+  const auto found = members_.find(session);
+  if (found == members_.end() || found->second.trusts_until == Time{}) return std::nullopt;
+  return found->second.trusts_until - timing::kCacheTrust;
+}
+
 bool Audience::is_alone(const SessionId& session, InodeNumber inode, Time now) const {
   return std::none_of(members_.begin(), members_.end(), [&](const auto& entry) {
     return entry.first != session && entry.second.trusts_until > now && entry.second.may_know(inode);

@@ -62,13 +62,15 @@ class Audience {
     const auto found = members_.find(session);
     return found != members_.end() && found->second.may_know(inode);
   }
-  /// Others wait for a report of the file by this session.
-  void want(const SessionId& session, InodeNumber inode) { member(session).wanted.insert(inode); }
-  bool is_wanted(const SessionId& session) { return !member(session).wanted.empty(); }
-  std::vector<InodeNumber> take_wanted(const SessionId& session) {
-    const std::set<InodeNumber> wanted = std::exchange(member(session).wanted, {});
-    return {wanted.begin(), wanted.end()};
+  /// Kept until the session is told.
+  void recall(const SessionId& session, const protocol::Recall& what) { member(session).recalls.insert(what); }
+  bool has_recalls(const SessionId& session) { return !member(session).recalls.empty(); }
+  std::vector<protocol::Recall> take_recalls(const SessionId& session) {
+    const std::set<protocol::Recall> recalls = std::exchange(member(session).recalls, {});
+    return {recalls.begin(), recalls.end()};
   }
+  /// When the session last asked for changes. Nothing: not since it began.
+  std::optional<Time> last_asked(const SessionId& session) const;
   std::uint64_t view_of(const SessionId& session) { return member(session).view; }
 
  private:
@@ -79,7 +81,7 @@ class Audience {
     bool may_know_all = false;
     bool is_to_hear_of_start = false;
     std::vector<InodeNumber> unfinished;                   // as it said last
-    std::set<InodeNumber> wanted;                          // it has not been told yet
+    std::set<protocol::Recall> recalls;                    // it has not been told yet
     std::unordered_map<InodeNumber, std::uint64_t> known;  // and the last log entry as of which it was told
     bool may_know(InodeNumber inode) const { return may_know_all || known.contains(inode); }
   };

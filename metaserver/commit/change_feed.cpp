@@ -104,8 +104,8 @@ Task<void> ChangeFeed::until_seen(SessionId asking, std::vector<InodeNumber> ino
   }
 }
 
-void ChangeFeed::want(const SessionId& session, InodeNumber inode) {
-  audience_.want(session, inode);
+void ChangeFeed::recall(const SessionId& session, const protocol::Recall& what) {
+  audience_.recall(session, what);
   for (Waiter& waiter : waiters_) {
     if (waiter.session != session) continue;
     waiter.wake.set({});
@@ -129,7 +129,7 @@ Task<protocol::ChangesRequest::Answer> ChangeFeed::wait(protocol::ChangesRequest
   if (answer.unknown) co_return answer;
 
   const bool is_told_now =
-      audience_.is_wanted(session) ||
+      audience_.has_recalls(session) ||
       std::any_of(after(since), changes_.cend(), [&](const auto& c) { return c.origin != session; });
   if (!is_told_now) {
     auto [wake, woken] = make_promise<Unit>(loop_);
@@ -148,7 +148,7 @@ Task<protocol::ChangesRequest::Answer> ChangeFeed::wait(protocol::ChangesRequest
     if (is_woken) (void)co_await hurried.until(loop_.now() + timing::kChangesGather);
     answer.unknown = since < base_;
   }
-  answer.wanted = audience_.take_wanted(session);
+  answer.recalls = audience_.take_recalls(session);
   answer.up_to = last_;
   std::size_t items = 0;
   for (auto next = after(since); next != changes_.cend() && !answer.unknown; ++next) {

@@ -35,8 +35,8 @@ class ChangeFeed {
   /// not hear of an older state.
   Task<void> until_seen(SessionId asking, std::vector<InodeNumber> inodes, std::uint64_t as_of);
   Audience& audience() { return audience_; }
-  /// Tells the session at once that others wait for its report of this file.
-  void want(const SessionId& session, InodeNumber inode);
+  /// Tells the session at once, or with its next question.
+  void recall(const SessionId& session, const protocol::Recall& what);
   /// Ends with the next change, or then.
   Task<void> until_changed(Time limit);
   /// Whether other sessions may have changed the inode after `since`.

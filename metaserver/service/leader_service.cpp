@@ -81,9 +81,9 @@ struct LeaderService::Parts {
         servers(env, names, submitter, map, heartbeats, pools, copies_mutex, options.plan),
         redundancy(names, submitter, feed, map, pools, copies_mutex),
         leadership(env, member, names, submitter, incarnation, read_only, map, calls, stale, heartbeats),
-        locks(env.loop, names, submitter, feed, map),
+        delegations(env.loop, names, submitter, feed, read_only),
+        locks(env.loop, names, submitter, feed, map, delegations),
         sessions(env, names, submitter, feed, map, calls, heartbeats, space, cuts, locks, options.keep_left_open),
-        sizes(env.loop, names, submitter, feed, read_only),
         truncates(env.loop, member, names, submitter, feed, cuts),
         mover(env, names, submitter, incarnation, cuts, sessions),
         follower(env.loop, names, submitter, read_only, map, space, sessions, redundancy, mover),
@@ -91,12 +91,12 @@ struct LeaderService::Parts {
         paths(env.loop, names, submitter),
         health(env, member, names, submitter, incarnation, read_only, map, options.plan),
         fs_methods(env.loop, member, names, submitter, feed, incarnation, read_only, lists, cuts, locks, sessions,
-                   sizes, truncates, redundancy, mounts),
-        name_methods(names, submitter, map, sizes),
+                   delegations, truncates, redundancy, mounts),
+        name_methods(names, submitter, map, delegations),
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
         ring_methods(lost, slot_mover, leadership),
         server_methods(names, submitter, read_only, servers, redundancy, follower),
-        lock_methods(env.loop, names, submitter, locks, paths) {
+        lock_methods(env.loop, names, submitter, locks, delegations, paths) {
     methods.measure(env.loop);
     fs_methods.add_to(methods);
     name_methods.add_to(methods);
@@ -129,9 +129,9 @@ struct LeaderService::Parts {
   ServerKeeper servers;
   RedundancyKeeper redundancy;
   Leadership leadership;
+  Delegations delegations;
   LockKeeper locks;
   SessionKeeper sessions;
-  OwedSizes sizes;
   Truncates truncates;
   FileMover mover;
   Follower follower;

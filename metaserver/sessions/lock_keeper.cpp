@@ -1,7 +1,6 @@
 #include "metaserver/sessions/lock_keeper.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "base/assert.h"
@@ -9,7 +8,6 @@
 
 namespace mendfs::metaserver {
 
-using protocol::AwaitAppendersRequest;
 using protocol::AwaitLockRequest;
 using protocol::LockKind;
 using protocol::LockResult;
@@ -81,26 +79,31 @@ Task<Result<Outcome>> LockKeeper::change(protocol::ClaimLocksRequest request) {
 
 Task<Result<Outcome>> LockKeeper::change(protocol::UnlockRequest request) {
   const InodeNumber inode = request.inode;
-  const bool is_of_appender = request.owner.kind == LockKind::Append;
+  const bool hands_over = request.owner.kind == LockKind::Delegation;
   Command::Body body = std::move(request);
   Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
   wake(inode);
-  if (is_of_appender) appenders_changed_.notify_all();
+  if (hands_over) wake_all(inode);  // who still waits may be in a deadlock, which nobody could see before
   co_return outcome;
 }
 
 /// Not if it was granted before, and is asked for again because the answer was lost.
-Result<bool> LockKeeper::is_others_turn(const protocol::LockRequest& request) {
+Task<Result<bool>> LockKeeper::has_to_wait(protocol::LockRequest request) {
   FileLock wanted = request.lock;
   wanted.owner.session = request.call.session;
-  if (!queue_.is_others_turn(request.inode, wanted, loop_.now())) return false;
-  MENDFS_TRY(const std::optional<Outcome> known, submitter_.checked(names_.remembered(request.call)));
-  return !known;
+  bool is_known = true;
+  if (is_of_process(wanted.owner.kind)) {
+    std::vector<InodeNumber> inodes{request.inode};
+    is_known = co_await delegations_.until_locks_are_known(std::move(inodes), request.call.session);
+  }
+  if (is_known && !queue_.is_others_turn(request.inode, wanted, loop_.now())) co_return false;
+  MENDFS_CO_TRY(const std::optional<Outcome> known, submitter_.checked(names_.remembered(request.call)));
+  co_return !known;
 }
 
 Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
-  MENDFS_CO_TRY(const bool has_to_wait, is_others_turn(request));
-  if (has_to_wait) {
+  MENDFS_CO_TRY(const bool is_taken, co_await has_to_wait(request));
+  if (is_taken) {
     Outcome taken;
     taken.body = pack(protocol::LockRequest::Answer{LockResult::Taken, {}, true});
     co_return taken;
@@ -110,31 +113,31 @@ Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
   Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
   if (!outcome.ok() || outcome->code != ErrorCode::Ok) co_return outcome;
   // The state knows the result; the rest is as of this moment.
-  protocol::LockRequest::Answer answer;
-  MENDFS_CO_TRY(answer.result, unpack<LockResult>(outcome->body));
-  if (answer.result == LockResult::Granted) {
+  protocol::LockRequest::Answer reply;
+  MENDFS_CO_TRY(reply.result, unpack<LockResult>(outcome->body));
+  if (reply.result == LockResult::Granted) {
     FileLock granted = request.lock;
     granted.owner.session = request.call.session;
     for (const LockQueue::Place place : queue_.record_grant(request.inode, granted)) wake_at(place);
     // It may have been exclusive before, and be shared now.
     wake(request.inode);
-    if (granted.owner.kind == LockKind::Append) appenders_changed_.notify_all();
-    MENDFS_CO_TRY(answer.attributes, submitter_.checked(names_.attributes(request.inode)));
-    answer.is_changed_elsewhere =
+    if (!is_of_process(granted.owner.kind)) wake_all(request.inode);  // they have to recall it
+    MENDFS_CO_TRY(reply.attributes, submitter_.checked(names_.attributes(request.inode)));
+    reply.is_changed_elsewhere =
         feed_.is_changed_elsewhere(request.call.session, request.inode, request.known_epoch, request.known);
   }
-  outcome->body = pack(answer);
+  outcome->body = pack(reply);
   co_return outcome;
 }
 
-Task<Result<AwaitLockRequest::Answer>> LockKeeper::wait(AwaitLockRequest request) {
+Task<Result<AwaitLockRequest::Answer>> LockKeeper::answer(AwaitLockRequest request) {
   using News = AwaitLockRequest::News;
   const Time deadline = loop_.now() + kQuestionMax;
   FileLock wanted = request.lock;
   wanted.owner.session = request.call.session;
   wanted.since = loop_.wall_now();
   const Question question(*this, request, wanted);
-  if (wanted.owner.kind == LockKind::Append) appenders_changed_.notify_all();
+  const auto right = wanted.owner.kind == LockKind::Append ? protocol::Right::Append : protocol::Right::Locks;
   while (loop_.now() < deadline && !queue_.has_ended(question.place)) {
     // The owner has it by now, through another question.
     if (!queue_.has(question.place)) co_return AwaitLockRequest::Answer{News::Free};
@@ -149,38 +152,12 @@ Task<Result<AwaitLockRequest::Answer>> LockKeeper::wait(AwaitLockRequest request
       (void)queue_.end(request.call.session, request.wait, loop_.now());
       co_return AwaitLockRequest::Answer{News::Deadlock};
     }
+    const bool has_recalled = delegations_.recall(request.inode, right, request.call.session);
+    const Time until = has_recalled ? std::min(deadline, loop_.now() + Delegations::kRecallEvery) : deadline;
     auto woken = sleepers_.try_emplace(question.place, loop_).first->second.next();
-    (void)co_await woken.until(deadline);
+    (void)co_await woken.until(until);
   }
   co_return AwaitLockRequest::Answer{News::StillTaken};
-}
-
-Task<Result<AwaitAppendersRequest::Answer>> LockKeeper::wait(AwaitAppendersRequest request) {
-  const Time deadline = loop_.now() + kQuestionMax;
-  std::set<InodeNumber> known(request.known.begin(), request.known.end());
-  AwaitAppendersRequest::Answer answer;
-  while (loop_.now() < deadline) {
-    MENDFS_CO_TRY(const std::set<InodeNumber> awaited, awaited_by_appenders(request.call.session));
-    std::set_difference(awaited.begin(), awaited.end(), known.begin(), known.end(), std::back_inserter(answer.inodes));
-    if (!answer.inodes.empty()) break;
-    // What it has given back meanwhile, it may get again, and then others may wait for it again.
-    std::erase_if(known, [&](InodeNumber inode) { return !awaited.contains(inode); });
-    auto changed = appenders_changed_.next();
-    (void)co_await changed.until(deadline);
-  }
-  co_return answer;
-}
-
-/// Files to which this session alone may append, and others wait to.
-Result<std::set<InodeNumber>> LockKeeper::awaited_by_appenders(const SessionId& session) {
-  std::set<InodeNumber> inodes;
-  for (const auto& [place, waiter] : queue_.waiters()) {
-    if (waiter.wanted.owner.kind != LockKind::Append || waiter.has_ended || waiter.questions == 0) continue;
-    MENDFS_TRY(const FileLocks locks, locks_on(waiter.inode));
-    const FileLock* lock = find_excluding(locks, waiter.wanted);
-    if (lock != nullptr && lock->owner.session == session) inodes.insert(waiter.inode);
-  }
-  return inodes;
 }
 
 /// Should the one who was told that the lock is free not take it, the next one is told.
@@ -203,6 +180,11 @@ void LockKeeper::wake(InodeNumber inode) {
   for (const LockQueue::Place place : queue_.ready(inode, std::move(*locks))) wake_at(place);
 }
 
+void LockKeeper::wake_all(InodeNumber inode) {
+  for (const auto& [place, waiter] : queue_.waiters())
+    if (waiter.inode == inode) wake_at(place);
+}
+
 void LockKeeper::wake_at(LockQueue::Place place) {
   if (const auto sleeper = sleepers_.find(place); sleeper != sleepers_.end()) sleeper->second.notify_all();
 }
@@ -212,13 +194,15 @@ Result<protocol::Nothing> LockKeeper::read(const protocol::EndWaitRequest& reque
   return protocol::Nothing{};
 }
 
-Result<protocol::TestLockRequest::Answer> LockKeeper::read(const protocol::TestLockRequest& request) {
-  MENDFS_TRY(const FileLocks locks, locks_on(request.inode));
+Task<Result<protocol::TestLockRequest::Answer>> LockKeeper::answer(protocol::TestLockRequest request) {
+  std::vector<InodeNumber> inodes{request.inode};
+  (void)co_await delegations_.until_locks_are_known(std::move(inodes), request.call.session);
+  MENDFS_CO_TRY(const FileLocks locks, locks_on(request.inode));
   FileLock wanted = request.lock;
   wanted.owner.session = request.call.session;
-  protocol::TestLockRequest::Answer answer;
-  if (const FileLock* lock = find_excluding(locks, wanted)) answer.lock = *lock;
-  return answer;
+  protocol::TestLockRequest::Answer found;
+  if (const FileLock* lock = find_excluding(locks, wanted)) found.lock = *lock;
+  co_return found;
 }
 
 Result<FileLocks> LockKeeper::locks_of_processes(InodeNumber inode) {

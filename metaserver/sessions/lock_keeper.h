@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <map>
-#include <set>
 #include <vector>
 
 #include "env/future.h"
@@ -15,6 +14,7 @@
 #include "metaserver/commit/change_feed.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
+#include "metaserver/sessions/delegations.h"
 #include "metaserver/sessions/lock_queue.h"
 #include "protocol/meta/locks.h"
 
@@ -22,8 +22,9 @@ namespace mendfs::metaserver {
 
 class LockKeeper {
  public:
-  LockKeeper(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map)
-      : loop_(loop), names_(names), submitter_(submitter), feed_(feed), map_(map), appenders_changed_(loop) {}
+  LockKeeper(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map,
+             Delegations& delegations)
+      : loop_(loop), names_(names), submitter_(submitter), feed_(feed), map_(map), delegations_(delegations) {}
 
   /// Finds the sessions that lapsed and still have locks.
   Result<void> load();
@@ -34,17 +35,16 @@ class LockKeeper {
   Task<Result<Outcome>> change(protocol::LockRequest request);
   Task<Result<Outcome>> change(protocol::UnlockRequest request);
   Task<Result<Outcome>> change(protocol::ClaimLocksRequest request);
-  Task<Result<protocol::AwaitLockRequest::Answer>> wait(protocol::AwaitLockRequest request);
-  Task<Result<protocol::AwaitAppendersRequest::Answer>> wait(protocol::AwaitAppendersRequest request);
+  Task<Result<protocol::AwaitLockRequest::Answer>> answer(protocol::AwaitLockRequest request);
+  Task<Result<protocol::TestLockRequest::Answer>> answer(protocol::TestLockRequest request);
   Result<protocol::Nothing> read(const protocol::EndWaitRequest& request);
-  Result<protocol::TestLockRequest::Answer> read(const protocol::TestLockRequest& request);
 
   /// The session lapsed: its locks stay until `fence` holds, and the sizes of what it was writing are known.
   void record_lapse(const SessionId& session, std::uint64_t fence) { lapsed_[session] = fence; }
   /// The session has no locks any more.
   void record_end(const SessionId& session);
 
-  /// All on the file but the right to append, which no process asks for by itself.
+  /// All on the file, or the delegation that stands for them. Not the right to append, which no process asks for.
   Result<FileLocks> locks_of_processes(InodeNumber inode);
   /// The mounts that have locks on this file are asked to give them up, with their next renewal.
   Result<void> break_locks(InodeNumber inode);
@@ -61,9 +61,9 @@ class LockKeeper {
   Task<void> pass_on(InodeNumber inode);
   Result<FileLocks> locks_on(InodeNumber inode) { return submitter_.checked(names_.locks(inode)); }
   Result<bool> is_ready(InodeNumber inode, LockQueue::Place place, const FileLock& wanted);
-  Result<bool> is_others_turn(const protocol::LockRequest& request);
-  Result<std::set<InodeNumber>> awaited_by_appenders(const SessionId& session);
+  Task<Result<bool>> has_to_wait(protocol::LockRequest request);
   void wake(InodeNumber inode);
+  void wake_all(InodeNumber inode);
   void wake_at(LockQueue::Place place);
 
   Loop& loop_;
@@ -71,11 +71,11 @@ class LockKeeper {
   Submitter& submitter_;
   ChangeFeed& feed_;
   ClusterMap& map_;
+  Delegations& delegations_;
   LockQueue queue_;
   std::map<LockQueue::Place, Signal> sleepers_;
   std::map<SessionId, std::uint64_t> lapsed_;  // perhaps with locks, and the fence to wait for
   std::map<InodeNumber, WallTime> broken_;     // locks up to this time are to be given up
-  Signal appenders_changed_;                   // somebody waits to append, or may
   Scope scope_;                                // last: its coroutines use all of the above
 };
 

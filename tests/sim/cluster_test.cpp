@@ -35,12 +35,14 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
     CHECK(outcome.failure == "");
     total.checks += outcome.checks;
     for (const auto& [reason, times] : outcome.excused) total.excused[reason] += times;
+    for (const auto& [what, times] : outcome.checked) total.checked[what] += times;
     if (is_once) continue;
     const Outcome again = simulate(seed);
     CHECK(outcome.trace == again.trace);
   }
   // scripts/sim adds these lines up.
   fmt::print("{:9} checked: reads\n", total.checks);
+  for (const auto& [what, times] : total.checked) fmt::print("{:9} checked: {}\n", times, what);
   for (const auto& [reason, times] : total.excused) fmt::print("{:9} excused: {}\n", times, reason);
 }
 

@@ -137,10 +137,12 @@ struct Counters {
   std::uint64_t blocks_verified = 0;  // read and found right here
   std::uint64_t blocks_audited = 0;   // other copies found right on their server
   std::uint64_t blocks_mended = 0;
-  std::uint64_t reads_hedged = 0;  // turned to the other copy because the first was slow or away
-  std::uint64_t bytes_queued = 0;  // taken by write() and not yet on all copies
-  std::uint64_t cache_hits = 0;    // names and attributes, from memory
-  std::uint64_t cache_misses = 0;  // from the metaserver
+  std::uint64_t reads_hedged = 0;        // turned to the other copy because the first was slow or away
+  std::uint64_t bytes_queued = 0;        // taken by write() and not yet on all copies
+  std::uint64_t cache_hits = 0;          // names and attributes, from memory
+  std::uint64_t cache_misses = 0;        // from the metaserver
+  std::uint64_t locks_granted_here = 0;  // under a delegation
+  std::uint64_t recalls = 0;             // of delegations, as the metaserver has sent them
 };
 
 }  // namespace mendfs::client

@@ -114,6 +114,7 @@ std::vector<InodeNumber> MetaCache::changed_elsewhere(const protocol::ChangesReq
     Node* known = find_node(inode);
     if (known == nullptr) continue;
     if (known->as_of < changes.newest) known->attributes.reset();
+    if (known->unchanged_since < changes.newest) known->unchanged_since = 0;
     // An answer may have brought this up to date before, and the front end still keep an older one.
     if (!known->given || known->given->as_of < changes.newest) outdated(inode, *known);
   }
@@ -206,6 +207,17 @@ void MetaCache::learn_new_directory(InodeNumber inode, std::uint64_t as_of) {
   if (!is_fresh(key_of(inode), as_of) || find_node(inode) == nullptr) return;
   directory(inode).is_whole = true;
   directory(inode).is_alone = true;
+}
+
+void MetaCache::learn_unchanged(InodeNumber inode, std::uint64_t as_of) {
+  node(inode).unchanged_since = is_fresh(key_of(inode), as_of) ? as_of : 0;
+  make_room();
+}
+
+bool MetaCache::is_unchanged(InodeNumber inode) {
+  look_at_time();
+  const Node* known = find_node(inode);
+  return known != nullptr && known->unchanged_since != 0;
 }
 
 void MetaCache::drop_name(const protocol::NameState& name) {

@@ -85,6 +85,8 @@ class MetaCache {
   void learn_alone(InodeNumber directory, bool is_alone, std::uint64_t as_of);
   /// It was made at log entry `as_of`, so it is whole.
   void learn_new_directory(InodeNumber directory, std::uint64_t as_of);
+  /// The mount knows all that others did to the inode up to there, and is in its audience: see is_unchanged().
+  void learn_unchanged(InodeNumber inode, std::uint64_t as_of);
   /// A name was refused because it exists. If it was thought missing, the push that says otherwise is still to come.
   void learn_that_it_exists(InodeNumber parent, const std::string& name);
   /// A name that name_of() gave turned out to lead elsewhere.
@@ -96,6 +98,8 @@ class MetaCache {
   /// A page of a listing, as the metaserver would answer it. It may have fewer names. Nothing: that is not known.
   std::optional<protocol::ReadDirectoryReply> find_page(InodeNumber directory, std::uint64_t cookie,
                                                         std::uint32_t count_max, ListForm form);
+  /// Whether nobody else has finished a change of the inode since learn_unchanged().
+  bool is_unchanged(InodeNumber inode);
   /// The name under which the inode was last seen: the kernel may still come to it by that.
   std::optional<protocol::NameState> name_of(InodeNumber inode) const;
 
@@ -166,6 +170,7 @@ class MetaCache {
   struct Node {
     std::optional<protocol::Attributes> attributes;
     std::uint64_t as_of = 0;
+    std::uint64_t unchanged_since = 0;  // 0: that is not known
     std::optional<Given> given;
     Time may_keep_from{};  // kOnceGiven: some time after it is next given any
     std::unique_ptr<Directory> directory;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/base/retry.h"
-#include "protocol/common/timing.h"
 
 namespace mendfs::client {
 
@@ -94,7 +93,6 @@ Task<Result<void>> Appends::ask(std::shared_ptr<Right> right) {
   right->granted = right->last_used = loop_.now();
   right->changed.notify_all();
   if (!outcome) co_return outcome.error();
-  if (!std::exchange(is_listening_, true)) scope_.spawn(hear_of_others());
   co_return Result<void>{};
 }
 
@@ -142,24 +140,7 @@ Task<void> Appends::deliver(InodeNumber inode) {
   }
 }
 
-Task<void> Appends::hear_of_others() {
-  Retry retry(loop_);
-  while (!rights_.empty()) {
-    protocol::AwaitAppendersRequest request;
-    for (const auto& [inode, right] : rights_)
-      if (right->is_awaited) request.known.push_back(inode);
-    const auto heard = co_await meta_.try_call(std::move(request), loop_.now() + timing::kMetaCallTimeout);
-    if (heard) {
-      retry.worked();
-      for (const InodeNumber inode : heard->reply.inodes) let_others(inode);
-    } else {
-      co_await retry.pause();
-    }
-  }
-  is_listening_ = false;
-}
-
-void Appends::let_others(InodeNumber inode) {
+void Appends::recall(InodeNumber inode) {
   const auto found = rights_.find(inode);
   const bool is_known = found != rights_.end() && (found->second->is_changing || locks_.has(inode, kMount));
   if (!is_known) return locks_.disown(inode, kMount);

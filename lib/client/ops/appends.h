@@ -1,5 +1,5 @@
 // O_APPEND: who appends must know where the file ends, and among several mounts only one can. That one has the right to
-// append, which is a lock of the metaserver's (protocol/meta/file_locks.h). A mount keeps it until another one wants to
+// append, which is a part of a delegation (protocol/meta/delegation.h). A mount keeps it until another one wants to
 // append or it has not been used for a while, so a file to which one mount appends costs no question. Loop thread only.
 #pragma once
 
@@ -10,7 +10,6 @@
 
 #include "client/base/background.h"
 #include "client/ops/lock_protocol.h"
-#include "client/session/meta_client.h"
 #include "client/state/inodes.h"
 #include "client/write/reporter.h"
 #include "client/write/writer.h"
@@ -24,19 +23,14 @@ class Appends {
  public:
   class Turn;
 
-  Appends(Loop& loop, Background& background, MetaClient& meta, Inodes& inodes, Writer& writer, Reporter& reporter,
-          LockProtocol& locks)
-      : loop_(loop),
-        background_(background),
-        meta_(meta),
-        inodes_(inodes),
-        writer_(writer),
-        reporter_(reporter),
-        locks_(locks) {}
+  Appends(Loop& loop, Background& background, Inodes& inodes, Writer& writer, Reporter& reporter, LockProtocol& locks)
+      : loop_(loop), background_(background), inodes_(inodes), writer_(writer), reporter_(reporter), locks_(locks) {}
 
   /// Waits until only this mount may append to the file. All that others have appended is known then, and nothing more
   /// comes while the turn lives.
   Task<Result<std::shared_ptr<const Turn>>> take_turn(InodeNumber inode);
+  /// Others wait to append: they may at the end of this mount's turn.
+  void recall(InodeNumber inode);
   /// Gives back what has not been used for a while.
   void give_back_unused();
 
@@ -49,19 +43,15 @@ class Appends {
   Task<void> finish(std::shared_ptr<Right> right);
   Task<void> give_back(std::shared_ptr<Right> right);
   Task<void> deliver(InodeNumber inode);
-  Task<void> hear_of_others();
-  void let_others(InodeNumber inode);
 
   Loop& loop_;
   Background& background_;
-  MetaClient& meta_;
   Inodes& inodes_;
   Writer& writer_;
   Reporter& reporter_;
   LockProtocol& locks_;
   std::map<InodeNumber, std::shared_ptr<Right>> rights_;
-  bool is_listening_ = false;  // whether others want to append, too
-  Scope scope_;                // last: its coroutines use all of the above
+  Scope scope_;  // last: its coroutines use all of the above
 };
 
 /// While it lives, the mount does not give the right back. Let go of it once the bytes have their place.

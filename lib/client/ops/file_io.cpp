@@ -265,9 +265,13 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
     MENDFS_CO_TRY_VOID(co_await deliver_all(handle));
     co_return co_await sync_file(file, data_only, handle.get());
   }
+  writer_.send_durably(file);
   std::vector<Task<Result<void>>> both;
   both.push_back(deliver_and_sync_bytes(handle));
-  if (reporter_.needs_sync(*file, data_only)) both.push_back(reporter_.sync(file));
+  if (reporter_.needs_sync(*file, data_only))
+    both.push_back(reporter_.sync(file));
+  else if (data_only)
+    reporter_.report_early(file);
   const std::vector<Result<void>> results = co_await all_of(loop_, std::move(both));
   MENDFS_CO_TRY_VOID(all_succeeded(results));
   // Other mounts hear of the write soon, though no fsync waits for that.

@@ -23,22 +23,10 @@ std::size_t HeldLocks::count_without(const LockOwner& owner, const ByteSpan& byt
   return left.size();
 }
 
-void HeldLocks::record(std::uint64_t index, const FileLock& lock) {
-  const auto later = std::upper_bound(done_.begin(), done_.end(), index,
-                                      [](std::uint64_t value, const Done& other) { return value < other.index; });
-  // What was done later counts more, so it is done again.
-  for (auto next = done_.insert(later, {index, lock}); next != done_.end(); ++next) {
-    if (next->lock.type == LockType::None)
-      protocol::release(locks_, next->lock.owner, next->lock.bytes);
-    else
-      protocol::take(locks_, next->lock);
-  }
-  if (questions_ == 0) done_.clear();
-}
-
-void HeldLocks::clear() {
-  locks_.clear();
-  done_.clear();
+FileLocks HeldLocks::of_processes() const {
+  FileLocks found = locks_;
+  std::erase_if(found, [](const FileLock& lock) { return !is_of_process(lock.owner.kind); });
+  return found;
 }
 
 bool has_type(const FileLocks& locks, LockType type) {

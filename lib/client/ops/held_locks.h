@@ -1,8 +1,7 @@
-// The locks that the processes of this mount have on one file, as far as the metaserver has answered. Pure.
+// The locks that the processes of this mount have on one file. Pure.
 #pragma once
 
-#include <cstdint>
-#include <vector>
+#include <cstddef>
 
 #include "protocol/meta/file_locks.h"
 
@@ -17,22 +16,17 @@ class HeldLocks {
   protocol::FileLocks of(const protocol::LockOwner& owner, const protocol::ByteSpan& bytes) const;
   /// How many there would be without these bytes of the owner's.
   std::size_t count_without(const protocol::LockOwner& owner, const protocol::ByteSpan& bytes) const;
+  /// All but the right to append.
+  protocol::FileLocks of_processes() const;
 
-  /// A question to the metaserver is under way. Answers may come in another order than that in which it did things.
-  void begin_question() { ++questions_; }
-  void end_question() { --questions_; }
-  /// What the metaserver has done in its log entry `index`. Of type None: the bytes were released.
-  void record(std::uint64_t index, const protocol::FileLock& lock);
-  void clear();
+  void take(const protocol::FileLock& lock) { protocol::take(locks_, lock); }
+  void release(const protocol::LockOwner& owner, const protocol::ByteSpan& bytes) {
+    protocol::release(locks_, owner, bytes);
+  }
+  void clear() { locks_.clear(); }
 
  private:
-  struct Done {
-    std::uint64_t index = 0;
-    protocol::FileLock lock;
-  };
   protocol::FileLocks locks_;
-  int questions_ = 0;
-  std::vector<Done> done_;  // in its order, while there are questions
 };
 
 bool has_type(const protocol::FileLocks& locks, protocol::LockType type);

@@ -18,7 +18,15 @@ class LockFlusher {
 
   /// Brings what was written to the file to all copies, and reports its size. If bytes are given up instead, the next
   /// fsync or close says so. Returns how often this mount had changed the file before.
-  Task<std::uint64_t> flush(InodeNumber inode);
+  /// `is_delegated`: nobody else gets a lock before report(), so the times wait for that, and so does a size that is
+  /// delegated too.
+  Task<std::uint64_t> flush(InodeNumber inode, bool is_delegated);
+  struct Written {
+    std::uint64_t changes = 0;  // as above
+    bool are_delivered = true;  // to all copies
+  };
+  /// Reports what there is to report, and waits for no bytes.
+  Task<Written> report(InodeNumber inode);
   /// An exclusive lock was lost with the session: what is queued of the file must not be sent any more.
   void discard(InodeNumber inode);
 

@@ -1,7 +1,7 @@
 #include "client/ops/lock_protocol.h"
 
-#include <algorithm>
 #include <functional>
+#include <optional>
 #include <utility>
 
 #include "base/assert.h"
@@ -115,7 +115,7 @@ Task<Result<LockOutcome>> LockProtocol::take(Locked file, std::shared_ptr<Pendin
   while (pending->is_wanted) {
     const bool is_limited = pending->wish.lock.owner.kind != LockKind::Append;
     if (is_limited && table_.lock_count() >= protocol::kLocksPerMountMax) co_return LockOutcome::TooMany;
-    const Result<LockResult> result = co_await try_to_take(file, pending);
+    const Result<LockResult> result = co_await decider_.take(file, pending->wish, &pending->before);
     if (!result) co_return result.error();
     if (*result == LockResult::Granted) co_return LockOutcome::Granted;
     if (*result == LockResult::TooMany) co_return LockOutcome::TooMany;
@@ -133,42 +133,6 @@ Task<Result<LockOutcome>> LockProtocol::take(Locked file, std::shared_ptr<Pendin
     if (news == LockCalls::News::Deadlock) co_return LockOutcome::Deadlock;
   }
   co_return LockOutcome::Taken;
-}
-
-Task<Result<LockResult>> LockProtocol::try_to_take(Locked file, std::shared_ptr<Pending> pending) {
-  FileLock lock = pending->wish.lock;
-  const bool shares =
-      lock.type == LockType::Shared && has_type(file->held.of(lock.owner, lock.bytes), LockType::Exclusive);
-  std::uint64_t changes = file->changes_reported;
-  if (shares) changes = co_await flusher_.flush(file->inode);
-  protocol::LockRequest request;
-  request.inode = file->inode;
-  request.lock = lock;
-  request.has_written = changes != file->changes_reported;
-  request.known = file->known.index;
-  request.known_epoch = file->known.epoch;
-  if (const std::optional<protocol::NameState> name = cache_.name_of(file->inode)) {
-    request.parent = name->parent;
-    request.name = name->name;
-  }
-  file->held.begin_question();
-  const auto answer = co_await calls_.change(std::move(request));
-  file->held.end_question();
-  if (!answer) co_return answer.error();
-  if (answer->reply.result != LockResult::Granted) co_return answer->reply.result;
-  file->changes_reported = changes;
-  if (lock.owner.kind != LockKind::Append) table_.add_handle(file, lock.owner, pending->wish.handle);
-  pending->before = file->held.of(lock.owner, lock.bytes);
-  lock.since = loop_.wall_now();
-  file->held.record(answer->change.index, lock);
-  const Change as_of{answer->change.epoch, answer->as_of};
-  if (lock.owner.kind == LockKind::Append) {
-    if (answer->reply.is_changed_elsewhere) invalidator_.invalidate_for_append(answer->reply.attributes, as_of);
-    co_return LockResult::Granted;
-  }
-  if (answer->reply.is_changed_elsewhere) co_await invalidator_.invalidate(file, answer->reply.attributes, as_of);
-  file->known = std::max(file->known, as_of);
-  co_return LockResult::Granted;
 }
 
 /// Nobody waits for the lock any more: it is not taken, or given back.
@@ -228,22 +192,7 @@ Task<Result<LockOutcome>> LockProtocol::release_bytes(Locked file, LockOwner own
 
 Task<Result<LockOutcome>> LockProtocol::send_unlock(Locked file, LockOwner owner, ByteSpan bytes) {
   const Releasing releasing(file);
-  const std::uint64_t changes = co_await flusher_.flush(file->inode);
-  protocol::UnlockRequest request;
-  request.inode = file->inode;
-  request.owner = owner;
-  request.bytes = bytes;
-  request.has_written = changes != file->changes_reported;
-  file->held.begin_question();
-  const auto answer = co_await calls_.change(request);
-  file->held.end_question();
-  if (!answer) co_return answer.error();
-  file->changes_reported = changes;
-  FileLock released;
-  released.owner = owner;
-  released.type = LockType::None;
-  released.bytes = bytes;
-  file->held.record(answer->change.index, released);
+  MENDFS_CO_TRY_VOID(co_await decider_.release(file, owner, bytes));
   co_return LockOutcome::Granted;
 }
 
@@ -261,28 +210,13 @@ Task<void> LockProtocol::release_unknown(Locked file, LockOwner owner) {
   if (file->held.of(owner, {}).empty()) (void)co_await send_unlock(file, owner, ByteSpan{});
 }
 
-Task<Result<std::optional<FileLock>>> LockProtocol::test(InodeNumber inode, FileLock lock) {
-  if (lock.type == LockType::None) {
-    const FileLocks own = table_.find_or_add(inode)->held.of(lock.owner, lock.bytes);
-    co_return own.empty() ? std::optional<FileLock>() : std::optional(own.front());
-  }
-  protocol::TestLockRequest request;
-  request.inode = inode;
-  request.lock = lock;
-  const auto answer = co_await meta_.call(request, inode);
-  if (!answer) co_return answer.error();
-  std::optional<FileLock> found = answer->reply.lock;
-  // A process of another machine, which has no number here.
-  if (found && found->owner.session != meta_.session()) found->pid = 0;
-  co_return found;
-}
-
 void LockProtocol::unlock_all(const Locked& file, std::vector<LockOwner> owners) {
   scope_.spawn(release_all(file, std::move(owners)));
 }
 
 Task<void> LockProtocol::release_all(Locked file, std::vector<LockOwner> owners) {
   for (const LockOwner& owner : owners) (void)co_await release_bytes(file, owner, ByteSpan{});
+  if (file->handles.empty()) co_await decider_.give_back(file);
 }
 
 }  // namespace mendfs::client

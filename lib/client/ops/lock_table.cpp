@@ -1,5 +1,7 @@
 #include "client/ops/lock_table.h"
 
+#include <utility>
+
 #include "base/assert.h"
 
 namespace mendfs::client {
@@ -23,8 +25,15 @@ std::size_t LockTable::lock_count() const {
 
 std::vector<protocol::ClaimedFile> LockTable::all_locks() const {
   std::vector<protocol::ClaimedFile> held;
-  for (const auto& [inode, file] : files_)
-    if (!file->held.is_empty()) held.push_back({inode, file->held.all()});
+  for (const auto& [inode, file] : files_) {
+    protocol::FileLocks locks = file->held.all();
+    if (file->delegation) {
+      std::erase_if(locks, [](const protocol::FileLock& lock) { return is_of_process(lock.owner.kind); });
+      locks.push_back(kLockDelegation);
+      locks.back().since = file->delegated_since;
+    }
+    if (!locks.empty()) held.push_back({inode, std::move(locks)});
+  }
   return held;
 }
 
@@ -50,7 +59,7 @@ void LockTable::forget_unused() {
     const Locked& file = entry.second;
     if (file.use_count() > 1) return false;
     MENDFS_ASSERT(file->releases == 0 && !file->invalidating.is_locked());
-    return file->held.is_empty() && file->handles.empty();
+    return file->held.is_empty() && file->handles.empty() && !file->delegation;
   });
 }
 

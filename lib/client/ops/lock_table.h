@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -18,18 +19,34 @@
 
 namespace mendfs::client {
 
+/// The right to grant the locks on a file, as the metaserver keeps it.
+constexpr protocol::FileLock kLockDelegation{
+    .owner = {.session = {}, .number = 0, .kind = protocol::LockKind::Delegation},
+    .type = protocol::LockType::Exclusive,
+    .bytes = {},
+    .pid = 0,
+    .since = 0};
+
 struct LockedFile {
-  LockedFile(Loop& loop, InodeNumber its_inode) : inode(its_inode), changed(loop), invalidating(loop) {}
+  LockedFile(Loop& loop, InodeNumber its_inode) : inode(its_inode), changed(loop), deciding(loop), invalidating(loop) {}
 
   const InodeNumber inode;
   HeldLocks held;
   std::map<protocol::LockOwner, std::set<HandleId>> handles;  // through which each owner has taken locks
 
   // Of LockProtocol.
+  int releases = 0;  // under way: nobody else takes or releases a lock meanwhile
+  Signal changed;    // one of them has ended, or a request was answered
+
+  // Of LockDecider.
+  Mutex deciding;                    // held by whoever changes `held` or `delegation`
+  std::optional<Change> delegation;  // this mount grants the locks, as of this answer
+  WallTime delegated_since = 0;
+  bool is_recalled = false;
+  Time last_used{};                    // the delegation
+  Time shared_until{};                 // it is not asked for until then
   Change known;                        // all that others did to the file up to there is known
   std::uint64_t changes_reported = 0;  // of our own: how many there were when a lock was last released
-  int releases = 0;                    // under way: nobody else takes or releases a lock meanwhile
-  Signal changed;                      // one of them has ended, or a request was answered
 
   // Of LockInvalidator.
   Mutex invalidating;
@@ -47,6 +64,7 @@ class LockTable {
   const std::map<InodeNumber, Locked>& files() const { return files_; }
   /// Of all files.
   std::size_t lock_count() const;
+  /// As the metaserver is to know them: a delegation in place of those that it stands for.
   std::vector<protocol::ClaimedFile> all_locks() const;
 
   /// The owner has taken a lock through the handle.

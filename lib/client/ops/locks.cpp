@@ -34,6 +34,7 @@ void Locks::lose_all() {
     if (has_type(file->held.all(), protocol::LockType::Exclusive)) flusher_.discard(inode);
     for (const FileLock& lock : file->held.all()) invalidator_.revoke(*file, lock.owner);
     file->held.clear();
+    file->delegation.reset();
   }
   MENDFS_ASSERT(table_.lock_count() == 0);  // the new session claims none
   calls_.claim_all();
@@ -43,10 +44,10 @@ void Locks::break_locks(const std::vector<InodeNumber>& inodes) {
   for (const InodeNumber inode : inodes) {
     const Locked file = table_.find(inode);
     // The metaserver has locks of ours that we do not know.
-    if (file == nullptr || file->held.is_empty()) return calls_.claim_all();
+    if (file == nullptr || (file->held.is_empty() && !file->delegation)) return calls_.claim_all();
+    if (file->delegation) decider_.recall(inode);
     std::set<LockOwner> owners;
-    for (const FileLock& lock : file->held.all())
-      if (lock.owner.kind != LockKind::Append) owners.insert(lock.owner);
+    for (const FileLock& lock : file->held.of_processes()) owners.insert(lock.owner);
     for (const LockOwner& owner : owners) invalidator_.revoke(*file, owner);
     lock_protocol_.unlock_all(file, {owners.begin(), owners.end()});
   }

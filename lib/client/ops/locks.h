@@ -7,6 +7,7 @@
 
 #include "client/base/types.h"
 #include "client/ops/lock_calls.h"
+#include "client/ops/lock_decider.h"
 #include "client/ops/lock_flusher.h"
 #include "client/ops/lock_invalidator.h"
 #include "client/ops/lock_protocol.h"
@@ -17,9 +18,14 @@ namespace mendfs::client {
 
 class Locks {
  public:
-  Locks(LockTable& table, LockCalls& calls, LockFlusher& flusher, LockInvalidator& invalidator,
+  Locks(LockTable& table, LockCalls& calls, LockFlusher& flusher, LockInvalidator& invalidator, LockDecider& decider,
         LockProtocol& lock_protocol)
-      : table_(table), calls_(calls), flusher_(flusher), invalidator_(invalidator), lock_protocol_(lock_protocol) {}
+      : table_(table),
+        calls_(calls),
+        flusher_(flusher),
+        invalidator_(invalidator),
+        decider_(decider),
+        lock_protocol_(lock_protocol) {}
 
   // As in Filesystem.
   bool has_locks(InodeNumber inode, std::uint64_t process) const;
@@ -37,6 +43,7 @@ class Locks {
   LockCalls& calls_;
   LockFlusher& flusher_;
   LockInvalidator& invalidator_;
+  LockDecider& decider_;
   LockProtocol& lock_protocol_;
 };
 

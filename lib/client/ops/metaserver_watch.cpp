@@ -9,7 +9,7 @@
 
 namespace mendfs::client {
 
-Task<void> MetaserverWatch::watch_changes() {
+Task<void> MetaserverWatch::watch_changes(std::function<void(const std::vector<protocol::Recall>&)> on_recalls) {
   Retry retry(loop_);
   protocol::ChangesRequest request;
   for (;;) {
@@ -34,7 +34,7 @@ Task<void> MetaserverWatch::watch_changes() {
       request.kept.insert(request.kept.end(), kept.begin(), kept.end());
     }
     inodes_.hear_of(heard->reply);
-    reporter_.report_wanted(heard->reply.wanted);
+    on_recalls(heard->reply.recalls);
     // It was answered at once, and the next may be too.
     if (heard->reply.unknown) co_await sleep_for(loop_, timing::kRetryBackoffMin);
     // Nobody waits for a client that trusts nothing: what it keeps from now on must know of all that was done.

@@ -2,6 +2,9 @@
 // files after the metaserver has restarted or the session was lost. Loop thread only.
 #pragma once
 
+#include <functional>
+#include <vector>
+
 #include "client/base/background.h"
 #include "client/cache/forgetting.h"
 #include "client/cache/meta_cache.h"
@@ -29,7 +32,8 @@ class MetaserverWatch {
         reporter_(reporter) {}
 
   /// Hears of others' changes for as long as the mount lives. When it does not, the cache holds nothing.
-  Task<void> watch_changes();
+  /// Recalls of delegations come the same way.
+  Task<void> watch_changes(std::function<void(const std::vector<protocol::Recall>&)> on_recalls);
 
   /// The metaserver has restarted, or the session is a new one: looks at each open file again.
   void look_again_at_all(bool is_new_session);

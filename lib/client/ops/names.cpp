@@ -221,7 +221,8 @@ Task<Result<void>> Names::sync_all() {
 
 Task<Result<void>> Names::sync_directory(InodeNumber inode) {
   MENDFS_CO_TRY_VOID(co_await sync(inode));
-  // Another mount may have changed it.
+  // Another mount may have changed it. Not since the answer that is cached: its call would have waited for this mount.
+  if (cache_.attributes(inode) && meta_.is_all_durable()) co_return Result<void>{};
   auto answer = co_await meta_.call(SyncMetaRequest{});
   if (!answer) co_return answer.error();
   co_return Result<void>{};

@@ -11,6 +11,8 @@ namespace {
 
 /// Of the metaserver: how far each had synced its log, as far as was heard.
 constexpr std::size_t kStartsRemembered = 64;
+/// Clocks of different machines do not run alike.
+constexpr auto kLeaseMargin = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -36,6 +38,7 @@ Task<Result<protocol::OpenSessionRequest::Answer>> MetaClient::open_session(prot
   session_ = new_session_id();
   opening_ = std::move(request);
   opening_.call = {session_, 0, 0};
+  renewed_ = loop_.now();
   const Time deadline = loop_.now() + timing::kMountTimeout;
   Retry retry(loop_);
   std::optional<Error> why;
@@ -104,6 +107,10 @@ Task<Result<void>> MetaClient::make_durable(Change change) {
   co_return Result<void>{};
 }
 
+bool MetaClient::has_lease() const {
+  return !session_lapsed_ && !fence_heard_ && loop_.now() < renewed_ + timing::kSessionLease - kLeaseMargin;
+}
+
 bool MetaClient::is_silent() const { return loop_.now() - heard_ > timing::kMetaHeard; }
 
 /// What was answered under an older view is not to be cached.
@@ -126,12 +133,13 @@ void MetaClient::learn(protocol::MetaReply& reply) {
     durable_before_[epoch_] = durable_;
     if (durable_before_.size() > kStartsRemembered) durable_before_.erase(durable_before_.begin());
     epoch_ = reply.epoch;
-    durable_ = 0;
+    durable_ = newest_ = 0;
     view_ = 0;
     newest_list_ = 0;
     if (!is_first && hooks_.on_new_epoch) hooks_.on_new_epoch();
   }
   durable_ = std::max(durable_, reply.durable);
+  newest_ = std::max(newest_, reply.as_of);
   newest_list_ = std::max(newest_list_, reply.lists);
   learn_view(reply);
   if (reply.index != 0 && hooks_.on_changed) hooks_.on_changed(reply);
@@ -260,6 +268,7 @@ Task<void> MetaClient::replace_session() {
   Retry retry(loop_, &waits_, "session", 0, Duration::zero(), blame_server());
   opening_.call = {new_session_id(), 0, 0};
   opening_.follows = session_;
+  renewed_ = loop_.now();
   for (;;) {
     const std::uint64_t leader_changes = leader_.changes();
     std::string packed = pack(opening_);

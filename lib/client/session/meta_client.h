@@ -96,6 +96,8 @@ class MetaClient {
   Time heard() const { return heard_; }
 
   const SessionId& session() const { return session_; }
+  /// By this mount's own clock, the metaserver cannot have ended the session.
+  bool has_lease() const;
   /// A dataserver takes no writes of this session. If the metaserver still renews it, it does not know of the fence, as
   /// after its directory was restored from a backup: then the session is replaced all the same.
   void hear_of_fence(const SessionId& session);
@@ -103,6 +105,8 @@ class MetaClient {
   void expect_new_lists();
   /// Whether it is known to survive a power cut.
   bool is_durable(const Change& change) const;
+  /// Whether all changes do that any answer has known of.
+  bool is_all_durable() const { return newest_ <= durable_; }
   /// Waits until it does. Stale: it was lost in one.
   Task<Result<void>> make_durable(Change change);
   /// The metaserver's start that was heard of last.
@@ -148,7 +152,7 @@ class MetaClient {
   SessionId session_;
   bool session_lapsed_ = false;
   std::optional<Time> fence_heard_;       // from a dataserver, of this session
-  Time renewed_{};                        // the last renewal that worked was asked for
+  Time renewed_{};                        // the session, or its last renewal that worked, was asked for
   protocol::OpenSessionRequest opening_;  // how the session was opened, to do it again
   Signal session_changed_;
   Signal renewal_wanted_;
@@ -164,6 +168,7 @@ class MetaClient {
   MetaserverClock clock_;
   Time heard_{};
   std::uint64_t durable_ = 0;
+  std::uint64_t newest_ = 0;                               // of the log entries that answers were as of
   std::map<std::uint64_t, std::uint64_t> durable_before_;  // in earlier epochs
   Scope scope_;
 };

@@ -43,7 +43,8 @@ struct Unreported {
 
 struct FileReport {
   Unreported unreported;
-  bool is_report_due = false;  // somebody is about to report the times
+  bool is_report_due = false;       // somebody is about to report the times
+  bool was_reported_early = false;  // beside an fdatasync, which does not need that
 
   // The session's write mark.
   bool has_mark = false;      // it is at the metaserver

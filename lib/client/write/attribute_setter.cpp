@@ -1,16 +1,30 @@
 #include "client/write/attribute_setter.h"
 
+#include <sys/stat.h>
+
 #include <optional>
 #include <utility>
 
 #include "base/assert.h"
 #include "client/base/errors.h"
 #include "protocol/common/timing.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::client {
 
 using protocol::Attributes;
 using protocol::SetAttributesRequest;
+
+namespace {
+
+/// And nothing else. Even such a chown takes privileges away.
+bool sets_same_owner(const SetAttributesRequest& request, const Attributes& known) {
+  if (request.mode || request.size || request.atime || request.mtime || request.clear_suid) return false;
+  if ((known.mode & (S_ISUID | S_ISGID | protocol::kHasCapability)) != 0) return false;
+  return request.uid.value_or(known.uid) == known.uid && request.gid.value_or(known.gid) == known.gid;
+}
+
+}  // namespace
 
 Task<Result<Attributes>> AttributeSetter::set_attributes(SetAttributesRequest request) {
   MENDFS_CO_TRY_VOID(check_writable(options_));
@@ -32,6 +46,12 @@ Task<Result<Attributes>> AttributeSetter::set(SetAttributesRequest request) {
 }
 
 Task<Result<Attributes>> AttributeSetter::set_on_open_file(File file, SetAttributesRequest request) {
+  // SQLite does that to each journal.
+  if (sets_same_owner(request, file->attributes()) && reporter_.may_owe(*file) && meta_.has_lease() &&
+      !file->metadata.is_locked()) {
+    reporter_.record_same_owner(file);
+    co_return file->view();
+  }
   // Who sets times, owner or mode has mostly written what there was to write.
   writer_.send_now(file);
   // A longer file would show what is to be cut off.

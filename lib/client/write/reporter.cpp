@@ -36,6 +36,13 @@ void Reporter::record_write(const File& file) {
   file->report_.is_written = true;
 }
 
+void Reporter::record_same_owner(const File& file) {
+  MENDFS_ASSERT(may_owe(*file));
+  Unreported& unreported = file->report_.unreported;
+  unreported.ctime = time_of_change(*file, meta_.wall_now());
+  if (!unreported.mtime) unreported.mtime = file->attributes().mtime;
+}
+
 void Reporter::record_open(const File& file, bool for_writing, const SessionId& session, const Change& change) {
   FileReport& report = file->report_;
   // A session that lapsed meanwhile has taken the mark along: the first write sets it again.
@@ -99,6 +106,11 @@ Task<void> Reporter::report_all(std::vector<File> files, Promise<Unit> done) {
   for (const File& file : files) reports.push_back(report(file));
   (void)co_await all_of(loop_, std::move(reports));
   done.set(Unit{});
+}
+
+void Reporter::report_early(const File& file) {
+  if (file->is_to_report() && !std::exchange(file->report_.was_reported_early, true))
+    background_.spawn(report_progress(file));
 }
 
 void Reporter::report_soon(const File& file) {
@@ -266,8 +278,6 @@ void Reporter::record_made(const File& file) {
   report.may_owe = report.has_mark && (file->attributes().mode & protocol::kSizeIsOwed) != 0;
 }
 
-/// Whether the file may be reported later. Then the metaserver asks before it tells anybody else of it; and if this
-/// mount dies before, nothing is lost that is not found again in the data.
 bool Reporter::may_owe(const OpenFile& file) const {
   const FileReport& report = file.report_;
   const bool is_set = report.unreported.are_times_set || report.unreported.atime;

@@ -48,6 +48,8 @@ class Reporter {
   static void record_change(const File& file, const Change& change);
   /// An attribute was changed, which nobody reports again.
   void record_set(const File& file, const Change& change);
+  /// A chown has changed nothing but the ctime. Requires: may_owe().
+  void record_same_owner(const File& file);
   /// The metaserver may have lost the write mark.
   void forget_mark(const File& file) { file->report_.has_mark = false; }
 
@@ -61,6 +63,9 @@ class Reporter {
   Task<void> report_progress(File file);
   /// The same for a file that an fsync has just left with something to report.
   void report_soon(const File& file);
+  /// Beside a file's first fdatasync that needs no report, its times are reported all the same. A journal is closed a
+  /// moment later, and its close then has nothing to wait for.
+  void report_early(const File& file);
   /// close(2): what was written is reported. The write mark goes with the last handle.
   Task<Result<void>> report_for_close(File file);
   /// After the last handle is gone: brings home what is queued, and removes the write mark.
@@ -69,6 +74,9 @@ class Reporter {
   Task<void> report_closed();
   /// Others wait for reports of these files.
   void report_wanted(const std::vector<InodeNumber>& wanted);
+  /// Whether the size is delegated: the metaserver asks for a report before it tells anybody else of the file, and if
+  /// this mount dies before, nothing is lost that is not found again in the data.
+  bool may_owe(const OpenFile& file) const;
   /// Whether report_closed() is about to report it.
   static bool is_told_soon(const OpenFile& file) { return file.report_.is_told_soon; }
   /// Whether it has something to do for the file.
@@ -104,7 +112,6 @@ class Reporter {
   Task<void> report_later(File file);
   bool needs_times_sync(const OpenFile& file) const;
 
-  bool may_owe(const OpenFile& file) const;
   void report_with_others(const File& file);
   Task<void> report_closed_later();
   Task<void> report_together(std::vector<File> files);

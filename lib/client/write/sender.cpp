@@ -30,7 +30,7 @@ Delivery::Delivery(File written, Outgoing outgoing)
   request.id = outgoing.id;
   request.file = file->ref();
   request.parts = message.parts;
-  request.durable = file->writes().expects_fsync();
+  request.durable = outgoing.is_for_fsync || file->writes().expects_fsync();
   request.is_first = outgoing.is_first;
 }
 

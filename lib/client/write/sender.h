@@ -31,6 +31,7 @@ struct Outgoing {
   WriteId id;
   bool is_first = false;  // of a file that this mount has made, and small
   std::optional<protocol::PromisedVersion> promise;
+  bool is_for_fsync = false;
 };
 
 /// A message on its way, and what came of it.

@@ -62,6 +62,7 @@ Ticket Writer::write(const File& file, const PreparedWrite& bytes) {
   WriteGathering& gathering = file->gathering_;
   const std::size_t size = bytes.data.size();
   const std::uint64_t block_size = file->layout().block_size;
+  const bool was_empty = file->size() == 0;
   // Of the two parts that the write may have.
   const Ticket first = writes.new_ticket();
   const Ticket last = writes.new_ticket();
@@ -87,7 +88,7 @@ Ticket Writer::write(const File& file, const PreparedWrite& bytes) {
     const bool is_cut = size - done >= timing::kWriteGatherSize && end % block_size != 0 && !writes.expects_fsync();
     if (is_cut) gathering.cut_short = {last, end, loop_.now()};
     gathering.size += size - done;
-    const bool is_all = bytes.offset == 0 && !is_followed(size);
+    const bool is_all = was_empty && bytes.offset == 0 && !is_followed(size);
     if (is_all || gathering.size >= timing::kWriteGatherSize || writes.expects_fsync()) send_waiting(file);
   }
   const bool has_more = gathering.size > 0 || gathering.cut_short;
@@ -151,6 +152,11 @@ void Writer::send_now(const File& file) {
   send_waiting(file);
 }
 
+void Writer::send_durably(const File& file) {
+  file->gathering_.cut_short.reset();
+  send_waiting(file, true);
+}
+
 Task<void> Writer::until_done(File file, Ticket ticket) {
   send_now(file);
   // Of a file that is gone everything was given up, though some of it may still be on its way.
@@ -204,7 +210,7 @@ void Writer::go_on_under(const File& file, const SessionId& session) {
 }
 
 /// Sends what waits and may set out: up to a write whose end is still to come.
-void Writer::send_waiting(const File& file) {
+void Writer::send_waiting(const File& file, bool is_for_fsync) {
   FileWrites& writes = file->writes_;
   WriteGathering& gathering = file->gathering_;
   if (gathering.is_paused || writes.has_given_up()) return;
@@ -219,7 +225,7 @@ void Writer::send_waiting(const File& file) {
       if (!message) break;
       if (i == ids.size()) ids.push_back(sender_.new_id());
       sender_.begin(ids[i]);
-      messages.push_back({range, std::move(*message), ids[i], false, std::nullopt});
+      messages.push_back({range, std::move(*message), ids[i], false, std::nullopt, is_for_fsync});
     }
   }
   count_queued(file);

@@ -50,6 +50,8 @@ class Writer {
 
   /// Sends what can be sent, now: somebody waits for it, or seems to have written all there is.
   void send_now(const File& file);
+  /// The same for an fsync: what sets out now is answered when it is durable, so it needs no second message.
+  void send_durably(const File& file);
   /// Every write up to the ticket is committed, or was given up.
   Task<void> until_done(File file, Ticket ticket);
   /// The same for all writes so far.
@@ -99,7 +101,7 @@ class Writer {
   void count_queued(const File& file);
   void add(const File& file, const PreparedWrite& bytes, Part part, Ticket ticket);
   Task<void> send_gathered(File file);
-  void send_waiting(const File& file);
+  void send_waiting(const File& file, bool is_for_fsync = false);
   std::shared_ptr<DirectWrite> send_directly(const File& file, std::vector<Outgoing>* messages);
   Task<void> deliver(File file, Outgoing outgoing, std::shared_ptr<DirectWrite> direct);
   bool finish(const Delivery& delivery, const Result<protocol::WriteReply>& reply);

@@ -14,9 +14,14 @@ bool are_adjacent(const ByteSpan& one, const ByteSpan& other) {
   return is_right_before(one, other) || is_right_before(other, one);
 }
 
+bool stands_for(const FileLock& delegation, const FileLock& lock) {
+  return delegation.owner.kind == LockKind::Delegation && is_of_process(lock.owner.kind);
+}
+
 }  // namespace
 
 bool excludes(const FileLock& one, const FileLock& other) {
+  if (stands_for(one, other) || stands_for(other, one)) return one.owner.session != other.owner.session;
   if (one.owner.kind != other.owner.kind || one.owner == other.owner) return false;
   if (one.type == LockType::Shared && other.type == LockType::Shared) return false;
   return one.bytes.overlaps(other.bytes);

@@ -1,6 +1,6 @@
 // The locks on one file: who has which bytes, and whom that keeps out. As fcntl(2) and flock(2) want it. Pure.
 //
-// The right to append is a lock, too: of a mount, not of a process (docs/internals/design.md, "Appends").
+// Two rights of a delegation are locks, too: of a mount, not of a process (protocol/meta/delegation.h).
 //
 // What one owner has is in pieces that neither overlap nor, with the same type, touch. Locks of different owners can
 // exclude each other for a moment: after a restart each mount says what it has, and some have not yet heard that they
@@ -15,13 +15,17 @@
 
 namespace mendfs::protocol {
 
-/// They do not know of each other, as on any file system of Linux.
+/// Those of processes do not know of each other, as on any file system of Linux.
 enum class LockKind : std::uint8_t {
   Posix = 0,   // fcntl(2), with its locks of open file descriptions
   Flock = 1,   // flock(2): always all bytes
   Append = 2,  // the right to append: exclusive, all bytes
-  kMax = Append,
+  /// The right to grant locks: exclusive, all bytes. It stands for all locks of the mount's processes, which the
+  /// metaserver does not know meanwhile.
+  Delegation = 3,
+  kMax = Delegation,
 };
+constexpr bool is_of_process(LockKind kind) { return kind == LockKind::Posix || kind == LockKind::Flock; }
 enum class LockType : std::uint8_t { None = 0, Shared = 1, Exclusive = 2, kMax = Exclusive };
 
 /// The last byte that can be locked; also stands for "to the end, however long the file gets".

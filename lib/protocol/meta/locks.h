@@ -21,12 +21,14 @@ namespace mendfs::protocol {
 
 /// What one mount may have.
 constexpr std::size_t kLocksPerMountMax = 8192;
+/// On one file, of all owners together.
+constexpr std::size_t kLocksPerFileMax = 4096;
 
 enum class LockResult : std::uint8_t {
   Granted = 0,
   Taken = 1,    // by another owner, at least some of it
   TooMany = 2,  // there are as many locks as there may be
-  NotYet = 3,   // since the metaserver's restart, some session has not claimed its locks yet: ask again
+  NotYet = 3,   // ask again: a session has not claimed its locks since a restart, or has just got the delegation
   kMax = NotYet,
 };
 
@@ -103,28 +105,6 @@ struct AwaitLockRequest {
   }
 };
 
-/// Answered when other mounts wait to append to files of which this session has the right to, or after a while. It
-/// gives the right back once its own appends are on all copies and reported.
-struct AwaitAppendersRequest {
-  static constexpr const char* kMethod = "fs.await_appenders";
-  static constexpr bool kMayChange = false;
-  struct Answer {
-    std::vector<InodeNumber> inodes;
-    template <class V>
-    void fields(V& v) {
-      v("inodes", inodes);
-    }
-  };
-  using Reply = Answer;
-  CallHeader call;
-  std::vector<InodeNumber> known;  // it gives these back already
-  template <class V>
-  void fields(V& v) {
-    v("call", call);
-    v("known", known);
-  }
-};
-
 /// The wait with this number is over: its question is answered, and nobody is told that he waits for its owner.
 struct EndWaitRequest {
   static constexpr const char* kMethod = "fs.end_wait";
@@ -149,6 +129,8 @@ struct UnlockRequest {
   LockOwner owner;
   ByteSpan bytes;
   bool has_written = false;  // as in LockRequest
+  /// With the end of a delegation: all locks that the mount's processes have on the file. They take its place.
+  FileLocks handed_over;
   template <class V>
   void fields(V& v) {
     v("call", call);
@@ -156,6 +138,7 @@ struct UnlockRequest {
     v("owner", owner);
     v("bytes", bytes);
     v("has_written", has_written);
+    v.since(17, "handed_over", handed_over);
   }
 };
 

@@ -63,6 +63,8 @@ struct Attributes {
   InodeNumber moved_data = 0;
   /// What `change` was when the bytes last changed, or a directory's names. 0: not since level 17.
   std::uint64_t content_change = 0;
+  /// When utimes last gave the mtime: writes from before that are reported later leave it. 0: not since level 17.
+  std::int64_t mtime_set_at = 0;
 
   InodeNumber data() const { return moved_data != 0 ? moved_data : inode; }
   bool operator==(const Attributes&) const = default;
@@ -71,6 +73,7 @@ struct Attributes {
     first_fields(v);
     v("moved_data", moved_data);
     v.since(17, "content_change", content_change);
+    v.since(17, "mtime_set_at", mtime_set_at);
   }
   /// Those that the metaserver has stored from the beginning.
   template <class V>

@@ -8,6 +8,7 @@
 #include "block/holders.h"
 #include "block/types.h"
 #include "protocol/common/fields.h"
+#include "protocol/meta/delegation.h"
 #include "protocol/meta/meta.h"
 
 namespace mendfs::protocol {
@@ -124,8 +125,7 @@ struct ChangesRequest {
     bool unknown = false;      // not all that changed since then is known any more: keep nothing
     std::vector<InodeNumber> inodes;
     std::vector<NameState> names;  // without the inode they lead to now
-    /// Others wait until this session has reported these files, whatever there is to report.
-    std::vector<InodeNumber> wanted;
+    std::vector<Recall> recalls;
     template <class V>
     void fields(V& v) {
       v("up_to", up_to);
@@ -133,7 +133,7 @@ struct ChangesRequest {
       v("unknown", unknown);
       v("inodes", inodes);
       v("names", names);
-      v("wanted", wanted);
+      v("recalls", recalls);
     }
   };
   using Reply = Answer;

@@ -42,6 +42,29 @@ Result<void> tell_written(Context& context, InodeNumber inode) {
   return {};
 }
 
+bool has_delegation(const LockedFile& file, const SessionId& session) {
+  return std::any_of(file.locks.begin(), file.locks.end(), [&](const FileLock& lock) {
+    return lock.owner.kind == LockKind::Delegation && lock.owner.session == session;
+  });
+}
+
+Result<void> take_over(const Context& context, LockedFile& file, const protocol::UnlockRequest& request) {
+  if (request.handed_over.size() > 2 * protocol::kLocksPerMountMax)
+    return Error{ErrorCode::Malformed, "a mount has at most 8192 locks"};
+  std::erase_if(file.locks, [&](const FileLock& lock) {
+    return lock.owner.session == request.call.session && is_of_process(lock.owner.kind);
+  });
+  for (FileLock lock : request.handed_over) {
+    MENDFS_TRY_VOID(check(lock.owner, lock.bytes));
+    if (!is_of_process(lock.owner.kind) || lock.type == LockType::None)
+      return Error{ErrorCode::InvalidArgument, "only shared and exclusive locks of processes are handed over"};
+    lock.owner.session = request.call.session;
+    lock.since = std::min(lock.since, context.time);
+    file.locks.push_back(lock);
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<LockedFile> load_locked_file(State& state, InodeNumber inode) {
@@ -116,12 +139,17 @@ Body apply_body(Context& context, const protocol::LockRequest& request) {
   MENDFS_TRY(LockedFile file, load_locked_file(context.state, request.inode));
   MENDFS_TRY(const std::vector<SessionId> unclaimed, unclaimed_sessions(context.state));
   if (!unclaimed.empty()) return pack(LockResult::NotYet);
-  if (find_excluding(file.locks, wanted) != nullptr) return pack(LockResult::Taken);
+  const bool is_limited = is_of_process(wanted.owner.kind);  // each mount asks for its rights once
+  if (const FileLock* other = find_excluding(file.locks, wanted)) {
+    const bool is_unknown = is_limited && other->owner.kind == LockKind::Delegation;
+    return pack(is_unknown ? LockResult::NotYet : LockResult::Taken);
+  }
+  // It stays as old as the locks that it may stand for.
+  if (wanted.owner.kind == LockKind::Delegation && has_delegation(file, request.call.session))
+    return pack(LockResult::Granted);
   const std::size_t count = file.locks.size();
   take(file.locks, std::move(wanted));
-  // The right to append has no limit: each mount asks for it once.
-  const bool is_limited = request.lock.owner.kind != LockKind::Append;
-  if (is_limited && file.locks.size() > std::max(count, kLocksPerFileMax)) return pack(LockResult::TooMany);
+  if (is_limited && file.locks.size() > std::max(count, protocol::kLocksPerFileMax)) return pack(LockResult::TooMany);
   if (request.parent != 0) {
     file.parent = request.parent;
     file.name = request.name;
@@ -136,6 +164,9 @@ Body apply_body(Context& context, const protocol::UnlockRequest& request) {
   owner.session = request.call.session;
   MENDFS_TRY_VOID(check(owner, request.bytes));
   MENDFS_TRY(LockedFile file, load_locked_file(context.state, request.inode));
+  // A request goes on under the next session if its own has lapsed. Then these locks are lost.
+  if (owner.kind == LockKind::Delegation && has_delegation(file, owner.session))
+    MENDFS_TRY_VOID(take_over(context, file, request));
   release(file.locks, owner, request.bytes);
   MENDFS_TRY_VOID(store_locked_file(context.state, request.inode, file));
   if (request.has_written) MENDFS_TRY_VOID(tell_written(context, request.inode));
@@ -147,7 +178,7 @@ Body apply_body(Context& context, const protocol::ClaimLocksRequest& request) {
   for (const protocol::ClaimedFile& claimed : request.files) {
     for (const FileLock& lock : claimed.locks) {
       MENDFS_TRY_VOID(check(lock.owner, lock.bytes));
-      if (lock.owner.kind != LockKind::Append) ++count;
+      if (is_of_process(lock.owner.kind)) ++count;
     }
   }
   // Some may have been asked for at the same moment.

@@ -57,6 +57,14 @@ bool is_written_elsewhere(const InodeRecord& record, const SessionId& session) {
                                         [&](const SessionId& writer) { return writer != session; });
 }
 
+Result<void> record_set_mtime(State& state, InodeRecord& record, WallTime at) {
+  MENDFS_TRY(const Counters counters, load_counters(state));
+  // A log of level 16 is replayed as it was applied.
+  if (counters.level >= 17)
+    record.attributes.mtime_set_at = protocol::time_of_change(record.attributes.mtime_set_at, at);
+  return {};
+}
+
 Body apply_body(Context& context, const protocol::OpenRequest& request) {
   MENDFS_TRY(InodeRecord record, load_inode(context.state, request.inode));
   if (request.write) {
@@ -117,6 +125,7 @@ Body apply_body(Context& context, const protocol::ReportRequest& request) {
   if (has_new_holes) record.attributes.mode |= protocol::kMayHaveHoles;
   MENDFS_TRY(const bool is_changed, settle(context, record, request));
   if (request.mtime) add_late_mtime(record.attributes, *request.mtime, request.ctime, request.is_mtime_set);
+  if (request.mtime && request.is_mtime_set) MENDFS_TRY_VOID(record_set_mtime(context.state, record, request.ctime));
   add_late_ctime(record.attributes, request.ctime);
   if (is_changed || has_new_holes || request.mtime) raise_change(context, record);
   return end_settling(context, record, request);

@@ -66,6 +66,7 @@ struct InodeRecord {
     v("xattr_count", xattr_count);
     v("xattr_bytes", xattr_bytes);
     v.since(17, "content_change", attributes.content_change);
+    v.since(17, "mtime_set_at", attributes.mtime_set_at);
     v.tail("moved_data", attributes.moved_data);
     v.tail("moved_to", moved_to);
   }

@@ -20,7 +20,5 @@ constexpr std::uint32_t kXattrCountMax = 256;
 constexpr std::uint32_t kXattrBytesMax = 128 * 1024;
 /// Cuts of a file that its holders have not all recorded: a shrink beyond is Unavailable until they have.
 constexpr std::size_t kCutCountMax = 256;
-/// Locks on one file, of all owners together: TooMany beyond.
-constexpr std::size_t kLocksPerFileMax = 4096;
 
 }  // namespace mendfs::metaserver

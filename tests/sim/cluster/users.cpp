@@ -37,6 +37,23 @@ void Users::start_sharers(bool disks_fill) {
   }
 }
 
+void Users::start_lockers() {
+  lockers_.resize(2);
+  for (Locker& locker : lockers_) {
+    locker.machine = &cluster_.new_client();
+    start_locker(locker);
+  }
+}
+
+void Users::start_locker(Locker& locker) {
+  client::Options mount = cluster_.mount_options(*locker.machine);
+  locker.machine->start([&](Env& env) {
+    auto program = std::make_shared<LockProgram>(env, std::move(mount), journal_, &locker == lockers_.data());
+    locker.program = program;
+    return program;
+  });
+}
+
 void Users::start_sharer(Sharer& sharer) {
   client::Options mount = cluster_.mount_options(*sharer.machine);
   const SharedModel::Mount number = ++shared_lives_;
@@ -130,6 +147,8 @@ void Users::kill(std::size_t which) {
   which -= writers_.size();
   if (which < sharers_.size()) return kill(sharers_[which]);
   which -= sharers_.size();
+  if (which < lockers_.size()) return lockers_[which].machine->kill();
+  which -= lockers_.size();
   if (which == 0) return reader_machine_->kill();
   kill_names();
 }
@@ -157,6 +176,7 @@ void Users::lose_all_power(Time synced_at) {
   }
   if (names_machine_ != nullptr && !names_done()) names_machine_->power_cut();
   reader_machine_->power_cut();
+  for (Locker& locker : lockers_) locker.machine->power_cut();
   for (Sharer& sharer : sharers_) {
     if (!sharer.machine->alive() || sharer.finished()) continue;
     end(sharer);
@@ -171,6 +191,8 @@ void Users::restart_dead() {
   if (names_machine_ != nullptr && !names_machine_->alive()) start_names();
   for (Sharer& sharer : sharers_)
     if (!sharer.machine->alive()) start_sharer(sharer);
+  for (Locker& locker : lockers_)
+    if (!locker.machine->alive()) start_locker(locker);
 }
 
 bool Users::names_done() const {
@@ -189,6 +211,8 @@ bool Users::done() const {
 }
 
 void Users::stop_reader() {
+  for (const Locker& locker : lockers_)
+    if (const auto program = locker.program.lock()) program->stop();
   if (const auto program = reader_.lock()) program->stop();
   for (const Sharer& sharer : sharers_) {
     const auto program = sharer.program.lock();
@@ -197,6 +221,8 @@ void Users::stop_reader() {
 }
 
 bool Users::reader_done() const {
+  for (const Locker& locker : lockers_)
+    if (!locker.finished()) return false;
   for (const Sharer& sharer : sharers_)
     if (!sharer.finished()) return false;
   const auto program = reader_.lock();
@@ -213,6 +239,8 @@ std::string Users::describe() const {
     const auto program = sharer.program.lock();
     text += program ? program->describe() + "; " : sharer.machine->name() + " is dead; ";
   }
+  for (const Locker& locker : lockers_)
+    if (const auto program = locker.program.lock()) text += program->describe() + "; ";
   if (const auto program = names_.lock()) text += program->describe() + "; ";
   if (const auto program = reader_.lock()) text += program->describe() + "; ";
   return text;

@@ -8,6 +8,7 @@
 
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/lock_worker.h"
 #include "tests/sim/cluster/shared_worker.h"
 
 namespace mendfs::sim {
@@ -22,9 +23,13 @@ class Users {
   void start(WorkerOptions options, bool with_names);
   /// Some more, who write and read one file together.
   void start_sharers(bool disks_fill);
+  /// Two more, who lock one file. They end with the reader.
+  void start_lockers();
   const NameLedger& names() const { return ledger_; }
   /// Of all clients, whatever they do.
-  std::size_t count() const { return writers_.size() + sharers_.size() + 1 + (names_machine_ != nullptr ? 1 : 0); }
+  std::size_t count() const {
+    return writers_.size() + sharers_.size() + lockers_.size() + 1 + (names_machine_ != nullptr ? 1 : 0);
+  }
   /// kill -9 of a mount; what it had in hand is in doubt.
   void kill(std::size_t which);
   /// Before the metaserver's machine does: its changes are synced up to then.
@@ -59,6 +64,15 @@ class Users {
       return running && running->finished();
     }
   };
+  struct Locker {
+    SimProcess* machine = nullptr;
+    std::weak_ptr<LockProgram> program;
+    bool finished() const {
+      const auto running = program.lock();
+      return running && running->finished();
+    }
+  };
+  void start_locker(Locker& locker);
   void start_sharer(Sharer& sharer);
   void end(Sharer& sharer);
   void kill(Sharer& sharer);
@@ -81,6 +95,7 @@ class Users {
   NameLedger ledger_;
   std::uint32_t names_lives_ = 0;
   std::vector<Sharer> sharers_;
+  std::vector<Locker> lockers_;
   SharedModel::Mount shared_lives_ = 0;
   bool disks_fill_ = false;
 };

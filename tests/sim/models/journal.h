@@ -71,6 +71,26 @@ struct Journal {
     std::uint64_t kept_reads = 0;  // of these, without asking the mount for bytes
   };
   Shared shared;
+
+  /// The file that several mounts lock.
+  struct Locked {
+    struct Holder {
+      const void* mount = nullptr;
+      bool is_exclusive = false;
+      bool is_beside_other = false;
+      std::optional<bool> has_lost;  // its lock; known once it is done
+    };
+    InodeNumber inode = 0;  // 0: not made yet
+    std::vector<std::shared_ptr<Holder>> holders;
+    /// Those that had locks at once which exclude each other: one of the two must have lost theirs.
+    std::vector<std::pair<std::shared_ptr<Holder>, std::shared_ptr<Holder>>> overlaps;
+    std::uint64_t written = 0;  // the last number that somebody began to write
+    std::uint64_t synced = 0;
+    std::uint64_t grants = 0;
+    std::uint64_t granted_here = 0;  // of these, by a mount with the delegation
+    std::uint64_t recalls = 0;
+  };
+  Locked locked;
   std::string failure;  // empty: none
   /// Which servers hold a block together now.
   std::function<std::vector<std::vector<Slot>>()> holders;

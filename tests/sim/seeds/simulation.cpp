@@ -36,7 +36,8 @@ class Run {
         watch_(cluster_, journal_),
         users_(cluster_, journal_),
         faults_(shape_, cluster_, users_, journal_, world_.random().next(), seed / 4 % 2 == 0, seed / 8 % 2 == 0),
-        has_sharers_(seed % 3 == 0) {
+        has_sharers_(seed % 3 == 0),
+        has_lockers_(seed % 3 == 1) {
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
     journal_.is_recovered = [this](const std::string& client, Time died) {
@@ -61,7 +62,10 @@ class Run {
     users_.stop_reader();
     if (journal_.failure.empty()) converge();
     if (!journal_.failure.empty()) journal_.failure += "\nThe servers now: " + diagnose();
-    Outcome outcome{journal_.failure, world_.trace(), summary(), journal_.shared.reads, journal_.excused};
+    Outcome outcome{journal_.failure, world_.trace(), summary(), journal_.shared.reads, journal_.excused, {}};
+    outcome.checked = {{"locks", journal_.locked.grants},
+                       {"locks that a mount granted by itself", journal_.locked.granted_here},
+                       {"recalls", journal_.locked.recalls}};
     for (const auto& file : journal_.files) {
       const FileModel::Counts& counts = file->model.counts();
       outcome.checks += counts.checks;
@@ -79,9 +83,11 @@ class Run {
     options.unlinks = faults_.has_all();
     users_.start(options, faults_.has_all());
     if (has_sharers_) users_.start_sharers(options.disks_fill);
+    if (has_lockers_) users_.start_lockers();
   }
 
   bool is_all_made() const {
+    if (has_lockers_ && journal_.locked.inode == 0) return false;
     return journal_.files.size() >= users_.writer_count() && (!has_sharers_ || journal_.shared.inode != 0);
   }
 
@@ -213,6 +219,7 @@ class Run {
       if (!is_there && file->may_be_gone) lost.insert(file->inode);
     }
     if (has_sharers_) inodes.insert(journal_.shared.inode);
+    if (has_lockers_) inodes.insert(journal_.locked.inode);
     inodes.merge(ballast_.inodes());
     std::set<InodeNumber> files;
     std::set<std::uint32_t> rings;
@@ -291,6 +298,7 @@ class Run {
   Users users_;
   FaultPlan faults_;
   bool has_sharers_;  // mounts that write the same blocks
+  bool has_lockers_;  // mounts that lock the same file
 };
 
 }  // namespace

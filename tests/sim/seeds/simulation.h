@@ -20,6 +20,7 @@ struct Outcome {
   std::string summary;
   std::uint64_t checks = 0;                      // of bytes that were read
   std::map<std::string, std::uint64_t> excused;  // see Journal
+  std::map<std::string, std::uint64_t> checked;  // other things than bytes
 };
 
 /// Everything that happens follows from the seed.

@@ -132,9 +132,9 @@ struct FakeNamespace {
   std::uint32_t changes_asked = 0;
   bool lets_owe = false;                  // the sizes of new files
   int many = 0;                           // calls that reported many files
-  std::vector<InodeNumber> wanted;        // asked for with the next answer to who asks for changes
+  std::vector<protocol::Recall> recalls;  // with the next answer to who asks for changes
   std::set<InodeNumber> appending;        // files to which a mount has the right to append
-  std::vector<InodeNumber> appenders_at;  // others wait to append to these
+  bool renews = true;                     // otherwise renewals fail, and all else works
   std::size_t slots_told = 0;             // in all renewals
   std::uint32_t calls = 0;
   std::uint32_t listings = 0;
@@ -175,7 +175,6 @@ class FakeMetaserver : public ConnectionHandler {
   Result<protocol::ChangesRequest::Answer> handle(const protocol::ChangesRequest& request);
   Result<protocol::LockRequest::Answer> handle(const protocol::LockRequest& request);
   Result<protocol::Nothing> handle(const protocol::UnlockRequest& request);
-  Result<protocol::AwaitAppendersRequest::Answer> handle(const protocol::AwaitAppendersRequest& request);
   Result<protocol::Nothing> handle(const protocol::ClaimLocksRequest&) { return protocol::Nothing{}; }
   Result<protocol::Attributes> find(InodeNumber inode) const;
   rpc::Value describe_group() const;

@@ -40,7 +40,6 @@ FakeMetaserver::FakeMetaserver(Env& env, FakeCluster& cluster, FakeNamespace& na
   add<ClaimLocksRequest>();
   add<LockRequest>();
   add<UnlockRequest>();
-  add<AwaitAppendersRequest>();
   auto listener = env.network.listen(cluster.metaserver_address(member), *this);
   REQUIRE(listener);
   listener_ = std::move(*listener);
@@ -89,8 +88,6 @@ Task<std::string> FakeMetaserver::answer(std::string packed) {
   if constexpr (std::is_same_v<Request, SetAttributesRequest>) co_await sleep_for(env_.loop, names_.setattr_delay);
   if constexpr (std::is_same_v<Request, LookupRequest>) co_await sleep_for(env_.loop, names_.lookup_delay);
   if constexpr (std::is_same_v<Request, ReadDirectoryRequest>) co_await sleep_for(env_.loop, names_.listing_delay);
-  if constexpr (std::is_same_v<Request, AwaitAppendersRequest>)
-    co_await sleep_for(env_.loop, std::chrono::milliseconds(50));
   if constexpr (std::is_same_v<Request, ChangesRequest>)
     if (!names_.forgets_changes) co_await sleep_for(env_.loop, std::chrono::milliseconds(50));
   co_return reply;
@@ -101,8 +98,7 @@ std::string FakeMetaserver::answer_now(const std::string& packed) {
   const Result<Request> request = unpack<Request>(packed);
   REQUIRE(request);
   // What each mount asks by itself is not counted.
-  constexpr bool kIsByItself = std::is_same_v<Request, ChangesRequest> || std::is_same_v<Request, ClaimLocksRequest> ||
-                               std::is_same_v<Request, AwaitAppendersRequest>;
+  constexpr bool kIsByItself = std::is_same_v<Request, ChangesRequest> || std::is_same_v<Request, ClaimLocksRequest>;
   if (!kIsByItself) ++names_.calls;
   MetaReply reply;
   reply.epoch = names_.epoch;
@@ -142,6 +138,7 @@ Result<OpenSessionRequest::Answer> FakeMetaserver::handle(const OpenSessionReque
 }
 
 Result<RenewRequest::Answer> FakeMetaserver::handle(const RenewRequest& request) {
+  if (!names_.renews) return Error{ErrorCode::Unavailable, "no renewals"};
   names_.said_open.insert(names_.said_open.end(), request.open.begin(), request.open.end());
   names_.said_not_open.insert(names_.said_not_open.end(), request.not_open.begin(), request.not_open.end());
   for (const InodeNumber inode : request.not_open) std::erase(names_.unlinked, inode);
@@ -295,7 +292,7 @@ Result<ReadDirectoryReply> FakeMetaserver::handle(const ReadDirectoryRequest&) {
   return reply;
 }
 
-/// Grants all: only the right to append is asked for.
+/// Grants all.
 Result<LockRequest::Answer> FakeMetaserver::handle(const LockRequest& request) {
   if (request.lock.owner.kind == LockKind::Append) names_.appending.insert(request.inode);
   MENDFS_TRY(Attributes attributes, find(request.inode));
@@ -304,16 +301,7 @@ Result<LockRequest::Answer> FakeMetaserver::handle(const LockRequest& request) {
 
 Result<Nothing> FakeMetaserver::handle(const UnlockRequest& request) {
   names_.appending.erase(request.inode);
-  std::erase(names_.appenders_at, request.inode);
   return Nothing{};
-}
-
-Result<AwaitAppendersRequest::Answer> FakeMetaserver::handle(const AwaitAppendersRequest& request) {
-  AwaitAppendersRequest::Answer answer;
-  for (const InodeNumber inode : names_.appenders_at)
-    if (std::find(request.known.begin(), request.known.end(), inode) == request.known.end())
-      answer.inodes.push_back(inode);
-  return answer;
 }
 
 /// What tests change behind the client's back they name themselves.
@@ -324,7 +312,7 @@ Result<ChangesRequest::Answer> FakeMetaserver::handle(const ChangesRequest& requ
   answer.up_to = answer.newest = names_.log_index;
   answer.unknown = names_.forgets_changes || request.epoch != names_.epoch || request.since > names_.log_index;
   answer.inodes = std::exchange(names_.changed_elsewhere, {});
-  answer.wanted = std::exchange(names_.wanted, {});
+  answer.recalls = std::exchange(names_.recalls, {});
   return answer;
 }
 

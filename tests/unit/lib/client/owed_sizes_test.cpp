@@ -45,7 +45,7 @@ TEST_CASE("a new file is reported at once when the metaserver asks for it", "[cl
   SECTION("open") {
     const Opened file = mount.create("a");
     mount.write(file.handle, 0, pattern(100, 1));
-    mount.names.wanted = {file.attributes.inode};
+    mount.names.recalls = {{file.attributes.inode, protocol::Right::Size}};
     REQUIRE(mount.cluster.world.run_until(is_reported, 500ms));
     CHECK(mount.names.marks.size() == 1);
     // Others know of it now.
@@ -54,11 +54,11 @@ TEST_CASE("a new file is reported at once when the metaserver asks for it", "[cl
     CHECK(mount.names.inodes.at(file.attributes.inode).size == 200);
   }
   SECTION("closed") {
-    mount.names.wanted = {mount.make("a")};
+    mount.names.recalls = {{mount.make("a"), protocol::Right::Size}};
     REQUIRE(mount.cluster.world.run_until(is_reported, 500ms));
   }
   SECTION("unknown") {
-    mount.names.wanted = {77};
+    mount.names.recalls = {{77, protocol::Right::Size}};
     CHECK(mount.cluster.world.run_until([&] { return mount.names.unmarks == 1; }, 500ms));
   }
 }

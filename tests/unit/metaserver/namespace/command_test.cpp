@@ -42,7 +42,7 @@ std::vector<Command> one_of_each() {
       protocol::UnmarkRequest{{}, {5, 6}},
       BeginEpoch{{7, 8}, 9},
       lock_request(),
-      protocol::UnlockRequest{{}, 5, {{}, 6, protocol::LockKind::Flock}, {}, true},
+      protocol::UnlockRequest{{}, 5, {{}, 6, protocol::LockKind::Flock}, {}, true, {lock_request().lock}},
       protocol::ClaimLocksRequest{{}, {{5, {{}, {}}}}},
       EndLocks{{1, 2}},
       protocol::ReportRequest{},

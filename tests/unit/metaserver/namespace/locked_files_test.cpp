@@ -60,6 +60,28 @@ TEST_CASE_METHOD(LocksFixture, "a lock keeps other sessions out until it is rele
   CHECK(result(lock_of(inode, LockType::Shared), kOtherSession) == LockResult::Granted);
 }
 
+TEST_CASE_METHOD(LocksFixture, "a delegation stands for its mount's locks until they are handed over", "[locks]") {
+  protocol::LockRequest delegation = lock_of(inode, LockType::Exclusive);
+  delegation.lock.owner = {{}, 0, LockKind::Delegation};
+  protocol::UnlockRequest hand_over;
+  hand_over.inode = inode;
+  hand_over.owner = delegation.lock.owner;
+  hand_over.handed_over = {lock_of(inode, LockType::Exclusive, {0, 9}).lock};
+  expect_ok(hand_over);
+  CHECK(stored_of_locks() == 0);  // as under the session that follows a lapsed one
+  REQUIRE(result(delegation) == LockResult::Granted);
+  reopen();
+  CHECK(result(delegation, kOtherSession) == LockResult::Taken);
+  CHECK(result(lock_of(inode, LockType::Shared), kOtherSession) == LockResult::NotYet);
+  protocol::UnlockRequest wrong = hand_over;
+  wrong.handed_over.push_back(delegation.lock);
+  CHECK(change(wrong).code == ErrorCode::InvalidArgument);
+  expect_ok(hand_over);
+  CHECK(result(lock_of(inode, LockType::Shared, {9, 9}), kOtherSession) == LockResult::Taken);
+  CHECK(result(lock_of(inode, LockType::Shared, {10, 10}), kOtherSession) == LockResult::Granted);
+  CHECK(result(delegation) == LockResult::Taken);
+}
+
 TEST_CASE_METHOD(LocksFixture, "a lock that is asked for twice is taken once", "[locks]") {
   protocol::LockRequest request = lock_of(inode, LockType::Exclusive);
   request.call = {kSession, 100, 100};
@@ -156,14 +178,14 @@ TEST_CASE_METHOD(LocksFixture, "a file has a limited number of locks", "[locks]"
   commit_each = false;
   protocol::ClaimLocksRequest claim;
   claim.files = {{inode, {}}};
-  for (std::uint64_t i = 0; i < kLocksPerFileMax; ++i)
+  for (std::uint64_t i = 0; i < protocol::kLocksPerFileMax; ++i)
     claim.files[0].locks.push_back({.owner = {{}, 7}, .type = LockType::Shared, .bytes = {2 * i, 2 * i}});
   expect_ok(claim);
-  REQUIRE(names->locks(inode)->size() == kLocksPerFileMax);
+  REQUIRE(names->locks(inode)->size() == protocol::kLocksPerFileMax);
   CHECK(result(lock_of(inode, LockType::Shared, {1'000'000, 1'000'000})) == LockResult::TooMany);
-  CHECK(names->locks(inode)->size() == kLocksPerFileMax);
+  CHECK(names->locks(inode)->size() == protocol::kLocksPerFileMax);
   CHECK(result(lock_of(inode, LockType::Shared, {1, 1})) == LockResult::Granted);
-  CHECK(names->locks(inode)->size() == kLocksPerFileMax - 1);
+  CHECK(names->locks(inode)->size() == protocol::kLocksPerFileMax - 1);
 }
 
 }  // namespace mendfs::metaserver

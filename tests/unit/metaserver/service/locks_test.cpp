@@ -230,17 +230,17 @@ TEST_CASE("a mount hears that others wait to append, and lets them go first", "[
   constexpr protocol::LockKind kAppend = protocol::LockKind::Append;
   LockedCluster c;
   REQUIRE(c.append(kSessionA) == LockResult::Granted);
-  protocol::AwaitAppendersRequest question;
+  protocol::ChangesRequest question;
   question.call.session = kSessionA;
+  const auto first = c.cluster->call(question);
+  question.epoch = first.meta.epoch;
+  question.since = first.reply.up_to;
   const auto heard = c.begin(question);
   CHECK(c.append(kSessionB) == LockResult::Taken);
   CHECK_FALSE(*heard);
   const auto waiting = c.wait(kSessionB, LockType::Exclusive, 1, {}, kAppend);
   REQUIRE(*heard);
-  CHECK((*heard)->inodes == std::vector{c.inode});
-  question.known = {c.inode};
-  const auto more = c.begin(question);
-  CHECK_FALSE(*more);
+  CHECK((*heard)->recalls == std::vector<protocol::Recall>{{c.inode, protocol::Right::Append}});
   // No lock of a process is in the way, nor is there any to see.
   CHECK(c.lock(kSessionB, LockType::Exclusive) == LockResult::Granted);
   c.unlock(kSessionB);

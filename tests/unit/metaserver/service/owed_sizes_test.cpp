@@ -26,7 +26,11 @@ struct Makers {
     question.call.session = kSessionB;
     question.epoch = last.epoch;
     question.since = last.index;
-    return cluster->call(question).reply.wanted;
+    const auto answer = cluster->call(question);
+    std::vector<InodeNumber> inodes;
+    for (const protocol::Recall& recall : answer.reply.recalls)
+      if (recall.right == protocol::Right::Size) inodes.push_back(recall.inode);
+    return inodes;
   }
   void report(const std::vector<InodeNumber>& inodes, std::uint64_t size) {
     protocol::ReportManyRequest request;

@@ -68,12 +68,13 @@ TEST_CASE("the right to append is given back when it is not used", "[appends]") 
 TEST_CASE("others may append once all copies have what was appended, and its size is known", "[appends]") {
   Mounted mount;
   FakeNamespace& names = mount.cluster.names;
+  names.tells_changes = true;
   const Opened file = mount.create("a");
   const InodeNumber inode = file.attributes.inode;
   mount.append(file.handle, 0, pattern(100, 1));
   for (FakeStore& store : mount.cluster.stores) store.write_refusal = Error{ErrorCode::Unavailable, "not now"};
   mount.append(file.handle, 0, pattern(100, 1));
-  names.appenders_at = {inode};
+  names.recalls = {{inode, protocol::Right::Append}};
   mount.cluster.world.run_for(2s);
   CHECK(names.appending == std::set{inode});
   for (FakeStore& store : mount.cluster.stores) store.write_refusal.reset();
@@ -85,10 +86,11 @@ TEST_CASE("others may append once all copies have what was appended, and its siz
 TEST_CASE("others do not append between two parts of a write", "[appends]") {
   Mounted mount;
   FakeNamespace& names = mount.cluster.names;
+  names.tells_changes = true;
   const Opened file = mount.create("a");
   const InodeNumber inode = file.attributes.inode;
   mount.append(file.handle, 0, pattern(100, 1), {.append = true, .may_go_on = true});
-  names.appenders_at = {inode};
+  names.recalls = {{inode, protocol::Right::Append}};
   mount.cluster.world.run_for(400ms);
   CHECK(names.appending == std::set{inode});
   mount.append(file.handle, 0, pattern(100, 1));
@@ -97,7 +99,7 @@ TEST_CASE("others do not append between two parts of a write", "[appends]") {
   CHECK(names.inodes[inode].size == 200);
 
   mount.append(file.handle, 0, pattern(100, 1), {.append = true, .may_go_on = true});
-  names.appenders_at = {inode};
+  names.recalls = {{inode, protocol::Right::Append}};
   mount.cluster.world.run_for(1s);
   CHECK(names.appending.empty());
 }
@@ -105,11 +107,12 @@ TEST_CASE("others do not append between two parts of a write", "[appends]") {
 TEST_CASE("a right that the metaserver knows and the mount does not is given back", "[appends]") {
   Mounted mount;
   FakeNamespace& names = mount.cluster.names;
+  names.tells_changes = true;
   const Opened used = mount.create("a");
   mount.append(used.handle, 0, pattern(100, 1));
   const Opened other = mount.create("b");
   names.appending.insert(other.attributes.inode);
-  names.appenders_at = {other.attributes.inode};
+  names.recalls = {{other.attributes.inode, protocol::Right::Append}};
   mount.cluster.world.run_for(200ms);
   CHECK(names.appending == std::set{used.attributes.inode});
 }

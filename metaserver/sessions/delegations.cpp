@@ -1,0 +1,91 @@
+#include "metaserver/sessions/delegations.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/common/timing.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::metaserver {
+
+using protocol::Right;
+
+namespace {
+
+/// A mount that runs asks for changes every second.
+constexpr Duration kRecallWaitMax = 3 * timing::kChangesWaitMax;
+
+}  // namespace
+
+/// Other than `asking`. A session that has lapsed keeps its locks for a while, and its write marks not.
+std::vector<SessionId> Delegations::holders(InodeNumber inode, Right right, const SessionId& asking) {
+  std::vector<SessionId> sessions;
+  if (right == Right::Size) {
+    Result<std::vector<SessionId>> writers = submitter_.checked(names_.writers(inode));
+    if (writers.ok()) sessions = std::move(*writers);
+  } else if (const Result<protocol::FileLocks> locks = submitter_.checked(names_.locks(inode)); locks.ok()) {
+    const auto kind = right == Right::Append ? protocol::LockKind::Append : protocol::LockKind::Delegation;
+    for (const protocol::FileLock& lock : *locks)
+      if (lock.owner.kind == kind) sessions.push_back(lock.owner.session);
+  }
+  std::erase(sessions, asking);
+  return sessions;
+}
+
+bool Delegations::is_held(InodeNumber inode, Right right, const SessionId& asking) {
+  if (right != Right::Size) return !holders(inode, right, asking).empty();
+  if (read_only_.is_on()) return false;  // nobody could report it
+  const Result<bool> owed = submitter_.checked(names_.is_size_owed(inode, asking));
+  return owed.ok() && *owed;
+}
+
+bool Delegations::recall(InodeNumber inode, Right right, const SessionId& asking) {
+  if (read_only_.is_on() || !is_held(inode, right, asking)) return false;
+  bool has_asked = false;
+  for (const SessionId& holder : holders(inode, right, asking)) {
+    const Result<bool> is_open = submitter_.checked(names_.is_open(holder));
+    if (!is_open.ok() || !*is_open) continue;
+    feed_.recall(holder, {inode, right});
+    has_asked = true;
+  }
+  return has_asked;
+}
+
+Task<bool> Delegations::until_returned(std::vector<InodeNumber> inodes, Right right, SessionId asking, Time deadline) {
+  for (Time next_recall{};;) {
+    while (!inodes.empty() && !is_held(inodes.back(), right, asking)) inodes.pop_back();
+    if (inodes.empty()) co_return true;
+    if (loop_.now() >= next_recall) {
+      for (const InodeNumber inode : inodes) (void)recall(inode, right, asking);
+      next_recall = loop_.now() + kRecallEvery;
+    }
+    if (loop_.now() >= deadline) co_return false;
+    co_await feed_.until_changed(std::min(deadline, next_recall));
+  }
+}
+
+bool Delegations::is_owed(const protocol::Attributes& attributes, const SessionId& asking) {
+  return (attributes.mode & protocol::kSizeIsOwed) != 0 && is_held(attributes.inode, Right::Size, asking);
+}
+
+Task<Result<void>> Delegations::until_reported(std::vector<InodeNumber> inodes, SessionId asking) {
+  const Time deadline = loop_.now() + timing::kMetaCallTimeout * 4 / 5;
+  const bool are_reported = co_await until_returned(std::move(inodes), Right::Size, asking, deadline);
+  if (are_reported) co_return Result<void>();
+  co_return Error{ErrorCode::Unavailable, "another mount has made the file and does not say how long it is"};
+}
+
+Task<bool> Delegations::until_locks_are_known(std::vector<InodeNumber> inodes, SessionId asking) {
+  // Counted from a holder's last sign of life, so that a dead one is waited for once.
+  Time deadline = loop_.now();
+  for (const InodeNumber inode : inodes) {
+    for (const SessionId& holder : holders(inode, Right::Locks, asking)) {
+      const Result<bool> is_open = submitter_.checked(names_.is_open(holder));
+      if (!is_open.ok() || !*is_open) continue;
+      deadline = std::max(deadline, feed_.audience().last_asked(holder).value_or(loop_.now()) + kRecallWaitMax);
+    }
+  }
+  co_return co_await until_returned(std::move(inodes), Right::Locks, asking, deadline);
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,52 @@
+// Takes delegations back for those who need what a mount decides alone (docs/decisions/0028-delegations.md). Who has
+// which is a part of the namespace. Nothing is remembered here: whoever waits repeats the recall. Loop thread only.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <vector>
+
+#include "env/loop.h"
+#include "env/task.h"
+#include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+#include "protocol/meta/delegation.h"
+#include "protocol/meta/meta.h"
+
+namespace mendfs::metaserver {
+
+class Delegations {
+ public:
+  /// A recall may have been lost, or have overtaken the answer by which the holder knows of its right.
+  static constexpr Duration kRecallEvery = std::chrono::milliseconds(100);
+
+  Delegations(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, const ReadOnlyMode& read_only)
+      : loop_(loop), names_(names), submitter_(submitter), feed_(feed), read_only_(read_only) {}
+
+  /// Asks for the right back if another session than `asking` has it. False: there is nobody to ask.
+  bool recall(InodeNumber inode, protocol::Right right, const SessionId& asking);
+
+  /// Whether others than `asking` have to report this file. Nobody is told its attributes before.
+  bool is_owed(const protocol::Attributes& attributes, const SessionId& asking);
+  /// Waits until these files are reported; of a dead session, until the size is recovered from the data. Unavailable:
+  /// that takes longer than the mount's attempt.
+  Task<Result<void>> until_reported(std::vector<InodeNumber> inodes, SessionId asking);
+  /// Waits until the locks that others grant by themselves on these files are handed over. False: a holder is dead or
+  /// takes more than 3 s, and may have any lock.
+  Task<bool> until_locks_are_known(std::vector<InodeNumber> inodes, SessionId asking);
+
+ private:
+  bool is_held(InodeNumber inode, protocol::Right right, const SessionId& asking);
+  std::vector<SessionId> holders(InodeNumber inode, protocol::Right right, const SessionId& asking);
+  Task<bool> until_returned(std::vector<InodeNumber> inodes, protocol::Right right, SessionId asking, Time deadline);
+
+  Loop& loop_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ChangeFeed& feed_;
+  const ReadOnlyMode& read_only_;
+};
+
+}  // namespace mendfs::metaserver
