@@ -162,6 +162,24 @@ TEST_CASE("a folder is listed again without a question, until somebody changes i
   }
 }
 
+TEST_CASE("a name whose creation has timed out is listed, if it was made", "[costs]") {
+  CountedCluster counted(1);
+  SimWorld& world = counted.world;
+  SimProcess& machine = counted.cluster.new_client();
+  client::Options options = counted.cluster.mount_options(machine);
+  options.timeout = 2s;
+  const std::unique_ptr<client::Filesystem> impatient = run(world, mount_patiently(machine.env(), std::move(options)));
+  world.run_for(2s);
+  const InodeNumber folder = counted.make_together(kRootInode, 1, S_IFDIR).front();
+  REQUIRE(counted.count_names(*impatient, folder) == 0);
+  REQUIRE(counted.count_names(*counted.filesystem, folder) == 0);
+  // The answer waits for a mount that is cut off.
+  world.network().block_both_ways(counted.machine.id(), counted.leader->id());
+  REQUIRE(run(world, impatient->make(counted.new_name(folder, S_IFDIR))).code() == ErrorCode::Io);
+  world.run_for(5s);
+  CHECK(counted.count_names(*impatient, folder) == 1);
+}
+
 TEST_CASE("a mount that keeps the names of a folder is waited for, also after a chmod of the folder", "[costs]") {
   CountedCluster counted(1);
   SimWorld& world = counted.world;

@@ -55,7 +55,7 @@ class MetaCache {
   struct Limits {
     std::size_t entries = 250'000;         // inodes and names, some 200 bytes each
     std::size_t recent = 65'536;           // changes remembered, so that answers overtaken by them are known
-    std::size_t listed_bytes = 80u << 20;  // a million names of 24 bytes
+    std::size_t listed_bytes = 40u << 20;  // 500,000 names of 24 bytes: the metaserver watches no more
   };
 
   explicit MetaCache(Hooks hooks) : MetaCache(std::move(hooks), Limits{}) {}

@@ -139,13 +139,14 @@ Task<Result<void>> Names::protect_source(const RenameRequest* request) {
 
 /// Asks nobody.
 bool Names::may_be_unsynced(InodeNumber parent, const std::string& name) {
+  const auto is_unsynced = [](const File& file) { return !file->unsynced().empty() || file->writes().has_queued(); };
   // First: thousands of files may have been closed a moment ago.
   if (const std::optional<InodeNumber> inode = cache_.find(parent, name)) {
     const File file = inodes_.find(*inode);
-    if (file == nullptr || (file->unsynced().empty() && !file->writes().has_queued())) return false;
+    return file != nullptr && is_unsynced(file);
   }
   const auto& files = inodes_.open_files();
-  return std::any_of(files.begin(), files.end(), [](const auto& entry) { return !entry.second->unsynced().empty(); });
+  return std::any_of(files.begin(), files.end(), [&](const auto& entry) { return is_unsynced(entry.second); });
 }
 
 Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::uint64_t cookie, std::uint32_t count_max,

@@ -196,6 +196,8 @@ Task<void> MetaClient::finish_change(std::string method, Encoder encode, InodeNu
   Reply reply = co_await ask(std::move(method), std::move(encode), sequence, inode);
   unanswered_.erase(sequence);
   change_answered_.notify_all();
+  // It has timed out, and may have been made all the same. Nobody tells a session of its own changes.
+  if (reply.code() == ErrorCode::Io && hooks_.on_new_view) hooks_.on_new_view();
   done.set(std::move(reply));
 }
 
