@@ -12,6 +12,7 @@
 #include "dataserver/rebuild/taken_lists.h"
 #include "dataserver/replication/repair/range_pull.h"
 #include "env/future.h"
+#include "env/mutex.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::rebuild {
@@ -20,6 +21,9 @@ using replication::Node;
 using replication::RangePull;
 
 namespace {
+
+/// Later, another list of cuts costs less than to read the segments that the source has written since.
+constexpr auto kCutsServeFor = std::chrono::minutes(1);
 
 /// For people.
 std::uint32_t number_of(Range range) { return static_cast<std::uint32_t>(range); }
@@ -65,6 +69,13 @@ class Rebuild::Impl {
     bool reached_end = false;
   };
   using Sources = std::map<Slot, std::unique_ptr<Source>>;
+  /// Of one other dataserver. All ranges need the same, so one of them fetches while the others wait.
+  struct Cuts {
+    explicit Cuts(Loop& loop) : fetching(loop) {}
+    Mutex fetching;
+    RangePull::CutsHeard heard;
+    Time serve_until{};
+  };
   struct Progress {
     Time since{};
     std::uint64_t listed = 0;
@@ -76,6 +87,7 @@ class Rebuild::Impl {
   Task<void> keep_complete(Range range);
   Task<void> make_complete(Range range, Lack lack);
   Task<void> stream(Range range, Source* source);
+  Task<Result<bool>> fetch_cuts(Source* source);
   Task<Verdict> stream_all(Range range, Lack lack, Version above, Sources* sources);
   Task<bool> settle(Range range, Lack lack);
   bool is_loss_accepted(Range range) const {
@@ -93,6 +105,7 @@ class Rebuild::Impl {
   std::vector<Range> lost_now_;         // that nobody is complete for them is known and accepted
   std::set<Range> kept_;                // a coroutine sees to each
   std::map<Range, Progress> progress_;  // of ranges being made complete
+  std::map<Slot, Cuts> cuts_;
   Scope scope_;
 };
 
@@ -277,7 +290,8 @@ Task<Verdict> Rebuild::Impl::stream_all(Range range, Lack lack, Version above, S
 /// Until the source's end, or until it cannot be gone on with now.
 Task<void> Rebuild::Impl::stream(Range range, Source* source) {
   while (!source->reached_end) {
-    Result<bool> at_end = co_await source->pull.step();
+    Task<Result<bool>> step = source->pull.is_at_cuts() ? fetch_cuts(source) : source->pull.step();
+    Result<bool> at_end = co_await std::move(step);
     if (!at_end) {
       if (at_end.code() != ErrorCode::Unavailable && at_end.code() != ErrorCode::OutcomeUnknown)
         env_.log.warn("a rebuild cannot go on range={} source={} reason=\"{}\"", number_of(range), source->slot,
@@ -291,6 +305,23 @@ Task<void> Rebuild::Impl::stream(Range range, Source* source) {
     progress.pulled = source->pull.blocks_pulled();
     co_await store_.clients().make_way(store::BackgroundWork::Rebuild);
   }
+}
+
+/// As a step of the pull, and never its last.
+Task<Result<bool>> Rebuild::Impl::fetch_cuts(Source* source) {
+  Cuts& cuts = cuts_.try_emplace(source->slot, env_.loop).first->second;
+  const Mutex::Lock lock = co_await cuts.fetching.lock();
+  if (env_.loop.now() < cuts.serve_until && cuts.heard.generation == node_.channel(source->slot).peer().generation) {
+    source->pull.skip_cuts(cuts.heard);
+    co_return false;
+  }
+  while (source->pull.is_at_cuts()) {
+    const Result<bool> listed = co_await source->pull.step();
+    if (!listed) co_return listed.error();
+  }
+  cuts.heard = source->pull.cuts_heard();
+  cuts.serve_until = env_.loop.now() + kCutsServeFor;
+  co_return false;
 }
 
 /// False: not now.

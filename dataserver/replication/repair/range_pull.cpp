@@ -76,8 +76,17 @@ Task<Result<bool>> RangePull::step() {
   co_return false;
 }
 
+void RangePull::skip_cuts(const CutsHeard& heard) {
+  only_cuts_ = false;
+  pages_ = cursor_ = 0;
+  source_was_complete_ = true;
+  generation_ = heard.generation;
+  cuts_from_ = heard.position;
+}
+
 Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
-  if (pages_ > 0 && reply.generation != generation_) {
+  const bool has_skipped_cuts = all_cuts_ && !only_cuts_;
+  if ((pages_ > 0 || has_skipped_cuts) && reply.generation != generation_) {
     // Its positions mean nothing in another store.
     pages_ = 0;
     cursor_ = 0;
@@ -89,7 +98,7 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
   }
   generation_ = reply.generation;
   if (pages_ == 0) watermark_ = reply.watermark;
-  if (pages_ == 0 && all_cuts_) cuts_from_ = reply.position;
+  if (pages_ == 0 && only_cuts_) cuts_from_ = reply.position;
   pages_ += 1;
   source_was_complete_ = source_was_complete_ && reply.complete;
   source_is_rebuilding_ = reply.rebuilding;

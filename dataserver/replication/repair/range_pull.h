@@ -35,6 +35,18 @@ class RangePull {
   /// would say that they were never written. Call it before the first step.
   void want_all_cuts() { all_cuts_ = only_cuts_ = !above_.is_zero(); }
 
+  /// This server has all cuts that one store had recorded before a position of its log.
+  struct CutsHeard {
+    Generation generation;
+    std::uint64_t position = 0;
+  };
+  /// The next step lists cuts, which are the same for all ranges.
+  bool is_at_cuts() const { return only_cuts_; }
+  /// Requires: all cuts were wanted, and the pull is past them.
+  CutsHeard cuts_heard() const { return {generation_, cuts_from_}; }
+  /// Another pull has fetched them.
+  void skip_cuts(const CutsHeard& heard);
+
   /// `hear` is called with each run that the source has.
   void on_listed(std::function<void(const RunSummary&)> hear) { on_listed_ = std::move(hear); }
 
