@@ -123,8 +123,9 @@ void HealthMethods::add_to(rpc::MethodTable& methods) {
 std::uint64_t HealthMethods::drain_space_missing(const RingState& ring) const {
   const RingWatch& watch = *map_.watch();
   if (ring.leaving.empty()) return 0;
-  // A new leader knows nothing yet of their disks.
-  if (!std::ranges::all_of(ring.holders(), [&](Slot slot) { return watch.view(slot).was_called(); })) return 0;
+  // Of one that is away it is not known what it could take, and its absence is a finding of its own.
+  const auto is_known = [&](Slot slot) { return ring.leaving.contains(slot) || watch.view(slot).reachable; };
+  if (!std::ranges::all_of(ring.holders(), is_known)) return 0;
   const std::optional<std::uint64_t> missing = space_missing(plan_, ring, watch, env_.loop.now());
   return missing ? ((*missing >> 20) + 1) << 20 : 0;
 }

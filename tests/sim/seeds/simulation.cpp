@@ -51,8 +51,10 @@ class Run {
     if (shape_.is_full) perform("filling the disks", &Run::fill, 300s);
     start_users();
     // The ring is made in peace: making it needs every server at once.
-    if (!world_.run_until([&] { return is_all_made(); }, 60s))
-      journal_.fail("the filesystem cannot be mounted: " + describe());
+    const auto is_made = [&] { return is_all_made(); };
+    for (int tries = 0; shape_.is_full && tries < 6 && !world_.run_until(is_made, 10s); ++tries)
+      perform("making room to begin", &Run::make_room, kWorkEndsWithin);
+    if (!world_.run_until(is_made, 60s)) journal_.fail("the filesystem cannot be mounted: " + describe());
     faults_.begin();
     (void)world_.run_until([&] { return stuck_or_done(); }, kFaultsLast);
     faults_.stop();
