@@ -1,6 +1,7 @@
 // Which key-value store the servers and the benchmarks use. This is the one place that chooses it.
 //
-// Another one implements all of env/kv.h, in this folder. CMakeLists.txt and scripts/packages name its library.
+// Another one implements all of env/kv.h, in this folder. Its options need the `spare_bytes` that dataservers set.
+// CMakeLists.txt, scripts/packages and scripts/lint name its library.
 #pragma once
 
 #include "kv/rocks_kv.h"

@@ -115,7 +115,7 @@ void add_scrub(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<ScrubOptions>();
   CLI::App& app = add_command(group, "scrub",
                               "Has all dataservers read and verify all that they have, now, and mend what is damaged. "
-                              "They do so by themselves every week, or as their --scrub-every says.",
+                              "They do so by themselves as often as their --scrub-every says.",
                               choice);
   app.add_flag("--status", options->only_status, "Start nothing: show how far they are");
   app.add_flag("--wait", options->wait, "Return when all have ended");

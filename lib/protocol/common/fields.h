@@ -12,6 +12,7 @@
 // A new field says since which level it exists: v.since(17, "label", label). That works anywhere in a struct, also in
 // nested ones and lists. A packed value begins with a mark that names the level of its newest field. Without a mark it
 // is of level 16. Unpacking reads the fields of that level, and leaves the newer ones at their defaults.
+// The number must be above the level of all stores that are to open: raise kLevel first, unless no release has it yet.
 #pragma once
 
 #include <algorithm>

@@ -13,6 +13,7 @@
 
 namespace mendfs::metaserver {
 
+/// Of the layout of keys. A new field needs a level (protocol/common/fields.h), and leaves this as it is.
 constexpr std::uint32_t kStateVersion = 2;
 
 /// What the next numbers are made from, and what is counted rather than looked for.
