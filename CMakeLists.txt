@@ -165,7 +165,7 @@ mendfs_library(mend mend LAYERS base files cluster DEPENDS mendfs_protocol mendf
 mendfs_library(http gateway/http DEPENDS mendfs_env Boost::headers EXPAT::EXPAT)
 mendfs_library(files gateway/files DEPENDS mendfs_client mendfs_http)
 mendfs_library(s3 gateway/s3 LAYERS wire store service DEPENDS mendfs_files OpenSSL::Crypto ${ISAL_LIBRARY})
-mendfs_library(gateway gateway LAYERS site compat dashboard service
+mendfs_library(gateway gateway LAYERS site compat dashboard dav service
   DEPENDS mendfs_files mendfs_s3 nlohmann_json::nlohmann_json OpenSSL::Crypto ${CRYPT_LIBRARY})
 include(gateway/web_files.cmake)
 target_sources(mendfs_gateway PRIVATE ${web_source})

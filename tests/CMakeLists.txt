@@ -89,7 +89,7 @@ mendfs_test(unit_fuse unit/fuseclient mendfs_fuse)
 mendfs_test(unit_http unit/gateway/http mendfs_http)
 mendfs_test(unit_files unit/gateway/files mendfs_files mendfs_simworld)
 mendfs_test(unit_s3 "unit/gateway/s3/wire;unit/gateway/s3/service" mendfs_s3 mendfs_simworld)
-mendfs_test(unit_gateway "unit/gateway/site;unit/gateway/compat;unit/gateway/service"
+mendfs_test(unit_gateway "unit/gateway/site;unit/gateway/compat;unit/gateway/dav;unit/gateway/service"
   mendfs_gateway mendfs_simworld)
 
 # The simulations run in parts, side by side. The last part of each takes all that the others do not name.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "gateway/site/home.h"
+#include "gateway/site/overwrite.h"
 #include "gateway/site/replies.h"
 #include "gateway/site/send_file.h"
 
@@ -108,14 +109,6 @@ Result<Path> destination_of(const Request& request) {
   if (!path.starts_with(std::string(kTreePrefix) + "/"))
     return Error{ErrorCode::InvalidArgument, "the field Destination names the new path, such as /fs/docs/new.txt"};
   return names_in(std::string_view(path).substr(kTreePrefix.size()));
-}
-
-/// What is not understood replaces nothing.
-Result<Tree::Replace> overwrite_of(const Request& request) {
-  const std::string word = request.find("Overwrite").value_or("T");
-  if (equals_in_any_case(word, "T") || equals_in_any_case(word, "true")) return Tree::Replace::Yes;
-  if (equals_in_any_case(word, "F") || equals_in_any_case(word, "false")) return Tree::Replace::No;
-  return Error{ErrorCode::InvalidArgument, "the field Overwrite is T or F"};
 }
 
 Answer move(Exchange& exchange, Home& home, Path path) {

@@ -5,6 +5,8 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "gateway/http/xml.h"
+
 namespace mendfs::sim {
 namespace {
 
@@ -50,7 +52,10 @@ std::optional<std::string> take_body(std::string_view head, std::string_view& re
 std::string flaw_in_body(std::string_view sent, std::string_view head, std::size_t status, const std::string& body) {
   const bool is_json = has(head, "\r\nContent-Type: application/json\r\n");
   if (is_json && (has(body, std::string_view("\0", 1)) || !nlohmann::json::accept(body))) return "its JSON is none";
-  if (status >= 400 && (!is_json || !has(body, "\"error\":\""))) return "an error is not told in JSON";
+  const bool is_xml = has(head, "\r\nContent-Type: application/xml");
+  if (is_xml && !gateway::parse_xml(body).ok()) return "its XML is none";
+  const bool tells_error = is_xml ? has(body, "<message>") : is_json && has(body, "\"error\":\"");
+  if (status >= 400 && !tells_error) return "an error is not told in JSON or XML";
   // A node that cannot be added or started, and a key whose file was written under /fs.
   const bool may_be_500 = (has(sent, "nodes") && !has(body, "a bug")) || has(body, "The file of this key");
   if (status == 500 && !may_be_500) return "it is 500";

@@ -56,7 +56,7 @@ TEST_CASE("Answers that are not in good form are found", "[gateway]") {
   for (const std::string& heard :
        {std::string("OK"), std::string("HTTP/1.1 204 No Content\r\n\r\n"), ok + "Content-Length: 2\r\n\r\nx",
         ok + "Content-Length: 1\r\n\r\nxx", ok + "\r\nx", chunked, ok + "X: a\nb\r\nContent-Length: 0\r\n\r\n",
-        ok + json + "Content-Length: 1\r\n\r\n{",
+        ok + json + "Content-Length: 1\r\n\r\n{", ok + "Content-Type: application/xml\r\nContent-Length: 3\r\n\r\n<a>",
         fmt::format("{}Connection: close\r\nContent-Length: 0\r\n\r\n{}0\r\n\r\n", ok, chunked),
         std::string("HTTP/1.1 400 Bad Request\r\nDate: x\r\nContent-Length: 2\r\n\r\nno"),
         "HTTP/1.1 500 Error\r\nDate: x\r\n" + json + "Content-Length: 13\r\n\r\n{\"error\":\"x\"}"}) {

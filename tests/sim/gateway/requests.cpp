@@ -61,6 +61,16 @@ constexpr std::string_view kWords[] = {"\r\n",
                                        "0\r\n\r\n",
                                        "http://",
                                        ".keys",
+                                       "<",
+                                       ">",
+                                       "(",
+                                       ")",
+                                       "</a>",
+                                       "<a>",
+                                       "&a;",
+                                       "&#0;",
+                                       " xmlns=\"\"",
+                                       "<!DOCTYPE a [<!ENTITY a \"b\">]>",
                                        ".upload-0123456789abcdef"};
 constexpr std::string_view kFields[] = {"Expect: 100-continue",
                                         "Connection: close",
@@ -80,9 +90,16 @@ constexpr std::string_view kFields[] = {"Expect: 100-continue",
                                         "If-Unmodified-Since: Sun Nov  6 08:49:37 1994",
                                         "Cache-Control: no-cache",
                                         "Overwrite: F",
+                                        "Depth: 0",
+                                        "Depth: 1",
+                                        "Depth: infinity",
+                                        "Destination: /dav/docs",
+                                        "If: (Not <DAV:no-lock>)",
+                                        "Timeout: Infinite",
                                         "Destination: /fs/docs/a",
                                         "Authorization: Basic Og=="};
-constexpr std::string_view kMethods[] = {"GET", "HEAD", "PUT", "POST", "DELETE", "MKCOL", "MOVE"};
+constexpr std::string_view kMethods[] = {"GET",  "HEAD",     "PUT",       "POST", "DELETE", "MKCOL",  "MOVE",
+                                         "COPY", "PROPFIND", "PROPPATCH", "LOCK", "UNLOCK", "OPTIONS"};
 
 template <class Many>
 const auto& one_of(const Many& many, SimRandom& random) {
@@ -91,6 +108,29 @@ const auto& one_of(const Many& many, SimRandom& random) {
 
 std::string form_part(const std::string& disposition, const std::string& content) {
   return fmt::format("--b\r\nContent-Disposition: form-data; {}\r\n\r\n{}\r\n", disposition, content);
+}
+
+std::vector<Seed> dav_seeds() {
+  const std::string patch =
+      R"(<propertyupdate xmlns="DAV:" xml:lang="de"><set><prop><a xmlns="urn:a" b="c">d<e/>&amp;</a></prop></set>)"
+      "<remove><prop><displayname/></prop></remove></propertyupdate>";
+  const std::string find =
+      R"(<?xml version="1.0"?><D:propfind xmlns:D="DAV:"><D:prop><D:getetag/><D:quota-used-bytes/><a xmlns="urn:a"/>)"
+      "</D:prop></D:propfind>";
+  const std::string lock =
+      R"(<lockinfo xmlns="DAV:"><lockscope><shared/></lockscope><locktype><write/></locktype><owner>a</owner></lockinfo>)";
+  return {{Door::Main, "OPTIONS /dav/", "", "", "200"},
+          {Door::Main, "MKCOL /dav/shared/", "", "", "201"},
+          {Door::Main, "PUT /dav/shared/a", "X-OC-Mtime: 1000000000.5\r\n", "content", "201"},
+          {Door::Main, "GET /dav/shared/a", "If: </dav/docs/a> (Not <urn:a> Not [\"1\"]) ([W/\"2\"])\r\n", "", "200"},
+          {Door::Main, "PROPPATCH /dav/shared/a", "", patch, "207"},
+          {Door::Main, "PROPFIND /dav/shared", "Depth: 1\r\n", find, "207"},
+          {Door::Main, "COPY /dav/shared", "Destination: http://localhost/dav/copied\r\n", "", "201"},
+          {Door::Main, "MOVE /dav/copied", "Destination: /dav/shared\r\n", "", "204"},
+          {Door::Main, "DELETE /dav/shared", "", "", "204"},
+          {Door::Main, "LOCK /dav/locked", "Timeout: Second-60\r\n", lock, "201"},
+          {Door::Main, "PROPFIND /dav/", "Depth: 1\r\n", "", "207"},
+          {Door::Main, "UNLOCK /dav/locked", "Lock-Token: <urn:a>\r\n", "", "409"}};
 }
 
 std::vector<Seed> make_seeds() {
@@ -123,11 +163,12 @@ std::vector<Seed> make_seeds() {
   for (const char* path :
        {"/?after=0", "/health", "/metrics", "/status", "/web/main.js", "/fs/docs?limit=10&after=0", "/api/status",
         "/api/time/sync", "/api/cluster/status", "/api/raft/status", "/api/files", "/api/kv/a%20key", "/api/events",
-        "/api/locks", "/api/metadata", "/api/history?after=1.5", "/api/blocks/docs/a?first=0"})
+        "/api/locks", "/api/me", "/api/metadata", "/api/history?after=1.5", "/api/blocks/docs/a?first=0"})
     all.push_back({Door::Main, std::string("GET ") + path, "", "", "200"});
   for (const std::string& path :
        {"/files/" + id, "/api/files/" + id, "/api/files/" + id + "/metadata", "/api/files/" + id + "/chunks"})
     all.push_back({Door::Main, "GET " + path, "", "", "200"});
+  for (Seed& seed : dav_seeds()) all.push_back(std::move(seed));
   all.insert(
       all.end(),
       {{Door::Main, "POST /api/lab/damage", "", R"({"path": "/docs/a", "block": 0, "copy": 1, "mode": "flip"})", "200"},

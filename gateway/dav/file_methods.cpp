@@ -1,0 +1,174 @@
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "gateway/dav/methods.h"
+#include "gateway/dav/whole_trees.h"
+#include "gateway/site/overwrite.h"
+#include "gateway/site/send_file.h"
+
+namespace mendfs::gateway::dav {
+namespace {
+
+constexpr const char* kMethodsOfAll = "OPTIONS, GET, HEAD, DELETE, COPY, MOVE, PROPFIND, PROPPATCH, LOCK, UNLOCK";
+
+Reply no_parent() { return refusal(409, "The folder that this is to be in does not exist."); }
+
+Reply new_name_is_taken() { return refusal(412, "The new name is taken."); }
+
+/// The time of change that the client wants the file to have, as ownCloud has introduced it. rclone compares by it.
+Result<std::optional<WallTime>> wished_time(const Call& call) {
+  constexpr std::int64_t kSecondsMax = 9'000'000'000;
+  const std::optional<std::string> text = call.field("X-OC-Mtime");
+  if (!text) return std::optional<WallTime>();
+  std::int64_t seconds = 0;
+  const char* const end = text->data() + text->size();
+  const std::from_chars_result read = std::from_chars(text->data(), end, seconds);
+  if (read.ec != std::errc() || (read.ptr != end && *read.ptr != '.') || seconds < -kSecondsMax ||
+      seconds > kSecondsMax)
+    return Error{ErrorCode::InvalidArgument, "the field X-OC-Mtime has seconds since 1970"};
+  return std::optional<WallTime>(seconds * 1'000'000'000);
+}
+
+/// Of a COPY or a MOVE.
+struct Transfer {
+  Path to;
+  Tree::Replace replace = Tree::Replace::Yes;
+  bool with_members = true;
+};
+
+Result<Transfer> transfer_of(const Call& call) {
+  Transfer transfer;
+  Result<Path> to = path_in(call.field("Destination").value_or(""));
+  if (to.code() == ErrorCode::NotFound)
+    return Error{ErrorCode::InvalidArgument, "the field Destination names the new path, such as /dav/docs/new.txt"};
+  MENDFS_TRY(transfer.to, std::move(to));
+  const auto [from_end, to_end] =
+      std::mismatch(call.path.begin(), call.path.end(), transfer.to.begin(), transfer.to.end());
+  if (from_end == call.path.end() || to_end == transfer.to.end())
+    return Error{ErrorCode::NotPermitted, "the old path and the new one are the same, or one lies in the other"};
+  MENDFS_TRY(transfer.replace, overwrite_of(call.exchange.request()));
+  MENDFS_TRY(const Depth depth, call.depth());
+  if (depth == Depth::One) return Error{ErrorCode::InvalidArgument, "the field Depth is 0 or infinity here"};
+  transfer.with_members = depth == Depth::Infinity;
+  return transfer;
+}
+
+/// A lock on the new name stays: editors save by moving a new file over the one that they have locked.
+Answer move_into_place(Call* call, Path from, Transfer transfer, Condition condition) {
+  if (std::optional<Reply> locked = call->begin_change(transfer.to, Call::Part::Name)) co_return std::move(*locked);
+  const Result<bool> replaced =
+      co_await move_whole(call->tree, std::move(from), transfer.to, transfer.replace, std::move(condition));
+  if (replaced.code() == ErrorCode::Exists) co_return new_name_is_taken();
+  if (!replaced) co_return replaced.error();
+  call->locks.remove_below(call->lock_path(transfer.to), Locks::Root::Stays);
+  co_return Reply{*replaced ? 204u : 201u, {}, ""};
+}
+
+Answer copy_through(Call* call, Path copy, Transfer transfer) {
+  MENDFS_CO_TRY_VOID(co_await copy_whole(call->home, call->path, copy, transfer.with_members));
+  co_return co_await move_into_place(call, std::move(copy), std::move(transfer), Condition());
+}
+
+Result<void> check_takes_all(const Call& call, const protocol::Attributes& found) {
+  MENDFS_TRY(const Depth depth, call.depth());
+  if (!S_ISDIR(found.mode) || depth == Depth::Infinity) return {};
+  return Error{ErrorCode::InvalidArgument, "a folder goes with all that is in it: the field Depth is infinity here"};
+}
+
+}  // namespace
+
+Answer answer_options(Call&) {
+  // Microsoft's programs write only where they see the second field.
+  co_return Reply{200, {{"DAV", "1, 2"}, {"MS-Author-Via", "DAV"}}, ""}.with(
+      "Allow", std::string(kMethodsOfAll) + ", PUT, MKCOL");
+}
+
+Answer answer_get(Call& call) {
+  MENDFS_CO_TRY(const protocol::Attributes found, co_await call.tree.find(call.path));
+  if (S_ISDIR(found.mode))
+    co_return Reply{200, {}, "This is a folder. Open it with a client of WebDAV.\n"}.with("Content-Type", "text/plain");
+  MENDFS_CO_TRY(OpenFile file, co_await call.tree.open(call.path));
+  MENDFS_CO_TRY(Reply reply, co_await send_file(call.exchange, call.tree, std::move(file), call.path.back()));
+  co_return reply.status < 400 ? std::move(reply) : in_xml(std::move(reply));
+}
+
+Answer answer_put(Call& call) {
+  if (call.field("Content-Range")) co_return refusal(400, "A file is replaced as a whole: PUT takes no Content-Range.");
+  MENDFS_CO_TRY(const std::optional<WallTime> time, wished_time(call));
+  const Result<Tree::Place> place = co_await call.tree.place_for_file(call.path);
+  if (call.path.empty() || call.exchange.request().path.ends_with('/') || place.code() == ErrorCode::IsDirectory)
+    co_return refusal(405, "PUT stores files, and MKCOL makes folders.").with("Allow", kMethodsOfAll);
+  if (place.code() == ErrorCode::NotFound) co_return no_parent();
+  if (!place) co_return place.error();
+  const Call::Part part = place->now ? Call::Part::Content : Call::Part::Name;
+  if (std::optional<Reply> locked = call.refuse_change(call.path, part)) co_return std::move(*locked);
+  MENDFS_CO_TRY(Draft draft, co_await call.home.uploads.receive_for(call.path, call.exchange, call.condition()));
+  if (time) {
+    protocol::SetAttributesRequest request;
+    request.inode = draft.inode();
+    request.mtime.emplace().time = *time;
+    MENDFS_CO_TRY_VOID(co_await call.tree.in_time(call.tree.filesystem().set_attributes(request)));
+  }
+  // The body may have taken long.
+  MENDFS_CO_TRY_VOID(co_await call.check_if());
+  if (std::optional<Reply> locked = call.begin_change(call.path, part)) co_return std::move(*locked);
+  MENDFS_CO_TRY(const Stored stored, co_await call.home.uploads.put(std::move(draft), call.path, call.condition()));
+  Reply reply{stored.is_new ? 201u : 204u, {{"ETag", tag_of(stored.attributes)}}, ""};
+  if (time) reply.fields.push_back({"X-OC-Mtime", "accepted"});
+  co_return reply;
+}
+
+Answer answer_mkcol(Call& call) {
+  MENDFS_CO_TRY(const std::size_t body_size, co_await call.exchange.read(Buffer::allocate(1)));
+  if (body_size != 0) co_return refusal(415, "MKCOL takes no body.");
+  // Clients make sure of a folder in this way, also in one that they may not change.
+  const Result<protocol::Attributes> found = co_await call.tree.find(call.path);
+  if (!found) {
+    if (std::optional<Reply> locked = call.begin_change(call.path, Call::Part::Name)) co_return std::move(*locked);
+    const Result<protocol::Attributes> made = co_await call.tree.make_directory(call.path, call.condition());
+    if (made) co_return Reply{201, {}, ""};
+    if (made.code() == ErrorCode::NotFound) co_return no_parent();
+    if (made.code() != ErrorCode::Exists) co_return made.error();
+  }
+  co_return refusal(405, "The name is taken.").with("Allow", kMethodsOfAll);
+}
+
+Answer answer_delete(Call& call) {
+  MENDFS_CO_TRY(const protocol::Attributes found, co_await call.tree.find(call.path));
+  MENDFS_CO_TRY_VOID(check_takes_all(call, found));
+  if (std::optional<Reply> locked = call.begin_change(call.path, Call::Part::Name)) co_return std::move(*locked);
+  MENDFS_CO_TRY_VOID(co_await remove_whole(call.tree, call.path, call.condition()));
+  call.locks.remove_below(call.lock_path(call.path), Locks::Root::Too);
+  co_return Reply{204, {}, ""};
+}
+
+/// What is at the new name stays until the copy is whole.
+Answer answer_copy(Call& call) {
+  MENDFS_CO_TRY(Transfer transfer, transfer_of(call));
+  MENDFS_CO_TRY(const protocol::Attributes found, co_await call.tree.find(call.path));
+  MENDFS_CO_TRY_VOID(co_await call.tree.check_condition(call.condition(), found));
+  const Result<Tree::Place> place = co_await call.tree.find_changeable(transfer.to);
+  if (place.code() == ErrorCode::NotFound) co_return no_parent();
+  if (!place) co_return place.error();
+  if (place->now && transfer.replace == Tree::Replace::No) co_return new_name_is_taken();
+  if (std::optional<Reply> locked = call.refuse_change(transfer.to, Call::Part::Name)) co_return std::move(*locked);
+  MENDFS_CO_TRY(const Workshop workshop, co_await open_workshop(call.tree, transfer.to));
+  Result<Reply> reply = co_await copy_through(&call, workshop.copy, std::move(transfer));
+  (void)co_await remove_whole(call.tree, workshop.folder, Condition());
+  co_return reply;
+}
+
+Answer answer_move(Call& call) {
+  MENDFS_CO_TRY(Transfer transfer, transfer_of(call));
+  MENDFS_CO_TRY(const protocol::Attributes found, co_await call.tree.find(call.path));
+  MENDFS_CO_TRY_VOID(check_takes_all(call, found));
+  if (std::optional<Reply> locked = call.begin_change(call.path, Call::Part::Name)) co_return std::move(*locked);
+  MENDFS_CO_TRY(Reply reply, co_await move_into_place(&call, call.path, std::move(transfer), call.condition()));
+  if (reply.status < 300) call.locks.remove_below(call.lock_path(call.path), Locks::Root::Too);
+  co_return reply;
+}
+
+}  // namespace mendfs::gateway::dav

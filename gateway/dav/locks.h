@@ -1,0 +1,87 @@
+// The write locks of WebDAV (RFC 4918, 6 and 7), in the memory of this gateway. They are on paths, so a lock outlives a
+// PUT, which makes another inode. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/error.h"
+#include "env/future.h"
+
+namespace mendfs::gateway::dav {
+
+/// Paths here begin at the root of the filesystem, since homes may overlap, and have a "/" behind each name.
+struct Lock {
+  std::string root;
+  bool is_folder = false;
+  bool is_deep = false;  // it is also on all below the root
+  bool is_exclusive = false;
+  std::string token;
+  std::string account;  // for which alone the token works; empty: for callers without one
+  std::string owner;    // XML of the client's choice
+  Time end{0};
+
+  bool covers(std::string_view path) const { return is_deep ? path.starts_with(root) : path == root; }
+};
+
+/// What a request shows.
+struct Tokens {
+  std::string account;
+  std::set<std::string> tokens;
+  bool open(const Lock& lock) const { return lock.account == account && tokens.contains(lock.token); }
+};
+
+/// Pointers to locks hold until the next wait, or change of the table.
+class Locks {
+ public:
+  static constexpr std::size_t kCountMax = 10'000;
+  static constexpr std::size_t kCountOfAccountMax = 1000;
+
+  explicit Locks(Loop& loop) : loop_(loop), change_ended_(loop) {}
+
+  /// Those that cover the path, the nearest first.
+  std::vector<const Lock*> on(std::string_view path) const;
+  enum class Reach { Itself, WithAllBelow };
+  /// A lock that forbids to change this with these tokens. Null: none does.
+  const Lock* in_the_way(std::string_view path, Reach reach, const Tokens& shown) const;
+  /// A lock beside which this one cannot be. Null: none.
+  const Lock* rival_of(const Lock& wanted) const;
+
+  /// Requires: it has no rival. NoSpace: there are too many.
+  Result<void> add(Lock lock);
+  void renew(const Lock& lock, Time end);
+  void remove(const Lock& lock);
+  enum class Root { Stays, Too };
+  void remove_below(std::string_view path, Root root);
+
+  /// A change of a path that has passed the locks, and is not done yet. It lasts as long as this does.
+  class Change {
+   public:
+    Change(Locks& locks, std::string path);
+    Change(const Change&) = delete;
+    ~Change();
+
+   private:
+    Locks& locks_;
+    const std::uint64_t number_;
+  };
+  /// Waits for those that have begun at, above or below the path. Who gets a new lock must see what they write.
+  Task<void> until_changed(std::string path);
+
+ private:
+  using Table = std::multimap<std::string, Lock, std::less<>>;
+  std::vector<const Lock*> within(std::string_view path, Reach reach) const;
+  Table::iterator place_of(const Lock& lock);
+
+  Loop& loop_;
+  Table by_root_;  // some may have ended
+  std::map<std::uint64_t, std::string> changes_;
+  std::uint64_t change_count_ = 0;
+  Signal change_ended_;
+};
+
+}  // namespace mendfs::gateway::dav

@@ -1,0 +1,156 @@
+#include "gateway/dav/whole_trees.h"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+
+#include <utility>
+
+#include "gateway/files/file_source.h"
+
+namespace mendfs::gateway::dav {
+namespace {
+
+constexpr std::uint32_t kMembersPerPage = 256;
+
+/// Still to be done, in a walk that goes down first.
+struct Member {
+  std::size_t depth = 0;  // of its folder, from where the walk began
+  std::string name;
+
+  /// `path` is below that folder or at it, and its first `top_size` names are where the walk began.
+  void go_there(Path& path, std::size_t top_size) const {
+    path.resize(top_size + depth);
+    path.push_back(name);
+  }
+};
+
+Error error_at(const Path& path, const Error& error) { return {error.code, to_string(path) + ": " + error.message}; }
+
+Task<Result<void>> set_mode(Tree* tree, InodeNumber inode, std::uint32_t mode) {
+  protocol::SetAttributesRequest request;
+  request.inode = inode;
+  request.mode = mode & 07777;
+  MENDFS_CO_TRY_VOID(co_await tree->in_time(tree->filesystem().set_attributes(request)));
+  co_return Result<void>{};
+}
+
+/// Of a folder, without what is in it. Whether it is one.
+Task<Result<bool>> copy_one(Home* home, Path from, Path to) {
+  Tree& tree = home->tree;
+  MENDFS_CO_TRY(const protocol::Attributes source, co_await tree.find(from));
+  protocol::Attributes made;
+  if (S_ISDIR(source.mode)) {
+    MENDFS_CO_TRY_VOID(co_await tree.check(source, kMayRead));
+    MENDFS_CO_TRY(made, co_await tree.make_directory(std::move(to)));
+  } else {
+    MENDFS_CO_TRY(OpenFile file, co_await tree.open(std::move(from)));
+    const std::uint64_t size = file.attributes.size;
+    FileSource bytes(tree, std::move(file), 0, size);
+    MENDFS_CO_TRY(const Stored stored, co_await home->uploads.store(std::move(to), bytes, Condition()));
+    made = stored.attributes;
+  }
+  // Others get no right that they lack for the source, and a program stays one.
+  const std::uint32_t mode = (made.mode & ~077U) | (made.mode & source.mode & 066) | (source.mode & 0111);
+  if (mode != made.mode) MENDFS_CO_TRY_VOID(co_await set_mode(&tree, made.inode, mode));
+  Result<std::string> properties = co_await tree.in_time(tree.filesystem().get_xattr(source.inode, kPropertiesName));
+  if (!properties && properties.code() != ErrorCode::NoAttribute) co_return properties.error();
+  if (properties) {
+    protocol::SetXattrRequest request;
+    request.inode = made.inode;
+    request.name = kPropertiesName;
+    request.value = std::move(*properties);
+    MENDFS_CO_TRY_VOID(co_await tree.in_time(tree.filesystem().set_xattr(std::move(request))));
+  }
+  co_return S_ISDIR(source.mode);
+}
+
+/// Copies the files of a folder, and notes its folders.
+Task<Result<void>> copy_members(Home* home, Path from, Path to, std::size_t depth, std::vector<Member>* folders) {
+  for (std::uint64_t cookie = 0;;) {
+    MENDFS_CO_TRY(const protocol::ReadDirectoryReply page, co_await home->tree.list(from, cookie, kMembersPerPage));
+    for (const protocol::Dentry& entry : page.entries) {
+      cookie = entry.cookie;
+      if (!is_shown(entry)) continue;
+      from.push_back(entry.name);
+      to.push_back(entry.name);
+      const Result<bool> is_folder = co_await copy_one(home, from, to);
+      if (!is_folder) co_return error_at(from, is_folder.error());
+      if (*is_folder) folders->push_back({depth, entry.name});
+      from.pop_back();
+      to.pop_back();
+    }
+    if (page.end || page.entries.empty()) co_return Result<void>{};
+  }
+}
+
+}  // namespace
+
+bool is_shown(const protocol::Dentry& entry) {
+  return (S_ISDIR(entry.attributes.mode) || S_ISREG(entry.attributes.mode)) && !is_draft_name(entry.name);
+}
+
+Task<Result<void>> remove_whole(Tree& tree, Path path, Condition condition) {
+  const Result<void> at_once = co_await tree.remove(path, std::move(condition));
+  if (at_once.code() != ErrorCode::NotEmpty) co_return at_once;
+  const std::size_t top_size = path.size() - 1;
+  std::vector<Member> left;
+  left.push_back({0, path.back()});
+  while (!left.empty()) {
+    left.back().go_there(path, top_size);
+    const Result<void> removed = co_await tree.remove(path, Condition());
+    if (removed || removed.code() == ErrorCode::NotFound) {
+      left.pop_back();
+      continue;
+    }
+    if (removed.code() != ErrorCode::NotEmpty) co_return error_at(path, removed.error());
+    const Result<protocol::ReadDirectoryReply> page = co_await tree.list(path, 0, kMembersPerPage);
+    if (!page) co_return error_at(path, page.error());
+    for (const protocol::Dentry& entry : page->entries) left.push_back({path.size() - top_size, entry.name});
+  }
+  co_return Result<void>{};
+}
+
+Task<Result<bool>> move_whole(Tree& tree, Path from, Path to, Tree::Replace replace, Condition condition) {
+  const Result<bool> at_once = co_await tree.move(from, to, replace, condition);
+  const ErrorCode code = at_once.code();
+  const bool is_in_the_way =
+      code == ErrorCode::NotEmpty || code == ErrorCode::IsDirectory || code == ErrorCode::NotDirectory;
+  if (!is_in_the_way || replace == Tree::Replace::No) co_return at_once;
+  // A source in something that is no folder is NotDirectory too.
+  MENDFS_CO_TRY_VOID(co_await tree.find(from));
+  const Result<void> removed = co_await remove_whole(tree, to, Condition());
+  if (removed.code() == ErrorCode::NotFound) co_return at_once;
+  if (!removed) co_return removed.error();
+  MENDFS_CO_TRY_VOID(co_await tree.move(std::move(from), std::move(to), replace, std::move(condition)));
+  co_return true;
+}
+
+Task<Result<Workshop>> open_workshop(Tree& tree, Path path) {
+  path.back() = fmt::format(".copy-{:016x}", tree.random().next());
+  MENDFS_CO_TRY(const protocol::Attributes made, co_await tree.make_directory(path));
+  const Result<void> closed = co_await set_mode(&tree, made.inode, made.mode & ~077U);
+  if (!closed) {
+    (void)co_await tree.remove(path, Condition());
+    co_return closed.error();
+  }
+  Workshop workshop{path, path};
+  workshop.copy.emplace_back("copy");
+  co_return workshop;
+}
+
+Task<Result<void>> copy_whole(Home& home, Path from, Path to, bool with_members) {
+  MENDFS_CO_TRY(const bool is_folder, co_await copy_one(&home, from, to));
+  if (!is_folder || !with_members) co_return Result<void>{};
+  const std::size_t from_size = from.size();
+  const std::size_t to_size = to.size();
+  std::vector<Member> left;
+  while (true) {
+    MENDFS_CO_TRY_VOID(co_await copy_members(&home, from, to, from.size() - from_size, &left));
+    if (left.empty()) co_return Result<void>{};
+    left.back().go_there(from, from_size);
+    left.back().go_there(to, to_size);
+    left.pop_back();
+  }
+}
+
+}  // namespace mendfs::gateway::dav
