@@ -14,8 +14,9 @@ namespace mendfs::gateway {
 
 class Sweeper {
  public:
-  /// `own`: the mark of this gateway's uploads.
-  Sweeper(Tree& tree, Cluster& cluster, std::string own) : tree_(tree), cluster_(cluster), own_(std::move(own)) {}
+  /// `own`: the mark of this gateway's uploads. It works as root, since those of users lie in their homes.
+  Sweeper(Tree& tree, Cluster& cluster, std::string own)
+      : tree_(tree, User()), cluster_(cluster), own_(std::move(own)) {}
 
   void start() { scope_.spawn(run()); }
 
@@ -25,7 +26,7 @@ class Sweeper {
   /// Marks of all gateways that are there; an error: the metaserver does not answer.
   Task<Result<std::set<std::string>>> living();
 
-  Tree& tree_;
+  Tree tree_;
   Cluster& cluster_;
   const std::string own_;
   Scope scope_;  // last: its coroutine uses all of the above

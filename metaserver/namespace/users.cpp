@@ -42,7 +42,7 @@ Result<std::vector<UserRecord>> load_users(State& state) {
     if (user.ok()) users.push_back(std::move(*user));
     return user.ok();
   }));
-  MENDFS_TRY_VOID(readable);
+  if (!readable.ok()) return readable.error();
   return users;
 }
 

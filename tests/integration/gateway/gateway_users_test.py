@@ -118,6 +118,12 @@ class Users(WithGateway):
                 self.assertEqual(connection.recv(100), text, options)
             gateway.kill()
 
+    def test_what_a_killed_gateway_leaves_in_a_home_is_removed(self):
+        (self.mnt / "ann").mkdir(0o700)
+        (self.mnt / "ann/.upload-0123456789abcdef").touch()
+        self.start_gateway("--user", "nobody", name="next")
+        cluster.eventually(lambda: self.names("ann") == [], "the draft is gone")
+
     def make_certificate(self, name):
         files = [self.system.directory / f"{name}.{ending}" for ending in ("pem", "key")]
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
