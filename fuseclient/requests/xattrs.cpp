@@ -29,10 +29,13 @@ void reply_bytes(fuse_req_t request, const std::string& bytes, std::size_t size)
 }
 
 constexpr std::string_view kTrusted = "trusted.";
+/// Samba keeps the ACLs of Windows there, and obeys them itself.
+constexpr std::string_view kWindowsAcl = "security.NTACL";
 
 /// Answers for what nobody would obey, such as labels of SELinux.
 bool refuse_foreign_class(fuse_req_t request, std::string_view name) {
-  if (name.starts_with("user.") || name.starts_with(kTrusted) || protocol::mark_of(name) != 0) return false;
+  if (name.starts_with("user.") || name.starts_with(kTrusted) || name == kWindowsAcl || protocol::mark_of(name) != 0)
+    return false;
   fuse_reply_err(request, EOPNOTSUPP);
   return true;
 }

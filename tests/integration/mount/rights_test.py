@@ -104,6 +104,14 @@ class Rights(Twin):
                 return os.listxattr(root / "program")
             self.assertEqual(self.both(write, flags), ("returned", []))
 
+    def test_root_stores_the_acls_of_windows(self):
+        self.both(lambda root: (root / "file").touch())
+        self.both(lambda root: (root / "file").chmod(0o666))
+        self.both(lambda root: os.setxattr(root / "file", "security.NTACL", b"1"))
+        self.both_as_nobody(lambda root: os.setxattr(root / "file", "security.NTACL", b"2"))
+        self.both(lambda root: (os.listxattr(root / "file"), os.getxattr(root / "file", "security.NTACL")))
+        self.both(lambda root: os.removexattr(root / "file", "security.NTACL"))
+
     def test_trusted_attributes_are_for_root(self):
         for root in (self.mnt, self.local):
             (root / "file").touch()
