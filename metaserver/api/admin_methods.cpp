@@ -36,7 +36,6 @@ void AdminMethods::add(rpc::MethodTable& methods, std::string name, std::string 
 }
 
 void AdminMethods::add_to(rpc::MethodTable& methods) {
-  users_.add_to(methods);
   add(methods, "ring.status", "S:",
       "ring.status(): the dataservers (host, rack, disk; state up, rebuilding or down; blocks_left, rate, eta_s; "
       "blocks mended; writes "

@@ -1,4 +1,4 @@
-// How the cluster is, for people and tools: ring.status, ring.health and /health. It also brings UserMethods.
+// How the cluster is, for people and tools: ring.status, ring.health and /health.
 #pragma once
 
 #include <string>
@@ -6,7 +6,6 @@
 
 #include "env/loop.h"
 #include "metaserver/api/health_methods.h"
-#include "metaserver/api/user_methods.h"
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/cluster/slot_calls.h"
@@ -35,8 +34,7 @@ class AdminMethods {
         calls_(calls),
         cuts_(cuts),
         sessions_(sessions),
-        health_(health),
-        users_(loop, names, submitter, read_only) {}
+        health_(health) {}
 
   void add_to(rpc::MethodTable& methods);
   /// The text of /health.
@@ -67,7 +65,6 @@ class AdminMethods {
   CutTeller& cuts_;
   SessionKeeper& sessions_;
   HealthMethods& health_;
-  UserMethods users_;
 };
 
 }  // namespace mendfs::metaserver

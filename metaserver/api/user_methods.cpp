@@ -79,6 +79,9 @@ Task<Result<rpc::Value>> UserMethods::change(UserChange what, Parameters paramet
   const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   co_await sleep_until(loop_, told_at_ + protocol::kUserTableLease);
+  // A home may have been made.
+  std::vector<InodeNumber> changed;
+  co_await feed_.until_seen(outcome->index, SessionId{}, std::move(changed));
   MENDFS_CO_TRY(const protocol::UserRecord user, unpack<protocol::UserRecord>(outcome->body));
   co_return describe_user(user);
 }

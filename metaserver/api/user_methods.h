@@ -14,8 +14,8 @@ namespace mendfs::metaserver {
 
 class UserMethods {
  public:
-  UserMethods(Loop& loop, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only)
-      : loop_(loop), names_(names), submitter_(submitter), read_only_(read_only), told_at_(loop.now()) {}
+  UserMethods(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, const ReadOnlyMode& read_only)
+      : loop_(loop), names_(names), submitter_(submitter), feed_(feed), read_only_(read_only), told_at_(loop.now()) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -29,6 +29,7 @@ class UserMethods {
   Loop& loop_;
   Namespace& names_;
   Submitter& submitter_;
+  ChangeFeed& feed_;
   const ReadOnlyMode& read_only_;
   Time told_at_;  // when a gateway last got the table, perhaps from the leader before this one
 };

@@ -10,6 +10,7 @@
 #include "metaserver/api/path_finder.h"
 #include "metaserver/api/ring_methods.h"
 #include "metaserver/api/server_methods.h"
+#include "metaserver/api/user_methods.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/lost_ranges.h"
@@ -96,6 +97,7 @@ struct LeaderService::Parts {
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
         ring_methods(lost, slot_mover, leadership),
         server_methods(names, submitter, read_only, servers, redundancy, follower),
+        user_methods(env.loop, names, submitter, feed, read_only),
         lock_methods(env.loop, names, submitter, locks, delegations, paths) {
     methods.measure(env.loop);
     fs_methods.add_to(methods);
@@ -104,6 +106,7 @@ struct LeaderService::Parts {
     health.add_to(methods);
     ring_methods.add_to(methods);
     server_methods.add_to(methods);
+    user_methods.add_to(methods);
     lock_methods.add_to(methods);
     paths.add_to(methods);
   }
@@ -143,6 +146,7 @@ struct LeaderService::Parts {
   AdminMethods admin_methods;
   RingMethods ring_methods;
   ServerMethods server_methods;
+  UserMethods user_methods;
   LockMethods lock_methods;
   rpc::MethodTable methods;
 };
