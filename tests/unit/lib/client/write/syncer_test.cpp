@@ -176,6 +176,20 @@ TEST_CASE("a file that takes another one's place is durable on one server before
   }
 }
 
+TEST_CASE("so is a file that is still open, and whose bytes are only queued", "[client]") {
+  Mounted mount(2);
+  mount.filesystem->release(mount.create("target").handle);
+  const Opened file = mount.create("new");
+  mount.write(file.handle, 0, pattern(4000, 1));
+  protocol::RenameRequest rename;
+  rename.parent = rename.new_parent = kRootInode;
+  rename.name = "new";
+  rename.new_name = "target";
+  REQUIRE(mount.cluster.run(mount.filesystem->rename(rename)));
+  const auto is_synced = [](const FakeStore& store) { return store.position > 0 && store.synced == store.position; };
+  CHECK(std::ranges::any_of(mount.cluster.stores, is_synced));
+}
+
 TEST_CASE("a file whose bytes all holders have lost takes no other one's place", "[client]") {
   Mounted mount(2);
   const Opened target = mount.create("target");
