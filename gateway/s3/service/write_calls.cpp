@@ -62,6 +62,7 @@ Outcome store_copy(Call* call, Object source, Key key, NewObject wish, const cha
 
 Outcome copy_object(Call* call, ObjectName from, Key key, NewObject wish) {
   const Head& head = call->head;
+  if (head.field("x-amz-copy-source-range")) co_return fault(kInvalidArgument, "x-amz-copy-source-range is for parts");
   MENDFS_CO_TRY(const Checksum asked, checksum_in(head));
   MENDFS_CO_TRY(Object source, co_await open_source(call, from));
   const bool has_new_metadata = replaces(head, "x-amz-metadata-directive");
@@ -99,6 +100,7 @@ Task<Result<void>> replace_tags(Call* call, Fields tags) {
 Task<Result<void>> delete_one(Call* call, Deletions::Object object) {
   MENDFS_CO_TRY_VOID(check_version(object.version_id));
   Result<Key> key = key_of(call->head.bucket, object.key);
+  if (failed_with(key, kKeyTooLong)) co_return key.error();
   if (!key) co_return Result<void>{};  // no object has it
   Condition condition;
   if (object.etag) condition.if_match = in_quotes(*object.etag);

@@ -12,19 +12,31 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
+/// Of the deepest key, with its bucket.
+constexpr std::size_t kLeftoverDepthMax = 513;
+
 Error bucket_not_empty() { return fault(kBucketNotEmpty, "the bucket is not empty"); }
 
 struct Leftover {
-  Path path;
+  std::size_t above = 0;  // the place of its folder in the list; the bucket is first
+  std::string name;
   bool is_folder = false;
 };
 
+Path path_in(const std::vector<Leftover>& leftovers, std::size_t place) {
+  Path path(1, leftovers[place].name);
+  for (; place > 0; place = leftovers[place].above) path.push_back(leftovers[leftovers[place].above].name);
+  std::reverse(path.begin(), path.end());
+  return path;
+}
+
 /// All that a bucket without objects has, each folder before what is in it.
-Task<Result<std::vector<Leftover>>> leftovers_of(Tree* tree, Path bucket) {
+Task<Result<std::vector<Leftover>>> leftovers_of(Tree* tree, std::string bucket) {
   std::vector<Leftover> found;
-  found.push_back({std::move(bucket), true});
+  found.push_back({0, std::move(bucket), true});
   for (std::size_t i = 0; i < found.size(); ++i) {
-    const Path folder = found[i].path;
+    const Path folder = path_in(found, i);
+    if (folder.size() > kLeftoverDepthMax) co_return bucket_not_empty();
     const bool is_of_uploads = folder.size() > 1 && folder[1] == kUploadsFolder;
     std::uint64_t cookie = 0;
     for (bool has_more = found[i].is_folder; has_more;) {
@@ -34,8 +46,7 @@ Task<Result<std::vector<Leftover>>> leftovers_of(Tree* tree, Path bucket) {
         const bool is_folder = S_ISDIR(entry.attributes.mode);
         const bool may_go = is_folder ? !has_record(entry.attributes) : is_draft_name(entry.name);
         if (!may_go && !is_of_uploads) co_return bucket_not_empty();
-        found.push_back({folder, is_folder});
-        found.back().path.push_back(entry.name);
+        found.push_back({i, entry.name, is_folder});
         cookie = entry.cookie;
       }
       has_more = !page.end && !page.entries.empty();
@@ -101,9 +112,9 @@ Task<Result<void>> make_bucket(Tree& tree, Records& records, std::string name, s
 
 Task<Result<void>> remove_bucket(Tree& tree, std::string name) {
   MENDFS_CO_TRY_VOID(co_await tree.find_changeable(Path(1, name)));
-  MENDFS_CO_TRY(std::vector<Leftover> leftovers, co_await leftovers_of(&tree, Path(1, name)));
+  MENDFS_CO_TRY(std::vector<Leftover> leftovers, co_await leftovers_of(&tree, name));
   for (; !leftovers.empty(); leftovers.pop_back()) {
-    Result<void> removed = co_await tree.remove(leftovers.back().path, Condition());
+    Result<void> removed = co_await tree.remove(path_in(leftovers, leftovers.size() - 1), Condition());
     if (removed.code() == ErrorCode::NotEmpty) co_return bucket_not_empty();
     if (!removed && removed.code() != ErrorCode::NotFound) co_return removed;
   }

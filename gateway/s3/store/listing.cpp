@@ -70,6 +70,8 @@ class KeyWalk {
         found->folder = level.inode;
         found->name = *level.next++;
       }
+      if (found->key.size() > kServedKeySizeMax)
+        co_return fault(kKeyTooLong, "a path of more than 4096 bytes cannot be listed: " + found->key);
       if (found->name.ends_with('/')) {
         found->name.pop_back();
         MENDFS_CO_TRY(found, co_await enter(found->folder, found->name, found->key));
@@ -134,7 +136,14 @@ Task<Result<std::optional<Listed>>> describe(Tree* tree, Records* records, Candi
   if (!found && !has_vanished(found.code())) co_return found.error();
   const bool is_folder = listed->key.ends_with('/');
   if (!found || (is_folder ? !S_ISDIR(found->mode) : !S_ISREG(found->mode))) co_return std::optional<Listed>();
-  MENDFS_CO_TRY(const Record record, co_await records->of(*found));
+  // An MD5 tells of the bytes.
+  const Result<void> readable = co_await tree->check(*found, kMayRead);
+  if (!readable && readable.code() != ErrorCode::AccessDenied) co_return readable.error();
+  Record record;
+  record.etag = content_of(*found);
+  if (readable) {
+    MENDFS_CO_TRY(record, co_await records->of(*found));
+  }
   listed->size = is_folder ? 0 : found->size;
   listed->mtime = found->mtime;
   listed->etag = record.quoted_etag();

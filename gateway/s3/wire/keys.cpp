@@ -34,6 +34,7 @@ Result<void> check_new_bucket_name(std::string_view name) {
 
 Result<Key> key_of(const std::string& bucket, std::string_view key) {
   if (key.empty()) return fault(kInvalidArgument, "the key is empty");
+  if (key.size() > kServedKeySizeMax) return fault(kKeyTooLong, "a key has at most 1024 bytes");
   Key found;
   found.path.push_back(bucket);
   found.is_folder = key.ends_with('/');

@@ -12,6 +12,9 @@ namespace mendfs::gateway::s3 {
 /// In a bucket: it has a folder for each unfinished multipart upload. No key has this name in it.
 constexpr const char* kUploadsFolder = ".s3-uploads";
 
+/// Of the keys that mounts can make, which may be longer than those of S3, only these are served.
+constexpr std::size_t kServedKeySizeMax = 4096;
+
 /// Whether a folder of this name is a bucket.
 bool is_bucket_name(std::string_view name);
 /// S3's rules, which are narrower.

@@ -179,6 +179,10 @@ class Objects(WithS3):
         for method, target in (("DELETE", "/box?policy"), ("PUT", "/box?versioning"), ("DELETE", "/box/a?versionId=1"),
                                ("PUT", "/box/a?retention"), ("POST", "/box")):
             self.assertEqual(self.ask(method, target), (501, "NotImplemented"))
+        ranged = {"x-amz-copy-source": "box/a", "x-amz-copy-source-range": "bytes=0-0"}
+        self.assertEqual(self.ask("PUT", "/box/cut", headers=ranged), (400, "InvalidArgument"))
+        deleted = self.s3.delete_objects(Bucket="box", Delete={"Objects": [{"Key": "a/" * 3000}]})
+        self.assertEqual(deleted["Errors"][0]["Code"], "KeyTooLongError")
         eventually(lambda: self.tree() == ["a", "d", "d/x"], "nothing is left")
         self.assertEqual(self.read("a"), b"old")
 
@@ -191,6 +195,9 @@ class Objects(WithS3):
         self.assertEqual(self.refused(bob.get_object, Bucket="his", Key="link/hers"), "AccessDenied")
         self.assertEqual(self.refused(bob.copy_object, Bucket="his", Key="x", CopySource="../ann/box/hers"), "NoSuchBucket")
         self.assertEqual(bob.list_objects_v2(Bucket="his", Prefix="link/")["KeyCount"], 0)
+        os.chown(self.box / "hers", 1235, -1)
+        (self.box / "hers").chmod(0o600)
+        self.assertIn("-", self.s3.list_objects_v2(Bucket="box")["Contents"][0]["ETag"])
         (self.box / "closed").mkdir(0o700)
         self.assertEqual(self.refused(self.s3.list_objects_v2, Bucket="box"), "AccessDenied")
         for wrong, code in (({"secret_key": "x"}, "SignatureDoesNotMatch"), ({"access_key": "X"}, "InvalidAccessKeyId")):
@@ -262,7 +269,7 @@ class Listings(WithS3):
 
         def rclone(*arguments):
             done = subprocess.run(["rclone", "--config", "", "--retries", "1", "-v", *arguments], env=environment,
-                                  capture_output=True, text=True, timeout=120)
+                                  capture_output=True, errors="replace", timeout=120)
             self.assertEqual(done.returncode, 0, done.stderr)
             return done.stderr
 
