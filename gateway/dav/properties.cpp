@@ -13,6 +13,8 @@ namespace {
 /// The names come again for each file of a folder.
 constexpr std::size_t kNamedCountMax = 256;
 constexpr std::size_t kNamedSizeMax = 32u << 10;
+/// It is copied into each property.
+constexpr std::size_t kLanguageSizeMax = 64;
 
 constexpr std::string_view kLiveNames[] = {"resourcetype",  "getcontentlength",      "getcontenttype",
                                            "getetag",       "getlastmodified",       "supportedlock",
@@ -122,9 +124,12 @@ Result<std::vector<Patch>> parse_patches(const XmlElement& body) {
       if (patches.size() == kNamedCountMax) return too_many_properties();
       Patch& patch = patches.emplace_back(Patch{instruction.name == "remove", property});
       // A value keeps the language that was said around it (RFC 4918, 4.3).
-      for (const XmlElement* around : {list, &instruction, &body})
-        if (language_of(patch.property) == nullptr && language_of(*around) != nullptr)
-          patch.property.attributes.push_back(*language_of(*around));
+      for (const XmlElement* around : {list, &instruction, &body}) {
+        const XmlAttribute* language = language_of(*around);
+        if (language == nullptr || language_of(patch.property) != nullptr) continue;
+        if (language->value.size() > kLanguageSizeMax) return Error{ErrorCode::TooBig, "xml:lang has at most 64 bytes"};
+        patch.property.attributes.push_back(*language);
+      }
     }
   }
   if (patches.empty()) return Error{ErrorCode::Malformed, "propertyupdate sets or removes a property"};

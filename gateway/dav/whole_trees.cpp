@@ -46,7 +46,9 @@ Task<Result<bool>> copy_one(Home* home, Path from, Path to) {
     MENDFS_CO_TRY(OpenFile file, co_await tree.open(std::move(from)));
     const std::uint64_t size = file.attributes.size;
     FileSource bytes(tree, std::move(file), 0, size);
-    MENDFS_CO_TRY(const Stored stored, co_await home->uploads.store(std::move(to), bytes, Condition()));
+    MENDFS_CO_TRY(Draft draft, co_await home->uploads.receive_for(to, bytes, Condition()));
+    MENDFS_CO_TRY_VOID(co_await home->uploads.sync(&draft));
+    MENDFS_CO_TRY(const Stored stored, co_await home->uploads.put(std::move(draft), std::move(to), Condition()));
     made = stored.attributes;
   }
   // Others get no right that they lack for the source, and a program stays one.

@@ -126,7 +126,7 @@ Result<void> Gateway::listen_for_text() {
   master_ = std::make_unique<MasterPort>(backend_, env_.log, std::move(chunk_ports));
   for (std::size_t i = 0; i < options_.text_ports.size(); ++i) {
     TextPort& handler = i == 0 ? static_cast<TextPort&>(*master_) : chunks_;
-    handler.close_while([this] { return guard_.needs_account(); });
+    handler.close_while([this] { return guard_.closes_text_ports(); });
     const Address address{options_.address.host, options_.text_ports[i]};
     MENDFS_TRY(text_listeners_.emplace_back(), byte_network_.listen(address, kTextConnectionsMax, handler));
   }

@@ -173,9 +173,9 @@ bool Guard::needs_account(bool users_exist) const {
   return users_exist || options_.anonymous == GuardOptions::Anonymous::Never;
 }
 
-Task<bool> Guard::needs_account() {
+Task<bool> Guard::closes_text_ports() {
   const bool users_exist = co_await accounts_.exist();
-  co_return needs_account(users_exist);
+  co_return users_exist&& options_.anonymous != GuardOptions::Anonymous::Always;
 }
 
 Task<Admission> Guard::identify(Exchange* exchange) {

@@ -76,8 +76,8 @@ class Guard {
   Guard(Loop& loop, Threads& threads, Random& random, KnownAccounts& accounts, GuardOptions options);
   /// What tells whether the gateway lives is for everybody.
   Task<Admission> admit(Exchange* exchange);
-  /// Whether there is no way in without an account.
-  Task<bool> needs_account();
+  /// Whether ports are closed on which nobody can show an account or a password.
+  Task<bool> closes_text_ports();
 
  private:
   Task<Admission> identify(Exchange* exchange);

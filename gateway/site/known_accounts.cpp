@@ -10,6 +10,10 @@ constexpr Duration kUsersAskAgainAfter = std::chrono::milliseconds(200);
 constexpr Duration kUsersLoadMax = std::chrono::seconds(10);
 /// A request waits so long for a metaserver that hangs.
 constexpr Duration kUsersWaitMax = std::chrono::seconds(2);
+/// The table of an idle gateway is no older when the metaserver goes away.
+constexpr Duration kUsersAskIdleEvery = std::chrono::seconds(5);
+/// No entry of the log has changed the users.
+constexpr std::string_view kEditionBeforeUsers = "0-0";
 
 Account account_of(const protocol::UserRecord& record) {
   Account account;
@@ -46,7 +50,10 @@ Task<Result<void>> KnownAccounts::load() {
   const Time end = loop_.now() + kUsersLoadMax;
   while (true) {
     const Result<void> fetched = co_await fetch();
-    if (fetched) co_return fetched;
+    if (fetched) {
+      keeping_.spawn(keep_recent());
+      co_return fetched;
+    }
     if (loop_.now() >= end) co_return Error{fetched.code(), "the users are not known: " + fetched.error().message};
     co_await sleep_for(loop_, kUsersAskAgainAfter);
   }
@@ -60,6 +67,13 @@ Task<void> KnownAccounts::fetch_until_told() {
     answered_.notify_all();
     if (fetched) co_return;
     co_await sleep_for(loop_, kUsersAskAgainAfter);
+  }
+}
+
+Task<void> KnownAccounts::keep_recent() {
+  while (true) {
+    co_await sleep_for(loop_, kUsersAskIdleEvery);
+    co_await catch_up();
   }
 }
 
@@ -94,7 +108,7 @@ Task<Result<std::vector<Account>>> KnownAccounts::all() {
 
 Task<bool> KnownAccounts::exist() {
   co_await catch_up();
-  co_return !by_key_.empty();
+  co_return edition_ != kEditionBeforeUsers;
 }
 
 }  // namespace mendfs::gateway

@@ -1,6 +1,6 @@
-// The users of the filesystem, as the metaserver has told them. They are asked for only while requests come. A change
-// holds here by the time that `mend user` has made it, unless no metaserver answers this gateway: then the last table
-// stays. Loop thread only.
+// The users of the filesystem, as the metaserver has told them. They are asked for while requests come, and every few
+// seconds otherwise. A change holds here by the time that `mend user` has made it, unless no metaserver answers this
+// gateway: then the last table stays. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -25,13 +25,14 @@ class KnownAccounts final : public Accounts {
   Task<Result<void>> load();
   Task<Result<Account>> find(std::string access_key) override;
   Task<Result<std::vector<Account>>> all() override;
-  /// Whether the filesystem has a user.
+  /// Whether the filesystem has a user, or ever had one: the client of the last one must not get the whole tree.
   Task<bool> exist();
 
  private:
   Task<Result<void>> fetch();
   Task<void> fetch_until_told();
   Task<void> catch_up();
+  Task<void> keep_recent();
 
   Loop& loop_;
   const Ask ask_;
@@ -40,7 +41,8 @@ class KnownAccounts final : public Accounts {
   Time asked_at_{0};  // for the table that is here
   bool is_cut_off_ = false;
   Signal answered_;
-  Scope fetching_;  // last: its coroutine uses all of the above
+  Scope fetching_;  // last: their coroutines use all of the above
+  Scope keeping_;
 };
 
 }  // namespace mendfs::gateway

@@ -17,6 +17,11 @@ constexpr auto kPagePause = std::chrono::milliseconds(2);
 /// The session of a killed gateway ends within some seconds.
 constexpr auto kLookAgainAfter = std::chrono::seconds(3);
 
+/// A mount can give a file any name that is refused here. Only what a gateway would call a draft is taken away.
+bool is_made_by_gateway(const std::string& name) {
+  return is_draft_name(name) && name.find_first_not_of("0123456789abcdef", name.find('-') + 1) == std::string::npos;
+}
+
 }  // namespace
 
 Task<std::vector<Path>> Sweeper::find_drafts() {
@@ -33,7 +38,7 @@ Task<std::vector<Path>> Sweeper::find_drafts() {
     if (page) {
       for (const protocol::Dentry& entry : page->entries) {
         cookie = entry.cookie;
-        const bool is_draft = S_ISREG(entry.attributes.mode) && is_draft_name(entry.name);
+        const bool is_draft = S_ISREG(entry.attributes.mode) && is_made_by_gateway(entry.name);
         if (!S_ISDIR(entry.attributes.mode) && !is_draft) continue;
         Path path = folder;
         path.push_back(entry.name);

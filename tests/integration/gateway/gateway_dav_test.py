@@ -142,6 +142,7 @@ class WebDav(WithGateway):
                 ("PROPPATCH", "a", '<!DOCTYPE a [<!ENTITY b "c">]>' + patch("<a>&b;</a>"), {}, 400),
                 ("PROPPATCH", "a", patch("<a>" * 5000 + "</a>" * 5000), {}, 400),
                 ("PROPPATCH", "a", patch("<a/>" * 257), {}, 413), ("LOCK", "b", " " * 65537, {}, 413),
+                ("PROPPATCH", "a", patch("<a/>").replace("<set", f"<set xml:lang='{'x' * 65}'"), {}, 413),
                 ("LOCK", "b", patch("<a/>"), {}, 400), ("PROPFIND", "", None, {}, 403),
                 ("PROPFIND", "", None, {"Depth": "2"}, 400), ("PUT", "b", "", {"If": "(<a"}, 400),
                 ("PUT", "a/b", "", {}, 409), ("PUT", "b/c", "", {}, 409), ("PUT", "b/", "", {}, 405),

@@ -108,7 +108,7 @@ class Users(WithGateway):
         for options, statuses, text in (([], [401, 401, 404], b"ACCESS_DENIED"),
                                         (["--no-password"], [401, 401, 404], b"ACCESS_DENIED"),
                                         (["--anonymous"], [200, 401, 404], b"FILE_NOT_FOUND"),
-                                        (["--password-file", file], [401, 200, 404], b"FILE_NOT_FOUND")):
+                                        (["--password-file", file], [401, 200, 404], b"ACCESS_DENIED")):
             ports = [self.system.ports.take() for _ in range(2)]
             gateway = self.start_gateway(*options, "--text-ports", f"{ports[0]},{ports[1]}", name="other")
             self.assertEqual([self.status(user, "GET", "/fs/ann", gateway=gateway) for user in (None, wrong, ann)],
@@ -121,8 +121,10 @@ class Users(WithGateway):
     def test_what_a_killed_gateway_leaves_in_a_home_is_removed(self):
         (self.mnt / "ann").mkdir(0o700)
         (self.mnt / "ann/.upload-0123456789abcdef").touch()
+        (self.mnt / ".upload-settings-backup1").touch()
         self.start_gateway("--user", "nobody", name="next")
         cluster.eventually(lambda: self.names("ann") == [], "the draft is gone")
+        self.assertEqual(self.names(), [".upload-settings-backup1", "ann"])
 
     def make_certificate(self, name):
         files = [self.system.directory / f"{name}.{ending}" for ending in ("pem", "key")]
@@ -165,7 +167,8 @@ class Users(WithGateway):
             self.assertEqual(code, 2)
             self.assertIn(words, sentence)
         self.mend("user", "remove", "ann")
-        self.assertEqual(self.status(None, "GET", "/fs/", gateway=plain), 401)
+        for gateway in (plain, self.gateway):
+            self.assertEqual([self.status(user, "GET", "/fs/", gateway=gateway) for user in (None, ann)], [401, 401])
 
 
 if __name__ == "__main__":

@@ -67,4 +67,12 @@ TEST_CASE_METHOD(AccountsBeforeMetaserver, "Users stay while the metaserver is a
   CHECK_FALSE(knows("old"));
 }
 
+TEST_CASE_METHOD(AccountsBeforeMetaserver, "An idle gateway hears of a change before an outage", "[gateway]") {
+  key = "new";
+  world.run_for(std::chrono::seconds(6));
+  is_away = true;
+  world.run_for(std::chrono::seconds(2));
+  CHECK_FALSE(knows("old"));
+}
+
 }  // namespace mendfs::gateway
