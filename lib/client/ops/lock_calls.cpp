@@ -72,7 +72,7 @@ Task<void> LockCalls::claim() {
       co_await sleep_for(loop_, timing::kRetryBackoffMax);
       continue;
     }
-    claimed_at_ = answer->change.index;
+    claimed_at_ = answer->change;
     is_claimed_ = true;
   }
   is_claiming_ = false;

@@ -45,7 +45,7 @@ class LockCalls {
   Reporter& reporter_;
   LockTable& table_;
   bool is_claimed_ = true;
-  std::uint64_t claimed_at_ = 0;  // the log entry in which that was said last
+  Change claimed_at_;  // the log entry in which that was said last
   bool is_claiming_ = false;
   Signal claimed_;
   int long_questions_ = 0;  // under way
@@ -63,7 +63,7 @@ Task<Result<Answered<Request>>> LockCalls::change(Request request) {
       (void)co_await claimed;
     }
     // It was done before this mount said which locks it has, and undone by that.
-    const bool is_undone = answer && answer->change.index != 0 && answer->change.index < claimed_at_;
+    const bool is_undone = answer && answer->change.index != 0 && answer->change < claimed_at_;
     if (!is_undone) co_return answer;
   }
 }

@@ -19,8 +19,9 @@ inline std::int64_t time_of_change(std::int64_t ctime, std::int64_t now) {
 
 /// A change of the content, at `ctime`, that is told later. If `is_set`, utimes has given this mtime.
 inline void add_late_mtime(Attributes& attributes, std::int64_t mtime, std::int64_t ctime, bool is_set) {
-  // Unless the clock was set back by much since.
-  if (time_of_change(attributes.mtime_set_at, ctime) != ctime) return;
+  const std::int64_t happened = is_set ? ctime : mtime;  // a chmod may have moved the ctime of a write
+  // utimes came later, unless the clock was set back by much since.
+  if (time_of_change(attributes.mtime_set_at, happened) != happened) return;
   const bool is_last = is_set || ctime >= attributes.ctime;
   attributes.mtime = is_last ? mtime : std::max(attributes.mtime, mtime);
 }
