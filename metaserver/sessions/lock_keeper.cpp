@@ -87,23 +87,25 @@ Task<Result<Outcome>> LockKeeper::change(protocol::UnlockRequest request) {
   co_return outcome;
 }
 
-/// Not if it was granted before, and is asked for again because the answer was lost.
+/// For a delegation that is not handed over, or for others who came first. Not for these if it was granted before, and
+/// is asked for again because the answer was lost.
 Task<Result<bool>> LockKeeper::has_to_wait(protocol::LockRequest request) {
   FileLock wanted = request.lock;
   wanted.owner.session = request.call.session;
-  bool is_known = true;
   if (is_of_process(wanted.owner.kind)) {
     std::vector<InodeNumber> inodes{request.inode};
-    is_known = co_await delegations_.until_locks_are_known(std::move(inodes), request.call.session);
+    const bool are_known = co_await delegations_.until_locks_are_known(std::move(inodes), request.call.session);
+    co_return !are_known;
   }
-  if (is_known && !queue_.is_others_turn(request.inode, wanted, loop_.now())) co_return false;
+  if (!queue_.is_others_turn(request.inode, wanted, loop_.now())) co_return false;
   MENDFS_CO_TRY(const std::optional<Outcome> known, submitter_.checked(names_.remembered(request.call)));
   co_return !known;
 }
 
 Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
   MENDFS_CO_TRY(const bool is_taken, co_await has_to_wait(request));
-  if (is_taken) {
+  // The refusal of a process is logged, or a late copy of the request could be granted and nobody would know.
+  if (is_taken && !is_of_process(request.lock.owner.kind)) {
     Outcome taken;
     taken.body = pack(protocol::LockRequest::Answer{LockResult::Taken, {}, true});
     co_return taken;
@@ -115,6 +117,7 @@ Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
   // The state knows the result; the rest is as of this moment.
   protocol::LockRequest::Answer reply;
   MENDFS_CO_TRY(reply.result, unpack<LockResult>(outcome->body));
+  if (is_taken && reply.result == LockResult::NotYet) reply.result = LockResult::Taken;
   if (reply.result == LockResult::Granted) {
     FileLock granted = request.lock;
     granted.owner.session = request.call.session;

@@ -213,6 +213,52 @@ TEST_CASE_METHOD(Delegated, "a process waits for another one of the holder's", "
   CHECK(world.run_until([&] { return first && **first == LockOutcome::Granted; }, 100ms));
 }
 
+TEST_CASE_METHOD(Delegated, "a wait that ends under a delegation leaves no trace", "[delegations]") {
+  REQUIRE(lock(other, kExclusive) == LockOutcome::Granted);
+  await(holder, wish(holder, kExclusive), &first);
+  world.run_for(3s);
+  unlock(other);
+  REQUIRE(world.run_until([&] { return first.has_value(); }, 100ms));
+  REQUIRE(holder.filesystem->counters().locks_granted_here == 1);
+  unlock(holder);
+  REQUIRE(lock(holder, wish(holder, kExclusive, {}, 1)) == LockOutcome::Granted);
+  REQUIRE(lock(other, kExclusive) == LockOutcome::Granted);
+  await(other, wish(other, kExclusive, {}, 1), &second);
+  CHECK_FALSE(second);  // no deadlock
+}
+
+TEST_CASE_METHOD(Delegated, "a third mount that stands still does not hold up a hand-over", "[delegations]") {
+  Mount third;
+  begin(&third);
+  world.run_for(1s);
+  (void)stat(third);
+  REQUIRE(lock(holder, kExclusive) == LockOutcome::Granted);
+  put(holder, 0, "b");
+  unlock(holder);
+  cut_off(third);
+  CHECK(lock(other, kExclusive) == LockOutcome::Granted);
+}
+
+TEST_CASE_METHOD(Delegated, "a late copy of a request that was refused is not granted", "[delegations]") {
+  Network& network = other.machine->env().network;
+  const auto call = [&](const auto& request) {
+    return unpack<protocol::MetaReply>(*run(
+        world, rpc::call_packed(network, cluster.meta_address(), request.kMethod, pack(request), world.now() + 9s)));
+  };
+  protocol::OpenSessionRequest opening;
+  opening.call.session = {7, 7};
+  REQUIRE(call(opening)->code == ErrorCode::Ok);
+  protocol::LockRequest request;
+  request.call = {.session = opening.call.session, .sequence = 1, .answered_below = 1};
+  request.inode = files[0];
+  REQUIRE(lock(holder, kShared) == LockOutcome::Granted);
+  cut_off(holder);
+  CHECK(unpack<protocol::LockRequest::Answer>(call(request)->body)->result == protocol::LockResult::Taken);
+  world.network().heal_all();
+  world.run_for(4s);
+  CHECK(unpack<protocol::LockRequest::Answer>(call(request)->body)->result != protocol::LockResult::Granted);
+}
+
 TEST_CASE_METHOD(Delegated, "administrators see and break locks that a mount has granted", "[delegations]") {
   REQUIRE(lock(holder, kShared, {5, 9}) == LockOutcome::Granted);
   SECTION("list") {
@@ -276,6 +322,11 @@ TEST_CASE_METHOD(Delegated, "a time that is set outlives an earlier write of ano
   REQUIRE(run(world, other.filesystem->set_attributes(request)).ok());
   REQUIRE(close(other).ok());
   CHECK(stat(holder).mtime == kLongAgo);
+  if (GENERATE(false, true)) {
+    request.mtime.reset();
+    request.mode = 0600;
+    REQUIRE(run(world, holder.filesystem->set_attributes(request)).ok());
+  }
   REQUIRE(close(holder).ok());
   CHECK(stat(other).mtime == kLongAgo);
   put(holder, 0, "d");

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "env/future.h"
 
 namespace mendfs::client {
 
@@ -21,6 +22,13 @@ constexpr auto kDelegationKept = std::chrono::seconds(1);
 constexpr auto kSharedFor = std::chrono::seconds(2);
 /// With more files than this in the table no delegation is asked for: one message claims them all after a restart.
 constexpr std::size_t kDelegatedFilesMax = 1024;
+
+/// For the report before a hand-over, which may wait for a third mount or behind a truncate.
+constexpr auto kHandOverReportMax = std::chrono::seconds(1);
+
+Task<void> report_for_hand_over(LockFlusher& flusher, InodeNumber inode, Promise<LockFlusher::Written> done) {
+  done.set(co_await flusher.report(inode));
+}
 
 bool are_too_many(FileLocks locks, const FileLock& wanted) {
   const std::size_t count = locks.size();
@@ -195,17 +203,19 @@ void LockDecider::give_back_unused() {
 
 Task<void> LockDecider::hand_over(Locked file) {
   MENDFS_ASSERT(file->deciding.is_locked());
-  const LockFlusher::Written written = co_await flusher_.report(file->inode);
+  auto [promise, reported] = make_promise<LockFlusher::Written>(loop_);
+  scope_.spawn(report_for_hand_over(flusher_, file->inode, promise));
+  const std::optional<LockFlusher::Written> written = co_await reported.until(loop_.now() + kHandOverReportMax);
   protocol::UnlockRequest request;
   request.inode = file->inode;
   request.owner = kLockDelegation.owner;
-  request.has_written = written.changes != file->changes_reported;
+  request.has_written = !written || written->changes != file->changes_reported;
   request.handed_over = file->held.of_processes();
   const auto answer = co_await calls_.change(std::move(request));
   file->delegation.reset();
   // With a timeout: nobody knows whether the metaserver has these locks.
   if (!answer) calls_.claim_all();
-  if (answer && written.are_delivered) file->changes_reported = written.changes;
+  if (answer && written && written->are_delivered) file->changes_reported = written->changes;
 }
 
 }  // namespace mendfs::client

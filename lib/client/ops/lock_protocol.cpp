@@ -112,18 +112,25 @@ Task<void> LockProtocol::answer(Locked file, std::shared_ptr<Pending> pending) {
 
 Task<Result<LockOutcome>> LockProtocol::take(Locked file, std::shared_ptr<Pending> pending) {
   Retry retry(loop_);
+  bool has_waited = false;
   while (pending->is_wanted) {
     const bool is_limited = pending->wish.lock.owner.kind != LockKind::Append;
     if (is_limited && table_.lock_count() >= protocol::kLocksPerMountMax) co_return LockOutcome::TooMany;
+    const std::uint64_t granted_here = decider_.granted_here();
     const Result<LockResult> result = co_await decider_.take(file, pending->wish, &pending->before);
     if (!result) co_return result.error();
-    if (*result == LockResult::Granted) co_return LockOutcome::Granted;
+    if (*result == LockResult::Granted) {
+      // The metaserver sees no grant under a delegation, and would find deadlocks through this wait.
+      if (has_waited && decider_.granted_here() != granted_here) co_await calls_.end_wait(pending->wait);
+      co_return LockOutcome::Granted;
+    }
     if (*result == LockResult::TooMany) co_return LockOutcome::TooMany;
     if (*result == LockResult::NotYet) {
       co_await retry.pause();
       continue;
     }
     if (!pending->wish.waits) co_return LockOutcome::Taken;
+    has_waited = true;
     protocol::AwaitLockRequest request;
     request.inode = file->inode;
     request.lock = pending->wish.lock;

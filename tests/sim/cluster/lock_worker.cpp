@@ -10,6 +10,8 @@
 
 namespace mendfs::sim {
 
+using namespace std::chrono_literals;
+
 LockProgram::LockProgram(Env& env, client::Options mount, Journal& journal, bool makes_file)
     : env_(env), mount_(std::move(mount)), journal_(journal), random_(env.random.next()) {
   scope_.spawn(live(makes_file));
@@ -121,6 +123,7 @@ Task<void> LockProgram::step(Process* process) {
   wish.lock.type = random_.one_in(2) ? protocol::LockType::Shared : protocol::LockType::Exclusive;
   wish.waits = random_.one_in(2);
   doing_ = "locking";
+  const Time asked = env_.loop.now();
   const Result<client::LockOutcome> outcome = co_await filesystem_->lock(wish);
   if (!outcome.ok()) co_return journal_.fail("a lock fails: " + outcome.error().message);
   if (*outcome == client::LockOutcome::Taken && !wish.waits) co_return;
@@ -131,7 +134,8 @@ Task<void> LockProgram::step(Process* process) {
   holder->is_exclusive = wish.lock.type == protocol::LockType::Exclusive;
   for (const auto& other : file.holders) {
     if (!holder->is_exclusive && !other->is_exclusive) continue;
-    file.overlaps.emplace_back(holder, other);
+    // The metaserver's answer may be late. A mount that grants a lock by itself has no such excuse.
+    file.overlaps.emplace_back(env_.loop.now() == asked ? other : holder, other);
     holder->is_beside_other = other->is_beside_other = true;
   }
   file.holders.push_back(holder);
@@ -140,7 +144,17 @@ Task<void> LockProgram::step(Process* process) {
   for (const auto& [one, other] : file.overlaps)
     if (one->has_lost == false && other->has_lost == false) journal_.fail("two processes had the lock at once");
   doing_ = "unlocking";
+  if (holder->is_exclusive && process->handle && random_.one_in(3)) {
+    // Without an fsync, and the file grows.
+    client::PreparedWrite more = client::prepare_write(
+        sizeof file.written + file.grants, Buffer::copy_of(bytes_of("+")), client::block_size_of(wish.handle));
+    (void)co_await filesystem_->write(wish.handle, std::move(more));
+  }
+  const bool is_alone = working_ == 1 && process->handle;
   (void)co_await filesystem_->unlock(file.inode, process->owner, protocol::ByteSpan());
+  if (!is_alone || filesystem_->counters().bytes_queued == 0) co_return;
+  const bool has_lost = co_await has_lost_lock(wish.handle);
+  if (!has_lost) journal_.fail("a lock was released before the bytes written under it were stored");
 }
 
 Task<void> LockProgram::use(Process* process, std::shared_ptr<Journal::Locked::Holder> holder) {
