@@ -11,8 +11,8 @@ namespace mendfs::gateway::s3 {
 
 enum class Algorithm { Md5, Crc32, Crc32c, Crc64Nvme, Sha1, Sha256 };
 /// Those that a client may choose for the checksum of an object.
-constexpr std::array kChecksumAlgorithms{Algorithm::Crc32, Algorithm::Crc32c, Algorithm::Crc64Nvme, Algorithm::Sha1,
-                                         Algorithm::Sha256};
+inline constexpr std::array kChecksumAlgorithms{Algorithm::Crc32, Algorithm::Crc32c, Algorithm::Crc64Nvme,
+                                                Algorithm::Sha1, Algorithm::Sha256};
 
 /// "CRC32".
 std::string name_of(Algorithm algorithm);
