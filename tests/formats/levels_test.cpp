@@ -77,7 +77,7 @@ TEST_CASE("the next field of an inode is not taken for its data number", "[level
   const Result<InodeWithBirth> read = unpack<InodeWithBirth>(pack(inode));
   CHECK(read->record.attributes.data() == 5);
   CHECK(read->birth == 1234);
-  CHECK(unpack<InodeWithBirth>(pack(inode.record))->birth == 0);
+  CHECK(unpack<InodeWithBirth>(pack(inode.record, 16))->birth == 0);
 }
 
 TEST_CASE("what a newer version has packed is refused with a sentence", "[levels]") {
