@@ -150,6 +150,8 @@ class Group(Scenario):
         # Before that a directory may be blank, and belongs to nobody.
         eventually(lambda: self.mend(system, "status").returncode == 0, "all metaservers follow")
         follower = next(server for server in system.metaservers if server is not system.leader())
+        self.assertTrue(system.leader().rpc.surfstore.updatefile("a", 1, []))
+        eventually(lambda: follower.rpc.surfstore.tester_getversion("a") == 1, "the follower has the log")
         follower.kill()
         directory = ["--dir", follower.store, "--listen", system.ports.take()]
         for arguments, cause in (

@@ -1,8 +1,14 @@
 """A gateway that serves S3 to one user, and how tests talk to it."""
 
 import hashlib
+import importlib.util
 import os
 import pathlib
+import sys
+
+# Debian installs it for its own Python alone.
+if importlib.util.find_spec("boto3") is None and sys.executable != "/usr/bin/python3":
+    os.execv("/usr/bin/python3", ["/usr/bin/python3", *sys.argv])
 
 import boto3
 import botocore.auth
