@@ -77,7 +77,8 @@ struct Delegated : SmallFiles {
   }
   void put(Mount& one, std::uint64_t offset, std::string_view text) {
     auto bytes = client::prepare_write(offset, Buffer::copy_of(bytes_of(text)), kBlockSizeDefault);
-    REQUIRE(run(world, one.filesystem->write(one.handles[files[0]], std::move(bytes))).ok());
+    const auto written = run(world, one.filesystem->write(one.handles[files[0]], std::move(bytes)));
+    REQUIRE(written.ok());
   }
   Result<void> close(Mount& one) { return run(world, one.filesystem->flush(one.handles[files[0]])); }
   protocol::Attributes stat(Mount& one) { return *run(world, one.filesystem->get_attributes(files[0])); }

@@ -110,7 +110,7 @@ TEST_CASE("callers that come together share their syncs", "[costs]") {
   const Duration taken = counted.usual_time_of([&] { counted.make_together(kRootInode, 32); });
   CHECK(taken / kOneSync <= 2);
   CHECK(counted.log_syncs >= 7);
-  CHECK(counted.log_syncs < 3 * 7);  // for 224 changes
+  CHECK(counted.log_syncs < 21);  // for 7 times 32 changes
 }
 
 TEST_CASE("a change does not wait for the round trip of the one before it", "[costs]") {
