@@ -94,6 +94,14 @@ Result<Superblock> decode(std::string_view content) {
   return superblock;
 }
 
+Task<Result<void>> write_fresh(Disk& disk, std::string name, const std::string* content) {
+  const std::array<ByteView, 1> pieces{bytes_of(*content)};
+  MENDFS_CO_TRY(const std::unique_ptr<File> file, disk.open(name + kFresh, OpenMode::OpenOrCreate));
+  MENDFS_CO_TRY_VOID(file->truncate(0));
+  MENDFS_CO_TRY_VOID(file->write(0, pieces));
+  co_return co_await file->sync();
+}
+
 }  // namespace
 
 RangeState* Superblock::range_state(Range range) {
@@ -134,15 +142,19 @@ Result<Superblock> load_superblock(Disk& disk) {
 
 Task<Result<void>> write_superblock(Disk& disk, Superblock superblock) {
   const std::string content = encode(superblock);
-  const std::array<ByteView, 1> pieces{bytes_of(content)};
+  const std::string first = kFileNames[0];
+  const std::string second = kFileNames[1];
   // Both first, so that the directory is synced once for both.
-  for (const std::string name : kFileNames) {
-    MENDFS_CO_TRY(const std::unique_ptr<File> file, disk.open(name + kFresh, OpenMode::OpenOrCreate));
-    MENDFS_CO_TRY_VOID(file->truncate(0));
-    MENDFS_CO_TRY_VOID(file->write(0, pieces));
-    MENDFS_CO_TRY_VOID(co_await file->sync());
+  MENDFS_CO_TRY_VOID(co_await write_fresh(disk, first, &content));
+  const Result<void> written = co_await write_fresh(disk, second, &content);
+  if (!written && written.code() != ErrorCode::NoSpace) co_return written;
+  MENDFS_CO_TRY_VOID(disk.rename(first + kFresh, first));
+  if (!written) {
+    // The old first copy makes room for the second.
+    MENDFS_CO_TRY_VOID(co_await disk.sync_directory(""));
+    MENDFS_CO_TRY_VOID(co_await write_fresh(disk, second, &content));
   }
-  for (const std::string name : kFileNames) MENDFS_CO_TRY_VOID(disk.rename(name + kFresh, name));
+  MENDFS_CO_TRY_VOID(disk.rename(second + kFresh, second));
   co_return co_await disk.sync_directory("");
 }
 

@@ -59,6 +59,19 @@ TEST_CASE("a superblock is read as it was saved", "[superblock]") {
   CHECK(loaded->confirmed == saved.confirmed);
 }
 
+TEST_CASE("a superblock is saved on a disk that has room for one more copy only", "[superblock]") {
+  sim::SimWorld world(1);
+  sim::SimDisk& disk = world.process("dataserver").disk();
+  Superblock saved = second_of_four();
+  REQUIRE(sim::run(world, write_superblock(disk, saved)));
+  const std::uint64_t both = disk.space()->total_bytes - disk.space()->free_bytes;
+  const bool has_room = GENERATE(true, false);
+  disk.set_capacity(both + both / 2 - (has_room ? 0 : 1));
+  saved.durable = 78;
+  CHECK(sim::run(world, write_superblock(disk, saved)).ok() == has_room);
+  CHECK(load_superblock(disk)->durable == (has_room ? 78 : 77));
+}
+
 TEST_CASE("a superblock from before the confirmed store was noted has none", "[superblock]") {
   sim::SimWorld world(1);
   Disk& disk = world.process("dataserver").env().disk;
