@@ -245,7 +245,11 @@ Task<void> Auditor::mend(InodeNumber inode, protocol::FileRef file, SlotBlocks r
   for (const BlockRun& run : request.blocks) count += run.count;
   const BlockIndex first = request.blocks.front().first;
   protocol::RepairRequest message{std::move(file), std::move(request.blocks)};
+  // finish() waits for these too: the server gives a repair up when its caller goes.
+  blocks_ += count;
   auto answer = co_await servers_.call(request.slot, std::move(message), {}, loop_.now() + timing::kRepairTimeout);
+  blocks_ -= count;
+  ended_.notify_all();
   if (!answer) {
     log_.warn("repair not done server={} file={} first_block={} blocks={} because=\"{}\" error=\"{}\"", request.slot,
               inode, first, count, why, answer.error().message);

@@ -221,6 +221,7 @@ ServedTask<MapRequest> FakeDataserver::serve(MapRequest request, Buffer, Caller)
 }
 
 ServedTask<RepairRequest> FakeDataserver::serve(RepairRequest request, Buffer, Caller) {
+  co_await sleep_for(env_.loop, store_.read_delay);
   Served<RepairRequest> served;
   for (const BlockRun& run : request.blocks) {
     for (std::uint32_t i = 0; i < run.count; ++i) {

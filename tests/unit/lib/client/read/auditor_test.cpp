@@ -108,6 +108,16 @@ TEST_CASE("what was read just before an unmount is checked", "[client]") {
   CHECK(mount.cluster.world.now() < deadline);
 }
 
+TEST_CASE("an unmount waits for the repairs that its reads have begun", "[client]") {
+  Audited mount;
+  FakeStore& damaged = mount.cluster.stores[GENERATE(0, 1)];
+  for (auto& [key, block] : damaged.blocks) block.is_damaged = true;
+  for (FakeStore& store : mount.cluster.stores) store.read_delay = 500ms;
+  mount.read_page(7);
+  mount.cluster.run(mount.filesystem->unmount(mount.cluster.world.now() + 5s));
+  CHECK(mount.filesystem->counters().blocks_mended == kPage / 512 / 2);
+}
+
 TEST_CASE("what waits for a server whose disk hangs is dropped, and it is asked again for what is read later",
           "[client]") {
   Audited mount;
