@@ -29,7 +29,15 @@ Task<Result<void>> StoreRecovery::replay_segment(SegmentNumber number) {
     if (!record) co_return Result<void>{};
     offset += record->size;
     if (log_progress("replayed", number)) co_await sleep_for(parts_.env.loop, 1us);
-    if (!record->intact) continue;
+    if (!record->intact) {
+      // A failing disk may have given it to the survey still.
+      const auto known = std::ranges::find(gaps_, record->position, &Gap::position);
+      if (known == gaps_.end())
+        gaps_.push_back({record->position, record->size, false});
+      else if (known->size < record->size)
+        *known = {record->position, record->size, false};
+      continue;
+    }
     if (record->prefix.type == RecordType::Cuts) MENDFS_CO_TRY_VOID(replay_cuts(*record));
     if (record->prefix.type == RecordType::Deletions) MENDFS_CO_TRY_VOID(replay_deletions(*record));
     if (record->prefix.type == RecordType::Run) MENDFS_CO_TRY_VOID(co_await replay_run(&reader, std::move(*record)));

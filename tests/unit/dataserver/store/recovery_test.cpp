@@ -67,6 +67,26 @@ TEST_CASE("a bit flipped anywhere in a segment is never served and never forgott
   CHECK(count_good(fixture, count + 1) == good + 1);
 }
 
+TEST_CASE("a record that goes bad during a start is not forgotten", "[store]") {
+  int operations_left = GENERATE(range(0, 40));
+  StoreFixture fixture;
+  fill(fixture, 1);
+  const std::uint64_t head = offset_of(fixture.store->position());
+  fixture.append(spec_of(1));
+  fixture.sync();
+  fixture.append(spec_of(2));  // carries the last sync point
+  fixture.sync();
+  fixture.stop(false);
+  const std::string segment = fixture.segments().front();
+  fixture.process.disk().set_fault([&](sim::DiskOperation, const std::string&) -> std::optional<Error> {
+    if (operations_left-- == 0) fixture.process.disk().flip_bit(segment, head + 1, 0);
+    return std::nullopt;
+  });
+  fixture.open();
+  fixture.process.disk().set_fault(nullptr);
+  CHECK((fixture.read_one(3).state != BlockState::Absent || !complete(fixture)));
+}
+
 TEST_CASE("what was durable when the superblock was saved is no torn end, whatever was written since", "[store]") {
   StoreFixture fixture;
   fill(fixture, 1);
