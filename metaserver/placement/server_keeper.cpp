@@ -18,6 +18,7 @@ namespace {
 /// So many are looked at before others have their turn.
 constexpr std::size_t kInodesAtOnce = 256;
 constexpr int kTriesToStop = 8;
+constexpr auto kLookAtCallsEvery = std::chrono::milliseconds(10);
 
 Error refused(std::string message) { return {ErrorCode::Refused, std::move(message)}; }
 
@@ -167,16 +168,20 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   co_return co_await log(std::move(body));
 }
 
-/// A new leader knows nothing yet of their disks, and of who is away.
-Task<void> ServerKeeper::until_all_called() {
-  const Time deadline = env_.loop.now() + timing::kHeartbeatTimeout + timing::kHeartbeatEvery;
+/// A new leader knows nothing yet of the disks. And one of `slots` may have died since its last heartbeat.
+Task<void> ServerKeeper::until_all_called(std::vector<Slot> slots) {
+  const Time asked = env_.loop.now();
+  const Time deadline = asked + timing::kHeartbeatTimeout + timing::kHeartbeatEvery;
+  const auto is_known = [&](Slot slot) {
+    const SlotView& view = map_.watch()->view(slot);
+    const bool is_doubted = view.reachable && view.answered <= asked && std::ranges::count(slots, slot) > 0;
+    return view.was_called() && !is_doubted;
+  };
+  heartbeats_.look_now();
   while (env_.loop.now() < deadline) {
     const Result<SharedRing> ring = map_.state();
-    if (!ring.ok() || !*ring) co_return;
-    const auto was_called = [this](Slot slot) { return map_.watch()->view(slot).was_called(); };
-    if (std::ranges::all_of((*ring)->holders(), was_called)) co_return;
-    auto changed = map_.changed().next();
-    (void)co_await changed.until(deadline);
+    if (!ring.ok() || !*ring || std::ranges::all_of((*ring)->holders(), is_known)) co_return;
+    co_await sleep_for(env_.loop, kLookAtCallsEvery);
   }
 }
 
@@ -196,7 +201,7 @@ Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
 
 Task<Result<void>> ServerKeeper::drain(std::vector<Slot> slots) {
   const Mutex::Lock lock = co_await copies_mutex_.lock();
-  co_await until_all_called();
+  co_await until_all_called(slots);
   MENDFS_CO_TRY(const RingState ring, state_with(slots));
   std::vector<Slot> others = servers_for_new_rings(ring);
   SetManyLeaving command;

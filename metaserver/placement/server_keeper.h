@@ -45,7 +45,7 @@ class ServerKeeper {
   Task<Result<Slot>> join(std::string address, std::optional<Slot> joined_before);
   Task<Result<Slot>> admit(std::string address);
   Task<Result<void>> limit_copies(std::uint32_t server_count);
-  Task<void> until_all_called();
+  Task<void> until_all_called(std::vector<Slot> slots);
   Result<void> check_space(const SetManyLeaving& command);
   Task<Result<void>> log(Command::Body command);
   Result<RingState> state();

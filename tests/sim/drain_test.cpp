@@ -87,7 +87,8 @@ TEST_CASE("nobody waits for a dataserver that is away when it is to be emptied",
     CHECK_FALSE(scenario.leaves(1, 60s));
   }
   scenario.cluster.data(1).kill();
-  scenario.world.run_for(2s);
+  // Also before the metaserver has noticed.
+  scenario.world.run_for(GENERATE(0s, 2s));
   scenario.human.drain(1);
   scenario.write(handle, 'b');
   CHECK(run(scenario.world, scenario.filesystem->fsync(handle, false), 5s).ok());
