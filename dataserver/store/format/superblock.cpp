@@ -102,6 +102,14 @@ Task<Result<void>> write_fresh(Disk& disk, std::string name, const std::string* 
   co_return co_await file->sync();
 }
 
+/// On a full disk the second copy makes room, unless it is the only good one. The first is never the older.
+bool drop_second_copy(Disk& disk) {
+  const Result<std::string> first = read_small_file(disk, kFileNames[0], kSizeMax);
+  if (!first || !decode(*first)) return false;
+  const bool had_leftover = disk.remove_now(std::string(kFileNames[1]) + kFresh).ok();
+  return disk.remove_now(kFileNames[1]).ok() || had_leftover;
+}
+
 }  // namespace
 
 RangeState* Superblock::range_state(Range range) {
@@ -145,8 +153,11 @@ Task<Result<void>> write_superblock(Disk& disk, Superblock superblock) {
   const std::string first = kFileNames[0];
   const std::string second = kFileNames[1];
   // Both first, so that the directory is synced once for both.
-  MENDFS_CO_TRY_VOID(co_await write_fresh(disk, first, &content));
-  const Result<void> written = co_await write_fresh(disk, second, &content);
+  Result<void> written = co_await write_fresh(disk, first, &content);
+  if (written.code() == ErrorCode::NoSpace && drop_second_copy(disk))
+    written = co_await write_fresh(disk, first, &content);
+  if (!written) co_return written;
+  written = co_await write_fresh(disk, second, &content);
   if (!written && written.code() != ErrorCode::NoSpace) co_return written;
   MENDFS_CO_TRY_VOID(disk.rename(first + kFresh, first));
   if (!written) {

@@ -59,17 +59,29 @@ TEST_CASE("a superblock is read as it was saved", "[superblock]") {
   CHECK(loaded->confirmed == saved.confirmed);
 }
 
-TEST_CASE("a superblock is saved on a disk that has room for one more copy only", "[superblock]") {
+TEST_CASE("a superblock is saved on a disk that has room for one more copy only, or for none", "[superblock]") {
   sim::SimWorld world(1);
   sim::SimDisk& disk = world.process("dataserver").disk();
   Superblock saved = second_of_four();
   REQUIRE(sim::run(world, write_superblock(disk, saved)));
   const std::uint64_t both = disk.space()->total_bytes - disk.space()->free_bytes;
-  const bool has_room = GENERATE(true, false);
-  disk.set_capacity(both + both / 2 - (has_room ? 0 : 1));
+  disk.set_capacity(both + GENERATE(0u, 1u) * both / 2);
   saved.durable = 78;
-  CHECK(sim::run(world, write_superblock(disk, saved)).ok() == has_room);
-  CHECK(load_superblock(disk)->durable == (has_room ? 78 : 77));
+  CHECK(sim::run(world, write_superblock(disk, saved)).ok());
+  REQUIRE(disk.remove_now(GENERATE("superblock.1", "superblock.2")));
+  CHECK(load_superblock(disk)->durable == 78);
+}
+
+TEST_CASE("the only good copy of a superblock makes no room on a full disk", "[superblock]") {
+  sim::SimWorld world(1);
+  sim::SimDisk& disk = world.process("dataserver").disk();
+  Superblock saved = second_of_four();
+  REQUIRE(sim::run(world, write_superblock(disk, saved)));
+  REQUIRE(sim::run(world, replace_file(disk, "superblock.1", "damaged")));
+  disk.set_capacity(disk.space()->total_bytes - disk.space()->free_bytes);
+  saved.durable = 78;
+  CHECK(sim::run(world, write_superblock(disk, saved)).code() == ErrorCode::NoSpace);
+  CHECK(load_superblock(disk)->durable == 77);
 }
 
 TEST_CASE("a superblock from before the confirmed store was noted has none", "[superblock]") {
