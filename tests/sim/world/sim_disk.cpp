@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "block/checksum.h"
 #include "env/future.h"
@@ -332,7 +333,25 @@ void SimDisk::settle_after_power_cut(FileNode& node, SimRandom& random, std::uin
   node.doomed.clear();
 }
 
+/// A filesystem uses freed space again only once its journal has the removal or the truncate. So a power cut never
+/// brings back more than the disk holds.
+void SimDisk::commit_if_space_is_reused() {
+  std::set<const FileNode*> present;  // asked for membership only
+  for (const auto& [name, node] : files_) present.insert(node.get());
+  std::uint64_t freed = 0;
+  for (const auto& [name, node] : durable_files_) {
+    const std::uint64_t size = node->current.size();
+    freed += std::max(node->durable.size(), size) - (present.contains(node.get()) ? size : 0);
+  }
+  if (freed == 0 || used() + freed <= capacity_) return;
+  for (const Change& change : std::exchange(changes_, {})) apply(change);
+  std::set<std::uint64_t> touched;
+  for (const auto& [name, node] : files_)
+    if (node->current.size() < node->durable.size()) node->durable.truncate(node->current.size(), touched);
+}
+
 void SimDisk::power_cut() {
+  commit_if_space_is_reused();
   const std::uint64_t mode = random_.below(4);
   for (const Change& change : changes_)
     if (mode == 1 || (mode != 0 && random_.one_in(2))) apply(change);

@@ -140,6 +140,7 @@ class SimDisk : public Disk {
   std::uint64_t used() const;
   void apply(const Change& change);
   static void settle_after_power_cut(FileNode& node, SimRandom& random, std::uint64_t mode);
+  void commit_if_space_is_reused();
 
   SimLoop& loop_;
   Scheduler& scheduler_;

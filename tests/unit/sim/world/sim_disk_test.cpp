@@ -104,6 +104,20 @@ TEST_CASE("a full disk answers NoSpace and takes what was reserved", "[disk]") {
   CHECK(write(*other, 0, std::string(3'000, 'x')).ok());
 }
 
+TEST_CASE("a power cut brings back no file whose space was used again", "[disk]") {
+  SimWorld world(GENERATE(range(1u, 9u)));
+  SimDisk& disk = world.process("p").disk();
+  disk.set_capacity(10'000);
+  disk.put("a", std::string(8'000, 'a'));
+  disk.put("b", "");
+  SECTION("removed") { REQUIRE(disk.remove_now("a").ok()); }
+  SECTION("truncated") { REQUIRE(open(disk, "a")->truncate(0).ok()); }
+  REQUIRE(write(*open(disk, "b"), 0, std::string(8'000, 'b')).ok());
+  REQUIRE(open(disk, "b")->sync_now().ok());
+  disk.power_cut();
+  CHECK(disk.space()->free_bytes == 2'000);
+}
+
 TEST_CASE("space that is held is nobody's until it is given back", "[disk]") {
   SimWorld world;
   SimDisk& disk = world.process("p").disk();
