@@ -76,7 +76,10 @@ Task<Result<void>> Filesystem::set_xattr(SetXattrRequest request) {
 Task<Result<void>> Filesystem::remove_xattr(InodeNumber inode, std::string name) {
   return parts_->names.remove_xattr(inode, std::move(name));
 }
-Task<Result<StatFsReply>> Filesystem::statfs() { return parts_->names.statfs(); }
+Task<Result<StatFsReply>> Filesystem::statfs(InodeNumber at) { return parts_->names.statfs(at); }
+Task<Result<FolderReply>> Filesystem::ask_folder(FolderRequest request) {
+  return parts_->names.ask_folder(std::move(request), parts_->loop.now());
+}
 Task<Result<void>> Filesystem::sync_directory(InodeNumber inode) { return parts_->names.sync_directory(inode); }
 
 Task<Result<void>> Filesystem::sync_all() {

@@ -28,6 +28,7 @@
 #include "env/network.h"
 #include "env/random.h"
 #include "env/task.h"
+#include "protocol/meta/folder.h"
 #include "protocol/meta/locks.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
@@ -68,7 +69,10 @@ class Filesystem {
   Task<Result<std::vector<std::string>>> list_xattrs(InodeNumber inode);
   Task<Result<void>> set_xattr(protocol::SetXattrRequest request);
   Task<Result<void>> remove_xattr(InodeNumber inode, std::string name);
-  Task<Result<protocol::StatFsReply>> statfs();
+  /// With the quotas of the inode `at`; 0: of the whole filesystem.
+  Task<Result<protocol::StatFsReply>> statfs(InodeNumber at = 0);
+  /// Sums, the trash and versions, for the user that the request names. A change is tried once: OutcomeUnknown.
+  Task<Result<protocol::FolderReply>> ask_folder(protocol::FolderRequest request);
   /// fsync of a directory, syncfs: what was changed before is durable afterwards.
   Task<Result<void>> sync_directory(InodeNumber inode);
   Task<Result<void>> sync_all();

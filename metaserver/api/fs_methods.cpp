@@ -43,6 +43,28 @@ std::vector<InodeNumber> named_by(const Request& request) {
   return inodes;
 }
 
+/// The files, or the directories of new ones, whose quotas the asker has to know.
+std::vector<InodeNumber> limited_in(const MakeRequest& request) {
+  return std::vector<InodeNumber>(request.open_for_write ? 1 : 0, request.parent);
+}
+std::vector<InodeNumber> limited_in(const OpenRequest& request) {
+  return std::vector<InodeNumber>(request.write ? 1 : 0, request.inode);
+}
+std::vector<InodeNumber> limited_in(const SetAttributesRequest& request) {
+  return std::vector<InodeNumber>(request.size ? 1 : 0, request.inode);
+}
+std::vector<InodeNumber> limited_in(const StatFsRequest& request) { return {request.at}; }
+std::vector<InodeNumber> limited_in(const ReportRequest& request) { return {request.inode}; }
+std::vector<InodeNumber> limited_in(const ReportManyRequest& request) {
+  std::vector<InodeNumber> inodes;
+  for (const ReportRequest& report : request.reports) inodes.push_back(report.inode);
+  return inodes;
+}
+template <class Request>
+std::vector<InodeNumber> limited_in(const Request&) {
+  return {};
+}
+
 /// The inodes of which an answer tells something that clients cache.
 std::vector<InodeNumber> told_by(const LookupRequest& request, const Attributes& found) {
   return {request.parent, found.inode};
@@ -124,6 +146,7 @@ Task<std::string> FsMethods::serve(std::string packed) {
   Result<Request> request = unpack<Request>(packed);
   const SessionId session = request.ok() ? request->call.session : SessionId{};
   const InodeNumber directory = request.ok() ? directory_of(*request) : 0;
+  const std::vector<InodeNumber> limited = request.ok() ? limited_in(*request) : std::vector<InodeNumber>();
   if (!request.ok()) {
     outcome = request.error();
   } else if (submitter_.failure()) {
@@ -148,6 +171,7 @@ Task<std::string> FsMethods::serve(std::string packed) {
     std::erase_if(reply.touched.inodes,
                   [&](const Attributes& attributes) { return delegations_.is_owed(attributes, session); });
     reply.body = std::move(outcome->body);
+    reply.rooms = rooms_above(limited);
   } else {
     reply.message = outcome.error().message;
   }
@@ -255,6 +279,9 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     const bool is_alone = feed_.audience().is_alone(request.call.session, request.parent, loop_.now());
     if (request.open_for_write && is_alone) request.mode |= kMayOweSize;
   }
+  if constexpr (std::is_base_of_v<RenameRequest, Request>) {
+    if (const InodeNumber moved = moved_into_quota(request); moved != 0) co_await delegations_.until_summed(moved);
+  }
   MENDFS_CO_TRY(std::optional<Outcome> known, submitter_.checked(names_.remembered(request.call)));
   Result<Outcome> outcome = Outcome{};
   bool may_be_cut = known.has_value();  // the first time that it was asked for
@@ -279,6 +306,24 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     }
   }
   co_return outcome;
+}
+
+std::vector<Room> FsMethods::rooms_above(const std::vector<InodeNumber>& inodes) {
+  std::vector<Room> all;
+  for (const InodeNumber inode : inodes) {
+    const Result<std::vector<Room>> rooms = submitter_.checked(names_.rooms(inode));
+    if (!rooms.ok()) continue;
+    for (const Room& room : *rooms)
+      if (std::ranges::count(all, room.directory, &Room::directory) == 0) all.push_back(room);
+  }
+  return all;
+}
+
+InodeNumber FsMethods::moved_into_quota(const RenameRequest& request) {
+  if (request.parent == request.new_parent) return 0;
+  if (rooms_above({request.parent, request.new_parent}).size() == rooms_above({request.parent}).size()) return 0;
+  const Result<Attributes> moved = submitter_.checked(names_.lookup(request.parent, request.name));
+  return moved.ok() ? moved->inode : 0;
 }
 
 Result<Attributes> FsMethods::read(const LookupRequest& request) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "env/loop.h"
 #include "metaserver/api/mount_calls.h"
@@ -66,6 +67,11 @@ class FsMethods {
   template <class Request>
   Task<Result<Outcome>> change(Request request);
 
+  /// As MetaReply::rooms.
+  std::vector<protocol::Room> rooms_above(const std::vector<InodeNumber>& inodes);
+  /// What the rename moves below a quota of bytes that did not limit it before; 0 for nothing.
+  InodeNumber moved_into_quota(const protocol::RenameRequest& request);
+
   // Reads.
   Result<protocol::Attributes> read(const protocol::LookupRequest& request);
   Result<protocol::Attributes> read(const protocol::GetAttributesRequest& request);
@@ -74,7 +80,7 @@ class FsMethods {
   Result<protocol::ReadDirectoryReply> read(const protocol::ReadDirectoryRequest& request);
   Result<protocol::XattrReply> read(const protocol::GetXattrRequest& request);
   Result<protocol::ListXattrReply> read(const protocol::ListXattrRequest& request);
-  Result<protocol::StatFsReply> read(const protocol::StatFsRequest&) { return mounts_.stat_fs(); }
+  Result<protocol::StatFsReply> read(const protocol::StatFsRequest& request) { return mounts_.stat_fs(request); }
   Result<protocol::Nothing> read(const protocol::EndWaitRequest& request) { return locks_.read(request); }
   Result<protocol::RenewRequest::Answer> read(const protocol::RenewRequest& request) { return mounts_.renew(request); }
 

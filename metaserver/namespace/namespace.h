@@ -35,6 +35,7 @@
 #include "metaserver/namespace/records/state.h"
 #include "metaserver/namespace/records/work_queues.h"
 #include "metaserver/namespace/tables/directory_paths.h"
+#include "metaserver/namespace/tables/parents.h"
 #include "protocol/block/data.h"
 #include "protocol/block/ring_data.h"
 #include "protocol/control/control.h"
@@ -77,6 +78,19 @@ struct LeftOpenInfo {
   SessionId session;
   WallTime since = 0;
   std::vector<InodeNumber> inodes;
+};
+
+/// Where a name is among all that the trash has. It gives nothing of the name away.
+struct TrashPlace {
+  InodeNumber parent = 0;
+  std::uint64_t hash = 0;
+  InodeNumber directory = 0;  // 0 for the files of that name
+  bool operator==(const TrashPlace&) const = default;
+};
+struct TrashedList {
+  TrashPlace place;
+  std::string name;
+  std::vector<std::uint64_t> ids;  // the oldest first
 };
 
 class Namespace {
@@ -162,6 +176,33 @@ class Namespace {
   Result<std::map<InodeNumber, FollowingRecord>> following(InodeNumber after, std::size_t count_max);
   /// Whether another session has made the file and is still to report its size, or has died before that.
   Result<bool> is_size_owed(InodeNumber inode, const SessionId& asking);
+
+  // Sums, quotas and the trash (folder_reads.cpp).
+  Result<InodeRecord> record(InodeNumber inode);
+  /// Until then the sums lack something, and no quota or trash can be set.
+  Result<bool> are_names_counted();
+  /// Also of kTrashedFiles and kTrashedSparseFiles.
+  Result<FolderRecord> folder(InodeNumber directory);
+  /// As ancestors_of().
+  Result<std::vector<Ancestor>> ancestors(InodeNumber inode);
+  /// The directories whose quotas limit a file, or what is in a directory. The nearest first.
+  Result<std::vector<Ancestor>> quotas(InodeNumber inode);
+  /// The same, of the quotas of bytes.
+  Result<std::vector<protocol::Room>> rooms(InodeNumber inode);
+  /// For how long the trash keeps names that go in it.
+  Result<Duration> retention(InodeNumber directory);
+  Result<TrashTotals> trash_totals();
+  Result<EarlyExpiries> early_expiries();
+  Result<std::optional<TrashRecord>> trash_entry(std::uint64_t id);
+  /// The oldest first.
+  Result<std::vector<TrashRecord>> trash_after(std::uint64_t id, std::size_t count_max);
+  /// Entries whose time is over. A directory comes after those in it.
+  Result<std::vector<std::uint64_t>> trash_due(WallTime now, std::size_t count_max);
+  /// In the order of their places.
+  Result<std::vector<TrashedList>> trashed_from(const TrashPlace& from, std::size_t count_max);
+  /// What has had this name, the oldest first.
+  Result<TrashedName> trashed_files(InodeNumber parent, const std::string& name);
+  Result<std::vector<InodeNumber>> trashed_directories(InodeNumber parent, const std::string& name);
 
   // Locks (lock_reads.cpp).
   Result<protocol::FileLocks> locks(InodeNumber inode);

@@ -32,6 +32,8 @@ struct PlanOptions {
   std::uint64_t pool_ahead = 1U << 30;
   /// So long a ring must be unused before it ends.
   Duration end_after = std::chrono::seconds(10);
+  /// With more entries in the trash, the oldest go.
+  std::uint64_t trash_count_max = 10'000'000;
 };
 
 }  // namespace mendfs::metaserver

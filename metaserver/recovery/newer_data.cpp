@@ -30,13 +30,8 @@ Task<Result<void>> NewerData::take() {
   std::uint64_t compared = 0;
   while (!walk.is_done()) {
     MENDFS_CO_TRY(std::vector<TreeWalk::Entry> found, submitter_.checked(walk.next()));
-    for (TreeWalk::Entry& entry : found) {
-      if (!S_ISREG(entry.attributes.mode)) continue;
-      KnownFile& file = files.emplace_back();
-      file.place = {entry.attributes.data(), entry.attributes.layout};
-      file.cuts = entry.attributes.cuts;
-      file.entry = std::move(entry);
-    }
+    for (TreeWalk::Entry& entry : found)
+      if (S_ISREG(entry.attributes.mode)) files.push_back(known_file(std::move(entry)));
     if (files.size() < kFilesAtOnce && !walk.is_done()) {
       co_await sleep_for(env_.loop, Duration(0));
       continue;
@@ -45,8 +40,33 @@ Task<Result<void>> NewerData::take() {
     compared += files.size();
     MENDFS_CO_TRY_VOID(co_await compare(std::exchange(files, {})));
   }
+  MENDFS_CO_TRY_VOID(co_await compare_trash());
   env_.log.warn("the metadata fits the data again files={} deleted={} changed={}", compared, deleted_, changed_);
   co_return co_await submitter_.sync(member_.applied());
+}
+
+NewerData::KnownFile NewerData::known_file(TreeWalk::Entry entry) {
+  KnownFile file;
+  file.place = {entry.attributes.data(), entry.attributes.layout};
+  file.cuts = entry.attributes.cuts;
+  file.entry = std::move(entry);
+  return file;
+}
+
+/// Its files may have expired since, or have been restored and changed.
+Task<Result<void>> NewerData::compare_trash() {
+  for (std::uint64_t after = 0;;) {
+    MENDFS_CO_TRY(const std::vector<TrashRecord> entries, submitter_.checked(names_.trash_after(after, kFilesAtOnce)));
+    if (entries.empty()) co_return Result<void>();
+    after = entries.back().id;
+    Files files;
+    for (const TrashRecord& trashed : entries) {
+      TreeWalk::Entry entry;
+      MENDFS_CO_TRY(entry.attributes, submitter_.checked(names_.attributes(trashed.inode)));
+      if (S_ISREG(entry.attributes.mode)) files.emplace_back(known_file(std::move(entry))).trash_id = trashed.id;
+    }
+    MENDFS_CO_TRY_VOID(co_await compare(std::move(files)));
+  }
 }
 
 Task<Result<void>> NewerData::compare(Files files) {
@@ -97,7 +117,11 @@ Task<Result<NewerData::Files>> NewerData::drop_deleted(Files files) {
   std::vector<std::string> gone;
   std::vector<Command::Body> changes;
   for (KnownFile& file : files) {
-    if (file.is_deleted) {
+    if (file.is_deleted && file.trash_id != 0) {
+      DropTrash drop;
+      drop.ids.push_back(file.trash_id);
+      changes.emplace_back(std::move(drop));
+    } else if (file.is_deleted) {
       changes.emplace_back(DropDeleted{.parent = file.entry.parent, .name = std::move(file.entry.name)});
       gone.push_back(std::move(file.entry.path));
     } else {

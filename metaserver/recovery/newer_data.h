@@ -1,7 +1,7 @@
 // What the dataservers know better than metadata that is older than their data, as after the restore of a checkpoint.
-// Files that were deleted since lose their names. Files that were cut or written since get the cuts that the
-// dataservers know, or else a read would wait for ever, and the size that their data has. The bytes of some files are
-// at another place now (docs/decisions/0026-data-numbers.md). Loop thread only.
+// Files that were deleted since lose their names, or leave the trash. Files that were cut or written since get the cuts
+// that the dataservers know, or else a read would wait for ever, and the size that their data has. The bytes of some
+// files are at another place now (docs/decisions/0026-data-numbers.md). Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -43,12 +43,15 @@ class NewerData {
  private:
   struct KnownFile {
     TreeWalk::Entry entry;
-    DataPlace place;          // of its bytes now
-    CutList cuts;             // those that the dataservers know too
-    bool is_deleted = false;  // and so are its bytes
+    std::uint64_t trash_id = 0;  // if it was found in the trash: then only its attributes are known
+    DataPlace place;             // of its bytes now
+    CutList cuts;                // those that the dataservers know too
+    bool is_deleted = false;     // and so are its bytes
     bool is_moved() const { return place.number != entry.attributes.data(); }
   };
   using Files = std::vector<KnownFile>;
+  static KnownFile known_file(TreeWalk::Entry entry);
+  Task<Result<void>> compare_trash();
   Task<Result<void>> compare(Files files);
   /// Where their bytes are, and how they were cut.
   Task<Result<void>> find_bytes(Files* files);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "metaserver/api/admin_methods.h"
+#include "metaserver/api/folder_methods.h"
 #include "metaserver/api/fs_methods.h"
 #include "metaserver/api/lock_methods.h"
 #include "metaserver/api/name_methods.h"
@@ -23,6 +24,7 @@
 #include "metaserver/recovery/newer_data.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
+#include "metaserver/undo/trash_keeper.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control.h"
 
@@ -86,6 +88,7 @@ struct LeaderService::Parts {
         locks(env.loop, names, submitter, feed, map, delegations),
         sessions(env, names, submitter, feed, map, calls, heartbeats, space, cuts, locks, options.keep_left_open),
         truncates(env.loop, member, names, submitter, feed, cuts),
+        trash(env, names, submitter, read_only, map, options.plan),
         mover(env, names, submitter, incarnation, cuts, sessions),
         follower(env.loop, names, submitter, read_only, map, space, sessions, redundancy, mover),
         mounts(names, submitter, heartbeats, lists, creator, space, locks, sessions),
@@ -93,6 +96,7 @@ struct LeaderService::Parts {
         health(env, member, names, submitter, incarnation, read_only, map, options.plan),
         fs_methods(env.loop, member, names, submitter, feed, incarnation, read_only, lists, cuts, locks, sessions,
                    delegations, truncates, redundancy, mounts),
+        folder_methods(env.loop, names, submitter, feed, read_only, delegations),
         name_methods(names, submitter, map, delegations),
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
         ring_methods(lost, slot_mover, leadership),
@@ -101,6 +105,7 @@ struct LeaderService::Parts {
         lock_methods(env.loop, names, submitter, locks, delegations, paths) {
     methods.measure(env.loop);
     fs_methods.add_to(methods);
+    folder_methods.add_to(methods);
     name_methods.add_to(methods);
     admin_methods.add_to(methods);
     health.add_to(methods);
@@ -136,12 +141,14 @@ struct LeaderService::Parts {
   LockKeeper locks;
   SessionKeeper sessions;
   Truncates truncates;
+  TrashKeeper trash;
   FileMover mover;
   Follower follower;
   MountCalls mounts;
   PathFinder paths;
   HealthMethods health;
   FsMethods fs_methods;
+  FolderMethods folder_methods;
   NameMethods name_methods;
   AdminMethods admin_methods;
   RingMethods ring_methods;
@@ -200,6 +207,7 @@ Task<void> LeaderService::begin() {
                   member_.applied());
     options_.on_serving();
     parts_->pools.start();
+    parts_->trash.start();
     parts_->follower.start();
   } else {
     member_.fail(begun.error());

@@ -80,8 +80,11 @@ void check_metaserver(KeptBytes& kept) {
   check_commands(kept, std::make_index_sequence<std::variant_size_v<Command::Kinds>>());
   kept.check<AcceptedLoss>("AcceptedLoss");
   kept.check<ClusterRecord>("ClusterRecord");
+  kept.check<CountedNames>("CountedNames");
   kept.check<Counters>("Counters");
   kept.check<DentryRecord>("DentryRecord");
+  kept.check<EarlyExpiries>("EarlyExpiries");
+  kept.check<FolderRecord>("FolderRecord");
   kept.check<FollowingRecord>("FollowingRecord");
   kept.check<FormerAddresses>("FormerAddresses");
   kept.check<HolderList>("HolderList");
@@ -95,6 +98,9 @@ void check_metaserver(KeptBytes& kept) {
   kept.check<RingUse>("RingUse");
   kept.check<SessionRecord>("SessionRecord");
   kept.check<SlotRecord>("SlotRecord");
+  kept.check<TrashedName>("TrashedName");
+  kept.check<TrashRecord>("TrashRecord");
+  kept.check<TrashTotals>("TrashTotals");
   kept.check<protocol::UserRecord>("UserRecord");
   kept.check<VersionRecord>("VersionRecord");
   // Within kept replies.

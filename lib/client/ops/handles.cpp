@@ -116,6 +116,7 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
   const bool is_second = flags.write && !lock && inodes_.find(inode) != nullptr;
   const File file = inodes_.open(attributes, answer->change.epoch);
   reporter_.record_open(file, flags.write, session, answer->change);
+  if (flags.write) inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
   // Another open was asked for at the same time. Its close may have taken the write mark away meanwhile.
   if (is_second) {
     reporter_.forget_mark(file);
@@ -155,6 +156,7 @@ Task<Result<Opened>> Handles::do_create(protocol::MakeRequest request, OpenFlags
   file->use_.made_after = made_after;
   reporter_.record_open(file, flags.write, session, answer->change);
   reporter_.record_made(file);
+  inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
   if (answer->change.epoch < meta_.epoch()) watch_.look_again(file);
   Opened opened = add(file, flags);
   claim->handle = opened.handle;

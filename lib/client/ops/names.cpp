@@ -30,6 +30,11 @@ bool is_known_to_lack(MetaCache& cache, const Inodes& inodes, InodeNumber inode,
   return file != nullptr && !Inodes::is_behind(*file) && (file->attributes().mode & mark) == 0;
 }
 
+Task<Result<void>> report_all_closed(Reporter* reporter) {
+  co_await reporter->report_closed();
+  co_return Result<void>{};
+}
+
 }  // namespace
 
 Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
@@ -280,10 +285,33 @@ Task<Result<void>> Names::remove_xattr(InodeNumber inode, std::string name) {
   return change_xattr(std::move(request));
 }
 
-Task<Result<StatFsReply>> Names::statfs() {
-  auto answer = co_await meta_.call(StatFsRequest{});
+Task<Result<StatFsReply>> Names::statfs(InodeNumber at) {
+  // A quota shows what is used to the byte.
+  if (at != 0 && !inodes_.rooms.unreported().empty()) co_await report_closed();
+  StatFsRequest request;
+  request.at = at;
+  auto answer = co_await meta_.call(request);
   if (!answer) co_return answer.error();
   co_return answer->reply;
+}
+
+/// It goes on if whoever asks gives up.
+Task<void> Names::report_closed() {
+  Task<Result<void>> work = report_all_closed(&reporter_);
+  (void)co_await background_.run(std::move(work));
+}
+
+Task<Result<FolderReply>> Names::ask_folder(FolderRequest request, Time now) {
+  if (!request.only_reads()) MENDFS_CO_TRY_VOID(check_writable(options_));
+  request.client = options_.client_name;
+  co_await report_closed();
+  const bool only_reads = request.only_reads();
+  Task<Result<Answered<FolderRequest>>> call =
+      only_reads ? meta_.call(std::move(request)) : meta_.try_call(std::move(request), now + kFolderChangeWaitMax);
+  auto answer = co_await std::move(call);
+  if (!answer) co_return answer.error();
+  if (!only_reads) writer_.expect_space();
+  co_return std::move(answer->reply);
 }
 
 void Names::forget_durable() {

@@ -45,6 +45,7 @@ struct Answered {
   std::uint64_t as_of = 0;    // the last log entry that the reply knows of
   bool is_alone = false;      // protocol::MetaReply
   protocol::Touched touched;  // by this change; nothing if the answer is a repeated one
+  std::vector<protocol::Room> rooms = {};
 };
 
 class MetaClient {
@@ -202,8 +203,8 @@ template <class Request>
 Result<Answered<Request>> MetaClient::answered(protocol::MetaReply reply) {
   auto body = unpack<typename Request::Reply>(reply.body);
   if (!body) return Error{ErrorCode::Malformed, "the metaserver answered nonsense"};
-  return Answered<Request>{
-      std::move(*body), {reply.epoch, reply.index}, reply.as_of, reply.is_alone, std::move(reply.touched)};
+  return Answered<Request>{std::move(*body), {reply.epoch, reply.index}, reply.as_of,
+                           reply.is_alone,   std::move(reply.touched),   std::move(reply.rooms)};
 }
 
 }  // namespace mendfs::client

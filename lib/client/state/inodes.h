@@ -10,6 +10,7 @@
 #include "client/cache/meta_cache.h"
 #include "client/session/meta_client.h"
 #include "client/state/open_file.h"
+#include "client/state/rooms.h"
 #include "client/state/untold_reads.h"
 #include "env/loop.h"
 #include "env/task.h"
@@ -52,6 +53,8 @@ class Inodes {
 
   /// Of ReadTimes.
   UntoldReads untold_reads;
+  /// Whoever gets an answer that has some tells them.
+  Rooms rooms;
 
   /// Names of files lately seen, for the log.
   void record_name(InodeNumber inode, std::string name);

@@ -182,6 +182,7 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked) {
     auto answer = co_await meta_.call(std::move(request), file->inode);
     if (answer) {
       take_in(file, answer->reply, answer->change, reported, asked);
+      inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
       if (is_set) remember_set(report, meta_);
       // What was reported before is lost: once more, with this.
       if (size > file->attributes().size) continue;

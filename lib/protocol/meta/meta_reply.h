@@ -121,6 +121,19 @@ struct Touched {
   }
 };
 
+/// How many more bytes the quota of a directory lets in.
+struct Room {
+  InodeNumber directory = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t as_of = 0;  // the last log entry that this knows of
+  template <class V>
+  void fields(V& v) {
+    v("directory", directory);
+    v("bytes", bytes);
+    v("as_of", as_of);
+  }
+};
+
 /// The reply to every "fs.*" method; `body` is the packed reply struct when code is Ok.
 struct MetaReply {
   ErrorCode code = ErrorCode::Ok;
@@ -138,6 +151,8 @@ struct MetaReply {
   bool is_alone = false;
   bool repeated = false;  // this change was made before, and what it touched was told then
   Touched touched;        // by this change
+  /// Of all quotas above the files that the request makes, opens for writing, reports, resizes or asks the space for.
+  std::vector<Room> rooms;
   std::string body;
   template <class V>
   void fields(V& v) {
@@ -153,6 +168,7 @@ struct MetaReply {
     v("is_alone", is_alone);
     v("repeated", repeated);
     v("touched", touched);
+    v("rooms", rooms);
     v("body", body);
   }
 };

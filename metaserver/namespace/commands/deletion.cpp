@@ -1,4 +1,5 @@
-// The way of an inode without a name: orphan (perhaps open somewhere), deleted (its blocks are going), forgotten.
+// The way of an inode without a name that no trash keeps: orphan (perhaps open somewhere), deleted (its blocks are
+// going), forgotten.
 #include "metaserver/namespace/commands/locked_files.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -30,6 +31,7 @@ Body apply_body(Context& context, const DeleteInode& command) {
   State& state = context.state;
   MENDFS_TRY(InodeRecord record, load_inode(state, command.inode));
   if (!record.is_orphan()) return Error{ErrorCode::InvalidArgument, "the inode has a name"};
+  if (record.trash_count > 0) return Error{ErrorCode::InvalidArgument, "the inode is in the trash"};
   MENDFS_TRY_VOID(remove_xattrs(state, record));
   unmark_all_writers(context, record);
   MENDFS_TRY_VOID(store_locked_file(state, command.inode, {}));
@@ -45,6 +47,7 @@ Body apply_body(Context& context, const DeleteInode& command) {
   } else {
     MENDFS_TRY_VOID(leave_ring(state, record));
     state.remove(keys::inode(command.inode));
+    if (record.is_directory()) state.remove(keys::folder(command.inode));
   }
   return done();
 }

@@ -10,6 +10,7 @@ Body apply_body(Context& context, const DropDeleted& command) {
   protocol::RemoveRequest request;
   request.parent = command.parent;
   request.name = command.name;
+  request.is_final = true;
   return apply_body(context, request);
 }
 

@@ -11,6 +11,7 @@
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/rings.h"
+#include "metaserver/namespace/tables/trash.h"
 
 namespace mendfs::metaserver {
 
@@ -91,6 +92,7 @@ Body apply_body(Context& context, const BeginEpoch& command) {
 
 Body apply_body(Context& context, const AcceptLoss& command) {
   context.state.put_record(keys::accepted_loss(), AcceptedLoss{command.told, context.epoch});
+  MENDFS_TRY_VOID(hold_trash(context));
   return done();
 }
 
@@ -119,6 +121,7 @@ Body apply_body(Context& context, const MakeCluster& command) {
   store_counters(context.state, counters);
   store_inode(context.state, root_directory(context, command, layout_of(ring)));
   if (command.pool.empty()) return done();
+  MENDFS_TRY_VOID(apply_body(context, CountNames{.count_max = UINT32_MAX}));
   return apply_body(context, CountInodes{.count_max = UINT32_MAX});
 }
 

@@ -42,9 +42,11 @@ struct Counters {
 struct InodeRecord {
   protocol::Attributes attributes;
   bool deleting = false;  // its blocks are going: gone for everybody but the deletion queue
-  // Directories only.
-  InodeNumber parent = 0;         // the root's is the root; kept when the last name goes
+  // A directory keeps these when it loses its name, and the root's parent is the root. Of others: tables/parents.h.
+  InodeNumber parent = 0;
   std::string name;               // in its parent
+  std::uint64_t trash_count = 0;  // entries of the trash that keep it
+  // Directories only.
   std::uint64_t entry_count = 0;  // without "." and ".."
   // Symlinks only.
   std::string symlink_target;
@@ -68,6 +70,7 @@ struct InodeRecord {
     v("xattr_bytes", xattr_bytes);
     v.since(17, "content_change", attributes.content_change);
     v.since(17, "mtime_set_at", attributes.mtime_set_at);
+    v.since(17, "trash_count", trash_count);
     v.tail("moved_data", attributes.moved_data);
     v.tail("moved_to", moved_to);
   }

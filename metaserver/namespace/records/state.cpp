@@ -25,7 +25,12 @@ Result<T> of_store(Result<T> result) {
 }  // namespace
 
 Result<std::optional<std::string>> State::get(const std::string& key) {
-  for (const Changes* changes : {&command_, &group_, &kept_})
+  if (auto found = command_.find(key); found != command_.end()) return found->second;
+  return get_before(key);
+}
+
+Result<std::optional<std::string>> State::get_before(const std::string& key) {
+  for (const Changes* changes : {&group_, &kept_})
     if (auto found = changes->find(key); found != changes->end()) return found->second;
   MENDFS_TRY(std::optional<std::string> stored, of_store(kv_.get(key)));
   if (stored && is_kept_in_memory(key)) kept_.emplace(key, *stored);

@@ -24,12 +24,12 @@ class State {
   /// A record by its key; Corruption when the bytes are none.
   template <class T>
   Result<std::optional<T>> get_record(const std::string& key) {
-    MENDFS_TRY(std::optional<std::string> bytes, get(key));
-    if (!bytes) return std::optional<T>();
-    Result<T> record = unpack<T>(*bytes);
-    if (record.code() == ErrorCode::Refused) return Error{ErrorCode::Corruption, record.error().message};
-    if (!record.ok()) return Error{ErrorCode::Corruption, "the metadata store holds a record that cannot be read"};
-    return std::optional<T>(std::move(*record));
+    return record_in<T>(get(key));
+  }
+  /// The same as it was before the command that is being applied.
+  template <class T>
+  Result<std::optional<T>> get_record_before(const std::string& key) {
+    return record_in<T>(get_before(key));
   }
   void put(std::string key, std::string value) { command_.insert_or_assign(std::move(key), std::move(value)); }
   template <class T>
@@ -56,6 +56,17 @@ class State {
   bool is_commit_due() const;
 
  private:
+  Result<std::optional<std::string>> get_before(const std::string& key);
+  template <class T>
+  static Result<std::optional<T>> record_in(const Result<std::optional<std::string>>& found) {
+    if (!found.ok()) return found.error();
+    if (!*found) return std::optional<T>();
+    Result<T> record = unpack<T>(**found);
+    if (record.code() == ErrorCode::Refused) return Error{ErrorCode::Corruption, record.error().message};
+    if (!record.ok()) return Error{ErrorCode::Corruption, "the metadata store holds a record that cannot be read"};
+    return std::optional<T>(std::move(*record));
+  }
+
   Kv& kv_;
   Changes command_;
   Changes group_;

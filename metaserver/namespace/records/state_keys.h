@@ -13,6 +13,9 @@
 //   m use <index>                                 RingUse
 //   m counted                                     the last inode that is counted in these
 //   m people                                      the edition of the users: where in the log they changed last
+//   m summed                                      CountedNames
+//   m trash                                       TrashTotals
+//   m early                                       EarlyExpiries
 //   a <name>                                      UserRecord
 //   e <epoch>                                     the log index at which it began
 //   b <epoch>                                     Uuid of the start that began it
@@ -21,6 +24,11 @@
 //   f <number>                                    SessionId that was fenced with it
 //   i <inode>                                     InodeRecord
 //   d <directory> <hash of name> <name>           DentryRecord
+//   t <directory>                                 FolderRecord
+//   n <inode> <directory> <name>                  nothing: a name of a file, beside the one in its record
+//   T <id>                                        TrashRecord
+//   E <until> <id>                                nothing: when that entry expires
+//   N <parent> <hash of name> <directory> <name>  TrashedName; the directory is 0 for files
 //   x <inode> <name>                              an extended attribute's value
 //   w <session> <inode>                           nothing: the session has the file open for writing
 //   o <inode>                                     nothing: without a name, perhaps open
@@ -99,6 +107,11 @@ constexpr char kLeftOpenTag = 'u';
 constexpr char kHoldersTag = 'p';
 constexpr char kFollowingTag = 'y';
 constexpr char kUserTag = 'a';
+constexpr char kFolderTag = 't';
+constexpr char kOtherNameTag = 'n';
+constexpr char kTrashTag = 'T';
+constexpr char kTrashEndTag = 'E';
+constexpr char kTrashedNameTag = 'N';
 
 inline std::string version() { return "mversion"; }
 inline std::string counters() { return "mcounters"; }
@@ -169,6 +182,34 @@ inline std::string dentry(InodeNumber directory, std::uint64_t hash, std::string
 }
 constexpr std::size_t kDentryHashOffset = 9;
 constexpr std::size_t kDentryNameOffset = 17;
+
+inline std::string counted_names() { return "msummed"; }
+inline std::string folder(InodeNumber directory) { return of_number(kFolderTag, directory); }
+inline std::string other_names(InodeNumber inode) { return of_number(kOtherNameTag, inode); }
+inline std::string other_name(InodeNumber inode, InodeNumber directory, std::string_view name) {
+  std::string key = other_names(inode);
+  append_big_endian(key, directory);
+  return key.append(name);
+}
+constexpr std::size_t kOtherNameDirectoryOffset = 9;
+constexpr std::size_t kOtherNameOffset = 17;
+
+inline std::string trash_totals() { return "mtrash"; }
+inline std::string early_expiries() { return "mearly"; }
+inline std::string trash(std::uint64_t id) { return of_number(kTrashTag, id); }
+inline std::string trash_end(std::int64_t until, std::uint64_t id) {
+  std::string key = of_number(kTrashEndTag, static_cast<std::uint64_t>(until));
+  append_big_endian(key, id);
+  return key;
+}
+constexpr std::size_t kTrashEndIdOffset = 9;
+inline std::string trashed_name(InodeNumber parent, std::uint64_t hash, InodeNumber directory, std::string_view name) {
+  std::string key = of_number(kTrashedNameTag, parent);
+  append_big_endian(key, hash);
+  append_big_endian(key, directory);
+  return key.append(name);
+}
+constexpr std::size_t kTrashedNameOffset = 25;
 
 inline std::string xattrs(InodeNumber inode) { return of_number(kXattrTag, inode); }
 inline std::string xattr(InodeNumber inode, std::string_view name) { return xattrs(inode).append(name); }

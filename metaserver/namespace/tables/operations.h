@@ -85,6 +85,14 @@ Body apply_body(Context& context, const MakeCopy& command);
 Body apply_body(Context& context, const MoveData& command);
 Body apply_body(Context& context, const TakePlace& command);
 Body apply_body(Context& context, const EndFollowing& command);
+// sums.cpp
+Body apply_body(Context& context, const CountNames& command);
+Body apply_body(Context& context, const SetFolder& command);
+// trash.cpp
+Body apply_body(Context& context, const DropTrash& command);
+// restore.cpp
+Body apply_body(Context& context, const RestoreTrash& command);
+Body apply_body(Context& context, const RestoreVersion& command);
 // users.cpp
 Body apply_body(Context& context, const ChangeUser& command);
 // version_map.cpp

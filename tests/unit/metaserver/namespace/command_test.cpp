@@ -75,7 +75,12 @@ std::vector<Command> one_of_each() {
       SetPool{{}, {{1, 5}}, {{{{0, 1}, {1, 0}}, 7}}},
       EndRings{{1, 2}},
       CountInodes{5},
-      ChangeUser{ChangeUser::Change::Rotate, {"ann", "key", "secret", 5, {6}, "/a", true}}};
+      ChangeUser{ChangeUser::Change::Rotate, {"ann", "key", "secret", 5, {6}, "/a", true}},
+      CountNames{5},
+      SetFolder{5, {6, 7, 8}},
+      DropTrash{{5, 6}, Shortage{2}},
+      RestoreTrash{{{5, 6}}},
+      RestoreVersion{5, 6, {7, 8}, "client"}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {

@@ -1,0 +1,56 @@
+// fs.folder: sums, quotas, the trash and versions, for `mend` and for the users of mounts and gateways
+// (protocol/meta/folder.h). Loop thread only.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "env/task.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+#include "metaserver/sessions/delegations.h"
+#include "metaserver/undo/trash_editor.h"
+#include "protocol/meta/folder.h"
+#include "rpc/method_table.h"
+
+namespace mendfs::metaserver {
+
+class FolderMethods {
+ public:
+  FolderMethods(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, const ReadOnlyMode& read_only,
+                Delegations& delegations)
+      : loop_(loop),
+        names_(names),
+        submitter_(submitter),
+        read_only_(read_only),
+        delegations_(delegations),
+        editor_(loop, submitter, feed) {}
+
+  void add_to(rpc::MethodTable& methods);
+
+ private:
+  using Answer = Task<Result<protocol::FolderReply>>;
+  Task<std::string> serve(std::string packed);
+  Answer answer(protocol::FolderRequest request);
+  Answer act(Subject& subject, protocol::FolderRequest request);
+
+  Answer measure(Subject& subject);
+  Answer set(Subject& subject, protocol::FolderSettings settings);
+  Answer list_trash(Subject& subject, std::string after);
+  Answer list_versions(Subject& subject, std::string after);
+  Answer restore_version(Subject& subject, std::uint64_t number, std::string client);
+  /// The newest first: a version's number is its place, from 1 on.
+  Result<std::vector<Trashed>> versions_of(Subject& subject);
+  /// Of files that were deleted before their makers had reported them.
+  Task<void> learn_sizes(std::vector<protocol::TrashEntry>& entries);
+
+  Loop& loop_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const ReadOnlyMode& read_only_;
+  Delegations& delegations_;
+  TrashEditor editor_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,146 @@
+#include "metaserver/undo/trash_keeper.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "env/future.h"
+#include "metaserver/namespace/commands/writers.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr auto kTrashLookEvery = std::chrono::milliseconds(250);
+/// Others wait for so many at once.
+constexpr std::size_t kDroppedAtOnce = 128;
+constexpr std::uint32_t kNamesCountedAtOnce = 512;
+/// The space of a dropped file is counted on for so long: a renewal of each session, and a heartbeat. It does not come
+/// while the file is open, so a write that waits must not depend on it.
+constexpr auto kFreedWithin = std::chrono::seconds(15);
+constexpr auto kFreedWithinIfFull = std::chrono::seconds(5);
+
+}  // namespace
+
+Task<void> TrashKeeper::run() {
+  using Step = Task<Result<bool>> (TrashKeeper::*)();
+  const std::vector<Step> steps{&TrashKeeper::count_names, &TrashKeeper::make_room, &TrashKeeper::expire,
+                                &TrashKeeper::limit_count};
+  bool was_ok = true;
+  while (!submitter_.failure()) {
+    Result<void> round;
+    bool has_more = false;
+    for (const Step step : steps) {
+      if (read_only_.is_on() || map_.watch() == nullptr) break;
+      const Result<bool> more = submitter_.checked(co_await (this->*step)());
+      if (!more.ok()) round = more.error();
+      has_more = has_more || (more.ok() && *more);
+    }
+    if (std::exchange(was_ok, round.ok()) && !round.ok())
+      env_.log.warn("the trash stays as it is error=\"{}\"", round.error().message);
+    if (has_more)
+      co_await turn_for_long(env_.loop);
+    else
+      co_await sleep_for(env_.loop, kTrashLookEvery);
+  }
+}
+
+Task<Result<bool>> TrashKeeper::count_names() {
+  MENDFS_CO_TRY(const bool are_counted, names_.are_names_counted());
+  if (are_counted) co_return false;
+  Command::Body body = CountNames{.count_max = kNamesCountedAtOnce};
+  const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
+  MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  co_return true;
+}
+
+Task<Result<void>> TrashKeeper::drop(DropTrash command) {
+  Command::Body body = std::move(command);
+  const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
+  co_return refusal_of(outcome);
+}
+
+Task<Result<bool>> TrashKeeper::expire() {
+  DropTrash command;
+  MENDFS_CO_TRY(command.ids, names_.trash_due(env_.loop.wall_now(), kDroppedAtOnce));
+  if (command.ids.empty()) co_return false;
+  MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+  co_return true;
+}
+
+Task<Result<bool>> TrashKeeper::limit_count() {
+  MENDFS_CO_TRY(const TrashTotals totals, names_.trash_totals());
+  if (totals.count <= plan_.trash_count_max) co_return false;
+  const std::uint64_t count = std::min<std::uint64_t>(totals.count - plan_.trash_count_max, kDroppedAtOnce);
+  MENDFS_CO_TRY(const std::vector<TrashRecord> oldest, names_.trash_after(0, count));
+  DropTrash command;
+  command.shortage = Shortage();
+  for (const TrashRecord& entry : oldest) command.ids.push_back(entry.id);
+  MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+  co_return true;
+}
+
+SpaceWanted TrashKeeper::space_wanted(const RingState& ring) {
+  const Time now = env_.loop.now();
+  SpaceWanted wanted(ring, *map_.watch(), now - plan_.replace_after);
+  while (!freed_.empty() && freed_.front().at < now - kFreedWithin) freed_.pop_front();
+  for (const Freed& freed : freed_)
+    for (const auto& [slot, bytes] : freed.bytes)
+      if (freed.at >= now - kFreedWithinIfFull || !wanted.is_full(slot)) wanted.expect(slot, bytes);
+  return wanted;
+}
+
+/// If so, that space is expected.
+Result<bool> TrashKeeper::frees_space(const TrashRecord& entry, const RingState& ring, SpaceWanted& wanted,
+                                      Freed& freed) {
+  if (entry.is_directory) return false;
+  MENDFS_TRY(const InodeRecord file, names_.record(entry.inode));
+  if (!file.is_file() || !file.is_orphan()) return false;
+  const protocol::Attributes& attributes = file.attributes;
+  // Whoever still writes it may fill any of its dataservers.
+  const std::uint64_t size = size_is_unsure(file) ? kFileSizeMax : attributes.size;
+  const SpaceWanted::Bytes taken = SpaceWanted::taken_by(attributes.layout, size, *ring.lists);
+  if (std::ranges::none_of(taken, [&](const auto& on) { return wanted.lacking().contains(on.first); })) return false;
+  // It may have had a name when its older entries were passed.
+  if (file.trash_count > 1) has_passed_too_many_ = true;
+  if (size_is_unsure(file) || protocol::may_have_holes(attributes.mode)) return true;
+  for (const auto& [slot, bytes] : taken) {
+    const double share = bytes / static_cast<double>(file.trash_count);
+    wanted.expect(slot, share);
+    freed.bytes[slot] += share;
+  }
+  return true;
+}
+
+/// The oldest files go that have bytes where space is wanted. The others stay.
+Task<Result<bool>> TrashKeeper::make_room() {
+  MENDFS_CO_TRY(const TrashTotals totals, names_.trash_totals());
+  if (totals.count == 0) co_return false;
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  SpaceWanted wanted = space_wanted(*ring);
+  if (std::exchange(passed_lists_, ring->lists->newest()) != ring->lists->newest()) passed_.clear();
+  std::uint64_t first = UINT64_MAX;
+  for (const auto& lack : wanted.lacking()) first = std::min(first, passed_[lack.first]);
+  MENDFS_CO_TRY(const std::vector<TrashRecord> entries, names_.trash_after(first, kDroppedAtOnce));
+  if (entries.empty()) {
+    if (std::exchange(has_passed_too_many_, false)) passed_.clear();
+    co_return false;
+  }
+  DropTrash command;
+  command.shortage = Shortage{wanted.lacking().begin()->first};
+  Freed freed{env_.loop.now(), {}};
+  std::map<Slot, std::uint64_t> passed = passed_;
+  for (const TrashRecord& entry : entries) {
+    for (const auto& lack : wanted.lacking()) passed[lack.first] = std::max(passed[lack.first], entry.id);
+    MENDFS_CO_TRY(const bool frees, frees_space(entry, *ring, wanted, freed));
+    if (frees) command.ids.push_back(entry.id);
+  }
+  if (!command.ids.empty()) {
+    if (freed_.empty()) env_.log.warn("files leave the trash early, since a disk is filling up");
+    MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+    freed_.push_back(std::move(freed));
+  }
+  passed_ = std::move(passed);
+  co_return true;
+}
+
+}  // namespace mendfs::metaserver
