@@ -70,6 +70,15 @@ std::set<std::string> hosts_with_one_boot(const Health& health) {
   return found;
 }
 
+/// A metaserver begins to lead only if half of the dataservers answer. Empty: any one host of several may be away then.
+std::string host_with_most_dataservers(const Health& health) {
+  std::map<std::string, std::size_t> counts;
+  for (const Health::Dataserver& server : health.dataservers) ++counts[server.host];
+  for (const auto& [host, count] : counts)
+    if (counts.size() > 1 && 2 * count > health.dataservers.size()) return host;
+  return "";
+}
+
 }  // namespace
 
 std::vector<std::string> host_names(const std::vector<Location>& locations) {
@@ -119,6 +128,9 @@ std::vector<Finding> judge_hosts(const Health& health) {
                      fmt::format("With {} hosts, one failure can take several copies. `mend set FOLDER` says what a "
                                  "folder survives.",
                                  spread.hosts.size())});
+  if (const std::string host = host_with_most_dataservers(health); !host.empty() && health.metaservers.size() > 1)
+    found.push_back({Note, "metaservers", fmt::format("Host {} has more than half of the dataservers", host),
+                     "While it is down, no other metaserver can take over. Run more dataservers on the other hosts."});
   if (spread.has_only_volatile_copies) {
     const bool are_all = std::ranges::all_of(health.dataservers, &Health::Dataserver::is_volatile);
     found.push_back({are_all ? Note : Warn, "copies", "Some blocks are only in volatile stores",

@@ -1,5 +1,6 @@
 // The part of the fault plan in which whole hosts fail, and hosts and dataservers come and go.
 #include <algorithm>
+#include <set>
 
 #include "tests/sim/seeds/fault_plan.h"
 #include "tests/sim/seeds/host_audit.h"
@@ -87,6 +88,13 @@ void FaultPlan::lose_host() {
   const std::size_t host = any_host();
   if (operator_.is_busy() || !may_grow() || !cluster_.healthy() || !is_dispensable(host)) return;
   const std::vector<Slot> slots = cluster_.slots_on(host);
+  // No metaserver would begin to lead again (docs/operating/fault-model.md).
+  std::set<Slot> holders;
+  const HolderTable table = cluster_.lists();
+  for (const auto& [range, list] : table.lists())
+    for (const Holder& holder : list.holders) holders.insert(holder.slot);
+  const auto is_lost = [&](Slot slot) { return cluster_.seat(slot).host == host; };
+  if (2 * static_cast<std::size_t>(std::ranges::count_if(holders, is_lost)) > holders.size()) return;
   // With fewer hosts than a write needs, nobody could give up its copies.
   const bool is_drained = cluster_.hosts().size() > cluster_.redundancy().write_min && random_.one_in(2);
   log_.debug("lose host{}, and {} it", host, is_drained ? "drain" : "replace");

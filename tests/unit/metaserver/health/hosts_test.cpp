@@ -41,6 +41,15 @@ TEST_CASE("too few hosts are a note", "[verdict]") {
   CHECK_FALSE(judge(placed_on({"a", "a", "a", "b"}, {{0, 1, 2}})).is_well());
 }
 
+TEST_CASE("a host without which no metaserver can take over is a note", "[verdict]") {
+  Health health = placed_on({"a", "a", "a", "b", "c"}, {{0, 3}});
+  health.metaservers.resize(3);
+  CHECK(judge(health).is_well());
+  CHECK(judge(health).findings.at(0).title == "Host a has more than half of the dataservers");
+  health.dataservers.push_back({.slot = 5, .host = "b"});
+  CHECK(judge(health).findings.empty());
+}
+
 TEST_CASE("hosts with one boot id are a note", "[verdict]") {
   Health health = placed_on({"a", "b", "c"}, {{0, 1}});
   health.dataservers[0].boot = health.dataservers[2].boot = "1";
