@@ -184,14 +184,24 @@ TEST_CASE("an acknowledged write that a complete holder lacks is noticed", "[inv
       ++cluster.servers[1].life;
       cluster.step(1);
     };
+    HolderList list;
+    list.range = kRange;
+    list.number = 1;
+    list.holders = {{1, 0}};
     SECTION("it was") {
-      HolderList list;
-      list.range = kRange;
-      list.number = 1;
-      list.holders = {{1, 0}};
       cluster.invariants.see(list);
       lose_power();
       CHECK(cluster.is_well());
+    }
+    SECTION("it was taken off just after that, which excuses no wiped disk") {
+      const bool is_wiped = GENERATE(false, true);
+      if (is_wiped) cluster.servers[1].generation = {9, 9};
+      cluster.servers[1].ranges[0].is_complete = false;
+      lose_power();
+      cluster.invariants.see(list);
+      cluster.servers[1].ranges[0].is_complete = true;
+      cluster.step(1);
+      CHECK(cluster.fails(invariant::kOnEveryHolder) == is_wiped);
     }
     SECTION("it was not") {
       lose_power();

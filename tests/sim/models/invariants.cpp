@@ -119,7 +119,12 @@ void Invariants::check_completeness(Server& server, const ServerView& before) {
     const bool was_complete = before.life == now.life && was != before.ranges.end() && was->is_complete;
     if (was_complete || !has_all(now.slot, held)) continue;
     for (auto& [key, share] : shares_) {
-      if (key.first != held.range || share.blocks.empty()) continue;
+      if (key.first != held.range) continue;
+      // The others may have left the list before anybody knew of the power cut.
+      std::erase_if(share.blocks, [&](const auto& block) {
+        return block.second.lost_power.contains(now.slot) && !is_with_a_holder(held.range, block.second);
+      });
+      if (share.blocks.empty()) continue;
       const std::uint32_t step = share.layout.slot_count;
       const BlockIndex first = share.blocks.begin()->first;
       const BlockIndex last = share.blocks.rbegin()->first;
@@ -129,18 +134,25 @@ void Invariants::check_completeness(Server& server, const ServerView& before) {
   }
 }
 
-/// Only what some holder still has can be asked for. One that was taken off the list counts no more.
+/// One that was taken off the list counts no more.
+bool Invariants::is_with_a_holder(Range range, const Committed& committed) const {
+  const HolderList* list = lists_.find(range);
+  const auto counts = [list](const auto& holder) { return list == nullptr || list->has(holder.first); };
+  return std::any_of(committed.holders.begin(), committed.holders.end(), counts);
+}
+
+/// Only what some holder still has can be asked for.
 void Invariants::forget_unsynced(const ServerView& before, const ServerView& now) {
   const bool is_emptied = before.generation != now.generation;
   for (auto& [key, share] : shares_) {
-    const HolderList* list = lists_.find(key.first);
-    const auto counts = [list](const auto& holder) { return list == nullptr || list->has(holder.first); };
     for (auto block = share.blocks.begin(); block != share.blocks.end();) {
       auto& holders = block->second.holders;
       const auto holder = holders.find(now.slot);
-      if (holder != holders.end() && (is_emptied || holder->second > before.durable)) holders.erase(holder);
-      const bool is_kept = std::any_of(holders.begin(), holders.end(), counts);
-      block = is_kept ? std::next(block) : share.blocks.erase(block);
+      if (holder != holders.end() && (is_emptied || holder->second > before.durable)) {
+        holders.erase(holder);
+        if (!is_emptied) block->second.lost_power.insert(now.slot);
+      }
+      block = is_with_a_holder(key.first, block->second) ? std::next(block) : share.blocks.erase(block);
     }
   }
 }
@@ -203,7 +215,7 @@ bool Invariants::have_all_taken(Range range, std::uint64_t term, const std::map<
 
 void Invariants::commit(const protocol::FileRef& file, const std::vector<protocol::WritePart>& parts, Version version,
                         const std::map<Slot, HolderPosition>& holders) {
-  Committed committed{file.cuts.number(), version, {}};
+  Committed committed{file.cuts.number(), version, {}, {}};
   for (const auto& [slot, holder] : holders) {
     // Who has restarted since may have lost it.
     const auto server = servers_.find(slot);

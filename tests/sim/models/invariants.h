@@ -138,6 +138,7 @@ class Invariants {
     std::uint64_t cut = 0;
     Version version;
     std::map<Slot, store::Position> holders;
+    std::set<Slot> lost_power;  // before they had synced it
   };
   struct Share {
     Layout layout;
@@ -174,6 +175,7 @@ class Invariants {
   void check_synced(const protocol::HolderPosition& holder);
   void check_cuts(const Answered& answered, const protocol::FileRef& file);
 
+  bool is_with_a_holder(Range range, const Committed& committed) const;
   void forget_unsynced(const ServerView& before, const ServerView& now);
   void commit(const protocol::FileRef& file, const std::vector<protocol::WritePart>& parts, Version version,
               const std::map<Slot, protocol::HolderPosition>& holders);
