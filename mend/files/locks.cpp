@@ -19,9 +19,11 @@ struct LocksOptions {
 std::string describe_lock(const rpc::Struct& lock) {
   const std::string client = text(lock, "client");
   const std::string path = text(lock, "path");
-  return fmt::format("{}  {} {} {} lock on bytes {} for {} s by process {} of {}\n",
+  // A delegation is the mount's own.
+  const std::string process = number(lock, "pid") == 0 ? "" : fmt::format("process {} of ", number(lock, "pid"));
+  return fmt::format("{}  {} {} {} lock on bytes {} for {} s by {}{}\n",
                      path.empty() ? "inode " + text(lock, "inode") : path, text(lock, "state"), text(lock, "type"),
-                     text(lock, "kind"), text(lock, "bytes"), number(lock, "since_ms") / 1000, number(lock, "pid"),
+                     text(lock, "kind"), text(lock, "bytes"), number(lock, "since_ms") / 1000, process,
                      client.empty() ? "a mount that has died: its locks end within seconds" : client);
 }
 
