@@ -11,7 +11,8 @@ namespace {
 constexpr const char* kMountOptionsHelp =
     "As for mount(8), may be repeated: allow_other, ro, sync, dirsync, noatime, nonempty, timeout=SECONDS (answer EIO "
     "when a server is away longer; default: wait), noauto_cache (keep no file's data in the kernel from one open to "
-    "the next), noaudit (check only the copy that is read, and leave the other to the scrub), metrics=PORT (answer "
+    "the next), noaudit (check only the copy that is read, and leave the other to the scrub), noclone (cp copies all "
+    "bytes, and shares none), metrics=PORT (answer "
     "http://127.0.0.1:PORT/metrics for Prometheus), threads=COUNT (so many verify large reads; default: up to 4, on a "
     "machine with 4 cores or more), "
     "fsname=NAME, dev, nodev, suid, nosuid, exec, noexec";

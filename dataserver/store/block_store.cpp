@@ -98,11 +98,11 @@ Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> recor
     MENDFS_TRY(const CutEntry* const found, parts.checked(parts.cuts->get(record.inode)));
     CutEntry entry = *found;
     if (!entry.merge(record)) continue;
-    if (entry.deleted && entry.moved_to.number == 0) {
+    if (entry.deleted && entry.moved_to.number == 0 && !entry.newest) {
       deleted.insert(record.inode);
       continue;
     }
-    deleted.erase(record.inode);
+    if (deleted.erase(record.inode) > 0) (void)entry.merge({record.inode, {}, true});
     MENDFS_TRY_VOID(parts.write_cuts(record.inode, std::move(entry)));
   }
   const std::vector<InodeNumber> inodes(deleted.begin(), deleted.end());
@@ -142,6 +142,8 @@ Result<std::vector<Piece>> BlockStore::find(InodeNumber inode, BlockRun blocks) 
 Task<Result<std::vector<ReadPiece>>> BlockStore::read(InodeNumber inode, BlockRun blocks, ReadWhat what) {
   return impl_->reader.read(inode, blocks, what);
 }
+bool BlockStore::may_have(InodeNumber inode, const BlockRun& blocks) { return impl_->reader.may_have(inode, blocks); }
+
 Task<void> BlockStore::load_index(InodeNumber inode, BlockRun blocks) {
   return impl_->reader.load_index(inode, blocks);
 }

@@ -74,7 +74,7 @@ struct Recovery {
   std::vector<SeenWrite> writes;  // since that blob, oldest first; the last million at most
 };
 
-/// Blocks in one state, as the index knows them, cuts applied.
+/// Blocks in one state, as the index knows them, cuts applied. Absent ones have a version if a write was undone there.
 struct Piece {
   BlockRun blocks;
   BlockState state = BlockState::Absent;  // Absent, Data, Hole or Lost
@@ -86,11 +86,14 @@ enum class ReadWhat {
   Data,             // the bytes and their digests, unchecked: the receiver verifies
   VerifiedData,     // the bytes, compared with their digests
   VerifiedDigests,  // the same comparison, but only the digests are returned
+  States,           // nothing is read: what the index names counts as Data
 };
 
 struct ReadWish {
   BlockRun blocks;
   ReadWhat what = ReadWhat::Data;
+  InodeNumber layer = 0;           // the data number to read from, if it is not the file's own
+  std::uint64_t limit = kEndless;  // as if it were cut there. Requires: all the blocks begin before it
 };
 
 /// Blocks in one state, as a reader sees them.
@@ -102,6 +105,7 @@ struct ReadPiece {
   std::uint32_t last_size = 0;  // Data: stored and not cut bytes of the last block; zeros beyond
   std::vector<Digest> digests;  // Data: of B bytes each, cut bytes as zeros
   std::vector<Buffer> data;     // Data, unless only digests were asked for: B bytes for each block, in order
+  std::uint32_t layer = 0;      // not set by the store: as in protocol::ReadRun
 };
 
 /// Blocks that fetch() has no run for.
@@ -134,8 +138,9 @@ struct FileCount {
 
 /// Blocks that hold data.
 struct DataBlocks {
-  std::vector<BlockRun> runs;  // in order
-  BlockIndex known_until = 0;  // UINT64_MAX: there are no more
+  std::vector<BlockRun> runs;        // in order
+  BlockIndex known_until = 0;        // UINT64_MAX: there are no more
+  std::vector<BlockRun> holes = {};  // blocks that were made holes, in order
 };
 
 struct RemovedRuns {
@@ -216,6 +221,8 @@ class BlockStore {
   /// Whoever asks for these blocks right afterwards does not keep the loop waiting for the disk, where the index is.
   Task<void> load_index(InodeNumber inode, BlockRun blocks);
   Result<FileCuts> cuts(InodeNumber inode);
+  /// False: nothing is stored of these blocks. Much cheaper than find(), for data that is not being written.
+  bool may_have(InodeNumber inode, const BlockRun& blocks);
   /// Covers every block asked for, in order.
   Result<std::vector<Piece>> find(InodeNumber inode, BlockRun blocks);
   /// Covers every block asked for, in order. Damage is a state, not an error.

@@ -315,14 +315,15 @@ Task<Result<DataBlocks>> RunLister::list_data(InodeNumber inode, BlockIndex firs
   const auto add = [&](const StoredRun& run) {
     const Unit from = std::max(begin, run.first);
     const Unit until = run.first + count_before(key, run, cut.limit_for(run.cut));
-    if (run.kind == RunKind::Hole || from >= until) return;
+    if (run.kind == RunKind::Unwritten || from >= until) return;
+    std::vector<BlockRun>& runs = run.kind == RunKind::Hole ? blocks.holes : blocks.runs;
     const BlockRun data = blocks_of(key, part_of(run, from, until));
-    const bool goes_on = !blocks.runs.empty() && blocks.runs.back().at(blocks.runs.back().count) == data.first &&
-                         data.count <= UINT32_MAX - blocks.runs.back().count;
+    const bool goes_on = !runs.empty() && runs.back().at(runs.back().count) == data.first &&
+                         data.count <= UINT32_MAX - runs.back().count;
     if (goes_on)
-      blocks.runs.back().count += data.count;
+      runs.back().count += data.count;
     else
-      blocks.runs.push_back(data);
+      runs.push_back(data);
   };
   // The one that `first` may lie in.
   MENDFS_CO_TRY(const std::optional<StoredRun> before, parts_.checked(parts_.index->last_before(key, begin + 1)));

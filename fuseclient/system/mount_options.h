@@ -19,6 +19,7 @@ struct MountOptions {
   bool nonempty = false;
   bool auto_cache = true;  // as libfuse's: client::Options::keep_pages
   bool audit = true;
+  bool clones = true;
   /// Zero: wait for ever.
   std::chrono::seconds timeout{0};
   /// Where to tell /metrics, on this machine alone. Zero: nowhere.

@@ -137,6 +137,15 @@ Task<Result<std::uint64_t>> Filesystem::copy(FilePlace from, FilePlace to, std::
   return parts_->copier.copy(from, to, size);
 }
 
+Result<Uuid> Filesystem::offer(HandleId source) { return parts_->cloner.offer(source); }
+
+Task<Result<void>> Filesystem::clone(Uuid offer, HandleId target) { return parts_->cloner.clone(offer, target); }
+
+Task<Result<DataMap>> Filesystem::map_top(HandleId handle, std::uint64_t offset) {
+  MENDFS_CO_TRY(std::shared_ptr<Handle> found, parts_->handles.find(handle));
+  co_return co_await parts_->holes.map_top(std::move(found), offset);
+}
+
 Task<Result<LockOutcome>> Filesystem::lock(LockWish wish) { return parts_->lock_protocol.lock(std::move(wish)); }
 Task<Result<LockOutcome>> Filesystem::unlock(InodeNumber inode, LockOwner owner, ByteSpan bytes) {
   return parts_->lock_protocol.unlock(inode, owner, bytes);

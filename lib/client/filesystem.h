@@ -24,6 +24,7 @@
 #include "client/base/prepared_write.h"
 #include "client/base/types.h"
 #include "client/base/wait_log.h"
+#include "client/state/data_map.h"
 #include "env/loop.h"
 #include "env/network.h"
 #include "env/random.h"
@@ -108,6 +109,12 @@ class Filesystem {
   Task<Result<void>> allocate(HandleId handle, AllocateMode mode, std::uint64_t offset, std::uint64_t length);
   /// Copies up to `size` bytes, and says how many: fewer at the end of the file, or if there were very many.
   Task<Result<std::uint64_t>> copy(FilePlace from, FilePlace to, std::uint64_t size);
+  /// A secret with which the file can be cloned while this handle is open. Only who may read the file gets one.
+  Result<Uuid> offer(HandleId source);
+  /// The empty file gets the bytes of the offered one, without a copy. Refusals: protocol::CloneRequest.
+  Task<Result<void>> clone(Uuid offer, HandleId target);
+  /// Where the top of a file has blocks of its own, from `offset` on: also those that it has made holes.
+  Task<Result<DataMap>> map_top(HandleId handle, std::uint64_t offset);
 
   // Locks of fcntl(2) and flock(2), between all mounts. Who gives up waiting has what they had before. When a process
   // has lost a lock, the handle through which it was taken answers Io.

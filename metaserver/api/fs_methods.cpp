@@ -54,6 +54,7 @@ std::vector<InodeNumber> limited_in(const SetAttributesRequest& request) {
   return std::vector<InodeNumber>(request.size ? 1 : 0, request.inode);
 }
 std::vector<InodeNumber> limited_in(const StatFsRequest& request) { return {request.at}; }
+std::vector<InodeNumber> limited_in(const CloneRequest& request) { return {request.inode}; }
 std::vector<InodeNumber> limited_in(const ReportRequest& request) { return {request.inode}; }
 std::vector<InodeNumber> limited_in(const ReportManyRequest& request) {
   std::vector<InodeNumber> inodes;
@@ -126,6 +127,7 @@ void FsMethods::add_to(rpc::MethodTable& methods) {
   add<AbandonRequest>(methods, "Cuts off what a writer could not deliver and nobody else counts on.");
   add<ReportManyRequest>(methods, "The same of many files.");
   add<UnmarkRequest>(methods, "Drops a session's marks on files that it has closed and has nothing to tell of.");
+  add<CloneRequest>(methods, "Gives an empty file the bytes of another one, without a copy.");
   add<SetXattrRequest>(methods, "Sets an extended attribute.");
   add<RemoveXattrRequest>(methods, "Removes an extended attribute.");
   add<GetXattrRequest>(methods, "An extended attribute's value.");
@@ -216,6 +218,7 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     const Result<OpenRequest::Answer> found = read(request);
     if (!found.ok() || !is_change(request)) co_return co_await tell(std::move(request), found);
     const InodeNumber inode = request.inode;
+    if (!found->attributes.below.empty()) MENDFS_CO_TRY_VOID(co_await thaw_if_frozen(inode));
     const Result<Outcome> opened = co_await change(std::move(request));
     // From now on it stays where it is.
     MENDFS_CO_TRY_VOID(co_await cuts_.until_moved(inode));
@@ -289,6 +292,8 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     outcome = std::move(*known);
   } else if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
     outcome = co_await truncates_.submit(request, &may_be_cut);
+  } else if constexpr (std::is_same_v<Request, CloneRequest>) {
+    outcome = co_await clones_.submit(request);
   } else {
     Command::Body body = request;
     outcome = co_await submitter_.submit(std::move(body));
@@ -306,6 +311,15 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     }
   }
   co_return outcome;
+}
+
+Task<Result<void>> FsMethods::thaw_if_frozen(InodeNumber inode) {
+  MENDFS_CO_TRY(const InodeRecord file, submitter_.checked(names_.record(inode)));
+  if (!file.layering.is_frozen) co_return Result<void>();
+  MENDFS_CO_TRY_VOID(read_only_.check());
+  Command::Body body = ThawFile{inode};
+  const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
+  co_return refusal_of(thawed);
 }
 
 std::vector<Room> FsMethods::rooms_above(const std::vector<InodeNumber>& inodes) {

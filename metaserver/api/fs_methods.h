@@ -13,6 +13,7 @@
 #include "metaserver/commit/read_only_mode.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/member.h"
+#include "metaserver/migrate/clone_gate.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/sessions/delegations.h"
@@ -31,7 +32,7 @@ class FsMethods {
   FsMethods(Loop& loop, Member& member, Namespace& names, Submitter& submitter, ChangeFeed& feed,
             const Incarnation& incarnation, const ReadOnlyMode& read_only, ListPublisher& lists, CutTeller& cuts,
             LockKeeper& locks, SessionKeeper& sessions, Delegations& delegations, Truncates& truncates,
-            RedundancyKeeper& redundancy, MountCalls& mounts)
+            RedundancyKeeper& redundancy, CloneGate& clones, MountCalls& mounts)
       : loop_(loop),
         member_(member),
         names_(names),
@@ -46,6 +47,7 @@ class FsMethods {
         delegations_(delegations),
         truncates_(truncates),
         redundancy_(redundancy),
+        clones_(clones),
         mounts_(mounts) {}
 
   void add_to(rpc::MethodTable& methods);
@@ -67,6 +69,8 @@ class FsMethods {
   template <class Request>
   Task<Result<Outcome>> change(Request request);
 
+  /// Before a file with layers is opened for writing.
+  Task<Result<void>> thaw_if_frozen(InodeNumber inode);
   /// As MetaReply::rooms.
   std::vector<protocol::Room> rooms_above(const std::vector<InodeNumber>& inodes);
   /// What the rename moves below a quota of bytes that did not limit it before; 0 for nothing.
@@ -98,6 +102,7 @@ class FsMethods {
   Delegations& delegations_;
   Truncates& truncates_;
   RedundancyKeeper& redundancy_;
+  CloneGate& clones_;
   MountCalls& mounts_;
 };
 

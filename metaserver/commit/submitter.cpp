@@ -28,8 +28,8 @@ bool is_of_files_or_sessions(const Command& command) {
   return call_of(command) != nullptr ||
          is_one_of<AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, OpenSession, CloseSession, EndLocks,
                    UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing,
-                   CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion>(
-             command.body);
+                   CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion, ThawFile,
+                   SettleCopy, TidyLayer, EndMerge>(command.body);
 }
 
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.
@@ -50,6 +50,8 @@ bool must_be_durable_first(const Command::Body& body) {
   if (is_one_of<StartEpoch, BeginEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, MoveSlot,
                 FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
     return true;
+  // Seals, and what becomes of layers.
+  if (is_one_of<ThawFile, TidyLayer, EndMerge, TakePlace, protocol::CloneRequest>(body)) return true;
   // Where they are, and who holds what.
   if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing, LimitCopies,
                 EndRings>(body))

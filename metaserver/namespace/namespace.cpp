@@ -41,7 +41,7 @@ bool changes_servers(const State& state) {
 /// All others tell of bytes that are stored already, or take something away, or were checked by the leader.
 Quotas quotas_for(const Command::Body& body) {
   const bool is_asked_for = is_one_of<protocol::MakeRequest, protocol::RenameRequest, protocol::KnownRenameRequest,
-                                      SetAttributes, RestoreVersion, ChangeUser>(body);
+                                      SetAttributes, RestoreVersion, ChangeUser, protocol::CloneRequest>(body);
   return is_asked_for ? Quotas::Obeyed : Quotas::Ignored;
 }
 

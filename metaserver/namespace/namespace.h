@@ -60,6 +60,7 @@ struct PendingCuts {
   InodeNumber inode = 0;
   protocol::CutRecord record;
   Layout layout;
+  std::vector<protocol::CutRecord> before = {};  // these first
 };
 
 /// A file that waits for the recovery of its size: the fence `fence` must be enforced everywhere before data is asked.
@@ -132,7 +133,8 @@ class Namespace {
   /// Of a directory, without a slash at its end.
   Result<std::string> path_of(InodeNumber directory) { return paths_.path_of(state_, directory); }
   Result<std::uint64_t> inode_count();
-  /// Up to `count_max` inodes above `after`, in their order, but for deleted ones. Empty: there are no more.
+  /// Up to `count_max` inodes above `after`, in their order, but for deleted ones. Layers are among them. Empty: there
+  /// are no more.
   Result<std::vector<protocol::Attributes>> inodes(InodeNumber after, std::size_t count_max);
   /// The greatest inode ever made.
   Result<InodeNumber> inode_high();
@@ -170,8 +172,9 @@ class Namespace {
   Result<bool> needs_cut(const protocol::SetAttributesRequest& request);
   /// Sessions that have the file open for writing.
   Result<std::vector<SessionId>> writers(InodeNumber inode);
-  /// Not all dataservers know that the file's bytes were moved: they may still read the old ones.
-  Result<bool> is_being_moved(InodeNumber inode);
+  /// Not all dataservers know that the file's bytes were moved: they may still read the old ones, which this inode is
+  /// deleted with. 0: all know.
+  Result<InodeNumber> untold_move(InodeNumber inode);
   /// Folders above `after` that were set anew, and in which not everything has followed yet: EndFollowing ends it.
   Result<std::map<InodeNumber, FollowingRecord>> following(InodeNumber after, std::size_t count_max);
   /// Whether another session has made the file and is still to report its size, or has died before that.
@@ -203,6 +206,18 @@ class Namespace {
   /// What has had this name, the oldest first.
   Result<TrashedName> trashed_files(InodeNumber parent, const std::string& name);
   Result<std::vector<InodeNumber>> trashed_directories(InodeNumber parent, const std::string& name);
+
+  // Layers (layer_reads.cpp).
+  /// For each layer below the file, the nearest first: how many inodes lie right on it.
+  Result<std::vector<std::uint64_t>> layer_references(InodeNumber inode);
+  /// Whether the size and the bytes of a frozen copy are final (commands/frozen_copies.h).
+  Result<bool> is_settled(InodeNumber copy);
+  /// A power cut may have taken write marks. Whether all sessions have set theirs again since this start.
+  Result<bool> are_marks_back();
+  /// Above `after`, in their order. SettleCopy ends it.
+  Result<std::vector<InodeRecord>> unsettled_copies(InodeNumber after, std::size_t count_max);
+  /// Layers above `after` that nobody shares, each with the step that is due.
+  Result<std::vector<TidyLayer>> untidy_layers(InodeNumber after, std::size_t count_max, WallTime now);
 
   // Locks (lock_reads.cpp).
   Result<protocol::FileLocks> locks(InodeNumber inode);

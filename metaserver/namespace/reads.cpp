@@ -154,16 +154,22 @@ Result<FormerAddresses> Namespace::former_addresses(Slot slot) {
 Result<std::optional<ClusterRecord>> Namespace::cluster() { return state_.get_record<ClusterRecord>(keys::cluster()); }
 
 Result<std::vector<protocol::Attributes>> Namespace::inodes(InodeNumber after, std::size_t count_max) {
-  std::vector<protocol::Attributes> found;
+  std::vector<InodeRecord> records;
   bool readable = true;
   const std::string end = keys::after_prefix(std::string(1, keys::kInodeTag));
   MENDFS_TRY_VOID(state_.scan(keys::inode(after + 1), end, [&](std::string_view, std::string_view value) {
     Result<InodeRecord> record = unpack<InodeRecord>(value);
     readable = record.ok();
-    if (readable && !record->deleting) found.push_back(std::move(record->attributes));
-    return readable && found.size() < count_max;
+    if (readable && !record->deleting) records.push_back(std::move(*record));
+    return readable && records.size() < count_max;
   }));
   if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds an inode that cannot be read"};
+  std::vector<protocol::Attributes> found;
+  found.reserve(records.size());
+  for (InodeRecord& record : records) {
+    MENDFS_TRY_VOID(resolve_layers(state_, record));
+    found.push_back(std::move(record.attributes));
+  }
   return found;
 }
 
@@ -286,12 +292,14 @@ Result<std::vector<InodeNumber>> Namespace::orphans(InodeNumber after, std::size
   return queues_.list(state_, keys::kOrphanTag, after, count_max);
 }
 
-Result<bool> Namespace::is_being_moved(InodeNumber inode) {
+Result<InodeNumber> Namespace::untold_move(InodeNumber inode) {
   MENDFS_TRY(const InodeRecord record, load_inode(state_, inode));
-  const InodeNumber copy = record.attributes.moved_data;
-  if (copy == 0) return false;
-  MENDFS_TRY(const std::optional<std::string> queued, state_.get(keys::queued(keys::kDeletionTag, copy)));
-  return queued.has_value();
+  if (record.attributes.moved_data == 0) return InodeNumber{0};
+  // It may have been frozen since. The number of a layer may also be the inode of another file.
+  const std::vector<Layer>& below = record.attributes.below;
+  const InodeNumber copy = below.empty() ? record.attributes.moved_data : below.back().number;
+  MENDFS_TRY(const std::optional<InodeRecord> old, state_.get_record<InodeRecord>(keys::inode(copy)));
+  return old && old->deleting && old->moved_to.number == copy ? copy : 0;
 }
 
 Result<std::map<InodeNumber, FollowingRecord>> Namespace::following(InodeNumber after, std::size_t count_max) {
@@ -319,6 +327,7 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
                       .deleted = record.deleting,
                       .moved_to = record.moved_to},
                      record.attributes.layout});
+    if (record.layering.news) files.back().before = protocol::records_of(*record.layering.news);
   }
   return files;
 }
@@ -336,9 +345,7 @@ Result<std::vector<PendingRecovery>> Namespace::recoveries(InodeNumber after, st
   std::vector<PendingRecovery> pending;
   for (const InodeNumber inode : inodes) {
     MENDFS_TRY(InodeRecord record, load_named_inode(state_, inode));
-    pending.push_back({inode,
-                       {record.attributes.data(), record.attributes.layout, record.attributes.cuts},
-                       record.recovery.value_or(0)});
+    pending.push_back({inode, protocol::ref_of(record.attributes), record.recovery.value_or(0)});
   }
   return pending;
 }

@@ -21,6 +21,13 @@ namespace {
 /// A page of the tree may come on top.
 constexpr std::size_t kFilesAtOnce = protocol::KnownCutsRequest::kCountMax / 2;
 
+/// The limit of a layer is a size that the file has had, and each truncate since has lowered it.
+std::uint64_t least_size(const protocol::FileRef& file) {
+  for (const Layer& layer : file.below)
+    if (layer.limit != kEndless) return layer.limit;
+  return 0;
+}
+
 }  // namespace
 
 Task<Result<void>> NewerData::take() {
@@ -41,14 +48,13 @@ Task<Result<void>> NewerData::take() {
     MENDFS_CO_TRY_VOID(co_await compare(std::exchange(files, {})));
   }
   MENDFS_CO_TRY_VOID(co_await compare_trash());
+  MENDFS_CO_TRY_VOID(co_await compare_nameless());
   env_.log.warn("the metadata fits the data again files={} deleted={} changed={}", compared, deleted_, changed_);
   co_return co_await submitter_.sync(member_.applied());
 }
 
 NewerData::KnownFile NewerData::known_file(TreeWalk::Entry entry) {
   KnownFile file;
-  file.place = {entry.attributes.data(), entry.attributes.layout};
-  file.cuts = entry.attributes.cuts;
   file.entry = std::move(entry);
   return file;
 }
@@ -69,45 +75,62 @@ Task<Result<void>> NewerData::compare_trash() {
   }
 }
 
+/// Those that are only open, and frozen copies: their layers may have been merged since.
+Task<Result<void>> NewerData::compare_nameless() {
+  for (InodeNumber after = 0;;) {
+    MENDFS_CO_TRY(std::vector<protocol::Attributes> page, submitter_.checked(names_.inodes(after, kFilesAtOnce)));
+    if (page.empty()) co_return Result<void>();
+    after = page.back().inode;
+    Files files;
+    for (protocol::Attributes& attributes : page) {
+      if (attributes.link_count > 0 || attributes.below.empty() || protocol::is_layer(attributes.mode)) continue;
+      MENDFS_CO_TRY(const InodeRecord record, submitter_.checked(names_.record(attributes.inode)));
+      if (record.trash_count == 0) files.emplace_back().entry.attributes = std::move(attributes);
+    }
+    if (!files.empty()) MENDFS_CO_TRY_VOID(co_await compare(std::move(files)));
+    co_await turn_for_long(env_.loop);
+  }
+}
+
 Task<Result<void>> NewerData::compare(Files files) {
   MENDFS_CO_TRY_VOID(co_await find_bytes(&files));
+  // First: the number that a deleted file had may be a layer of another one by now.
+  MENDFS_CO_TRY_VOID(co_await take_places(&files));
   MENDFS_CO_TRY(Files left, co_await drop_deleted(std::move(files)));
-  MENDFS_CO_TRY_VOID(co_await take_places(&left));
   co_return co_await take_sizes(std::move(left));
 }
 
-/// Bytes may have been moved several times: each time, the number that they had was deleted.
 Task<Result<void>> NewerData::find_bytes(Files* files) {
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   std::vector<KnownFile*> open;
   for (KnownFile& file : *files) open.push_back(&file);
+  KnownRecords known;
   while (!open.empty()) {
+    std::set<InodeNumber> missing;
+    std::erase_if(open, [&](KnownFile* file) {
+      std::optional<NewestLayers> found = find_newest_layers(file->entry.attributes, known, missing);
+      if (!found) return false;
+      file->now = std::move(*found);
+      // A ring ends when no file is left in it.
+      file->now.is_deleted |= ring->lists->has_ended(range_at(0, file->now.file.layout.ring));
+      return true;
+    });
+    MENDFS_CO_TRY_VOID(co_await ask_for_records(std::move(missing), &known));
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, KnownRecords* known) {
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  for (auto next = numbers.begin(); next != numbers.end();) {
     protocol::KnownCutsRequest request{.cluster = ring->cluster.cluster, .inodes = {}};
-    for (const KnownFile* file : open) request.inodes.push_back(file->place.number);
+    for (; next != numbers.end() && request.inodes.size() < protocol::KnownCutsRequest::kCountMax; ++next) {
+      request.inodes.push_back(*next);
+      known->try_emplace(*next);
+    }
     MENDFS_CO_TRY(const std::vector<protocol::KnownCutsReply> replies, co_await ask_all(std::move(request)));
-    std::map<InodeNumber, protocol::CutRecord> known;
-    for (const protocol::KnownCutsReply& reply : replies) {
-      for (const protocol::CutRecord& record : reply.records) {
-        protocol::CutRecord& all = known[record.inode];
-        all.cuts.merge(record.cuts);
-        all.deleted |= record.deleted;
-        if (record.moved_to.number != 0) all.moved_to = record.moved_to;
-      }
-    }
-    std::vector<KnownFile*> moved;
-    for (KnownFile* file : open) {
-      const protocol::CutRecord& record = known[file->place.number];
-      if (record.moved_to.number != 0) {
-        file->place = record.moved_to;
-        file->cuts = {};
-        moved.push_back(file);
-      } else {
-        // A ring ends when no file is left in it.
-        file->is_deleted = record.deleted || ring->lists->has_ended(range_at(0, file->place.layout.ring));
-        file->cuts.merge(record.cuts);
-      }
-    }
-    open = std::move(moved);
+    for (const protocol::KnownCutsReply& reply : replies)
+      for (const protocol::CutRecord& record : reply.records) add_known(*known, record);
   }
   co_return Result<void>();
 }
@@ -117,15 +140,15 @@ Task<Result<NewerData::Files>> NewerData::drop_deleted(Files files) {
   std::vector<std::string> gone;
   std::vector<Command::Body> changes;
   for (KnownFile& file : files) {
-    if (file.is_deleted && file.trash_id != 0) {
+    if (!file.now.is_deleted) {
+      left.push_back(std::move(file));
+    } else if (file.trash_id != 0) {
       DropTrash drop;
       drop.ids.push_back(file.trash_id);
       changes.emplace_back(std::move(drop));
-    } else if (file.is_deleted) {
+    } else if (file.entry.parent != 0) {
       changes.emplace_back(DropDeleted{.parent = file.entry.parent, .name = std::move(file.entry.name)});
       gone.push_back(std::move(file.entry.path));
-    } else {
-      left.push_back(std::move(file));
     }
   }
   deleted_ += gone.size();
@@ -139,8 +162,18 @@ Task<Result<NewerData::Files>> NewerData::drop_deleted(Files files) {
 Task<Result<void>> NewerData::take_places(const Files* files) {
   std::vector<Command::Body> changes;
   for (const KnownFile& file : *files) {
-    MENDFS_ASSERT(!file.is_deleted);
-    if (file.is_moved()) changes.emplace_back(TakePlace{.inode = file.entry.attributes.inode, .place = file.place});
+    const protocol::Attributes& old = file.entry.attributes;
+    const protocol::FileRef& now = file.now.file;
+    if (!file.is_moved() && !file.is_frozen() && old.below.empty() && now.below.empty()) continue;
+    TakePlace change{.inode = old.inode, .place = {now.inode, now.layout}, .below = now.below};
+    if (file.now.is_deleted) {
+      change.place.layout = old.layout;
+      change.below.clear();
+    } else if (file.is_frozen()) {
+      change.place.number = 0;
+      change.below.insert(change.below.begin(), Layer{now.inode, now.cuts, kEndless});
+    }
+    changes.emplace_back(std::move(change));
   }
   co_return co_await submit_all(std::move(changes));
 }
@@ -149,14 +182,23 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
 Task<Result<void>> NewerData::take_sizes(Files files) {
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   protocol::ExtentsRequest request{.cluster = ring->cluster.cluster, .files = {}};
-  for (const KnownFile& file : files)
-    request.files.push_back({.inode = file.place.number, .layout = file.place.layout, .cuts = file.cuts});
+  for (const KnownFile& file : files) {
+    // Its layers may have been sealed a moment ago. One without a name may be gone.
+    const Result<protocol::Attributes> taken = submitter_.checked(names_.attributes(file.entry.attributes.inode));
+    protocol::FileRef& asked = request.files.emplace_back(taken.ok() ? protocol::ref_of(*taken) : file.now.file);
+    if (!file.is_frozen()) asked.cuts = file.now.file.cuts;
+    if (!taken.ok()) asked.below.clear();
+    asked.owner = 0;
+  }
   MENDFS_CO_TRY(const std::vector<protocol::ExtentsReply> replies, co_await ask_all(std::move(request)));
   std::vector<Command::Body> changes;
   for (std::size_t i = 0; i < files.size(); ++i) {
     const protocol::Attributes& old = files[i].entry.attributes;
-    CutList& cuts = files[i].cuts;
-    std::uint64_t size = std::min(old.size, cuts.limit_for(old.cuts.number()));
+    const protocol::FileRef& now = files[i].now.file;
+    CutList cuts;
+    for (const Cut& cut : now.cuts.cuts())
+      if (cut.size != kEndless) cuts.add(cut);
+    std::uint64_t size = std::max(std::min(old.size, cuts.limit_for(old.cuts.number())), least_size(now));
     for (const protocol::ExtentsReply& reply : replies) size = std::max(size, reply.sizes.at(i));
     // Mounts take a lower number for an older state.
     if (cuts.number() < old.cuts.number()) cuts.add({old.cuts.number(), size});

@@ -19,6 +19,7 @@
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/restore.h"
 #include "metaserver/migrate/follower.h"
+#include "metaserver/migrate/layer_keeper.h"
 #include "metaserver/placement/holder_keeper.h"
 #include "metaserver/recovery/leadership.h"
 #include "metaserver/recovery/newer_data.h"
@@ -91,11 +92,15 @@ struct LeaderService::Parts {
         trash(env, names, submitter, read_only, map, options.plan),
         mover(env, names, submitter, incarnation, cuts, sessions),
         follower(env.loop, names, submitter, read_only, map, space, sessions, redundancy, mover),
+        settler(env.loop, names, submitter, incarnation, map, calls),
+        merger(env, names, submitter, incarnation, cuts, sessions),
+        layers(env, names, submitter, read_only, map, space, sessions, settler, merger),
+        clones(env.loop, names, submitter, settler),
         mounts(names, submitter, heartbeats, lists, creator, space, locks, sessions),
         paths(env.loop, names, submitter),
         health(env, member, names, submitter, incarnation, read_only, map, options.plan),
         fs_methods(env.loop, member, names, submitter, feed, incarnation, read_only, lists, cuts, locks, sessions,
-                   delegations, truncates, redundancy, mounts),
+                   delegations, truncates, redundancy, clones, mounts),
         folder_methods(env.loop, names, submitter, feed, read_only, delegations),
         name_methods(names, submitter, map, delegations),
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
@@ -144,6 +149,10 @@ struct LeaderService::Parts {
   TrashKeeper trash;
   FileMover mover;
   Follower follower;
+  LayerSettler settler;
+  FileMover merger;
+  LayerKeeper layers;
+  CloneGate clones;
   MountCalls mounts;
   PathFinder paths;
   HealthMethods health;
@@ -209,6 +218,8 @@ Task<void> LeaderService::begin() {
     parts_->pools.start();
     parts_->trash.start();
     parts_->follower.start();
+    parts_->settler.start();
+    parts_->layers.start();
   } else {
     member_.fail(begun.error());
   }

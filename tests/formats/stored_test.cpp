@@ -89,6 +89,7 @@ void check_metaserver(KeptBytes& kept) {
   kept.check<FormerAddresses>("FormerAddresses");
   kept.check<HolderList>("HolderList");
   kept.check<InodeRecord>("InodeRecord");
+  kept.check<Layering>("Layering");
   kept.check<LeavingRecord>("LeavingRecord");
   kept.check<LeftOpenRecord>("LeftOpenRecord");
   kept.check<LockedFile>("LockedFile");
@@ -106,6 +107,7 @@ void check_metaserver(KeptBytes& kept) {
   // Within kept replies.
   kept.check<protocol::Attributes>("Attributes");
   kept.check<protocol::OpenRequest::Answer>("OpenAnswer");
+  kept.check<protocol::CloneRequest::Answer>("CloneAnswer");
   kept.check<raft::Member>("Member");
   kept.check<raft::MemberFile>("MemberFile");
 }

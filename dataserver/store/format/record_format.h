@@ -23,6 +23,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "base/buffer.h"
@@ -81,6 +82,8 @@ struct CutsMeta : protocol::CutRecord {
     v("inode", inode);
     v("cuts", cuts);
     v("deleted", deleted);
+    // Without it a record has the size that level 16 has counted for it.
+    if (newest || !std::is_same_v<V, Packer>) v.since(17, "newest", newest);
     v.tail("moved_to", moved_to);
   }
 };

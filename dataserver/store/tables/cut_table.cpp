@@ -9,10 +9,13 @@
 namespace mendfs::store {
 
 bool CutEntry::merge(const protocol::CutRecord& heard) {
-  if (!heard.deleted) return !deleted && cuts.merge(heard.cuts);
+  // A file gets its tops in the order of their numbers. One that it gets back is reached by `moved_to`.
+  const bool is_newer = heard.newest && (!newest || heard.newest->inode > newest->inode);
+  if (is_newer) newest = heard.newest;
+  if (!heard.deleted) return (!deleted && cuts.merge(heard.cuts)) || is_newer;
   const bool is_moved = heard.moved_to.number > moved_to.number;
   if (is_moved) moved_to = heard.moved_to;
-  if (std::exchange(deleted, true)) return is_moved;
+  if (std::exchange(deleted, true)) return is_moved || is_newer;
   cuts = {};
   return true;
 }

@@ -5,6 +5,7 @@
 #include <list>
 #include <optional>
 #include <span>
+#include <type_traits>
 #include <unordered_map>
 #include <vector>
 
@@ -21,16 +22,18 @@ struct CutEntry {
   bool deleted = false;
   Position position = 0;  // of the newest record of cuts that says exactly this; 0: there is none
   DataPlace moved_to;     // as in protocol::CutRecord
+  std::optional<protocol::FileRef> newest = std::nullopt;  // the same
 
   bool known() const { return deleted || !cuts.cuts().empty(); }
   /// Takes over what is news. Whether anything was. Whoever hears the same records in any order knows the same.
   bool merge(const protocol::CutRecord& heard);
   /// Of a deleted file, its cuts do not matter any more.
   bool is_said_by(const protocol::CutRecord& record) const {
-    return deleted == record.deleted && moved_to == record.moved_to && (deleted || cuts == record.cuts);
+    return deleted == record.deleted && moved_to == record.moved_to && newest == record.newest &&
+           (deleted || cuts == record.cuts);
   }
   /// For others, and for the record that says exactly this.
-  protocol::CutRecord record_of(InodeNumber inode) const { return {inode, cuts, deleted, moved_to}; }
+  protocol::CutRecord record_of(InodeNumber inode) const { return {inode, cuts, deleted, moved_to, newest}; }
   /// Where the bytes of a run written under `cut` end to count.
   std::uint64_t limit_for(std::uint64_t cut) const { return deleted ? 0 : cuts.limit_for(cut); }
   template <class V>
@@ -38,6 +41,7 @@ struct CutEntry {
     v("cuts", cuts);
     v("deleted", deleted);
     v("position", position);
+    if (newest || !std::is_same_v<V, Packer>) v.since(17, "newest", newest);
     v.tail("moved_to", moved_to);
   }
 };

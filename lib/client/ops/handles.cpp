@@ -69,6 +69,7 @@ Task<Result<Opened>> Handles::open(InodeNumber inode, OpenFlags flags, Came came
   protocol::SetAttributesRequest cut;
   cut.inode = inode;
   cut.size = 0;
+  cut.by = flags.by;
   Result<Attributes> cut_to_nothing = co_await setter_.set_attributes(std::move(cut));
   if (!cut_to_nothing) {
     release(opened->handle);

@@ -54,7 +54,7 @@ Task<void> MetaserverWatch::look_at(File file, bool is_new_session) {
   if (session != meta_.session()) co_return;  // and again: a later call looks
   if (!refreshed)
     writer_.drop(file, refreshed.error());
-  else if (is_new_session && file->attributes().cuts.number() != cut)
+  else if (is_new_session && file->attributes().is_truncated_since(cut))
     writer_.drop(file, Error{ErrorCode::Io, "the file was truncated while the session was lost"});
   // A restarted metaserver may have lost the mark. Where nothing is to be written any more, the report is enough.
   const bool is_written = file->use().writer_count > 0 || file->writes().has_queued();

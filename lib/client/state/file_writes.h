@@ -134,6 +134,8 @@ class FileWrites {
   void keep_promise(Range range, const protocol::PromisedVersion& version, Time now) {
     promises_[column_of(range)] = {version, now};
   }
+  /// The file has another top. What is queued stays as it is.
+  void forget_promises() { promises_.assign(layout_.slot_count, {}); }
   /// The one of this range, if it can still be used. It can be used once.
   std::optional<protocol::PromisedVersion> take_promise(Range range, Time now);
 

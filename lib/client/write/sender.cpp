@@ -112,11 +112,11 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
         break;
       case ErrorCode::Stale:
       case ErrorCode::StaleHandle: {
-        // Cut, moved or deleted: a server that was told of a move long ago may know no more than that the bytes are
-        // gone.
+        // Cut, moved or deleted: of a move long ago, a server may know no more than that the bytes are gone.
         const Result<void> refreshed = co_await inodes_.refresh_uncut(delivery->file);
         if (!refreshed) co_return refreshed.error();
         if (file.writes().move_count() != delivery->move_count) continue;
+        if (!request.file.has_same_layers(file.ref())) co_return Error{ErrorCode::Stale, "the file has other layers"};
         if (answer.code() == ErrorCode::Stale && file.attributes().cuts == request.file.cuts) break;
         co_return answer.error();
       }

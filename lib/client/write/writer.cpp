@@ -301,7 +301,7 @@ void Writer::commit(const Delivery& delivery, const protocol::WriteReply& reply)
   syncer_.record_committed(file, {delivery.range, reply.version.term}, reply.holders, delivery.request.durable);
   if (delivery.request.is_first)
     first_versions_.keep(delivery.range, reply.next, loop_.now());
-  else
+  else if (delivery.request.file.inode == file->attributes().data())
     file->writes_.keep_promise(delivery.range, reply.next, loop_.now());
 }
 

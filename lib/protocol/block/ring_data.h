@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "block/run.h"
@@ -25,6 +26,8 @@ struct ForwardRequest {
   bool durable = false;
   CutList cuts;                  // of the file
   std::vector<RunSummary> runs;  // of one file
+  /// If FileRef::is_elsewhere(). So whoever stores a byte of a new top has sealed the old one.
+  std::optional<FileRef> file = std::nullopt;
   template <class V>
   void fields(V& v) {
     v("term", term);
@@ -35,6 +38,7 @@ struct ForwardRequest {
     v("durable", durable);
     v("cuts", cuts);
     v("runs", runs);
+    v("file", file);
   }
 };
 
@@ -63,14 +67,29 @@ struct CutRecord {
   CutList cuts;
   bool deleted = false;
   DataPlace moved_to = {};  // deleted here, because the file's bytes are there now
+  /// What the file with this inode number consisted of when it got its newest top, if that is not just this number. For
+  /// the restore of a checkpoint. It stays when the bytes of this number are deleted.
+  std::optional<FileRef> newest = std::nullopt;
+  bool is_empty() const { return !deleted && cuts.number() == 0 && !newest; }
   template <class V>
   void fields(V& v) {
     v("inode", inode);
     v("cuts", cuts);
     v("deleted", deleted);
     v("moved_to", moved_to);
+    v("newest", newest);
   }
 };
+
+/// What dataservers record of a file that is_elsewhere(): where it is, and the cuts of all its layers.
+inline std::vector<CutRecord> records_of(const FileRef& file) {
+  std::vector<CutRecord> records;
+  records.reserve(file.below.size() + 2);
+  for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer)
+    records.push_back({file.number_of(layer), file.cuts_of(layer)});
+  if (file.is_elsewhere()) records.push_back({file.owner, {}, false, {}, file});
+  return records;
+}
 struct FetchReply {
   std::vector<RunSummary> runs;
   std::vector<FetchMiss> misses;

@@ -61,6 +61,19 @@ struct TimeChange {
   }
 };
 
+/// Who takes a name or all bytes away, as the trash tells it.
+struct Actor {
+  static constexpr std::uint32_t kUnknown = UINT32_MAX;
+  std::uint32_t uid = kUnknown;
+  std::uint32_t process = 0;  // on the mount's machine; 0: not known
+  auto operator<=>(const Actor&) const = default;
+  template <class V>
+  void fields(V& v) {
+    v("uid", uid);
+    v("process", process);
+  }
+};
+
 /// What is absent stays (UTIME_OMIT). A size below the file's makes a cut; ctime always changes.
 struct SetAttributesRequest {
   static constexpr const char* kMethod = "fs.setattr";
@@ -75,6 +88,7 @@ struct SetAttributesRequest {
   std::optional<TimeChange> atime;
   std::optional<TimeChange> mtime;
   bool clear_suid = false;  // kernel asked: drop S_ISUID, and S_ISGID where group execute is set
+  Actor by = {};
   template <class V>
   void fields(V& v) {
     v("call", call);
@@ -86,6 +100,7 @@ struct SetAttributesRequest {
     v("atime", atime);
     v("mtime", mtime);
     v("clear_suid", clear_suid);
+    v.since(17, "by", by);
   }
 };
 
@@ -125,19 +140,6 @@ struct Expected {
   void fields(V& v) {
     v("inode", inode);
     v("change", change);
-  }
-};
-
-/// Who takes a name away, as the trash tells it.
-struct Actor {
-  static constexpr std::uint32_t kUnknown = UINT32_MAX;
-  std::uint32_t uid = kUnknown;
-  std::uint32_t process = 0;  // on the mount's machine; 0: not known
-  auto operator<=>(const Actor&) const = default;
-  template <class V>
-  void fields(V& v) {
-    v("uid", uid);
-    v("process", process);
   }
 };
 

@@ -65,7 +65,14 @@ struct Attributes {
   std::uint64_t content_change = 0;
   /// When utimes last gave the mtime: writes from before that are reported later leave it. 0: not since level 17.
   std::int64_t mtime_set_at = 0;
+  /// What shows where the file's own blocks were never written, the nearest first. It may change while `change` does
+  /// not.
+  std::vector<Layer> below = {};
+  /// So many of the last numbers of `cuts` were used up by merges of layers, which change no byte.
+  std::uint64_t merge_cuts = 0;
 
+  /// Whether it was truncated since its newest cut had this number.
+  bool is_truncated_since(std::uint64_t cut) const { return cut < cuts.number() - merge_cuts || cut > cuts.number(); }
   InodeNumber data() const { return moved_data != 0 ? moved_data : inode; }
   bool operator==(const Attributes&) const = default;
   template <class V>
@@ -74,6 +81,8 @@ struct Attributes {
     v("moved_data", moved_data);
     v.since(17, "content_change", content_change);
     v.since(17, "mtime_set_at", mtime_set_at);
+    v.since(17, "below", below);
+    v.since(17, "merge_cuts", merge_cuts);
   }
   /// Those that the metaserver has stored from the beginning.
   template <class V>

@@ -1,5 +1,6 @@
 // The way of an inode without a name that no trash keeps: orphan (perhaps open somewhere), deleted (its blocks are
 // going), forgotten.
+#include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/locked_files.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -32,11 +33,16 @@ Body apply_body(Context& context, const DeleteInode& command) {
   MENDFS_TRY(InodeRecord record, load_inode(state, command.inode));
   if (!record.is_orphan()) return Error{ErrorCode::InvalidArgument, "the inode has a name"};
   if (record.trash_count > 0) return Error{ErrorCode::InvalidArgument, "the inode is in the trash"};
+  if (record.is_layer()) return Error{ErrorCode::InvalidArgument, "files lie on this layer"};
   MENDFS_TRY_VOID(remove_xattrs(state, record));
   unmark_all_writers(context, record);
   MENDFS_TRY_VOID(store_locked_file(state, command.inode, {}));
   context.queues.remove(state, keys::kOrphanTag, command.inode);
   context.queues.remove(state, keys::kCutTag, command.inode);
+  if (record.layering.below != 0) {
+    context.queues.remove(state, keys::kUnsettledTag, command.inode);
+    record.layering.news = protocol::ref_of(record.attributes);
+  }
   MENDFS_TRY(Counters counters, load_counters(state));
   --counters.inode_count;
   store_counters(state, counters);
@@ -56,7 +62,8 @@ Body apply_body(Context& context, const ForgetInode& command) {
   State& state = context.state;
   MENDFS_TRY(const std::optional<std::string> queued, state.get(keys::queued(keys::kDeletionTag, command.inode)));
   if (!queued) return Error{ErrorCode::StaleHandle, "the inode is not being deleted"};
-  MENDFS_TRY(const InodeRecord record, load_named_inode(state, command.inode));
+  MENDFS_TRY(InodeRecord record, load_named_inode(state, command.inode));
+  MENDFS_TRY_VOID(leave_layer(context, record));
   MENDFS_TRY_VOID(leave_ring(state, record));
   context.queues.remove(state, keys::kDeletionTag, command.inode);
   state.remove(keys::inode(command.inode));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "block/placement.h"
+#include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/locked_files.h"
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -93,6 +94,7 @@ Body apply_body(Context& context, const BeginEpoch& command) {
 Body apply_body(Context& context, const AcceptLoss& command) {
   context.state.put_record(keys::accepted_loss(), AcceptedLoss{command.told, context.epoch});
   MENDFS_TRY_VOID(hold_trash(context));
+  pause_merges(context);
   return done();
 }
 

@@ -17,8 +17,10 @@
 #include "env/loop.h"
 #include "metaserver/namespace/records/data_commands.h"
 #include "metaserver/namespace/records/folder_commands.h"
+#include "metaserver/namespace/records/layer_commands.h"
 #include "metaserver/namespace/records/server_commands.h"
 #include "metaserver/namespace/records/user_commands.h"
+#include "protocol/meta/clone.h"
 #include "protocol/meta/known_rename.h"
 #include "protocol/meta/locks.h"
 #include "protocol/meta/meta.h"
@@ -273,7 +275,8 @@ struct Command {
       UpdateVersion, KeepBytes, SetAttributes, FenceSession, protocol::KnownRenameRequest, protocol::ReportManyRequest,
       AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer, SetLeaving, RemoveServer, RenewRings,
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
-      SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion>;
+      SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
+      ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();

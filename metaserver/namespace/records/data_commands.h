@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "block/types.h"
 
@@ -34,14 +35,16 @@ struct MoveData {
   }
 };
 
-/// What the dataservers know better than this metadata, as TakeData: the file's bytes were moved since.
+/// What the dataservers know better than this metadata, as TakeData: where the file's bytes are by now.
 struct TakePlace {
   InodeNumber inode = 0;
-  DataPlace place;
+  DataPlace place;                // of its top. Number 0: it gets a new one
+  std::vector<Layer> below = {};  // all its layers
   template <class V>
   void fields(V& v) {
     v("inode", inode);
     v("place", place);
+    v.since(17, "below", below);
   }
 };
 

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "block/types.h"
+#include "metaserver/namespace/records/layering.h"
 #include "protocol/meta/meta.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
 
@@ -56,6 +58,7 @@ struct InodeRecord {
   std::uint32_t xattr_count = 0;
   std::uint32_t xattr_bytes = 0;  // names and values
   DataPlace moved_to = {};        // its bytes are going because those of a file were moved there
+  Layering layering = {};
   template <class V>
   void fields(V& v) {
     attributes.first_fields(v);
@@ -71,6 +74,12 @@ struct InodeRecord {
     v.since(17, "content_change", attributes.content_change);
     v.since(17, "mtime_set_at", attributes.mtime_set_at);
     v.since(17, "trash_count", trash_count);
+    bool is_layered = !(layering == Layering()) || attributes.merge_cuts != 0;
+    v.since(17, "is_layered", is_layered);
+    if (is_layered) {
+      v.since(17, "layering", layering);
+      v.since(17, "merge_cuts", attributes.merge_cuts);
+    }
     v.tail("moved_data", attributes.moved_data);
     v.tail("moved_to", moved_to);
   }
@@ -78,6 +87,7 @@ struct InodeRecord {
   InodeNumber inode() const { return attributes.inode; }
   bool is_directory() const { return S_ISDIR(attributes.mode); }
   bool is_file() const { return S_ISREG(attributes.mode); }
+  bool is_layer() const { return protocol::is_layer(attributes.mode); }
   bool is_orphan() const { return attributes.link_count == 0; }
 };
 

@@ -16,6 +16,7 @@
 //   m summed                                      CountedNames
 //   m trash                                       TrashTotals
 //   m early                                       EarlyExpiries
+//   m paused                                      until when no layers are merged
 //   a <name>                                      UserRecord
 //   e <epoch>                                     the log index at which it began
 //   b <epoch>                                     Uuid of the start that began it
@@ -35,6 +36,9 @@
 //   q <inode>                                     nothing: deleted, not all holders know
 //   c <inode>                                     nothing: cut, not all holders know
 //   z <inode>                                     nothing: its writer died, the size is to be recovered
+//   L <data number>                               the inode of the layer that has it
+//   M <inode>                                     nothing: a layer on which one inode lies at most
+//   S <inode>                                     nothing: a frozen copy whose size is not known yet
 //   l <inode>                                     LockedFile, of files on which somebody has a lock
 //   k <session> <inode>                           nothing: the session has a lock on the file
 //   v <name>                                      VersionRecord
@@ -112,6 +116,9 @@ constexpr char kOtherNameTag = 'n';
 constexpr char kTrashTag = 'T';
 constexpr char kTrashEndTag = 'E';
 constexpr char kTrashedNameTag = 'N';
+constexpr char kLayerTag = 'L';
+constexpr char kUntidyTag = 'M';
+constexpr char kUnsettledTag = 'S';
 
 inline std::string version() { return "mversion"; }
 inline std::string counters() { return "mcounters"; }
@@ -194,6 +201,9 @@ inline std::string other_name(InodeNumber inode, InodeNumber directory, std::str
 constexpr std::size_t kOtherNameDirectoryOffset = 9;
 constexpr std::size_t kOtherNameOffset = 17;
 
+inline std::string layer_of(InodeNumber data) { return of_number(kLayerTag, data); }
+inline std::string merges_paused() { return "mpaused"; }
+
 inline std::string trash_totals() { return "mtrash"; }
 inline std::string early_expiries() { return "mearly"; }
 inline std::string trash(std::uint64_t id) { return of_number(kTrashTag, id); }
@@ -240,7 +250,7 @@ inline std::string user(std::string_view name) { return std::string(1, kUserTag)
 inline std::string version_of(std::string_view name) { return std::string(1, kVersionTag).append(name); }
 inline std::string kept_bytes(std::string_view hash) { return std::string(1, kKeptBytesTag).append(hash); }
 
-/// One of the queues of work: kOrphanTag, kDeletionTag, kCutTag, kRecoveryTag.
+/// One of the queues of work: kOrphanTag, kDeletionTag, kCutTag, kRecoveryTag, kUntidyTag, kUnsettledTag.
 inline std::string queued(char queue, InodeNumber inode) { return of_number(queue, inode); }
 constexpr std::size_t kQueuedInodeOffset = 1;
 

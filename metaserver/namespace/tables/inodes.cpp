@@ -20,6 +20,7 @@ Result<std::optional<InodeRecord>> find_inode(State& state, InodeNumber inode) {
   MENDFS_TRY(std::optional<InodeRecord> record, state.get_record<InodeRecord>(keys::inode(inode)));
   if (record && record->inode() != inode)
     return Error{ErrorCode::Corruption, "the metadata store holds an inode under another one's number"};
+  if (record) MENDFS_TRY_VOID(resolve_layers(state, *record));
   return record;
 }
 

@@ -80,7 +80,12 @@ std::vector<Command> one_of_each() {
       SetFolder{5, {6, 7, 8}},
       DropTrash{{5, 6}, Shortage{2}},
       RestoreTrash{{{5, 6}}},
-      RestoreVersion{5, 6, {7, 8}, "client"}};
+      RestoreVersion{5, 6, {7, 8}, "client"},
+      ThawFile{5},
+      SettleCopy{5, 6},
+      TidyLayer{5, LayerStep::Merge},
+      EndMerge{5, 6},
+      protocol::CloneRequest{{}, 5, 6, 7, 8, 9}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {
@@ -136,7 +141,8 @@ TEST_CASE("only what clients ask has a call", "[namespace]") {
         std::holds_alternative<EndLocks>(command.body) || std::holds_alternative<MoveSlot>(command.body) ||
         std::holds_alternative<UpdateVersion>(command.body) || std::holds_alternative<KeepBytes>(command.body) ||
         std::holds_alternative<FenceSession>(command.body) ||
-        command.body.index() >= Command::Body(AcceptLoss{}).index();
+        (command.body.index() >= Command::Body(AcceptLoss{}).index() &&
+         !is_one_of<protocol::CloneRequest>(command.body));
     CHECK((call_of(command) != nullptr) == !is_own);
   }
 }
