@@ -196,12 +196,13 @@ TEST_CASE("an acknowledged write that a complete holder lacks is noticed", "[inv
     SECTION("it was taken off just after that, which excuses no wiped disk") {
       const bool is_wiped = GENERATE(false, true);
       if (is_wiped) cluster.servers[1].generation = {9, 9};
+      cluster.servers[1].term = 0;
       cluster.servers[1].ranges[0].is_complete = false;
       lose_power();
       cluster.invariants.see(list);
       cluster.servers[1].ranges[0].is_complete = true;
       cluster.step(1);
-      CHECK(cluster.fails(invariant::kOnEveryHolder) == is_wiped);
+      CHECK((is_wiped ? cluster.fails(invariant::kOnEveryHolder) : cluster.is_well()));
     }
     SECTION("it was not") {
       lose_power();
