@@ -52,9 +52,9 @@ void setattr(fuse_req_t request, fuse_ino_t inode, struct stat* wanted, int to_s
       });
 }
 
-void statfs(fuse_req_t request, fuse_ino_t) {
+void statfs(fuse_req_t request, fuse_ino_t inode) {
   Requests::of(request).start(
-      request, [](Filesystem& fs) { return fs.statfs(); },
+      request, [inode](Filesystem& fs) { return fs.statfs(inode); },
       [](fuse_req_t answered, const protocol::StatFsReply& reply) {
         const struct statvfs status = to_statvfs(reply);
         fuse_reply_statfs(answered, &status);

@@ -129,6 +129,7 @@ void start_remove(fuse_req_t request, fuse_ino_t parent, const char* name, bool 
   remove.parent = parent;
   remove.name = name;
   remove.directory = directory;
+  remove.by = Requests::of(request).actor_of(request);
   Requests::of(request).last_lookups().forget(fuse_req_ctx(request)->pid);
   Requests::of(request).start(
       request, [remove = std::move(remove)](Filesystem& fs) { return fs.remove(remove); }, reply_done);
@@ -160,6 +161,7 @@ void rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t 
   rename_request.name = name;
   rename_request.new_parent = new_parent;
   rename_request.new_name = new_name;
+  rename_request.by = Requests::of(request).actor_of(request);
   Requests::of(request).last_lookups().forget(fuse_req_ctx(request)->pid);
   if (Result<void> known = set_rename_flags(flags, rename_request); !known.ok()) {
     Requests::of(request).refuse(request, known.error());

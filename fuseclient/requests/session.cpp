@@ -28,7 +28,7 @@ void init(void* session, fuse_conn_info* connection) {
   constexpr unsigned kWanted = FUSE_CAP_ASYNC_READ | FUSE_CAP_ASYNC_DIO | FUSE_CAP_PARALLEL_DIROPS |
                                FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_EXPORT_SUPPORT |
                                FUSE_CAP_CACHE_SYMLINKS | FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK |
-                               FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS;
+                               FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS | FUSE_CAP_IOCTL_DIR;
   // Everything else stays off. AUTO_INVAL_DATA: dropping pages because of a new mtime waits for those that are being
   // read. ATOMIC_O_TRUNC and HANDLE_KILLPRIV: the kernel asks for these as changes of attributes, which are logged.
   // WRITEBACK_CACHE: write(2) would return before anybody has the bytes.

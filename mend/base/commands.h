@@ -19,6 +19,7 @@ void add_server_add(CLI::App& group, Choice& choice);
 void add_server_drain(CLI::App& group, Choice& choice);
 void add_server_replace(CLI::App& group, Choice& choice);
 void add_set(CLI::App& group, Choice& choice);
+void add_folder_commands(CLI::App& group, Choice& choice);  // du, trash, versions
 void add_simulate(CLI::App& app, Choice& choice);
 void add_meta(CLI::App& app, Choice& choice);
 void add_checkpoint(CLI::App& app, Choice& choice);
@@ -41,6 +42,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_scrub(app, choice);
   add_locks(app, choice);
   add_set(app, choice);
+  add_folder_commands(app, choice);
   add_simulate(app, choice);
   CLI::App& server = *app.add_subcommand("server", "The dataservers of the filesystem");
   server.require_subcommand(1);

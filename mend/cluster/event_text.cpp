@@ -7,6 +7,7 @@
 #include <ctime>
 
 #include "mend/base/answer.h"
+#include "mend/files/folder_text.h"
 
 namespace mendfs::mend {
 namespace {
@@ -27,6 +28,14 @@ std::string finder_of_event(const rpc::Struct& event) {
 std::string outcome_of(const rpc::Struct& event) {
   if (!flag(event, "mended")) return "not mended: no other copy could be had";
   return fmt::format("mended from dataserver {} in {:.1f} ms", number(event, "source"), real(event, "seconds") * 1000);
+}
+
+std::string describe_early_expiry(const rpc::Struct& event) {
+  const std::string why = event.contains("server")
+                              ? fmt::format("dataserver {} needed the space", number(event, "server"))
+                              : "it had too many names";
+  return fmt::format("{} the trash expired {} early ({}): {}\n", time_of(event),
+                     count_of(number(event, "files"), "file", "files"), bytes_text(number(event, "bytes")), why);
 }
 
 }  // namespace
@@ -50,6 +59,7 @@ void add_names(rpc::Struct& event, const EventNames& names) {
 }
 
 std::string describe_event(const rpc::Struct& event) {
+  if (text(event, "what") == "expired early") return describe_early_expiry(event);
   if (text(event, "what") == "emptied")
     return fmt::format("{} dataserver {} started with an empty store, and is rebuilt from the other copies\n",
                        time_of(event), number(event, "server"));

@@ -41,6 +41,7 @@ class EventReader {
 
   Servers& servers_;
   std::map<std::uint64_t, std::uint64_t> seen_;  // the last number of each dataserver
+  std::uint64_t trash_seen_ = 0;                 // the time of the last early expiry
   std::set<std::uint64_t> silent_;
 };
 
@@ -92,6 +93,11 @@ Task<Result<std::vector<rpc::Struct>>> EventReader::read() {
     }
   }
   if (!events.empty()) co_await name(&events, status);
+  for (rpc::Struct& event : structs(part_of(*status, "trash"), "events")) {
+    if (number(event, "found_ns") <= trash_seen_) continue;
+    trash_seen_ = number(event, "found_ns");
+    events.push_back(std::move(event));
+  }
   sort_events(events);
   co_return events;
 }
@@ -134,10 +140,11 @@ Task<Outcome> show_events(Servers* servers, EventOptions options) {
 
 void add_events(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<EventOptions>();
-  CLI::App& app = add_command(group, "events",
-                              "Shows what the dataservers have found damaged, the newest 1000 events of each: when, by "
-                              "whom, which blocks, and where the good copy came from.",
-                              choice);
+  CLI::App& app =
+      add_command(group, "events",
+                  "Shows what the dataservers have found damaged, the newest 1000 events of each: when, by "
+                  "whom, which blocks, and where the good copy came from. Also when files left the trash early.",
+                  choice);
   app.add_flag("--follow,-f", options->follow, "Go on, and show new events as they come");
   app.add_flag("--json", options->as_json, "Print a line of JSON for each");
   app.callback([options, &choice] {

@@ -8,10 +8,12 @@
 #include "tests/sim/cluster/copy_audit.h"
 #include "tests/sim/cluster/deletion_audit.h"
 #include "tests/sim/cluster/protocol_watch.h"
+#include "tests/sim/cluster/sums_audit.h"
 #include "tests/sim/cluster/users.h"
 #include "tests/sim/seeds/ballast.h"
 #include "tests/sim/seeds/disk_watch.h"
 #include "tests/sim/seeds/host_audit.h"
+#include "tests/sim/seeds/undoer.h"
 
 namespace mendfs::sim {
 namespace {
@@ -38,6 +40,7 @@ class Run {
         faults_(shape_, cluster_, users_, journal_, world_.random().next(), seed / 4 % 2 == 0, seed / 8 % 2 == 0),
         has_sharers_(seed % 3 == 0),
         has_lockers_(seed % 3 == 1) {
+    if (seed % 7 < 3) undoer_.emplace(cluster_, journal_);
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
     journal_.is_recovered = [this](const std::string& client, Time died) {
@@ -48,6 +51,7 @@ class Run {
   Outcome execute() {
     cluster_.start_all();
     if (shape_.disk_unit != 0) disks_.emplace(cluster_, journal_);
+    if (undoer_) perform("setting a trash", &Run::prepare_undoer, 60s);
     if (shape_.is_full) perform("filling the disks", &Run::fill, 300s);
     start_users();
     // The ring is made in peace: making it needs every server at once.
@@ -55,9 +59,11 @@ class Run {
     for (int tries = 0; shape_.is_full && tries < 6 && !world_.run_until(is_made, 10s); ++tries)
       perform("making room to begin", &Run::make_room, kWorkEndsWithin);
     if (!world_.run_until(is_made, 60s)) journal_.fail("the filesystem cannot be mounted: " + describe());
+    if (undoer_) undoer_->start();
     faults_.begin();
     (void)world_.run_until([&] { return stuck_or_done(); }, kFaultsLast);
     faults_.stop();
+    if (undoer_) undoer_->stop();
     if (shape_.is_full && !users_.done()) perform("the work on full disks", &Run::keep_room, kWorkEndsWithin);
     if (!world_.run_until([&] { return stuck_or_done(); }, kWorkEndsWithin))
       journal_.fail("the users are stuck although all is well: " + describe());
@@ -68,6 +74,7 @@ class Run {
     outcome.checked = {{"locks", journal_.locked.grants},
                        {"locks that a mount granted by itself", journal_.locked.granted_here},
                        {"recalls", journal_.locked.recalls}};
+    if (undoer_) outcome.checked["files restored from the trash"] = undoer_->restored_count();
     for (const auto& file : journal_.files) {
       const FileModel::Counts& counts = file->model.counts();
       outcome.checks += counts.checks;
@@ -100,6 +107,8 @@ class Run {
   void converge() {
     if (!world_.run_until([&] { return users_.reader_done() || !journal_.failure.empty(); }, 60s))
       journal_.fail("the reader is stuck: " + describe());
+    if (undoer_ && !world_.run_until([&] { return undoer_->is_done(); }, 60s))
+      journal_.fail("the user of the trash is stuck: " + describe());
     const auto is_whole = [&] { return faults_.has_settled() && cluster_.healthy(); };
     const auto lacks_space = [&] { return shape_.is_full && cluster_.is_drain_short(); };
     for (const Time end = world_.now() + kWholeWithin; journal_.failure.empty() && !is_whole();) {
@@ -139,6 +148,8 @@ class Run {
     if (!wrong.empty()) journal_.fail(wrong);
   }
 
+  Task<void> prepare_undoer(Env&, client::Filesystem& filesystem) { return undoer_->prepare(filesystem); }
+
   Task<void> fill(Env& env, client::Filesystem& filesystem) {
     note(co_await ballast_.fill(env.loop, filesystem, shape_.redundancy.copy_count, kFullPercent, SIZE_MAX));
   }
@@ -158,6 +169,7 @@ class Run {
   Task<void> make_room(Env& env, client::Filesystem& filesystem) {
     if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
     note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, kFullPercent));
+    if (undoer_ && cluster_.is_drain_short()) co_await undoer_->empty_trash(filesystem);
     co_await sleep_for(env.loop, 10s);
   }
 
@@ -210,6 +222,9 @@ class Run {
     if (!difference.empty()) journal_.fail("the copies differ: " + difference);
     const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
     note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
+    if (undoer_) co_await undoer_->check(filesystem);
+    note(co_await find_wrong_sums(filesystem));
+    if (undoer_) co_await undoer_->clear(filesystem);
     std::set<InodeNumber> inodes = users_.names().nodes();
     std::set<InodeNumber> lost;  // with their creation
     for (const auto& file : journal_.files) {
@@ -299,6 +314,7 @@ class Run {
   ProtocolWatch watch_;
   Users users_;
   FaultPlan faults_;
+  std::optional<Undoer> undoer_;
   bool has_sharers_;  // mounts that write the same blocks
   bool has_lockers_;  // mounts that lock the same file
 };
