@@ -158,9 +158,11 @@ class Run {
   Task<void> keep_room(Env& env, client::Filesystem& filesystem) {
     // A damaged segment gives its space back once its blocks are mended, and so they are read.
     if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
-    while (!users_.done()) {
+    for (std::uint64_t percent = kFullPercent; !users_.done();) {
       faults_.switch_off_left();
-      note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, kFullPercent));
+      note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, percent));
+      // A damaged block that nobody reads keeps its segment until the scrub, and a small disk has few segments.
+      if (faults_.has_flipped()) percent -= 2;
       const Time freed = env.loop.now() + 10s;
       while (!users_.done() && env.loop.now() < freed) co_await sleep_for(env.loop, 200ms);
     }
