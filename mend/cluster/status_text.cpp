@@ -11,12 +11,11 @@
 #include "mend/cluster/host_text.h"
 #include "mend/cluster/meta_text.h"
 #include "mend/files/folder_text.h"
+#include "protocol/common/full_disk.h"
 
 namespace mendfs::mend {
 namespace {
 
-/// Bytes beyond the reserve: the other dataservers refuse writes on behalf of one that has less.
-constexpr std::uint64_t kFullBelow = 8u << 20;
 /// With more dataservers than this, each gets one line.
 constexpr std::size_t kDetailedSlotsMax = 16;
 constexpr std::size_t kFindingsShownMax = 8;
@@ -38,7 +37,8 @@ std::string duration_of(const rpc::Struct& members, const std::string& milliseco
 }
 
 bool is_full(const rpc::Struct& slot) {
-  return number(slot, "total_bytes") > 0 && number(slot, "free_bytes") < kFullBelow;
+  const std::uint64_t size = number(slot, "total_bytes");
+  return size > 0 && number(slot, "free_bytes") < protocol::full_below(size);
 }
 
 std::string rebuild_of(const rpc::Struct& slot) {
