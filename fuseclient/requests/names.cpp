@@ -22,7 +22,8 @@ using protocol::Attributes;
 auto reply_entry(fuse_ino_t parent, std::string name) {
   return [parent, name = std::move(name)](fuse_req_t request, const Attributes& attributes) {
     const Keep keep = keep_of(Requests::of(request).filesystem(), parent, name, attributes);
-    const fuse_entry_param entry = to_entry(attributes, keep);
+    fuse_entry_param entry = to_entry(attributes, keep);
+    entry.ino = Session::of(request).root().swapped(entry.ino);  // for NFS the kernel looks up "." and ".."
     fuse_reply_entry(request, &entry);
   };
 }

@@ -71,7 +71,7 @@ Result<std::unique_ptr<Session>> Session::mount(const std::string& mountpoint, c
     fuse_session_destroy(session->session_);
     return Error{ErrorCode::Io, fmt::format("cannot mount on {}; libfuse has said why just above", mountpoint)};
   }
-  session->invalidator_ = std::make_unique<Invalidator>(session->session_);
+  session->invalidator_ = std::make_unique<Invalidator>(session->session_, parts.root);
   MENDFS_TRY_VOID(session->take_over_device());
   MENDFS_TRY_VOID(session->begin(parts.readiness));
   return session;
@@ -113,6 +113,7 @@ void Session::receive_one() {
   const int size = fuse_session_receive_buf(session_, &buffer);
   if (size > 0) {
     calls_.received(*static_cast<const fuse_in_header*>(buffer.mem), loop_.now());
+    root_.translate(*static_cast<fuse_in_header*>(buffer.mem));
     fuse_session_process_buf(session_, &buffer);
   }
   if (size > 0 || size == -EAGAIN || size == -EINTR) return;

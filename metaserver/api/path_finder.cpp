@@ -52,6 +52,9 @@ Task<std::map<InodeNumber, std::string>> PathFinder::find(std::set<InodeNumber> 
   std::set<InodeNumber> wanted;
   for (const InodeNumber number : numbers) {
     const InodeNumber inode = inode_of(number);
+    // A directory knows its way to the root.
+    if (const Result<std::string> path = names_.path_of(inode); path.ok() && !path->empty() && is_right(inode, *path))
+      known_[inode] = *path;
     const auto known = known_.find(inode);
     const auto missing = missing_.find(inode);
     const bool is_missing = missing != missing_.end() && loop_.now() < missing->second + kMissingFor;
