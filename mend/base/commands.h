@@ -12,7 +12,12 @@ void add_damaged(CLI::App& group, Choice& choice);
 void add_declare_lost(CLI::App& group, Choice& choice);
 void add_scrub(CLI::App& group, Choice& choice);
 void add_locks(CLI::App& group, Choice& choice);
+void add_init(CLI::App& group, Choice& choice);
+void add_join(CLI::App& group, Choice& choice);
+void add_token(CLI::App& app, Choice& choice);
+void add_host_commands(CLI::App& app, Choice& choice);
 void add_key_new(CLI::App& group, Choice& choice);
+void add_key_rotate(CLI::App& group, Choice& choice);
 void add_server_list(CLI::App& group, Choice& choice);
 void add_server_move(CLI::App& group, Choice& choice);
 void add_server_add(CLI::App& group, Choice& choice);
@@ -30,10 +35,14 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   app.fallthrough();  // --log-level may stand at the end, too
   app.footer(
       "The filesystem is the one that --metaserver or --at name, else the variable MENDFS_METASERVER, else the mount\n"
-      "that the current folder lies in, else the metaserver at port 1111 of this machine.\n\n"
+      "that the current folder lies in, else the one that this host has joined, else that at its port 1111.\n\n"
       "Exit code: 0 done; 1 refused by a server, or not all is well, and the error says why;\n"
       "2 no metaserver answers, or the command line is wrong.");
   add_clues(app, choice);
+  add_init(app, choice);
+  add_join(app, choice);
+  add_token(app, choice);
+  add_host_commands(app, choice);
   add_status(app, choice);
   add_events(app, choice);
   add_file_commands(app, choice);
@@ -57,6 +66,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   CLI::App& key = *app.add_subcommand("key", "The key that all hosts of a filesystem share");
   key.require_subcommand(1);
   add_key_new(key, choice);
+  add_key_rotate(key, choice);
 }
 
 }  // namespace mendfs::mend

@@ -136,6 +136,10 @@ Task<Result<rpc::Value>> Servers::glance_at(Address server, std::string method) 
   return call(std::move(server), std::move(method), {}, kAskTimeout);
 }
 
+Task<Result<std::string>> Servers::glance_at_target(Address server, std::string target) {
+  return network_.post(std::move(server), std::move(target), "", loop_.now() + kAskTimeout);
+}
+
 Task<Result<protocol::CheckReply>> Servers::check(std::string address, protocol::CheckRequest request) {
   MENDFS_CO_TRY(Address server, parse_address(address));
   const std::size_t count = request.parts.size();

@@ -33,6 +33,8 @@ class Servers {
   Task<Result<rpc::Value>> ask_server(Address server, std::string method, std::vector<rpc::Value> parameters = {});
   /// The same, for what one can do without: it waits for a moment only.
   Task<Result<rpc::Value>> glance_at(Address server, std::string method);
+  /// The same for what a server tells beside XML-RPC.
+  Task<Result<std::string>> glance_at_target(Address server, std::string target);
   /// Asks a dataserver how its copies are. A reply has a part for each, and tells something of the first.
   Task<Result<protocol::CheckReply>> check(std::string address, protocol::CheckRequest request);
 

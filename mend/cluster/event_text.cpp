@@ -63,6 +63,9 @@ std::string describe_event(const rpc::Struct& event) {
   if (text(event, "what") == "emptied")
     return fmt::format("{} dataserver {} started with an empty store, and is rebuilt from the other copies\n",
                        time_of(event), number(event, "server"));
+  if (text(event, "what") == "token")
+    return fmt::format("{} {} at {} fetched the key from dataserver {}, with the token {}\n", time_of(event),
+                       text(event, "host"), text(event, "peer"), number(event, "server"), text(event, "token"));
   const std::string path = text(event, "path");
   const std::string file = path.empty() ? fmt::format("inode {}", number(event, "inode")) : path;
   const std::uint64_t count = number(event, "blocks");
