@@ -10,7 +10,7 @@ from processes import LONG_DEADLINE, eventually
 
 DISKS = "/media/a /media/b"
 MNT = "/media/mnt"
-# Of a call while a host goes off. The aim is 5 s, which a busy machine may miss; a call that waits for the host never ends.
+# Of an operation while a host goes off, on a busy machine. One that waits for the host never ends.
 PATIENCE = 30
 
 
