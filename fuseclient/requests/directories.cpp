@@ -76,9 +76,8 @@ Task<Result<std::string>> answer_about_folder(Filesystem& fs, protocol::FolderRe
 }
 
 /// The kernel holds no lock meanwhile, so it can forget the names of the folder when some are restored.
-void ioctl_on_folder(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_file_info*, unsigned flags,
-                     const void* in, std::size_t in_size, std::size_t) {
-  if (command != protocol::kFolderIoctl || (flags & FUSE_IOCTL_DIR) == 0 || in_size != sizeof(protocol::FolderIoctl)) {
+void ioctl_on_folder(fuse_req_t request, fuse_ino_t inode, unsigned command, const void* in, std::size_t in_size) {
+  if (command != protocol::kFolderIoctl || in_size != sizeof(protocol::FolderIoctl)) {
     fuse_reply_err(request, ENOTTY);
     return;
   }
@@ -102,6 +101,14 @@ void ioctl_on_folder(fuse_req_t request, fuse_ino_t inode, unsigned command, voi
       });
 }
 
+void ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_file_info* file, unsigned flags,
+           const void* in, std::size_t in_size, std::size_t) {
+  if ((flags & FUSE_IOCTL_DIR) != 0)
+    ioctl_on_folder(request, inode, command, in, in_size);
+  else if (!take_clone_ioctl(request, command, *file, in, in_size))
+    fuse_reply_err(request, ENOTTY);
+}
+
 }  // namespace
 
 void add_directory_operations(fuse_lowlevel_ops& operations) {
@@ -110,7 +117,7 @@ void add_directory_operations(fuse_lowlevel_ops& operations) {
   operations.readdirplus = readdirplus;
   operations.releasedir = releasedir;
   operations.fsyncdir = fsyncdir;
-  operations.ioctl = ioctl_on_folder;
+  operations.ioctl = ioctl;
 }
 
 }  // namespace mendfs::fuse

@@ -11,6 +11,7 @@
 #include "gateway/http/text_source.h"
 #include "gateway/site/home.h"
 #include "gateway/site/replies.h"
+#include "protocol/block/data.h"
 
 namespace mendfs::gateway {
 namespace {
@@ -124,10 +125,25 @@ Answer tell_history(const History* history, double after) {
   co_return json_reply(answer);
 }
 
-Task<Result<Json>> blocks_on(Cluster* cluster, std::uint32_t slot, InodeNumber inode, BlockIndex first,
+/// Each block from the highest layer that has it, whose data number is added as "number".
+Task<Result<Json>> blocks_on(Cluster* cluster, std::uint32_t slot, protocol::FileRef file, BlockIndex first,
                              std::uint64_t count) {
-  Parameters parameters{rpc::Value(std::to_string(inode)), rpc::Value(std::to_string(first)), rpc::Value(count)};
-  return cluster->ask(slot, "block.list", std::move(parameters));
+  Json blocks = Json::array();
+  std::set<BlockIndex> found;
+  std::uint64_t limit = kEndless;
+  for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer) {
+    limit = file.limit_of(layer, limit);
+    const std::string number = std::to_string(file.number_of(layer));
+    Parameters parameters{rpc::Value(number), rpc::Value(std::to_string(first)), rpc::Value(count)};
+    MENDFS_CO_TRY(Json listed, co_await cluster->ask(slot, "block.list", std::move(parameters)));
+    for (Json& entry : listed) {
+      const BlockIndex block = whole_number(entry, "block");
+      if (block * file.layout.block_size >= limit || !found.insert(block).second) continue;
+      entry["number"] = number;
+      blocks.push_back(std::move(entry));
+    }
+  }
+  co_return blocks;
 }
 
 /// What the answer of a dataserver says of a block; "away" if there is none.
@@ -155,7 +171,7 @@ Answer tell_blocks(Backend* backend, Home& home, std::uint64_t first, Path path)
       slots_of(*backend, file, first * layout.block_size, count * layout.block_size);
   std::vector<Task<Result<Json>>> questions;
   for (const std::uint32_t slot : slots)
-    questions.push_back(blocks_on(&backend->cluster, slot, file.data(), first, count));
+    questions.push_back(blocks_on(&backend->cluster, slot, protocol::ref_of(file), first, count));
   std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
   std::map<std::uint32_t, Result<Json>> by_slot;
   for (std::size_t i = 0; i < slots.size(); ++i) by_slot.emplace(slots[i], std::move(answers[i]));
@@ -184,8 +200,10 @@ Answer damage(Exchange& exchange, Backend* backend, Home& home) {
   if (!S_ISREG(file.mode) || block * file.layout.block_size >= file.size || copy >= holders.size())
     co_return Error{ErrorCode::InvalidArgument, "the file has no such block"};
   const Slot slot = holders[copy];
-  Parameters parameters{rpc::Value(std::to_string(file.data())), rpc::Value(std::to_string(block)),
-                        rpc::Value(text_in(wish, "mode"))};
+  MENDFS_CO_TRY(const Json stored, co_await blocks_on(&backend->cluster, slot, protocol::ref_of(file), block, 1));
+  const bool is_stored = !stored.empty() && whole_number(stored[0], "block") == block;
+  const std::string number = is_stored ? text_in(stored[0], "number") : std::to_string(file.data());
+  Parameters parameters{rpc::Value(number), rpc::Value(std::to_string(block)), rpc::Value(text_in(wish, "mode"))};
   MENDFS_CO_TRY(Json damage, co_await backend->cluster.ask(slot, "block.corrupt", std::move(parameters)));
   damage["node"] = node_name(slot);
   co_return json_reply(damage);

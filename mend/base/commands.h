@@ -25,6 +25,7 @@ void add_server_drain(CLI::App& group, Choice& choice);
 void add_server_replace(CLI::App& group, Choice& choice);
 void add_set(CLI::App& group, Choice& choice);
 void add_folder_commands(CLI::App& group, Choice& choice);  // du, trash, versions
+void add_clone(CLI::App& group, Choice& choice);
 void add_simulate(CLI::App& app, Choice& choice);
 void add_meta(CLI::App& app, Choice& choice);
 void add_checkpoint(CLI::App& app, Choice& choice);
@@ -52,6 +53,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_locks(app, choice);
   add_set(app, choice);
   add_folder_commands(app, choice);
+  add_clone(app, choice);
   add_simulate(app, choice);
   CLI::App& server = *app.add_subcommand("server", "The dataservers of the filesystem");
   server.require_subcommand(1);

@@ -8,6 +8,8 @@
 
 namespace mendfs::sim {
 
+constexpr std::uint64_t kKib = 1024;
+
 TEST_CASE_METHOD(LayeredFiles, "a clone takes no space, and each of the two is changed alone", "[layers]") {
   const std::set<InodeNumber> before = stored();
   clone("base", "clone");
@@ -123,18 +125,18 @@ TEST_CASE_METHOD(LayeredFiles, "9: only a block that was never written lets the 
 }
 
 TEST_CASE_METHOD(LayeredFiles, "10: the data of all layers is data to who looks for holes", "[layers]") {
-  change("base", 64 * 1024, "far");
+  change("base", 64 * kKib, "far");
   clone("base", "clone");
-  change("clone", 32 * 1024, "between");
-  const std::string expected = with(with(base, 64 * 1024, "far"), 32 * 1024, "between");
+  change("clone", 32 * kKib, "between");
+  const std::string expected = with(with(base, 64 * kKib, "far"), 32 * kKib, "between");
   const client::HandleId handle = open(*filesystem, "clone", false);
   const auto seek = [&](std::uint64_t from, client::SeekTo what) {
     return *run(world, filesystem->seek(handle, from, what));
   };
   CHECK(seek(0, client::SeekTo::Data) == 0u);
   CHECK(seek(0, client::SeekTo::Hole) == 8192u);
-  CHECK(seek(8192, client::SeekTo::Data) == 32u * 1024);
-  CHECK(seek(40 * 1024, client::SeekTo::Data) == 64u * 1024);
+  CHECK(seek(8192, client::SeekTo::Data) == 32 * kKib);
+  CHECK(seek(40 * kKib, client::SeekTo::Data) == 64 * kKib);
   filesystem->release(handle);
 
   // So it is to the mover, after which nothing is shared.

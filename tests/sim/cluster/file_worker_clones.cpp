@@ -18,6 +18,7 @@ Task<bool> FileWorker::clone(std::size_t source) {
   filesystem_.release(mine_[source].handle);
   file.is_cloned = true;
   FileModel model = file.model;
+  model.forget_counts();
   // What a dead writer has left beyond the end is no part of the clone.
   model.truncate(model.size());
   model.make_durable(model.mark());

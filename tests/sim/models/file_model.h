@@ -92,6 +92,8 @@ class FileModel {
     std::uint64_t excused_sizes = 0;
   };
   const Counts& counts() const { return counts_; }
+  /// For a copy, which has not been asked yet.
+  void forget_counts() { counts_ = {}; }
 
  private:
   struct Change {

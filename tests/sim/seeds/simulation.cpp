@@ -39,7 +39,8 @@ class Run {
         users_(cluster_, journal_),
         faults_(shape_, cluster_, users_, journal_, world_.random().next(), seed / 4 % 2 == 0, seed / 8 % 2 == 0),
         has_sharers_(seed % 3 == 0),
-        has_lockers_(seed % 3 == 1) {
+        has_lockers_(seed % 3 == 1),
+        has_clones_(seed % 5 < 3) {
     if (seed % 7 < 3) undoer_.emplace(cluster_, journal_);
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
@@ -73,7 +74,8 @@ class Run {
     Outcome outcome{journal_.failure, world_.trace(), summary(), journal_.shared.reads, journal_.excused, {}};
     outcome.checked = {{"locks", journal_.locked.grants},
                        {"locks that a mount granted by itself", journal_.locked.granted_here},
-                       {"recalls", journal_.locked.recalls}};
+                       {"recalls", journal_.locked.recalls},
+                       {"clones", journal_.clones}};
     if (undoer_) outcome.checked["files restored from the trash"] = undoer_->restored_count();
     for (const auto& file : journal_.files) {
       const FileModel::Counts& counts = file->model.counts();
@@ -90,6 +92,7 @@ class Run {
     options.disks_fill = faults_.fills_disks() || shape_.is_full;
     options.writes_fail = options.disks_fill || faults_.strands_copies();
     options.unlinks = faults_.has_all();
+    options.clones = has_clones_;
     users_.start(options, faults_.has_all());
     if (has_sharers_) users_.start_sharers(options.disks_fill);
     if (has_lockers_) users_.start_lockers();
@@ -123,6 +126,9 @@ class Run {
       journal_.fail("a write met ENOSPC, but no disk was ever full");
     perform("the last audit", &Run::audit, 400s);
     lose_a_host();
+    if (journal_.clones == 0 || !journal_.failure.empty()) return;
+    cluster_.start_all();
+    perform("deleting the files", &Run::delete_files, 400s);
   }
 
   /// Runs a job to its end, with a mount that knows nothing.
@@ -227,28 +233,64 @@ class Run {
     if (undoer_) co_await undoer_->check(filesystem);
     note(co_await find_wrong_sums(filesystem));
     if (undoer_) co_await undoer_->clear(filesystem);
-    std::set<InodeNumber> inodes = users_.names().nodes();
-    std::set<InodeNumber> lost;  // with their creation
+    std::set<InodeNumber> inodes = other_inodes();
     for (const auto& file : journal_.files) {
       const Result<protocol::Attributes> found = co_await filesystem.get_attributes(file->inode);
       bool is_there = !file->unlinked;
       if (file->may_be_back || file->may_be_gone) is_there = found.ok() && found->link_count > 0;
       if (is_there) inodes.insert(file->inode);
       if (is_there) check_kept(file->name, found);
-      if (!is_there && file->may_be_gone) lost.insert(file->inode);
+      if (!is_there && file->may_be_gone) lost_.insert(file->inode);
     }
+    std::set<std::uint32_t> rings = co_await check_leftovers(env, filesystem, std::move(inodes));
+    note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies));
+  }
+
+  /// All that are no files of the workers.
+  std::set<InodeNumber> other_inodes() {
+    std::set<InodeNumber> inodes = users_.names().nodes();
     if (has_sharers_) inodes.insert(journal_.shared.inode);
     if (has_lockers_) inodes.insert(journal_.locked.inode);
     inodes.merge(ballast_.inodes());
+    return inodes;
+  }
+
+  /// Nothing is stored but these. Answers the rings in which they lie.
+  Task<std::set<std::uint32_t>> check_leftovers(Env& env, client::Filesystem& filesystem,
+                                                std::set<InodeNumber> inodes) {
     std::set<InodeNumber> files;
+    std::set<InodeNumber> others = lost_;
     std::set<std::uint32_t> rings;
     for (const InodeNumber inode : inodes) {
       const Result<protocol::Attributes> found = co_await filesystem.get_attributes(inode);
       files.insert(found.ok() ? found->data() : inode);
-      if (found.ok() && S_ISREG(found->mode)) rings.insert(ring_index(found->layout.ring));
+      if (!found.ok() || !S_ISREG(found->mode)) continue;
+      rings.insert(ring_index(found->layout.ring));
+      for (const Layer& layer : found->below) others.insert(layer.number);
     }
-    note(co_await find_leftovers(env, cluster_, std::move(files), std::move(lost)));
-    note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies));
+    note(co_await find_leftovers(env, cluster_, std::move(files), std::move(others)));
+    co_return rings;
+  }
+
+  /// Half of them first, so that the others are read while their layers are merged. At last no layer is left.
+  Task<void> delete_files(Env& env, client::Filesystem& filesystem) {
+    co_await delete_every(2, filesystem);
+    for (int i = 0; i < 3; ++i) {
+      co_await sleep_for(env.loop, 2s);
+      co_await read_files(env, filesystem);
+    }
+    co_await delete_every(1, filesystem);
+    (void)co_await check_leftovers(env, filesystem, other_inodes());
+  }
+
+  Task<void> delete_every(std::size_t step, client::Filesystem& filesystem) {
+    std::set<InodeNumber> doomed;
+    for (std::size_t i = 0; i < journal_.files.size(); i += step) {
+      journal_.files[i]->unlinked = true;
+      doomed.insert(journal_.files[i]->inode);
+    }
+    note(co_await remove_from_root(filesystem, std::move(doomed)));
+    if (undoer_) co_await undoer_->empty_trash(filesystem);
   }
 
   void check_kept(const std::string& name, const Result<protocol::Attributes>& file) {
@@ -279,6 +321,12 @@ class Run {
     *difference = co_await compare_copies(env, self, filesystem.get());
   }
 
+  static Task<Result<protocol::Attributes>> attributes_now(client::Filesystem* filesystem, InodeNumber inode) {
+    MENDFS_CO_TRY(client::Opened opened, co_await filesystem->open_found(inode, client::OpenFlags()));
+    filesystem->release(opened.handle);
+    co_return std::move(opened.attributes);
+  }
+
   /// The first difference between two copies of a block of any file; empty: none.
   static Task<std::string> compare_copies(Env& env, Run* self, client::Filesystem* filesystem) {
     CopyAudit copies(env, self->cluster_);
@@ -286,11 +334,17 @@ class Run {
     for (const auto& file : self->journal_.files)
       if (file->inode != 0 && !file->unlinked) files.emplace_back(file->name, file->inode);
     if (self->journal_.shared.inode != 0) files.emplace_back("the shared file", self->journal_.shared.inode);
-    for (std::size_t i = 0; i < files.size(); ++i) {
-      Result<protocol::Attributes> attributes = co_await filesystem->get_attributes(files[i].second);
+    for (std::size_t i = 0; i < files.size();) {
+      const Result<protocol::Attributes> attributes = co_await attributes_now(filesystem, files[i].second);
       if (!attributes.ok()) co_return files[i].first + ": " + attributes.error().message;
       const std::string difference = co_await copies.compare(*attributes);
-      if (!difference.empty()) co_return files[i].first + ": " + difference;
+      if (difference.empty()) {
+        ++i;
+        continue;
+      }
+      // Unless its layers were merged meanwhile.
+      const Result<protocol::Attributes> after = co_await attributes_now(filesystem, files[i].second);
+      if (!after.ok() || *after == *attributes) co_return files[i].first + ": " + difference;
     }
     co_return std::string();
   }
@@ -301,10 +355,12 @@ class Run {
     const double seconds = std::chrono::duration<double>(world_.now()).count();
     return fmt::format(
         "{}; {} servers, {:.0f} s, {} messages; {} writes, {} "
-        "reads, {} syncs, {} cuts, {} unlinks, {} full disks, {} names, {} and {} shared, {} from kept pages; {}",
+        "reads, {} syncs, {} cuts, {} unlinks, {} clones, {} full disks, {} names, {} and {} shared, {} from kept "
+        "pages; {}",
         shape_.describe(), cluster_.slot_count(), seconds, world_.network().delivered_count(), journal_.writes,
-        journal_.reads, journal_.syncs, journal_.cuts, journal_.unlinks, journal_.full_disks, users_.names().changes,
-        journal_.shared.writes, journal_.shared.reads, journal_.shared.kept_reads, faults_.describe());
+        journal_.reads, journal_.syncs, journal_.cuts, journal_.unlinks, journal_.clones, journal_.full_disks,
+        users_.names().changes, journal_.shared.writes, journal_.shared.reads, journal_.shared.kept_reads,
+        faults_.describe());
   }
 
   const Shape shape_;
@@ -319,6 +375,8 @@ class Run {
   std::optional<Undoer> undoer_;
   bool has_sharers_;  // mounts that write the same blocks
   bool has_lockers_;  // mounts that lock the same file
+  bool has_clones_;
+  std::set<InodeNumber> lost_;  // with their creation
 };
 
 }  // namespace
