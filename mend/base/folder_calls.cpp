@@ -21,8 +21,8 @@ namespace {
 using protocol::FolderReply;
 using protocol::FolderRequest;
 
-/// The folders of its mount in which a path may begin, the best first. Its own comes last: what has had its name is
-/// only seen from above.
+/// The folders of its mount in which a path may begin, the highest first: what has had the name of a folder is only
+/// seen from above.
 Result<std::vector<std::filesystem::path>> tops_for(const std::filesystem::path& path) {
   std::vector<std::filesystem::path> tops;
   std::optional<dev_t> device;
@@ -37,7 +37,7 @@ Result<std::vector<std::filesystem::path>> tops_for(const std::filesystem::path&
   }
   if (tops.empty() || mount_around(tops.front().string()).empty())
     return Error{ErrorCode::InvalidArgument, "this leads out of the mount"};
-  if (tops.front() == path) std::rotate(tops.begin(), tops.begin() + 1, tops.end());
+  std::ranges::reverse(tops);
   return tops;
 }
 
@@ -74,7 +74,9 @@ Result<FolderReply> ask_through_mount(const std::string& typed, FolderRequest re
 Task<Result<FolderReply>> ask_metaserver(Servers* servers, FolderRequest request) {
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(rpc::Bytes{pack(request)});
-  MENDFS_CO_TRY(const rpc::Value answer, co_await servers->change(FolderRequest::kMethod, std::move(parameters)));
+  const Duration timeout = request.only_reads() ? Servers::kChangeTimeout : protocol::kFolderChangeWaitMax;
+  MENDFS_CO_TRY(const rpc::Value answer,
+                co_await servers->change(FolderRequest::kMethod, std::move(parameters), timeout));
   const rpc::Bytes* packed = answer.get<rpc::Bytes>();
   co_return protocol::unpack_answer(packed != nullptr ? packed->bytes : "");
 }

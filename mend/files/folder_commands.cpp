@@ -65,7 +65,7 @@ std::string text_of_reply(const FolderOptions& options, const protocol::FolderRe
     case FolderAction::ListVersions:
       return describe_versions(path, reply);
     case FolderAction::RestoreTrash:
-      return describe_restore(path, reply);
+      return describe_restore(path, reply, options.request.all);
     case FolderAction::RestoreVersion:
       return fmt::format("{}: version {} is back, as it was modified at {}. What it has replaced is version 1 now.\n",
                          as_one_line(path), options.request.version, moment_text(reply.entries.at(0).mtime));
@@ -118,10 +118,11 @@ void add_folder_commands(CLI::App& group, Choice& choice) {
                                   "deleted, by whom, from which mount. In a mount, users see their own files.",
                                   choice);
   add_folder_options(listing, FolderAction::ListTrash, "The file or folder", choice);
-  CLI::App& restore = add_command(trash, "restore",
-                                  "Undoes the last deletion of a file or in a folder: all that one process has deleted "
-                                  "there. Nothing is replaced: where a name is taken, NAME.restored is made.",
-                                  choice);
+  CLI::App& restore = add_command(
+      trash, "restore",
+      "Undoes the last deletion of a file or in a folder: all that one process has deleted "
+      "there, and others just before it. Nothing is replaced: where a name is taken, NAME.restored is made.",
+      choice);
   FolderOptions& restoring = add_folder_options(restore, FolderAction::RestoreTrash, "The file or folder", choice);
   restore.add_flag("--all", restoring.request.all, "Also what was deleted there before the last deletion");
   CLI::App& empty = add_command(

@@ -145,7 +145,7 @@ std::string describe_trash(const std::string& path, const FolderReply& reply) {
   return lines + gaps_text(reply);
 }
 
-std::string describe_restore(const std::string& path, const FolderReply& reply) {
+std::string describe_restore(const std::string& path, const FolderReply& reply, bool was_all) {
   std::string lines = fmt::format("{}: restored {}\n", as_one_line(path), amount_text(reply.amount));
   for (const FolderReply::Beside& beside : reply.beside)
     lines += fmt::format("{} is taken: restored beside it as {}\n", as_one_line(joined_path(path, beside.path)),
@@ -154,8 +154,10 @@ std::string describe_restore(const std::string& path, const FolderReply& reply) 
     lines +=
         fmt::format("And so {} more, each with .restored in its name.\n", reply.beside_count - reply.beside.size());
   if (reply.left > 0)
-    lines += fmt::format("The trash still has {} from earlier deletions. Restore again for the last, or with --all.\n",
-                         count_of(reply.left, "name", "names"));
+    lines += fmt::format(
+        "{} in the trash, from earlier deletions. {} {}\n", count_of(reply.left, "name stays", "names stay"),
+        was_all ? "To see what they are: mend trash list" : "To get all back: mend trash restore --all",
+        as_one_line(path));
   return lines + gaps_text(reply);
 }
 

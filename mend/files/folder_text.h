@@ -25,7 +25,7 @@ std::string amount_text(const protocol::Amount& amount);
 // Lines, each with its end. `path`: as it was typed.
 std::string describe_settings(const protocol::FolderReply& reply);
 std::string describe_trash(const std::string& path, const protocol::FolderReply& reply);
-std::string describe_restore(const std::string& path, const protocol::FolderReply& reply);
+std::string describe_restore(const std::string& path, const protocol::FolderReply& reply, bool was_all);
 std::string describe_versions(const std::string& path, const protocol::FolderReply& reply);
 
 // For --json.

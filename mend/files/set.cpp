@@ -81,17 +81,39 @@ std::string describe_retention(const protocol::FolderReply& reply, bool is_set) 
   return is_set ? "trash: off. What is in it stays until its time is over, or until mend trash empty.\n" : "";
 }
 
+/// Refuses what the metaserver would, before anything is changed.
+Task<Result<void>> check_quota_and_trash(Servers* servers, SetOptions options) {
+  const protocol::FolderSettings& wanted = options.settings;
+  if (!wanted.quota_bytes && !wanted.quota_files && !wanted.trash) co_return Result<void>();
+  Target target;
+  target.path = options.path;
+  protocol::FolderRequest measure;
+  MENDFS_CO_TRY(const protocol::FolderReply now, co_await ask_folder(servers, std::move(target), std::move(measure)));
+  const auto is_below = [](std::uint64_t quota, std::uint64_t used) { return quota != 0 && quota < used; };
+  if (is_below(wanted.quota_bytes.value_or(0), now.amount.bytes) ||
+      is_below(wanted.quota_files.value_or(0), now.amount.files + now.amount.directories))
+    co_return Error{ErrorCode::Refused, fmt::format("{}: the folder has {} already, which is more than that quota",
+                                                    as_one_line(options.path), amount_text(now.amount))};
+  co_return Result<void>();
+}
+
 Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
-  const Result<std::optional<protocol::FolderReply>> limits = co_await set_quota_and_trash(servers, options);
-  if (!limits.ok()) co_return complain(limits.error());
-  const std::optional<protocol::FolderReply>& folder = *limits;
   const cli::Redundancy& wanted = options.wanted;
+  const bool migrates = wanted.copies || wanted.write_min || wanted.block_size;
+  if (migrates) {
+    const Result<void> fits = co_await check_quota_and_trash(servers, options);
+    if (!fits.ok()) co_return complain(fits.error());
+  }
   std::vector<rpc::Value> parameters{options.path, wanted.copies.value_or(0), wanted.write_min.value_or(0),
                                      wanted.block_size.value_or(0)};
   const auto answer = co_await servers->change("ns.set_redundancy", std::move(parameters));
   if (!answer.ok()) co_return complain(about(options.path, answer.error()));
   const rpc::Struct* kept = answer->get<rpc::Struct>();
   if (kept == nullptr) co_return complain({ErrorCode::Unavailable, "the metaserver gave no answer: another version?"});
+  const Result<std::optional<protocol::FolderReply>> limits = co_await set_quota_and_trash(servers, options);
+  if (!limits.ok())
+    co_return complain({limits.code(), limits.error().message + (migrates ? "; only how files are kept was set" : "")});
+  const std::optional<protocol::FolderReply>& folder = *limits;
   if (options.as_json) {
     rpc::Struct all = *kept;
     if (folder) all.merge(members_of_settings(*folder));
@@ -102,7 +124,7 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
                   number(*kept, "write_min"), size_text(number(*kept, "block_size")), text(*kept, "survives"));
   if (folder) lines += describe_settings(*folder) + describe_retention(*folder, options.settings.trash.has_value());
   const std::uint64_t following = number(*kept, "following");
-  if (wanted.copies || wanted.write_min || wanted.block_size)
+  if (migrates)
     lines += "Existing files are migrated in the background. Without options, this command shows the progress.\n";
   else if (following > 0)
     lines += fmt::format("still migrating: {}\n", count_of(following, "folder", "folders"));

@@ -11,6 +11,9 @@
 namespace mendfs::metaserver {
 namespace {
 
+/// Of the directories that have had one name, the newest are found: so many at least, and twice as many at most.
+constexpr std::size_t kFormerDirectoriesMin = 64;
+
 /// Up to `count_max` records, with their keys.
 template <class Record>
 Result<std::vector<std::pair<std::string, Record>>> trash_records_in(State& state, const std::string& begin,
@@ -117,14 +120,21 @@ Result<TrashedName> Namespace::trashed_files(InodeNumber parent, const std::stri
 Result<std::vector<InodeNumber>> Namespace::trashed_directories(InodeNumber parent, const std::string& name) {
   MENDFS_TRY(const Dentries dentries, Dentries::open(state_, parent));
   const std::uint64_t hash = dentries.hash(name);
-  std::vector<InodeNumber> directories;
-  MENDFS_TRY_VOID(state_.scan(keys::trashed_name(parent, hash, 1, ""), keys::trashed_name(parent, hash + 1, 0, ""),
-                              [&](std::string_view key, std::string_view) {
-                                if (key.substr(keys::kTrashedNameOffset) == name)
-                                  directories.push_back(keys::big_endian_at(key, 17));
-                                return true;
-                              }));
-  return directories;
+  MENDFS_TRY(InodeNumber high, inode_high());
+  // The store is read forwards only. So if there are too many, bisection finds where the newest begin.
+  for (InodeNumber low = 1, from = 1;; from = low + (high - low + 1) / 2) {
+    std::vector<InodeNumber> directories;
+    MENDFS_TRY_VOID(state_.scan(keys::trashed_name(parent, hash, from, ""), keys::trashed_name(parent, hash + 1, 0, ""),
+                                [&](std::string_view key, std::string_view) {
+                                  if (key.substr(keys::kTrashedNameOffset) == name)
+                                    directories.push_back(keys::big_endian_at(key, 17));
+                                  return directories.size() <= 2 * kFormerDirectoriesMin;
+                                }));
+    const bool has_too_many = directories.size() > 2 * kFormerDirectoriesMin;
+    const bool has_too_few = from > 1 && directories.size() < kFormerDirectoriesMin;
+    if (high <= low + 1 || (!has_too_many && !has_too_few)) return directories;
+    (has_too_many ? low : high) = from;
+  }
 }
 
 }  // namespace mendfs::metaserver

@@ -3,7 +3,10 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "metaserver/undo/restore_choice.h"
@@ -18,8 +21,9 @@ class RestorePlan {
 
   /// With the deleted folders above it. AccessDenied: the user may not write where it goes.
   Result<void> add(const RestoreChoice::Candidate& chosen);
-  /// OverQuota unless all that was added fits.
-  Result<void> check_quotas();
+  /// After the last add(), until is_checked(): each call checks one folder. OverQuota: what was added does not fit.
+  Result<void> check_next_quota();
+  bool is_checked() const { return needs_.empty(); }
 
   struct Step {
     std::uint64_t id = 0;
@@ -33,7 +37,7 @@ class RestorePlan {
 
  private:
   struct Target {
-    InodeNumber nearest = 0;  // the folder that there is now, or the nearest one above
+    InodeNumber folder = 0;  // one that there is now, or if `is_new` the deleted one of which a copy is made
     bool is_new = false;
     bool is_restored = false;
   };
@@ -42,13 +46,18 @@ class RestorePlan {
     std::uint64_t inodes = 0;
   };
   Result<Target> target_for(InodeNumber directory);
+  Result<std::optional<Target>> stand_in_for(const Subject::Folder& folder, const Target& parent);
+  Result<void> add_need(InodeNumber folder, Need need);
   Result<void> add_directory(const Subject::Folder& folder);
   Result<void> put_into(const Target& target, Need need);
 
   Subject& subject_;
   InodeNumber base_;
   std::map<InodeNumber, Target> targets_;
-  std::map<InodeNumber, Need> needs_;  // by Target::nearest
+  std::map<std::pair<InodeNumber, std::string>, InodeNumber> new_folders_;  // by Target::folder of the parent, and name
+  // By Target::folder.
+  std::map<std::pair<std::size_t, InodeNumber>, Need> needs_;  // with its depth first
+  std::map<InodeNumber, FolderRecord> gained_;                 // the settings of those that are merged into it
   std::set<InodeNumber> writable_;
   std::set<InodeNumber> files_;
   std::map<std::size_t, std::vector<Step>> steps_;

@@ -45,7 +45,10 @@ SpaceWanted::SpaceWanted(const RingState& ring, const RingWatch& watch, Time giv
     if (!view.reachable || !view.last) continue;
     const double free = use.free(slot) + static_cast<double>(view.last->dead_bytes);
     const double lack = use.size(slot) * kPartKeptFree + coming[slot] - free;
-    if (lack > 0) lacking_[slot] = lack;
+    if (lack > 0) {
+      lacking_[slot] = lack;
+      margins_[slot] = use.size(slot) * kPartKeptFree + coming[slot];
+    }
     if (free < std::max(kFullBelowBytes, use.size(slot) * kFullBelowPart)) full_.insert(slot);
   }
 }

@@ -24,6 +24,8 @@ class SpaceWanted {
   const Bytes& lacking() const { return lacking_; }
   /// Whether writes may be waiting for it.
   bool is_full(Slot slot) const { return full_.contains(slot); }
+  /// What it is to have free. Requires: it has lacked something.
+  double margin(Slot slot) const { return margins_.at(slot); }
   /// So much is about to be free.
   void expect(Slot slot, double bytes);
 
@@ -32,6 +34,7 @@ class SpaceWanted {
 
  private:
   Bytes lacking_;
+  Bytes margins_;
   std::set<Slot> full_;
 };
 

@@ -48,6 +48,7 @@ Result<void> Subject::begin_at(InodeNumber top) {
   MENDFS_TRY(own.may_list, may(own.attributes, protocol::kMayRead | protocol::kMaySearch));
   found_ = own.attributes;
   base_ = top;
+  top_depth_ = path_.size();
   return {};
 }
 
@@ -94,7 +95,8 @@ Result<void> Subject::check(const Attributes& inode, unsigned wanted) const {
 Result<void> Subject::add_folder(InodeRecord record) {
   const Folder& parent = folders_.at(record.parent);
   Folder own{std::move(record.attributes), record.parent, std::move(record.name), parent.depth + 1};
-  own.is_on_way = parent.is_on_way && (parent.depth >= path_.size() || own.name == path_[parent.depth]);
+  own.is_on_way =
+      parent.is_on_way && own.depth > top_depth_ && (parent.depth >= path_.size() || own.name == path_[parent.depth]);
   own.may_search = own.is_on_way && parent.may_search;
   own.may_list = own.is_on_way && parent.may_search && (parent.may_list || parent.depth < path_.size());
   if (own.may_search) {

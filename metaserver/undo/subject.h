@@ -1,5 +1,6 @@
 // What a FolderRequest is about, and what its user may see and do there. A path stands for all that has had it: the
-// folder that is there now, and those of the same path in the trash. Loop thread only.
+// folder that is there now, and those of the same path in the trash. But the request's top stands for itself alone: a
+// former folder of its name may have been the home of another user. Loop thread only.
 #pragma once
 
 #include <cstddef>
@@ -68,6 +69,7 @@ class Subject {
   std::optional<protocol::Attributes> found_;
   InodeNumber base_ = 0;
   std::size_t base_depth_ = 0;
+  std::size_t top_depth_ = 0;
   std::map<InodeNumber, Folder> folders_;
 };
 

@@ -12,6 +12,8 @@ using protocol::FolderReply;
 
 /// Others wait for so many at once.
 constexpr std::size_t kEntriesInCommand = 128;
+/// Each takes about 200 bytes of memory while it is restored.
+constexpr std::size_t kRestoredAtOnceMax = 1'000'000;
 constexpr std::size_t kBesideToldMax = 10;
 constexpr std::size_t kBesidePathSizeMax = 1024;
 
@@ -30,8 +32,8 @@ bool is_restorable(const Subject& subject, const Trashed& one) {
 }
 
 /// `numbers`: those that are known, by directory.
-Result<std::size_t> number_of_folder(Subject& subject, RestoreChoice& choice,
-                                     std::map<InodeNumber, std::size_t>& numbers, InodeNumber directory) {
+Result<std::size_t> number_of_folder(Subject& subject, std::map<InodeNumber, std::size_t>& numbers,
+                                     InodeNumber directory) {
   std::vector<const Subject::Folder*> unknown;
   std::size_t number = 0;
   for (InodeNumber at = directory;; at = unknown.back()->parent) {
@@ -44,8 +46,18 @@ Result<std::size_t> number_of_folder(Subject& subject, RestoreChoice& choice,
     unknown.push_back(folder);
   }
   for (; !unknown.empty(); unknown.pop_back())
-    number = numbers[unknown.back()->attributes.inode] = choice.path_number(number, unknown.back()->name);
+    number = numbers[unknown.back()->attributes.inode] = RestoreChoice::path_number(number, unknown.back()->name);
   return number;
+}
+
+Result<void> add_candidates(Subject& subject, const std::vector<Trashed>& found,
+                            std::map<InodeNumber, std::size_t>& numbers, RestoreChoice& choice) {
+  for (const Trashed& one : found) {
+    if (!is_restorable(subject, one)) continue;
+    MENDFS_TRY(const std::size_t folder, number_of_folder(subject, numbers, one.entry.parent));
+    choice.add(one.entry, folder, one.inode);
+  }
+  return {};
 }
 
 }  // namespace
@@ -62,14 +74,11 @@ Task<Result<std::string>> TrashEditor::submit_seen(Command::Body body) {
   co_return std::move(outcome->body);
 }
 
-Task<Result<protocol::Amount>> TrashEditor::drop(std::vector<std::uint64_t> ids) {
-  // A directory is younger than all that was in it.
-  std::ranges::sort(ids);
+Task<Result<protocol::Amount>> TrashEditor::drop(Ids ids) {
   protocol::Amount dropped;
-  for (std::size_t first = 0; first < ids.size(); first += kEntriesInCommand) {
+  while (!ids.empty()) {
     DropTrash command;
-    const std::size_t end = std::min(ids.size(), first + kEntriesInCommand);
-    command.ids.assign(ids.data() + first, ids.data() + end);
+    for (; !ids.empty() && command.ids.size() < kEntriesInCommand; ids.pop()) command.ids.push_back(ids.top());
     Command::Body body = std::move(command);
     MENDFS_CO_TRY(const std::string packed, co_await submit_seen(std::move(body)));
     MENDFS_CO_TRY(const protocol::Amount amount, unpack<protocol::Amount>(packed));
@@ -81,14 +90,34 @@ Task<Result<protocol::Amount>> TrashEditor::drop(std::vector<std::uint64_t> ids)
 
 Task<Result<void>> TrashEditor::find_candidates(Subject& subject, RestoreChoice& choice) {
   std::map<InodeNumber, std::size_t> numbers;
+  // A search passes all folders that have anything in the trash. The files of one name are found without it.
+  MENDFS_CO_TRY(const bool needs_search, may_be_folder(subject));
+  if (!needs_search) {
+    MENDFS_CO_TRY(const std::vector<Trashed> versions, trashed_versions(subject));
+    // It may be in a folder that is too old for versions.
+    if (!versions.empty() || choice.only_counts()) co_return add_candidates(subject, versions, numbers, choice);
+  }
   for (TrashSearch search(subject); !search.is_done();) {
     co_await turn_for_long(loop_);
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
-    for (const Trashed& one : found) {
-      if (!is_restorable(subject, one)) continue;
-      MENDFS_CO_TRY(const std::size_t folder, number_of_folder(subject, choice, numbers, one.entry.parent));
-      choice.add(one.entry, folder, one.inode);
+    MENDFS_CO_TRY_VOID(add_candidates(subject, found, numbers, choice));
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, RestorePlan& plan) {
+  while (!choice.is_done()) {
+    co_await turn_for_long(loop_);
+    const std::vector<RestoreChoice::Candidate> chosen = choice.next(all);
+    for (const RestoreChoice::Candidate& one : chosen) {
+      const Result<void> added = plan.add(one);
+      // Its folder has expired meanwhile.
+      if (!added.ok() && added.code() != ErrorCode::StaleHandle) co_return added.error();
     }
+  }
+  for (std::size_t count = 1; !plan.is_checked(); ++count) {
+    if (count % kEntriesInCommand == 0) co_await turn_for_long(loop_);
+    MENDFS_CO_TRY_VOID(plan.check_next_quota());
   }
   co_return Result<void>();
 }
@@ -119,7 +148,7 @@ Task<Result<void>> TrashEditor::restore_some(Subject& subject, RestoreTrash comm
 
 Task<Result<void>> TrashEditor::carry_out(Subject& subject, RestorePlan& plan, FolderReply& reply) {
   Copies copies;
-  std::vector<std::uint64_t> emptied;
+  Ids emptied;
   for (const auto& level : plan.steps()) {
     const std::vector<RestorePlan::Step>& steps = level.second;
     for (std::size_t first = 0; first < steps.size(); first += kEntriesInCommand) {
@@ -132,7 +161,7 @@ Task<Result<void>> TrashEditor::carry_out(Subject& subject, RestorePlan& plan, F
         if (into == 0) continue;  // it has expired meanwhile, after all that was in it
         command.items.push_back({step.id, into});
         directories.push_back(step.directory);
-        if (step.directory != 0) emptied.push_back(step.id);
+        if (step.directory != 0) emptied.push(step.id);
       }
       MENDFS_CO_TRY_VOID(co_await restore_some(subject, std::move(command), std::move(directories), copies, reply));
     }
@@ -142,23 +171,16 @@ Task<Result<void>> TrashEditor::carry_out(Subject& subject, RestorePlan& plan, F
 }
 
 Task<Result<FolderReply>> TrashEditor::restore(Subject& subject, bool all) {
-  RestoreChoice choice;
+  RestoreChoice choice(kRestoredAtOnceMax);
   MENDFS_CO_TRY_VOID(co_await find_candidates(subject, choice));
   if (choice.count() == 0)
     co_return Error{ErrorCode::NotFound, "the trash has nothing of this path that you may restore"};
   MENDFS_CO_TRY(const InodeNumber base, subject.base());
-  const std::vector<RestoreChoice::Candidate> chosen = choice.choose(all);
   RestorePlan plan(subject, base);
-  for (std::size_t i = 0; i < chosen.size(); ++i) {
-    if (i % kEntriesInCommand == 0) co_await turn_for_long(loop_);
-    const Result<void> added = plan.add(chosen[i]);
-    // Its folder has expired meanwhile.
-    if (!added.ok() && added.code() != ErrorCode::StaleHandle) co_return added.error();
-  }
-  MENDFS_CO_TRY_VOID(plan.check_quotas());
+  MENDFS_CO_TRY_VOID(co_await make_plan(choice, all, plan));
   FolderReply reply;
   MENDFS_CO_TRY_VOID(co_await carry_out(subject, plan, reply));
-  RestoreChoice rest;
+  RestoreChoice rest(0);
   MENDFS_CO_TRY_VOID(co_await find_candidates(subject, rest));
   reply.left = rest.count();
   co_return reply;
@@ -166,13 +188,13 @@ Task<Result<FolderReply>> TrashEditor::restore(Subject& subject, bool all) {
 
 Task<Result<FolderReply>> TrashEditor::empty(Subject& subject) {
   FolderReply reply;
-  std::vector<std::uint64_t> ids;
+  Ids ids;
   for (TrashSearch search(subject); !search.is_done();) {
     co_await turn_for_long(loop_);
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
     for (const Trashed& one : found) {
       if (subject.is_admin() || one.inode.uid == subject.user().uid)
-        ids.push_back(one.entry.id);
+        ids.push(one.entry.id);
       else if (!one.entry.is_restored)
         ++reply.left;
     }

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <queue>
 #include <string>
 #include <vector>
 
@@ -25,7 +27,7 @@ class TrashEditor {
 
   /// Whoever has it makes the subject, and calls one of these.
   Task<Mutex::Lock> turn() { return turn_.lock(); }
-  /// `all`: as in RestoreChoice::choose().
+  /// `all`: as in RestoreChoice::next().
   Task<Result<protocol::FolderReply>> restore(Subject& subject, bool all);
   /// A user empties only what is theirs.
   Task<Result<protocol::FolderReply>> empty(Subject& subject);
@@ -34,11 +36,14 @@ class TrashEditor {
  private:
   /// By the inodes of deleted directories, those that stand for them now.
   using Copies = std::map<InodeNumber, InodeNumber>;
+  /// The oldest first: a directory is younger than all that was in it.
+  using Ids = std::priority_queue<std::uint64_t, std::vector<std::uint64_t>, std::greater<>>;
+  Task<Result<void>> make_plan(RestoreChoice& choice, bool all, RestorePlan& plan);
   Task<Result<void>> find_candidates(Subject& subject, RestoreChoice& choice);
   Task<Result<void>> carry_out(Subject& subject, RestorePlan& plan, protocol::FolderReply& reply);
   Task<Result<void>> restore_some(Subject& subject, RestoreTrash command, std::vector<InodeNumber> directories,
                                   Copies& copies, protocol::FolderReply& reply);
-  Task<Result<protocol::Amount>> drop(std::vector<std::uint64_t> ids);
+  Task<Result<protocol::Amount>> drop(Ids ids);
   /// The packed reply, once no mount has anything from before.
   Task<Result<std::string>> submit_seen(Command::Body body);
 

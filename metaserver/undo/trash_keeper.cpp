@@ -18,6 +18,10 @@ constexpr std::uint32_t kNamesCountedAtOnce = 512;
 /// while the file is open, so a write that waits must not depend on it.
 constexpr auto kFreedWithin = std::chrono::seconds(15);
 constexpr auto kFreedWithinIfFull = std::chrono::seconds(5);
+constexpr double kDoubtGrowsBy = 4;
+/// An entry that was passed frees space once its file loses its other name, which need not leave an entry.
+constexpr Duration kPassAgainAfter = std::chrono::seconds(60);
+constexpr Duration kPassAgainAfterIfFull = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -79,14 +83,32 @@ Task<Result<bool>> TrashKeeper::limit_count() {
   co_return true;
 }
 
+void TrashKeeper::end_doubt() {
+  doubt_ = 1;
+  for (Freed& freed : freed_) freed.doubt = 0;
+}
+
 SpaceWanted TrashKeeper::space_wanted(const RingState& ring) {
   const Time now = env_.loop.now();
   SpaceWanted wanted(ring, *map_.watch(), now - plan_.replace_after);
+  if (wanted.lacking().empty()) end_doubt();
+  for (const Freed& freed : freed_) {
+    for (const auto& [slot, bytes] : freed.bytes) {
+      if (freed.at >= now - (wanted.is_full(slot) ? kFreedWithinIfFull : kFreedWithin))
+        wanted.expect(slot, bytes);
+      else if (freed.doubt >= doubt_ && wanted.lacking().contains(slot))
+        doubt_ = freed.doubt * kDoubtGrowsBy;
+    }
+  }
   while (!freed_.empty() && freed_.front().at < now - kFreedWithin) freed_.pop_front();
-  for (const Freed& freed : freed_)
-    for (const auto& [slot, bytes] : freed.bytes)
-      if (freed.at >= now - kFreedWithinIfFull || !wanted.is_full(slot)) wanted.expect(slot, bytes);
   return wanted;
+}
+
+void TrashKeeper::look_again_if_due(const SpaceWanted& wanted) {
+  const auto is_due = [&](const auto& lack) {
+    return env_.loop.now() >= passed_at_ + (wanted.is_full(lack.first) ? kPassAgainAfterIfFull : kPassAgainAfter);
+  };
+  if (std::exchange(has_passed_too_many_, false) || std::ranges::any_of(wanted.lacking(), is_due)) passed_.clear();
 }
 
 /// If so, that space is expected.
@@ -102,8 +124,16 @@ Result<bool> TrashKeeper::frees_space(const TrashRecord& entry, const RingState&
   if (std::ranges::none_of(taken, [&](const auto& on) { return wanted.lacking().contains(on.first); })) return false;
   // It may have had a name when its older entries were passed.
   if (file.trash_count > 1) has_passed_too_many_ = true;
-  if (size_is_unsure(file) || protocol::may_have_holes(attributes.mode)) return true;
-  for (const auto& [slot, bytes] : taken) {
+  MENDFS_TRY(const std::vector<std::uint64_t> references, names_.layer_references(entry.inode));
+  // All its bytes are those of others too, which may come next.
+  if (file.layering.is_frozen && !references.empty() && references.front() > 1) return true;
+  const bool is_guess = size_is_unsure(file) || protocol::may_have_holes(attributes.mode) ||
+                        std::ranges::any_of(references, [](std::uint64_t count) { return count > 1; });
+  if (is_guess) freed.doubt = doubt_;
+  for (const auto& [slot, most] : SpaceWanted::taken_by(attributes.layout, attributes.size, *ring.lists)) {
+    // A write that waits has time for one wrong guess only.
+    if (is_guess && (!wanted.lacking().contains(slot) || (doubt_ > 1 && wanted.is_full(slot)))) continue;
+    const double bytes = is_guess ? std::min(most, wanted.margin(slot)) / doubt_ : most;
     const double share = bytes / static_cast<double>(file.trash_count);
     wanted.expect(slot, share);
     freed.bytes[slot] += share;
@@ -114,7 +144,10 @@ Result<bool> TrashKeeper::frees_space(const TrashRecord& entry, const RingState&
 /// The oldest files go that have bytes where space is wanted. The others stay.
 Task<Result<bool>> TrashKeeper::make_room() {
   MENDFS_CO_TRY(const TrashTotals totals, names_.trash_totals());
-  if (totals.count == 0) co_return false;
+  if (totals.count == 0) {
+    end_doubt();
+    co_return false;
+  }
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   SpaceWanted wanted = space_wanted(*ring);
   if (std::exchange(passed_lists_, ring->lists->newest()) != ring->lists->newest()) passed_.clear();
@@ -122,7 +155,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
   for (const auto& lack : wanted.lacking()) first = std::min(first, passed_[lack.first]);
   MENDFS_CO_TRY(const std::vector<TrashRecord> entries, names_.trash_after(first, kDroppedAtOnce));
   if (entries.empty()) {
-    if (std::exchange(has_passed_too_many_, false)) passed_.clear();
+    look_again_if_due(wanted);
     co_return false;
   }
   DropTrash command;
@@ -140,6 +173,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
     freed_.push_back(std::move(freed));
   }
   passed_ = std::move(passed);
+  passed_at_ = env_.loop.now();
   co_return true;
 }
 

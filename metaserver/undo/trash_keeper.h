@@ -33,6 +33,7 @@ class TrashKeeper {
   struct Freed {
     Time at{};
     SpaceWanted::Bytes bytes;
+    double doubt = 0;  // with which some of them were guessed; 0: none was
   };
 
   Task<void> run();
@@ -42,6 +43,8 @@ class TrashKeeper {
   Task<Result<bool>> limit_count();
   Task<Result<bool>> make_room();
 
+  void end_doubt();
+  void look_again_if_due(const SpaceWanted& wanted);
   SpaceWanted space_wanted(const RingState& ring);
   Result<bool> frees_space(const TrashRecord& entry, const RingState& ring, SpaceWanted& wanted, Freed& freed);
   Task<Result<void>> drop(DropTrash command);
@@ -53,9 +56,13 @@ class TrashKeeper {
   ClusterMap& map_;
   const PlanOptions plan_;
   std::deque<Freed> freed_;
+  /// What a file with holes or shared layers frees is guessed: all that it could, divided by this. It grows each time
+  /// that a shortage outlasts a guess. So a small shortage takes few of them, and many empty ones are soon passed.
+  double doubt_ = 1;
   /// No entry up to this one frees anything on that dataserver, under the lists of holders with this number.
   std::map<Slot, std::uint64_t> passed_;
   std::uint64_t passed_lists_ = 0;
+  Time passed_at_{};
   bool has_passed_too_many_ = false;
   Scope scope_;  // last: its coroutine uses all of the above
 };

@@ -51,6 +51,15 @@ Result<std::vector<InodeNumber>> folders_named(Namespace& names, const std::vect
   return all;
 }
 
+/// The folders that have or have had the first `depth` names of the path.
+Result<std::vector<InodeNumber>> folders_on_path(Subject& subject, std::size_t depth) {
+  std::vector<InodeNumber> folders{kRootInode};
+  for (std::size_t i = 0; i < depth; ++i) {
+    MENDFS_TRY(folders, folders_named(subject.names(), folders, subject.path()[i]));
+  }
+  return folders;
+}
+
 }  // namespace
 
 Result<void> TrashSearch::begin_at(const std::string& cursor) {
@@ -92,10 +101,7 @@ Result<std::vector<Trashed>> trashed_versions(Subject& subject) {
   const std::vector<std::string>& path = subject.path();
   std::vector<Trashed> found;
   if (path.empty()) return found;
-  std::vector<InodeNumber> folders{kRootInode};
-  for (std::size_t i = 0; i + 1 < path.size(); ++i) {
-    MENDFS_TRY(folders, folders_named(subject.names(), folders, path[i]));
-  }
+  MENDFS_TRY(const std::vector<InodeNumber> folders, folders_on_path(subject, path.size() - 1));
   for (const InodeNumber folder : folders) {
     MENDFS_TRY(const Subject::Folder* const parent, subject.folder(folder));
     if (!subject.covers(*parent, path.back())) continue;
@@ -104,6 +110,11 @@ Result<std::vector<Trashed>> trashed_versions(Subject& subject) {
   }
   std::ranges::sort(found, std::greater(), [](const Trashed& one) { return one.entry.id; });
   return found;
+}
+
+Result<bool> may_be_folder(Subject& subject) {
+  MENDFS_TRY(const std::vector<InodeNumber> folders, folders_on_path(subject, subject.path().size()));
+  return !folders.empty();
 }
 
 protocol::TrashEntry describe(const Subject& subject, const Trashed& trashed) {

@@ -40,6 +40,9 @@ class TrashSearch {
 /// The files that have had the subject's path, the newest first.
 Result<std::vector<Trashed>> trashed_versions(Subject& subject);
 
+/// Whether a folder has or has had the subject's path.
+Result<bool> may_be_folder(Subject& subject);
+
 protocol::TrashEntry describe(const Subject& subject, const Trashed& trashed);
 
 }  // namespace mendfs::metaserver

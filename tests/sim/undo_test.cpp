@@ -1,111 +1,12 @@
 // The trash, versions and quotas in a whole cluster.
 #include <fmt/core.h>
-#include <sys/stat.h>
 
-#include <catch2/catch.hpp>
-#include <set>
-
-#include "rpc/client.h"
-#include "rpc/members.h"
-#include "tests/sim/cluster/by_path.h"
-#include "tests/sim/cluster/client_program.h"
-#include "tests/sim/cluster/deletion_audit.h"
 #include "tests/sim/cluster/sums_audit.h"
 #include "tests/sim/seeds/undoer.h"
+#include "tests/sim/undo_lab.h"
 
 namespace mendfs::sim::undo_test {
 namespace {
-
-using Action = protocol::FolderRequest::Action;
-using protocol::Amount;
-using protocol::FolderReply;
-using Paths = std::set<std::string>;
-
-constexpr std::uint32_t kFile = S_IFREG | 0644;
-constexpr std::uint32_t kAnn = 1001;
-constexpr std::uint32_t kBob = 1002;
-
-struct Lab {
-  explicit Lab(const std::vector<Cluster::Seat>& seats = {{}, {}, {}}) : cluster(world, seats, 1, {}) {
-    cluster.start_all();
-    files = mount();
-    REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
-    folder("/lab");
-  }
-
-  std::unique_ptr<client::Filesystem> mount() {
-    SimProcess& own = cluster.new_client();
-    return run(world, mount_patiently(own.env(), cluster.mount_options(own)));
-  }
-  template <class T>
-  T done(Task<Result<T>> task) {
-    Result<T> result = run(world, std::move(task));
-    INFO((result.ok() ? "" : result.error().message));
-    REQUIRE(result.ok());
-    if constexpr (!std::is_void_v<T>) return std::move(*result);
-  }
-  InodeNumber folder(const std::string& path, std::uint32_t mode = 0777) {
-    return done(make_path(*files, path, S_IFDIR | mode));
-  }
-  InodeNumber file(const std::string& path, const std::string& content) {
-    return done(make_path(*files, path, kFile, content));
-  }
-  void give(InodeNumber inode, std::uint32_t uid) {
-    protocol::SetAttributesRequest request;
-    request.inode = inode;
-    request.uid = uid;
-    done(files->set_attributes(request));
-  }
-  void remove(const std::string& path, protocol::Actor by = {}) { done(remove_path(*files, path, by)); }
-  std::string read(const std::string& path) {
-    return done(content_of_inode(*files, done(find_path(*files, path)).inode));
-  }
-  Paths tree() {
-    Paths paths;
-    for (const auto& entry : done(list_tree(*files, kRootInode))) paths.insert(entry.first);
-    return paths;
-  }
-
-  Result<FolderReply> ask(Action action, const std::string& path, std::uint32_t uid = 0) {
-    protocol::FolderRequest request = folder_request(action, path);
-    request.user = {uid, uid, {uid}};
-    request.version = 1;
-    return run(world, files->ask_folder(std::move(request)));
-  }
-  void set(const std::string& path, protocol::FolderSettings settings) {
-    protocol::FolderRequest request = folder_request(Action::Set, path);
-    request.settings = settings;
-    done(files->ask_folder(std::move(request)));
-  }
-  void keep_for(Duration time) { set("/", {.trash = time.count()}); }
-  Paths trash(std::uint32_t uid = 0) {
-    protocol::FolderRequest request = folder_request(Action::ListTrash, "/");
-    request.user = {uid, uid, {uid}};
-    Paths paths;
-    do {
-      const FolderReply page = done(files->ask_folder(request));
-      CHECK(pack(page).size() <= protocol::kFolderReplySizeMax);
-      for (const protocol::TrashEntry& entry : page.entries) paths.insert(entry.path);
-      request.after = page.next;
-    } while (!request.after.empty());
-    return paths;
-  }
-  rpc::Value call(const std::string& method, std::vector<rpc::Value> parameters = {}) {
-    return done(
-        rpc::call(machine.env().network, cluster.meta_address(), method, std::move(parameters), world.now() + 20s));
-  }
-  std::vector<rpc::Struct> events() {
-    return rpc::structs(*call("ring.status").get<rpc::Struct>()->at("trash").get<rpc::Struct>(), "events");
-  }
-  std::string leftovers(std::set<InodeNumber> inodes) {
-    return run(world, find_leftovers(machine.env(), cluster, std::move(inodes), {}), 200s);
-  }
-
-  SimWorld world{1};
-  Cluster cluster;
-  SimProcess& machine = cluster.new_client();
-  std::unique_ptr<client::Filesystem> files;
-};
 
 TEST_CASE_METHOD(Lab, "a file is restored long after mounts would have let go of it, and expires later", "[undo]") {
   keep_for(40s);
@@ -149,6 +50,134 @@ TEST_CASE_METHOD(Lab, "a tree comes back as it was before the last deletion", "[
   CHECK(done(content_of_inode(*files, versions[1].inode)) == "of the first folder");
   CHECK(ask(Action::RestoreVersion, "/lab/db/table").ok());
   CHECK(read("/lab/db/table") == "table");
+}
+
+TEST_CASE_METHOD(Lab, "processes that delete within moments make one deletion, but for a journal", "[undo]") {
+  keep_for(1h);
+  folder("/lab/t");
+  for (const char* name : {"old", "a", "b"}) file(std::string("/lab/t/") + name, name);
+  remove("/lab/t/old", {0, 1});
+  world.run_for(11s);
+  file("/lab/t/db-journal", "would undo a commit");
+  remove("/lab/t/a", {0, 2});
+  remove("/lab/t/db-journal", {0, 3});
+  remove("/lab/t/b", {kAnn, 4});
+  remove("/lab/t", {0, 5});
+  CHECK(ask(Action::RestoreTrash, "/lab/t")->left == 2);
+  CHECK(tree() == Paths{"/lab", "/lab/t", "/lab/t/a", "/lab/t/b"});
+}
+
+TEST_CASE_METHOD(Lab, "a folder that was made and deleted again does not hide the one before", "[undo]") {
+  keep_for(1h);
+  folder("/lab/t");
+  file("/lab/t/a", "a");
+  remove("/lab/t", {0, 1});
+  folder("/lab/t");
+  SECTION("it was empty") {
+    remove("/lab/t", {0, 2});
+    CHECK(ask(Action::RestoreTrash, "/lab/t")->amount == Amount{1, 1, 1});
+  }
+  SECTION("all is asked for") {
+    file("/lab/t/b", "b");
+    remove("/lab/t", {0, 2});
+    set("/lab", {.quota_files = 3});
+    CHECK(restore_all("/lab/t")->amount == Amount{2, 2, 1});
+  }
+  CHECK(trash().empty());
+}
+
+TEST_CASE_METHOD(Lab, "a restore keeps to the quota that comes back with a folder", "[undo]") {
+  keep_for(1h);
+  folder("/lab/q");
+  set("/lab/q", {.quota_bytes = 5});
+  for (const char* path : {"/lab/q/a", "/lab/q/b"}) {
+    file(path, "12345");
+    remove(path);
+  }
+  remove("/lab/q");
+  SECTION("into nothing") {}
+  SECTION("into a folder without one") { folder("/lab/q"); }
+  CHECK(restore_all("/lab/q").code() == ErrorCode::OverQuota);
+}
+
+TEST_CASE_METHOD(Lab, "nothing is seen of a former folder with the name of a home", "[undo]") {
+  keep_for(1h);
+  folder("/lab/home");
+  give(file("/lab/home/f", "secret"), kAnn);
+  remove("/lab/home");
+  protocol::FolderRequest request = folder_request(Action::ListVersions, "/f");
+  request.user = {kAnn, kAnn, {kAnn}};
+  request.top = folder("/lab/home");
+  CHECK(run(world, files->ask_folder(request)).code() == ErrorCode::NotFound);
+  request.action = Action::ListTrash;
+  CHECK(done(files->ask_folder(request)).entries.empty());
+  CHECK(trash(kAnn) == Paths{"/lab/home/f"});
+}
+
+TEST_CASE_METHOD(Lab, "a drain that the trash is in the way of says so", "[undo]") {
+  keep_for(1h);
+  folder("/lab/three");
+  call("ns.set_redundancy", {rpc::Value("/lab/three"), rpc::Value(3), rpc::Value(2), rpc::Value(0)});
+  file("/lab/three/f", "x");
+  remove("/lab/three");
+  const Result<rpc::Value> refused = run(world, rpc::call(machine.env().network, cluster.meta_address(),
+                                                          "ring.drain_server", {rpc::Value(2)}, world.now() + 20s));
+  REQUIRE_FALSE(refused.ok());
+  CHECK_THAT(refused.error().message, Catch::Contains("mend trash empty"));
+  REQUIRE(ask(Action::EmptyTrash, "/").ok());
+  world.run_for(15s);
+  call("ring.drain_server", {rpc::Value(2)});
+}
+
+struct SmallLab : Lab {
+  SmallLab() : Lab({{0, 1 << 20}, {0, 1 << 20}}) { keep_for(24h); }
+  void delete_sparse(int count, std::size_t data_size) {
+    for (int i = 0; i < count; ++i) {
+      const std::string path = fmt::format("/lab/sparse{}", i);
+      protocol::SetAttributesRequest request;
+      request.inode = file(path, std::string(data_size, 'x'));
+      request.size = 1 << 30;
+      done(files->set_attributes(request));
+      remove(path);
+    }
+  }
+};
+
+TEST_CASE_METHOD(SmallLab, "a small shortage takes one sparse file out of the trash, not all", "[undo]") {
+  delete_sparse(8, 64 << 10);
+  for (int i = 0; events().empty(); ++i) {
+    file(fmt::format("/lab/{}", i), std::string(24 << 10, 'x'));
+    world.run_for(2s);
+  }
+  world.run_for(20s);
+  CHECK_FALSE(trash().contains("/lab/sparse0"));
+  CHECK(trash().size() == 7);
+}
+
+TEST_CASE_METHOD(SmallLab, "many sparse files that free nothing let no write fail", "[undo]") {
+  delete_sparse(40, 0);
+  for (const char* path : {"/lab/a", "/lab/b"}) {
+    file(path, std::string(600 << 10, 'x'));
+    remove(path);
+  }
+}
+
+TEST_CASE_METHOD(SmallLab, "an entry gives way that had another name when space ran short", "[undo]") {
+  protocol::LinkRequest link;
+  link.inode = file("/lab/f", std::string(400 << 10, 'x'));
+  link.parent = folder("/off");
+  link.name = "f";
+  done(files->link(link));
+  set("/off", {.trash = 0});
+  remove("/lab/f");
+  while (done(files->statfs()).free_bytes > 120 << 10) {
+    file(fmt::format("/lab/{}", tree().size()), std::string(48 << 10, 'x'));
+    world.run_for(2s);
+  }
+  REQUIRE(trash() == Paths{"/lab/f"});
+  remove("/off/f");
+  world.run_for(5s);
+  CHECK(trash().empty());
 }
 
 TEST_CASE_METHOD(Lab, "a restore into a folder that is gone or full changes nothing", "[undo]") {

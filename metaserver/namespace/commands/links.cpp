@@ -5,6 +5,7 @@
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/parents.h"
+#include "metaserver/namespace/tables/sums.h"
 #include "metaserver/namespace/tables/trash.h"
 
 namespace mendfs::metaserver {
@@ -74,6 +75,7 @@ Body apply_body(Context& context, const protocol::LinkRequest& request) {
   if (record.is_orphan()) return Error{ErrorCode::NotFound, "the file has lost its last name"};
   if (record.attributes.link_count >= protocol::kLinkCountMax)
     return Error{ErrorCode::TooManyLinks, "a file has at most 65000 names"};
+  MENDFS_TRY_VOID(check_other_name(context.state, record, 0, request.parent));
 
   ++record.attributes.link_count;
   MENDFS_TRY_VOID(add_name(context.state, record, request.parent, request.name));

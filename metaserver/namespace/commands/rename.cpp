@@ -6,6 +6,7 @@
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/parents.h"
+#include "metaserver/namespace/tables/sums.h"
 
 namespace mendfs::metaserver {
 
@@ -94,6 +95,13 @@ Result<void> check_link_count(const InodeRecord& directory, const InodeRecord& c
   return {};
 }
 
+/// The name in which an inode counts takes its sums along, and those are checked.
+Result<void> check_moved_link(State& state, const InodeRecord& record, InodeNumber from, const std::string& name,
+                              InodeNumber to) {
+  if (record.parent == from && record.name == name) return {};
+  return check_other_name(state, record, from, to);
+}
+
 void set_parent(InodeRecord& record, InodeRecord& from, InodeRecord& to, const std::string& name) {
   if (!record.is_directory()) return;
   record.parent = to.inode();
@@ -161,7 +169,11 @@ Body apply_body(Context& context, const protocol::RenameRequest& request) {
   if (!request.exchange) MENDFS_TRY_VOID(check_replaced(move));
   if (move.parent != move.new_parent) {
     MENDFS_TRY_VOID(check_link_count(*move.new_parent, *move.source, move.target));
-    if (request.exchange) MENDFS_TRY_VOID(check_link_count(*move.parent, *move.target, move.source));
+    MENDFS_TRY_VOID(check_moved_link(state, *move.source, request.parent, request.name, request.new_parent));
+    if (request.exchange) {
+      MENDFS_TRY_VOID(check_link_count(*move.parent, *move.target, move.source));
+      MENDFS_TRY_VOID(check_moved_link(state, *move.target, request.new_parent, request.new_name, request.parent));
+    }
   }
 
   MENDFS_TRY_VOID(move_names(context, request, move));

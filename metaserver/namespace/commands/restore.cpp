@@ -1,4 +1,6 @@
 // Names that come back from the trash.
+#include "metaserver/namespace/commands/restore.h"
+
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +15,7 @@
 #include "metaserver/namespace/tables/ring_use.h"
 #include "metaserver/namespace/tables/rings.h"
 #include "metaserver/namespace/tables/trash.h"
+#include "metaserver/namespace/tables/xattrs.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -56,7 +59,7 @@ Result<void> give_name(Context& context, InodeRecord& record, InodeRecord& paren
   return {};
 }
 
-/// An empty one with the same attributes and settings, and without a name yet.
+/// An empty one with the same attributes, and without a name yet.
 Result<InodeRecord> copy_directory(State& state, const InodeRecord& old) {
   InodeRecord copy = old;
   copy.trash_count = 0;
@@ -77,13 +80,23 @@ Result<InodeRecord> copy_directory(State& state, const InodeRecord& old) {
   if (old.xattr_count > 0) MENDFS_TRY_VOID(state.scan(prefix, keys::after_prefix(prefix), collect));
   for (auto& [name, value] : xattrs) state.put(keys::xattr(copy.inode(), name), std::move(value));
 
-  MENDFS_TRY(const FolderRecord settings, load_folder(state, old.inode()));
-  FolderRecord folder;
-  folder.quota_bytes = settings.quota_bytes;
-  folder.quota_files = settings.quota_files;
-  folder.trash = settings.trash;
-  store_folder(state, copy.inode(), folder);
   return copy;
+}
+
+Result<void> bring_settings(State& state, InodeNumber directory, InodeNumber deleted) {
+  MENDFS_TRY(const FolderRecord settings, load_folder(state, deleted));
+  MENDFS_TRY(FolderRecord folder, load_folder(state, directory));
+  take_settings(folder, settings);
+  store_folder(state, directory, folder);
+  return {};
+}
+
+Result<bool> can_merge_into(State& state, InodeNumber inode, const InodeRecord& deleted) {
+  const std::string name(protocol::kAccessAclName);
+  MENDFS_TRY(const InodeRecord there, load_named_inode(state, inode));
+  MENDFS_TRY(const std::optional<std::string> acl_there, find_xattr(state, there, name));
+  MENDFS_TRY(const std::optional<std::string> acl_deleted, find_xattr(state, deleted, name));
+  return can_merge(there.attributes, acl_there.value_or(""), deleted.attributes, acl_deleted.value_or(""));
 }
 
 Result<RestoreReply::Item> restore_entry(Context& context, TrashRecord entry, InodeNumber into,
@@ -93,15 +106,18 @@ Result<RestoreReply::Item> restore_entry(Context& context, TrashRecord entry, In
   MENDFS_TRY(const Dentries dentries, Dentries::open(state, into));
   InodeRecord record;
   if (entry.is_directory) {
-    entry.is_restored = true;
+    const bool was_restored = std::exchange(entry.is_restored, true);
     state.put_record(keys::trash(entry.id), entry);
     MENDFS_TRY(const InodeRecord old, load_named_inode(state, entry.inode));
     MENDFS_TRY(const std::optional<InodeNumber> taken, dentries.find(entry.name));
     if (taken) {
-      MENDFS_TRY(const InodeRecord there, load_named_inode(state, *taken));
-      if (can_stand_in(there.attributes, old.attributes)) return RestoreReply::Item{*taken, ""};
+      MENDFS_TRY(const bool merges, can_merge_into(state, *taken, old));
+      // Only once: an administrator may have ended a setting since.
+      if (merges && !was_restored) MENDFS_TRY_VOID(bring_settings(state, *taken, entry.inode));
+      if (merges) return RestoreReply::Item{*taken, ""};
     }
     MENDFS_TRY(record, copy_directory(state, old));
+    MENDFS_TRY_VOID(bring_settings(state, record.inode(), entry.inode));
   } else {
     MENDFS_TRY(record, take_from_trash(state, entry));
   }
@@ -117,6 +133,23 @@ Result<RestoreReply::Item> restore_entry(Context& context, TrashRecord entry, In
 }
 
 }  // namespace
+
+bool can_merge(const protocol::Attributes& there, std::string_view acl_there, const protocol::Attributes& deleted,
+               std::string_view acl_deleted) {
+  if (!S_ISDIR(there.mode) || there.uid != deleted.uid) return false;
+  const std::uint32_t given = there.mode & 077;
+  if (given == 0) return true;
+  if (acl_there != acl_deleted) return false;
+  // With another group, only what everybody had.
+  const std::uint32_t of_all = acl_deleted.empty() ? deleted.mode & deleted.mode >> 3 & 07 : 0;
+  return (given & ~(there.gid == deleted.gid ? deleted.mode : of_all << 3 | of_all)) == 0;
+}
+
+void take_settings(FolderRecord& there, const FolderRecord& deleted) {
+  if (there.quota_bytes == 0) there.quota_bytes = deleted.quota_bytes;
+  if (there.quota_files == 0) there.quota_files = deleted.quota_files;
+  if (!there.trash) there.trash = deleted.trash;
+}
 
 Body apply_body(Context& context, const RestoreTrash& command) {
   RestoreReply reply;

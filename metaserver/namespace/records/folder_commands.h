@@ -45,7 +45,7 @@ struct DropTrash {
 };
 
 /// Entries get their names back, or one beside it that is free. A directory comes back as a copy, since a kernel may
-/// still take the inode for dead. If one of the same owner has its name, that one serves. No quota refuses this.
+/// still take the inode for dead. One that has its name may serve (commands/restore.h). No quota refuses this.
 struct RestoreTrash {
   struct Item {
     std::uint64_t id = 0;
@@ -62,10 +62,6 @@ struct RestoreTrash {
     v("items", items);
   }
 };
-/// Whether what was in the deleted directory may go into the one that has its name now. Somebody else's would show it.
-inline bool can_stand_in(const protocol::Attributes& there, const protocol::Attributes& deleted) {
-  return S_ISDIR(there.mode) && there.uid == deleted.uid;
-}
 struct RestoreReply {
   struct Item {
     InodeNumber inode = 0;  // 0: the entry is gone

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
@@ -50,6 +51,11 @@ Result<Sums> sums_of(const Difference& total) {
 struct Charge {
   Difference all;
   Difference asked;  // the part of it that a quota may refuse
+
+  void add(const Charge& other) {
+    all.add(other.all);
+    asked.add(other.asked);
+  }
 };
 /// By directory.
 using Charges = std::map<InodeNumber, Charge>;
@@ -65,15 +71,22 @@ void charge_file(Charges& charges, const InodeRecord& file, int sign, bool is_as
   const std::uint32_t mode = file.attributes.mode;
   InodeNumber directory = file.parent;
   if (file.is_orphan() && file.trash_count > 0)
-    directory = protocol::may_have_holes(mode) ? kTrashedSparseFiles : kTrashedFiles;
+    directory = protocol::may_have_holes(mode) || file.layering.below != 0 ? kTrashedSparseFiles : kTrashedFiles;
   const Difference one{file.is_file() ? file.attributes.size : 0, 1, 0, (mode & protocol::kSizeIsOwed) != 0 ? 1 : 0};
   add_charge(charges, directory, one, sign, is_asked);
+}
+
+/// The store takes long to find that it has no such inode.
+Result<std::optional<InodeRecord>> inode_before(State& state, const std::string& key, InodeNumber inode) {
+  MENDFS_TRY(const std::optional<Counters> counters, state.get_record_before<Counters>(keys::counters()));
+  if (counters && inode > (counters->epoch << kEpochShift | counters->inodes_made)) return std::optional<InodeRecord>();
+  return state.get_record_before<InodeRecord>(key);
 }
 
 Result<void> charge_inode(State& state, const std::string& key, const std::string& value, Charges& charges) {
   MENDFS_TRY(const InodeRecord now, unpack<InodeRecord>(value));
   if (now.is_directory()) return {};
-  MENDFS_TRY(const std::optional<InodeRecord> before, state.get_record_before<InodeRecord>(key));
+  MENDFS_TRY(const std::optional<InodeRecord> before, inode_before(state, key, now.inode()));
   if (before) charge_file(charges, *before, -1, true);
   // A file that loses a name counts where it has another one: no quota there may keep anybody from deleting.
   const bool has_lost_name = before && now.attributes.link_count < before->attributes.link_count;
@@ -110,7 +123,43 @@ Result<Charges> charges_of_command(State& state) {
 Result<void> check_charge(const FolderRecord& folder, const Difference& asked) {
   const auto bytes = static_cast<std::uint64_t>(std::clamp(asked.bytes, Wide{0}, Wide{UINT64_MAX}));
   const auto inodes = static_cast<std::uint64_t>(std::max<std::int64_t>(asked.files + asked.directories, 0));
+  // A directory may bring hard links whose bytes count only later. So a quota that is exceeded takes none.
+  if (asked.directories > 0 && folder.sums.bytes() > folder.quota_bytes) MENDFS_TRY_VOID(check_quota(folder, 1, 0));
   return check_quota(folder, bytes, inodes);
+}
+
+/// A directory whose sums may change.
+struct Charged {
+  static constexpr std::size_t kTop = SIZE_MAX;
+  InodeNumber inode = 0;
+  FolderRecord folder;
+  Charge charge;
+  std::size_t parent = kTop;  // its place in the list
+};
+
+/// These directories and all above them, each once and after its parent.
+Result<std::vector<Charged>> with_ancestors(State& state, const Charges& direct) {
+  constexpr std::size_t kUsualDepth = 16;
+  std::vector<Charged> all;
+  std::map<InodeNumber, std::size_t> places;  // in `all`, but for those that were added last
+  for (const auto& [directory, charge] : direct) {
+    if (charge.all == Difference()) continue;
+    if (all.empty()) all.reserve(kUsualDepth);
+    const std::size_t first = all.size();
+    for (std::size_t i = places.size(); i < first; ++i) places[all[i].inode] = i;
+    InodeNumber at = directory;
+    for (; at != 0 && !places.contains(at); at = all.back().folder.parent) {
+      if (all.size() - first > kDirectoryDepthMax)
+        return Error{ErrorCode::Corruption, "the metadata store holds a circle of directories"};
+      MENDFS_TRY(const FolderRecord folder, load_folder(state, at));
+      all.push_back({at, folder, {}});
+    }
+    std::reverse(all.data() + first, all.data() + all.size());
+    std::size_t last = at == 0 ? Charged::kTop : places[at];
+    for (std::size_t i = first; i < all.size(); ++i) all[i].parent = std::exchange(last, i);
+    all[last].charge.add(charge);
+  }
+  return all;
 }
 
 Result<void> check_not_below(std::optional<std::uint64_t> quota, std::uint64_t used, const char* what) {
@@ -134,21 +183,27 @@ Result<void> check_quota(const FolderRecord& folder, std::uint64_t bytes, std::u
   return {};
 }
 
+Result<void> check_other_name(State& state, const InodeRecord& file, InodeNumber from, InodeNumber to) {
+  MENDFS_TRY(const CountedNames counted, load_counted_names(state));
+  if (!counted.has_quotas) return {};
+  MENDFS_TRY(const std::vector<Ancestor> folders, folders_from(state, to));
+  const auto nearest = std::ranges::find_if(
+      folders, [](const Ancestor& one) { return one.folder.quota_bytes != 0 || one.folder.quota_files != 0; });
+  if (nearest == folders.end()) return {};
+  for (const InodeNumber known : {file.parent, from}) {
+    MENDFS_TRY(const std::vector<Ancestor> above, folders_from(state, known));
+    if (std::ranges::count(above, nearest->inode, &Ancestor::inode) > 0) return {};
+  }
+  return Error{ErrorCode::CrossDevice, "a hard link does not lead into a folder with a quota: copy the file"};
+}
+
 Result<void> update_sums(Context& context, Quotas quotas) {
   State& state = context.state;
   MENDFS_TRY(const Charges direct, charges_of_command(state));
-  std::map<InodeNumber, std::pair<FolderRecord, Charge>> changed;
-  for (const auto& [directory, charge] : direct) {
-    if (charge.all == Difference()) continue;
-    MENDFS_TRY(const std::vector<Ancestor> folders, folders_from(state, directory));
-    for (const Ancestor& above : folders) {
-      Charge& sum = changed.try_emplace(above.inode, above.folder, Charge()).first->second.second;
-      sum.all.add(charge.all);
-      sum.asked.add(charge.asked);
-    }
-  }
-  for (auto& [directory, change] : changed) {
-    auto& [folder, charge] = change;
+  MENDFS_TRY(std::vector<Charged> all, with_ancestors(state, direct));
+  for (; !all.empty(); all.pop_back()) {
+    auto& [directory, folder, charge, parent] = all.back();
+    if (parent != Charged::kTop) all[parent].charge.add(charge);
     if (charge.all == Difference()) continue;
     if (quotas == Quotas::Obeyed) MENDFS_TRY_VOID(check_charge(folder, charge.asked));
     Difference total = difference_of(folder.sums);

@@ -105,6 +105,15 @@ class Trash(WithTrash):
         self.assertTrue((tree / "link").samefile(tree / "a" / "b" / "file"))
         self.assertEqual((self.sums("/tree"), self.trashed("/")), ((300_000, 3, 3), []))
 
+    def test_a_restore_says_what_stays(self):
+        script = "mkdir t; echo > t/old; rm t/old; sleep 0.1; echo > t/a; echo > t/b; rm t/a; rm t/b; rmdir t"
+        subprocess.run(["sh", "-ec", script], cwd=self.mnt, check=True)
+        tree = self.mnt / "t"
+        self.assertIn(f"1 name stays in the trash, from earlier deletions. To get all back: "
+                      f"mend trash restore --all {tree}", self.said("trash", "restore", tree))
+        self.assertEqual(sorted(os.listdir(tree)), ["a", "b"])
+        self.assertEqual(self.told("trash", "restore", tree / "old")["files"], 1)
+
     def test_a_restore_replaces_nothing(self):
         file = self.mnt / "file"
         file.write_text("old")
@@ -140,12 +149,15 @@ class Trash(WithTrash):
                           ["set", "--quota", "much", "/"], ["du", self.mnt / "none"],
                           ["set", "--trash", "99999d", "/"], ["set", "--quota-files", "-1", "/"],
                           ["set", "--quota", "1", "/"], ["set", "--quota", "1G", "/file"], ["du", "/none"],
+                          ["set", "--quota", "1G", "--trash", "off", "--copies", 9, "/"],
+                          ["set", "--quota", "1", "--copies", 1, "/"],
                           ["trash", "restore", "/none"], ["versions", "/file", "--restore", 0],
                           ["versions", "/file", "--restore", 1]):
             with self.subTest(arguments=arguments):
                 self.assertTrue(self.refused(*arguments))
         told = self.told("du", "/")
         self.assertEqual((told["quota_bytes"], told["quota_files"], told["trash_seconds"]), (0, 0, 86400))
+        self.assertEqual(self.told("set", "/")["copies"], 2)
 
 
 class Quotas(WithTrash):

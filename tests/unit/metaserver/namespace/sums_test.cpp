@@ -92,9 +92,9 @@ TEST_CASE_METHOD(Counted, "no quota refuses the news of bytes that are stored", 
 
 TEST_CASE_METHOD(Counted, "a folder that is over its quota can be cleaned, and keeps nobody from deleting", "[sums]") {
   const InodeNumber deep = directory(in, "deep");
+  for (const char* name : {"a", "b"}) expect_ok(link_request(file_of(out, name, 500), in, name));
   REQUIRE(set(in, {.quota_bytes = 100, .quota_files = 3}) == ErrorCode::Ok);
   const InodeNumber inode = file_of(in, "f", 500);
-  for (const char* name : {"a", "b"}) expect_ok(link_request(file_of(out, name, 500), in, name));
   file(out, "new");
   remove(out, "a");
   expect_ok(rename_request(out, "new", out, "b"));
@@ -105,6 +105,24 @@ TEST_CASE_METHOD(Counted, "a folder that is over its quota can be cleaned, and k
   expect_ok(rename_request(in, "deep", out, "deep"));
   remove(in, "b");
   CHECK(sums(in) == Amount{});
+}
+
+TEST_CASE_METHOD(Counted, "hard links are no way around a quota", "[sums]") {
+  const InodeNumber deep = directory(in, "deep");
+  REQUIRE(set(in, {.quota_bytes = 100}) == ErrorCode::Ok);
+  expect_ok(link_request(file(in, "own"), deep, "own"));
+  const InodeNumber inode = file_of(out, "f", 500);
+  CHECK(code(link_request(inode, deep, "f")) == ErrorCode::CrossDevice);
+  expect_ok(link_request(inode, out, "g"));
+  CHECK(code(rename_request(out, "g", deep, "g")) == ErrorCode::CrossDevice);
+
+  // Inside a folder they get in, until the quota is exceeded.
+  expect_ok(link_request(inode, directory(out, "box"), "f"));
+  expect_ok(rename_request(out, "box", in, "box"));
+  expect_ok(rename_request(inode_of(in, "box"), "f", deep, "moved"));
+  for (const char* name : {"f", "g"}) remove(out, name);
+  directory(out, "next");
+  CHECK(code(rename_request(out, "next", in, "next")) == ErrorCode::OverQuota);
 }
 
 /// Changes of all kinds among few names, so that they meet.

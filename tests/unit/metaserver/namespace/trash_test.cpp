@@ -95,6 +95,46 @@ TEST_CASE_METHOD(WithTrash, "a restore goes beside a name that is taken", "[tras
   CHECK(inode_of(lab, "f") == now_there);
 }
 
+TEST_CASE_METHOD(WithTrash, "a folder is merged only into one that shows no more, and brings its settings", "[trash]") {
+  const InodeNumber closed = expect_ok(make_request(lab, "d", S_IFDIR | 0750)).inode;
+  REQUIRE(set(closed, {.quota_bytes = 5, .quota_files = 6, .trash = 2 * kHour}) == ErrorCode::Ok);
+  remove(lab, "d");
+  protocol::MakeRequest again = make_request(lab, "d", S_IFDIR | 0750);
+  bool is_merged = false;
+  SECTION("with a wider mode") { again.mode |= 0005; }
+  SECTION("with another group") { ++again.gid; }
+  SECTION("alike") { is_merged = true; }
+  const InodeNumber there = expect_ok(again).inode;
+  REQUIRE(set(there, {.quota_files = 9}) == ErrorCode::Ok);
+  const InodeNumber restored = restore(trash().at(0).id, lab).inode;
+  CHECK((restored == there) == is_merged);
+  CHECK(names->folder(restored)->quota_bytes == 5);
+  CHECK(names->folder(restored)->quota_files == (is_merged ? 9 : 6));
+  CHECK(names->retention(restored)->count() == 2 * kHour);
+}
+
+TEST_CASE_METHOD(WithTrash, "the size of a deleted clone is not taken for its space", "[trash]") {
+  protocol::CloneRequest request;
+  request.source = file_of(lab, "big", 100);
+  request.inode = file(lab, "clone");
+  expect_ok(request);
+  remove(lab, "clone");
+  CHECK(sums(kTrashedFiles) == Amount{});
+  CHECK(sums(kTrashedSparseFiles) == Amount{100, 1, 0});
+}
+
+TEST_CASE_METHOD(WithTrash, "of very many folders that have had one name, only the newest are read", "[trash]") {
+  InodeNumber last = 0;
+  for (int i = 0; i < 200; ++i) {
+    last = directory(lab, "lock");
+    remove(lab, "lock");
+  }
+  const std::vector<InodeNumber> former = *names->trashed_directories(lab, "lock");
+  CHECK(former.size() >= 64);
+  CHECK(former.size() <= 128);
+  CHECK(former.back() == last);
+}
+
 TEST_CASE_METHOD(WithTrash, "each name of a file is kept, and the file until the last of them goes", "[trash]") {
   const InodeNumber inode = file_of(lab, "a", 100);
   expect_ok(link_request(inode, lab, "b"));
