@@ -321,13 +321,18 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
   std::vector<PendingCuts> files;
   for (const InodeNumber inode : inodes) {
     MENDFS_TRY(InodeRecord record, load_named_inode(state_, inode));
+    std::vector<protocol::CutRecord> before;
+    // Whoever still writes to a layer of the file must not get past its cut.
+    if (!record.attributes.below.empty()) before = protocol::records_of(protocol::ref_of(record.attributes));
+    if (record.layering.news)
+      for (protocol::CutRecord& told : protocol::records_of(*record.layering.news)) before.push_back(std::move(told));
     files.push_back({inode,
                      {.inode = record.attributes.data(),
                       .cuts = std::move(record.attributes.cuts),
                       .deleted = record.deleting,
                       .moved_to = record.moved_to},
-                     record.attributes.layout});
-    if (record.layering.news) files.back().before = protocol::records_of(*record.layering.news);
+                     record.attributes.layout,
+                     std::move(before)});
   }
   return files;
 }

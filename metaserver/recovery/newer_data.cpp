@@ -75,7 +75,7 @@ Task<Result<void>> NewerData::compare_trash() {
   }
 }
 
-/// Those that are only open, and frozen copies: their layers may have been merged since.
+/// Those that are only open, and frozen copies: they may have been cloned since, and their layers merged.
 Task<Result<void>> NewerData::compare_nameless() {
   for (InodeNumber after = 0;;) {
     MENDFS_CO_TRY(std::vector<protocol::Attributes> page, submitter_.checked(names_.inodes(after, kFilesAtOnce)));
@@ -83,7 +83,7 @@ Task<Result<void>> NewerData::compare_nameless() {
     after = page.back().inode;
     Files files;
     for (protocol::Attributes& attributes : page) {
-      if (attributes.link_count > 0 || attributes.below.empty() || protocol::is_layer(attributes.mode)) continue;
+      if (attributes.link_count > 0 || !S_ISREG(attributes.mode) || protocol::is_layer(attributes.mode)) continue;
       MENDFS_CO_TRY(const InodeRecord record, submitter_.checked(names_.record(attributes.inode)));
       if (record.trash_count == 0) files.emplace_back().entry.attributes = std::move(attributes);
     }
@@ -198,7 +198,8 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
     CutList cuts;
     for (const Cut& cut : now.cuts.cuts())
       if (cut.size != kEndless) cuts.add(cut);
-    std::uint64_t size = std::max(std::min(old.size, cuts.limit_for(old.cuts.number())), least_size(now));
+    const std::uint64_t kept = files[i].now.merged_size.value_or(std::min(old.size, cuts.limit_for(old.cuts.number())));
+    std::uint64_t size = std::max(kept, least_size(now));
     for (const protocol::ExtentsReply& reply : replies) size = std::max(size, reply.sizes.at(i));
     // Mounts take a lower number for an older state.
     if (cuts.number() < old.cuts.number()) cuts.add({old.cuts.number(), size});

@@ -6,6 +6,26 @@
 
 namespace mendfs::metaserver {
 
+namespace {
+
+/// `told`: the file's layers before its top was merged away. `top`: the one of them that is the first now.
+std::uint64_t size_after_merge(const protocol::Attributes& old, const std::vector<Layer>& told, const Layer& top,
+                               const KnownRecords& known) {
+  CutList own = told.front().cuts;
+  own.merge(known.at(told.front().number).cuts);
+  const std::uint64_t kept = std::min(old.size, own.limit_for(old.cuts.number()));
+  const std::vector<Cut>& cuts = top.cuts.cuts();
+  const auto last = std::find_if(cuts.rbegin(), cuts.rend(), [](const Cut& cut) { return cut.size != kEndless; });
+  if (last == cuts.rend() || last->number <= std::ranges::find(told, top.number, &Layer::number)->cuts.number())
+    return kept;
+  // A merge cuts at a limit. Once the file has the number as its top, each cut is at its size.
+  const bool is_limit = std::ranges::count(told, last->size, &Layer::limit) > 0 ||
+                        std::ranges::count(old.below, last->size, &Layer::limit) > 0;
+  return top.cuts.is_sealed() && is_limit ? kept : last->size;
+}
+
+}  // namespace
+
 void add_known(KnownRecords& known, const protocol::CutRecord& record) {
   protocol::CutRecord& all = known[record.inode];
   all.cuts.merge(record.cuts);
@@ -60,7 +80,11 @@ std::optional<NewestLayers> find_newest_layers(const protocol::Attributes& old, 
       if (++i < before.size()) limit = std::min(limit, before[i].limit);
     }
   }
-  return NewestLayers{{now.front().number, layout, now.front().cuts, 0, {now.begin() + 1, now.end()}}, false};
+  const Layer& top = now.front();
+  NewestLayers found{{top.number, layout, top.cuts, 0, {now.begin() + 1, now.end()}}, false};
+  if (top.number != before.front().number && top.number != old.data())
+    found.merged_size = size_after_merge(old, before, top, known);
+  return found;
 }
 
 }  // namespace mendfs::metaserver

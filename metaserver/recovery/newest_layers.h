@@ -18,6 +18,8 @@ void add_known(KnownRecords& known, const protocol::CutRecord& record);
 struct NewestLayers {
   protocol::FileRef file;  // if it is deleted: only a number that is
   bool is_deleted = false;
+  /// If its top was merged into a lower number, whose cuts are not its truncates: it has at least this size.
+  std::optional<std::uint64_t> merged_size = std::nullopt;
 };
 
 /// Nothing: the dataservers must be asked for more numbers first, which are added to `missing`.

@@ -264,6 +264,7 @@ Task<Result<void>> LeaderService::restore() {
   const Time begun = env_.loop.now();
   MENDFS_CO_TRY(const std::vector<std::string> dataservers, named_dataservers(env_.disk));
   parts_->read_only.turn_on(what);
+  parts_->sessions.keep_orphans(true);
   while (parts_->read_only.is_on()) {
     std::vector<std::string> named = dataservers;
     const Result<void> accepted = co_await parts_->leadership.accept_old_metadata(wanted, std::move(named));
@@ -278,6 +279,7 @@ Task<Result<void>> LeaderService::restore() {
   NewerData newer_data(env_, member_, parts_->names, parts_->submitter, parts_->map, parts_->calls, say,
                        parts_->leadership.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
+  parts_->sessions.keep_orphans(false);
   const Result<void> replaced =
       co_await replace_ended_pools(&env_, &parts_->names, &parts_->map, &parts_->pools, &parts_->copies_mutex);
   // All that is there can be served, and the PoolKeeper tries again.

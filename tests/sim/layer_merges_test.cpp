@@ -134,6 +134,40 @@ TEST_CASE_METHOD(LayeredFiles, "17: the file that a restore finds deleted does n
   CHECK(content("empty") == base);
 }
 
+TEST_CASE_METHOD(LayeredFiles, "17: a restore leaves a merged file its hole at the end", "[layers]") {
+  truncate("base", kSize - 1);
+  clone("base", "clone");
+  change("clone", 0, "x");
+  truncate("clone", 10 * kSize);
+  SECTION("that has taken the layer as its top") {}
+  SECTION("that shares it") { clone("clone", "second"); }
+  const std::string checkpoint = make_checkpoint();
+  const InodeNumber lowest = attributes("clone").below.back().number;
+  remove("base");
+  REQUIRE(world.run_until([&] { return stored() == std::set<InodeNumber>{lowest}; }, 60s));
+  world.run_for(5s);
+  restore(checkpoint);
+  std::string expected = with(base.substr(0, kSize - 1), 0, "x");
+  expected.resize(10 * kSize);
+  CHECK(attributes("clone").size == expected.size());
+  CHECK((content("clone") == expected));
+}
+
+TEST_CASE_METHOD(LayeredFiles, "17: a restore keeps the clone of a file that had no name", "[layers]") {
+  filesystem->release(make("empty"));
+  const client::HandleId source = open(*filesystem, "base", false);
+  remove("base");
+  const std::string checkpoint = make_checkpoint();
+  const client::HandleId target = open(*filesystem, "empty", true);
+  REQUIRE(run(world, filesystem->clone(*filesystem->offer(source), target)).ok());
+  sync_and_close(*filesystem, target);
+  filesystem->release(source);
+  world.run_for(GENERATE(2s, 30s));
+  restore(checkpoint);
+  world.run_for(200s);
+  CHECK(content("empty") == base);
+}
+
 TEST_CASE_METHOD(LayeredFiles, "18: a restored checkpoint drops what was deleted, and merges nothing", "[layers]") {
   clone("base", "first");
   change("base", 0, "one");

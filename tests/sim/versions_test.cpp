@@ -91,10 +91,33 @@ TEST_CASE_METHOD(LayeredFiles, "the frozen copy of an open file is settled only 
   scope.spawn(detail::keep_result(truncating("base", 0), &truncated));
   world.run_for(4s);
   CHECK(versions("base").at(0).size == kSize);
+  protocol::FolderRequest restoring;
+  restoring.action = protocol::FolderRequest::Action::RestoreVersion;
+  restoring.path = "base";
+  restoring.version = 1;
+  CHECK(run(world, filesystem->ask_folder(restoring)).code() == ErrorCode::Busy);
   cluster.start_all();
   world.run_for(5s);
   CHECK(versions("base").at(0).size == kSize + 3 * kBlock);
   CHECK(content(versions("base").at(0).inode) == base + std::string(3 * kBlock, 'U'));
+}
+
+TEST_CASE_METHOD(LayeredFiles, "1: what another mount writes right after a truncate is not in the version",
+                 "[versions]") {
+  keep_trash(1h);
+  const auto writer = mount(cluster.new_client());
+  const client::HandleId handle = open(*writer, "base", true);
+  write_at(*writer, handle, 0, "a");
+  REQUIRE(run(world, writer->fsync(handle, false)).ok());
+  world.run_for(std::chrono::milliseconds(GENERATE(0, 300, 600)));
+  const protocol::Attributes before = attributes("base");
+  truncate("base", 0);
+  for (Slot slot = 0; slot < 3; ++slot) CHECK(cluster.store(slot)->cuts(before.data())->cuts.is_sealed());
+  write_at(*writer, handle, 0, "later");
+  REQUIRE(run(world, writer->fsync(handle, true)).ok());
+  world.run_for(3s);
+  CHECK(content("base") == "later");
+  CHECK(content(versions("base").at(0).inode) == base);
 }
 
 }  // namespace mendfs::sim

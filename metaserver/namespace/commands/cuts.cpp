@@ -34,7 +34,10 @@ Body apply_body(Context& context, const AcknowledgeCuts& command) {
   for (const Cut& each : cuts.cuts())
     if (each.number >= command.number) unknown.add(each);
   cuts = std::move(unknown);
-  if (command.number == cuts.number()) context.queues.remove(context.state, keys::kCutTag, command.inode);
+  if (command.number == cuts.number()) {
+    context.queues.remove(context.state, keys::kCutTag, command.inode);
+    record.layering.news.reset();
+  }
   store_inode(context.state, record);
   return done();
 }

@@ -39,10 +39,8 @@ Body apply_body(Context& context, const DeleteInode& command) {
   MENDFS_TRY_VOID(store_locked_file(state, command.inode, {}));
   context.queues.remove(state, keys::kOrphanTag, command.inode);
   context.queues.remove(state, keys::kCutTag, command.inode);
-  if (record.layering.below != 0) {
-    context.queues.remove(state, keys::kUnsettledTag, command.inode);
-    record.layering.news = protocol::ref_of(record.attributes);
-  }
+  context.queues.remove(state, keys::kUnsettledTag, command.inode);
+  if (record.layering.below != 0) record.layering.news = protocol::ref_of(record.attributes);
   MENDFS_TRY(Counters counters, load_counters(state));
   --counters.inode_count;
   store_counters(state, counters);

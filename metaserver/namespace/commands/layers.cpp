@@ -141,6 +141,9 @@ Result<void> limit_layers(Context& context, InodeRecord& file, std::uint64_t siz
     return resolve_layers(context.state, file);
   }
   MENDFS_TRY_VOID(seal(context, file.layering.below));
+  // A writer on another mount may take one of these for the top. So their seals are told with the file's cut.
+  MENDFS_TRY(const InodeRecord left, load_named_inode(context.state, file.layering.below));
+  file.layering.news = protocol::ref_of(left.attributes);
   MENDFS_TRY(InodeRecord note, make_note(context, file, true));
   tell_layers(context, file, std::move(note));
   return {};

@@ -77,6 +77,8 @@ Result<void> collapse(Context& context, InodeRecord layer) {
   context.state.remove(keys::layer_of(layer.attributes.data()));
   MENDFS_TRY_VOID(take_bytes(context, file, layer));
   MENDFS_TRY_VOID(limit_layers(context, file, size));
+  // It cuts nothing off. The restore of a checkpoint takes the size from it.
+  if (size < file.attributes.size) file.attributes.cuts.add({file.attributes.cuts.number() + 1, file.attributes.size});
   file.attributes.merge_cuts = file.attributes.cuts.number() - truncated_at;
   store_inode(context.state, file);
   begin_deletion(context, layer);

@@ -50,6 +50,13 @@ Result<CountedNames> load_counted_names(State& state) {
 }
 
 Result<void> add_name(State& state, InodeRecord& record, InodeNumber directory, const std::string& name) {
+  if (record.layering.below != 0) {
+    MENDFS_TRY(const std::optional<std::string> unsettled,
+               state.get(keys::queued(keys::kUnsettledTag, record.inode())));
+    if (unsettled)
+      return Error{ErrorCode::Busy,
+                   "this version was being written, and its size is known once all its dataservers answer"};
+  }
   MENDFS_TRY(const bool is_counted, is_name_counted(state, directory, name));
   if (!is_counted) return {};
   if (record.is_directory()) return set_folder_parent(state, record.inode(), directory);

@@ -111,6 +111,16 @@ TEST_CASE_METHOD(LayersFixture, "a file that is open for writing gets a new top 
   CHECK(expect_ok(protocol::CloneRequest{{}, inode_of(kRootInode, "target"), copy}).attributes.size == 7000);
 }
 
+TEST_CASE_METHOD(LayersFixture, "a frozen copy that is deleted waits to be settled no more", "[namespace]") {
+  expect_ok(open_for_write(source), kOtherSession);
+  const InodeNumber copy = take_copy(source);
+  // As a restore does that finds it deleted.
+  if (GENERATE(false, true)) REQUIRE(apply(TakePlace{copy, {copy, attributes(copy).layout}}).code == ErrorCode::Ok);
+  give_back(copy);
+  forget_deletions();
+  CHECK(names->unsettled_copies(0, 10)->empty());
+}
+
 TEST_CASE_METHOD(LayersFixture, "12: a merge that is begun again shuts the earlier one out", "[namespace]") {
   const InodeNumber copy = take_copy(source);
   write(source);
