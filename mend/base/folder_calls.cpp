@@ -98,8 +98,6 @@ CLI::Option* add_target(CLI::App& app, Target& target, const std::string& descri
 Task<Result<FolderReply>> ask_folder(Servers* servers, Target target, FolderRequest request) {
   Result<FolderReply> reply = Error{};
   if (target.is_in_mount) {
-    // A command ends by stopping the loop, which must have begun to run by then.
-    co_await turn_for_long(servers->loop());
     reply = ask_through_mount(target.path, std::move(request));
   } else {
     request.path = target.path;

@@ -125,7 +125,10 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   if (folder) lines += describe_settings(*folder) + describe_retention(*folder, options.settings.trash.has_value());
   const std::uint64_t following = number(*kept, "following");
   if (migrates)
-    lines += "Existing files are migrated in the background. Without options, this command shows the progress.\n";
+    lines +=
+        "Existing files are migrated in the background. Clones share no blocks afterwards, so each takes its full "
+        "size.\n"
+        "Without options, this command shows the progress.\n";
   else if (following > 0)
     lines += fmt::format("still migrating: {}\n", count_of(following, "folder", "folders"));
   for (const rpc::Struct& file : structs(*kept, "waiting"))
@@ -140,7 +143,8 @@ void add_set(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<SetOptions>();
   CLI::App& app = add_command(group, "set",
                               "Sets how the files in a folder are kept, and says which losses they survive. Existing "
-                              "files are migrated in the background. Also sets its quota and its trash. What is not "
+                              "files are migrated in the background. Clones share no blocks afterwards, so each takes "
+                              "its full size. Also sets its quota and its trash. What is not "
                               "named stays as it is.",
                               choice);
   cli::add_redundancy(app, options->wanted);
