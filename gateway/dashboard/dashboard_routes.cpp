@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <charconv>
+#include <chrono>
 #include <map>
 #include <set>
 #include <utility>
@@ -20,6 +21,8 @@ constexpr std::uint64_t kBlocksPerPage = 64;
 constexpr std::size_t kLabRequestMax = 8192;
 constexpr std::uint32_t kEventsPerServer = 250;
 constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths takes no more
+/// The daily one is a full copy.
+constexpr Duration kCheckpointWaitMax = std::chrono::seconds(30);
 
 using Parameters = std::vector<rpc::Value>;
 
@@ -73,14 +76,26 @@ Task<Json> paths_of(Backend* backend, std::set<std::uint64_t> inodes) {
   co_return paths;
 }
 
-/// The newest of all dataservers, what their files and finders are called, and who is "silent".
+/// Of files that have left the trash early. "node": the dataserver that needed their space, if that was why.
+Task<Json> events_of_trash(Cluster* cluster) {
+  const Result<Json> status = co_await cluster->ask_metaserver("ring.status");
+  Json events = Json::array();
+  if (!status) co_return events;
+  for (Json event : member_of(member_of(*status, "trash"), "events")) {
+    if (event.contains("server")) event["node"] = node_name(static_cast<std::uint32_t>(whole_number(event, "server")));
+    events.push_back(std::move(event));
+  }
+  co_return events;
+}
+
+/// The newest of all dataservers and of the trash, what their files and finders are called, and who is "silent".
 Answer tell_events(Backend* backend) {
   Cluster& cluster = backend->cluster;
   MENDFS_CO_TRY(const std::vector<Address> servers, co_await cluster.dataservers());
   std::vector<Task<Result<Json>>> questions;
   for (std::uint32_t slot = 0; slot < servers.size(); ++slot) questions.push_back(events_of_slot(&cluster, slot));
   const std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
-  Json events = Json::array();
+  Json events = co_await events_of_trash(&cluster);
   Json silent = Json::array();
   std::set<std::uint64_t> inodes;
   for (std::uint32_t slot = 0; slot < answers.size(); ++slot) {
@@ -118,6 +133,21 @@ Answer tell_metadata(Backend* backend) {
   const Result<Json> status = co_await backend->cluster.ask_metaserver("meta.status");
   const Json answer = {{"status", status ? *status : Json()}};
   co_return json_reply(answer);
+}
+
+/// Of the metaserver that leads, the oldest first.
+Answer tell_checkpoints(Backend* backend) {
+  Json answer;
+  MENDFS_CO_TRY(answer["checkpoints"], co_await backend->cluster.ask_metaserver("checkpoint.list"));
+  co_return json_reply(answer);
+}
+
+Answer make_checkpoint(Backend* backend) {
+  Parameters none;
+  Json answer;
+  MENDFS_CO_TRY(answer["name"],
+                co_await backend->cluster.ask_metaserver("checkpoint.create", std::move(none), kCheckpointWaitMax));
+  co_return json_reply(answer, 201);
 }
 
 Answer tell_history(const History* history, double after) {
@@ -224,6 +254,8 @@ void add_dashboard_routes(Routes& routes, Backend& backend, const History& histo
     return tell_locks(shared, query_value(exchange.request().query, "after").value_or("0"));
   });
   routes.add("GET", "/api/metadata", [=](Exchange&, Arguments) { return tell_metadata(shared); });
+  routes.add("GET", "/api/checkpoints", [=](Exchange&, Arguments) { return tell_checkpoints(shared); });
+  routes.add("POST", "/api/checkpoints", [=](Exchange&, Arguments) { return make_checkpoint(shared); });
   routes.add("GET", "/api/history", [=](Exchange& exchange, Arguments) {
     return tell_history(samples, number_in_query(exchange.request(), "after"));
   });

@@ -20,6 +20,13 @@ std::string path_below(const Path& path, const std::string& rest) {
   return path.empty() && !rest.empty() ? rest : to_string(path) + rest;
 }
 
+/// JSON has only UTF-8. This leads to a name of any bytes.
+std::string address_in_trash(const std::string& path) {
+  std::string address = "/api/trash";
+  for (const char byte : path) address.append(byte == '/' ? "/" : encode_percent(std::string_view(&byte, 1)));
+  return address;
+}
+
 Json json_of_amount(const Path& path, const protocol::Amount& amount) {
   return {{"path", to_string(path)}, {"bytes", amount.bytes}, {"files", amount.files}, {"folders", amount.directories}};
 }
@@ -72,7 +79,11 @@ Answer list_trash(Exchange& exchange, Home& home, Path path) {
   Json answer;
   answer["path"] = to_string(path);
   answer["entries"] = Json::array();
-  for (const protocol::TrashEntry& entry : page.entries) answer["entries"].push_back(json_of_entry(path, entry));
+  for (const protocol::TrashEntry& entry : page.entries) {
+    Json described = json_of_entry(path, entry);
+    described["url"] = address_in_trash(path_below(path, entry.path));
+    answer["entries"].push_back(std::move(described));
+  }
   answer["incomplete_until"] = seconds_in(page.incomplete_until);
   answer["next"] = page.next.empty() ? Json() : Json(page.next);
   co_return json_reply(answer);

@@ -175,6 +175,7 @@ std::vector<Seed> make_seeds() {
                            "/api/events",
                            "/api/locks",
                            "/api/me",
+                           "/api/checkpoints",
                            "/api/metadata",
                            "/api/history?after=1.5",
                            "/api/blocks/docs/a?first=0",
