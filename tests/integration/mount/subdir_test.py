@@ -48,6 +48,22 @@ class Subdir(Scenario):
         copies("--copies", "1", part / "inner")
         self.assertEqual([copies(path) for path in (system.mnt / "moved" / "inner", lab / "inner", part)], [1, 2, 2])
 
+    def test_a_listing_does_not_lead_out_of_the_folder(self):
+        system = self.cluster(dataservers=2)
+        whole = system.mount()
+        (whole.path / "lab" / "sub").mkdir(parents=True)
+        (whole.path / "outside").touch()
+        sub = os.open(system.mount(options=["subdir=/lab"]).path / "sub", os.O_RDONLY)
+        try:
+            (whole.path / "lab" / "sub").rename(whole.path / "sub")
+            (whole.path / "lab").rename(whole.path / "sub" / "lab")
+            whole.unmount()  # the kernel keeps the names of a listing only where no other mount is
+            self.assertEqual(os.listdir(sub), ["lab"])
+            with self.assertRaises(OSError):
+                os.stat("lab/outside", dir_fd=sub)
+        finally:
+            os.close(sub)
+
     def test_only_the_first_folder_is_made(self):
         system = self.cluster(dataservers=2)
         (system.mount(options=["subdir=lab"]).path / "file").touch()
