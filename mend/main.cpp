@@ -6,6 +6,7 @@
 #include "cli/known_metaservers.h"
 #include "env/posix/posix_world.h"
 #include "mend/base/commands.h"
+#include "mend/host/tokens.h"
 
 namespace {
 
@@ -29,6 +30,7 @@ int main(int argc, char** argv) {
   mend::Choice choice;
   mend::add_commands(line.app(), choice);
   if (std::optional<int> exit_code = line.parse(argc, argv)) return *exit_code;
+  mend::hide_tokens({argv + 1, argv + argc});
   choice.key_file = line.key_file();
   if (choice.run_alone) return say(choice.run_alone());
   choice.clues.known = cli::KnownMetaservers::read().addresses;

@@ -15,6 +15,7 @@
 #include "mend/base/folder_calls.h"
 #include "mend/cluster/meta_text.h"
 #include "mend/host/this_host.h"
+#include "mend/host/tokens.h"
 #include "protocol/meta/session.h"
 #include "rpc/xml.h"
 
@@ -38,12 +39,22 @@ Result<void> read_group(ClusterView& view, const rpc::Struct& status) {
   return {};
 }
 
+/// Only those that have a key tell.
+Task<void> ask_members_for_hosts(Servers* servers, ClusterView* view) {
+  std::vector<Address> answering;
+  for (const ClusterView::Metaserver& member : view->members)
+    if (member.answers) answering.push_back(member.address);
+  const std::vector<ServerKeys> answers = co_await ask_for_keys(servers, std::move(answering));
+  for (ClusterView::Metaserver& member : view->members)
+    for (const ServerKeys& told : answers)
+      if (told.address == member.address && told.report) member.host = told.report->server.host();
+}
+
 Task<std::vector<Address>> find_spares(Servers* servers, const ClusterView* view) {
   std::vector<Address> candidates;
   std::vector<Task<Result<rpc::Value>>> questions;
   for (const std::string& host : view->hosts()) {
-    const auto is_there = [&](const ClusterView::Metaserver& member) { return member.address.host == host; };
-    if (std::ranges::any_of(view->members, is_there)) continue;
+    if (view->has_member_on(host)) continue;
     candidates.push_back({host, kMetaserverPort});
     questions.push_back(servers->glance_at(candidates.back(), "meta.members"));
   }
@@ -163,6 +174,7 @@ Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
   if (text(group, "role") != "leader") co_return Error(ErrorCode::Unavailable, "no metaserver leads just now");
   MENDFS_CO_TRY_VOID(read_group(view, group));
   if (view.filesystem.empty()) co_return view;
+  co_await ask_members_for_hosts(servers, &view);
   view.spares = co_await find_spares(servers, &view);
   std::vector<rpc::Value> question{"/", 0, 0, 0};
   MENDFS_CO_TRY(const rpc::Struct root, members_of(co_await servers->ask("ns.set_redundancy", std::move(question))));

@@ -28,7 +28,7 @@ Task<Outcome> add_host(Servers* servers) {
 
 Task<Result<std::string>> take_host_out(Servers* servers, HostRemoval removal) {
   MENDFS_CO_TRY(const ClusterView before, co_await look_at_cluster(servers));
-  MENDFS_CO_TRY(const std::string host, find_host(before, removal.name));
+  MENDFS_CO_TRY(const LeavingHost host, find_host(before, removal.name));
   if (removal.is_dry_run) {
     MENDFS_CO_TRY(const std::vector<Step> steps, steps_to_remove(before, host));
     co_return describe_steps(steps) + "Nothing was changed.\n";
@@ -38,11 +38,11 @@ Task<Result<std::string>> take_host_out(Servers* servers, HostRemoval removal) {
   cli::remember_metaservers(after.metaservers());
   std::string units = "mendfs-gateway mendfs-metaserver";
   for (const ClusterView::Dataserver& server : before.dataservers)
-    if (server.address.host == host) units += " " + dataserver_unit(server.address.port);
+    if (host.has(server.address)) units += " " + dataserver_unit(server.address.port);
   co_return fmt::format(
       "{} has left, and can be switched off. If it stays on, type there: systemctl disable --now {}\n"
       "It has the key until you replace that: mend key rotate\n{}",
-      host, units, describe_protection(after));
+      host.name, units, describe_protection(after));
 }
 
 Task<Outcome> remove_host(Servers* servers, HostRemoval removal) {

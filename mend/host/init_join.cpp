@@ -174,7 +174,8 @@ Task<Result<std::string>> run_join(Setup* setup) {
   if (plan.changes_nothing()) say_now("This host is a member already, and has the key.\n");
   MENDFS_CO_TRY(const std::string lines, co_await set_host_up(setup, &plan, &servers, view));
   if (setup->options.is_dry_run || plan.changes_nothing()) co_return lines;
-  if (!host.known.addresses.empty() && plan.disks.empty())
+  const bool takes_key = std::ranges::any_of(plan.files, &FileChange::is_secret);
+  if (takes_key && !host.known.addresses.empty() && plan.disks.empty())
     co_return std::string("This host has the new key. Its servers and mounts take it without a restart.\n");
   co_return fmt::format("{}To mount: mount -t mendfs {}:/ /mnt\n", lines, view.members.at(0).address.host);
 }

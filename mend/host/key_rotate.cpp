@@ -32,25 +32,19 @@ Task<KeySpread> look_at_spread(Servers* servers, const ClusterView* view, KeyLin
   co_return judge_spread(key, answers, clients);
 }
 
-Error is_behind(const KeySpread& spread) {
-  return {ErrorCode::Refused,
-          fmt::format("{0} has a key that this host lacks: type mend token there, and mend join TOKEN here",
-                      spread.ahead.front())};
-}
-
 Result<void> replace_key_lines(const std::string& file, const KeyLines& key) {
   const std::optional<FileRights> rights = rights_of_file(file);
   const Result<void> written = write_whole(file, key.text(), rights.value_or(FileRights{.mode = 0600}));
   return written.ok() ? written : Error{ErrorCode::Refused, written.error().message + ". Type this as root"};
 }
 
-Task<Result<std::string>> begin_rotation(Servers* servers, std::string file) {
+Task<Result<std::string>> begin_rotation(Servers* servers, std::string file, bool is_forced) {
   // First: the servers may say that the last rotation is over, which changes the file.
   MENDFS_CO_TRY(const ClusterView view, co_await look_at_cluster(servers));
   MENDFS_CO_TRY(KeyLines key, read_key_lines(file));
   MENDFS_CO_TRY(const Address server, co_await find_token_server(servers, &view));
   const KeySpread spread = co_await look_at_spread(servers, &view, key, {});
-  if (!spread.ahead.empty()) co_return is_behind(spread);
+  MENDFS_CO_TRY_VOID(check_begin(spread, is_forced));
   const bool has_begun = key.has_new;
   if (!has_begun) {
     MENDFS_CO_TRY(key.secrets.emplace_back(), random_secret(kKeySize));
@@ -72,7 +66,7 @@ Task<Result<KeySpread>> wait_for_spread(Servers* servers, const ClusterView* vie
     std::vector<std::string> clients;
     for (const rpc::Struct& session : structs(status, "sessions")) clients.push_back(text(session, "client"));
     KeySpread spread = co_await look_at_spread(servers, view, key, std::move(clients));
-    if (spread.mounts.empty() || !spread.ahead.empty() || servers->loop().now() >= deadline) co_return spread;
+    if (spread.mounts.empty() || servers->loop().now() >= deadline) co_return spread;
     co_await sleep_for(servers->loop(), kSpreadLookEvery);
   }
 }
@@ -93,15 +87,10 @@ Task<Result<std::string>> finish_rotation(Servers* servers, std::string file, bo
   if (!key.has_new && key.secrets.size() > 1)
     co_return Error(ErrorCode::Refused, file + " has several keys, and no new one: begin with mend key rotate");
   MENDFS_CO_TRY(const KeySpread before, co_await wait_for_spread(servers, &view, key));
-  if (!before.ahead.empty()) co_return is_behind(before);
+  MENDFS_CO_TRY_VOID(check_finish(before, view, key.has_new, is_forced));
   if (!key.has_new && before.holding.empty() && before.silent.empty())
     co_return std::string("There is no old key to end. mend key rotate makes a new one.\n");
   const std::string lacking = before.who_lacks();
-  if (key.has_new && !lacking.empty() && !is_forced)
-    co_return Error(ErrorCode::Refused,
-                    fmt::format("these may lack the new key: {}. Type mend join TOKEN there (mend token makes one), or "
-                                "shut them out with --force",
-                                lacking));
   MENDFS_CO_TRY_VOID(replace_key_lines(file, key.only_last()));
   const KeySpread after = co_await spread_the_end(servers, &view, key.only_last());
   if (!after.holding.empty())
@@ -117,9 +106,8 @@ Task<Result<std::string>> finish_rotation(Servers* servers, std::string file, bo
 Task<Outcome> rotate_key(Servers* servers, std::string file, RotateOptions options) {
   const Result<KeyLines> key = read_key_lines(file);
   if (!key.ok()) co_return complain(key.error());
-  Task<Result<std::string>> work =
-      options.finishes ? finish_rotation(servers, file, options.is_forced) : begin_rotation(servers, file);
-  const Result<std::string> lines = co_await std::move(work);
+  const auto work = options.finishes ? finish_rotation : begin_rotation;
+  const Result<std::string> lines = co_await work(servers, file, options.is_forced);
   if (!lines.ok()) co_return complain(lines.error());
   co_return Outcome{kExitDone, *lines, ""};
 }
@@ -132,9 +120,10 @@ void add_key_rotate(CLI::App& group, Choice& choice) {
                               "Makes a new key, and prints a token with which root on each other host fetches it. "
                               "Nothing is restarted.",
                               choice);
-  CLI::Option* finish = app.add_flag("--finish", options->finishes,
-                                     "End the old key and its connections. Refused while a host lacks the new one");
-  app.add_flag("--force", options->is_forced, "Finish all the same, and shut these hosts out")->needs(finish);
+  app.add_flag("--finish", options->finishes,
+               "End the old key and its connections. Refused while a host lacks the new one");
+  app.add_flag("--force", options->is_forced,
+               "Go on although hosts have another key or lack the new one; --finish shuts them out");
   app.callback([options, &choice] {
     choice.run = [options, &choice](Servers& servers) {
       return rotate_key(&servers, key_file_or_default(choice.key_file), *options);

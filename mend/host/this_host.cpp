@@ -92,6 +92,20 @@ bool has_line_with(const char* file, std::string_view text) {
   return false;
 }
 
+/// On whatever port. A program of that name is ours if a metaserver lies beside it.
+bool is_gateway_running() {
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry("/proc", error), last; !error && entry != last;
+       entry.increment(error)) {
+    std::error_code ignored;
+    const Path program = std::filesystem::read_symlink(entry->path() / "exe", ignored);
+    // The second is what proc_pid_exe(5) shows after an upgrade.
+    if (program.filename() != "gateway" && program.filename() != "gateway (deleted)") continue;
+    if (std::filesystem::exists(program.parent_path() / "metaserver", ignored)) return true;
+  }
+  return false;
+}
+
 /// proc_net(5). State 0A is TCP_LISTEN.
 std::set<std::uint16_t> listening_ports() {
   std::set<std::uint16_t> ports;
@@ -178,6 +192,7 @@ Result<HostFacts> look_at_host(const std::string& address, const std::vector<std
   host.store = find_store(host);
   host.has_mounts = has_line_with("/proc/self/mountinfo", " - fuse.mendfs ");
   host.has_servers = has_line_with("/proc/net/unix", " @mendfs ");
+  host.has_gateway = is_gateway_running();
   host.busy_ports = listening_ports();
   host.has_systemd = has_systemd_with_services();
   host.has_user = ::getpwnam(kServiceUser) != nullptr;

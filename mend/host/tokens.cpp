@@ -129,6 +129,13 @@ Result<Token> read_token(const std::string& word) {
   return Token::find_in(lines);
 }
 
+void hide_tokens(std::span<char*> words) {
+  for (char* word : words) {
+    const std::string_view shown = word;
+    if (shown.find('@', shown.find("mendfs-")) != std::string_view::npos) std::fill_n(word, shown.size(), 'x');
+  }
+}
+
 std::string key_file_or_default(const std::string& file) { return file.empty() ? kKeyFile : file; }
 
 Result<KeyLines> read_key_lines(const std::string& file) {

@@ -1,6 +1,7 @@
 // What the commands that make or take a token have in common.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,8 @@ namespace mendfs::mend {
 
 /// `word` is a token, or "-" for standard input, where other users of the machine do not see it.
 Result<Token> read_token(const std::string& word);
+/// Overwrites the words of a command line that have a token, also a mistyped one: ps shows them to all users.
+void hide_tokens(std::span<char*> words);
 /// `file`: as --key names it, or empty.
 std::string key_file_or_default(const std::string& file);
 Result<KeyLines> read_key_lines(const std::string& file);

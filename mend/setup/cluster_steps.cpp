@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -47,30 +48,43 @@ void protect_root(std::vector<Step>& steps, const ClusterView& view) {
                                kProtectedCopies, kProtectedWriteMin)});
 }
 
-Result<void> move_metaserver(std::vector<Step>& steps, const ClusterView& view, const std::string& host) {
+Result<void> move_metaserver(std::vector<Step>& steps, const ClusterView& view, const LeavingHost& host) {
   std::vector<ClusterView::Metaserver> staying = view.members;
-  std::erase_if(staying, [&](const auto& member) { return member.address.host == host; });
+  std::erase_if(staying, [&](const auto& member) { return host.has(member.address); });
   if (staying.size() == view.members.size()) return {};
   wait_for_votes(steps, staying);
-  const auto spare = std::ranges::find_if(view.spares, [&](const Address& one) { return one.host != host; });
+  const auto spare = std::ranges::find_if(view.spares, [&](const Address& one) { return !host.has(one); });
   if (staying.size() % 2 == 0 && spare != view.spares.end()) {
     add_member(steps, *spare);
     staying.push_back({.address = *spare});
   }
   const auto answering = static_cast<std::size_t>(std::ranges::count_if(staying, &ClusterView::Metaserver::answers));
   if (staying.empty())
-    return Error{ErrorCode::Refused, fmt::format("{} has the only metaserver: let another host join first", host)};
+    return Error{ErrorCode::Refused, fmt::format("{} has the only metaserver: let another host join first", host.name)};
   if (2 * answering <= staying.size())
-    return Error{
-        ErrorCode::Refused,
-        fmt::format("too few metaservers would answer without {}: start the others first (mend meta status)", host)};
+    return Error{ErrorCode::Refused,
+                 fmt::format("too few metaservers would answer without {}: start the others first (mend meta status)",
+                             host.name)};
   const Address& heir = std::ranges::find_if(staying, &ClusterView::Metaserver::answers)->address;
   for (const ClusterView::Metaserver& member : view.members) {
-    if (member.address.host != host) continue;
+    if (!host.has(member.address)) continue;
     if (member.leads) steps.push_back(step_for(StepKind::Transfer, "let the metaserver {} lead", heir));
     steps.push_back(step_for(StepKind::RemoveMetaserver, "remove the metaserver {}", member.address));
   }
   return {};
+}
+
+/// Each host as an address has it, and what its servers call it. A dataserver's word counts before a metaserver's: it
+/// tells machines of one name apart.
+std::multimap<std::string, std::string> names_by_address(const ClusterView& view) {
+  std::multimap<std::string, std::string> names;
+  const auto add = [&](const auto& server) {
+    names.emplace(server.address.host, server.host.empty() ? server.address.host : server.host);
+  };
+  for (const ClusterView::Dataserver& server : view.dataservers) add(server);
+  for (const ClusterView::Metaserver& member : view.members)
+    if (!names.contains(member.address.host)) add(member);
+  return names;
 }
 
 }  // namespace
@@ -88,6 +102,16 @@ std::vector<Address> ClusterView::metaservers() const {
   for (const Metaserver& member : members) all.push_back(member.address);
   all.insert(all.end(), spares.begin(), spares.end());
   return all;
+}
+
+bool ClusterView::has_member_on(const std::string& host) const {
+  return std::ranges::any_of(members, [&](const Metaserver& member) {
+    const auto is_beside = [&](const Dataserver& server) {
+      return server.address.host == host && !server.host.empty() &&
+             (server.host == member.host || server.host == member.address.host);
+    };
+    return member.address.host == host || std::ranges::any_of(dataservers, is_beside);
+  });
 }
 
 std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks) {
@@ -112,24 +136,33 @@ std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDi
   return steps;
 }
 
-Result<std::string> find_host(const ClusterView& view, const std::string& name) {
-  std::set<std::string> called;
-  for (const ClusterView::Metaserver& member : view.members)
-    if (member.address.host == name) return name;
-  for (const ClusterView::Dataserver& server : view.dataservers) {
-    if (server.address.host == name) return name;
-    if (server.host == name) called.insert(server.address.host);
+Result<LeavingHost> find_host(const ClusterView& view, const std::string& name) {
+  const std::multimap<std::string, std::string> names = names_by_address(view);
+  LeavingHost host{name, {}};
+  std::set<std::string> aliases;
+  for (const auto& [address, called] : names) {
+    if (address != name && called != name) continue;
+    host.in_addresses.insert(address);
+    aliases.insert(address);
+    aliases.insert(called);
   }
-  if (called.size() == 1) return *called.begin();
-  return Error{ErrorCode::Refused, fmt::format("no host of this filesystem is called {}: name one of {}",
-                                               as_one_line(name), fmt::join(view.hosts(), ", "))};
+  if (aliases.empty())
+    return Error{ErrorCode::Refused, fmt::format("no host of this filesystem is called {}: name one of {}",
+                                                 as_one_line(name), fmt::join(view.hosts(), ", "))};
+  // These are not taken along unasked: they may be virtual machines that were given one --host.
+  for (const auto& [address, called] : names)
+    if (!host.in_addresses.contains(address) && (aliases.contains(called) || aliases.contains(address)))
+      return Error{ErrorCode::Refused,
+                   fmt::format("the host of {} also has servers at {}: to remove all of them, call it {}",
+                               as_one_line(name), address, as_one_line(aliases.contains(called) ? called : address))};
+  return host;
 }
 
-Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const std::string& host) {
+Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const LeavingHost& host) {
   std::vector<std::uint64_t> to_drain;
   bool has_dataservers = false;
   for (const ClusterView::Dataserver& server : view.dataservers) {
-    if (server.address.host != host) continue;
+    if (!host.has(server.address)) continue;
     has_dataservers = true;
     if (!server.is_leaving) to_drain.push_back(server.slot);
   }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,7 @@ struct ClusterView {
     bool votes = true;
     bool answers = true;
     bool leads = false;
+    std::string host = {};  // its host name; empty: it has not told
   };
   std::string filesystem;  // its ID; empty: it is not made yet
   std::vector<Dataserver> dataservers;
@@ -47,6 +49,8 @@ struct ClusterView {
   std::vector<std::string> hosts() const;
   /// Members, then spares.
   std::vector<Address> metaservers() const;
+  /// `host`: one of hosts(). The member's address may name it in another way.
+  bool has_member_on(const std::string& host) const;
 };
 
 struct Step {
@@ -69,10 +73,18 @@ struct Step {
 
 std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks);
 
-/// `name`, as addresses have it: it may also be what `mend status` calls the host. Refused if there is no such host.
-Result<std::string> find_host(const ClusterView& view, const std::string& name);
+/// A machine, which the addresses of its servers may name in several ways.
+struct LeavingHost {
+  std::string name;
+  std::set<std::string> in_addresses;
+
+  bool has(const Address& server) const { return in_addresses.contains(server.host); }
+};
+/// `name`: as an address has it, or as `mend status` calls the host. Refused if there is no such host, or if the name
+/// stands for only some of its servers.
+Result<LeavingHost> find_host(const ClusterView& view, const std::string& name);
 /// None once it has left. Refused if the metaservers could not go on without it.
-Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const std::string& host);
+Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const LeavingHost& host);
 
 /// Lines that say what is not protected yet, and what to do; or that any one host may be switched off.
 std::string describe_protection(const ClusterView& view);

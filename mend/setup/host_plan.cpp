@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cli/command_line.h"
 #include "env/addresses.h"
 
 namespace mendfs::mend {
@@ -71,6 +72,16 @@ std::uint16_t gateway_port(const HostFacts& host) {
   return address.ok() ? address->port : kGatewayPort;
 }
 
+/// Somebody's choice stays, if all servers can live with it.
+Result<void> check_listen(const HostFacts& host, const char* file) {
+  const std::optional<std::string> chosen = setting_in(host.file(file), "listen");
+  if (!chosen) return {};
+  const Result<Address> address = cli::listening_address(*chosen, {host.name, 0});
+  if (address.ok() && address->port == 0 && (!is_loopback(address->host) || is_loopback(host.name))) return {};
+  return refusal("{} has listen = \"{}\": give an address that other hosts reach, without a port, or take the line out",
+                 file, as_one_line(*chosen));
+}
+
 /// Before its first disks.
 Result<void> check_blank(const HostFacts& host) {
   const auto is_allowed = [](unsigned char letter) {
@@ -84,6 +95,12 @@ Result<void> check_blank(const HostFacts& host) {
         "this host has servers already, which keep their data in {}: add a dataserver to them with mend server add, or "
         "move that directory away if nobody needs it",
         host.store);
+  if (host.has_servers || host.has_gateway)
+    return refusal(
+        "{} on this host already, and the settings in {} would change: add a dataserver with mend server add, or stop "
+        "what runs if nobody needs it",
+        host.has_servers ? "servers of mendfs run" : "a gateway of mendfs runs", kSettingsFolder);
+  for (const char* file : {kMetaserverSettings, kDataserverSettings}) MENDFS_TRY_VOID(check_listen(host, file));
   if (host.busy_ports.contains(kMetaserverPort))
     return refusal("another program listens on port {}, which the metaserver needs: stop it", kMetaserverPort);
   if (host.busy_ports.contains(gateway_port(host)))
@@ -118,15 +135,18 @@ class Planner {
  private:
   void write_settings(const std::string& metaservers, bool joins) {
     const std::string everywhere = in_quotes(host_.name.find(':') == std::string::npos ? "0.0.0.0" : "::");
+    const auto listening = [&](const std::string& settings) {
+      return setting_in(settings, "listen") ? settings : with_setting(settings, "listen", everywhere);
+    };
     std::string text = without_setting(host_.file(kMetaserverSettings), "key");
     text = with_setting(text, "port", in_quotes(to_string(Address{host_.name, kMetaserverPort})));
-    text = with_setting(text, "listen", everywhere);
+    text = listening(text);
     if (!setting_in(text, "dir")) text = with_setting(text, "dir", in_quotes(std::string(kStateFolder) + "/metastore"));
     write(kMetaserverSettings, joins ? with_setting(text, "join", "true") : without_setting(text, "join"));
 
     text = host_.file(kDataserverSettings);
     for (const char* name : {"key", "ports", "metaserver"}) text = without_setting(text, name);
-    write(kDataserverSettings, with_setting(with_setting(text, "listen", everywhere), "join", metaservers));
+    write(kDataserverSettings, with_setting(listening(text), "join", metaservers));
 
     text = without_setting(without_setting(host_.file(kGatewaySettings), "key"), "dataservers");
     text = with_setting(text, "port", std::to_string(gateway_port(host_)));
@@ -178,6 +198,7 @@ std::string use_of_key(const HostFacts& host) {
   if (!host.disks.empty() || !host.known.addresses.empty()) return "this host has joined another filesystem with it";
   if (!host.store.empty()) return "a server keeps its data in " + host.store;
   if (host.has_servers) return "servers of mendfs run on this host";
+  if (host.has_gateway) return "a gateway of mendfs runs on this host";
   return host.has_mounts ? "this host has a mount of mendfs" : "";
 }
 
@@ -189,7 +210,10 @@ Result<void> add_key(Planner& planner, const HostFacts& host, const Invitation& 
       host.key && host.known.filesystem.empty() && std::ranges::none_of(host.key->secrets, is_given);
   if (is_foreign) {
     if (const std::string use = use_of_key(host); !use.empty())
-      return refusal("{0} is another key, and in use: {1}. End that first, and move the key away", kKeyFile, use);
+      return refusal(
+          "{} is another key, and in use: {}. If it is an earlier key of the same filesystem, move it away and type "
+          "this again; nothing needs to stop. Otherwise end that use first",
+          kKeyFile, use);
     planner.write(kUnusedKeyFile, host.file(kKeyFile), true);
   }
   planner.write(kKeyFile, invitation.key.text(), true);
@@ -219,6 +243,9 @@ Result<HostPlan> plan_init(const HostFacts& host, const KeyLines& fresh) {
   if (!host.key) planner.write(kKeyFile, fresh.text(), true);
   const cli::KnownMetaservers known{"", {{host.name, kMetaserverPort}}};
   MENDFS_TRY_VOID(planner.add_servers(known.addresses, false));
+  // Tokens would hand it out, and the first rotation would delete it.
+  if (const std::string use = use_of_key(host); host.key && host.disks.empty() && !use.empty())
+    return refusal("{} may be the key of another filesystem: {}. End that first, and move the key away", kKeyFile, use);
   if (host.known.addresses.empty()) planner.write(cli::kMetaserversFile, known.text());
   return std::move(planner.plan);
 }
@@ -242,7 +269,10 @@ Result<HostPlan> plan_join(const HostFacts& host, const Invitation& invitation) 
     known.add({{host.name, kMetaserverPort}});
     MENDFS_TRY_VOID(planner.add_servers(known.addresses, true));
   }
-  if (host.known.filesystem.empty() || !planner.plan.files.empty()) planner.write(cli::kMetaserversFile, known.text());
+  // A host with disks can ask its own metaserver for the others, so new ones alone are no reason to change it.
+  const bool needs_addresses = host.disks.empty() && known.addresses != host.known.addresses;
+  if (host.known.filesystem.empty() || needs_addresses || !planner.plan.files.empty())
+    planner.write(cli::kMetaserversFile, known.text());
   return std::move(planner.plan);
 }
 

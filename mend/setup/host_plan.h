@@ -40,6 +40,7 @@ struct HostFacts {
   std::string store;  // a directory in which a server keeps something; empty: none was found
   bool has_mounts = false;
   bool has_servers = false;  // that run
+  bool has_gateway = false;  // that runs
   std::set<std::uint16_t> busy_ports;
   bool has_systemd = false;  // it runs, and has the package's services
   bool has_user = false;     // kServiceUser

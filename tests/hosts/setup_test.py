@@ -77,7 +77,7 @@ class Setup(InstalledScenario):
             machine.switch_on()
 
     def test_bad_input_changes_nothing(self):
-        h1, h2, other = self.machines("h1", "h2", "other")
+        h1, h2, other, cl = self.machines("h1", "h2", "other", "cl")
         h1.type("touch /media/c/thesis.tex")
         self.refused(h1, "mend init /media/a /media/c", "/media/c has other files, such as thesis.tex")
         self.refused(h1, "mend init /media/a /media/typo", "there is no folder /media/typo")
@@ -119,6 +119,10 @@ class Setup(InstalledScenario):
         self.refused(h2, f"mend join {foreign}", "a member of another filesystem")
         other.type("rm /etc/mendfs/metaservers /etc/mendfs/disks")  # as if it was set up by hand
         self.refused(other, f"mend join {token}", "is another key, and in use")
+        cl.type(f"mend join {foreign} && rm /etc/mendfs/metaservers")
+        cl.type("setsid -f gateway 5001 other:1111 > /var/log/gateway.log 2>&1")
+        eventually(lambda: ":1389 " in cl.type("cat /proc/net/tcp"), "the gateway listens on port 5001")
+        self.refused(cl, f"mend join {token}", "in use: a gateway of mendfs runs")
         self.refused(h2, "mend host remove h9", "no host of this filesystem is called h9: name one of h1, h2")
 
     def test_a_dead_host_is_removed(self):
@@ -126,6 +130,8 @@ class Setup(InstalledScenario):
         token = token_in(h1.set_up(f"mend init {DISKS}"))
         for machine in (h2, h3):
             machine.set_up(f"mend join {token} {DISKS}")
+        h1.attempt("mend status")
+        self.assertIn("h3:1111", h1.path("/etc/mendfs/metaservers").read_text())
         h1.switch_off()
         eventually(lambda: "Host h1 does not answer" in h2.attempt("mend status").stdout, "h1 is missed")
         eventually(lambda: "h1:1111 does not answer" in h2.attempt("mend meta status").stderr, "its metaserver too")
@@ -153,6 +159,7 @@ class Setup(InstalledScenario):
         earlier = token_in(h2.type("mend token"))
         token = token_in(h2.type("mend key rotate"))
         self.refused(h1, f"mend join {earlier}", "is for an earlier key")
+        self.refused(h2, "mend key rotate --finish --force", "no metaserver could lead")
         h3.type(f"mend join {token}")
         self.refused(h2, "mend key rotate --finish", r"lack the new key: h4, (?=.*h1 \(a mount)(?=.*cl \(a mount)(?!.*h[23])")
         self.refused(h4, "mend key rotate --finish", "has a key that this host lacks")

@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "mend/host/tokens.h"
+
 namespace mendfs::mend::host_plan_test {
 
 using Catch::Contains;
@@ -89,8 +91,56 @@ TEST_CASE("join replaces a key that is not in use, and keeps it", "[mend]") {
 
   SECTION("a mount") { host.has_mounts = true; }
   SECTION("a server") { host.has_servers = true; }
+  SECTION("a gateway") { host.has_gateway = true; }
   SECTION("a store") { host.store = "/var/lib/mendfs/datastore0"; }
-  CHECK_THAT(plan_join(host, kInvitation).error().message, Contains("in use"));
+  CHECK_THAT(plan_join(host, kInvitation).error().message, Contains("in use") && Contains("earlier key of the same"));
+  host.key.reset();
+  CHECK(plan_join(host, kInvitation).ok());
+}
+
+TEST_CASE("init does not take a key that is in use", "[mend]") {
+  HostFacts host = installed("h1", {"/disk/a", "/disk/b"});
+  host.has_mounts = true;
+  CHECK_THAT(plan_init(host, key_of('f')).error().message, Contains("key of another filesystem"));
+  host.key.reset();
+  CHECK(after(host, plan_init(host, key_of('f')).value()).key == key_of('f'));
+}
+
+TEST_CASE("the settings of programs that run are left alone", "[mend]") {
+  HostFacts host = installed("h2", {"/disk/a", "/disk/b"});
+  host.key = kInvitation.key;
+  SECTION("a server") { host.has_servers = true; }
+  SECTION("a gateway") { host.has_gateway = true; }
+  CHECK_THAT(plan_init(host, key_of('f')).error().message, Contains("on this host already"));
+  CHECK_THAT(plan_join(host, kInvitation).error().message, Contains("on this host already"));
+}
+
+TEST_CASE("servers listen where somebody has chosen", "[mend]") {
+  const char* file = GENERATE(as<const char*>(), kMetaserverSettings, kDataserverSettings);
+  HostFacts host = installed("h2", {"/disk/a"});
+  host.files[file] = "listen = \"10.0.0.1\"\n";
+  CHECK(setting_in(after(host, plan_join(host, kInvitation).value()).file(file), "listen") == "10.0.0.1");
+  for (const char* line : {"listen = \"127.0.0.1\"", "listen = \"10.0.0.1:2222\"", "listen = 2222"}) {
+    host.files[file] = line;
+    CHECK_THAT(plan_join(host, kInvitation).error().message, Contains(file) && Contains("has listen"));
+  }
+}
+
+TEST_CASE("a host without disks learns of later metaservers when it joins again", "[mend]") {
+  Invitation later = kInvitation;
+  later.metaservers.push_back({"h3", 1111});
+  HostFacts host = installed("cl", {});
+  host = after(host, plan_join(host, kInvitation).value());
+  CHECK(after(host, plan_join(host, later).value()).known.addresses == later.metaservers);
+  host = installed("h2", {"/disk/a"});
+  CHECK(plan_join(after(host, plan_join(host, kInvitation).value()), later).value().changes_nothing());
+}
+
+TEST_CASE("a token is taken out of the command line", "[mend]") {
+  Texts words{"join", "mendfs-12@h:1", "/disk/mendfs-a", "/a@b"};
+  std::vector<char*> line{words[0].data(), words[1].data(), words[2].data(), words[3].data()};
+  hide_tokens(line);
+  CHECK(words == Texts{"join", "xxxxxxxxxxxxx", "/disk/mendfs-a", "/a@b"});
 }
 
 TEST_CASE("a member takes a later key of its filesystem, and no earlier one", "[mend]") {
