@@ -44,7 +44,8 @@ Json json_of_entry(const Path& path, const protocol::TrashEntry& entry) {
           {"time", seconds_in(entry.time)},
           {"until", seconds_in(entry.until)},
           {"by", entry.by.uid == protocol::Actor::kUnknown ? Json() : Json(entry.by.uid)},
-          {"client", entry.client}};
+          {"client", entry.client},
+          {"snapshot", entry.snapshot.empty() ? Json() : Json(entry.snapshot)}};
 }
 
 FolderRequest request_of(const Home& home, FolderRequest::Action action) {
@@ -137,9 +138,49 @@ Answer tell_versions(Exchange& exchange, Home& home, Path path) {
 Answer restore_version(Exchange& exchange, Home& home, Path path) {
   FolderRequest request = request_of(home, FolderRequest::Action::RestoreVersion);
   MENDFS_CO_TRY(request.version, version_number_in(exchange.request()));
-  if (request.version == 0) co_return Error{ErrorCode::InvalidArgument, "say which version to restore: ?number=1"};
+  request.snapshot = query_value(exchange.request().query, "snapshot").value_or("");
+  if ((request.version == 0) == request.snapshot.empty())
+    co_return Error{ErrorCode::InvalidArgument, "say which version to restore: ?number=1 or ?snapshot=monday"};
   MENDFS_CO_TRY(const FolderReply reply, co_await home.tree.ask(path, std::move(request)));
   co_return json_reply(json_of_entry(path, reply.entries.at(0)));
+}
+
+Json json_of_snapshot(const Path& path, const protocol::SnapshotInfo& snapshot) {
+  Json answer = json_of_amount(path, snapshot.amount);
+  answer["path"] = snapshot.is_inherited ? Json() : Json(path_below(path, snapshot.path));
+  answer["name"] = snapshot.name;
+  answer["time"] = seconds_in(snapshot.time);
+  answer["pending"] = snapshot.is_pending;
+  answer["scheduled"] = snapshot.is_scheduled;
+  return answer;
+}
+
+Answer list_snapshots(Exchange& exchange, Home& home, Path path) {
+  FolderRequest request = request_of(home, FolderRequest::Action::ListSnapshots);
+  request.after = query_value(exchange.request().query, "after").value_or("");
+  MENDFS_CO_TRY(const FolderReply page, co_await home.tree.ask(path, std::move(request)));
+  Json answer;
+  answer["path"] = to_string(path);
+  answer["snapshots"] = Json::array();
+  for (const protocol::SnapshotInfo& snapshot : page.snapshots)
+    answer["snapshots"].push_back(json_of_snapshot(path, snapshot));
+  answer["schedule"]["hourly"] = page.schedule.hourly;
+  answer["schedule"]["daily"] = page.schedule.daily;
+  answer["schedule"]["weekly"] = page.schedule.weekly;
+  answer["next"] = page.next.empty() ? Json() : Json(page.next);
+  co_return json_reply(answer);
+}
+
+template <FolderRequest::Action kAction>
+Answer change_snapshot(Exchange& exchange, Home& home, Path path) {
+  FolderRequest request = request_of(home, kAction);
+  request.snapshot = query_value(exchange.request().query, "name").value_or("");
+  if (request.snapshot.empty()) co_return Error{ErrorCode::InvalidArgument, "name the snapshot: ?name=monday"};
+  const Result<FolderReply> reply = co_await home.tree.ask(path, std::move(request));
+  // A conflict with what is there, as a name that is taken.
+  if (reply.code() == ErrorCode::TooManyLinks) co_return Error{ErrorCode::Exists, reply.error().message};
+  if (!reply.ok()) co_return reply.error();
+  co_return json_reply(json_of_snapshot(path, reply->snapshots.at(0)));
 }
 
 }  // namespace
@@ -154,6 +195,9 @@ void add_folder_routes(Routes& routes, Tree& tree, Uploads& uploads) {
   add("DELETE", "/api/trash/**", &empty_trash);
   add("GET", "/api/versions/**", &tell_versions);
   add("POST", "/api/versions/**", &restore_version);
+  add("GET", "/api/snapshots/**", &list_snapshots);
+  add("POST", "/api/snapshots/**", &change_snapshot<FolderRequest::Action::CreateSnapshot>);
+  add("DELETE", "/api/snapshots/**", &change_snapshot<FolderRequest::Action::DeleteSnapshot>);
 }
 
 }  // namespace mendfs::gateway

@@ -13,6 +13,15 @@ namespace mendfs::client {
 
 using namespace protocol;
 
+namespace {
+
+template <class T>
+Task<Result<T>> at_once(T value) {
+  co_return value;
+}
+
+}  // namespace
+
 Filesystem::Filesystem(Loop& loop, Network& network, Random& random, Logger& log, Options options, Hooks hooks)
     : parts_(std::make_unique<Parts>(loop, network, random, log, std::move(options), std::move(hooks))) {}
 
@@ -146,11 +155,16 @@ Task<Result<DataMap>> Filesystem::map_top(HandleId handle, std::uint64_t offset)
   co_return co_await parts_->holes.map_top(std::move(found), offset);
 }
 
-Task<Result<LockOutcome>> Filesystem::lock(LockWish wish) { return parts_->lock_protocol.lock(std::move(wish)); }
+Task<Result<LockOutcome>> Filesystem::lock(LockWish wish) {
+  if (is_in_snapshot(wish.inode)) return at_once(LockOutcome::Granted);
+  return parts_->lock_protocol.lock(std::move(wish));
+}
 Task<Result<LockOutcome>> Filesystem::unlock(InodeNumber inode, LockOwner owner, ByteSpan bytes) {
+  if (is_in_snapshot(inode)) return at_once(LockOutcome::Granted);
   return parts_->lock_protocol.unlock(inode, owner, bytes);
 }
 Task<Result<std::optional<FileLock>>> Filesystem::test_lock(InodeNumber inode, FileLock lock) {
+  if (is_in_snapshot(inode)) return at_once(std::optional<FileLock>());
   return parts_->lock_decider.test(inode, lock);
 }
 bool Filesystem::has_locks(InodeNumber inode, std::uint64_t owner) const {

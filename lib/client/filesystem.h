@@ -117,7 +117,8 @@ class Filesystem {
   Task<Result<DataMap>> map_top(HandleId handle, std::uint64_t offset);
 
   // Locks of fcntl(2) and flock(2), between all mounts. Who gives up waiting has what they had before. When a process
-  // has lost a lock, the handle through which it was taken answers Io.
+  // has lost a lock, the handle through which it was taken answers Io. In a snapshot nothing needs to be
+  // protected, and each lock is granted.
   Task<Result<LockOutcome>> lock(LockWish wish);
   Task<Result<LockOutcome>> unlock(InodeNumber inode, protocol::LockOwner owner, protocol::ByteSpan bytes);
   /// The lock that would keep this one from being granted. For type None: one that the owner has of these bytes.

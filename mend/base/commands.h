@@ -26,6 +26,7 @@ void add_server_replace(CLI::App& group, Choice& choice);
 void add_set(CLI::App& group, Choice& choice);
 void add_folder_commands(CLI::App& group, Choice& choice);  // du, trash, versions
 void add_clone(CLI::App& group, Choice& choice);
+void add_snapshot(CLI::App& app, Choice& choice);
 void add_simulate(CLI::App& app, Choice& choice);
 void add_meta(CLI::App& app, Choice& choice);
 void add_checkpoint(CLI::App& app, Choice& choice);
@@ -53,6 +54,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_locks(app, choice);
   add_set(app, choice);
   add_folder_commands(app, choice);
+  add_snapshot(app, choice);
   add_clone(app, choice);
   add_simulate(app, choice);
   CLI::App& server = *app.add_subcommand("server", "The dataservers of the filesystem");

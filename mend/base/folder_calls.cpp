@@ -96,6 +96,7 @@ CLI::Option* add_target(CLI::App& app, Target& target, const std::string& descri
 }
 
 Task<Result<FolderReply>> ask_folder(Servers* servers, Target target, FolderRequest request) {
+  const std::string lister = request.is_about_snapshots() ? "snapshot" : "trash";
   Result<FolderReply> reply = Error{};
   if (target.is_in_mount) {
     reply = ask_through_mount(target.path, std::move(request));
@@ -107,7 +108,7 @@ Task<Result<FolderReply>> ask_folder(Servers* servers, Target target, FolderRequ
   const ErrorCode code = reply.code();
   if (code == ErrorCode::Ok || code == ErrorCode::Unavailable || code == ErrorCode::NotSupported) co_return reply;
   if (code == ErrorCode::OutcomeUnknown)
-    co_return Error{code, reply.error().message + "; some of it may be done: see mend trash list"};
+    co_return Error{code, reply.error().message + "; some of it may be done: see mend " + lister + " list"};
   co_return about(as_one_line(target.path), Error(ErrorCode::Refused, reply.error().message));
 }
 
@@ -117,6 +118,9 @@ Task<Result<FolderReply>> ask_all_pages(Servers* servers, Target target, FolderR
     request.after = all.next;
     MENDFS_CO_TRY(FolderReply page, co_await ask_folder(servers, target, request));
     std::ranges::move(page.entries, std::back_inserter(all.entries));
+    std::ranges::move(page.snapshots, std::back_inserter(all.snapshots));
+    std::ranges::move(page.changes, std::back_inserter(all.changes));
+    all.left += page.left;
     all.next = std::move(page.next);
   }
   co_return all;

@@ -45,12 +45,6 @@ std::string user_name(std::uint32_t uid) {
   return entry->second;
 }
 
-const char* kind_of_mode(std::uint32_t mode) {
-  if (S_ISREG(mode)) return "file";
-  if (S_ISDIR(mode)) return "directory";
-  return S_ISLNK(mode) ? "symlink" : "other";
-}
-
 std::string joined_path(const std::string& path, const std::string& rest) {
   return path == "/" && !rest.empty() ? rest : path + rest;
 }
@@ -74,6 +68,12 @@ std::string no_trash_text(const std::string& path, const FolderReply& reply) {
 }
 
 }  // namespace
+
+const char* kind_of_mode(std::uint32_t mode) {
+  if (S_ISREG(mode)) return "file";
+  if (S_ISDIR(mode)) return "directory";
+  return S_ISLNK(mode) ? "symlink" : "other";
+}
 
 Result<std::int64_t> parse_retention(std::string_view text) {
   if (text == "off" || text == "0") return std::int64_t{0};
@@ -164,12 +164,16 @@ std::string describe_restore(const std::string& path, const FolderReply& reply, 
 std::string describe_versions(const std::string& path, const FolderReply& reply) {
   if (reply.entries.empty())
     return fmt::format("{} has no earlier version.\n", as_one_line(path)) + no_trash_text(path, reply);
-  std::string lines = fmt::format("{:>3}  {:<19}  {:>10}  {}\n", "", "modified", "size", "until it was");
+  std::string lines = fmt::format("{:>3}  {:<19}  {:>10}  {}\n", "", "modified", "size", "why it is kept");
   std::size_t number = 0;
-  for (const TrashEntry& entry : reply.entries)
-    lines += fmt::format("{:>3}  {}  {:>10}  {} at {} by {} from {}\n", ++number, moment_text(entry.mtime),
-                         size_of_entry(entry), to_string(entry.reason), moment_text(entry.time),
-                         user_name(entry.by.uid), as_one_line(entry.client));
+  for (const TrashEntry& entry : reply.entries) {
+    lines += fmt::format("{:>3}  {}  {:>10}  ", ++number, moment_text(entry.mtime), size_of_entry(entry));
+    if (!entry.snapshot.empty())
+      lines += fmt::format("in snapshot {} of {}\n", as_one_line(entry.snapshot), moment_text(entry.time));
+    else
+      lines += fmt::format("{} at {} by {} from {}\n", to_string(entry.reason), moment_text(entry.time),
+                           user_name(entry.by.uid), as_one_line(entry.client));
+  }
   return lines;
 }
 
@@ -198,6 +202,7 @@ rpc::Struct members_of_entry(const FolderReply& reply, const TrashEntry& entry) 
                       {"until_ns", std::to_string(entry.until)},
                       {"user", user_name(entry.by.uid)},
                       {"client", entry.client}};
+  if (!entry.snapshot.empty()) members["snapshot"] = entry.snapshot;
   if (entry.by.uid != protocol::Actor::kUnknown) members["uid"] = json_number(entry.by.uid);
   return members;
 }

@@ -19,6 +19,8 @@ std::string time_span_text(std::int64_t nanoseconds);
 std::string moment_text(std::int64_t nanoseconds);
 /// "512 B", "1.5 GiB".
 std::string bytes_text(std::uint64_t size);
+/// "file", "directory", "symlink" or "other".
+const char* kind_of_mode(std::uint32_t mode);
 /// "3 files, 1 folder, 1.5 GiB".
 std::string amount_text(const protocol::Amount& amount);
 

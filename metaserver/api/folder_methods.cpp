@@ -3,11 +3,14 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <charconv>
+#include <functional>
 #include <optional>
 #include <utility>
 
 #include "env/future.h"
+#include "metaserver/snapshots/snapshot_versions.h"
 #include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
@@ -29,12 +32,13 @@ bool add_to_page(FolderReply& page, std::size_t& size, protocol::TrashEntry entr
   return true;
 }
 
+Error within_snapshot() { return {ErrorCode::ReadOnly, "this is in a snapshot: name the path without .snap"}; }
 Error nothing_there() { return {ErrorCode::NotFound, "there is no such file or folder in this filesystem"}; }
 
 }  // namespace
 
 void FolderMethods::add_to(rpc::MethodTable& methods) {
-  methods.add_packed(FolderRequest::kMethod, "Sums, quotas, the trash and versions of a path, for mend.",
+  methods.add_packed(FolderRequest::kMethod, "Sums, quotas, the trash, versions and snapshots of a path, for mend.",
                      [this](std::string packed) { return serve(std::move(packed)); });
 }
 
@@ -52,10 +56,14 @@ FolderMethods::Answer FolderMethods::answer(FolderRequest request) {
     co_return Error{ErrorCode::NameTooLong, "a path has at most 4096 bytes"};
   std::optional<Mutex::Lock> turn;
   if (!request.only_reads()) {
-    turn.emplace(co_await editor_.turn());
+    if (!request.is_about_snapshots()) turn.emplace(co_await editor_.turn());
     MENDFS_CO_TRY_VOID(read_only_.check());
   }
+  if (protocol::is_in_snapshot(request.top)) co_return within_snapshot();
   MENDFS_CO_TRY(Subject subject, Subject::of(names_, request));
+  const InodeNumber reached = subject.found() ? subject.found()->inode : 0;
+  if (protocol::is_in_snapshot(reached) || (subject.base().ok() && protocol::is_in_snapshot(*subject.base())))
+    co_return within_snapshot();
   MENDFS_CO_TRY(FolderReply reply, co_await act(subject, std::move(request)));
   reply.path = subject.path_text().substr(0, protocol::kPathSizeMax);
   MENDFS_CO_TRY(const EarlyExpiries early, names_.early_expiries());
@@ -71,13 +79,14 @@ FolderMethods::Answer FolderMethods::answer(FolderRequest request) {
 
 FolderMethods::Answer FolderMethods::act(Subject& subject, FolderRequest request) {
   using Action = FolderRequest::Action;
+  if (request.is_about_snapshots()) return snapshots_.answer(subject, std::move(request));
   if (request.action == Action::ListTrash) return list_trash(subject, std::move(request.after));
-  if (request.action == Action::ListVersions) return list_versions(subject, std::move(request.after));
+  if (request.action == Action::ListVersions) return list_versions(subject, request.top, std::move(request.after));
   if (request.action == Action::Set) return set(subject, request.settings);
   if (request.action == Action::RestoreTrash) return editor_.restore(subject, request.all);
   if (request.action == Action::EmptyTrash) return editor_.empty(subject);
   if (request.action == Action::Measure) return measure(subject);
-  return restore_version(subject, request.version, std::move(request.client));
+  return restore_version(subject, std::move(request));
 }
 
 FolderMethods::Answer FolderMethods::measure(Subject& subject) {
@@ -146,38 +155,59 @@ FolderMethods::Answer FolderMethods::list_trash(Subject& subject, std::string af
   co_return page;
 }
 
-Result<std::vector<Trashed>> FolderMethods::versions_of(Subject& subject) {
+Result<std::vector<protocol::TrashEntry>> FolderMethods::versions_of(Subject& subject, InodeNumber top) {
   const std::optional<protocol::Attributes>& found = subject.found();
   if (found && S_ISDIR(found->mode))
     return Error{ErrorCode::IsDirectory, "a folder has no versions: mend trash list shows what was in it"};
-  MENDFS_TRY(std::vector<Trashed> versions, trashed_versions(subject));
+  MENDFS_TRY(const std::vector<Trashed> trashed, trashed_versions(subject));
+  MENDFS_TRY(std::vector<protocol::TrashEntry> in_snapshots, snapshot_versions(subject, top, WhichVersions::Different));
+  std::ranges::sort(in_snapshots, std::greater(), &protocol::TrashEntry::id);
+  // Each kind keeps its order, even if the clock was set back.
+  std::vector<protocol::TrashEntry> versions;
+  auto next = in_snapshots.begin();
+  for (const Trashed& one : trashed) {
+    while (next != in_snapshots.end() && next->time > one.entry.time) versions.push_back(*next++);
+    versions.push_back(describe(subject, one));
+  }
+  versions.insert(versions.end(), next, in_snapshots.end());
   if (versions.empty() && !found) return nothing_there();
   return versions;
 }
 
-FolderMethods::Answer FolderMethods::list_versions(Subject& subject, std::string after) {
+FolderMethods::Answer FolderMethods::list_versions(Subject& subject, InodeNumber top, std::string after) {
   std::size_t next = 0;
   const char* const end = after.data() + after.size();
   if (!after.empty() && std::from_chars(after.data(), end, next).ptr != end)
     co_return Error{ErrorCode::InvalidArgument, "no page of the versions begins there"};
-  MENDFS_CO_TRY(const std::vector<Trashed> versions, versions_of(subject));
+  MENDFS_CO_TRY(const std::vector<protocol::TrashEntry> versions, versions_of(subject, top));
   FolderReply page;
   std::size_t size = 0;
-  while (next < versions.size() && add_to_page(page, size, describe(subject, versions[next]))) ++next;
+  while (next < versions.size() && add_to_page(page, size, versions[next])) ++next;
   if (next < versions.size()) page.next = std::to_string(next);
   co_await learn_sizes(page.entries);
   co_return page;
 }
 
-FolderMethods::Answer FolderMethods::restore_version(Subject& subject, std::uint64_t number, std::string client) {
-  MENDFS_CO_TRY(std::vector<Trashed> versions, versions_of(subject));
-  if (number == 0 || number > versions.size())
-    co_return Error{ErrorCode::NotFound, fmt::format("there is no version {}: it has {}", number, versions.size())};
+Result<protocol::TrashEntry> FolderMethods::version_for(Subject& subject, const FolderRequest& request) {
+  if (!request.snapshot.empty()) {
+    MENDFS_TRY(std::vector<protocol::TrashEntry> all, snapshot_versions(subject, request.top, WhichVersions::All));
+    const auto found = std::ranges::find(all, request.snapshot, &protocol::TrashEntry::snapshot);
+    if (found == all.end()) return Error{ErrorCode::NotFound, "no snapshot of this name has such a file for you"};
+    return std::move(*found);
+  }
+  MENDFS_TRY(std::vector<protocol::TrashEntry> versions, versions_of(subject, request.top));
+  if (request.version == 0 || request.version > versions.size())
+    return Error{ErrorCode::NotFound,
+                 fmt::format("there is no version {}: it has {}", request.version, versions.size())};
+  return std::move(versions[request.version - 1]);
+}
+
+FolderMethods::Answer FolderMethods::restore_version(Subject& subject, FolderRequest request) {
   FolderReply reply;
-  reply.entries.push_back(describe(subject, versions[number - 1]));
+  MENDFS_CO_TRY(reply.entries.emplace_back(), version_for(subject, request));
   co_await learn_sizes(reply.entries);
   reply.amount = {reply.entries.front().size, 1, 0};
-  MENDFS_CO_TRY_VOID(co_await editor_.restore_version(subject, std::move(versions[number - 1]), std::move(client)));
+  MENDFS_CO_TRY_VOID(co_await editor_.restore_version(subject, reply.entries.front(), std::move(request.client)));
   co_return reply;
 }
 

@@ -90,6 +90,8 @@ std::vector<Attributes> found_in(const ReadDirectoryReply& page) {
   return found;
 }
 
+Error in_a_snapshot() { return {ErrorCode::ReadOnly, "a snapshot cannot be changed"}; }
+
 template <class Reply>
 Result<Outcome> to_outcome(const Result<Reply>& reply) {
   if (!reply.ok()) return reply.error();
@@ -180,10 +182,14 @@ Task<std::string> FsMethods::serve(std::string packed) {
   reply.durable = member_.durable();
   reply.lists = lists_.newest_told();
   reply.time = loop_.wall_now();
+  if (const Result<SnapshotTotals> totals = submitter_.checked(names_.snapshot_totals()); totals.ok())
+    reply.newest_freeze = totals->newest_freeze;
   if (sessions_.is_open(session)) {
     Audience& audience = feed_.audience();
     reply.view = audience.view_of(session);
-    reply.is_alone = directory != 0 && audience.is_alone(session, directory, loop_.now());
+    // A kernel cannot be told to forget the name of a directory, so it keeps none of a ".snap".
+    reply.is_alone =
+        directory != 0 && !is_snapshots_directory(directory) && audience.is_alone(session, directory, loop_.now());
   }
   co_return pack(reply);
 }
@@ -218,7 +224,9 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     const Result<OpenRequest::Answer> found = read(request);
     if (!found.ok() || !is_change(request)) co_return co_await tell(std::move(request), found);
     const InodeNumber inode = request.inode;
-    if (!found->attributes.below.empty()) MENDFS_CO_TRY_VOID(co_await thaw_if_frozen(inode));
+    if (is_in_snapshot(inode)) co_return in_a_snapshot();
+    MENDFS_CO_TRY(const bool is_shared, submitter_.checked(names_.shares_bytes(inode)));
+    if (is_shared || !found->attributes.below.empty()) MENDFS_CO_TRY_VOID(co_await thaw_if_frozen(inode, is_shared));
     const Result<Outcome> opened = co_await change(std::move(request));
     // From now on it stays where it is.
     MENDFS_CO_TRY_VOID(co_await cuts_.until_moved(inode));
@@ -265,6 +273,10 @@ Task<Result<Outcome>> FsMethods::tell(Request request, Result<Reply> reply) {
       inodes.push_back(inode);
     }
   }
+  if (std::ranges::any_of(inodes, is_in_snapshot)) {
+    feed_.audience().tell(request.call.session, kAllSnapshots, as_of);
+    inodes.push_back(kAllSnapshots);
+  }
   Result<Outcome> outcome = to_outcome(reply);
   if (outcome.ok()) outcome->as_of = as_of;
   co_await feed_.until_seen(request.call.session, std::move(inodes), as_of);
@@ -274,6 +286,14 @@ Task<Result<Outcome>> FsMethods::tell(Request request, Result<Reply> reply) {
 template <class Request>
 Task<Result<Outcome>> FsMethods::change(Request request) {
   MENDFS_CO_TRY_VOID(read_only_.check());
+  if (std::ranges::any_of(named_by(request), is_in_snapshot)) co_return in_a_snapshot();
+  if constexpr (std::is_same_v<Request, RemoveRequest> || std::is_base_of_v<RenameRequest, Request>) {
+    if (is_snapshots_name(request.parent, request.name)) {
+      // The first attempt may have taken a real one away.
+      MENDFS_CO_TRY(const std::optional<Outcome> before, submitter_.checked(names_.remembered(request.call)));
+      if (!before) co_return in_a_snapshot();
+    }
+  }
   if constexpr (std::is_same_v<Request, SetXattrRequest>) {
     if (RedundancyKeeper::is_attribute(request.name)) co_return co_await redundancy_.set_attribute(std::move(request));
   }
@@ -313,9 +333,15 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
   co_return outcome;
 }
 
-Task<Result<void>> FsMethods::thaw_if_frozen(InodeNumber inode) {
+bool FsMethods::is_snapshots_name(InodeNumber parent, const std::string& name) {
+  if (name != kSnapshotsName) return false;
+  const Result<Attributes> found = submitter_.checked(names_.lookup(parent, name));
+  return found.ok() && is_in_snapshot(found->inode);
+}
+
+Task<Result<void>> FsMethods::thaw_if_frozen(InodeNumber inode, bool is_shared) {
   MENDFS_CO_TRY(const InodeRecord file, submitter_.checked(names_.record(inode)));
-  if (!file.layering.is_frozen) co_return Result<void>();
+  if (!file.layering.is_frozen && !is_shared) co_return Result<void>();
   MENDFS_CO_TRY_VOID(read_only_.check());
   Command::Body body = ThawFile{inode};
   const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
@@ -338,44 +364,6 @@ InodeNumber FsMethods::moved_into_quota(const RenameRequest& request) {
   if (rooms_above({request.parent, request.new_parent}).size() == rooms_above({request.parent}).size()) return 0;
   const Result<Attributes> moved = submitter_.checked(names_.lookup(request.parent, request.name));
   return moved.ok() ? moved->inode : 0;
-}
-
-Result<Attributes> FsMethods::read(const LookupRequest& request) {
-  return submitter_.checked(names_.lookup(request.parent, request.name));
-}
-
-Result<Attributes> FsMethods::read(const GetAttributesRequest& request) {
-  return submitter_.checked(names_.attributes(request.inode));
-}
-
-Result<OpenRequest::Answer> FsMethods::read(const OpenRequest& request) {
-  if (sessions_.has_let_go(request.call.session, request.inode))
-    return Error{ErrorCode::StaleHandle, "this file was deleted"};
-  return submitter_.checked(names_.open(request));
-}
-
-Result<ReadLinkReply> FsMethods::read(const ReadLinkRequest& request) {
-  MENDFS_TRY(std::string target, submitter_.checked(names_.read_link(request.inode)));
-  return ReadLinkReply{std::move(target)};
-}
-
-Result<ReadDirectoryReply> FsMethods::read(const ReadDirectoryRequest& request) {
-  const std::uint32_t count = std::clamp(request.count_max, 1U, kDirectoryPageMax);
-  return submitter_.checked(names_.read_directory(request.inode, request.cookie, count));
-}
-
-Result<XattrReply> FsMethods::read(const GetXattrRequest& request) {
-  if (RedundancyKeeper::is_attribute(request.name)) {
-    MENDFS_TRY(std::string words, redundancy_.attribute(request.inode, request.name));
-    return XattrReply{std::move(words)};
-  }
-  MENDFS_TRY(std::string value, submitter_.checked(names_.xattr(request.inode, request.name)));
-  return XattrReply{std::move(value)};
-}
-
-Result<ListXattrReply> FsMethods::read(const ListXattrRequest& request) {
-  MENDFS_TRY(std::vector<std::string> names, submitter_.checked(names_.xattr_names(request.inode)));
-  return ListXattrReply{std::move(names)};
 }
 
 }  // namespace mendfs::metaserver

@@ -69,8 +69,10 @@ class FsMethods {
   template <class Request>
   Task<Result<Outcome>> change(Request request);
 
-  /// Before a file with layers is opened for writing.
-  Task<Result<void>> thaw_if_frozen(InodeNumber inode);
+  /// Before a file is opened for writing that has layers, or `is_shared` with a snapshot.
+  Task<Result<void>> thaw_if_frozen(InodeNumber inode, bool is_shared);
+  /// It is a ".snap", and no real one.
+  bool is_snapshots_name(InodeNumber parent, const std::string& name);
   /// As MetaReply::rooms.
   std::vector<protocol::Room> rooms_above(const std::vector<InodeNumber>& inodes);
   /// What the rename moves below a quota of bytes that did not limit it before; 0 for nothing.

@@ -122,12 +122,14 @@ Task<Result<void>> DamageSurvey::count_all() {
     after = files.back().inode;
     files_walked_ += files.size();
     // A layer is no file to count, but only it shows all its blocks, and whether their damage is mended.
-    std::erase_if(
-        files, [](const protocol::Attributes& file) { return file.link_count == 0 && !protocol::is_layer(file.mode); });
+    std::erase_if(files, [this](const protocol::Attributes& file) {
+      const Result<bool> has_a_path = submitter_.checked(names_.has_a_path(file));
+      return !protocol::is_layer(file.mode) && !(has_a_path.ok() && *has_a_path);
+    });
     for (const protocol::Attributes& file : files) gone.erase(file.data());
     MENDFS_CO_TRY(const std::vector<Harm> harms, co_await examine(files));
     for (std::size_t i = 0; i < files.size(); ++i)
-      found_so_far_ += harms[i] == Harm::None || files[i].link_count == 0 ? 0 : 1;
+      found_so_far_ += harms[i] == Harm::None || protocol::is_layer(files[i].mode) ? 0 : 1;
   }
   for (const InodeNumber number : gone) unmended_.erase(number);
   news_counted_ = news;

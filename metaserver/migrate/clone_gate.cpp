@@ -18,6 +18,12 @@ constexpr Duration kSyncedAfter = 2 * timing::kDataSyncEvery;
 }  // namespace
 
 Task<Result<Outcome>> CloneGate::submit(protocol::CloneRequest request) {
+  if (protocol::is_in_snapshot(request.source)) {
+    // Nobody has that one open for writing.
+    MENDFS_CO_TRY(const SeenInode seen, submitter_.checked(names_.see(request.source)));
+    request.source = seen.holder;
+    request.size = std::min(request.size, seen.record.attributes.size);
+  }
   const Time deadline = loop_.now() + kMarksGoWithin;
   MENDFS_CO_TRY(InodeRecord source, submitter_.checked(names_.record(request.source)));
   while (!source.writers.empty() && loop_.now() < deadline) {

@@ -112,6 +112,21 @@ Task<Result<void>> LayerSettler::sync_holders(Layout layout, Duration patience) 
   co_return Result<void>();
 }
 
+Task<Result<void>> LayerSettler::sync_all() {
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  const auto is_there = [this](Slot slot) { return map_.watch()->view(slot).reachable; };
+  for (const auto& entry : ring->lists->lists())
+    if (!entry.second.holders.empty() && std::ranges::none_of(entry.second.slots(), is_there)) co_return not_settled();
+  const protocol::CutsRequest nothing{.cluster = ring->cluster.cluster, .start = incarnation_.start, .records = {}};
+  std::vector<Task<Result<protocol::CutsReply>>> questions;
+  for (const Slot slot : ring->holders())
+    if (is_there(slot)) questions.push_back(calls_.call<protocol::CutsRequest>(slot, nothing, timing::kControlTimeout));
+  const std::vector<Result<protocol::CutsReply>> answers = co_await all_of(loop_, std::move(questions));
+  for (const Result<protocol::CutsReply>& answer : answers)
+    if (!answer.ok()) co_return Error{ErrorCode::Unavailable, answer.error().message};
+  co_return Result<void>();
+}
+
 template <class Request>
 Task<Result<std::vector<typename Request::Reply>>> LayerSettler::ask_holders(SharedRing ring, Layout layout,
                                                                              Request request, Duration patience) {

@@ -44,6 +44,8 @@ class LayerSettler {
   Task<Result<std::uint64_t>> settle(protocol::Attributes layer);
   /// All that the holders of this ring have stored survives a power cut.
   Task<Result<void>> sync_holders(Layout layout, Duration patience);
+  /// The same of all dataservers that are there. Unavailable unless each range is on one of them.
+  Task<Result<void>> sync_all();
 
  private:
   Task<void> run();

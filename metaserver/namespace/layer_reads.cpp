@@ -9,7 +9,8 @@
 namespace mendfs::metaserver {
 
 Result<std::vector<std::uint64_t>> Namespace::layer_references(InodeNumber inode) {
-  MENDFS_TRY(InodeRecord record, load_inode(state_, inode));
+  MENDFS_TRY(const SeenInode seen, see(inode));
+  MENDFS_TRY(InodeRecord record, load_inode(state_, seen.holder));
   std::vector<std::uint64_t> counts;
   while (record.layering.below != 0) {
     MENDFS_TRY(record, load_named_inode(state_, record.layering.below));

@@ -5,6 +5,7 @@
 #include "metaserver/namespace/records/touched.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/saved.h"
 #include "metaserver/namespace/tables/sums.h"
 
 namespace mendfs::metaserver {
@@ -127,6 +128,7 @@ Result<std::string> Namespace::apply_new(std::uint64_t index, const Command& com
   MENDFS_TRY_VOID(check_epoch(state_, command));
   Context context{state_, paths_, queues_, index, command.time, command.epoch};
   MENDFS_TRY(std::string reply, std::visit([&](const auto& body) { return apply_body(context, body); }, command.body));
+  MENDFS_TRY_VOID(save_for_snapshots(state_));
   MENDFS_TRY_VOID(update_sums(context, quotas_for(command.body)));
   return reply;
 }

@@ -32,10 +32,12 @@
 #include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/session_record.h"
+#include "metaserver/namespace/records/snapshot_records.h"
 #include "metaserver/namespace/records/state.h"
 #include "metaserver/namespace/records/work_queues.h"
 #include "metaserver/namespace/tables/directory_paths.h"
 #include "metaserver/namespace/tables/parents.h"
+#include "metaserver/namespace/tables/snapshot_view.h"
 #include "protocol/block/data.h"
 #include "protocol/block/ring_data.h"
 #include "protocol/control/control.h"
@@ -118,7 +120,7 @@ class Namespace {
   /// Refused: the session is unknown or fenced, or this reply was forgotten. Malformed: no valid sequence.
   Result<std::optional<Outcome>> remembered(const protocol::CallHeader& call);
 
-  // Reads. StaleHandle: the inode is gone.
+  // Reads. StaleHandle: the inode is gone. Those up to resolve() also take numbers in snapshots, and find ".snap".
   Result<protocol::Attributes> lookup(InodeNumber parent, const std::string& name);
   Result<protocol::Attributes> attributes(InodeNumber inode);
   /// What an open that does not write finds: StaleHandle also when the name it came by leads elsewhere.
@@ -219,6 +221,32 @@ class Namespace {
   /// Layers above `after` that nobody shares, each with the step that is due.
   Result<std::vector<TidyLayer>> untidy_layers(InodeNumber after, std::size_t count_max, WallTime now);
 
+  // Snapshots (snapshot_reads.cpp).
+  Result<SnapshotTotals> snapshot_totals();
+  Result<std::optional<SnapshotRecord>> snapshot(SnapshotId id);
+  /// In any state.
+  Result<std::map<SnapshotId, SnapshotRecord>> snapshots(SnapshotId after, std::size_t count_max);
+  /// Those that are not shown: AdvanceSnapshot ends it.
+  Result<std::vector<SnapshotId>> unfinished_snapshots(SnapshotId after, std::size_t count_max);
+  /// The folder's own, but for deleted ones. The oldest first.
+  Result<std::vector<SnapshotRecord>> snapshots_of(InodeNumber folder);
+  /// The same of all that have the directory. Of two with one name, only that of the nearer folder.
+  Result<std::vector<SnapshotRecord>> snapshots_with(InodeNumber directory);
+  /// As its ".snap" shows it. NotFound: the snapshot is pending.
+  Result<protocol::Attributes> directory_in(const SnapshotRecord& snapshot, InodeNumber directory);
+  /// In a snapshot, or as it is now.
+  Result<SeenInode> see(InodeNumber number);
+  Result<protocol::Schedule> schedule(InodeNumber folder);
+  Result<std::map<InodeNumber, protocol::Schedule>> schedules(InodeNumber after, std::size_t count_max);
+  /// A snapshot has the present bytes of the file: ThawFile comes before a write.
+  Result<bool> shares_bytes(InodeNumber inode);
+  /// Whether people can get at its bytes by a name, if only in a snapshot.
+  Result<bool> has_a_path(const protocol::Attributes& inode);
+  /// Where a listing has the name.
+  Result<std::uint64_t> cookie_of(const std::string& name);
+  /// Does now what the first snapshot would have to wait for.
+  Result<void> prepare_for_snapshots();
+
   // Locks (lock_reads.cpp).
   Result<protocol::FileLocks> locks(InodeNumber inode);
   /// Files on which somebody has a lock, above `after`, in their order.
@@ -254,6 +282,12 @@ class Namespace {
   Result<Outcome> apply_once(std::uint64_t index, const Command& command);
   Result<std::string> apply_new(std::uint64_t index, const Command& command);
   Result<InodeRecord> find(InodeNumber parent, const std::string& name);
+  Result<protocol::Attributes> find_snapshots_directory(InodeNumber directory);
+  Result<protocol::Attributes> look_up_in_snapshot(InodeNumber parent, const std::string& name);
+  Result<protocol::ReadDirectoryReply> list_in_snapshot(InodeNumber number, std::uint64_t cookie,
+                                                        std::uint32_t count_max);
+  /// Of an inode or a number in a snapshot.
+  Result<InodeRecord> shown_record(InodeNumber number);
   Result<std::vector<PendingCuts>> queued_files(char queue, InodeNumber after, std::size_t count_max);
 
   State state_;

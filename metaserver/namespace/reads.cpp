@@ -28,11 +28,24 @@ Result<InodeRecord> Namespace::find(InodeNumber parent, const std::string& name)
 }
 
 Result<protocol::Attributes> Namespace::lookup(InodeNumber parent, const std::string& name) {
-  MENDFS_TRY(InodeRecord record, find(parent, name));
-  return std::move(record.attributes);
+  if (protocol::is_in_snapshot(parent)) return look_up_in_snapshot(parent, name);
+  Result<InodeRecord> record = find(parent, name);
+  if (record.code() == ErrorCode::NotFound && name == protocol::kSnapshotsName) return find_snapshots_directory(parent);
+  if (!record.ok()) return record.error();
+  return std::move(record->attributes);
+}
+
+Result<InodeRecord> Namespace::shown_record(InodeNumber number) {
+  if (!protocol::is_in_snapshot(number)) return load_inode(state_, number);
+  MENDFS_TRY(SeenInode seen, see(number));
+  return std::move(seen.record);
 }
 
 Result<protocol::OpenRequest::Answer> Namespace::open(const protocol::OpenRequest& request) {
+  if (protocol::is_in_snapshot(request.inode)) {
+    MENDFS_TRY(protocol::Attributes frozen, attributes(request.inode));
+    return protocol::OpenRequest::Answer{std::move(frozen), false};
+  }
   const bool is_by_name = request.parent != 0;
   Result<InodeRecord> record = is_by_name ? find(request.parent, request.name) : load_inode(state_, request.inode);
   if (record.code() == ErrorCode::Corruption || record.code() == ErrorCode::Io) return record.error();
@@ -44,15 +57,17 @@ Result<protocol::OpenRequest::Answer> Namespace::open(const protocol::OpenReques
 }
 
 Result<protocol::Attributes> Namespace::attributes(InodeNumber inode) {
-  MENDFS_TRY(InodeRecord record, load_inode(state_, inode));
+  MENDFS_TRY(InodeRecord record, shown_record(inode));
   return std::move(record.attributes);
 }
 
 Result<protocol::ReadDirectoryReply> Namespace::read_directory(InodeNumber inode, std::uint64_t cookie,
                                                                std::uint32_t count_max) {
+  count_max = std::clamp(count_max, 1u, protocol::kDirectoryPageMax);
+  if (protocol::is_in_snapshot(inode)) return list_in_snapshot(inode, cookie, count_max);
   MENDFS_TRY(const InodeRecord directory, load_directory(state_, inode));
   MENDFS_TRY(Dentries dentries, Dentries::open(state_, inode));
-  MENDFS_TRY(DirectoryPage page, dentries.page(cookie, std::clamp(count_max, 1u, protocol::kDirectoryPageMax)));
+  MENDFS_TRY(DirectoryPage page, dentries.page(cookie, count_max));
   protocol::ReadDirectoryReply reply;
   reply.parent = directory.parent;
   reply.end = page.end;
@@ -65,12 +80,18 @@ Result<protocol::ReadDirectoryReply> Namespace::read_directory(InodeNumber inode
 }
 
 Result<std::string> Namespace::read_link(InodeNumber inode) {
-  MENDFS_TRY(InodeRecord record, load_inode(state_, inode));
+  MENDFS_TRY(InodeRecord record, shown_record(inode));
   if (!S_ISLNK(record.attributes.mode)) return Error{ErrorCode::InvalidArgument, "not a symlink"};
   return std::move(record.symlink_target);
 }
 
 Result<std::string> Namespace::xattr(InodeNumber inode, const std::string& name) {
+  if (protocol::is_in_snapshot(inode)) {
+    MENDFS_TRY(SeenInode seen, see(inode));
+    const auto found = std::ranges::find(seen.xattrs, name, &NamedValue::name);
+    if (found == seen.xattrs.end()) return Error{ErrorCode::NoAttribute, "no such extended attribute"};
+    return std::move(found->value);
+  }
   MENDFS_TRY(const InodeRecord record, load_inode(state_, inode));
   // Most inodes have none, and the kernel asks for security.capability before every write.
   if (record.xattr_count == 0) return Error{ErrorCode::NoAttribute, "no such extended attribute"};
@@ -80,14 +101,10 @@ Result<std::string> Namespace::xattr(InodeNumber inode, const std::string& name)
 }
 
 Result<std::vector<std::string>> Namespace::xattr_names(InodeNumber inode) {
-  MENDFS_TRY(const InodeRecord record, load_inode(state_, inode));
+  MENDFS_TRY(SeenInode seen, see(inode));
   std::vector<std::string> names;
-  if (record.xattr_count == 0) return names;
-  const std::string prefix = keys::xattrs(inode);
-  MENDFS_TRY_VOID(state_.scan(prefix, keys::after_prefix(prefix), [&](std::string_view key, std::string_view) {
-    names.emplace_back(key.substr(keys::kXattrNameOffset));
-    return true;
-  }));
+  names.reserve(seen.xattrs.size());
+  for (NamedValue& xattr : seen.xattrs) names.push_back(std::move(xattr.name));
   return names;
 }
 

@@ -32,6 +32,7 @@ std::uint64_t least_size(const protocol::FileRef& file) {
 
 Task<Result<void>> NewerData::take() {
   if (map_.watch() == nullptr) co_return Result<void>();  // there is no data yet
+  MENDFS_CO_TRY_VOID(co_await drop_deleted_snapshots());
   TreeWalk walk(names_);
   Files files;
   std::uint64_t compared = 0;
@@ -57,6 +58,29 @@ NewerData::KnownFile NewerData::known_file(TreeWalk::Entry entry) {
   KnownFile file;
   file.entry = std::move(entry);
   return file;
+}
+
+/// Their files may have been overwritten since. They are released at once, so that nothing is kept for them.
+Task<Result<void>> NewerData::drop_deleted_snapshots() {
+  using Snapshots = std::map<SnapshotId, SnapshotRecord>;
+  for (SnapshotId after = 0;;) {
+    MENDFS_CO_TRY(const Snapshots page, submitter_.checked(names_.snapshots(after, kFilesAtOnce)));
+    if (page.empty()) co_return Result<void>();
+    after = page.rbegin()->first;
+    std::set<InodeNumber> ids;
+    for (const auto& entry : page) ids.insert(entry.first);
+    KnownRecords known;
+    MENDFS_CO_TRY_VOID(co_await ask_for_records(std::move(ids), &known));
+    std::vector<Command::Body> changes;
+    for (const auto& [id, snapshot] : page) {
+      if (!snapshot.is_deleted() && !known.at(id).deleted) continue;
+      if (!snapshot.is_deleted()) env_.log.warn("a snapshot was deleted after the checkpoint name={}", snapshot.name);
+      // Those that it is past are refused.
+      for (const AdvanceSnapshot::Step step : {AdvanceSnapshot::Step::Hide, AdvanceSnapshot::Step::Release})
+        changes.emplace_back(AdvanceSnapshot{id, step});
+    }
+    MENDFS_CO_TRY_VOID(co_await submit_all(std::move(changes)));
+  }
 }
 
 /// Its files may have expired since, or have been restored and changed.
@@ -94,6 +118,7 @@ Task<Result<void>> NewerData::compare_nameless() {
 
 Task<Result<void>> NewerData::compare(Files files) {
   MENDFS_CO_TRY_VOID(co_await find_bytes(&files));
+  MENDFS_CO_TRY_VOID(co_await find_former_bytes(&files));
   // First: the number that a deleted file had may be a layer of another one by now.
   MENDFS_CO_TRY_VOID(co_await take_places(&files));
   MENDFS_CO_TRY(Files left, co_await drop_deleted(std::move(files)));
@@ -105,6 +130,7 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
   std::vector<KnownFile*> open;
   for (KnownFile& file : *files) open.push_back(&file);
   KnownRecords known;
+  known.try_emplace(0);  // of bytes whose file does not matter
   while (!open.empty()) {
     std::set<InodeNumber> missing;
     std::erase_if(open, [&](KnownFile* file) {
@@ -116,6 +142,29 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
       return true;
     });
     MENDFS_CO_TRY_VOID(co_await ask_for_records(std::move(missing), &known));
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> NewerData::find_former_bytes(Files* files) {
+  Files bytes;
+  std::vector<KnownFile*> owners;
+  for (KnownFile& file : *files) {
+    const protocol::Attributes& old = file.entry.attributes;
+    // An empty file is written without a new layer.
+    if (old.size == 0 || (!file.is_moved() && !file.now.is_deleted)) continue;
+    const Result<bool> is_shared = submitter_.checked(names_.shares_bytes(old.inode));
+    if (!is_shared.ok() || !*is_shared) continue;
+    protocol::Attributes& alone = bytes.emplace_back().entry.attributes = old;
+    alone.moved_data = old.data();
+    alone.inode = 0;
+    owners.push_back(&file);
+  }
+  MENDFS_CO_TRY_VOID(co_await find_bytes(&bytes));
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    const NewestLayers& found = bytes[i].now;
+    const bool are_others = owners[i]->now.is_deleted || found.file.inode != owners[i]->now.file.inode;
+    if (are_others && !found.is_deleted) owners[i]->former = found.file;
   }
   co_return Result<void>();
 }
@@ -164,7 +213,7 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
   for (const KnownFile& file : *files) {
     const protocol::Attributes& old = file.entry.attributes;
     const protocol::FileRef& now = file.now.file;
-    if (!file.is_moved() && !file.is_frozen() && old.below.empty() && now.below.empty()) continue;
+    if (!file.former && !file.is_moved() && !file.is_frozen() && old.below.empty() && now.below.empty()) continue;
     TakePlace change{.inode = old.inode, .place = {now.inode, now.layout}, .below = now.below};
     if (file.now.is_deleted) {
       change.place.layout = old.layout;
@@ -172,6 +221,11 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
     } else if (file.is_frozen()) {
       change.place.number = 0;
       change.below.insert(change.below.begin(), Layer{now.inode, now.cuts, kEndless});
+    }
+    if (file.former) {
+      change.former = file.former->below;
+      change.former.insert(change.former.begin(), Layer{file.former->inode, file.former->cuts, kEndless});
+      change.former_layout = file.former->layout;
     }
     changes.emplace_back(std::move(change));
   }

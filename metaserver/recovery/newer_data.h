@@ -47,17 +47,20 @@ class NewerData {
     TreeWalk::Entry entry;
     std::uint64_t trash_id = 0;  // if it was found in the trash. Of files without a name only the attributes are known
     NewestLayers now;
+    std::optional<protocol::FileRef> former;  // the bytes that it had, if it has others now and a snapshot has those
     bool is_moved() const { return now.file.inode != entry.attributes.data(); }
     /// Its top has become a layer, and nothing was written since.
     bool is_frozen() const { return now.file.cuts.is_sealed(); }
   };
   using Files = std::vector<KnownFile>;
   static KnownFile known_file(TreeWalk::Entry entry);
+  Task<Result<void>> drop_deleted_snapshots();
   Task<Result<void>> compare_trash();
   Task<Result<void>> compare_nameless();
   Task<Result<void>> compare(Files files);
   /// Where their bytes are, and how they were cut.
   Task<Result<void>> find_bytes(Files* files);
+  Task<Result<void>> find_former_bytes(Files* files);
   Task<Result<void>> ask_for_records(std::set<InodeNumber> numbers, KnownRecords* known);
   /// Answers what is left.
   Task<Result<Files>> drop_deleted(Files files);

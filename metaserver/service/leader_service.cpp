@@ -25,6 +25,7 @@
 #include "metaserver/recovery/newer_data.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
+#include "metaserver/snapshots/snapshot_answers.h"
 #include "metaserver/undo/trash_keeper.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control.h"
@@ -96,12 +97,15 @@ struct LeaderService::Parts {
         merger(env, names, submitter, incarnation, cuts, sessions),
         layers(env, names, submitter, read_only, map, space, sessions, settler, merger),
         clones(env.loop, names, submitter, settler),
+        snapshots(env, names, submitter, feed, read_only, map, sessions, delegations, settler),
+        scheduler(env, names, submitter, read_only, snapshots),
+        snapshot_answers(env.loop, names, snapshots, scheduler),
         mounts(names, submitter, heartbeats, lists, creator, space, locks, sessions),
         paths(env.loop, names, submitter),
         health(env, member, names, submitter, incarnation, read_only, map, options.plan),
         fs_methods(env.loop, member, names, submitter, feed, incarnation, read_only, lists, cuts, locks, sessions,
                    delegations, truncates, redundancy, clones, mounts),
-        folder_methods(env.loop, names, submitter, feed, read_only, delegations),
+        folder_methods(env.loop, names, submitter, feed, read_only, delegations, snapshot_answers),
         name_methods(names, submitter, map, delegations),
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
         ring_methods(lost, slot_mover, leadership),
@@ -153,6 +157,9 @@ struct LeaderService::Parts {
   FileMover merger;
   LayerKeeper layers;
   CloneGate clones;
+  SnapshotKeeper snapshots;
+  Scheduler scheduler;
+  SnapshotAnswers snapshot_answers;
   MountCalls mounts;
   PathFinder paths;
   HealthMethods health;
@@ -220,6 +227,8 @@ Task<void> LeaderService::begin() {
     parts_->follower.start();
     parts_->settler.start();
     parts_->layers.start();
+    parts_->snapshots.start();
+    parts_->scheduler.start();
   } else {
     member_.fail(begun.error());
   }

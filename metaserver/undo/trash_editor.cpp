@@ -205,7 +205,7 @@ Task<Result<FolderReply>> TrashEditor::empty(Subject& subject) {
   co_return reply;
 }
 
-Task<Result<void>> TrashEditor::restore_version(Subject& subject, Trashed version, std::string client) {
+Task<Result<void>> TrashEditor::restore_version(Subject& subject, protocol::TrashEntry version, std::string client) {
   MENDFS_CO_TRY(const InodeNumber base, subject.base());
   MENDFS_CO_TRY(const protocol::Attributes folder, subject.names().attributes(base));
   MENDFS_CO_TRY_VOID(subject.check(folder, protocol::kMayWrite | protocol::kMaySearch));
@@ -213,7 +213,14 @@ Task<Result<void>> TrashEditor::restore_version(Subject& subject, Trashed versio
   if (present && !protocol::may_take_name(subject.user(), folder, *present))
     co_return Error{ErrorCode::AccessDenied, "the file that has this name now belongs to somebody else"};
   RestoreVersion command;
-  command.id = version.entry.id;
+  command.id = version.id;
+  if (version.reason == protocol::TrashReason::Snapshot) {
+    // It comes back with its owner and its privileges.
+    if (!subject.is_admin() && version.uid != subject.user().uid)
+      co_return Error{ErrorCode::AccessDenied, "this version belongs to somebody else: copy it from .snap"};
+    command.from = version.inode;
+    command.name = subject.path().back();
+  }
   command.into = base;
   command.by.uid = subject.user().uid;
   command.client = std::move(client);

@@ -31,7 +31,7 @@ class TrashEditor {
   Task<Result<protocol::FolderReply>> restore(Subject& subject, bool all);
   /// A user empties only what is theirs.
   Task<Result<protocol::FolderReply>> empty(Subject& subject);
-  Task<Result<void>> restore_version(Subject& subject, Trashed version, std::string client);
+  Task<Result<void>> restore_version(Subject& subject, protocol::TrashEntry version, std::string client);
 
  private:
   /// By the inodes of deleted directories, those that stand for them now.

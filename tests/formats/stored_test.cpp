@@ -17,6 +17,7 @@
 #include "metaserver/namespace/records/inode_record.h"
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/session_record.h"
+#include "metaserver/namespace/records/snapshot_records.h"
 #include "metaserver/raft/member_file.h"
 #include "tests/formats/sample.h"
 
@@ -99,6 +100,14 @@ void check_metaserver(KeptBytes& kept) {
   kept.check<RingUse>("RingUse");
   kept.check<SessionRecord>("SessionRecord");
   kept.check<SlotRecord>("SlotRecord");
+  kept.check<SnapshotRecord>("SnapshotRecord");
+  kept.check<SnapshotTotals>("SnapshotTotals");
+  kept.check<FolderSnapshots>("FolderSnapshots");
+  kept.check<InSnapshots>("InSnapshots");
+  kept.check<SavedRecord>("SavedRecord");
+  kept.check<SavedInode>("SavedInode");
+  kept.check<SavedBytes>("SavedBytes");
+  kept.check<protocol::Schedule>("Schedule");
   kept.check<TrashedName>("TrashedName");
   kept.check<TrashRecord>("TrashRecord");
   kept.check<TrashTotals>("TrashTotals");

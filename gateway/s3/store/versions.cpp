@@ -60,7 +60,8 @@ Task<Result<std::vector<KeyVersions::Old>>> KeyVersions::find_old(Key key) {
   if (has_left(code) || code == ErrorCode::IsDirectory || code == ErrorCode::NameTooLong) co_return found;
   if (!entries) co_return entries.error();
   for (protocol::TrashEntry& entry : *entries) {
-    if (!S_ISREG(entry.mode)) continue;
+    // Many snapshots have the same one, and no request deletes it there.
+    if (!S_ISREG(entry.mode) || entry.reason == protocol::TrashReason::Snapshot) continue;
     Result<protocol::Attributes> file = co_await tree_.in_time(tree_.filesystem().get_attributes(entry.inode));
     if (!file && !has_left(file.code())) co_return file.error();
     if (file) found.push_back({std::move(entry), std::move(*file)});

@@ -70,6 +70,8 @@ Task<Result<Buffer>> FileIo::read(HandleId id, std::uint64_t offset, std::uint32
     bytes = co_await read_ahead_.read(handle, offset, static_cast<std::uint32_t>(end - offset));
     if (!bytes) co_return bytes;
   }
+  // Once a snapshot is deleted, the file with which it has shared these bytes may overwrite them.
+  if (protocol::is_in_snapshot(file->inode)) MENDFS_CO_TRY_VOID(co_await inodes_.get_attributes(file->inode));
   if (!handle->flags.noatime) read_times_.record(file->view());
   // Bytes were given up meanwhile: nothing beyond the new end is given out.
   if (offset >= file->size()) co_return Buffer();

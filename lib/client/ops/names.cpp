@@ -43,7 +43,8 @@ Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
   if (name == ".") co_return co_await inodes_.get_attributes(parent);
   const std::optional<InodeNumber> known = name == ".." ? std::nullopt : cache_.find(parent, name);
   const std::optional<Attributes> attributes = known ? cache_.attributes(*known) : std::nullopt;
-  const bool is_missing = known == InodeNumber{0};
+  // No listing has a ".snap", and no change of a directory tells that it comes or goes.
+  const bool is_missing = known == InodeNumber{0} && name != kSnapshotsName;
   // What has no link is under no name any more, whatever is still to be heard of that.
   const bool is_there = attributes && attributes->link_count > 0;
   cache_.count_look(is_missing || is_there);
@@ -59,7 +60,7 @@ Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
   auto answer = co_await meta_.call(std::move(request), parent);
   if (!answer) co_return answer.error();
   cache_.learn(answer->reply, answer->as_of);
-  cache_.learn_name(parent, name, answer->reply.inode, answer->as_of);
+  if (!is_snapshots_directory(answer->reply.inode)) cache_.learn_name(parent, name, answer->reply.inode, answer->as_of);
   cache_.learn_alone(parent, answer->is_alone, answer->as_of);
   inodes_.record_name(answer->reply.inode, std::move(name));
   co_return inodes_.view(answer->reply, answer->change.epoch);

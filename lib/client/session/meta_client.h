@@ -116,6 +116,8 @@ class MetaClient {
   std::uint64_t view() const { return view_; }
   /// The same of protocol::MetaReply::lists.
   std::uint64_t newest_list() const { return newest_list_; }
+  /// The greatest protocol::MetaReply::newest_freeze.
+  std::uint64_t newest_freeze() const { return newest_freeze_; }
   /// It has not said anything for a moment, and may have restarted.
   bool is_silent() const;
   /// What the metaserver's clock says: the one that all times come from.
@@ -166,6 +168,7 @@ class MetaClient {
   std::uint64_t epoch_ = 0;
   std::uint64_t view_ = 0;
   std::uint64_t newest_list_ = 0;
+  std::uint64_t newest_freeze_ = 0;
   MetaserverClock clock_;
   Time heard_{};
   std::uint64_t durable_ = 0;

@@ -25,10 +25,11 @@ namespace mendfs::client {
 
 /// Small writes that wait for more of their file, to set out together (decision 14).
 struct WriteGathering {
-  std::size_t size = 0;    // written since something was last sent
-  bool is_timed = false;   // they set out after a moment
-  bool is_paused = false;  // nothing sets out
-  bool has_sent = false;   // something has set out before
+  std::size_t size = 0;           // written since something was last sent
+  bool is_timed = false;          // they set out after a moment
+  bool is_paused = false;         // nothing sets out
+  bool looks_for_freeze = false;  // and nothing sets out until then
+  bool has_sent = false;          // something has set out before
   /// The end of a large write is still to come, it seems: this one and later ones wait for it.
   struct CutShort {
     Ticket from = 0;

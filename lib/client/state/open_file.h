@@ -94,6 +94,7 @@ class OpenFile {
   /// How often another mount was heard to have changed it, and of which of these `attributes_` tell. Of Inodes.
   std::uint64_t changes_heard_ = 0;
   std::uint64_t changes_known_ = 0;
+  std::uint64_t freeze_known_ = 0;  // `attributes_` know of this MetaClient::newest_freeze(). Of Inodes
 
   FileWrites writes_;
   std::size_t counted_cost_ = 0;  // of `writes_`, in what Writer::queued_size() says

@@ -138,7 +138,8 @@ struct FileRef {
 };
 
 inline FileRef ref_of(const Attributes& file) {
-  return {file.data(), file.layout, file.cuts, 0, file.below, is_layer(file.mode) ? 0 : file.inode};
+  const bool is_owner = !is_layer(file.mode) && !is_in_snapshot(file.inode);
+  return {file.data(), file.layout, file.cuts, 0, file.below, is_owner ? file.inode : 0};
 }
 
 /// Where in a holder's log something is, and under which life of it: durable once that holder has synced past it.

@@ -12,6 +12,8 @@ const char* to_string(TrashReason reason) {
       return "replaced";
     case TrashReason::Truncated:
       return "truncated";
+    case TrashReason::Snapshot:
+      return "snapshot";
     case TrashReason::Orphaned:
       break;
   }

@@ -1,4 +1,4 @@
-// What people ask about a path and all below it: sums, quotas, the trash, versions (docs/using/undo.md).
+// What people ask about a path and all below it: sums, quotas, the trash, versions, snapshots (docs/using/undo.md).
 //
 // It needs no session. `mend` asks with the key. A mount or a gateway asks for one of its users, and says who that is:
 // the metaserver checks that user's rights. A change is not remembered, so it is never sent twice.
@@ -12,6 +12,7 @@
 
 #include "protocol/meta/meta.h"
 #include "protocol/meta/rights.h"
+#include "protocol/meta/snapshot.h"
 
 namespace mendfs::protocol {
 
@@ -39,7 +40,8 @@ enum class TrashReason : std::uint8_t {
   Replaced,   // by a rename
   Truncated,  // these are the bytes that the file had before
   Orphaned,   // data that no file had
-  kMax = Orphaned,
+  Snapshot,   // a version that a snapshot has; never in the trash
+  kMax = Snapshot,
 };
 /// "deleted", "replaced", ...
 const char* to_string(TrashReason reason);
@@ -57,7 +59,8 @@ struct TrashEntry {
   std::int64_t until = 0;
   TrashReason reason = TrashReason::Deleted;
   Actor by;
-  std::string client;  // the mount or gateway through which that was done
+  std::string client;         // the mount or gateway through which that was done
+  std::string snapshot = {};  // its name, if that is the reason. Then `id` and `time` are its own, and `until` is 0
   template <class V>
   void fields(V& v) {
     v("id", id);
@@ -72,6 +75,7 @@ struct TrashEntry {
     v("reason", reason);
     v("by", by);
     v("client", client);
+    v("snapshot", snapshot);
   }
 };
 
@@ -86,6 +90,27 @@ struct Amount {
     v("bytes", bytes);
     v("files", files);
     v("directories", directories);
+  }
+};
+
+struct SnapshotInfo {
+  std::string name;
+  std::string path;  // of its folder, as TrashEntry::path
+  bool is_inherited =
+      false;  // it is of a folder above, or of one that this was in. Then `path` and `amount` say nothing
+  std::int64_t time = 0;
+  bool is_pending = false;  // it waits for a dataserver, and is not in ".snap" yet
+  bool is_scheduled = false;
+  Amount amount;
+  template <class V>
+  void fields(V& v) {
+    v("name", name);
+    v("path", path);
+    v("is_inherited", is_inherited);
+    v("time", time);
+    v("is_pending", is_pending);
+    v("is_scheduled", is_scheduled);
+    v("amount", amount);
   }
 };
 
@@ -117,7 +142,13 @@ struct FolderReply {
   };
   std::vector<Beside> beside;  // the first few
   std::uint64_t beside_count = 0;
-  std::uint64_t left = 0;  // deleted names that the asker sees there still
+  std::uint64_t left =
+      0;  // deleted names that the asker sees there still. CompareSnapshots: folders that they may not list
+
+  // Of snapshots.
+  std::vector<SnapshotInfo> snapshots;  // the oldest first; or the one that was created or deleted
+  std::vector<PathChange> changes;
+  Schedule schedule;
   template <class V>
   void fields(V& v) {
     v("path", path);
@@ -131,6 +162,9 @@ struct FolderReply {
     v("beside", beside);
     v("beside_count", beside_count);
     v("left", left);
+    v("snapshots", snapshots);
+    v("changes", changes);
+    v("schedule", schedule);
   }
 };
 /// A packed FolderReply has no more, so that it fits into an ioctl(2) (folder_ioctl.h).
@@ -144,13 +178,21 @@ struct FolderRequest {
     Measure,
     ListTrash,
     ListVersions,
+    ListSnapshots,  // those that have the folder, and those of folders below it
+    CompareSnapshots,
     Set,
     RestoreTrash,
     EmptyTrash,
     RestoreVersion,
-    kMax = RestoreVersion,
+    CreateSnapshot,
+    DeleteSnapshot,
+    ScheduleSnapshots,
+    kMax = ScheduleSnapshots,
   };
   bool only_reads() const { return action < Action::Set; }
+  bool is_about_snapshots() const {
+    return action == Action::ListSnapshots || action == Action::CompareSnapshots || action >= Action::CreateSnapshot;
+  }
 
   CallHeader call;
   Action action = Action::Measure;
@@ -160,10 +202,13 @@ struct FolderRequest {
   /// The user has got to this folder, and the path begins there. No symlink is followed, and no "..".
   InodeNumber top = kRootInode;
   std::string path;
-  FolderSettings settings;    // Set
-  std::string after;          // ListTrash, ListVersions
-  bool all = false;           // RestoreTrash: also what was deleted before the last deletion
-  std::uint64_t version = 0;  // RestoreVersion: 1 is the newest
+  FolderSettings settings;     // Set
+  std::string after;           // all that only read
+  bool all = false;            // RestoreTrash: also what was deleted before the last deletion
+  std::uint64_t version = 0;   // RestoreVersion: 1 is the newest
+  std::string snapshot;        // its name. RestoreVersion: in place of `version`
+  std::string later_snapshot;  // CompareSnapshots; empty: the present
+  Schedule schedule;
   template <class V>
   void fields(V& v) {
     v("call", call);
@@ -177,6 +222,9 @@ struct FolderRequest {
     v("after", after);
     v("all", all);
     v("version", version);
+    v("snapshot", snapshot);
+    v("later_snapshot", later_snapshot);
+    v("schedule", schedule);
   }
 };
 

@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "block/types.h"
 #include "protocol/common/fields.h"
+#include "protocol/meta/snapshot_numbers.h"
 
 namespace mendfs::protocol {
 
@@ -156,6 +157,9 @@ struct MetaReply {
   std::uint64_t view = 0;
   /// The newest list of holders that any mount may know. What it has written since, those who left a list lack.
   std::uint64_t lists = 0;
+  /// The id of the newest snapshot that has frozen files which were open for writing. What a mount writes once it has
+  /// heard of it must go to their new layers.
+  std::uint64_t newest_freeze = 0;
   /// No other session has cached anything of the directories in which this names something.
   bool is_alone = false;
   bool repeated = false;  // this change was made before, and what it touched was told then
@@ -174,6 +178,7 @@ struct MetaReply {
     v("time", time);
     v("view", view);
     v("lists", lists);
+    v("newest_freeze", newest_freeze);
     v("is_alone", is_alone);
     v("repeated", repeated);
     v("touched", touched);

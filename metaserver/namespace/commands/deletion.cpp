@@ -2,8 +2,10 @@
 // going), forgotten.
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/locked_files.h"
+#include "metaserver/namespace/commands/saved_bytes.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/ring_use.h"
@@ -26,6 +28,16 @@ Result<void> remove_xattrs(State& state, InodeRecord& record) {
   return {};
 }
 
+Result<void> remove_folder_records(State& state, InodeNumber directory) {
+  state.remove(keys::folder(directory));
+  MENDFS_TRY(const SnapshotTotals totals, load_snapshot_totals(state));
+  if (totals.newest < directory) return {};
+  // Else it goes when the last one is released.
+  MENDFS_TRY(const FolderSnapshots folder, load_folder_snapshots(state, directory));
+  if (folder.ids.empty()) state.remove(keys::folder_snapshots(directory));
+  return {};
+}
+
 }  // namespace
 
 Body apply_body(Context& context, const DeleteInode& command) {
@@ -34,10 +46,16 @@ Body apply_body(Context& context, const DeleteInode& command) {
   if (!record.is_orphan()) return Error{ErrorCode::InvalidArgument, "the inode has a name"};
   if (record.trash_count > 0) return Error{ErrorCode::InvalidArgument, "the inode is in the trash"};
   if (record.is_layer()) return Error{ErrorCode::InvalidArgument, "files lie on this layer"};
+  if (record.snapshots.is_held) return Error{ErrorCode::InvalidArgument, "a snapshot has its bytes"};
   MENDFS_TRY_VOID(remove_xattrs(state, record));
   unmark_all_writers(context, record);
   MENDFS_TRY_VOID(store_locked_file(state, command.inode, {}));
   context.queues.remove(state, keys::kOrphanTag, command.inode);
+  MENDFS_TRY(const bool is_held, hand_bytes_over(state, record, record));
+  if (is_held) {
+    store_inode(state, record);
+    return done();
+  }
   context.queues.remove(state, keys::kCutTag, command.inode);
   context.queues.remove(state, keys::kUnsettledTag, command.inode);
   if (record.layering.below != 0) record.layering.news = protocol::ref_of(record.attributes);
@@ -51,7 +69,7 @@ Body apply_body(Context& context, const DeleteInode& command) {
   } else {
     MENDFS_TRY_VOID(leave_ring(state, record));
     state.remove(keys::inode(command.inode));
-    if (record.is_directory()) state.remove(keys::folder(command.inode));
+    if (record.is_directory()) MENDFS_TRY_VOID(remove_folder_records(state, command.inode));
   }
   return done();
 }

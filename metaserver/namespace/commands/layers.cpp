@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "metaserver/namespace/commands/saved_bytes.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -171,7 +172,8 @@ void begin_deletion(Context& context, InodeRecord& record) {
 
 Body apply_body(Context& context, const ThawFile& command) {
   MENDFS_TRY(InodeRecord file, load_inode(context.state, command.inode));
-  if (!file.layering.is_frozen) return done();
+  MENDFS_TRY(const InodeNumber saved, save_bytes(context, file));
+  if (saved == 0 && !file.layering.is_frozen) return done();
   MENDFS_TRY_VOID(thaw(context, file));
   store_inode(context.state, file);
   return done();

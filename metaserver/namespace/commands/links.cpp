@@ -1,6 +1,7 @@
 #include "metaserver/namespace/commands/links.h"
 
 #include "metaserver/namespace/commands/writers.h"
+#include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
@@ -11,6 +12,10 @@
 namespace mendfs::metaserver {
 
 Result<void> drop_name(Context& context, InodeRecord& record, InodeNumber parent, const std::string& name) {
+  if (record.is_directory()) {
+    MENDFS_TRY(const std::vector<SnapshotRecord> snapshots, own_snapshots(context.state, record.inode()));
+    if (!snapshots.empty()) return Error{ErrorCode::NotEmpty, "the directory has snapshots: delete those first"};
+  }
   MENDFS_TRY_VOID(remove_name(context.state, record, parent, name));
   if (record.is_directory())
     record.attributes.link_count = 0;

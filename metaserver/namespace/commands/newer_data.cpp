@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "metaserver/namespace/commands/layers.h"
+#include "metaserver/namespace/commands/saved_bytes.h"
 #include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/ring_use.h"
@@ -18,8 +20,9 @@ Result<void> forget_copy(Context& context, InodeNumber number) {
   const Result<InodeRecord> found = load_inode(context.state, number);
   if (found.code() == ErrorCode::StaleHandle) return {};
   if (!found.ok()) return found.error();
-  const bool is_copy = found->is_orphan() && found->trash_count == 0 && !found->is_layer() &&
-                       found->attributes.data() == number && (found->attributes.mode & kPermissionBits) == 0;
+  const bool is_copy = found->is_orphan() && found->trash_count == 0 && !found->snapshots.may_have_their_bytes() &&
+                       !found->is_layer() && found->attributes.data() == number &&
+                       (found->attributes.mode & kPermissionBits) == 0;
   if (!is_copy) return {};
   MENDFS_TRY_VOID(apply_body(context, DeleteInode{.inode = number}));
   MENDFS_TRY_VOID(apply_body(context, ForgetInode{.inode = number}));
@@ -52,6 +55,30 @@ Result<InodeNumber> take_layer(Context& context, const Layer& told, const Layout
   return layer.inode();
 }
 
+/// The snapshots that have the file's bytes get a frozen copy on the layers where those are by now.
+Result<void> keep_former_bytes(Context& context, const TakePlace& command) {
+  State& state = context.state;
+  MENDFS_TRY(InodeRecord file, load_inode(state, command.inode));
+  MENDFS_TRY(const Cover sharing, cover_of_bytes(state, file));
+  if (sharing.empty()) return {};
+  InodeRecord copy;
+  MENDFS_TRY(copy.attributes.inode, draw_number(state));
+  copy.attributes.mode = S_IFREG | protocol::kMayHaveHoles;
+  copy.attributes.size = file.attributes.size;
+  copy.attributes.layout = command.former_layout;
+  MENDFS_TRY_VOID(enter_ring(state, copy));
+  MENDFS_TRY(Counters counters, load_counters(state));
+  ++counters.inode_count;
+  store_counters(state, counters);
+  store_inode(state, copy);
+  MENDFS_TRY_VOID(apply_body(context, TakePlace{copy.inode(), {0, command.former_layout}, command.former}));
+  MENDFS_TRY(copy, load_inode(state, copy.inode()));
+  MENDFS_TRY_VOID(hand_bytes_over(state, file, copy));
+  store_inode(state, copy);
+  store_inode(state, file);
+  return {};
+}
+
 }  // namespace
 
 Body apply_body(Context& context, const DropDeleted& command) {
@@ -81,6 +108,7 @@ Body apply_body(Context& context, const TakeData& command) {
 
 Body apply_body(Context& context, const TakePlace& command) {
   State& state = context.state;
+  if (!command.former.empty()) MENDFS_TRY_VOID(keep_former_bytes(context, command));
   MENDFS_TRY(InodeRecord file, load_inode(state, command.inode));
   if (!file.is_file() || file.is_layer()) return Error{ErrorCode::InvalidArgument, "only files have bytes"};
   protocol::Attributes& attributes = file.attributes;

@@ -7,6 +7,7 @@
 
 #include "base/name_size.h"
 #include "metaserver/namespace/commands/links.h"
+#include "metaserver/namespace/commands/saved_bytes.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -164,26 +165,36 @@ Body apply_body(Context& context, const RestoreTrash& command) {
 
 Body apply_body(Context& context, const RestoreVersion& command) {
   State& state = context.state;
-  MENDFS_TRY(const std::optional<TrashRecord> entry, find_trash(state, command.id));
-  if (!entry || entry->is_directory) return Error{ErrorCode::NotFound, "this version has just left the trash"};
+  std::optional<TrashRecord> entry;
+  InodeRecord record;
+  if (command.from != 0) {
+    MENDFS_TRY(record, copy_from_snapshot(context, command.from));
+  } else {
+    MENDFS_TRY(entry, find_trash(state, command.id));
+    if (!entry || entry->is_directory) return Error{ErrorCode::NotFound, "this version has just left the trash"};
+  }
+  const std::string& name = entry ? entry->name : command.name;
   MENDFS_TRY(InodeRecord parent, load_target(state, command.into));
   MENDFS_TRY(const Dentries dentries, Dentries::open(state, command.into));
-  MENDFS_TRY(const std::optional<InodeNumber> taken, dentries.find(entry->name));
-  if (taken == entry->inode) return Error{ErrorCode::Exists, "this version is the file itself, by a hard link"};
+  MENDFS_TRY(const std::optional<InodeNumber> taken, dentries.find(name));
+  if (entry && taken == entry->inode)
+    return Error{ErrorCode::Exists, "this version is the file itself, by a hard link"};
   if (taken) {
     MENDFS_TRY(InodeRecord replaced, load_named_inode(state, *taken));
     if (replaced.is_directory()) return Error{ErrorCode::IsDirectory, "a folder has this name now"};
-    MENDFS_TRY_VOID(drop_name(context, replaced, command.into, entry->name));
+    MENDFS_TRY_VOID(drop_name(context, replaced, command.into, name));
     store_inode(state, replaced);
     --parent.entry_count;
   }
-  MENDFS_TRY(InodeRecord record, take_from_trash(state, *entry));
-  MENDFS_TRY_VOID(give_name(context, record, parent, entry->name));
+  if (entry) {
+    MENDFS_TRY(record, take_from_trash(state, *entry));
+  }
+  MENDFS_TRY_VOID(give_name(context, record, parent, name));
   if (!taken) return done();
   TrashRecord newest;
   newest.inode = *taken;
   newest.parent = command.into;
-  newest.name = entry->name;
+  newest.name = name;
   newest.reason = protocol::TrashReason::Replaced;
   newest.by = command.by;
   newest.client = command.client;

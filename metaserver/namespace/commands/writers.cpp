@@ -7,6 +7,7 @@
 #include "metaserver/namespace/commands/locked_files.h"
 #include "metaserver/namespace/records/session_record.h"
 #include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/rights.h"
@@ -70,7 +71,9 @@ Body apply_body(Context& context, const protocol::OpenRequest& request) {
   MENDFS_TRY(InodeRecord record, load_inode(context.state, request.inode));
   if (request.write) {
     if (record.is_directory()) return Error{ErrorCode::IsDirectory, "a directory is not written to"};
-    if (record.layering.is_frozen) return Error{ErrorCode::Unavailable, "the file was frozen meanwhile: ask again"};
+    MENDFS_TRY(const Cover sharing, cover_of_bytes(context.state, record));
+    if (record.layering.is_frozen || !sharing.empty())
+      return Error{ErrorCode::Unavailable, "the file was frozen meanwhile: ask again"};
     if (record.is_file()) {
       MENDFS_TRY_VOID(ask_for_tidying(context, record));
       mark_writer(context.state, record, request.call.session);

@@ -19,6 +19,7 @@
 #include "metaserver/namespace/records/folder_commands.h"
 #include "metaserver/namespace/records/layer_commands.h"
 #include "metaserver/namespace/records/server_commands.h"
+#include "metaserver/namespace/records/snapshot_commands.h"
 #include "metaserver/namespace/records/user_commands.h"
 #include "protocol/meta/clone.h"
 #include "protocol/meta/known_rename.h"
@@ -276,7 +277,7 @@ struct Command {
       AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer, SetLeaving, RemoveServer, RenewRings,
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
       SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
-      ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest>;
+      ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();

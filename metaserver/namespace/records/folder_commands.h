@@ -87,12 +87,17 @@ struct RestoreVersion {
   InodeNumber into = 0;
   protocol::Actor by = {};
   std::string client = {};
+  // In place of the entry: a file of a snapshot, of which a clone gets this name.
+  InodeNumber from = 0;
+  std::string name = {};
   template <class V>
   void fields(V& v) {
     v("id", id);
     v("into", into);
     v("by", by);
     v("client", client);
+    v("from", from);
+    v("name", name);
   }
 };
 

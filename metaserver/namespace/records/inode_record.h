@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "block/types.h"
+#include "metaserver/namespace/records/cover.h"
 #include "metaserver/namespace/records/layering.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/mode.h"
@@ -59,6 +60,7 @@ struct InodeRecord {
   std::uint32_t xattr_bytes = 0;  // names and values
   DataPlace moved_to = {};        // its bytes are going because those of a file were moved there
   Layering layering = {};
+  InSnapshots snapshots = {};
   template <class V>
   void fields(V& v) {
     attributes.first_fields(v);
@@ -80,6 +82,9 @@ struct InodeRecord {
       v.since(17, "layering", layering);
       v.since(17, "merge_cuts", attributes.merge_cuts);
     }
+    bool knows_snapshots = !(snapshots == InSnapshots());
+    v.since(17, "knows_snapshots", knows_snapshots);
+    if (knows_snapshots) v.since(17, "snapshots", snapshots);
     v.tail("moved_data", attributes.moved_data);
     v.tail("moved_to", moved_to);
   }
@@ -93,9 +98,11 @@ struct InodeRecord {
 
 struct DentryRecord {
   InodeNumber inode = 0;
+  SnapshotId born = 0;  // only later snapshots have this name
   template <class V>
   void fields(V& v) {
     v("inode", inode);
+    v.since(17, "born", born);
   }
 };
 

@@ -7,7 +7,8 @@
 
 namespace mendfs::metaserver {
 
-/// Before a frozen file is opened for writing: the layer below it is sealed, and its top may be written.
+/// Before a frozen file is opened for writing: the layer below it is sealed, and its top may be written. A file
+/// whose bytes a snapshot has is frozen for that first.
 struct ThawFile {
   InodeNumber inode = 0;
   template <class V>

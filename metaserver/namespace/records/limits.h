@@ -24,5 +24,8 @@ constexpr std::size_t kCutCountMax = 256;
 constexpr std::size_t kDirectoryDepthMax = 1u << 24;
 /// Files in the trash that have had one name.
 constexpr std::size_t kTrashedPerNameMax = 10;
+/// A file that is written between all of them has as many layers.
+constexpr std::size_t kSnapshotsPerFolderMax = 256;
+constexpr std::uint64_t kSnapshotCountMax = 65'536;
 
 }  // namespace mendfs::metaserver

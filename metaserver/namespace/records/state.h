@@ -7,10 +7,13 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/error.h"
+#include "block/types.h"
 #include "env/kv.h"
 #include "protocol/common/fields.h"
 
@@ -46,6 +49,15 @@ class State {
   using Changes = std::map<std::string, std::optional<std::string>, std::less<>>;
   const Changes& command_changes() const { return command_; }
 
+  /// Takes them away for a moment: the state is as before the command.
+  Changes lift_changes() { return std::exchange(command_, {}); }
+  /// They are back, but for the keys that were changed meanwhile.
+  void lay_under(Changes changes) { command_.merge(changes); }
+
+  /// Those that have a write mark, as before the command. Marks leave traces in the store that are slow to pass over.
+  /// So only the first call looks there.
+  Result<std::set<InodeNumber>> marked_files();
+
   /// The command's changes stay.
   void accept();
   /// The command's changes never were.
@@ -70,8 +82,9 @@ class State {
   Kv& kv_;
   Changes command_;
   Changes group_;
-  std::size_t group_bytes_ = 0;  // of what was accepted, replaced or not
-  Changes kept_;                 // what the store holds, of the few records that every command looks at
+  std::size_t group_bytes_ = 0;                 // of what was accepted, replaced or not
+  Changes kept_;                                // what the store holds, of the few records that every command looks at
+  std::optional<std::set<std::string>> marks_;  // their keys, once they were asked for
 };
 
 }  // namespace mendfs::metaserver

@@ -17,6 +17,8 @@
 //   m trash                                       TrashTotals
 //   m early                                       EarlyExpiries
 //   m paused                                      until when no layers are merged
+//   m snapshots                                   SnapshotTotals
+//   m pages                                       the pages of inodes (tables/snapshot_numbers.h)
 //   a <name>                                      UserRecord
 //   e <epoch>                                     the log index at which it began
 //   b <epoch>                                     Uuid of the start that began it
@@ -39,6 +41,13 @@
 //   L <data number>                               the inode of the layer that has it
 //   M <inode>                                     nothing: a layer on which one inode lies at most
 //   S <inode>                                     nothing: a frozen copy whose size is not known yet
+//   P <id>                                        SnapshotRecord
+//   Q <slot>                                      the id of the snapshot that is shown with it
+//   W <id>                                        nothing: a snapshot that is pending or deleted
+//   C <directory>                                 FolderSnapshots
+//   Y <directory>                                 Schedule
+//   O <key> 0 <id>                                SavedRecord, of a key 'i', 'd', or B <inode> for a file's bytes
+//   F <id> <key of a SavedRecord>                 nothing: the newest snapshot for which that is kept
 //   l <inode>                                     LockedFile, of files on which somebody has a lock
 //   k <session> <inode>                           nothing: the session has a lock on the file
 //   v <name>                                      VersionRecord
@@ -119,6 +128,14 @@ constexpr char kTrashedNameTag = 'N';
 constexpr char kLayerTag = 'L';
 constexpr char kUntidyTag = 'M';
 constexpr char kUnsettledTag = 'S';
+constexpr char kSnapshotTag = 'P';
+constexpr char kSnapshotSlotTag = 'Q';
+constexpr char kSnapshotWorkTag = 'W';
+constexpr char kFolderSnapshotsTag = 'C';
+constexpr char kScheduleTag = 'Y';
+constexpr char kSavedTag = 'O';
+constexpr char kBytesTag = 'B';
+constexpr char kFiledTag = 'F';
 
 inline std::string version() { return "mversion"; }
 inline std::string counters() { return "mcounters"; }
@@ -221,6 +238,19 @@ inline std::string trashed_name(InodeNumber parent, std::uint64_t hash, InodeNum
 }
 constexpr std::size_t kTrashedNameOffset = 25;
 
+inline std::string snapshot_totals() { return "msnapshots"; }
+inline std::string pages() { return "mpages"; }
+inline std::string snapshot(std::uint64_t id) { return of_number(kSnapshotTag, id); }
+inline std::string snapshot_in(std::uint64_t slot) { return of_number(kSnapshotSlotTag, slot); }
+inline std::string folder_snapshots(InodeNumber directory) { return of_number(kFolderSnapshotsTag, directory); }
+inline std::string schedule(InodeNumber directory) { return of_number(kScheduleTag, directory); }
+inline std::string bytes_of_file(InodeNumber inode) { return of_number(kBytesTag, inode); }
+inline std::string filed(std::uint64_t id) { return of_number(kFiledTag, id); }
+/// No name has a NUL, so all that is saved of one key stands together.
+inline std::string saved(const std::string& key, std::uint64_t id) { return kSavedTag + key + of_number('\0', id); }
+inline std::string_view saved_key(std::string_view saved) { return saved.substr(1, saved.size() - 10); }
+inline std::uint64_t saved_until(std::string_view saved) { return big_endian_at(saved, saved.size() - 8); }
+
 inline std::string xattrs(InodeNumber inode) { return of_number(kXattrTag, inode); }
 inline std::string xattr(InodeNumber inode, std::string_view name) { return xattrs(inode).append(name); }
 constexpr std::size_t kXattrNameOffset = 9;
@@ -250,7 +280,8 @@ inline std::string user(std::string_view name) { return std::string(1, kUserTag)
 inline std::string version_of(std::string_view name) { return std::string(1, kVersionTag).append(name); }
 inline std::string kept_bytes(std::string_view hash) { return std::string(1, kKeptBytesTag).append(hash); }
 
-/// One of the queues of work: kOrphanTag, kDeletionTag, kCutTag, kRecoveryTag, kUntidyTag, kUnsettledTag.
+/// One of the queues of work: kOrphanTag, kDeletionTag, kCutTag, kRecoveryTag, kUntidyTag, kUnsettledTag,
+/// kSnapshotWorkTag.
 inline std::string queued(char queue, InodeNumber inode) { return of_number(queue, inode); }
 constexpr std::size_t kQueuedInodeOffset = 1;
 

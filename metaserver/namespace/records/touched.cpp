@@ -41,6 +41,7 @@ Result<protocol::Touched> touched_by_command(State& state) {
   for (const auto& [key, value] : state.command_changes()) {
     if (key.front() == keys::kInodeTag) MENDFS_TRY_VOID(add_inode(state, touched, key, value));
     if (key.front() == keys::kDentryTag) MENDFS_TRY_VOID(add_name(touched, key, value));
+    if (key.front() == keys::kSnapshotSlotTag) touched.inodes.emplace_back().inode = protocol::kAllSnapshots;
   }
   return touched;
 }

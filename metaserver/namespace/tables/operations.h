@@ -94,6 +94,11 @@ Body apply_body(Context& context, const EndMerge& command);
 Body apply_body(Context& context, const protocol::CloneRequest& request);
 // frozen_copies.cpp
 Body apply_body(Context& context, const SettleCopy& command);
+// snapshots.cpp
+Body apply_body(Context& context, const TakeSnapshot& command);
+Body apply_body(Context& context, const AdvanceSnapshot& command);
+Body apply_body(Context& context, const SetSchedule& command);
+
 // sums.cpp
 Body apply_body(Context& context, const CountNames& command);
 Body apply_body(Context& context, const SetFolder& command);

@@ -22,6 +22,22 @@ class Undo(WithS3):
         self.assertEqual(status, 200, answer)
         return answer
 
+    def test_a_user_has_the_snapshots_of_the_home(self):
+        (self.mnt / "outside").write_text("secret")
+        self.store("file", b"old")
+        self.assertEqual(self.mend("snapshot", "create", "/", "monday").returncode, 0)
+        self.store("file", b"new")
+        self.assertEqual([(one["name"], one["path"]) for one in self.told("GET", "/api/snapshots/")["snapshots"]],
+                         [("monday", None)])
+        self.assertEqual(self.gateway.ask("GET", "/fs/.snap/monday/box/file", None, login(self.ann))[-1], b"old")
+        self.assertEqual(self.status_of("GET", "/fs/.snap/monday/outside"), 404)
+        self.assertEqual(self.status_of("GET", "/fs/.snap/monday/%2e%2e/outside"), 400)
+        self.assertEqual(self.status_of("PUT", "/fs/.snap/monday/box/file", b"x"), 403)
+        self.assertEqual(self.status_of("POST", "/api/snapshots/?name=mine"), 403)
+        self.assertEqual(self.status_of("DELETE", "/api/snapshots/?name=monday"), 403)
+        self.assertEqual(self.told("POST", "/api/versions/box/file?snapshot=monday")["snapshot"], "monday")
+        self.assertEqual(self.read("file"), b"old")
+
     def test_a_user_has_the_trash_of_the_home(self):
         (self.mnt / "outside").write_text("secret")
         (self.mnt / "outside").unlink()

@@ -181,6 +181,7 @@ std::vector<Seed> make_seeds() {
                            "/api/blocks/docs/a?first=0",
                            "/api/du/docs",
                            "/api/trash/docs?after=",
+                           "/api/snapshots/docs?name=a&after=",
                            "/api/versions/docs/a?number=1"})
     all.push_back({Door::Main, std::string("GET ") + path, "", "", "200"});
   for (const std::string& path :

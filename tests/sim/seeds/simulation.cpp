@@ -13,6 +13,7 @@
 #include "tests/sim/seeds/ballast.h"
 #include "tests/sim/seeds/disk_watch.h"
 #include "tests/sim/seeds/host_audit.h"
+#include "tests/sim/seeds/snapshotter.h"
 #include "tests/sim/seeds/undoer.h"
 
 namespace mendfs::sim {
@@ -42,6 +43,8 @@ class Run {
         has_lockers_(seed % 3 == 1),
         has_clones_(seed % 5 < 3) {
     if (seed % 7 < 3) undoer_.emplace(cluster_, journal_);
+    // A snapshot would keep the files that have to make room.
+    if (seed % 5 < 3 && !shape_.is_full) snapshotter_.emplace(cluster_, journal_);
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
     journal_.is_recovered = [this](const std::string& client, Time died) {
@@ -61,10 +64,12 @@ class Run {
       perform("making room to begin", &Run::make_room, kWorkEndsWithin);
     if (!world_.run_until(is_made, 60s)) journal_.fail("the filesystem cannot be mounted: " + describe());
     if (undoer_) undoer_->start();
+    if (snapshotter_) snapshotter_->start();
     faults_.begin();
     (void)world_.run_until([&] { return stuck_or_done(); }, kFaultsLast);
     faults_.stop();
     if (undoer_) undoer_->stop();
+    if (snapshotter_) snapshotter_->stop();
     if (shape_.is_full && !users_.done()) perform("the work on full disks", &Run::keep_room, kWorkEndsWithin);
     if (!world_.run_until([&] { return stuck_or_done(); }, kWorkEndsWithin))
       journal_.fail("the users are stuck although all is well: " + describe());
@@ -77,6 +82,7 @@ class Run {
                        {"recalls", journal_.locked.recalls},
                        {"clones", journal_.clones}};
     if (undoer_) outcome.checked["files restored from the trash"] = undoer_->restored_count();
+    if (snapshotter_) outcome.checked["files read in snapshots"] = snapshotter_->read_count();
     for (const auto& file : journal_.files) {
       const FileModel::Counts& counts = file->model.counts();
       outcome.checks += counts.checks;
@@ -112,6 +118,8 @@ class Run {
       journal_.fail("the reader is stuck: " + describe());
     if (undoer_ && !world_.run_until([&] { return undoer_->is_done(); }, 60s))
       journal_.fail("the user of the trash is stuck: " + describe());
+    if (snapshotter_ && !world_.run_until([&] { return snapshotter_->is_done(); }, 120s))
+      journal_.fail("the user of snapshots is stuck: " + describe());
     const auto is_whole = [&] { return faults_.has_settled() && cluster_.healthy(); };
     const auto lacks_space = [&] { return shape_.is_full && cluster_.is_drain_short(); };
     for (const Time end = world_.now() + kWholeWithin; journal_.failure.empty() && !is_whole();) {
@@ -228,6 +236,8 @@ class Run {
       if (difference.empty()) break;
     }
     if (!difference.empty()) journal_.fail("the copies differ: " + difference);
+    if (snapshotter_) co_await snapshotter_->check(filesystem);
+    if (snapshotter_) co_await snapshotter_->clear(filesystem);
     const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
     note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
     if (undoer_) co_await undoer_->check(filesystem);
@@ -373,6 +383,7 @@ class Run {
   Users users_;
   FaultPlan faults_;
   std::optional<Undoer> undoer_;
+  std::optional<Snapshotter> snapshotter_;
   bool has_sharers_;  // mounts that write the same blocks
   bool has_lockers_;  // mounts that lock the same file
   bool has_clones_;

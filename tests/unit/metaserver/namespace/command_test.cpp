@@ -85,7 +85,10 @@ std::vector<Command> one_of_each() {
       SettleCopy{5, 6},
       TidyLayer{5, LayerStep::Merge},
       EndMerge{5, 6},
-      protocol::CloneRequest{{}, 5, 6, 7, 8, 9}};
+      protocol::CloneRequest{{}, 5, 6, 7, 8, 9},
+      TakeSnapshot{5, "monday", true},
+      AdvanceSnapshot{5, AdvanceSnapshot::Step::Free},
+      SetSchedule{5, {6, 7, 8}}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {
