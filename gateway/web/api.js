@@ -41,7 +41,7 @@ export async function lately(address) {
 // name still leads to its file.
 const STRAY = /([\udc80-\udcff])/u;
 
-const encode = (name) => name.split(STRAY).map((part, i) =>
+export const encode = (name) => name.split(STRAY).map((part, i) =>
   i % 2 === 1 ? `%${(part.charCodeAt(0) - 0xdc00).toString(16)}` : encodeURIComponent(part)).join("");
 
 /** The address of a path: ["docs", "a b"] -> "/fs/docs/a%20b". */

@@ -4,6 +4,7 @@ import { addressOf, get, lately, makeFolder, move, nameIn, post, remove, upload 
 import { bar, el, say, shown } from "./dom.js";
 import { bytes, count, plural, time } from "./format.js";
 import { crumbs, linkTo, linkToTab, listing } from "./places.js";
+import { restoreButton, snapshotNote, snapshotOf, snapshots } from "./snapshots.js";
 import { action } from "./state.js";
 import { trash, versionList, versionsOf } from "./undo.js";
 
@@ -11,7 +12,7 @@ const PAGE = 1000;
 const BLOCKS_PER_PAGE = 64;
 const MODES = { flip: "flip a byte", zero: "fill with zeros", truncate: "cut short", delete: "delete", stale: "bring an old content back" };
 
-const TABS = { "": "Contents", trash: "Trash" };
+const TABS = { "": "Contents", trash: "Trash", snapshots: "Snapshots" };
 
 const uploads = [];
 let pages = 1;
@@ -99,7 +100,8 @@ function changes(own, isFile, isShown, refresh) {
   ];
 }
 
-function row(path, entry, refresh) {
+/** `snapshot`: as snapshotOf() tells it. */
+function row(path, entry, snapshot, refresh) {
   const own = [...path, entry.name];
   const isFile = entry.type === "file";
   return [
@@ -108,19 +110,19 @@ function row(path, entry, refresh) {
     el("span", { class: "actions wide" },
       isFile && el("a", { class: "button", href: entry.url, download: entry.name, "aria-label": `Download ${entry.name}` },
         "Download"),
-      changes(own, isFile, false, refresh)),
+      snapshot ? isFile && restoreButton([...snapshot.live, entry.name], snapshot.name, refresh) : changes(own, isFile, false, refresh)),
   ];
 }
 
-async function contents(path, paging, refresh) {
+async function contents(path, paging, snapshot, refresh) {
   const { entries, hasMore } = await list(path);
-  return el("div", { class: "drop", id: "drop", "data-path": JSON.stringify(path) },
-    tools(path, refresh),
+  return el("div", snapshot ? {} : { class: "drop", id: "drop", "data-path": JSON.stringify(path) },
+    snapshot ? snapshotNote(snapshot) : tools(path, refresh),
     uploads.map((one, i) => el("p", { class: "card" }, one.name, el("progress", { id: `upload-${i}`, value: one.part, max: 1 }))),
     // The servers list names in an order of their own, so what is not shown yet belongs anywhere in between.
     hasMore && el("p", { class: "card" }, `Only ${count(entries.length)} entries are shown, and there are more. `, paging.more),
     entries.length === 0 ? el("p", { class: "card" }, "This folder is empty.")
-      : listing(["Name", "Size", "Changed", ""], entries.map((entry) => row(path, entry, refresh))));
+      : listing(["Name", "Size", "Changed", ""], entries.map((entry) => row(path, entry, snapshot, refresh))));
 }
 
 /** All that is below the folder, beside its quotas. */
@@ -133,10 +135,12 @@ function usage(sums) {
     quota(sums.files + sums.folders, sums.quota_files, plural(sums.quota_files, "name")));
 }
 
-async function folder(path, tab, refresh) {
+async function folder(path, tab, { snapshot, isAdmin }, refresh) {
   const paging = { pages, more: el("button", { type: "button", onclick: () => { ++pages; refresh(); } }, "Show more") };
+  if (snapshot) return [el("div", { class: "head" }, crumbs(path)), await contents(path, paging, snapshot, refresh).catch(failure)];
   const sums = await lately(addressOf(path, "/api/du"));
-  const content = tab === "trash" ? trash(path, sums, paging, refresh) : contents(path, paging, refresh);
+  const content = tab === "trash" ? trash(path, sums, paging, refresh)
+    : tab === "snapshots" ? snapshots(path, isAdmin, refresh) : contents(path, paging, null, refresh);
   return [
     el("div", { class: "head" }, crumbs(path, { tab }), sums && usage(sums)),
     el("nav", { class: "tabs", "aria-label": "Of this folder" }, Object.entries(TABS).map(([name, title]) =>
@@ -200,19 +204,27 @@ async function file(path, status, refresh) {
   ];
 }
 
+const fileInSnapshot = (path, snapshot, refresh) => [
+  el("div", { class: "head" }, crumbs(path, { isFile: true })), snapshotNote(snapshot),
+  el("p", { class: "actions" },
+    el("a", { class: "button main", href: addressOf(path), download: path.at(-1) }, "Download"),
+    restoreButton(snapshot.live, snapshot.name, refresh), el("a", { class: "button", href: linkTo(snapshot.live, true) }, "All versions")),
+];
+
 export const files = {
   title: "Files",
-  async show({ status, path, refresh }) {
+  async show({ status, path, refresh, isAdmin }) {
     const key = location.hash;
     const [place, tab = ""] = key.split("?");
+    const snapshot = await snapshotOf(path);
     if (path.length > 0 && !place.endsWith("/")) {
       if (fileShown !== key) firstBlock = 0;
       fileShown = key;
-      return file(path, status, refresh);
+      return snapshot ? fileInSnapshot(path, snapshot, refresh) : file(path, status, refresh);
     }
     if (folderShown !== key) pages = 1;
     folderShown = key;
-    return folder(path, Object.hasOwn(TABS, tab) ? tab : "", refresh);
+    return folder(path, Object.hasOwn(TABS, tab) ? tab : "", { snapshot, isAdmin }, refresh);
   },
 };
 

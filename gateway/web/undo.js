@@ -3,6 +3,7 @@ import { addressOf, get, nameIn, post, remove } from "./api.js";
 import { el } from "./dom.js";
 import { bytes, clientParts, count, duration, plural, time } from "./format.js";
 import { linkTo, linkToTab, listing } from "./places.js";
+import { restoreButton } from "./snapshots.js";
 import { action } from "./state.js";
 
 const TRASH_PAGE = 1000;
@@ -87,7 +88,6 @@ export async function trash(path, sums, paging, refresh) {
   ];
 }
 
-/** As /api/versions tells them; none for a name that has never had a file. */
 export const versionsOf = (path) => get(addressOf(path, "/api/versions")).then((told) => told.versions);
 
 export function versionList(path, versions, refresh) {
@@ -100,12 +100,13 @@ export function versionList(path, versions, refresh) {
       await post(address);
       return `The version of ${time(version.modified)} is restored.`;
     };
-    return [time(version.modified), bytes(version.size), `${version.reason} at ${time(version.time)}`, byWhom(version), [
+    const why = version.snapshot ? `kept by the snapshot ${version.snapshot}` : `${version.reason} at ${time(version.time)}`;
+    return [time(version.modified), bytes(version.size), why, !version.snapshot && byWhom(version), [
       version.type === "file" && el("a", { class: "button", href: address, download: path.at(-1),
         "aria-label": `Download version ${version.number}` }, "Download"),
-      action("Restore", back, refresh, { "aria-label": `Restore version ${version.number}` })]];
+      version.snapshot ? restoreButton(path, version.snapshot, refresh) : action("Restore", back, refresh, { "aria-label": `Restore version ${version.number}` })]];
   };
   return el("section", { id: "versions" }, el("h2", {}, "Earlier versions"),
     versions.length > 0 ? listing(["Written", "Size", "What happened", "By", ""], versions.map(row))
-      : el("p", { class: "card more" }, "None. Where a trash is set, a file that is replaced or deleted is kept as a version."));
+      : el("p", { class: "card more" }, "None. They come from snapshots, and from the trash if one is set."));
 }

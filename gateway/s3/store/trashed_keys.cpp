@@ -57,7 +57,9 @@ Task<Result<TrashedKeys::Shared>> TrashedKeys::of(Tree& tree, bool is_admin, Lis
   request.action = protocol::FolderRequest::Action::ListTrash;
   request.is_admin = is_admin;
   do {
-    MENDFS_CO_TRY(protocol::FolderReply page, co_await tree.ask(path, request));
+    Result<protocol::FolderReply> answer = co_await tree.ask(path, request);
+    if (answer.code() == ErrorCode::ReadOnly) break;  // a snapshot has no trash
+    MENDFS_CO_TRY(protocol::FolderReply page, std::move(answer));
     found->has_trash = page.trash > 0;
     for (const protocol::TrashEntry& entry : page.entries) add_trashed_key(*found, query, folder, entry);
     if (found->cost > kTrashedKeysCostMax)

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "env/future.h"
@@ -21,6 +22,9 @@ bool has_left(ErrorCode code) { return code == ErrorCode::NotFound || code == Er
 
 /// No file has the inode 0.
 std::string delete_marker_id(const protocol::TrashEntry& newest) { return fmt::format("0-{:x}", newest.id); }
+
+using FileState = std::tuple<std::uint64_t, std::uint64_t, std::int64_t>;
+FileState state_of(const protocol::Attributes& file) { return {file.content_change, file.size, file.mtime}; }
 
 Error no_such_version() { return fault(kNoSuchVersion, "the key has no such version: it may have left the trash"); }
 
@@ -57,11 +61,12 @@ Task<Result<std::vector<KeyVersions::Old>>> KeyVersions::find_old(Key key) {
   if (key.is_folder) co_return found;
   Result<std::vector<protocol::TrashEntry>> entries = co_await tree_.versions(std::move(key.path), is_admin_);
   const ErrorCode code = entries.code();
-  if (has_left(code) || code == ErrorCode::IsDirectory || code == ErrorCode::NameTooLong) co_return found;
+  const bool is_in_snapshot = code == ErrorCode::ReadOnly;
+  if (has_left(code) || code == ErrorCode::IsDirectory || code == ErrorCode::NameTooLong || is_in_snapshot)
+    co_return found;
   if (!entries) co_return entries.error();
   for (protocol::TrashEntry& entry : *entries) {
-    // Many snapshots have the same one, and no request deletes it there.
-    if (!S_ISREG(entry.mode) || entry.reason == protocol::TrashReason::Snapshot) continue;
+    if (!S_ISREG(entry.mode)) continue;
     Result<protocol::Attributes> file = co_await tree_.in_time(tree_.filesystem().get_attributes(entry.inode));
     if (!file && !has_left(file.code())) co_return file.error();
     if (file) found.push_back({std::move(entry), std::move(*file)});
@@ -123,7 +128,12 @@ KeyVersions::History KeyVersions::history_of(std::string bucket, Listed latest, 
   // By hard links, one file can have had the name several times.
   std::set<std::string> ids;
   ids.insert(latest.version_id);
+  // Many snapshots, and the trash, can have the same bytes under numbers of their own.
+  std::set<FileState> states;
+  for (const Old& old : all)
+    if (old.entry.snapshot.empty()) states.insert(state_of(old.attributes));
   for (Old& old : all) {
+    if (!old.entry.snapshot.empty() && !states.insert(state_of(old.attributes)).second) continue;
     if (!ids.insert(content_of(old.attributes)).second) continue;
     Result<Listed> listed = co_await describe_object(tree_, records_, latest.key, std::move(old.attributes));
     if (!listed && !has_left(listed.code())) co_return listed.error();

@@ -100,6 +100,26 @@ class Dashboard(WithGateway):
         made = eventually(self.system.metaserver.rpc.checkpoint.list, "there is a checkpoint")
         page.wait_for(f"The checkpoint {made[0]} is made.")
 
+    def test_a_file_comes_back_from_a_snapshot(self):
+        (self.mnt / "lab" / "sub").mkdir(parents=True)
+        self.put("/fs/lab/sub/paper", b"monday")
+        page = self.browser()
+        page.open(f"http://127.0.0.1:{self.gateway.port}/#files/lab/?snapshots")
+        page.wait_for("This folder has no snapshots.")
+        page.run("window.prompt = () => 'a & b'; window.confirm = () => true")
+        page.click("button", "New snapshot")
+        page.wait_for("The snapshot a & b is made.")
+        (self.mnt / "lab/sub/paper").unlink()
+        page.click("td a", "a & b")
+        page.click("td a", "sub")
+        page.click("button[aria-label='Restore paper']")
+        page.wait_for("paper is restored from a & b.")
+        self.assertNotIn("Upload", page.text())
+        self.assertEqual((self.mnt / "lab/sub/paper").read_text(), "monday")
+        page.click("a", "All snapshots")
+        page.click("button[aria-label='Delete a & b']")
+        page.wait_for("This folder has no snapshots.")
+
     def test_files_that_leave_the_trash_early_are_an_event(self):
         self.system = self.cluster(dataservers=2, start=False)
         for server in self.system.dataservers:
@@ -148,6 +168,10 @@ class Dashboard(WithGateway):
         page.click("td a", "hers")
         page.wait_for("4 blocks of 512 bytes")
         self.assertEqual(page.run("return document.getElementById('nav').innerText"), "Files")
+        self.assertEqual(self.mend("snapshot", "create", "/ann", "monday").returncode, 0)
+        page.open(f"http://127.0.0.1:{self.gateway.port}/?again#files/?snapshots")
+        page.wait_for("monday")
+        self.assertEqual(page.run("return document.querySelectorAll('main button').length"), 0)
 
     def test_a_file_whose_name_is_no_text(self):
         (self.mnt / os.fsdecode(b"caf\xe9 \xc3\xa9.txt")).write_bytes(b"x" * 2000)

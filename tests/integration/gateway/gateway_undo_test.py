@@ -102,6 +102,17 @@ class Undo(WithS3):
         self.assertEqual([one[3] for one in self.versions()], [1, 2, 3, 2, 1])
         self.assertNotIn("Status", self.s3.get_bucket_versioning(Bucket="box"))
 
+    def test_s3_shows_what_a_snapshot_has_as_a_version(self):
+        self.store("k", b"monday")
+        for name in ("monday", "again"):
+            self.assertEqual(self.mend("snapshot", "create", "/ann", name).returncode, 0)
+        with open(self.box / "k", "ab") as file:
+            file.write(b", tuesday")
+        ids = [one[1] for one in self.versions()]
+        self.assertEqual([self.read("k", VersionId=one) for one in ids], [b"monday, tuesday", b"monday"])
+        self.assertEqual(self.refused(self.s3.delete_object, Bucket="box", Key="k", VersionId=ids[1]), "AccessDenied")
+        self.assertEqual(self.versions(Prefix=".snap/monday/"), [(".snap/monday/k", "null", True, 6)])
+
     def test_s3_lists_versions_in_pages(self):
         for key in ("a", "a", "a", "b/x", "b/y", "b/y", "c", "d", "e/f/g", "e0", "e0", "z/"):
             self.store(key)
