@@ -48,7 +48,7 @@ def measure_trees(system: Any, count: int, rounds: int) -> None:
         few, many = (statistics.median(pair[side] for pair in pairs) * 1000 for side in (0, 1))
         print(f"{what}: {FILES_IN_FOLDER} files {few:.0f} ms, {count} files {many:.0f} ms, "
               f"ratio {statistics.median(pair[1] / pair[0] for pair in pairs):.2f}, "
-              f"slowest {max(map(max, pairs)) * 1000:.0f} ms")
+              f"slowest {max(seconds for pair in pairs for seconds in pair) * 1000:.0f} ms")
     print(f"mend snapshot diff of {count} files: {mend('snapshot', 'diff', large, 0):.1f} s", flush=True)
 
 

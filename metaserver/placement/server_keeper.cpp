@@ -174,7 +174,8 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   if (copies_in_trash > 0)
     co_return refused(fmt::format(
         "deleted files need {} dataserver{} for their copies, and {} would be left. Add one first (mend server add "
-        "HOST:PORT), or drop them for good (mend trash empty /) and try again in a minute",
+        "HOST:PORT), or drop them for good (mend trash empty /, and the snapshots of mend snapshot list /) and try "
+        "again in a minute",
         copies_in_trash, copies_in_trash == 1 ? "" : "s", server_count));
   Command::Body body = LimitCopies{server_count};
   co_return co_await log(std::move(body));

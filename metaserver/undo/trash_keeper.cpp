@@ -127,6 +127,9 @@ Result<bool> TrashKeeper::frees_space(const TrashRecord& entry, const RingState&
   MENDFS_TRY(const std::vector<std::uint64_t> references, names_.layer_references(entry.inode));
   // All its bytes are those of others too, which may come next.
   if (file.layering.is_frozen && !references.empty() && references.front() > 1) return true;
+  // The snapshot may be deleted soon, so the file goes, but no space is counted on.
+  MENDFS_TRY(const bool is_in_snapshot, names_.shares_bytes(entry.inode));
+  if (is_in_snapshot) return true;
   const bool is_guess = size_is_unsure(file) || protocol::may_have_holes(attributes.mode) ||
                         std::ranges::any_of(references, [](std::uint64_t count) { return count > 1; });
   if (is_guess) freed.doubt = doubt_;

@@ -53,8 +53,7 @@ class Saver {
     return {};
   }
 
-  bool has_other_xattrs(InodeNumber inode) const {
-    const std::string prefix = keys::xattrs(inode);
+  bool has_changed(const std::string& prefix) const {
     const auto first = changes_.lower_bound(prefix);
     return first != changes_.end() && first->first.starts_with(prefix);
   }
@@ -63,7 +62,9 @@ class Saver {
     MENDFS_TRY(InodeRecord now, unpack<InodeRecord>(value));
     if (now.snapshots.saved_at >= newest_) return {};
     MENDFS_TRY(const std::optional<InodeRecord> before, state_.get_record<InodeRecord>(key));
-    if (!before || (shown_of(*before) == shown_of(now) && !has_other_xattrs(now.inode()))) return {};
+    // Two changes may have one ctime.
+    const bool has_other_parts = has_changed(keys::xattrs(now.inode())) || has_changed(keys::other_names(now.inode()));
+    if (!before || (shown_of(*before) == shown_of(now) && !has_other_parts)) return {};
     MENDFS_TRY(const Cover cover, cover_of_record(state_, *before, newest_));
     if (!cover.empty()) {
       MENDFS_TRY(std::vector<NamedValue> xattrs, all_xattrs(state_, *before));

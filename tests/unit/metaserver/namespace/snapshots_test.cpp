@@ -162,6 +162,10 @@ TEST_CASE_METHOD(SnapshotsFixture, "a file is saved when it is changed through a
   const InodeNumber outside = file_of(kRootInode, "outside", 100);
   expect_ok(link_request(outside, lab, "inside"));
   take(lab, "monday");
+  if (GENERATE(false, true)) {
+    now = attributes(outside).ctime - kSecond;  // so that the rename leaves the ctime as it is
+    expect_ok(rename_request(lab, "inside", kRootInode, "gone"));
+  }
   CHECK(code(open_for_write(outside)) == ErrorCode::Unavailable);
   REQUIRE(apply(ThawFile{outside}).code == ErrorCode::Ok);
   expect_ok(open_for_write(outside));
