@@ -182,7 +182,7 @@ std::vector<Seed> make_seeds() {
                            "/api/du/docs",
                            "/api/trash/docs?after=",
                            "/api/snapshots/docs?name=a&after=",
-                           "/api/versions/docs/a?number=1"})
+                           "/api/versions/docs/a"})
     all.push_back({Door::Main, std::string("GET ") + path, "", "", "200"});
   for (const std::string& path :
        {"/files/" + id, "/api/files/" + id, "/api/files/" + id + "/metadata", "/api/files/" + id + "/chunks"})
