@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "metaserver/namespace/records/folder_records.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/covers.h"
 
