@@ -358,6 +358,7 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
                 [&](const RunSummary& run) { return node_.is_in_doubt(request.range, run.header.version); });
   for (RunSummary& run : reply.runs) run.digests.clear();
   reply.cuts = std::move(listed->cuts);
+  reply.dead = std::move(listed->dead);
   reply.cursor = listed->cursor;
   reply.end = listed->end;
   const Completeness completeness = node_.completeness(request.range);

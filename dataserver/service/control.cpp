@@ -36,7 +36,8 @@ bool may_be_passed_on(const std::string& method) {
   return method == protocol::HeartbeatRequest::kMethod || method == protocol::ShortHeartbeatRequest::kMethod ||
          method == protocol::LeadRequest::kMethod || method == protocol::CutsRequest::kMethod ||
          method == protocol::ExtentsRequest::kMethod || method == protocol::KnownCutsRequest::kMethod ||
-         method == protocol::KnownRingRequest::kMethod || method == protocol::SettleRingRequest::kMethod;
+         method == protocol::KnownRingRequest::kMethod || method == protocol::SettleRingRequest::kMethod ||
+         method == protocol::SurveyRequest::kMethod || method == protocol::DeadRequest::kMethod;
 }
 
 }  // namespace
@@ -86,6 +87,8 @@ void Control::add_methods(rpc::MethodTable& table) {
   add_method<protocol::ExtentsRequest>(table, "For metaservers: where the data of files ends here.");
   add_method<protocol::SettleRingRequest>(table, "For metaservers: brings all that was written to all copies.");
   add_method<protocol::KnownCutsRequest>(table, "For metaservers: which files were ever truncated or deleted.");
+  add_method<protocol::SurveyRequest>(table, "For metaservers: what is here under numbers that no file has.");
+  add_method<protocol::DeadRequest>(table, "For metaservers: numbers of which nothing has to be kept any more.");
   add_method<protocol::KnownRingRequest>(table, "For metaservers: who holds what, as this dataserver has last heard.");
   add_method<protocol::PassOnRequest>(table, "For metaservers: a call to another dataserver that they cannot reach.");
 }

@@ -30,6 +30,7 @@
 #include "env/task.h"
 #include "protocol/block/data.h"
 #include "protocol/block/ring_data.h"
+#include "protocol/control/census.h"
 
 namespace mendfs::store {
 
@@ -123,6 +124,7 @@ struct Fetched {
 struct Listed {
   std::vector<RunSummary> runs;
   std::vector<protocol::CutRecord> cuts;
+  std::vector<NumberPage> dead;  // they go with the cuts
   std::uint64_t cursor = 0;
   bool end = false;      // everything below position() of this moment has been listed
   bool damaged = false;  // a segment on the way could not be opened: runs may be missing from this listing
@@ -201,6 +203,9 @@ class BlockStore {
   /// Records cuts and deletions of files; nothing is written when all is known already. The space comes back later.
   Result<Position> add_cuts(std::span<const protocol::CutRecord> records);
   Result<Position> add_cuts(const protocol::CutRecord& record) { return add_cuts({&record, 1}); }
+  /// Records that these numbers are dead. They count as deleted, and all else that is here of them goes later. Answers
+  /// how many were news; nothing is written without any. Malformed.
+  Result<std::uint64_t> add_dead(const NumberPage& numbers);
 
   /// End of what was written.
   Position position() const;
@@ -221,6 +226,7 @@ class BlockStore {
   /// Whoever asks for these blocks right afterwards does not keep the loop waiting for the disk, where the index is.
   Task<void> load_index(InodeNumber inode, BlockRun blocks);
   Result<FileCuts> cuts(InodeNumber inode);
+  Result<bool> is_dead(InodeNumber number);
   /// False: nothing is stored of these blocks. Much cheaper than find(), for data that is not being written.
   bool may_have(InodeNumber inode, const BlockRun& blocks);
   /// Covers every block asked for, in order.
@@ -243,7 +249,7 @@ class BlockStore {
   /// more; then its writer and digests may be missing.
   Task<Result<Listed>> list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
                             Position cuts_from = UINT64_MAX);
-  /// The cuts and deletions of all files, from `cursor` (0: the start) on. Reads no segment.
+  /// The cuts and deletions of all files, and the dead numbers, from `cursor` (0: the start) on. Reads no segment.
   Task<Result<Listed>> list_cuts(std::uint64_t cursor);
   /// The same for all ranges in one walk, without cuts.
   Task<Result<Listed>> list_all(std::uint64_t cursor, std::uint32_t run_count_max);
@@ -253,6 +259,9 @@ class BlockStore {
   std::uint64_t run_bytes(Range range) const;
   /// Files with an inode above `after`, at most `count_max`.
   Result<std::vector<FileCount>> list_files(InodeNumber after, std::size_t count_max);
+
+  /// As protocol::SurveyRequest says. Malformed.
+  Task<Result<protocol::SurveyReply>> survey(NumberPage in_use, InodeNumber from, InodeNumber until);
 
   /// The layout of a file of which something is here.
   Result<std::optional<Layout>> find_layout(InodeNumber inode);

@@ -11,6 +11,7 @@ void add_file_commands(CLI::App& group, Choice& choice);  // info, verify, heal
 void add_damaged(CLI::App& group, Choice& choice);
 void add_declare_lost(CLI::App& group, Choice& choice);
 void add_scrub(CLI::App& group, Choice& choice);
+void add_census(CLI::App& group, Choice& choice);
 void add_locks(CLI::App& group, Choice& choice);
 void add_init(CLI::App& group, Choice& choice);
 void add_join(CLI::App& group, Choice& choice);
@@ -51,6 +52,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_damaged(app, choice);
   add_declare_lost(app, choice);
   add_scrub(app, choice);
+  add_census(app, choice);
   add_locks(app, choice);
   add_set(app, choice);
   add_folder_commands(app, choice);

@@ -58,7 +58,16 @@ void add_names(rpc::Struct& event, const EventNames& names) {
   if (client != names.clients.end()) event["client"] = client->second;
 }
 
+std::string orphans_text(std::uint64_t files, std::uint64_t bytes, bool is_held) {
+  return fmt::format("found {} ({}), data that no file had. The trash keeps it {}: mend trash list /lost+found",
+                     count_of(files, "orphan", "orphans"), bytes_text(bytes),
+                     is_held ? "until you empty it, since that is unusually much" : "for a week");
+}
+
 std::string describe_event(const rpc::Struct& event) {
+  if (text(event, "what") == "orphans")
+    return fmt::format("{} a census {}\n", time_of(event),
+                       orphans_text(number(event, "files"), number(event, "bytes"), flag(event, "held")));
   if (text(event, "what") == "expired early") return describe_early_expiry(event);
   if (text(event, "what") == "emptied")
     return fmt::format("{} dataserver {} started with an empty store, and is rebuilt from the other copies\n",

@@ -43,7 +43,7 @@ class EventReader {
 
   Servers& servers_;
   std::map<std::uint64_t, std::uint64_t> seen_;  // the last number of each dataserver
-  std::uint64_t trash_seen_ = 0;                 // the time of the last early expiry
+  std::uint64_t trash_seen_ = 0;                 // the time of the last event of the trash
   std::set<std::string> seen_uses_;
   std::set<std::uint64_t> silent_;
 };
@@ -169,7 +169,7 @@ void add_events(CLI::App& group, Choice& choice) {
   CLI::App& app = add_command(group, "events",
                               "Shows what the dataservers have found damaged, the newest 1000 events of each: when, by "
                               "whom, which blocks, and where the good copy came from. Also when files left the trash "
-                              "early, and each use of a token.",
+                              "early, when a census found orphans, and each use of a token.",
                               choice);
   app.add_flag("--follow,-f", options->follow, "Go on, and show new events as they come");
   app.add_flag("--json", options->as_json, "Print a line of JSON for each");

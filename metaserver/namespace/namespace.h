@@ -247,6 +247,13 @@ class Namespace {
   /// Does now what the first snapshot would have to wait for.
   Result<void> prepare_for_snapshots();
 
+  // The census (number_walk.cpp).
+  Result<CensusRecord> census();
+  /// Rises by about one for each number that is no longer in use.
+  Result<std::int64_t> numbers_given_up();
+  /// Commits, and answers the store as it is then.
+  Result<std::unique_ptr<KvView>> view();
+
   // Locks (lock_reads.cpp).
   Result<protocol::FileLocks> locks(InodeNumber inode);
   /// Files on which somebody has a lock, above `after`, in their order.

@@ -131,12 +131,16 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
   for (KnownFile& file : *files) open.push_back(&file);
   KnownRecords known;
   known.try_emplace(0);  // of bytes whose file does not matter
+  dead_.clear();
   while (!open.empty()) {
     std::set<InodeNumber> missing;
     std::erase_if(open, [&](KnownFile* file) {
       std::optional<NewestLayers> found = find_newest_layers(file->entry.attributes, known, missing);
       if (!found) return false;
       file->now = std::move(*found);
+      // A census has dropped the record that says so. Its old bytes may have become a part of another file.
+      const protocol::Attributes& old = file->entry.attributes;
+      if (dead_.contains(old.inode)) file->now = {{old.inode, old.layout, {}}, true};
       // A ring ends when no file is left in it.
       file->now.is_deleted |= ring->lists->has_ended(range_at(0, file->now.file.layout.ring));
       return true;
@@ -178,8 +182,10 @@ Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, Kno
       known->try_emplace(*next);
     }
     MENDFS_CO_TRY(const std::vector<protocol::KnownCutsReply> replies, co_await ask_all(std::move(request)));
-    for (const protocol::KnownCutsReply& reply : replies)
+    for (const protocol::KnownCutsReply& reply : replies) {
       for (const protocol::CutRecord& record : reply.records) add_known(*known, record);
+      dead_.insert(reply.dead.begin(), reply.dead.end());
+    }
   }
   co_return Result<void>();
 }

@@ -80,7 +80,8 @@ class NewerData {
   SlotCalls& calls_;
   std::function<void(std::string)> say_;
   std::set<Slot> absent_;
-  std::uint64_t deleted_ = 0;  // names
+  std::set<InodeNumber> dead_;  // of the numbers that find_bytes() has asked for
+  std::uint64_t deleted_ = 0;   // names
   std::uint64_t changed_ = 0;
 };
 

@@ -12,6 +12,7 @@
 #include "metaserver/api/ring_methods.h"
 #include "metaserver/api/server_methods.h"
 #include "metaserver/api/user_methods.h"
+#include "metaserver/census/census_keeper.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/lost_ranges.h"
@@ -91,6 +92,7 @@ struct LeaderService::Parts {
         sessions(env, names, submitter, feed, map, calls, heartbeats, space, cuts, locks, options.keep_left_open),
         truncates(env.loop, member, names, submitter, feed, cuts),
         trash(env, names, submitter, read_only, map, options.plan),
+        census({env, names, submitter, incarnation, read_only, map, calls, options.plan.census}),
         mover(env, names, submitter, incarnation, cuts, sessions),
         follower(env.loop, names, submitter, read_only, map, space, sessions, redundancy, mover),
         settler(env.loop, names, submitter, incarnation, map, calls),
@@ -123,6 +125,7 @@ struct LeaderService::Parts {
     user_methods.add_to(methods);
     lock_methods.add_to(methods);
     paths.add_to(methods);
+    census.add_to(methods);
   }
 
   Namespace& names;
@@ -151,6 +154,7 @@ struct LeaderService::Parts {
   SessionKeeper sessions;
   Truncates truncates;
   TrashKeeper trash;
+  CensusKeeper census;
   FileMover mover;
   Follower follower;
   LayerSettler settler;
@@ -224,6 +228,7 @@ Task<void> LeaderService::begin() {
     options_.on_serving();
     parts_->pools.start();
     parts_->trash.start();
+    parts_->census.start();
     parts_->follower.start();
     parts_->settler.start();
     parts_->layers.start();

@@ -23,10 +23,11 @@ void add_amount(protocol::Amount& sum, const protocol::Amount& more) {
   sum.directories += more.directories;
 }
 
-/// What was replaced comes back only if it is asked for by its own path.
+/// What was replaced comes back only if it is asked for by its own path. Orphans are no deletion in the root.
 bool is_restorable(const Subject& subject, const Trashed& one) {
   const bool is_below = one.parent->depth >= subject.path().size();
   const protocol::TrashReason reason = one.entry.reason;
+  if (reason == protocol::TrashReason::Orphaned && subject.path().empty()) return false;
   const bool is_version = reason == protocol::TrashReason::Replaced || reason == protocol::TrashReason::Truncated;
   return !one.entry.is_restored && !(is_below && is_version);
 }

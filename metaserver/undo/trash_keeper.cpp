@@ -23,6 +23,9 @@ constexpr double kDoubtGrowsBy = 4;
 constexpr Duration kPassAgainAfter = std::chrono::seconds(60);
 constexpr Duration kPassAgainAfterIfFull = std::chrono::seconds(2);
 
+/// Nobody has deleted an orphan. On a full disk it would be gone before anybody has heard of it.
+bool may_go_early(const TrashRecord& entry) { return entry.reason != protocol::TrashReason::Orphaned; }
+
 }  // namespace
 
 Task<void> TrashKeeper::run() {
@@ -75,11 +78,14 @@ Task<Result<bool>> TrashKeeper::limit_count() {
   MENDFS_CO_TRY(const TrashTotals totals, names_.trash_totals());
   if (totals.count <= plan_.trash_count_max) co_return false;
   const std::uint64_t count = std::min<std::uint64_t>(totals.count - plan_.trash_count_max, kDroppedAtOnce);
-  MENDFS_CO_TRY(const std::vector<TrashRecord> oldest, names_.trash_after(0, count));
+  MENDFS_CO_TRY(const std::vector<TrashRecord> oldest, names_.trash_after(limited_through_, count));
+  if (oldest.empty()) co_return false;
   DropTrash command;
   command.shortage = Shortage();
-  for (const TrashRecord& entry : oldest) command.ids.push_back(entry.id);
-  MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+  for (const TrashRecord& entry : oldest)
+    if (may_go_early(entry)) command.ids.push_back(entry.id);
+  if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+  limited_through_ = oldest.back().id;
   co_return true;
 }
 
@@ -114,7 +120,7 @@ void TrashKeeper::look_again_if_due(const SpaceWanted& wanted) {
 /// If so, that space is expected.
 Result<bool> TrashKeeper::frees_space(const TrashRecord& entry, const RingState& ring, SpaceWanted& wanted,
                                       Freed& freed) {
-  if (entry.is_directory) return false;
+  if (entry.is_directory || !may_go_early(entry)) return false;
   MENDFS_TRY(const InodeRecord file, names_.record(entry.inode));
   if (!file.is_file() || !file.is_orphan()) return false;
   const protocol::Attributes& attributes = file.attributes;

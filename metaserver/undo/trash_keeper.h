@@ -64,7 +64,8 @@ class TrashKeeper {
   std::uint64_t passed_lists_ = 0;
   Time passed_at_{};
   bool has_passed_too_many_ = false;
-  Scope scope_;  // last: its coroutine uses all of the above
+  std::uint64_t limited_through_ = 0;  // no entry up to this one can go because there are too many
+  Scope scope_;                        // last: its coroutine uses all of the above
 };
 
 }  // namespace mendfs::metaserver

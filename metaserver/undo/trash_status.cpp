@@ -1,6 +1,7 @@
 #include "metaserver/undo/trash_status.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace mendfs::metaserver {
@@ -12,8 +13,17 @@ Result<rpc::Struct> describe_trash(Namespace& names) {
   MENDFS_TRY(const Duration retention, names.retention(kRootInode));
   MENDFS_TRY(const EarlyExpiries early, names.early_expiries());
   MENDFS_TRY(const std::optional<TrashRecord> oldest, names.trash_entry(totals.first_id));
-  rpc::Array events;
-  events.reserve(early.events.size());
+  MENDFS_TRY(const CensusRecord census, names.census());
+  std::multimap<WallTime, rpc::Struct> by_time;
+  for (const CensusRecord::Event& event : census.events) {
+    rpc::Struct told;
+    told["found_ns"] = event.time;
+    told["what"] = "orphans";
+    told["files"] = event.orphans.files;
+    told["bytes"] = event.orphans.bytes;
+    told["held"] = event.orphans.is_held;
+    by_time.emplace(event.time, std::move(told));
+  }
   for (const EarlyExpiries::Event& event : early.events) {
     rpc::Struct told;
     told["found_ns"] = event.time;
@@ -21,8 +31,11 @@ Result<rpc::Struct> describe_trash(Namespace& names) {
     told["files"] = event.amount.files + event.amount.directories;
     told["bytes"] = event.amount.bytes;
     if (const std::optional<Slot> slot = event.shortage.slot) told["server"] = *slot;
-    events.emplace_back(std::move(told));
+    by_time.emplace(event.time, std::move(told));
   }
+  rpc::Array events;
+  events.reserve(by_time.size());
+  for (auto& [time, told] : by_time) events.emplace_back(std::move(told));
   rpc::Struct out;
   out["entries"] = totals.count;
   out["bytes"] = dense.sums.bytes() + std::min(sparse.sums.bytes(), UINT64_MAX - dense.sums.bytes());

@@ -80,6 +80,7 @@ void check_metaserver(KeptBytes& kept) {
   using namespace metaserver;
   check_commands(kept, std::make_index_sequence<std::variant_size_v<Command::Kinds>>());
   kept.check<AcceptedLoss>("AcceptedLoss");
+  kept.check<CensusRecord>("CensusRecord");
   kept.check<ClusterRecord>("ClusterRecord");
   kept.check<CountedNames>("CountedNames");
   kept.check<Counters>("Counters");
@@ -128,7 +129,9 @@ void check_dataserver(KeptBytes& kept) {
   kept.check<ConfirmedStore>("ConfirmedStore");
   kept.check<CutEntry>("CutEntry");
   kept.check<CutsMeta>("CutsMeta");
+  kept.check<DeadEntry>("DeadEntry");
   kept.check<DeletionsMeta>("DeletionsMeta");
+  kept.check<NumberPage>("NumberPage");
   kept.check<RunHeader>("RunHeader");
   kept.check<SegmentSummary>("SegmentSummary");
   kept.check<StoredRun>("StoredRun");

@@ -7,11 +7,13 @@
 #include <span>
 #include <type_traits>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/error.h"
 #include "block/types.h"
 #include "dataserver/store/format/record_format.h"
+#include "dataserver/store/tables/dead_numbers.h"
 #include "env/kv.h"
 #include "env/task.h"
 
@@ -23,6 +25,7 @@ struct CutEntry {
   Position position = 0;  // of the newest record of cuts that says exactly this; 0: there is none
   DataPlace moved_to;     // as in protocol::CutRecord
   std::optional<protocol::FileRef> newest = std::nullopt;  // the same
+  bool is_dead = false;  // deleted, and nothing is news any more. Not stored: DeadNumbers has it
 
   bool known() const { return deleted || !cuts.cuts().empty(); }
   /// Takes over what is news. Whether anything was. Whoever hears the same records in any order knows the same.
@@ -48,7 +51,7 @@ struct CutEntry {
 
 class CutTable {
  public:
-  CutTable(Kv& kv, std::size_t cached_max) : kv_(kv), cached_max_(cached_max) {}
+  CutTable(Kv& kv, std::size_t cached_max) : kv_(kv), cached_max_(cached_max), dead_(kv) {}
 
   /// Valid until the next call.
   Result<const CutEntry*> get(InodeNumber inode);
@@ -62,6 +65,16 @@ class CutTable {
   Result<std::vector<InodeNumber>> next_to_trim(InodeNumber from, std::size_t count_max);
   Result<void> trimmed(std::span<const InodeNumber> inodes);
 
+  /// To be changed by put_dead() and swept() alone.
+  DeadNumbers& dead() { return dead_; }
+  /// Replaces a page of dead numbers. Requires: it has all that it had.
+  Result<void> put_dead(DeadEntry entry, Position log_end);
+  using Entries = std::vector<std::pair<InodeNumber, CutEntry>>;
+  /// As the index has them, also those of dead numbers.
+  Result<Entries> stored(InodeNumber from, InodeNumber until);
+  /// Of dead numbers: these entries go, and those `with_runs` are noted for trimming.
+  Result<void> sweep(const Entries& entries, std::span<const InodeNumber> with_runs);
+
  private:
   struct Cached {
     CutEntry entry;
@@ -72,6 +85,7 @@ class CutTable {
 
   Kv& kv_;
   std::size_t cached_max_;
+  DeadNumbers dead_;
   std::optional<InodeNumber> newest_;  // of all files with an entry
   InodeNumber trim_from_ = 0;          // no file before it is noted for trimming
   std::unordered_map<InodeNumber, Cached> cached_;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "block/number_page.h"
 #include "block/run.h"
 #include "block/types.h"
 #include "protocol/block/data.h"
@@ -128,10 +129,11 @@ struct ListReply {
   bool complete = false;    // this server is complete for the range
   bool rebuilding = false;  // it is not, and will not be before it has found a source itself
   Generation generation;
-  std::uint64_t blocks_total = 0;  // of the range here, roughly: for progress
-  Version watermark;               // all versions up to it are committed, and stored here
-  std::uint64_t lost_below = 0;    // as SyncReply::lost_below, once this server is complete
-  std::uint64_t position = 0;      // of the end of its log, when the request came
+  std::uint64_t blocks_total = 0;     // of the range here, roughly: for progress
+  Version watermark;                  // all versions up to it are committed, and stored here
+  std::uint64_t lost_below = 0;       // as SyncReply::lost_below, once this server is complete
+  std::uint64_t position = 0;         // of the end of its log, when the request came
+  std::vector<NumberPage> dead = {};  // they go with the cuts, and stand for deletions (protocol/control/census.h)
   template <class V>
   void fields(V& v) {
     v("runs", runs);
@@ -145,6 +147,7 @@ struct ListReply {
     v("watermark", watermark);
     v("lost_below", lost_below);
     v("position", position);
+    v("dead", dead);
   }
 };
 /// What a server holds of a range with a version above `above`, in the order of its segments: current runs only,

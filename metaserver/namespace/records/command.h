@@ -15,6 +15,7 @@
 #include "base/error.h"
 #include "block/types.h"
 #include "env/loop.h"
+#include "metaserver/namespace/records/census_records.h"
 #include "metaserver/namespace/records/data_commands.h"
 #include "metaserver/namespace/records/folder_commands.h"
 #include "metaserver/namespace/records/layer_commands.h"
@@ -277,7 +278,8 @@ struct Command {
       AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer, SetLeaving, RemoveServer, RenewRings,
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
       SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
-      ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule>;
+      ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule,
+      TrashOrphans, EndCensus>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -66,6 +67,8 @@ class State {
   Result<void> commit();
   /// So much has been accepted since the last commit that memory and reads of ranges would suffer from more.
   bool is_commit_due() const;
+  /// Of what was committed.
+  std::unique_ptr<KvView> view() { return kv_.view(); }
 
  private:
   Result<std::optional<std::string>> get_before(const std::string& key);

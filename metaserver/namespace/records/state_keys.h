@@ -19,6 +19,8 @@
 //   m paused                                      until when no layers are merged
 //   m snapshots                                   SnapshotTotals
 //   m pages                                       the pages of inodes (tables/snapshot_numbers.h)
+//   m census                                      CensusRecord
+//   G <number>                                    nothing: the last one that its epoch has given out
 //   a <name>                                      UserRecord
 //   e <epoch>                                     the log index at which it began
 //   b <epoch>                                     Uuid of the start that began it
@@ -126,6 +128,7 @@ constexpr char kTrashTag = 'T';
 constexpr char kTrashEndTag = 'E';
 constexpr char kTrashedNameTag = 'N';
 constexpr char kLayerTag = 'L';
+constexpr char kLastGivenTag = 'G';
 constexpr char kUntidyTag = 'M';
 constexpr char kUnsettledTag = 'S';
 constexpr char kSnapshotTag = 'P';
@@ -273,6 +276,9 @@ inline std::string lock_mark(const SessionId& session, InodeNumber inode) {
 }
 constexpr std::size_t kLockMarkSessionOffset = 1;
 constexpr std::size_t kLockMarkInodeOffset = 17;
+
+inline std::string census() { return "mcensus"; }
+inline std::string last_given(InodeNumber number) { return of_number(kLastGivenTag, number); }
 
 inline std::string users_edition() { return "mpeople"; }
 inline std::string user(std::string_view name) { return std::string(1, kUserTag).append(name); }

@@ -107,6 +107,9 @@ Body apply_body(Context& context, const DropTrash& command);
 // restore.cpp
 Body apply_body(Context& context, const RestoreTrash& command);
 Body apply_body(Context& context, const RestoreVersion& command);
+// census.cpp
+Body apply_body(Context& context, const TrashOrphans& command);
+Body apply_body(Context& context, const EndCensus& command);
 // users.cpp
 Body apply_body(Context& context, const ChangeUser& command);
 // version_map.cpp

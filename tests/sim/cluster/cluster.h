@@ -100,6 +100,7 @@ class Cluster {
 
   /// From the next start of a metaserver on.
   void limit_trash(std::uint64_t count) { trash_count_max_ = count; }
+  metaserver::CensusOptions& census_options() { return census_; }
 
   /// The newest lists of holders that any dataserver knows.
   HolderTable lists();
@@ -146,6 +147,7 @@ class Cluster {
   std::set<Slot> retired_;
   std::set<std::string> fenced_;
   std::uint64_t trash_count_max_ = metaserver::PlanOptions().trash_count_max;
+  metaserver::CensusOptions census_;
   std::uint32_t client_count_ = 0;
   Time started_at_{0};  // the last server that was, or was retired
   Monitor monitor_;

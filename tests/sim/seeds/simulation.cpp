@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "block/placement.h"
+#include "tests/sim/cluster/census_audit.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/copy_audit.h"
 #include "tests/sim/cluster/deletion_audit.h"
@@ -20,8 +21,7 @@ namespace mendfs::sim {
 namespace {
 
 constexpr auto kFaultsLast = 25s;
-/// After the last fault everything must be done and whole within these: leases,
-/// back-off and a rebuild fit in.
+/// After the last fault everything must be done and whole within these: leases, back-off and a rebuild fit in.
 constexpr auto kWorkEndsWithin = 120s;
 constexpr auto kWholeWithin = 120s;
 
@@ -45,6 +45,7 @@ class Run {
     if (seed % 7 < 3) undoer_.emplace(cluster_, journal_);
     // A snapshot would keep the files that have to make room.
     if (seed % 5 < 3 && !shape_.is_full) snapshotter_.emplace(cluster_, journal_);
+    cluster_.census_options() = frequent_censuses();
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
     journal_.is_recovered = [this](const std::string& client, Time died) {
@@ -111,8 +112,7 @@ class Run {
 
   bool stuck_or_done() const { return !journal_.failure.empty() || users_.done(); }
 
-  /// Everything is whole again, all copies agree, and a mount that knows
-  /// nothing reads what was written.
+  /// Everything is whole again, all copies agree, and a mount that knows nothing reads what was written.
   void converge() {
     if (!world_.run_until([&] { return users_.reader_done() || !journal_.failure.empty(); }, 60s))
       journal_.fail("the reader is stuck: " + describe());
@@ -252,6 +252,7 @@ class Run {
       if (is_there) check_kept(file->name, found);
       if (!is_there && file->may_be_gone) lost_.insert(file->inode);
     }
+    note(co_await drop_orphans(env, cluster_, filesystem, lost_));
     std::set<std::uint32_t> rings = co_await check_leftovers(env, filesystem, std::move(inodes));
     note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies));
   }
@@ -269,7 +270,7 @@ class Run {
   Task<std::set<std::uint32_t>> check_leftovers(Env& env, client::Filesystem& filesystem,
                                                 std::set<InodeNumber> inodes) {
     std::set<InodeNumber> files;
-    std::set<InodeNumber> others = lost_;
+    std::set<InodeNumber> others;
     std::set<std::uint32_t> rings;
     for (const InodeNumber inode : inodes) {
       const Result<protocol::Attributes> found = co_await filesystem.get_attributes(inode);
@@ -278,7 +279,9 @@ class Run {
       rings.insert(ring_index(found->layout.ring));
       for (const Layer& layer : found->below) others.insert(layer.number);
     }
-    note(co_await find_leftovers(env, cluster_, std::move(files), std::move(others)));
+    note(co_await find_leftovers(env, cluster_, files, others));
+    inodes.merge(files);
+    note(co_await find_unforgotten(env, cluster_, std::move(inodes)));
     co_return rings;
   }
 
@@ -315,14 +318,11 @@ class Run {
   /// For the report of a failure: what the servers have now.
   std::string diagnose() {
     SimProcess& machine = cluster_.new_client();
-    client::Options mount = cluster_.mount_options(machine);
     std::string difference = "unknown";
-    {
-      Scope scope;
-      bool done = false;
-      scope.spawn(detail::keep_end(look(machine.env(), this, std::move(mount), &difference), &done));
-      (void)world_.run_until([&] { return done; }, 60s);
-    }
+    bool done = false;
+    Scope scope;
+    scope.spawn(detail::keep_end(look(machine.env(), this, cluster_.mount_options(machine), &difference), &done));
+    (void)world_.run_until([&] { return done; }, 60s);
     return difference.empty() ? "all copies are the same" : difference;
   }
 

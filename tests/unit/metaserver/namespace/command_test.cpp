@@ -88,7 +88,9 @@ std::vector<Command> one_of_each() {
       protocol::CloneRequest{{}, 5, 6, 7, 8, 9},
       TakeSnapshot{5, "monday", true},
       AdvanceSnapshot{5, AdvanceSnapshot::Step::Free},
-      SetSchedule{5, {6, 7, 8}}};
+      SetSchedule{5, {6, 7, 8}},
+      TrashOrphans{{{{5, {}}, {}, 6}}, 7},
+      EndCensus{{5, 6, 7, 8, {9, 10, true}}}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {
