@@ -288,7 +288,10 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
   MENDFS_CO_TRY_VOID(read_only_.check());
   if (std::ranges::any_of(named_by(request), is_in_snapshot)) co_return in_a_snapshot();
   if constexpr (std::is_same_v<Request, RemoveRequest> || std::is_base_of_v<RenameRequest, Request>) {
-    if (is_snapshots_name(request.parent, request.name)) {
+    bool is_snapshots = is_snapshots_name(request.parent, request.name);
+    if constexpr (std::is_base_of_v<RenameRequest, Request>)
+      is_snapshots = is_snapshots || is_snapshots_name(request.new_parent, request.new_name);
+    if (is_snapshots) {
       // The first attempt may have taken a real one away.
       MENDFS_CO_TRY(const std::optional<Outcome> before, submitter_.checked(names_.remembered(request.call)));
       if (!before) co_return in_a_snapshot();

@@ -196,6 +196,49 @@ TEST_CASE_METHOD(FrozenFiles, "12: a restored checkpoint drops the snapshots tha
   CHECK(content("base") == with(base, 0, "two"));
 }
 
+TEST_CASE_METHOD(FrozenFiles, "13: a writer that comes back from a lost session changes no snapshot", "[snapshots]") {
+  SimProcess& machine = cluster.new_client();
+  const auto writer = mount(machine);
+  const client::HandleId handle = open(*writer, "base", true);
+  const auto cut_off_dataservers = [&](const SimProcess& process) {
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+      world.network().block_both_ways(process.id(), cluster.data(slot).id());
+  };
+  cut_off_dataservers(machine);
+  world.network().block_both_ways(machine.id(), cluster.meta().id());
+  write_at(*writer, handle, 0, std::string(kBlock, 'L'));
+  world.run_for(40s);
+  REQUIRE(take("monday"));
+  const bool is_deleted = GENERATE(false, true);
+  if (is_deleted) remove("base");
+  world.run_for(20s);
+  world.network().heal_all();
+  // So the seal comes after the write.
+  cut_off_dataservers(cluster.meta());
+  world.run_for(8s);
+  world.network().heal_all();
+  const Result<void> synced = run(world, writer->fsync(handle, false));
+  CHECK(frozen("monday/base") == base);
+  if (is_deleted) return;
+  CHECK(synced.ok());
+  CHECK(content("base") == with(base, 0, std::string(kBlock, 'L')));
+}
+
+TEST_CASE_METHOD(FrozenFiles, "14: a deleted file that a snapshot has cannot be changed by its number", "[snapshots]") {
+  protocol::SetAttributesRequest cut;
+  cut.inode = attributes("base").inode;
+  cut.size = 0;
+  REQUIRE(take("monday"));
+  remove("base");
+  world.run_for(20s);
+  const auto other = mount(cluster.new_client());
+  client::OpenFlags flags;
+  flags.write = true;
+  CHECK(run(world, other->open_found(cut.inode, flags)).code() == ErrorCode::StaleHandle);
+  CHECK(run(world, other->set_attributes(cut)).code() == ErrorCode::StaleHandle);
+  CHECK(frozen("monday/base") == base);
+}
+
 TEST_CASE_METHOD(FrozenFiles, "what only a snapshot has is mended, rebuilt and counted as damaged", "[snapshots]") {
   REQUIRE(take("monday"));
   const protocol::Attributes file = attributes("base");

@@ -60,8 +60,11 @@ Task<void> MetaserverWatch::look_at(File file, bool is_new_session) {
   const bool is_written = file->use().writer_count > 0 || file->writes().has_queued();
   if (is_new_session || is_written) reporter_.forget_mark(file);
   // Before what is queued goes on under the new session.
-  if (!file->is_gone() && is_written) (void)co_await reporter_.ensure_mark(file);
+  Result<void> marked;
+  if (!file->is_gone() && is_written) marked = co_await reporter_.ensure_mark(file);
   if (session != meta_.session()) co_return;
+  // The file was at rest for a while, so a snapshot or a clone may have its bytes.
+  if (is_new_session && !marked) writer_.drop(file, marked.error());
   writer_.go_on_under(file, session);
 }
 

@@ -53,7 +53,7 @@ bool needs_cut(const InodeRecord& record, const protocol::SetAttributesRequest& 
 }
 
 Body apply_body(Context& context, const SetAttributes& command) {
-  MENDFS_TRY(InodeRecord record, load_inode(context.state, command.inode));
+  MENDFS_TRY(InodeRecord record, load_changeable_inode(context.state, command.inode));
   const bool is_cut = needs_cut(record, command);
   if (is_cut && !command.may_cut) return Error{ErrorCode::Unavailable, "the file has grown meanwhile: ask again"};
   if (is_cut) MENDFS_TRY_VOID(save_bytes(context, record));

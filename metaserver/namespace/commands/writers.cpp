@@ -68,7 +68,7 @@ Result<void> record_set_mtime(State& state, InodeRecord& record, WallTime at) {
 }
 
 Body apply_body(Context& context, const protocol::OpenRequest& request) {
-  MENDFS_TRY(InodeRecord record, load_inode(context.state, request.inode));
+  MENDFS_TRY(InodeRecord record, (request.write ? load_changeable_inode : load_inode)(context.state, request.inode));
   if (request.write) {
     if (record.is_directory()) return Error{ErrorCode::IsDirectory, "a directory is not written to"};
     MENDFS_TRY(const Cover sharing, cover_of_bytes(context.state, record));
@@ -149,7 +149,7 @@ Body apply_body(Context& context, const protocol::ReportManyRequest& request) {
 }
 
 Body apply_body(Context& context, const protocol::AbandonRequest& request) {
-  MENDFS_TRY(InodeRecord record, load_inode(context.state, request.inode));
+  MENDFS_TRY(InodeRecord record, load_changeable_inode(context.state, request.inode));
   if (!record.is_file()) return Error{ErrorCode::InvalidArgument, "only files have bytes to give up"};
   if (request.size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
   // Others may have delivered bytes there and not told of them yet. What a merge leaves in a layer is hidden.

@@ -32,6 +32,12 @@ Result<InodeRecord> load_inode(State& state, InodeNumber inode) {
   return std::move(*record);
 }
 
+Result<InodeRecord> load_changeable_inode(State& state, InodeNumber inode) {
+  MENDFS_TRY(InodeRecord record, load_inode(state, inode));
+  if (record.snapshots.is_held) return Error{ErrorCode::StaleHandle, "the file is deleted, and only snapshots have it"};
+  return record;
+}
+
 Result<InodeRecord> load_named_inode(State& state, InodeNumber inode) {
   MENDFS_TRY(std::optional<InodeRecord> record, find_inode(state, inode));
   if (!record) return Error{ErrorCode::Corruption, "the metadata store lacks an inode that it names"};

@@ -103,7 +103,8 @@ class Snapshots(WithTrash):
                        lambda: os.setxattr(paper, "user.a", b""), lambda: paper.rename(self.lab / "out"),
                        lambda: os.link(paper, self.lab / "out"), lambda: (self.lab / "sub").rename(self.monday / "in"),
                        lambda: os.symlink("a", self.monday / "new"), (self.lab / ".snap/new").mkdir,
-                       self.monday.rmdir, (self.lab / ".snap").rmdir, lambda: (self.lab / ".snap").rename(self.lab / "a")):
+                       self.monday.rmdir, (self.lab / ".snap").rmdir, lambda: (self.lab / ".snap").rename(self.lab / "a"),
+                       lambda: (self.lab / "sub").rename(self.lab / ".snap")):
             with self.assertRaises(OSError) as raised:
                 change()
             self.assertEqual(raised.exception.errno, errno.EROFS, raised.exception)
