@@ -78,7 +78,8 @@ Task<Result<protocol::DeadReply>> Control::handle(protocol::DeadRequest request)
     node.stop_if_store_failed(news.error());
     co_return news.error();
   }
-  MENDFS_CO_TRY_VOID(co_await node.sync(UINT64_MAX));
+  // Most pages have none. Nothing is lost with a page that is not synced: the deletions go only after it is.
+  if (*news > 0) MENDFS_CO_TRY_VOID(co_await node.sync(UINT64_MAX));
   co_return protocol::DeadReply{*news};
 }
 

@@ -297,6 +297,7 @@ Task<Result<bool>> Compactor::empty_segment(SegmentNumber number) {
     }
     MENDFS_CO_TRY_VOID(parts_.usable());
   }
+  if (!all_intact) MENDFS_CO_TRY_VOID(co_await move_unreadable_dead(number));
   // What cannot be read may have been a part of what counts.
   if (!all_moved || (!all_intact && parts_.segments.at(number).kept_bytes() > deletion_bytes)) co_return false;
   MENDFS_CO_TRY_VOID(co_await move_deletions(std::move(deleted)));
@@ -360,6 +361,21 @@ Result<void> Compactor::move_dead(const FoundRecord& record) {
   MENDFS_TRY(const DeadEntry* const found, parts_.checked(parts_.cuts->dead().page_of(stored.first())));
   if (found->position != record.position) return {};
   return parts_.write_dead(found->numbers);
+}
+
+/// From the index. A page that is all dead never has news, so nothing else would write it again.
+Task<Result<void>> Compactor::move_unreadable_dead(SegmentNumber number) {
+  DeadNumbers& dead = parts_.cuts->dead();
+  for (InodeNumber from = 0;;) {
+    MENDFS_CO_TRY(const std::vector<NumberPage> pages, parts_.checked(dead.list(from)));
+    if (pages.empty()) co_return Result<void>();
+    for (const NumberPage& page : pages) {
+      MENDFS_CO_TRY(const DeadEntry* const entry, parts_.checked(dead.page_of(page.first())));
+      if (segment_of(entry->position) == number) MENDFS_CO_TRY_VOID(parts_.write_dead(page));
+    }
+    from = pages.back().end();
+    co_await rest(pause());
+  }
 }
 
 /// A page says it of the others, and is durable before this segment goes (IndexFlusher).

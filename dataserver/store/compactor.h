@@ -58,6 +58,7 @@ class Compactor {
   Task<Result<bool>> move_run(std::shared_ptr<File> file, FoundRecord record);
   Result<void> move_cuts(const FoundRecord& record);
   Result<void> move_dead(const FoundRecord& record);
+  Task<Result<void>> move_unreadable_dead(SegmentNumber number);
   Result<void> keep_deletions(const FoundRecord& record, std::vector<InodeNumber>& deleted);
   Task<Result<void>> move_deletions(std::vector<InodeNumber> inodes);
 

@@ -194,6 +194,8 @@ Task<Result<FolderReply>> TrashEditor::empty(Subject& subject) {
     co_await turn_for_long(loop_);
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
     for (const Trashed& one : found) {
+      // Who needs space may not know of them.
+      if (one.entry.reason == protocol::TrashReason::Orphaned && subject.path().empty()) continue;
       if (subject.is_admin() || one.inode.uid == subject.user().uid)
         ids.push(one.entry.id);
       else if (!one.entry.is_restored)

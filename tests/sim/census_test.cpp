@@ -109,6 +109,7 @@ TEST_CASE_METHOD(CountedFiles, "1: unusually many orphans wait for a person, and
   census();
   world.run_for(15s);
   CHECK(rpc::flag(status(), "orphans_held"));
+  ask_folder(folder_request(Action::EmptyTrash, "/"));
   CHECK(content(orphans().at(0).inode) == base);
   CHECK(run(world, drop_orphans(outside.env(), cluster, *filesystem, {})) != "");
   CHECK(run(world, drop_orphans(outside.env(), cluster, *filesystem, {number})) == "");

@@ -57,8 +57,10 @@ class DeadNumbers {
   std::size_t cached_size_ = 0;
 };
 
-/// About the bytes that a page takes, in memory or in a message.
-inline std::size_t size_of_page(const NumberPage& page) { return 128 + page.spans().size() * sizeof(NumberPage::Span); }
+/// What a page costs, as bytes. One with few spans is work too: its numbers are looked up when it is news.
+inline std::size_t size_of_page(const NumberPage& page) {
+  return 8192 + page.spans().size() * sizeof(NumberPage::Span);
+}
 /// A listing ends with the page that takes it past this.
 constexpr std::size_t kListedPagesSizeMax = 128U << 10;
 

@@ -55,7 +55,7 @@ struct DeadReply {
   }
 };
 
-/// These numbers are dead, for ever: no inode has one, nor the bytes of any file. Answered when that is durable.
+/// These numbers are dead, for ever: no inode has one, nor the bytes of any file. Answered when the news is durable.
 struct DeadRequest {
   static constexpr const char* kMethod = "node.dead";
   using Reply = DeadReply;

@@ -115,6 +115,19 @@ TEST_CASE("an old store learns from a listing what is dead, and frees it", "[sto
   CHECK(old.store->space()->block_count == 1);
 }
 
+TEST_CASE("a page whose record is damaged is written again from the index", "[store]") {
+  StoreFixture fixture;
+  REQUIRE(fixture.store->add_dead(page_with(8, 9)));
+  const std::string segment = fixture.segments().front();
+  constexpr std::size_t kFromEnd = 8;  // within the page
+  REQUIRE(fixture.process.disk().flip_bit(segment, offset_of(fixture.store->position()) - kFromEnd, 0));
+  fixture.append({.count = 128, .version = {1, 1}});
+  fixture.world.run_for(3s);
+  CHECK(fixture.segments().front() != segment);
+  lose_index(fixture);
+  CHECK(*fixture.store->is_dead(9));
+}
+
 TEST_CASE("a survey names blocks that no file has, and records that lead to bytes", "[store]") {
   StoreFixture fixture;
   const InodeNumber far = 5 * NumberPage::kSize + 1;
