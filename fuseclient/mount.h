@@ -47,8 +47,7 @@ class Mount {
   static Task<void> live(Mount* self);
   client::Hooks core_hooks();
   Invalidator::Token on_last_use(std::function<void()> work);
-  Task<Result<void>> begin_session();
-  Task<void> remember_metaservers();
+  Result<void> begin_session();
   std::string metrics() const;
   void be_gone();
 

@@ -3,10 +3,8 @@
 #include <utility>
 
 #include "cli/command_line.h"
-#include "cli/known_metaservers.h"
 #include "env/posix/posix_world.h"
 #include "mend/base/commands.h"
-#include "mend/host/tokens.h"
 
 namespace {
 
@@ -30,10 +28,7 @@ int main(int argc, char** argv) {
   mend::Choice choice;
   mend::add_commands(line.app(), choice);
   if (std::optional<int> exit_code = line.parse(argc, argv)) return *exit_code;
-  mend::hide_tokens({argv + 1, argv + argc});
-  choice.key_file = line.key_file();
   if (choice.run_alone) return say(choice.run_alone());
-  choice.clues.known = cli::KnownMetaservers::read().addresses;
   if (const char* variable = std::getenv(mend::kVariable)) choice.clues.variable = variable;
   if (choice.path != nullptr && choice.clues.path.empty()) choice.clues.path = mend::mount_around(*choice.path);
   auto found = mend::find_metaservers(choice.clues, mend::metaservers_of_mount);
@@ -49,8 +44,7 @@ int main(int argc, char** argv) {
   mend::Servers servers(env.loop, env.network, std::move(*found));
   mend::Outcome outcome;
   Scope scope;
-  // On the loop: a command may end without waiting, and only a loop that runs can be stopped.
-  env.loop.post([&] { scope.spawn(run(&choice, &servers, &(*world)->loop(), &outcome)); });
+  scope.spawn(run(&choice, &servers, &(*world)->loop(), &outcome));
   (*world)->loop().run();
   return say(outcome);
 }

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "block/placement.h"
-#include "dataserver/replication/base/layer_view.h"
 #include "env/future.h"
 #include "protocol/control/control_call.h"
 
@@ -56,17 +55,17 @@ Task<Result<protocol::CheckReply>> CheckMethods::check(std::string packed) {
 }
 
 Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart part, std::uint64_t* work_left) {
-  replication::Node& node = replica_.node();
+  const replication::Node& node = replica_.node();
   protocol::FileRef file;
   file.inode = part.inode;
   file.layout = part.layout;
-  file.below = std::move(part.below);
   MENDFS_CO_TRY_VOID(node.check_file(file));
   MENDFS_CO_TRY(const Range range, node.check_blocks(file, part.blocks));
   // Whoever becomes complete meanwhile was not when it looked.
   const bool was_complete = node.is_complete(range);
 
-  MENDFS_CO_TRY(const store::DataBlocks data, co_await replication::list_layers(node, &file, part.blocks.first, false));
+  MENDFS_CO_TRY(const store::DataBlocks data,
+                co_await store_.list_data(part.inode, part.blocks.first, part.blocks.step));
   const BlockIndex first_data = data.runs.empty() ? data.known_until : data.runs.front().first;
   const std::uint64_t empty = std::min<std::uint64_t>((first_data - part.blocks.first) / part.blocks.step, UINT32_MAX);
   const std::uint64_t cost = part.verifies ? part.layout.block_size : kBlockSizeMin;
@@ -75,13 +74,15 @@ Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart
   const BlockRun blocks = protocol::blocks_from(part.blocks, 0, static_cast<std::uint32_t>(count));
 
   protocol::CheckedPart checked;
-  std::vector<store::ReadWish> wishes{
-      {blocks, part.verifies ? store::ReadWhat::VerifiedDigests : store::ReadWhat::States}};
-  auto reading = file.below.empty() ? store_.read_all(part.inode, std::move(wishes))
-                                    : replication::read_layers(node, &file, std::move(wishes));
-  MENDFS_CO_TRY(const std::vector<std::vector<store::ReadPiece>> pieces, co_await std::move(reading));
-  for (const store::ReadPiece& piece : pieces.front())
-    checked.runs.push_back({piece.blocks.count, piece.state, piece.version, piece.layer});
+  if (part.verifies) {
+    MENDFS_CO_TRY(const std::vector<store::ReadPiece> pieces,
+                  co_await store_.read(part.inode, blocks, store::ReadWhat::VerifiedDigests));
+    for (const store::ReadPiece& piece : pieces)
+      checked.runs.push_back({piece.blocks.count, piece.state, piece.version});
+  } else {
+    MENDFS_CO_TRY(const std::vector<store::Piece> pieces, store_.find(part.inode, blocks));
+    for (const store::Piece& piece : pieces) checked.runs.push_back({piece.blocks.count, piece.state, piece.version});
+  }
   // Without any complete holder nothing of the range is read, whatever is stored here: it may be out of date.
   const bool has_no_source = node.completeness(range) == replication::Completeness::NoSource;
   for (protocol::CheckedRun& run : checked.runs) {
@@ -89,7 +90,7 @@ Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart
     if (run.state != protocol::BlockState::Absent) continue;
     if (!was_complete || !node.is_complete(range))
       run.state = protocol::BlockState::Unknown;
-    else if (file.below.empty() && node.is_declared_lost(range, part.inode))
+    else if (node.is_declared_lost(range, part.inode))
       run.state = protocol::BlockState::Lost;
   }
   co_return checked;

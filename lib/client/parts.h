@@ -88,7 +88,6 @@ struct Filesystem::Parts {
   Holes holes;
   Appends appends;
   FileIo io;
-  Cloner cloner;
   Copier copier;
 
  private:

@@ -15,7 +15,6 @@
 #include "base/buffer.h"
 #include "block/run.h"
 #include "block/types.h"
-#include "protocol/block/data.h"
 
 namespace mendfs::replication {
 
@@ -32,8 +31,7 @@ class ForwardQueue {
     std::uint64_t answered_below = 0;
     bool durable = false;
     CutList cuts;
-    std::vector<Run> runs;                                 // of one file
-    std::optional<protocol::FileRef> file = std::nullopt;  // as in protocol::ForwardRequest
+    std::vector<Run> runs;  // of one file
 
     InodeNumber inode() const { return runs.front().header.inode; }
     std::size_t data_size() const;

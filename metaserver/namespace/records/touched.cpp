@@ -6,8 +6,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-Result<void> add_inode(State& state, protocol::Touched& touched, const std::string& key,
-                       const std::optional<std::string>& value) {
+Result<void> add_inode(protocol::Touched& touched, const std::string& key, const std::optional<std::string>& value) {
   if (!value) {
     touched.gone.push_back(keys::big_endian_at(key, 1));
     return {};
@@ -16,7 +15,6 @@ Result<void> add_inode(State& state, protocol::Touched& touched, const std::stri
   if (record.deleting) {
     touched.gone.push_back(record.inode());
   } else {
-    MENDFS_TRY_VOID(resolve_layers(state, record));
     touched.inodes.push_back(std::move(record.attributes));
   }
   return {};
@@ -36,12 +34,11 @@ Result<void> add_name(protocol::Touched& touched, const std::string& key, const 
 
 }  // namespace
 
-Result<protocol::Touched> touched_by_command(State& state) {
+Result<protocol::Touched> touched_by_command(const State& state) {
   protocol::Touched touched;
   for (const auto& [key, value] : state.command_changes()) {
-    if (key.front() == keys::kInodeTag) MENDFS_TRY_VOID(add_inode(state, touched, key, value));
+    if (key.front() == keys::kInodeTag) MENDFS_TRY_VOID(add_inode(touched, key, value));
     if (key.front() == keys::kDentryTag) MENDFS_TRY_VOID(add_name(touched, key, value));
-    if (key.front() == keys::kSnapshotSlotTag) touched.inodes.emplace_back().inode = protocol::kAllSnapshots;
   }
   return touched;
 }

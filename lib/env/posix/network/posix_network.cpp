@@ -8,7 +8,10 @@
 namespace mendfs {
 
 PosixNetwork::PosixNetwork(PosixLoop& loop, Logger& log, Access access)
-    : loop_(loop), log_(log), access_(std::move(access)), client_(std::make_unique<HttpClient>(loop, log, access_)) {}
+    : loop_(loop),
+      log_(log),
+      access_(std::move(access)),
+      client_(std::make_unique<HttpClient>(loop, log, access_.tls)) {}
 
 PosixNetwork::~PosixNetwork() = default;
 
