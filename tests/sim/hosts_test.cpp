@@ -130,13 +130,14 @@ TEST_CASE("a drain whose space is taken says so, and ends when there is space ag
   Hosts hosts({{0, kSmall}, {1, kSmall}, {2, kSmall}});
   REQUIRE(hosts.fill(40).empty());
   hosts.world.run_for(3s);
-  // The metaserver hears of this with the next heartbeat only.
+  Operator human(hosts.cluster);
+  human.drain(2);
+  REQUIRE(hosts.world.run_until([&] { return !human.is_busy(); }, 10s));
+  // The drain was accepted, and now others take the space.
   for (const Slot slot : {0U, 1U}) {
     SimDisk& disk = hosts.cluster.data(slot).disk();
     disk.set_capacity(kSmall - hosts.cluster.placement().disks.at(slot).free + kSmall / 16);
   }
-  Operator human(hosts.cluster);
-  human.drain(2);
   REQUIRE(hosts.world.run_until([&] { return hosts.cluster.is_drain_short(); }, 30s));
   const auto has_left = [&] {
     human.switch_off_left();
