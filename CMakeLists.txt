@@ -152,7 +152,8 @@ mendfs_library(namespace metaserver/namespace LAYERS records tables commands DEP
 mendfs_library(log metaserver/log DEPENDS mendfs_env mendfs_block)
 mendfs_library(raft metaserver/raft DEPENDS mendfs_protocol mendfs_log)
 # Of it, only the .cpp files of migrate may include the client: scripts/lint checks that.
-mendfs_library(metaservice metaserver LAYERS group commit cluster placement recovery sessions migrate health api service
+mendfs_library(metaservice metaserver
+  LAYERS group commit cluster placement recovery sessions undo census migrate snapshots health api service
   DEPENDS mendfs_namespace mendfs_raft mendfs_log mendfs_client)
 mendfs_library(store dataserver/store LAYERS format tables DEPENDS mendfs_protocol)
 mendfs_library(replication dataserver/replication LAYERS base repair primary DEPENDS mendfs_store)
@@ -161,7 +162,8 @@ mendfs_library(dataservice dataserver/service DEPENDS mendfs_rebuild)
 mendfs_library(dataprocess dataserver/process DEPENDS mendfs_dataservice mendfs_redis)
 mendfs_library(fuse fuseclient LAYERS system requests DEPENDS mendfs_client mendfs_cli PkgConfig::fuse3)
 mendfs_library(corrupt corrupt DEPENDS mendfs_protocol mendfs_cli nlohmann_json::nlohmann_json)
-mendfs_library(mend mend LAYERS base files cluster DEPENDS mendfs_protocol mendfs_cli nlohmann_json::nlohmann_json)
+mendfs_library(mend mend LAYERS base files cluster setup host
+  DEPENDS mendfs_protocol mendfs_cli mendfs_posix nlohmann_json::nlohmann_json)
 mendfs_library(http gateway/http DEPENDS mendfs_env Boost::headers EXPAT::EXPAT)
 mendfs_library(files gateway/files DEPENDS mendfs_client mendfs_http)
 mendfs_library(s3 gateway/s3 LAYERS wire store service DEPENDS mendfs_files OpenSSL::Crypto ${ISAL_LIBRARY})

@@ -11,7 +11,7 @@ namespace {
 
 constexpr SessionId kSession{1, 1};
 
-/// A new cluster with one session, which makes files in the root directory.
+/// A new cluster with one session, which makes files in one directory.
 class SmallCluster {
  public:
   explicit SmallCluster(std::unique_ptr<Kv> kv) : kv_(std::move(kv)), names_(*kv_) {}
@@ -23,23 +23,33 @@ class SmallCluster {
     cluster.cluster = {7, 7};
     for (std::uint64_t slot = 0; slot < 4; ++slot) cluster.slots.push_back({fmt::format("host:{}", slot), {9, slot}});
     MENDFS_TRY_VOID(apply(std::move(cluster)));
+    MENDFS_TRY_VOID(apply(CountNames{1}));
     return apply(OpenSession{kSession, "bench"});
   }
-  Result<void> make_file(std::uint64_t number) {
-    protocol::MakeRequest request;
-    request.call = {kSession, number + 1, number + 1};
-    request.parent = kRootInode;
-    request.name = name_of(number);
-    request.mode = S_IFREG | 0644;
-    MENDFS_TRY_VOID(apply(std::move(request)));
-    return names_.commit_if_due();
+  /// Files are made one level deeper from now on.
+  Result<void> descend() {
+    MENDFS_TRY_VOID(make("folder", S_IFDIR | 0755));
+    MENDFS_TRY(const protocol::Attributes made, names_.lookup(directory_, "folder"));
+    directory_ = made.inode;
+    return {};
   }
+  Result<void> make_file(std::uint64_t number) { return make(name_of(number), S_IFREG | 0644); }
   static std::string name_of(std::uint64_t number) { return fmt::format("file{}", number); }
 
   Kv& kv() { return *kv_; }
   Namespace& names() { return names_; }
 
  private:
+  Result<void> make(std::string name, std::uint32_t mode) {
+    protocol::MakeRequest request;
+    ++sequence_;
+    request.call = {kSession, sequence_, sequence_};
+    request.parent = directory_;
+    request.name = std::move(name);
+    request.mode = mode;
+    MENDFS_TRY_VOID(apply(std::move(request)));
+    return names_.commit_if_due();
+  }
   Result<void> apply(Command::Body body) {
     Command command;
     command.time = 1;
@@ -52,17 +62,20 @@ class SmallCluster {
 
   std::unique_ptr<Kv> kv_;
   Namespace names_;
+  InodeNumber directory_ = kRootInode;
+  std::uint64_t sequence_ = 0;
 };
 
 Result<void> create_a_file(benchmark::State& state, RealWorld& world) {
   MENDFS_TRY(std::unique_ptr<Kv> kv, world.env().kv.open("state"));
   SmallCluster cluster(std::move(kv));
   MENDFS_TRY_VOID(cluster.begin());
+  for (std::int64_t depth = 0; depth < state.range(0); ++depth) MENDFS_TRY_VOID(cluster.descend());
   std::uint64_t number = 0;
   for (auto _ : state) MENDFS_TRY_VOID(cluster.make_file(number++));
   return {};
 }
-MENDFS_BENCHMARK_IN_REAL_WORLD(create_a_file)->Iterations(20'000);
+MENDFS_BENCHMARK_IN_REAL_WORLD(create_a_file)->ArgName("depth")->Arg(1)->Arg(8)->Iterations(20'000);
 
 Result<void> look_up_a_file(benchmark::State& state, RealWorld& world) {
   constexpr std::uint64_t kFileCount = 10'000;

@@ -20,6 +20,7 @@ struct LocatedFile {
   std::vector<std::string> addresses;      // of all dataservers, by slot
   std::vector<std::vector<Slot>> holders;  // of each column; copy k is on the k-th
   InodeNumber data_number = 0;             // by which dataservers know it
+  std::vector<Layer> below = {};           // as in protocol::FileRef, without cuts
 
   const std::vector<Slot>& holders_of(BlockIndex block) const { return holders.at(column_of(block, layout)); }
   std::uint64_t block_count() const { return (size + layout.block_size - 1) / layout.block_size; }
@@ -35,6 +36,7 @@ struct Wish {
 struct StoredBlock {
   BlockIndex block = 0;
   std::uint32_t copy = 0;
+  InodeNumber data_number = 0;  // of the layer that has it
   bool operator==(const StoredBlock&) const = default;
 };
 

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <set>
 #include <utility>
 
 #include "env/addresses.h"
@@ -67,6 +69,12 @@ Result<LocatedFile> parse_located(const rpc::Value& value) {
   MENDFS_TRY(file.size, integer_of(value, "size"));
   MENDFS_TRY(file.data_number, integer_of(value, "data_number"));
   MENDFS_TRY(file.layout, protocol::read_layout(*value.get<rpc::Struct>()));
+  MENDFS_TRY(const rpc::Array* const layers, array_member(value, "layers"));
+  for (const rpc::Value& entry : *layers) {
+    Layer& layer = file.below.emplace_back();
+    MENDFS_TRY(layer.number, integer_of(entry, "data_number"));
+    MENDFS_TRY(layer.limit, integer_of(entry, "limit"));
+  }
   MENDFS_TRY(const rpc::Array* const addresses, array_member(value, "addresses"));
   for (std::size_t i = 0; i < addresses->size(); ++i) {
     MENDFS_TRY(std::string address, rpc::as_text(*addresses, i, "addresses"));
@@ -82,15 +90,17 @@ Result<LocatedFile> parse_located(const rpc::Value& value) {
 }
 
 /// Holes, copies that are damaged already, and those of a server that holds them no more are nothing to damage.
-Result<std::vector<StoredBlock>> parse_stored(const rpc::Value& value) {
+/// Blocks that are in `seen` are hidden by a higher layer; the others are added.
+Result<std::vector<StoredBlock>> parse_stored(const rpc::Value& value, std::set<BlockIndex>& seen) {
   const auto* list = value.get<rpc::Array>();
   if (list == nullptr) return not_understood("block");
   std::vector<StoredBlock> stored;
   for (const rpc::Value& entry : *list) {
     MENDFS_TRY(const std::string state, text_member(entry, "state"));
-    if (state != "data" || member_of(entry, "copy") == nullptr) continue;
     StoredBlock block;
     MENDFS_TRY(block.block, integer_of(entry, "block"));
+    if (state == "absent" || !seen.insert(block.block).second) continue;
+    if (state != "data" || member_of(entry, "copy") == nullptr) continue;
     MENDFS_TRY(block.copy, small_integer_of(entry, "copy"));
     stored.push_back(block);
   }
@@ -132,24 +142,36 @@ Task<Result<LocatedFile>> Injector::locate(std::string path) {
   co_return file;
 }
 
-Task<Result<std::vector<StoredBlock>>> Injector::list(InodeNumber data_number, Window window) {
-  std::vector<rpc::Value> parameters{std::to_string(data_number), std::to_string(window.first),
-                                     static_cast<std::int64_t>(window.count)};
-  auto answer = co_await call(dataserver_, "block.list", std::move(parameters));
-  if (!answer.ok()) co_return answer.error();
-  co_return parse_stored(*answer);
+/// Of all layers, those that a read of the file gets.
+Task<Result<std::vector<StoredBlock>>> Injector::list(const LocatedFile* file, Window window) {
+  std::vector<Layer> layers{{file->data_number, {}, kEndless}};
+  layers.insert(layers.end(), file->below.begin(), file->below.end());
+  std::vector<StoredBlock> shown;
+  std::set<BlockIndex> seen;
+  std::uint64_t limit = kEndless;
+  for (const Layer& layer : layers) {
+    limit = std::min(limit, layer.limit);
+    std::vector<rpc::Value> parameters{std::to_string(layer.number), std::to_string(window.first),
+                                       static_cast<std::int64_t>(window.count)};
+    auto answer = co_await call(dataserver_, "block.list", std::move(parameters));
+    if (!answer.ok()) co_return answer.error();
+    MENDFS_CO_TRY(const std::vector<StoredBlock> stored, parse_stored(*answer, seen));
+    for (const StoredBlock& block : stored)
+      if (block.block * file->layout.block_size < limit) shown.push_back({block.block, block.copy, layer.number});
+  }
+  co_return shown;
 }
 
 Task<Result<Damaged>> Injector::damage(LocatedFile file, Wish wish, std::string mode, std::uint64_t seed) {
   std::optional<StoredBlock> chosen;
   const std::vector<Window> windows = windows_of(file, wish, seed);
   for (std::size_t i = 0; i < windows.size() && !chosen; ++i) {
-    MENDFS_CO_TRY(const std::vector<StoredBlock> stored, co_await list(file.data_number, windows[i]));
+    MENDFS_CO_TRY(const std::vector<StoredBlock> stored, co_await list(&file, windows[i]));
     chosen = choose_block(file, stored, wish, seed);
   }
   if (!chosen) co_return explain_absence(file, slot_, wish);
 
-  std::vector<rpc::Value> parameters{std::to_string(file.data_number), std::to_string(chosen->block), mode,
+  std::vector<rpc::Value> parameters{std::to_string(chosen->data_number), std::to_string(chosen->block), mode,
                                      std::to_string(seed)};
   auto answer = co_await call(dataserver_, "block.corrupt", std::move(parameters));
   if (!answer.ok()) co_return answer.error();

@@ -30,7 +30,7 @@ class Injector {
 
  private:
   Task<Result<rpc::Value>> call(Address server, std::string method, std::vector<rpc::Value> parameters);
-  Task<Result<std::vector<StoredBlock>>> list(InodeNumber data_number, Window window);
+  Task<Result<std::vector<StoredBlock>>> list(const LocatedFile* file, Window window);
 
   Network& network_;
   Loop& loop_;

@@ -11,6 +11,7 @@ int main(int argc, char** argv) {
   program.world.log_level = options.log_level;
   program.world.log_file = options.log_file;
   program.world.key_file = options.key_file;
+  program.world.takes_tokens = true;
   program.world.open_address = options.plain;
   program.world.directory = options.process.server.directory;
   // The store keeps a reserve for its index, which on a small disk is a few megabytes.

@@ -42,6 +42,7 @@ fuse::MountPlan make_plan(const fuse::Options& options, std::string mountpoint, 
   plan.client.noatime = options.mount.noatime || options.mount.read_only;
   plan.client.keep_pages = options.mount.auto_cache;
   plan.client.audit = options.mount.audit;
+  plan.client.clones = options.mount.clones;
   plan.client.verifiers = world.spare_threads();
   plan.mountpoint = std::move(mountpoint);
   return plan;

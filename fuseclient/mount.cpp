@@ -1,11 +1,15 @@
 #include "fuseclient/mount.h"
 
+#include <chrono>
 #include <utility>
 
+#include "cli/known_metaservers.h"
+#include "env/addresses.h"
 #include "fuseclient/metrics.h"
 #include "fuseclient/system/detach.h"
 #include "fuseclient/system/read_ahead.h"
 #include "protocol/common/timing.h"
+#include "protocol/meta/mount_xattr.h"
 
 namespace mendfs::fuse {
 
@@ -57,22 +61,40 @@ Invalidator::Token Mount::on_last_use(std::function<void()> work) {
   return {nullptr, [&loop = env_.loop, work = std::move(work)](void*) { loop.post_from_thread(work); }};
 }
 
-Result<void> Mount::begin_session() {
+/// The next mount of this host finds the filesystem by them, also if those that it names are off.
+Task<void> Mount::remember_metaservers() {
+  constexpr auto kLookEvery = std::chrono::seconds(1);
+  for (std::string before; !is_gone_;) {
+    const Result<std::string> now = co_await filesystem_.get_xattr(kRootInode, protocol::kMetaserverXattr);
+    if (now.ok() && std::exchange(before, *now) != *now)
+      if (const Result<std::vector<Address>> members = parse_addresses(*now); members.ok())
+        cli::remember_metaservers(*members);
+    co_await sleep_for(env_.loop, kLookEvery);
+  }
+}
+
+Task<Result<void>> Mount::begin_session() {
+  MENDFS_CO_TRY(const RootFolder root, co_await find_root_folder(&filesystem_, plan_.options));
   auto on_ready = [this] {
     env_.loop.post([this] {
       env_.log.info("mounted mountpoint={}", plan_.mountpoint);
       events_.on_ready();
     });
   };
-  SessionParts parts{
-      .loop = env_.loop, .readiness = readiness_, .threads = threads_, .requests = requests_, .calls = calls_};
+  SessionParts parts{.loop = env_.loop,
+                     .readiness = readiness_,
+                     .threads = threads_,
+                     .requests = requests_,
+                     .calls = calls_,
+                     .root = root};
   SessionEvents session_events{.on_ready = on_ready, .on_ended = [this] { be_gone(); }};
-  MENDFS_TRY(session_, Session::mount(plan_.mountpoint, plan_.options, parts, std::move(session_events)));
+  MENDFS_CO_TRY(session_, Session::mount(plan_.mountpoint, plan_.options, parts, std::move(session_events)));
   if (auto raised = raise_read_ahead(plan_.mountpoint); !raised.ok())
     env_.log.debug("the kernel reads ahead in small pieces reason=\"{}\"", raised.error().message);
   if (plan_.options.metrics_port != 0)
     metrics_port_ = std::make_unique<MetricsPort>(env_, plan_.options.metrics_port, [this] { return metrics(); });
-  return {};
+  scope_.spawn(remember_metaservers());
+  co_return Result<void>();
 }
 
 std::string Mount::metrics() const {
@@ -91,7 +113,8 @@ Task<void> Mount::live(Mount* self) {
     self->events_.on_failed(found.error().message);
     co_return;
   }
-  if (auto begun = self->begin_session(); !begun.ok()) {
+  const Result<void> begun = co_await self->begin_session();
+  if (!begun.ok()) {
     co_await self->filesystem_.unmount(self->env_.loop.now());
     self->events_.on_failed(begun.error().message);
     co_return;

@@ -47,7 +47,8 @@ class Mount {
   static Task<void> live(Mount* self);
   client::Hooks core_hooks();
   Invalidator::Token on_last_use(std::function<void()> work);
-  Result<void> begin_session();
+  Task<Result<void>> begin_session();
+  Task<void> remember_metaservers();
   std::string metrics() const;
   void be_gone();
 

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "cli/command_line.h"
+#include "cli/known_metaservers.h"
 
 namespace mendfs::fuse {
 namespace {
@@ -11,10 +12,11 @@ namespace {
 constexpr const char* kMountOptionsHelp =
     "As for mount(8), may be repeated: allow_other, ro, sync, dirsync, noatime, nonempty, timeout=SECONDS (answer EIO "
     "when a server is away longer; default: wait), noauto_cache (keep no file's data in the kernel from one open to "
-    "the next), noaudit (check only the copy that is read, and leave the other to the scrub), metrics=PORT (answer "
+    "the next), noaudit (check only the copy that is read, and leave the other to the scrub), noclone (cp copies all "
+    "bytes, and shares none), metrics=PORT (answer "
     "http://127.0.0.1:PORT/metrics for Prometheus), threads=COUNT (so many verify large reads; default: up to 4, on a "
     "machine with 4 cores or more), "
-    "fsname=NAME, dev, nodev, suid, nosuid, exec, noexec";
+    "subdir=PATH (mount this folder), fsname=NAME, dev, nodev, suid, nosuid, exec, noexec";
 
 std::string make_absolute(const std::string& path) {
   return path.empty() ? path : std::filesystem::absolute(path).string();
@@ -31,7 +33,9 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
   CLI::App& app = line.app();
   app.add_option("mountpoint", options.mountpoint, "An empty directory")->required();
   cli::add_address_list(app, "metaserver", options.metaservers,
-                        "Port, or host:port, of the metaserver; of a group any members, as in m0:1111,m1:1111")
+                        "Port, or host:port, of the metaserver; of a group any members, as in m0:1111,m1:1111. "
+                        "HOST:/PATH mounts a folder")
+      ->transform([&options](const std::string& source) { return take_subdir(source, options.mount); })
       ->required();
   cli::add_addresses(app, "dataservers", options.dataservers,
                      "Port, or host:port, of each dataserver, in the order of their IDs. Needed for the first mount "
@@ -46,6 +50,7 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
       return cli::report("fuseclient", added.error());
     }
   }
+  options.metaservers = cli::KnownMetaservers::read().around(options.metaservers);
   options.log_level = line.log_level();
   options.key_file = line.key_file();
   options.log_file = line.log_file();

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "cli/command_line.h"
+#include "cli/known_metaservers.h"
 #include "env/posix/posix_world.h"
 #include "mend/base/commands.h"
+#include "mend/host/tokens.h"
 
 namespace {
 
@@ -28,7 +30,10 @@ int main(int argc, char** argv) {
   mend::Choice choice;
   mend::add_commands(line.app(), choice);
   if (std::optional<int> exit_code = line.parse(argc, argv)) return *exit_code;
+  mend::hide_tokens({argv + 1, argv + argc});
+  choice.key_file = line.key_file();
   if (choice.run_alone) return say(choice.run_alone());
+  choice.clues.known = cli::KnownMetaservers::read().addresses;
   if (const char* variable = std::getenv(mend::kVariable)) choice.clues.variable = variable;
   if (choice.path != nullptr && choice.clues.path.empty()) choice.clues.path = mend::mount_around(*choice.path);
   auto found = mend::find_metaservers(choice.clues, mend::metaservers_of_mount);
@@ -44,7 +49,8 @@ int main(int argc, char** argv) {
   mend::Servers servers(env.loop, env.network, std::move(*found));
   mend::Outcome outcome;
   Scope scope;
-  scope.spawn(run(&choice, &servers, &(*world)->loop(), &outcome));
+  // On the loop: a command may end without waiting, and only a loop that runs can be stopped.
+  env.loop.post([&] { scope.spawn(run(&choice, &servers, &(*world)->loop(), &outcome)); });
   (*world)->loop().run();
   return say(outcome);
 }

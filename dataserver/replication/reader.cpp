@@ -6,6 +6,7 @@
 
 #include "block/checksum.h"
 #include "block/copy_sum.h"
+#include "dataserver/replication/base/layer_view.h"
 #include "env/future.h"
 
 namespace mendfs::replication {
@@ -31,7 +32,15 @@ Result<void> check_holder(const Node& node, std::uint64_t lists, Range range) {
   return Error{ErrorCode::Unavailable, "this dataserver holds no copy of the range"};
 }
 
+/// The range was declared lost when some layer of the file was there.
+bool has_lost(const Node& node, const protocol::FileRef& file, Range range) {
+  for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer)
+    if (node.is_declared_lost(range, file.number_of(layer))) return true;
+  return false;
+}
+
 store::ReadWhat what_of(protocol::ReadMode mode) {
+  if (mode == protocol::ReadMode::Index) return store::ReadWhat::States;
   return mode == protocol::ReadMode::Data ? store::ReadWhat::Data : store::ReadWhat::VerifiedDigests;
 }
 
@@ -114,6 +123,7 @@ std::vector<protocol::AuditRun> summed_up(const Served<ReadRequest>& answer, std
     summed.blocks = run.blocks;
     summed.state = run.state;
     summed.version = run.version;
+    summed.layer = run.layer;
     summed.sums.reserve(run.digests.size());
     for (const Digest& digest : run.digests) summed.sums.push_back(sum.of(blocks.next(), digest));
   }
@@ -142,20 +152,27 @@ protocol::ServedTask<ReadRequest> Reader::read(ReadRequest request, protocol::Ro
   }
   if (block_count > kReadBlocksMax || data_size > kFrameDataSizeMax)
     co_return Error{ErrorCode::Malformed, "a read of more than fits into one answer"};
-  for (const protocol::ReadPart& part : request.parts) co_await node_.store.load_index(request.file.inode, part.blocks);
+  const bool is_plain = request.file.below.empty();
+  for (const protocol::ReadPart& part : request.parts) {
+    Task<void> loading = is_plain ? node_.store.load_index(request.file.inode, part.blocks)
+                                  : load_layers(node_, &request.file, part.blocks);
+    co_await std::move(loading);
+  }
   // Until the index is asked nothing waits: what is absent there is so only if the range was complete at that moment.
   const Result<void> admitted = node_.admit_cuts(request.file);
   // A store without a free byte can still be read: the cuts that it cannot record count for this read.
   if (!admitted && admitted.code() != ErrorCode::NoSpace) co_return admitted.error();
+  const bool lacks_cuts = !admitted && is_plain;
   std::vector<Completeness> before;
   std::vector<store::ReadWish> wishes;
   for (const protocol::ReadPart& part : request.parts) {
     before.push_back(completeness_for(caller, range_of(part.blocks.first, request.file.layout)));
     if (before.back() != Completeness::Complete) continue;
-    wishes.push_back({part.blocks, admitted ? what_of(part.mode) : store::ReadWhat::VerifiedData});
+    wishes.push_back({part.blocks, lacks_cuts ? store::ReadWhat::VerifiedData : what_of(part.mode)});
   }
-  Result<std::vector<std::vector<store::ReadPiece>>> found =
-      co_await node_.store.read_all(request.file.inode, std::move(wishes));
+  auto reading = is_plain ? node_.store.read_all(request.file.inode, std::move(wishes))
+                          : read_layers(node_, &request.file, std::move(wishes));
+  Result<std::vector<std::vector<store::ReadPiece>>> found = co_await std::move(reading);
   if (!found) {
     node_.stop_if_store_failed(found.error());
     co_return found.error();
@@ -165,7 +182,7 @@ protocol::ServedTask<ReadRequest> Reader::read(ReadRequest request, protocol::Ro
   for (std::uint32_t i = 0; i < request.parts.size(); ++i) {
     const protocol::ReadPart& part = request.parts[i];
     if (before[i] == Completeness::Complete) {
-      if (!admitted) *pieces = with_cuts(std::move(*pieces), request.file, part.mode);
+      if (lacks_cuts) *pieces = with_cuts(std::move(*pieces), request.file, part.mode);
       add_part(request.file, i, part, std::move(*pieces++), &answer);
       continue;
     }
@@ -180,14 +197,16 @@ protocol::ServedTask<ReadRequest> Reader::read(ReadRequest request, protocol::Ro
 
 void Reader::add_part(const protocol::FileRef& file, std::uint32_t index, const protocol::ReadPart& part,
                       std::vector<store::ReadPiece> pieces, protocol::Served<ReadRequest>* answer) const {
-  const bool absent_is_lost = node_.is_declared_lost(range_of(part.blocks.first, file.layout), file.inode);
+  const bool absent_is_lost =
+      file.below.empty() && node_.is_declared_lost(range_of(part.blocks.first, file.layout), file.inode);
   for (store::ReadPiece& piece : pieces) {
     protocol::ReadRun run;
     run.part = index;
     run.blocks = piece.blocks;
     run.state = piece.state == BlockState::Absent && absent_is_lost ? BlockState::Lost : piece.state;
     run.version = piece.version;
-    run.digests = std::move(piece.digests);
+    run.layer = piece.layer;
+    if (part.mode != protocol::ReadMode::Index) run.digests = std::move(piece.digests);
     answer->reply.runs.push_back(std::move(run));
     for (Buffer& bytes : piece.data) answer->data.push_back(std::move(bytes));
   }
@@ -227,7 +246,9 @@ protocol::ServedTask<MapRequest> Reader::map(MapRequest request) {
     if (ring_index(range) != ring_index(layout.ring)) continue;
     const BlockIndex first = share_of(request.first, layout.slot_count, range, layout).first;
     MENDFS_CO_TRY_VOID(node_.admit_cuts(request.file));
-    Result<store::DataBlocks> found = co_await node_.store.list_data(request.file.inode, first, layout.slot_count);
+    const auto is_complete = [&] { return completeness_for(protocol::Role::Client, range) == Completeness::Complete; };
+    const bool was_complete = is_complete();
+    Result<store::DataBlocks> found = co_await list_layers(node_, &request.file, first, request.with_holes);
     if (!found) {
       node_.stop_if_store_failed(found.error());
       co_return found.error();
@@ -235,11 +256,22 @@ protocol::ServedTask<MapRequest> Reader::map(MapRequest request) {
     // The file may have been moved while the index was loaded, and looks empty then.
     MENDFS_CO_TRY_VOID(node_.admit_cuts(request.file));
     // The store waits for nothing once it looks, so what it has not found is absent if the range is complete now.
-    if (completeness_for(protocol::Role::Client, range) == Completeness::Complete &&
-        !node_.is_declared_lost(range, request.file.inode))
+    // Between two layers it has waited, so with those the range must have been complete before, too.
+    if (is_complete() && (was_complete || request.file.below.empty()) && !has_lost(node_, request.file, range))
       answer.reply.ranges.push_back({range, std::move(found->runs), found->known_until});
   }
   co_return answer;
+}
+
+Result<std::uint64_t> Reader::extent(const protocol::FileRef& file) {
+  MENDFS_TRY_VOID(node_.check_file(file));
+  // A cut that this server has not heard of ends its data too. What it knows better, the metaserver will ask again.
+  const Result<void> admitted = node_.admit_cuts(file);
+  MENDFS_TRY(const store::FileCuts known, node_.store.cuts(file.inode));
+  const bool is_elsewhere = known.moved_to.number != 0 || (!file.below.empty() && !known.deleted);
+  if (!admitted && (is_elsewhere || (admitted.code() != ErrorCode::Stale && admitted.code() != ErrorCode::StaleHandle)))
+    return admitted.error();
+  return extent_of_layers(node_, file);
 }
 
 Result<std::uint64_t> Reader::first_gap(const protocol::FileRef& file, std::uint64_t from) const {
@@ -252,8 +284,8 @@ Result<std::uint64_t> Reader::first_gap(const protocol::FileRef& file, std::uint
     if (is_catching_up || !licence_.may_read(*node_.list(range), node_.env.loop.now()))
       return Error{ErrorCode::Unavailable, "this dataserver does not know yet what it lacks"};
     // Where a range was lost, unknown blocks read as lost, not as zeros.
-    if (!node_.is_complete(range) || node_.is_declared_lost(range, file.inode)) continue;
-    MENDFS_TRY(const std::uint64_t gap, node_.store.first_gap(file.inode, file.layout, range, from));
+    if (!node_.is_complete(range) || has_lost(node_, file, range)) continue;
+    MENDFS_TRY(const std::uint64_t gap, first_gap_of_layers(node_, file, range, from));
     first = std::min(first, gap);
   }
   return first;
@@ -299,7 +331,7 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
     if (!cuts) co_return cuts.error();
     // The file may have been cut since its part before.
     if (!answer.reply.cuts.empty() && answer.reply.cuts.back().inode == part.inode) answer.reply.cuts.pop_back();
-    if (cuts->deleted || cuts->cuts.number() > 0) answer.reply.cuts.push_back(std::move(*cuts));
+    if (!cuts->is_empty()) answer.reply.cuts.push_back(std::move(*cuts));
   }
   co_return answer;
 }
@@ -326,6 +358,7 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
                 [&](const RunSummary& run) { return node_.is_in_doubt(request.range, run.header.version); });
   for (RunSummary& run : reply.runs) run.digests.clear();
   reply.cuts = std::move(listed->cuts);
+  reply.dead = std::move(listed->dead);
   reply.cursor = listed->cursor;
   reply.end = listed->end;
   const Completeness completeness = node_.completeness(request.range);

@@ -20,6 +20,8 @@ class Reader {
   protocol::ServedTask<protocol::MapRequest> map(protocol::MapRequest request);
   protocol::ServedTask<protocol::FetchRequest> fetch(protocol::FetchRequest request);
   protocol::ServedTask<protocol::ListRequest> list(protocol::ListRequest request);
+  /// See protocol::ExtentsReply::sizes.
+  Result<std::uint64_t> extent(const protocol::FileRef& file);
   /// See protocol::ExtentsReply::gaps. Unavailable: this server will know better in a moment.
   Result<std::uint64_t> first_gap(const protocol::FileRef& file, std::uint64_t from) const;
 

@@ -132,15 +132,7 @@ Task<Result<void>> Replica::record_cuts(std::vector<CutRecord> records) {
 Result<std::vector<std::uint64_t>> Replica::extents(const std::vector<FileRef>& files) {
   std::vector<std::uint64_t> sizes;
   for (const FileRef& file : files) {
-    MENDFS_TRY_VOID(impl_->node.check_file(file));
-    // A cut that this server has not heard of ends its data too. What it knows better, the metaserver will ask again.
-    const Result<void> admitted = impl_->node.admit_cuts(file);
-    MENDFS_TRY(const store::FileCuts known, impl_->node.store.cuts(file.inode));
-    const bool is_elsewhere = known.moved_to.number != 0;
-    if (!admitted &&
-        (is_elsewhere || (admitted.code() != ErrorCode::Stale && admitted.code() != ErrorCode::StaleHandle)))
-      return admitted.error();
-    MENDFS_TRY(const std::uint64_t size, impl_->node.store.extent(file.inode, file.layout));
+    MENDFS_TRY(const std::uint64_t size, impl_->reader.extent(file));
     sizes.push_back(size);
   }
   return sizes;
@@ -148,6 +140,10 @@ Result<std::vector<std::uint64_t>> Replica::extents(const std::vector<FileRef>& 
 
 Result<std::uint64_t> Replica::first_gap(const FileRef& file, std::uint64_t from) {
   return impl_->reader.first_gap(file, from);
+}
+
+Task<Result<std::vector<Range>>> Replica::settle(Layout layout, std::uint64_t lists) {
+  return impl_->primaries.settle(layout, lists);
 }
 
 ReplicaStatus Replica::status() const {
@@ -259,10 +255,8 @@ ServedTask<RepairRequest> Replica::Impl::repair(RepairRequest request, Caller ca
   Served<RepairRequest> answer;
   const Finder finder = finder_of(caller);
   for (const BlockRun& blocks : request.blocks) {
-    const Range range = range_of(blocks.first, request.file.layout);
-    Result<RepairOutcome> outcome = co_await repairer.repair(request.file.inode, range, blocks, finder);
-    if (!outcome) co_return outcome.error();
-    answer.reply.repaired += outcome->repaired;
+    MENDFS_CO_TRY(const std::uint64_t repaired, co_await repairer.repair_layers(request.file, blocks, finder));
+    answer.reply.repaired += repaired;
   }
   co_return answer;
 }
@@ -317,6 +311,7 @@ Result<store::Position> Replica::Impl::store_forwarded(const ForwardRequest& req
     if (run.header.inode != inode) return Error{ErrorCode::Malformed, "a forward about two files"};
   MENDFS_TRY(const store::FileCuts known, node.store.cuts(inode));
   if (!known.deleted) {
+    if (request.file) MENDFS_TRY_VOID(node.store.add_cuts(records_of(*request.file)));
     CutList cuts = known.cuts;
     if (cuts.merge(request.cuts)) MENDFS_TRY_VOID(node.store.add_cuts({inode, cuts, false}));
     MENDFS_TRY_VOID(node.store.append(runs, store::SpaceUse::Copies));

@@ -62,6 +62,9 @@ class Replica final : public protocol::BlockService {
   /// See protocol::ExtentsReply::gaps. Unavailable: ask again.
   Result<std::uint64_t> first_gap(const protocol::FileRef& file, std::uint64_t from);
 
+  /// See protocol::SettleRingRequest. Answers the ranges of which this server is the primary.
+  Task<Result<std::vector<Range>>> settle(Layout layout, std::uint64_t lists);
+
   ReplicaStatus status() const;
   const DamageLog& events() const;
   DamageLog& events();

@@ -33,6 +33,7 @@ const char* name_of(BlockState state) {
 
 BlockState state_of(RunKind kind) {
   if (kind == RunKind::Hole) return BlockState::Hole;
+  if (kind == RunKind::Unwritten) return BlockState::Absent;
   return kind == RunKind::Lost ? BlockState::Lost : BlockState::Data;
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "block/placement.h"
+#include "dataserver/replication/base/layer_view.h"
 #include "env/future.h"
 #include "protocol/control/control_call.h"
 
@@ -55,17 +56,17 @@ Task<Result<protocol::CheckReply>> CheckMethods::check(std::string packed) {
 }
 
 Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart part, std::uint64_t* work_left) {
-  const replication::Node& node = replica_.node();
+  replication::Node& node = replica_.node();
   protocol::FileRef file;
   file.inode = part.inode;
   file.layout = part.layout;
+  file.below = std::move(part.below);
   MENDFS_CO_TRY_VOID(node.check_file(file));
   MENDFS_CO_TRY(const Range range, node.check_blocks(file, part.blocks));
   // Whoever becomes complete meanwhile was not when it looked.
   const bool was_complete = node.is_complete(range);
 
-  MENDFS_CO_TRY(const store::DataBlocks data,
-                co_await store_.list_data(part.inode, part.blocks.first, part.blocks.step));
+  MENDFS_CO_TRY(const store::DataBlocks data, co_await replication::list_layers(node, &file, part.blocks.first, false));
   const BlockIndex first_data = data.runs.empty() ? data.known_until : data.runs.front().first;
   const std::uint64_t empty = std::min<std::uint64_t>((first_data - part.blocks.first) / part.blocks.step, UINT32_MAX);
   const std::uint64_t cost = part.verifies ? part.layout.block_size : kBlockSizeMin;
@@ -74,15 +75,13 @@ Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart
   const BlockRun blocks = protocol::blocks_from(part.blocks, 0, static_cast<std::uint32_t>(count));
 
   protocol::CheckedPart checked;
-  if (part.verifies) {
-    MENDFS_CO_TRY(const std::vector<store::ReadPiece> pieces,
-                  co_await store_.read(part.inode, blocks, store::ReadWhat::VerifiedDigests));
-    for (const store::ReadPiece& piece : pieces)
-      checked.runs.push_back({piece.blocks.count, piece.state, piece.version});
-  } else {
-    MENDFS_CO_TRY(const std::vector<store::Piece> pieces, store_.find(part.inode, blocks));
-    for (const store::Piece& piece : pieces) checked.runs.push_back({piece.blocks.count, piece.state, piece.version});
-  }
+  std::vector<store::ReadWish> wishes{
+      {blocks, part.verifies ? store::ReadWhat::VerifiedDigests : store::ReadWhat::States}};
+  auto reading = file.below.empty() ? store_.read_all(part.inode, std::move(wishes))
+                                    : replication::read_layers(node, &file, std::move(wishes));
+  MENDFS_CO_TRY(const std::vector<std::vector<store::ReadPiece>> pieces, co_await std::move(reading));
+  for (const store::ReadPiece& piece : pieces.front())
+    checked.runs.push_back({piece.blocks.count, piece.state, piece.version, piece.layer});
   // Without any complete holder nothing of the range is read, whatever is stored here: it may be out of date.
   const bool has_no_source = node.completeness(range) == replication::Completeness::NoSource;
   for (protocol::CheckedRun& run : checked.runs) {
@@ -90,7 +89,7 @@ Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart
     if (run.state != protocol::BlockState::Absent) continue;
     if (!was_complete || !node.is_complete(range))
       run.state = protocol::BlockState::Unknown;
-    else if (node.is_declared_lost(range, part.inode))
+    else if (file.below.empty() && node.is_declared_lost(range, part.inode))
       run.state = protocol::BlockState::Lost;
   }
   co_return checked;

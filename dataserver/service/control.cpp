@@ -36,7 +36,8 @@ bool may_be_passed_on(const std::string& method) {
   return method == protocol::HeartbeatRequest::kMethod || method == protocol::ShortHeartbeatRequest::kMethod ||
          method == protocol::LeadRequest::kMethod || method == protocol::CutsRequest::kMethod ||
          method == protocol::ExtentsRequest::kMethod || method == protocol::KnownCutsRequest::kMethod ||
-         method == protocol::KnownRingRequest::kMethod;
+         method == protocol::KnownRingRequest::kMethod || method == protocol::SettleRingRequest::kMethod ||
+         method == protocol::SurveyRequest::kMethod || method == protocol::DeadRequest::kMethod;
 }
 
 }  // namespace
@@ -84,7 +85,10 @@ void Control::add_methods(rpc::MethodTable& table) {
   add_method<protocol::RefuseGroupRequest>(table, "For metaservers: a group of them that is never obeyed again.");
   add_method<protocol::CutsRequest>(table, "For metaservers: truncations and deletions of files.");
   add_method<protocol::ExtentsRequest>(table, "For metaservers: where the data of files ends here.");
+  add_method<protocol::SettleRingRequest>(table, "For metaservers: brings all that was written to all copies.");
   add_method<protocol::KnownCutsRequest>(table, "For metaservers: which files were ever truncated or deleted.");
+  add_method<protocol::SurveyRequest>(table, "For metaservers: what is here under numbers that no file has.");
+  add_method<protocol::DeadRequest>(table, "For metaservers: numbers of which nothing has to be kept any more.");
   add_method<protocol::KnownRingRequest>(table, "For metaservers: who holds what, as this dataserver has last heard.");
   add_method<protocol::PassOnRequest>(table, "For metaservers: a call to another dataserver that they cannot reach.");
 }
@@ -279,36 +283,6 @@ Task<Result<protocol::RefuseGroupReply>> Control::handle(protocol::RefuseGroupRe
   parts_.env.log.warn("a group of metaservers is given up, and never obeyed again group={}", to_string(request.group));
   MENDFS_CO_TRY_VOID(co_await save());
   co_return protocol::RefuseGroupReply();
-}
-
-Task<Result<protocol::CutsReply>> Control::handle(protocol::CutsRequest request) {
-  MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
-  MENDFS_CO_TRY_VOID(check_leader(parts_.store.superblock(), request.start));
-  MENDFS_CO_TRY_VOID(co_await parts_.replica.record_cuts(std::move(request.records)));
-  co_return protocol::CutsReply{start_id_};
-}
-
-Task<Result<protocol::ExtentsReply>> Control::handle(protocol::ExtentsRequest request) {
-  MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
-  protocol::ExtentsReply reply;
-  MENDFS_CO_TRY(reply.sizes, parts_.replica.extents(request.files));
-  for (std::size_t i = 0; i < std::min(request.files.size(), request.known_sizes.size()); ++i) {
-    MENDFS_CO_TRY(const std::uint64_t gap, parts_.replica.first_gap(request.files[i], request.known_sizes[i]));
-    reply.gaps.push_back(gap);
-  }
-  co_return reply;
-}
-
-Task<Result<protocol::KnownCutsReply>> Control::handle(protocol::KnownCutsRequest request) {
-  MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
-  if (request.inodes.size() > protocol::KnownCutsRequest::kCountMax)
-    co_return Error{ErrorCode::Malformed, "too many files at once"};
-  protocol::KnownCutsReply reply;
-  for (const InodeNumber inode : request.inodes) {
-    MENDFS_CO_TRY(store::FileCuts known, parts_.store.cuts(inode));
-    if (known.deleted || known.cuts.number() > 0) reply.records.push_back(std::move(known));
-  }
-  co_return reply;
 }
 
 Task<Result<protocol::KnownRingReply>> Control::handle(protocol::KnownRingRequest request) {

@@ -16,10 +16,12 @@
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
 #include "env/mutex.h"
+#include "protocol/control/census.h"
 #include "protocol/control/control.h"
 #include "protocol/control/known_cuts.h"
 #include "protocol/control/known_ring.h"
 #include "protocol/control/leader.h"
+#include "protocol/control/settle.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::dataserver {
@@ -62,7 +64,10 @@ class Control {
   Task<Result<protocol::RefuseGroupReply>> handle(protocol::RefuseGroupRequest request);
   Task<Result<protocol::CutsReply>> handle(protocol::CutsRequest request);
   Task<Result<protocol::ExtentsReply>> handle(protocol::ExtentsRequest request);
+  Task<Result<protocol::SettleRingReply>> handle(protocol::SettleRingRequest request);
   Task<Result<protocol::KnownCutsReply>> handle(protocol::KnownCutsRequest request);
+  Task<Result<protocol::SurveyReply>> handle(protocol::SurveyRequest request);
+  Task<Result<protocol::DeadReply>> handle(protocol::DeadRequest request);
   Task<Result<protocol::KnownRingReply>> handle(protocol::KnownRingRequest request);
   Task<Result<protocol::PassOnReply>> handle(protocol::PassOnRequest request);
 

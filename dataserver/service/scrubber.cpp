@@ -106,8 +106,8 @@ Task<Result<void>> Scrubber::scrub() {
 }
 
 Task<Result<void>> Scrubber::scrub_listed(RunHeader header) {
-  if (header.kind == RunKind::Hole || !replica_.node().holds(range_of(header.blocks.first, header.layout)))
-    co_return Result<void>();
+  const bool is_empty = header.kind == RunKind::Hole || header.kind == RunKind::Unwritten;
+  if (is_empty || !replica_.node().holds(range_of(header.blocks.first, header.layout))) co_return Result<void>();
   // What was a hole may be longer than a repair.
   for (std::uint32_t begin = 0; begin < header.blocks.count; begin += replication::Repairer::kBlocksMax) {
     RunHeader part = header;

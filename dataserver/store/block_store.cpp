@@ -7,6 +7,7 @@
 #include "dataserver/store/first_gap.h"
 #include "dataserver/store/housekeeper.h"
 #include "dataserver/store/index_flusher.h"
+#include "dataserver/store/number_survey.h"
 #include "dataserver/store/range_remover.h"
 #include "dataserver/store/recovery.h"
 #include "dataserver/store/run_lister.h"
@@ -98,11 +99,11 @@ Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> recor
     MENDFS_TRY(const CutEntry* const found, parts.checked(parts.cuts->get(record.inode)));
     CutEntry entry = *found;
     if (!entry.merge(record)) continue;
-    if (entry.deleted && entry.moved_to.number == 0) {
+    if (entry.deleted && entry.moved_to.number == 0 && !entry.newest) {
       deleted.insert(record.inode);
       continue;
     }
-    deleted.erase(record.inode);
+    if (deleted.erase(record.inode) > 0) (void)entry.merge({record.inode, {}, true});
     MENDFS_TRY_VOID(parts.write_cuts(record.inode, std::move(entry)));
   }
   const std::vector<InodeNumber> inodes(deleted.begin(), deleted.end());
@@ -112,6 +113,29 @@ Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> recor
     MENDFS_TRY_VOID(parts.index_deletions(some, position));
   }
   return parts.log.end();
+}
+
+Result<std::uint64_t> BlockStore::add_dead(const NumberPage& numbers) {
+  StoreParts& parts = impl_->parts;
+  MENDFS_TRY_VOID(parts.usable());
+  if (!numbers.is_sound()) return Error{ErrorCode::Malformed, "dead numbers that are out of order"};
+  MENDFS_TRY(const DeadEntry* const known, parts.checked(parts.cuts->dead().page_of(numbers.first())));
+  NumberPage all = known->numbers;
+  all.add(numbers);
+  const std::uint64_t news = all.count() - known->numbers.count();
+  if (news > 0) MENDFS_TRY_VOID(parts.write_dead(std::move(all)));
+  return news;
+}
+
+Result<bool> BlockStore::is_dead(InodeNumber number) {
+  MENDFS_TRY_VOID(impl_->parts.usable());
+  return impl_->parts.checked(impl_->parts.cuts->dead().contains(number));
+}
+
+Task<Result<protocol::SurveyReply>> BlockStore::survey(NumberPage in_use, InodeNumber from, InodeNumber until) {
+  if (!in_use.is_sound() || NumberPage::first_of(from) != in_use.first() || until <= from)
+    co_return Error{ErrorCode::Malformed, "a survey of numbers that are out of order"};
+  co_return co_await survey_numbers(impl_->parts, std::move(in_use), from, until);
 }
 
 Position BlockStore::position() const { return impl_->parts.log.end(); }
@@ -142,6 +166,8 @@ Result<std::vector<Piece>> BlockStore::find(InodeNumber inode, BlockRun blocks) 
 Task<Result<std::vector<ReadPiece>>> BlockStore::read(InodeNumber inode, BlockRun blocks, ReadWhat what) {
   return impl_->reader.read(inode, blocks, what);
 }
+bool BlockStore::may_have(InodeNumber inode, const BlockRun& blocks) { return impl_->reader.may_have(inode, blocks); }
+
 Task<void> BlockStore::load_index(InodeNumber inode, BlockRun blocks) {
   return impl_->reader.load_index(inode, blocks);
 }

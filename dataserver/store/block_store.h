@@ -30,6 +30,7 @@
 #include "env/task.h"
 #include "protocol/block/data.h"
 #include "protocol/block/ring_data.h"
+#include "protocol/control/census.h"
 
 namespace mendfs::store {
 
@@ -74,7 +75,7 @@ struct Recovery {
   std::vector<SeenWrite> writes;  // since that blob, oldest first; the last million at most
 };
 
-/// Blocks in one state, as the index knows them, cuts applied.
+/// Blocks in one state, as the index knows them, cuts applied. Absent ones have a version if a write was undone there.
 struct Piece {
   BlockRun blocks;
   BlockState state = BlockState::Absent;  // Absent, Data, Hole or Lost
@@ -86,11 +87,14 @@ enum class ReadWhat {
   Data,             // the bytes and their digests, unchecked: the receiver verifies
   VerifiedData,     // the bytes, compared with their digests
   VerifiedDigests,  // the same comparison, but only the digests are returned
+  States,           // nothing is read: what the index names counts as Data
 };
 
 struct ReadWish {
   BlockRun blocks;
   ReadWhat what = ReadWhat::Data;
+  InodeNumber layer = 0;           // the data number to read from, if it is not the file's own
+  std::uint64_t limit = kEndless;  // as if it were cut there. Requires: all the blocks begin before it
 };
 
 /// Blocks in one state, as a reader sees them.
@@ -102,6 +106,7 @@ struct ReadPiece {
   std::uint32_t last_size = 0;  // Data: stored and not cut bytes of the last block; zeros beyond
   std::vector<Digest> digests;  // Data: of B bytes each, cut bytes as zeros
   std::vector<Buffer> data;     // Data, unless only digests were asked for: B bytes for each block, in order
+  std::uint32_t layer = 0;      // not set by the store: as in protocol::ReadRun
 };
 
 /// Blocks that fetch() has no run for.
@@ -119,6 +124,7 @@ struct Fetched {
 struct Listed {
   std::vector<RunSummary> runs;
   std::vector<protocol::CutRecord> cuts;
+  std::vector<NumberPage> dead;  // they go with the cuts
   std::uint64_t cursor = 0;
   bool end = false;      // everything below position() of this moment has been listed
   bool damaged = false;  // a segment on the way could not be opened: runs may be missing from this listing
@@ -134,8 +140,9 @@ struct FileCount {
 
 /// Blocks that hold data.
 struct DataBlocks {
-  std::vector<BlockRun> runs;  // in order
-  BlockIndex known_until = 0;  // UINT64_MAX: there are no more
+  std::vector<BlockRun> runs;        // in order
+  BlockIndex known_until = 0;        // UINT64_MAX: there are no more
+  std::vector<BlockRun> holes = {};  // blocks that were made holes, in order
 };
 
 struct RemovedRuns {
@@ -196,6 +203,9 @@ class BlockStore {
   /// Records cuts and deletions of files; nothing is written when all is known already. The space comes back later.
   Result<Position> add_cuts(std::span<const protocol::CutRecord> records);
   Result<Position> add_cuts(const protocol::CutRecord& record) { return add_cuts({&record, 1}); }
+  /// Records that these numbers are dead. They count as deleted, and all else that is here of them goes later. Answers
+  /// how many were news; nothing is written without any. Malformed.
+  Result<std::uint64_t> add_dead(const NumberPage& numbers);
 
   /// End of what was written.
   Position position() const;
@@ -216,6 +226,9 @@ class BlockStore {
   /// Whoever asks for these blocks right afterwards does not keep the loop waiting for the disk, where the index is.
   Task<void> load_index(InodeNumber inode, BlockRun blocks);
   Result<FileCuts> cuts(InodeNumber inode);
+  Result<bool> is_dead(InodeNumber number);
+  /// False: nothing is stored of these blocks. Much cheaper than find(), for data that is not being written.
+  bool may_have(InodeNumber inode, const BlockRun& blocks);
   /// Covers every block asked for, in order.
   Result<std::vector<Piece>> find(InodeNumber inode, BlockRun blocks);
   /// Covers every block asked for, in order. Damage is a state, not an error.
@@ -236,7 +249,7 @@ class BlockStore {
   /// more; then its writer and digests may be missing.
   Task<Result<Listed>> list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
                             Position cuts_from = UINT64_MAX);
-  /// The cuts and deletions of all files, from `cursor` (0: the start) on. Reads no segment.
+  /// The cuts and deletions of all files, and the dead numbers, from `cursor` (0: the start) on. Reads no segment.
   Task<Result<Listed>> list_cuts(std::uint64_t cursor);
   /// The same for all ranges in one walk, without cuts.
   Task<Result<Listed>> list_all(std::uint64_t cursor, std::uint32_t run_count_max);
@@ -246,6 +259,9 @@ class BlockStore {
   std::uint64_t run_bytes(Range range) const;
   /// Files with an inode above `after`, at most `count_max`.
   Result<std::vector<FileCount>> list_files(InodeNumber after, std::size_t count_max);
+
+  /// As protocol::SurveyRequest says. Malformed.
+  Task<Result<protocol::SurveyReply>> survey(NumberPage in_use, InodeNumber from, InodeNumber until);
 
   /// The layout of a file of which something is here.
   Result<std::optional<Layout>> find_layout(InodeNumber inode);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dataserver/store/format/index_keys.h"
+#include "dataserver/store/number_survey.h"
 #include "dataserver/store/run_lister.h"
 #include "protocol/common/fields.h"
 
@@ -31,6 +32,8 @@ constexpr std::uint64_t kHaste = 8;
 
 /// On a disk that is nearly full segments are emptied up to this live share.
 constexpr double kLiveMaxWhenScarce = 0.9;
+/// A smaller segment is not closed before its time.
+constexpr std::uint64_t kClosedEarlyMin = 32U << 10;
 
 struct TrimCandidate {
   ClassKey key;
@@ -61,7 +64,7 @@ Task<Result<bool>> Compactor::trim() {
   for (std::size_t count = 0; count < kTrimFilesMax;) {
     MENDFS_CO_TRY(const std::vector<InodeNumber> files,
                   parts_.checked(parts_.cuts->next_to_trim(from, kTrimFilesMax - count)));
-    if (files.empty()) co_return true;
+    if (files.empty()) co_return co_await sweep();
     MENDFS_CO_TRY_VOID(co_await trim_files(files));
     if (files.back() == UINT64_MAX) co_return true;
     from = files.back() + 1;
@@ -126,11 +129,69 @@ Result<std::string> Compactor::trim_runs(InodeNumber inode, const CutEntry& cut,
   return step.size() < kTrimStep ? std::string() : keys::run(step.back().key, step.back().run.first + 1);
 }
 
+/// One page. False: there may be more to sweep, or to trim.
+Task<Result<bool>> Compactor::sweep() {
+  DeadNumbers& dead = parts_.cuts->dead();
+  MENDFS_CO_TRY(const std::optional<InodeNumber> first, parts_.checked(dead.next_to_sweep()));
+  if (!first) {
+    if (std::exchange(has_swept_, false)) MENDFS_CO_TRY_VOID(co_await end_sweeps());
+    co_return true;
+  }
+  MENDFS_CO_TRY(const DeadEntry* const entry, parts_.checked(dead.page_of(*first)));
+  NumberPage numbers = entry->numbers;
+  MENDFS_CO_TRY_VOID(co_await sweep_page(std::move(numbers)));
+  co_return false;
+}
+
+Task<Result<void>> Compactor::sweep_page(NumberPage dead) {
+  Stretch stretch(parts_.env.loop);
+  for (const NumberPage::Span& span : dead.spans()) {
+    const InodeNumber end = dead.first() + span.last + 1;
+    for (InodeNumber from = dead.first() + span.first; from < end; from += kNumbersAtOnce) {
+      if (stretch.is_over()) {
+        co_await sleep_for(parts_.env.loop, breath());
+        co_await parts_.kv->load(keys::numbered(keys::kCuts, from), keys::numbered(keys::kCuts, dead.end()));
+        MENDFS_CO_TRY_VOID(parts_.usable());
+        stretch.begin();
+      }
+      MENDFS_CO_TRY_VOID(sweep_numbers(from, std::min(from + kNumbersAtOnce, end)));
+    }
+  }
+  co_return parts_.checked(parts_.cuts->dead().swept(dead));
+}
+
+/// Only a store that has missed their deletion still has runs.
+Result<void> Compactor::sweep_numbers(InodeNumber from, InodeNumber until) {
+  MENDFS_TRY(const CutTable::Entries entries, parts_.checked(parts_.cuts->stored(from, until)));
+  std::vector<InodeNumber> with_runs;
+  for (InodeNumber number = from;; with_runs.push_back(number++)) {
+    MENDFS_TRY(number, next_with_runs(parts_, number, until));
+    if (number == until) break;
+  }
+  for (const auto& [inode, entry] : entries) parts_.release_cuts(inode, entry);
+  has_swept_ = has_swept_ || !entries.empty();
+  return parts_.checked(parts_.cuts->sweep(entries, with_runs));
+}
+
+/// If nothing more is written, the newest segment and the index's files would stay as large as they are.
+Task<Result<void>> Compactor::end_sweeps() {
+  const SegmentNumber number = segment_of(parts_.log.end());
+  if (!parts_.log.closed(number) && offset_of(parts_.log.end()) >= kClosedEarlyMin) {
+    const SegmentSummary& newest = parts_.segments.at(number);
+    // On a full disk it stays open.
+    if (newest.live_bytes < newest.size / 4) (void)parts_.close_segment();
+  }
+  const Result<void> flushed = co_await flusher_.flush();
+  if (flushed.code() == ErrorCode::NoSpace) co_return Result<void>();
+  co_return flushed;
+}
+
 bool Compactor::is_worth_emptying(SegmentNumber number, const SegmentSummary& summary) const {
   if (!parts_.log.closed(number) || flusher_.is_retired(number)) return false;
   if (const auto stuck = stuck_.find(number); stuck != stuck_.end() && stuck->second == summary.kept_bytes())
     return false;
-  return static_cast<double>(summary.kept_bytes()) <= static_cast<double>(summary.size) * live_max_;
+  const std::uint64_t kept = number <= unsure_until_ ? summary.live_bytes : summary.kept_bytes();
+  return static_cast<double>(kept) <= static_cast<double>(summary.size) * live_max_;
 }
 
 void Compactor::look_at_space() {
@@ -154,6 +215,8 @@ std::vector<SegmentNumber> Compactor::worth_emptying() const {
 
 Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
   look_at_space();
+  MENDFS_CO_TRY(const Position news_end, parts_.checked(parts_.cuts->dead().news_end()));
+  unsure_until_ = segment_of(news_end);
   if (dead_.are_too_many()) MENDFS_CO_TRY_VOID(parts_.close_large_segment());
   Emptied emptied;
   std::uint64_t moved_bytes = 0;
@@ -222,9 +285,10 @@ Task<Result<bool>> Compactor::empty_segment(SegmentNumber number) {
     } else if (record->prefix.type == RecordType::Cuts) {
       MENDFS_CO_TRY_VOID(move_cuts(*record));
     } else if (record->prefix.type == RecordType::Deletions) {
-      MENDFS_CO_TRY(const DeletionsMeta stored, decode_meta<DeletionsMeta>(record->prefix, record->head));
-      deleted.insert(deleted.end(), stored.inodes.begin(), stored.inodes.end());
+      MENDFS_CO_TRY_VOID(keep_deletions(*record, deleted));
       deletion_bytes += record->size;
+    } else if (record->prefix.type == RecordType::Dead) {
+      MENDFS_CO_TRY_VOID(move_dead(*record));
     } else if (record->prefix.type == RecordType::Run) {
       const Position before = parts_.log.end();
       MENDFS_CO_TRY(const bool moved, co_await move_run(*file, *record));
@@ -233,6 +297,7 @@ Task<Result<bool>> Compactor::empty_segment(SegmentNumber number) {
     }
     MENDFS_CO_TRY_VOID(parts_.usable());
   }
+  if (!all_intact) MENDFS_CO_TRY_VOID(co_await move_unreadable_dead(number));
   // What cannot be read may have been a part of what counts.
   if (!all_moved || (!all_intact && parts_.segments.at(number).kept_bytes() > deletion_bytes)) co_return false;
   MENDFS_CO_TRY_VOID(co_await move_deletions(std::move(deleted)));
@@ -288,6 +353,38 @@ Result<void> Compactor::move_cuts(const FoundRecord& record) {
   if (found->position != record.position) return {};
   MENDFS_TRY_VOID(parts_.write_cuts(stored->inode, *found));
   parts_.moved_end = parts_.log.end();
+  return {};
+}
+
+Result<void> Compactor::move_dead(const FoundRecord& record) {
+  MENDFS_TRY(const NumberPage stored, decode_dead(record.prefix, record.head));
+  MENDFS_TRY(const DeadEntry* const found, parts_.checked(parts_.cuts->dead().page_of(stored.first())));
+  if (found->position != record.position) return {};
+  return parts_.write_dead(found->numbers);
+}
+
+/// From the index. A page that is all dead never has news, so nothing else would write it again.
+Task<Result<void>> Compactor::move_unreadable_dead(SegmentNumber number) {
+  DeadNumbers& dead = parts_.cuts->dead();
+  for (InodeNumber from = 0;;) {
+    MENDFS_CO_TRY(const std::vector<NumberPage> pages, parts_.checked(dead.list(from)));
+    if (pages.empty()) co_return Result<void>();
+    for (const NumberPage& page : pages) {
+      MENDFS_CO_TRY(const DeadEntry* const entry, parts_.checked(dead.page_of(page.first())));
+      if (segment_of(entry->position) == number) MENDFS_CO_TRY_VOID(parts_.write_dead(page));
+    }
+    from = pages.back().end();
+    co_await rest(pause());
+  }
+}
+
+/// A page says it of the others, and is durable before this segment goes (IndexFlusher).
+Result<void> Compactor::keep_deletions(const FoundRecord& record, std::vector<InodeNumber>& deleted) {
+  MENDFS_TRY(const DeletionsMeta stored, decode_meta<DeletionsMeta>(record.prefix, record.head));
+  for (const InodeNumber inode : stored.inodes) {
+    MENDFS_TRY(const bool is_dead, parts_.checked(parts_.cuts->dead().contains(inode)));
+    if (!is_dead) deleted.push_back(inode);
+  }
   return {};
 }
 

@@ -1,5 +1,5 @@
-// Gives space back: drops from the index what cuts have killed, writes what still counts of mostly dead segments anew
-// at the end of the log, and retires those segments.
+// Gives space back: drops from the index what cuts have killed and all of dead numbers, writes what still counts of
+// mostly dead segments anew at the end of the log, and retires those segments.
 //
 // A record that cannot be read any more stays where it is, and its segment with it, until it has been repaired.
 #pragma once
@@ -25,7 +25,8 @@ class Compactor {
   Compactor(StoreParts& parts, RunReader& reader, IndexFlusher& flusher, const DeadBytes& dead)
       : parts_(parts), reader_(reader), flusher_(flusher), dead_(dead), room_(parts) {}
 
-  /// Drops index entries of some thousand files with unprocessed cuts. False: there are more.
+  /// Drops index entries of some thousand files with unprocessed cuts, or of a page of dead numbers. False: there are
+  /// more.
   Task<Result<bool>> trim();
   struct Emptied {
     std::size_t count = 0;
@@ -47,11 +48,18 @@ class Compactor {
   Task<void> rest(Duration duration);
   Task<Result<void>> trim_files(std::vector<InodeNumber> inodes);
   Result<std::string> trim_runs(InodeNumber inode, const CutEntry& cut, const std::string& cursor);
+  Task<Result<bool>> sweep();
+  Task<Result<void>> sweep_page(NumberPage dead);
+  Result<void> sweep_numbers(InodeNumber from, InodeNumber until);
+  Task<Result<void>> end_sweeps();
   bool is_worth_emptying(SegmentNumber number, const SegmentSummary& summary) const;
   std::vector<SegmentNumber> worth_emptying() const;
   Task<Result<bool>> empty_segment(SegmentNumber number);
   Task<Result<bool>> move_run(std::shared_ptr<File> file, FoundRecord record);
   Result<void> move_cuts(const FoundRecord& record);
+  Result<void> move_dead(const FoundRecord& record);
+  Task<Result<void>> move_unreadable_dead(SegmentNumber number);
+  Result<void> keep_deletions(const FoundRecord& record, std::vector<InodeNumber>& deleted);
   Task<Result<void>> move_deletions(std::vector<InodeNumber> inodes);
 
   StoreParts& parts_;
@@ -60,6 +68,9 @@ class Compactor {
   const DeadBytes& dead_;
   RoomToMove room_;
   double live_max_ = 0;
+  bool has_swept_ = false;  // entries, since the last sweep that left nothing to do
+  /// Up to this one, nobody knows how many of the bytes of deletions still count.
+  SegmentNumber unsure_until_ = 0;
   /// With live records that cannot be read, and their kept bytes then. Repairs and deletions make these fewer.
   std::map<SegmentNumber, std::uint64_t> stuck_;
 };

@@ -18,7 +18,7 @@ Result<std::uint64_t> find_first_gap(StoreParts& parts, InodeNumber inode, const
   const auto begin_of = [&](Unit unit) { return (key.residue + unit * layout.slot_count) * block_size; };
   for (Unit unit = unit_of(first.first, first.step);;) {
     MENDFS_TRY(const std::vector<StoredRun> runs, parts.checked(parts.index->overlapping(key, unit, unit + 1)));
-    if (runs.empty()) return std::max(from, begin_of(unit));
+    if (runs.empty() || runs.front().kind == RunKind::Unwritten) return std::max(from, begin_of(unit));
     const StoredRun& run = runs.front();
     const std::uint64_t limit = cut.limit_for(run.cut);
     const std::uint32_t visible = count_before(key, run, limit);

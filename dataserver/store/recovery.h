@@ -55,6 +55,7 @@ class StoreRecovery {
   Task<Result<void>> count_runs();
   Result<void> replay_cuts(const FoundRecord& record);
   Result<void> replay_deletions(const FoundRecord& record);
+  Result<void> replay_dead(const FoundRecord& record);
   bool is_torn(const Gap& gap) const;
   Task<Result<void>> judge_gaps();
   Task<Result<void>> close_gap(Gap gap);

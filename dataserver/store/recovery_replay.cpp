@@ -40,6 +40,7 @@ Task<Result<void>> StoreRecovery::replay_segment(SegmentNumber number) {
     }
     if (record->prefix.type == RecordType::Cuts) MENDFS_CO_TRY_VOID(replay_cuts(*record));
     if (record->prefix.type == RecordType::Deletions) MENDFS_CO_TRY_VOID(replay_deletions(*record));
+    if (record->prefix.type == RecordType::Dead) MENDFS_CO_TRY_VOID(replay_dead(*record));
     if (record->prefix.type == RecordType::Run) MENDFS_CO_TRY_VOID(co_await replay_run(&reader, std::move(*record)));
     if (parts_.kv->unflushed_size() < parts_.sizes.index_flush) continue;
     // Memory stays bounded. The remembered position stays as well: a start after a crash now replays the same again.
@@ -103,6 +104,7 @@ Result<void> StoreRecovery::replay_cuts(const FoundRecord& record) {
   MENDFS_TRY(const CutsMeta stored, decode_meta<CutsMeta>(record.prefix, record.head));
   MENDFS_TRY(const CutEntry* const found, parts_.checked(parts_.cuts->get(stored.inode)));
   parts_.segments.add_live_cuts(record.position, 0);
+  if (found->is_dead) return {};
   CutEntry entry = *found;
   const bool is_news = entry.merge(stored);
   if (entry.is_said_by(stored)) entry.position = std::max(entry.position, record.position);
@@ -124,6 +126,18 @@ Result<void> StoreRecovery::replay_deletions(const FoundRecord& record) {
   }
   if (news.empty()) return {};
   return parts_.index_deletions(news, record.position);
+}
+
+Result<void> StoreRecovery::replay_dead(const FoundRecord& record) {
+  MENDFS_TRY(const NumberPage stored, decode_dead(record.prefix, record.head));
+  MENDFS_TRY(const DeadEntry* const found, parts_.checked(parts_.cuts->dead().page_of(stored.first())));
+  // As for runs: only the counts may be older than the index.
+  parts_.segments.add_live_cuts(record.position, found->position == record.position ? record.size : 0);
+  if (found->position >= record.position) return {};
+  // A later record of a page has all that an earlier one had.
+  DeadEntry entry{stored, record.position};
+  entry.numbers.add(found->numbers);
+  return parts_.index_dead(std::move(entry), record.position);
 }
 
 /// An index built anew may have found runs again of ranges that were given up, and freed.

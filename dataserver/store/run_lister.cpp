@@ -19,6 +19,8 @@ constexpr std::size_t kEntriesPerPage = 20'000;
 constexpr std::size_t kEntriesPerStep = 4096;
 /// Of one file, looked at in one call: Kv::load() brings so many into memory.
 constexpr std::size_t kDataEntriesPerCall = 256;
+/// In a cursor of cuts: these are done, and the rest of it says where the dead numbers go on.
+constexpr std::uint64_t kAtDeadNumbers = NumberPage::kNumbersEnd;
 
 /// The layout of a file of which the index knows a run.
 Layout layout_of(const Superblock& superblock, const ClassKey& key, const StoredRun& run) {
@@ -81,7 +83,7 @@ Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, 
   const auto is_enough = [&] {
     const Listed& listed = request.listed;
     return listed.runs.size() >= request.run_count_max || listed.cuts.size() >= kCutsPerCall ||
-           records >= kRecordsPerCall;
+           records >= kRecordsPerCall || request.dead_size >= kListedPagesSizeMax;
   };
   while (cursor < end && !is_enough()) {
     const auto segment = parts_.segments.all().lower_bound(segment_of(cursor));
@@ -122,6 +124,7 @@ Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, 
 Task<Result<void>> RunLister::list_record(Request* request, SegmentReader* reader, FoundRecord record) {
   if (record.prefix.type == RecordType::Cuts) co_return list_cuts(*request, record);
   if (record.prefix.type == RecordType::Deletions) co_return list_deletions(*request, record);
+  if (record.prefix.type == RecordType::Dead) co_return list_dead(*request, record);
   if (record.prefix.type != RecordType::Run) co_return Result<void>{};
   const Result<RunHeader> header = decode_run(record.prefix, record.head);
   if (!header) co_return co_await list_unreadable(request, std::move(record));
@@ -166,10 +169,13 @@ Result<void> RunLister::list_late_cut(Request& request, InodeNumber inode, std::
   return {};
 }
 
-Task<Result<Listed>> RunLister::list_indexed_cuts(InodeNumber after) {
+/// The dead numbers come last: entries that were swept meanwhile are among them then.
+Task<Result<Listed>> RunLister::list_indexed_cuts(std::uint64_t cursor) {
   MENDFS_CO_TRY_VOID(parts_.usable());
-  const std::string begin = keys::numbered(keys::kCuts, after) + '\0';
-  co_await parts_.kv->load(begin, keys::end_of(keys::kCuts));
+  if (cursor >= kAtDeadNumbers) co_return list_indexed_dead(Listed(), cursor - kAtDeadNumbers);
+  const std::string begin = keys::numbered(keys::kCuts, cursor) + '\0';
+  const std::string end = keys::numbered(keys::kCuts, NumberPage::kNumbersEnd);
+  co_await parts_.kv->load(begin, end);
   Listed listed;
   bool is_damaged = false;
   const auto visit = [&](std::string_view entry_key, std::string_view value) {
@@ -181,10 +187,17 @@ Task<Result<Listed>> RunLister::list_indexed_cuts(InodeNumber after) {
     listed.cursor = *inode;
     return listed.cuts.size() < kCutsPerCall;
   };
-  MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->scan(begin, keys::end_of(keys::kCuts), visit)));
+  MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->scan(begin, end, visit)));
   if (is_damaged) co_return fail_for_index();
-  listed.end = listed.cuts.size() < kCutsPerCall;
-  co_return listed;
+  if (listed.cuts.size() == kCutsPerCall) co_return listed;
+  co_return list_indexed_dead(std::move(listed), 0);
+}
+
+Result<Listed> RunLister::list_indexed_dead(Listed listed, InodeNumber from) {
+  MENDFS_TRY(listed.dead, parts_.checked(parts_.cuts->dead().list(from)));
+  listed.end = listed.dead.empty() || listed.dead.back().end() == NumberPage::kNumbersEnd;
+  if (!listed.end) listed.cursor = kAtDeadNumbers + listed.dead.back().end();
+  return listed;
 }
 
 Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord damage) {
@@ -248,6 +261,13 @@ Result<void> RunLister::list_deletions(Request& request, const FoundRecord& reco
   if (segment_of(record.position) < segment_of(request.cuts_from)) return {};
   MENDFS_TRY(const DeletionsMeta stored, decode_meta<DeletionsMeta>(record.prefix, record.head));
   for (const InodeNumber inode : stored.inodes) request.listed.cuts.push_back({inode, {}, true});
+  return {};
+}
+
+Result<void> RunLister::list_dead(Request& request, const FoundRecord& record) {
+  if (segment_of(record.position) < segment_of(request.cuts_from)) return {};
+  MENDFS_TRY(NumberPage stored, decode_dead(record.prefix, record.head));
+  request.dead_size += size_of_page(request.listed.dead.emplace_back(std::move(stored)));
   return {};
 }
 
@@ -315,14 +335,15 @@ Task<Result<DataBlocks>> RunLister::list_data(InodeNumber inode, BlockIndex firs
   const auto add = [&](const StoredRun& run) {
     const Unit from = std::max(begin, run.first);
     const Unit until = run.first + count_before(key, run, cut.limit_for(run.cut));
-    if (run.kind == RunKind::Hole || from >= until) return;
+    if (run.kind == RunKind::Unwritten || from >= until) return;
+    std::vector<BlockRun>& runs = run.kind == RunKind::Hole ? blocks.holes : blocks.runs;
     const BlockRun data = blocks_of(key, part_of(run, from, until));
-    const bool goes_on = !blocks.runs.empty() && blocks.runs.back().at(blocks.runs.back().count) == data.first &&
-                         data.count <= UINT32_MAX - blocks.runs.back().count;
+    const bool goes_on = !runs.empty() && runs.back().at(runs.back().count) == data.first &&
+                         data.count <= UINT32_MAX - runs.back().count;
     if (goes_on)
-      blocks.runs.back().count += data.count;
+      runs.back().count += data.count;
     else
-      blocks.runs.push_back(data);
+      runs.push_back(data);
   };
   // The one that `first` may lie in.
   MENDFS_CO_TRY(const std::optional<StoredRun> before, parts_.checked(parts_.index->last_before(key, begin + 1)));

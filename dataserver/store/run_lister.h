@@ -25,7 +25,7 @@ class RunLister {
   /// No `range`: of all ranges, and no cuts.
   Task<Result<Listed>> list(std::optional<Range> range, Version above, std::uint64_t cursor,
                             std::uint32_t run_count_max, Position cuts_from);
-  Task<Result<Listed>> list_indexed_cuts(InodeNumber after);
+  Task<Result<Listed>> list_indexed_cuts(std::uint64_t cursor);
   Result<std::vector<FileCount>> list_files(InodeNumber after, std::size_t count_max);
   Result<std::optional<Layout>> find_layout(InodeNumber inode);
   Task<Result<DataBlocks>> list_data(InodeNumber inode, BlockIndex first, std::uint32_t step);
@@ -38,6 +38,7 @@ class RunLister {
     Position cuts_from = UINT64_MAX;
     Position end = 0;  // of the log, when the call began
     Listed listed;
+    std::size_t dead_size = 0;  // of the pages in it
     bool wants(const StoredRun& run) const { return run.version > above && (!range || run.range == *range); }
   };
   bool worth_reading(SegmentNumber number, const SegmentSummary& summary, const Request& request) const;
@@ -46,6 +47,8 @@ class RunLister {
   Result<void> list_late_cut(Request& request, InodeNumber inode, std::uint64_t cut);
   Result<void> list_cuts(Request& request, const FoundRecord& record);
   Result<void> list_deletions(Request& request, const FoundRecord& record);
+  Result<void> list_dead(Request& request, const FoundRecord& record);
+  Result<Listed> list_indexed_dead(Listed listed, InodeNumber from);
   Task<Result<void>> list_unreadable(Request* request, FoundRecord damage);
 
   Error fail_for_index();

@@ -21,6 +21,8 @@ BlockState state_of(RunKind kind) {
       return BlockState::Data;
     case RunKind::Hole:
       return BlockState::Hole;
+    case RunKind::Unwritten:
+      return BlockState::Absent;
     case RunKind::Lost:
       break;
   }
@@ -111,15 +113,16 @@ RunReader::Loaded judge(const RunReader::Source& source, const PartBytes& bytes)
 struct Outline {
   std::size_t wish = 0;
   ReadPiece piece;
-  RunReader::Source source;  // of data
+  RunReader::Source source;        // of data
+  std::uint64_t limit = kEndless;  // where its bytes end to count
+  bool is_to_load = false;
 };
 
 /// Appends one or more pieces: a run is split where blocks are bad.
-void add_data(const RunReader::Source& source, const RunReader::Loaded& loaded, const CutEntry& cut, ReadWhat what,
+void add_data(const RunReader::Source& source, const RunReader::Loaded& loaded, std::uint64_t limit, ReadWhat what,
               std::vector<ReadPiece>& pieces) {
   const StoredRun& run = source.run;
   const std::uint32_t block_size = run.block_size();
-  const std::uint64_t limit = cut.limit_for(run.cut);
   const BlockRun blocks = blocks_of(source.key, run);
   // A cut inside the last block: the stored block is verified whole, then what was cut off is zeros.
   const std::uint64_t last_begin = blocks.last() * block_size;
@@ -167,6 +170,12 @@ Task<void> RunReader::load_index(InodeNumber inode, BlockRun blocks) {
   co_await parts_.cuts->load(inode);
   const Unit begin = unit_of(blocks.first, blocks.step);
   co_await parts_.index->load(class_of(inode, blocks), begin, begin + blocks.count);
+}
+
+bool RunReader::may_have(InodeNumber inode, const BlockRun& blocks) {
+  if (!parts_.usable() || !check_blocks(blocks)) return true;
+  const Unit begin = unit_of(blocks.first, blocks.step);
+  return parts_.index->may_have(class_of(inode, blocks), begin, begin + blocks.count);
 }
 
 Result<std::vector<StoredRun>> RunReader::current(InodeNumber inode, const BlockRun& blocks) {
@@ -241,13 +250,13 @@ Task<Result<std::vector<ReadPiece>>> RunReader::read(InodeNumber inode, BlockRun
 }
 
 Task<Result<std::vector<std::vector<ReadPiece>>>> RunReader::read_all(InodeNumber inode, std::vector<ReadWish> wishes) {
-  MENDFS_CO_TRY(const CutEntry* const found, parts_.checked(parts_.cuts->get(inode)));
-  const CutEntry cut = *found;
   std::vector<Outline> outline;
   for (std::size_t i = 0; i < wishes.size(); ++i) {
     const BlockRun& blocks = wishes[i].blocks;
-    MENDFS_CO_TRY(const std::vector<StoredRun> runs, current(inode, blocks));
-    const ClassKey key = class_of(inode, blocks);
+    const InodeNumber number = wishes[i].layer != 0 ? wishes[i].layer : inode;
+    MENDFS_CO_TRY(const std::vector<StoredRun> runs, current(number, blocks));
+    MENDFS_CO_TRY(const CutEntry* const cut, parts_.checked(parts_.cuts->get(number)));
+    const ClassKey key = class_of(number, blocks);
     cover(
         key, blocks, runs,
         [&](const StoredRun& run) {
@@ -256,7 +265,9 @@ Task<Result<std::vector<std::vector<ReadPiece>>>> RunReader::read_all(InodeNumbe
           piece.state = state_of(run.kind);
           piece.cut = run.cut;
           piece.version = run.version;
-          outline.push_back({i, std::move(piece), {key, run, nullptr}});
+          const std::uint64_t limit = std::min(wishes[i].limit, cut->limit_for(run.cut));
+          const bool is_to_load = run.kind == RunKind::Data && wishes[i].what != ReadWhat::States;
+          outline.push_back({i, std::move(piece), {key, run, nullptr}, limit, is_to_load});
         },
         [&](const BlockRun& gap) {
           ReadPiece piece;
@@ -265,7 +276,7 @@ Task<Result<std::vector<std::vector<ReadPiece>>>> RunReader::read_all(InodeNumbe
         });
   }
   for (Outline& part : outline) {
-    if (part.piece.state != BlockState::Data) continue;
+    if (!part.is_to_load) continue;
     MENDFS_CO_TRY(part.source.file, file_of(part.source.run));
   }
   std::vector<std::vector<ReadPiece>> pieces(wishes.size());
@@ -273,7 +284,7 @@ Task<Result<std::vector<std::vector<ReadPiece>>>> RunReader::read_all(InodeNumbe
     std::vector<Source> sources;
     std::size_t end = begin;
     for (std::size_t size = 0; end < outline.size() && size < kLoadSizeMax; ++end) {
-      if (outline[end].piece.state != BlockState::Data) continue;
+      if (!outline[end].is_to_load) continue;
       size += part_offsets(outline[end].source.run).size();
       sources.push_back(outline[end].source);
     }
@@ -282,8 +293,8 @@ Task<Result<std::vector<std::vector<ReadPiece>>>> RunReader::read_all(InodeNumbe
     for (; begin < end; ++begin) {
       Outline& part = outline[begin];
       std::vector<ReadPiece>& target = pieces[part.wish];
-      if (part.piece.state == BlockState::Data)
-        add_data(part.source, *next++, cut, wishes[part.wish].what, target);
+      if (part.is_to_load)
+        add_data(part.source, *next++, part.limit, wishes[part.wish].what, target);
       else
         target.push_back(std::move(part.piece));
     }
@@ -357,7 +368,8 @@ Result<std::uint64_t> RunReader::extent(InodeNumber inode, const Layout& layout)
       end = run->first;
       const std::uint64_t limit = cut.limit_for(run->cut);
       const std::uint32_t visible = count_before(key, *run, limit);
-      if (visible == 0 || run->kind == RunKind::Hole || !may_count(*run)) continue;
+      const bool has_bytes = run->kind == RunKind::Data || run->kind == RunKind::Lost;
+      if (visible == 0 || !has_bytes || !may_count(*run)) continue;
       const StoredRun part = part_of(*run, run->first, run->first + visible);
       const std::uint64_t last_size = run->kind == RunKind::Data ? part.own_last_size() : part.block_size();
       const std::uint64_t stored_end = blocks_of(key, part).last() * part.block_size() + last_size;

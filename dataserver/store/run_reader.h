@@ -16,6 +16,7 @@ class RunReader {
   explicit RunReader(StoreParts& parts) : parts_(parts) {}
 
   Task<void> load_index(InodeNumber inode, BlockRun blocks);
+  bool may_have(InodeNumber inode, const BlockRun& blocks);
   Result<std::vector<Piece>> find(InodeNumber inode, const BlockRun& blocks);
   Task<Result<std::vector<ReadPiece>>> read(InodeNumber inode, BlockRun blocks, ReadWhat what);
   Task<Result<std::vector<std::vector<ReadPiece>>>> read_all(InodeNumber inode, std::vector<ReadWish> wishes);

@@ -13,6 +13,12 @@ RecordBatch batch_of(InodeNumber inode, const CutEntry& entry) {
   return batch;
 }
 
+RecordBatch batch_of(const NumberPage& dead) {
+  RecordBatch batch;
+  batch.add(RecordType::Dead, pack(dead));
+  return batch;
+}
+
 }  // namespace
 
 StoreParts::StoreParts(Env& environment, StoreOptions given, std::uint64_t disk_size)
@@ -103,7 +109,11 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
 Result<void> StoreParts::close_large_segment() {
   const std::uint64_t size_max = sizes.segment_for(segments.live_bytes());
   if (offset_of(log.end()) <= size_max) return {};
-  MENDFS_TRY(const Position end, log.prepare(0, size_max));
+  return close_segment();
+}
+
+Result<void> StoreParts::close_segment() {
+  MENDFS_TRY(const Position end, log.prepare(0, 0));
   segments.set_size(segment_of(end), offset_of(end));
   return {};
 }
@@ -131,8 +141,12 @@ Result<void> StoreParts::index_run(const RunHeader& header, Position position) {
 
 Result<void> StoreParts::release_old_cuts(InodeNumber inode) {
   MENDFS_TRY(const CutEntry* const found, checked(cuts->get(inode)));
-  if (found->position != 0) segments.remove_live_cuts(found->position, batch_of(inode, *found).size());
+  release_cuts(inode, *found);
   return {};
+}
+
+void StoreParts::release_cuts(InodeNumber inode, const CutEntry& entry) {
+  if (entry.position != 0) segments.remove_live_cuts(entry.position, batch_of(inode, entry).size());
 }
 
 Result<void> StoreParts::write_cuts(InodeNumber inode, CutEntry entry) {
@@ -162,6 +176,22 @@ Result<void> StoreParts::index_deletions(std::span<const InodeNumber> inodes, Po
   for (const InodeNumber inode : inodes) MENDFS_TRY_VOID(release_old_cuts(inode));
   MENDFS_TRY_VOID(complete_index());
   return checked(cuts->put_deleted(inodes, advance_index_end(position)));
+}
+
+Result<void> StoreParts::write_dead(NumberPage numbers) {
+  RecordBatch batch = batch_of(numbers);
+  MENDFS_TRY_VOID(write(batch, SpaceUse::Reserve));
+  // From now on, listings leave out what it stands for.
+  moved_end = log.end();
+  return index_dead({std::move(numbers), batch.position(0)}, batch.position(0));
+}
+
+Result<void> StoreParts::index_dead(DeadEntry entry, Position position) {
+  MENDFS_TRY(const DeadEntry* const old, checked(cuts->dead().page_of(entry.numbers.first())));
+  if (old->position != 0) segments.remove_live_cuts(old->position, batch_of(old->numbers).size());
+  if (entry.position != 0) segments.add_live_cuts(entry.position, batch_of(entry.numbers).size());
+  MENDFS_TRY_VOID(complete_index());
+  return checked(cuts->put_dead(std::move(entry), advance_index_end(position)));
 }
 
 Position StoreParts::advance_index_end(Position position) {

@@ -64,6 +64,8 @@ struct StoreParts {
   Result<void> write(RecordBatch& batch, SpaceUse use);
   /// Begins the next segment if the newest is larger than one may be now.
   Result<void> close_large_segment();
+  /// Begins the next segment now.
+  Result<void> close_segment();
   /// Tells `space` what the index takes.
   void measure_index();
   /// Makes a written run current where it prevails and no cut hides it.
@@ -77,6 +79,12 @@ struct StoreParts {
   Result<Position> write_deletions(std::span<const InodeNumber> inodes);
   /// The files are deleted from here on, because of the record at `position`.
   Result<void> index_deletions(std::span<const InodeNumber> inodes, Position position);
+  /// Writes all dead numbers of a page, in a record of their own. Requires: those from before are among them.
+  Result<void> write_dead(NumberPage numbers);
+  /// Replaces a page of dead numbers, because of the record at `position`.
+  Result<void> index_dead(DeadEntry entry, Position position);
+  /// The record of this entry counts no more.
+  void release_cuts(InodeNumber inode, const CutEntry& entry);
   /// Before the key-value store is read beside `index`, or a checkpoint of it is made.
   Result<void> complete_index() { return checked(index->write_pending()); }
   void account(const RunChange& change);

@@ -41,7 +41,8 @@ std::shared_ptr<void> begin_cut(fuse_req_t request, InodeNumber inode, std::uint
 }
 
 void setattr(fuse_req_t request, fuse_ino_t inode, struct stat* wanted, int to_set, fuse_file_info*) {
-  const protocol::SetAttributesRequest change = to_set_attributes(inode, *wanted, to_set);
+  protocol::SetAttributesRequest change = to_set_attributes(inode, *wanted, to_set);
+  if (change.size == 0u) change.by = Requests::of(request).actor_of(request);
   std::shared_ptr<void> cut = change.size ? begin_cut(request, inode, *change.size) : nullptr;
   Requests::of(request).start(
       request, [&change](Filesystem& fs) { return fs.set_attributes(change); },
@@ -52,9 +53,9 @@ void setattr(fuse_req_t request, fuse_ino_t inode, struct stat* wanted, int to_s
       });
 }
 
-void statfs(fuse_req_t request, fuse_ino_t) {
+void statfs(fuse_req_t request, fuse_ino_t inode) {
   Requests::of(request).start(
-      request, [](Filesystem& fs) { return fs.statfs(); },
+      request, [inode](Filesystem& fs) { return fs.statfs(inode); },
       [](fuse_req_t answered, const protocol::StatFsReply& reply) {
         const struct statvfs status = to_statvfs(reply);
         fuse_reply_statfs(answered, &status);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "fuseclient/requests/session.h"
 #include "fuseclient/system/convert.h"
 
 namespace mendfs::fuse {
@@ -22,7 +23,11 @@ class Listing {
   Listing(fuse_req_t request, std::size_t size, ListForm form) : request_(request), size_max_(size), form_(form) {}
 
   bool add(const protocol::Dentry& entry, Keep keep) {
-    return add(entry.name.c_str(), to_entry(entry.attributes, keep), entry.cookie);
+    fuse_entry_param told = to_entry(entry.attributes, keep);
+    // The mounted folder can be moved below one that is open here. Its number is the node of the filesystem's root
+    // (root_folder.h), and with node 0 the kernel takes only the name.
+    if (Session::of(request_).root().swapped(told.ino) != told.ino) told.ino = 0;
+    return add(entry.name.c_str(), told, entry.cookie);
   }
 
   /// "." and ".." carry no attributes: the kernel has them, and would count a reference for each that it is told.

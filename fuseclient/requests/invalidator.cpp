@@ -85,15 +85,15 @@ void Invalidator::finish_forgetting(InodeNumber inode) {
 
 int Invalidator::tell_to_forget(InodeNumber inode) {
   // A negative offset: no pages.
-  return fuse_lowlevel_notify_inval_inode(session_, inode, -1, 0);
+  return fuse_lowlevel_notify_inval_inode(session_, root_.swapped(inode), -1, 0);
 }
 
 void Invalidator::forget_name(InodeNumber parent, std::string name, bool may_be_on_its_way, Token token) {
-  const auto forget = [this, parent, name = std::move(name)] {
+  const auto forget = [this, node = root_.swapped(parent), name = std::move(name)] {
     // Looked up again when next used; kernels before 6.2 cannot but take it away at once. Both fail when the kernel
     // does not know the name, which is as good.
-    const int expired = expire(fuse_lowlevel_notify_expire_entry, session_, parent, name);
-    if (expired == -ENOSYS) fuse_lowlevel_notify_inval_entry(session_, parent, name.c_str(), name.size());
+    const int expired = expire(fuse_lowlevel_notify_expire_entry, session_, node, name);
+    if (expired == -ENOSYS) fuse_lowlevel_notify_inval_entry(session_, node, name.c_str(), name.size());
   };
   names_.call(parent, [forget, token] { forget(); });
   if (!may_be_on_its_way) token.reset();
@@ -104,7 +104,7 @@ void Invalidator::forget_name(InodeNumber parent, std::string name, bool may_be_
 void Invalidator::forget_pages(InodeNumber inode, std::function<void()> when_done) {
   pages_.call(inode, [this, inode, when_done = std::move(when_done)] {
     // Offset 0 and length 0: all pages.
-    fuse_lowlevel_notify_inval_inode(session_, inode, 0, 0);
+    fuse_lowlevel_notify_inval_inode(session_, root_.swapped(inode), 0, 0);
     when_done();
   });
 }

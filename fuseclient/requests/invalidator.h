@@ -20,13 +20,14 @@
 
 #include "block/types.h"
 #include "fuseclient/requests/inode_calls.h"
+#include "fuseclient/requests/root_folder.h"
 
 namespace mendfs::fuse {
 
 class Invalidator {
  public:
   /// Its threads end with the process. Both it and `session` live until then.
-  explicit Invalidator(fuse_session* session) : session_(session) {}
+  Invalidator(fuse_session* session, RootFolder root) : session_(session), root_(root) {}
   Invalidator(const Invalidator&) = delete;
 
   /// Released when the kernel has forgotten.
@@ -73,6 +74,7 @@ class Invalidator {
   int tell_to_forget(InodeNumber inode);
 
   fuse_session* session_;
+  const RootFolder root_;
   InodeCalls attributes_;
   Later attributes_again_;
   InodeCalls names_;  // by the directory that they are in

@@ -22,7 +22,8 @@ using protocol::Attributes;
 auto reply_entry(fuse_ino_t parent, std::string name) {
   return [parent, name = std::move(name)](fuse_req_t request, const Attributes& attributes) {
     const Keep keep = keep_of(Requests::of(request).filesystem(), parent, name, attributes);
-    const fuse_entry_param entry = to_entry(attributes, keep);
+    fuse_entry_param entry = to_entry(attributes, keep);
+    entry.ino = Session::of(request).root().swapped(entry.ino);  // for NFS the kernel looks up "." and ".."
     fuse_reply_entry(request, &entry);
   };
 }
@@ -129,6 +130,7 @@ void start_remove(fuse_req_t request, fuse_ino_t parent, const char* name, bool 
   remove.parent = parent;
   remove.name = name;
   remove.directory = directory;
+  remove.by = Requests::of(request).actor_of(request);
   Requests::of(request).last_lookups().forget(fuse_req_ctx(request)->pid);
   Requests::of(request).start(
       request, [remove = std::move(remove)](Filesystem& fs) { return fs.remove(remove); }, reply_done);
@@ -160,6 +162,7 @@ void rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t 
   rename_request.name = name;
   rename_request.new_parent = new_parent;
   rename_request.new_name = new_name;
+  rename_request.by = Requests::of(request).actor_of(request);
   Requests::of(request).last_lookups().forget(fuse_req_ctx(request)->pid);
   if (Result<void> known = set_rename_flags(flags, rename_request); !known.ok()) {
     Requests::of(request).refuse(request, known.error());

@@ -16,4 +16,8 @@ void add_file_operations(fuse_lowlevel_ops& operations);
 void add_lock_operations(fuse_lowlevel_ops& operations);
 void add_xattr_operations(fuse_lowlevel_ops& operations);
 
+/// Answers the ioctl if it is one of `mend clone`. Requires: `file` is no directory.
+bool take_clone_ioctl(fuse_req_t request, unsigned command, const fuse_file_info& file, const void* bytes,
+                      std::size_t size);
+
 }  // namespace mendfs::fuse

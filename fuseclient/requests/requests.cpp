@@ -37,6 +37,12 @@ Requests::Origin Requests::origin_of(fuse_req_t request, Manner manner) {
   return origin;
 }
 
+protocol::Actor Requests::actor_of(fuse_req_t request) {
+  const fuse_ctx& caller = *fuse_req_ctx(request);
+  if (std::exchange(last_thread_, caller.pid) != caller.pid) last_process_ = process_of(caller.pid).value_or(0);
+  return {caller.uid, static_cast<std::uint32_t>(last_process_)};
+}
+
 void Requests::on_signal(fuse_req_t request, void* id) {
   // Later: libfuse holds a lock of the request's.
   Requests& self = of(request);

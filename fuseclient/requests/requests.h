@@ -40,6 +40,8 @@ class Requests {
   Loop& loop() { return loop_; }
   LastLookups& last_lookups() { return last_lookups_; }
   CutsUnderWay& cuts() { return cuts_; }
+  /// Who asks, for the trash.
+  protocol::Actor actor_of(fuse_req_t request);
 
   /// Begins an operation at once: `begin(Filesystem&)` makes its Task<Result<T>>, `reply(request, T)` answers it.
   /// Errors are answered here. `request` is not the caller's any more.
@@ -144,6 +146,8 @@ class Requests {
   SecondOpens second_opens_;
   LastLookups last_lookups_;
   CutsUnderWay cuts_{run_time_of};
+  pid_t last_thread_ = 0;  // of which actor_of() has looked the process up
+  pid_t last_process_ = 0;
   TimerId look_timer_ = 0;
   bool closed_ = false;
   Scope scope_;

@@ -28,7 +28,7 @@ void init(void* session, fuse_conn_info* connection) {
   constexpr unsigned kWanted = FUSE_CAP_ASYNC_READ | FUSE_CAP_ASYNC_DIO | FUSE_CAP_PARALLEL_DIROPS |
                                FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_EXPORT_SUPPORT |
                                FUSE_CAP_CACHE_SYMLINKS | FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK |
-                               FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS;
+                               FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS | FUSE_CAP_IOCTL_DIR;
   // Everything else stays off. AUTO_INVAL_DATA: dropping pages because of a new mtime waits for those that are being
   // read. ATOMIC_O_TRUNC and HANDLE_KILLPRIV: the kernel asks for these as changes of attributes, which are logged.
   // WRITEBACK_CACHE: write(2) would return before anybody has the bytes.
@@ -71,7 +71,7 @@ Result<std::unique_ptr<Session>> Session::mount(const std::string& mountpoint, c
     fuse_session_destroy(session->session_);
     return Error{ErrorCode::Io, fmt::format("cannot mount on {}; libfuse has said why just above", mountpoint)};
   }
-  session->invalidator_ = std::make_unique<Invalidator>(session->session_);
+  session->invalidator_ = std::make_unique<Invalidator>(session->session_, parts.root);
   MENDFS_TRY_VOID(session->take_over_device());
   MENDFS_TRY_VOID(session->begin(parts.readiness));
   return session;
@@ -113,6 +113,7 @@ void Session::receive_one() {
   const int size = fuse_session_receive_buf(session_, &buffer);
   if (size > 0) {
     calls_.received(*static_cast<const fuse_in_header*>(buffer.mem), loop_.now());
+    root_.translate(*static_cast<fuse_in_header*>(buffer.mem));
     fuse_session_process_buf(session_, &buffer);
   }
   if (size > 0 || size == -EAGAIN || size == -EINTR) return;

@@ -19,6 +19,7 @@
 #include "fuseclient/requests/kernel_calls.h"
 #include "fuseclient/requests/receive_buffers.h"
 #include "fuseclient/requests/requests.h"
+#include "fuseclient/requests/root_folder.h"
 #include "fuseclient/requests/write_hasher.h"
 #include "fuseclient/system/mount_options.h"
 #include "fuseclient/system/process.h"
@@ -39,6 +40,7 @@ struct SessionParts {
   Threads& threads;
   Requests& requests;
   KernelCalls& calls;  // counted there
+  RootFolder root;
 };
 
 /// Lives until the process ends: the thread that invalidates can wait in the kernel for ever and is not joined.
@@ -55,6 +57,7 @@ class Session {
   /// The one that `request` came from.
   static Session& of(fuse_req_t request) { return *static_cast<Session*>(fuse_req_userdata(request)); }
   Requests& requests() { return requests_; }
+  const RootFolder& root() const { return root_; }
   WriteHasher& hasher() { return hasher_; }
   WritingProcesses& writing() { return writing_; }
   /// Bytes of the request that is being unpacked, to keep.
@@ -89,6 +92,7 @@ class Session {
       : loop_(parts.loop),
         requests_(parts.requests),
         calls_(parts.calls),
+        root_(parts.root),
         hasher_(parts.threads, [this] { return is_more_waiting(); }),
         events_(std::move(events)) {}
   Result<void> begin(Readiness& readiness);
@@ -101,6 +105,7 @@ class Session {
   const Loop& loop_;
   Requests& requests_;
   KernelCalls& calls_;
+  const RootFolder root_;
   WriteHasher hasher_;
   WritingProcesses writing_{process_of};
   SessionEvents events_;

@@ -76,12 +76,12 @@ struct statvfs to_statvfs(const protocol::StatFsReply& reply) {
   status.f_bsize = kBlockSizeTold;
   status.f_frsize = kBlockSizeTold;
   status.f_blocks = reply.total_bytes / kBlockSizeTold;
-  status.f_bfree = reply.free_bytes / kBlockSizeTold;
-  status.f_bavail = status.f_bfree;
+  status.f_bfree = (reply.free_bytes + reply.withheld_bytes) / kBlockSizeTold;
+  status.f_bavail = reply.free_bytes / kBlockSizeTold;
   // Inodes are not preallocated: as many as there is space for their names.
-  status.f_files = reply.inode_count + status.f_bfree;
-  status.f_ffree = status.f_bfree;
-  status.f_favail = status.f_bfree;
+  status.f_ffree = reply.free_inodes.value_or(status.f_bfree);
+  status.f_files = reply.inode_count + status.f_ffree;
+  status.f_favail = status.f_ffree;
   status.f_namemax = kNameSizeMax;
   return status;
 }

@@ -29,6 +29,8 @@ constexpr std::array kSwitches = {
     Switch{"noauto_cache", &MountOptions::auto_cache, false},
     Switch{"audit", &MountOptions::audit, true},
     Switch{"noaudit", &MountOptions::audit, false},
+    Switch{"clone", &MountOptions::clones, true},
+    Switch{"noclone", &MountOptions::clones, false},
 };
 constexpr std::array<std::string_view, 6> kKernelFlags = {"dev", "nodev", "suid", "nosuid", "exec", "noexec"};
 constexpr std::array<std::string_view, 2> kAlwaysSo = {"default_permissions", "defaults"};
@@ -108,6 +110,10 @@ Result<void> add_word(std::string_view word, MountOptions& options) {
   if (word.starts_with("timeout=")) return set_timeout(word.substr(8), options);
   if (word.starts_with("metrics=")) return set_metrics_port(word.substr(8), options);
   if (word.starts_with("threads=")) return set_thread_count(word.substr(8), options);
+  if (word.starts_with("subdir=") && word.size() > 7) {
+    options.subdir = word.substr(7);
+    return {};
+  }
   if (word.starts_with("fsname=") && word.size() > 7) {
     options.fsname = word.substr(7);
     return {};
@@ -123,6 +129,20 @@ Result<void> add_mount_options(std::string_view list, MountOptions& options) {
     if (!word.empty()) MENDFS_TRY_VOID(add_word(word, options));
   }
   return {};
+}
+
+std::string take_subdir(std::string_view source, MountOptions& options) {
+  const std::size_t end = source.find(":/");
+  if (end == std::string_view::npos) return std::string(source);
+  options.subdir = source.substr(end + 1);
+  std::string metaservers;
+  for (std::string_view rest = source.substr(0, end); !rest.empty();) {
+    const std::string one = take_word(rest);
+    const bool is_port = one.find_first_not_of("0123456789") == std::string::npos;
+    const bool has_port = is_port || (one.find(':') != std::string::npos && one.back() != ']');
+    metaservers += fmt::format("{}{}{}", metaservers.empty() ? "" : ",", one, has_port ? "" : ":1111");
+  }
+  return metaservers;
 }
 
 std::string libfuse_options(const MountOptions& options) {

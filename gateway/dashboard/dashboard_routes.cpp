@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <charconv>
+#include <chrono>
 #include <map>
 #include <set>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "gateway/http/text_source.h"
 #include "gateway/site/home.h"
 #include "gateway/site/replies.h"
+#include "protocol/block/data.h"
 
 namespace mendfs::gateway {
 namespace {
@@ -19,6 +21,8 @@ constexpr std::uint64_t kBlocksPerPage = 64;
 constexpr std::size_t kLabRequestMax = 8192;
 constexpr std::uint32_t kEventsPerServer = 250;
 constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths takes no more
+/// The daily one is a full copy.
+constexpr Duration kCheckpointWaitMax = std::chrono::seconds(30);
 
 using Parameters = std::vector<rpc::Value>;
 
@@ -72,14 +76,26 @@ Task<Json> paths_of(Backend* backend, std::set<std::uint64_t> inodes) {
   co_return paths;
 }
 
-/// The newest of all dataservers, what their files and finders are called, and who is "silent".
+/// Of files that have left the trash early. "node": the dataserver that needed their space, if that was why.
+Task<Json> events_of_trash(Cluster* cluster) {
+  const Result<Json> status = co_await cluster->ask_metaserver("ring.status");
+  Json events = Json::array();
+  if (!status) co_return events;
+  for (Json event : member_of(member_of(*status, "trash"), "events")) {
+    if (event.contains("server")) event["node"] = node_name(static_cast<std::uint32_t>(whole_number(event, "server")));
+    events.push_back(std::move(event));
+  }
+  co_return events;
+}
+
+/// The newest of all dataservers and of the trash, what their files and finders are called, and who is "silent".
 Answer tell_events(Backend* backend) {
   Cluster& cluster = backend->cluster;
   MENDFS_CO_TRY(const std::vector<Address> servers, co_await cluster.dataservers());
   std::vector<Task<Result<Json>>> questions;
   for (std::uint32_t slot = 0; slot < servers.size(); ++slot) questions.push_back(events_of_slot(&cluster, slot));
   const std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
-  Json events = Json::array();
+  Json events = co_await events_of_trash(&cluster);
   Json silent = Json::array();
   std::set<std::uint64_t> inodes;
   for (std::uint32_t slot = 0; slot < answers.size(); ++slot) {
@@ -119,15 +135,45 @@ Answer tell_metadata(Backend* backend) {
   co_return json_reply(answer);
 }
 
+/// Of the metaserver that leads, the oldest first.
+Answer tell_checkpoints(Backend* backend) {
+  Json answer;
+  MENDFS_CO_TRY(answer["checkpoints"], co_await backend->cluster.ask_metaserver("checkpoint.list"));
+  co_return json_reply(answer);
+}
+
+Answer make_checkpoint(Backend* backend) {
+  Parameters none;
+  Json answer;
+  MENDFS_CO_TRY(answer["name"],
+                co_await backend->cluster.ask_metaserver("checkpoint.create", std::move(none), kCheckpointWaitMax));
+  co_return json_reply(answer, 201);
+}
+
 Answer tell_history(const History* history, double after) {
   const Json answer = {{"samples", history->tell(after)}};
   co_return json_reply(answer);
 }
 
-Task<Result<Json>> blocks_on(Cluster* cluster, std::uint32_t slot, InodeNumber inode, BlockIndex first,
+/// Each block from the highest layer that has it, whose data number is added as "number".
+Task<Result<Json>> blocks_on(Cluster* cluster, std::uint32_t slot, protocol::FileRef file, BlockIndex first,
                              std::uint64_t count) {
-  Parameters parameters{rpc::Value(std::to_string(inode)), rpc::Value(std::to_string(first)), rpc::Value(count)};
-  return cluster->ask(slot, "block.list", std::move(parameters));
+  Json blocks = Json::array();
+  std::set<BlockIndex> found;
+  std::uint64_t limit = kEndless;
+  for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer) {
+    limit = file.limit_of(layer, limit);
+    const std::string number = std::to_string(file.number_of(layer));
+    Parameters parameters{rpc::Value(number), rpc::Value(std::to_string(first)), rpc::Value(count)};
+    MENDFS_CO_TRY(Json listed, co_await cluster->ask(slot, "block.list", std::move(parameters)));
+    for (Json& entry : listed) {
+      const BlockIndex block = whole_number(entry, "block");
+      if (block * file.layout.block_size >= limit || !found.insert(block).second) continue;
+      entry["number"] = number;
+      blocks.push_back(std::move(entry));
+    }
+  }
+  co_return blocks;
 }
 
 /// What the answer of a dataserver says of a block; "away" if there is none.
@@ -155,7 +201,7 @@ Answer tell_blocks(Backend* backend, Home& home, std::uint64_t first, Path path)
       slots_of(*backend, file, first * layout.block_size, count * layout.block_size);
   std::vector<Task<Result<Json>>> questions;
   for (const std::uint32_t slot : slots)
-    questions.push_back(blocks_on(&backend->cluster, slot, file.data(), first, count));
+    questions.push_back(blocks_on(&backend->cluster, slot, protocol::ref_of(file), first, count));
   std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
   std::map<std::uint32_t, Result<Json>> by_slot;
   for (std::size_t i = 0; i < slots.size(); ++i) by_slot.emplace(slots[i], std::move(answers[i]));
@@ -184,8 +230,10 @@ Answer damage(Exchange& exchange, Backend* backend, Home& home) {
   if (!S_ISREG(file.mode) || block * file.layout.block_size >= file.size || copy >= holders.size())
     co_return Error{ErrorCode::InvalidArgument, "the file has no such block"};
   const Slot slot = holders[copy];
-  Parameters parameters{rpc::Value(std::to_string(file.data())), rpc::Value(std::to_string(block)),
-                        rpc::Value(text_in(wish, "mode"))};
+  MENDFS_CO_TRY(const Json stored, co_await blocks_on(&backend->cluster, slot, protocol::ref_of(file), block, 1));
+  const bool is_stored = !stored.empty() && whole_number(stored[0], "block") == block;
+  const std::string number = is_stored ? text_in(stored[0], "number") : std::to_string(file.data());
+  Parameters parameters{rpc::Value(number), rpc::Value(std::to_string(block)), rpc::Value(text_in(wish, "mode"))};
   MENDFS_CO_TRY(Json damage, co_await backend->cluster.ask(slot, "block.corrupt", std::move(parameters)));
   damage["node"] = node_name(slot);
   co_return json_reply(damage);
@@ -206,6 +254,8 @@ void add_dashboard_routes(Routes& routes, Backend& backend, const History& histo
     return tell_locks(shared, query_value(exchange.request().query, "after").value_or("0"));
   });
   routes.add("GET", "/api/metadata", [=](Exchange&, Arguments) { return tell_metadata(shared); });
+  routes.add("GET", "/api/checkpoints", [=](Exchange&, Arguments) { return tell_checkpoints(shared); });
+  routes.add("POST", "/api/checkpoints", [=](Exchange&, Arguments) { return make_checkpoint(shared); });
   routes.add("GET", "/api/history", [=](Exchange& exchange, Arguments) {
     return tell_history(samples, number_in_query(exchange.request(), "after"));
   });

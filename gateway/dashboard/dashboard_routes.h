@@ -1,4 +1,5 @@
-// What the dashboard asks: events, locks, charts, and where the blocks of a file are. With `with_lab`, also for damage.
+// What the dashboard asks: events, locks, charts, checkpoints, and where the blocks of a file are. With `with_lab`,
+// also for damage.
 #pragma once
 
 #include "gateway/site/backend.h"

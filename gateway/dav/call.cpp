@@ -31,7 +31,11 @@ Reply refusal(unsigned status, std::string_view sentence, std::string_view condi
   return xml_reply(status, "error", fmt::format("{}<message>{}</message>", condition, xml_text(sentence)));
 }
 
-Reply refusal(const Error& error) { return in_xml(error_reply(error)); }
+Reply refusal(const Error& error) {
+  // RFC 4331, section 6.
+  if (error.code == ErrorCode::OverQuota) return refusal(507, error.message, "<D:quota-not-exceeded/>");
+  return in_xml(error_reply(error));
+}
 
 Reply in_xml(Reply json_error) {
   Reply reply = refusal(json_error.status, text_in(parse_json(json_error.body), "error"));

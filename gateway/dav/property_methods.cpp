@@ -52,7 +52,7 @@ class Multistatus final : public PagedText {
       page.text = fmt::format("{}<D:multistatus xmlns:D=\"DAV:\">\n", kXmlHead);
       // They are not among all properties (RFC 4331).
       if (question_.names("quota-available-bytes") || question_.names("quota-used-bytes")) {
-        MENDFS_CO_TRY(space_, co_await call_.tree.in_time(call_.tree.filesystem().statfs()));
+        MENDFS_CO_TRY(space_, co_await call_.tree.in_time(call_.tree.filesystem().statfs(top_.inode)));
       }
       responses.push_back(describe(call_.path, top_));
     }
@@ -105,9 +105,8 @@ class Multistatus final : public PagedText {
       live.push_back({"getcontentlength", std::to_string(file.size)});
       live.push_back({"getcontenttype", "application/octet-stream"});
     } else if (space_) {
-      const std::uint64_t used = space_->total_bytes - std::min(space_->free_bytes, space_->total_bytes);
       live.push_back({"quota-available-bytes", std::to_string(space_->free_bytes)});
-      live.push_back({"quota-used-bytes", std::to_string(used)});
+      live.push_back({"quota-used-bytes", std::to_string(space_->used_bytes())});
     }
     return live;
   }

@@ -185,7 +185,7 @@ Task<Result<protocol::Attributes>> Tree::make_directory_in(InodeNumber parent, s
   co_return co_await in_time(filesystem_.make(std::move(request)));
 }
 
-Task<Result<void>> Tree::remove(Path path, Condition condition) {
+Task<Result<void>> Tree::remove(Path path, Condition condition, Removal removal) {
   MENDFS_CO_TRY(Place place, co_await find_changeable(path));
   const NameLocks::Lock lock = co_await locks().lock({place.directory.inode, place.name});
   MENDFS_CO_TRY(place, co_await find_changeable(std::move(path)));
@@ -195,6 +195,8 @@ Task<Result<void>> Tree::remove(Path path, Condition condition) {
   request.parent = place.directory.inode;
   request.name = place.name;
   request.directory = S_ISDIR(place.now->mode);
+  request.by.uid = user_.uid;
+  request.is_final = removal == Removal::Final || is_draft_name(place.name);
   const Result<void> removed = co_await in_time(filesystem_.remove(std::move(request)));
   if (removed.code() == ErrorCode::NotEmpty) co_return Error{ErrorCode::NotEmpty, "the folder is not empty"};
   co_return removed;
@@ -235,6 +237,7 @@ Task<Result<bool>> Tree::move(Path from, Path to, Replace replace, Condition con
   request.new_parent = new_place.directory.inode;
   request.new_name = new_place.name;
   request.no_replace = replace == Replace::No;
+  request.by.uid = user_.uid;
   MENDFS_CO_TRY_VOID(co_await in_time(filesystem_.rename(std::move(request))));
   co_return new_place.now.has_value();
 }
@@ -258,12 +261,16 @@ bool Tree::is_writable(const Layout& layout, Bytes bytes) const {
 Task<Result<OpenFile>> Tree::open_inode(InodeNumber inode) {
   client::OpenFlags flags;
   MENDFS_CO_TRY(client::Opened opened, co_await in_time(filesystem_.open(inode, flags)));
-  if (!opened.is_unchanged) shared_->kept.forget(inode);
+  co_return take_opened(std::move(opened));
+}
+
+OpenFile Tree::take_opened(client::Opened opened) {
+  if (!opened.is_unchanged) shared_->kept.forget(opened.attributes.inode);
   // The times of writes are told a little later than the bytes: a tag made of them would stay the same meanwhile.
   Validators validators = validators_of(opened.attributes);
   if (opened.is_written_elsewhere)
     validators = {fmt::format("\"{:016x}\"", random_.next()), std::numeric_limits<std::int64_t>::max()};
-  co_return OpenFile(filesystem_, std::move(opened), std::move(validators));
+  return OpenFile(filesystem_, std::move(opened), std::move(validators));
 }
 
 Task<Result<OpenFile>> Tree::open(Path path) {
@@ -274,6 +281,39 @@ Task<Result<OpenFile>> Tree::open(Path path) {
     Result<OpenFile> opened = co_await open_inode(found.inode);
     if (opened.code() != ErrorCode::StaleHandle || attempt == kOpenAttemptsMax) co_return opened;
   }
+}
+
+Task<Result<protocol::FolderReply>> Tree::ask(Path path, protocol::FolderRequest request) {
+  MENDFS_CO_TRY(const protocol::Attributes top, co_await find(Path()));
+  request.top = top.inode;
+  request.path = to_string(path);
+  request.user = user_;
+  // A restore takes as long as it has files.
+  if (!request.only_reads()) co_return co_await filesystem_.ask_folder(std::move(request));
+  co_return co_await in_time(filesystem_.ask_folder(std::move(request)));
+}
+
+Task<Result<std::vector<protocol::TrashEntry>>> Tree::versions(Path path, bool is_admin) {
+  protocol::FolderRequest request;
+  request.action = protocol::FolderRequest::Action::ListVersions;
+  request.is_admin = is_admin;
+  std::vector<protocol::TrashEntry> all;
+  do {
+    MENDFS_CO_TRY(protocol::FolderReply page, co_await ask(path, request));
+    all.insert(all.end(), page.entries.begin(), page.entries.end());
+    request.after = std::move(page.next);
+  } while (!request.after.empty());
+  co_return all;
+}
+
+Task<Result<OpenFile>> Tree::open_version(protocol::TrashEntry version) {
+  MENDFS_CO_TRY(const protocol::Attributes found, co_await in_time(filesystem_.get_attributes(version.inode)));
+  MENDFS_CO_TRY_VOID(check_is_file(found));
+  MENDFS_CO_TRY_VOID(co_await check(found, kMayRead));
+  client::OpenFlags flags;
+  flags.noatime = true;
+  MENDFS_CO_TRY(client::Opened opened, co_await in_time(filesystem_.open_found(version.inode, flags)));
+  co_return take_opened(std::move(opened));
 }
 
 Task<Result<Buffer>> Tree::read(const OpenFile* file, std::uint64_t offset, std::uint32_t size) {

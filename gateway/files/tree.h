@@ -88,14 +88,22 @@ class Tree {
   Task<Result<protocol::Attributes>> make_directory(Path path, Condition condition = {});
   /// Makes all folders of the path that are missing. Each gets the extended attribute `mark`, unless that is empty.
   Task<Result<void>> make_directories(Path path, std::string mark = "");
+  /// No trash keeps what is Final, nor an unfinished upload.
+  enum class Removal { Undoable, Final };
   /// A file, or an empty directory.
-  Task<Result<void>> remove(Path path, Condition condition);
+  Task<Result<void>> remove(Path path, Condition condition, Removal removal = Removal::Undoable);
   enum class Replace { No, Yes };
   /// Whether something had the new name before. Exists if that is not to be replaced, NotDirectory if
   /// there is no folder for it.
   Task<Result<bool>> move(Path from, Path to, Replace replace, Condition condition);
 
   Task<Result<OpenFile>> open(Path path);
+  /// Sums, the trash and versions, for this user. It fills in who asks, and about what.
+  Task<Result<protocol::FolderReply>> ask(Path path, protocol::FolderRequest request);
+  /// The files that have had the name, the newest first. An administrator also sees those of others.
+  Task<Result<std::vector<protocol::TrashEntry>>> versions(Path path, bool is_admin);
+  /// One of these, if the user may read it.
+  Task<Result<OpenFile>> open_version(protocol::TrashEntry version);
   /// Fewer bytes than `size` only at the end of the file.
   Task<Result<Buffer>> read(const OpenFile* file, std::uint64_t offset, std::uint32_t size);
 
@@ -166,6 +174,7 @@ class Tree {
     Fetches<Piece> fetches;
   };
   Task<Result<OpenFile>> open_inode(InodeNumber inode);
+  OpenFile take_opened(client::Opened opened);
   Task<Result<Place>> find_destination(Path path);
   Task<Result<void>> check_movable(const Place* from, const Place* to);
 

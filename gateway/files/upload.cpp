@@ -83,6 +83,7 @@ Task<void> Uploads::discard(Draft::File file) {
   request.parent = file.directory;
   request.name = file.name;
   request.directory = !file.handle;
+  request.is_final = true;
   const Result<void> removed = co_await filesystem.remove(std::move(request));
   if (!file.handle) co_return;
   // A server may be away: its bytes need not be kept for it. If the name is gone, the file may be in its place after
@@ -201,6 +202,7 @@ Task<Result<void>> Uploads::put_in_place(Draft* draft, const Tree::Place* place,
   request.new_name = place->name;
   request.no_replace = is_new;
   request.new_expected = expected;
+  request.by.uid = tree_.user().uid;
   MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().rename(std::move(request))));
   draft->is_in_place_ = true;
   co_return Result<void>{};

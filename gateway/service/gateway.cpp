@@ -10,6 +10,7 @@
 #include "gateway/compat/store_routes.h"
 #include "gateway/dashboard/dashboard_routes.h"
 #include "gateway/dav/routes.h"
+#include "gateway/service/folder_routes.h"
 #include "gateway/service/tree_routes.h"
 #include "gateway/site/metrics.h"
 #include "gateway/site/replies.h"
@@ -97,6 +98,7 @@ void Gateway::add_main_site() {
     routes.add_for_users("GET", "/web/*",
                          [](Exchange&, const Caller&, Arguments names) { return show_web_file(std::move(names[0])); });
     add_tree_routes(routes, tree_, uploads_);
+    add_folder_routes(routes, tree_, uploads_);
     dav::add_routes(routes, tree_, uploads_);
     add_coordinator_routes(routes, backend_);
     add_key_routes(routes, backend_);

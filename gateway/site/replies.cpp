@@ -38,6 +38,7 @@ unsigned status_of(ErrorCode code) {
     case ErrorCode::Io:  // no good copy can be had
       return 503;
     case ErrorCode::NoSpace:
+    case ErrorCode::OverQuota:
     case ErrorCode::PartlyStored:
       return 507;
     default:

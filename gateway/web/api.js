@@ -10,7 +10,7 @@ async function ask(method, address, options = {}) {
   }
   if (reply.ok) return reply;
   const answer = await reply.json().catch(() => ({}));
-  throw new Error(sentence(answer.error ?? `The gateway answered ${reply.status}`));
+  throw Object.assign(new Error(sentence(answer.error ?? `The gateway answered ${reply.status}`)), { status: reply.status });
 }
 
 const json = async (reply) => (await reply).json();
@@ -22,11 +22,26 @@ export const remove = (address) => ask("DELETE", address);
 export const makeFolder = (address) => ask("MKCOL", address);
 export const move = (address, to) => ask("MOVE", address, { headers: { Destination: to, Overwrite: "F" } });
 
+const PATIENCE_MS = 400;
+const ADDRESSES_KEPT = 16;
+const asked = new Map();
+
+/** As get(), for what a page can do without: if the answer is slow, the last one. Undefined after an error. */
+export async function lately(address) {
+  const known = asked.get(address) ?? {};
+  asked.delete(address);
+  asked.set(address, known);
+  if (asked.size > ADDRESSES_KEPT) asked.delete(asked.keys().next().value);
+  known.question ??= get(address).catch(() => undefined).then((answer) => Object.assign(known, { answer, question: null }));
+  await Promise.race([known.question, new Promise((resolve) => setTimeout(resolve, PATIENCE_MS))]);
+  return known.answer;
+}
+
 // A name has any bytes. One that belongs to no character of UTF-8 is a lone surrogate here, as in Python, so that the
 // name still leads to its file.
 const STRAY = /([\udc80-\udcff])/u;
 
-const encode = (name) => name.split(STRAY).map((part, i) =>
+export const encode = (name) => name.split(STRAY).map((part, i) =>
   i % 2 === 1 ? `%${(part.charCodeAt(0) - 0xdc00).toString(16)}` : encodeURIComponent(part)).join("");
 
 /** The address of a path: ["docs", "a b"] -> "/fs/docs/a%20b". */

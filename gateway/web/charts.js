@@ -17,7 +17,17 @@ const KEPT = 720;
 let samples = [];
 const drawn = new Map();
 
-function draw(name, { unit, lines }) {
+/** The samples of the last hour. */
+export async function history() {
+  const told = await get(`/api/history?after=${samples.at(-1)?.time ?? 0}`);
+  // Two questions may be under way at once.
+  samples = [...samples, ...told.samples.filter((sample) => sample.time > (samples.at(-1)?.time ?? 0))].slice(-KEPT);
+  return samples;
+}
+
+/** Into #chart-NAME, if the page has that. */
+export function drawChart(name) {
+  const { unit, lines } = CHARTS[name];
   const place = document.getElementById(`chart-${name}`);
   if (!place) return;
   const rows = samples.map((sample) =>
@@ -25,6 +35,7 @@ function draw(name, { unit, lines }) {
   if (rows.length === 0) return;
   const style = getComputedStyle(document.documentElement);
   const color = (variable) => style.getPropertyValue(variable).trim();
+  const legend = document.getElementById(`legend-${name}`);
   const options = {
     file: rows,
     labels: ["time", ...Object.keys(lines)],
@@ -34,14 +45,17 @@ function draw(name, { unit, lines }) {
     gridLineWidth: 0.5,
     strokeWidth: 2,
     includeZero: true,
-    legend: "always",
-    labelsDiv: document.getElementById(`legend-${name}`),
+    legend: legend ? "always" : "never",
+    labelsDiv: legend,
+    axisLabelFontSize: 12,
     fillGraph: name === "moved",
     labelsKMG2: name === "moved",  // for lines at whole KiB and MiB
-    axes: { x: { axisLabelWidth: 72 }, y: { axisLabelFormatter: unit, valueFormatter: unit, axisLabelWidth: 80 } },
+    axes: { x: { axisLabelWidth: 72, drawGrid: false, pixelsPerLabel: 90 },
+      y: { pixelsPerLabel: 40, axisLabelFormatter: unit, valueFormatter: unit, axisLabelWidth: 80 } },
   };
   const known = drawn.get(name);
   if (known?.place === place) return known.graph.updateOptions(options);
+  known?.graph.destroy();
   const { file, ...others } = options;
   drawn.set(name, { place, graph: new window.Dygraph(place, file, others) });
 }
@@ -49,14 +63,12 @@ function draw(name, { unit, lines }) {
 export const charts = {
   title: "Charts",
   async show() {
-    const told = await get(`/api/history?after=${samples.at(-1)?.time ?? 0}`);
-    samples = [...samples, ...told.samples].slice(-KEPT);
-    if (samples.length === 0) return el("p", { class: "card" }, "The first numbers come in some seconds.");
+    if ((await history()).length === 0) return el("p", { class: "card" }, "The first numbers come in some seconds.");
     return el("div", { class: "charts" }, Object.entries(CHARTS).map(([name, { title }]) =>
       el("figure", { class: "card" }, el("figcaption", {}, title, el("span", { class: "legend", id: `legend-${name}`, "data-own": true })),
         el("div", { class: "chart", id: `chart-${name}`, "data-own": true }))));
   },
   after() {
-    for (const [name, chart] of Object.entries(CHARTS)) draw(name, chart);
+    Object.keys(CHARTS).forEach(drawChart);
   },
 };

@@ -53,6 +53,18 @@ export function table(caption, heads, rows) {
     el("tbody", {}, rows.map((cells) => el("tr", {}, cells.map((cell) => el("td", {}, cell)))))));
 }
 
+/** `part`: from 0 to 1. */
+export function bar(part, label) {
+  const percent = Math.min(100, Math.max(0, part * 100));
+  return el("span", { class: "bar", role: "meter", "aria-label": label, "aria-valuenow": Math.round(percent) },
+    el("span", { style: `width: ${percent.toFixed(1)}%` }));
+}
+
+/** One figure with its name. With `href` it is a link. */
+export const fact = ({ href, level = "" }, title, value, text, meter = null) =>
+  el(href ? "a" : "div", { class: `card fact ${level}`, href }, el("span", { class: "label" }, title), el("strong", {}, value),
+    el("span", { class: "more" }, text), meter);
+
 /** A sentence that goes away after a while. Few are shown at a time, since they lie over the page. */
 export function say(text, isError = false) {
   const note = el("p", { class: isError ? "note bad" : "note" }, text);

@@ -1,8 +1,8 @@
-// Damage that was found and mended, the newest first.
+// Damage that was found and mended, and files that left the trash early. The newest first.
 import { nameOfNode } from "./advice.js";
 import { get } from "./api.js";
 import { el } from "./dom.js";
-import { clientParts, duration, plural, time } from "./format.js";
+import { bytes, clientParts, duration, plural, time } from "./format.js";
 
 const HOUR = 3600;
 let wanted = "";
@@ -15,9 +15,17 @@ function finder(event, status) {
   return place ? `a read of ${place}${host && ` (${host})`}` : "a read";
 }
 
-const fileOf = (event, paths) => event.what === "emptied" ? "all files" : paths[event.inode] ?? `file ${event.inode}`;
+const SUBJECTS = { emptied: "all files", "expired early": "the trash" };
+const fileOf = (event, paths) => SUBJECTS[event.what] ?? paths[event.inode] ?? `file ${event.inode}`;
 
 function line(event, paths, status) {
+  if (event.what === "expired early") {
+    return el("li", { class: "warn" },
+      el("time", {}, time(event.found_ns / 1e9)),
+      el("span", { class: "name" }, `${plural(event.files, "file")} left the trash early`),
+      el("span", { class: "more" },
+        `${bytes(event.bytes)}: ${event.node ? `${nameOfNode(event.node)} needed the space` : "it had too many names"}`));
+  }
   if (event.what === "emptied") {
     return el("li", { class: "bad" },
       el("time", {}, time(event.found_ns / 1e9)),
@@ -47,7 +55,7 @@ function lastHour(events) {
   const minutes = Array(60).fill(0);
   for (const event of events) {
     const age = now - event.found_ns / 1e9;
-    if (age >= 0 && age < HOUR) minutes[59 - Math.floor(age / 60)] += event.blocks;
+    if (age >= 0 && age < HOUR) minutes[59 - Math.floor(age / 60)] += event.blocks ?? 0;
   }
   const most = Math.max(...minutes);
   const sum = minutes.reduce((a, b) => a + b, 0);
@@ -62,7 +70,7 @@ export const events = {
   title: "Events",
   async show({ status, refresh }) {
     const told = await get("/api/events");
-    const fits = (event) => JSON.stringify([fileOf(event, told.paths), nameOfNode(event.node), event.what, event.found_by])
+    const fits = (event) => JSON.stringify([fileOf(event, told.paths), event.node && nameOfNode(event.node), event.what, event.found_by])
       .toLowerCase().includes(wanted.toLowerCase());
     const found = told.events.filter(fits);
     return [

@@ -1,13 +1,18 @@
-// Browse, upload, download, rename and delete; and where each block of a file lies.
+// The file browser: browse, upload, download, rename and delete; and where each block of a file lies.
 import { nameOfNode } from "./advice.js";
-import { addressOf, get, makeFolder, move, nameIn, post, remove, upload } from "./api.js";
-import { el, say, shown } from "./dom.js";
+import { addressOf, get, lately, makeFolder, move, nameIn, post, remove, upload } from "./api.js";
+import { bar, el, say, shown } from "./dom.js";
 import { bytes, count, plural, time } from "./format.js";
+import { crumbs, linkTo, linkToTab, listing } from "./places.js";
+import { restoreButton, snapshotNote, snapshotOf, snapshots } from "./snapshots.js";
 import { action } from "./state.js";
+import { trash, versionList, versionsOf } from "./undo.js";
 
 const PAGE = 1000;
 const BLOCKS_PER_PAGE = 64;
 const MODES = { flip: "flip a byte", zero: "fill with zeros", truncate: "cut short", delete: "delete", stale: "bring an old content back" };
+
+const TABS = { "": "Contents", trash: "Trash", snapshots: "Snapshots" };
 
 const uploads = [];
 let pages = 1;
@@ -15,8 +20,7 @@ let folderShown = "";
 let firstBlock = 0;
 let fileShown = "";
 
-/** Folders end with a slash. */
-const linkTo = (path, isFile = false) => `${addressOf(path, "#files")}${isFile || path.length === 0 ? "" : "/"}`;
+const failure = (error) => el("p", { class: "card bad" }, error.message);
 
 async function list(path) {
   const entries = [];
@@ -30,10 +34,6 @@ async function list(path) {
   entries.sort((a, b) => isLater(a) - isLater(b) || a.name.localeCompare(b.name, undefined, { numeric: true }));
   return { entries, hasMore: next !== null };
 }
-
-const crumbs = (path, isFile = false) => el("nav", { class: "crumbs", "aria-label": "Folder" },
-  el("a", { href: "#files" }, "All files"),
-  path.map((name, i) => [" / ", el("a", { href: linkTo(path.slice(0, i + 1), isFile && i === path.length - 1) }, name)]));
 
 async function send(path, files, refresh) {
   for (const file of files) {
@@ -100,33 +100,53 @@ function changes(own, isFile, isShown, refresh) {
   ];
 }
 
-function row(path, entry, refresh) {
+/** `snapshot`: as snapshotOf() tells it. */
+function row(path, entry, snapshot, refresh) {
   const own = [...path, entry.name];
   const isFile = entry.type === "file";
-  return el("tr", {},
-    el("td", { class: `name ${entry.type}` },
-      isFile || entry.type === "folder" ? el("a", { href: linkTo(own, isFile) }, entry.name) : entry.name),
-    el("td", { class: "number" }, isFile && bytes(entry.size)),
-    el("td", { class: "wide" }, time(entry.modified)),
-    el("td", { class: "wide" }, el("span", { class: "actions" },
+  return [
+    isFile || entry.type === "folder" ? el("a", { class: entry.type, href: linkTo(own, isFile) }, entry.name) : entry.name,
+    isFile && bytes(entry.size), time(entry.modified),
+    el("span", { class: "actions wide" },
       isFile && el("a", { class: "button", href: entry.url, download: entry.name, "aria-label": `Download ${entry.name}` },
         "Download"),
-      changes(own, isFile, false, refresh))));
+      snapshot ? isFile && restoreButton([...snapshot.live, entry.name], snapshot.name, refresh) : changes(own, isFile, false, refresh)),
+  ];
 }
 
-async function folder(path, refresh) {
+async function contents(path, paging, snapshot, refresh) {
   const { entries, hasMore } = await list(path);
-  return el("div", { class: "drop", id: "drop", "data-path": JSON.stringify(path) },
-    crumbs(path), tools(path, refresh),
+  return el("div", snapshot ? {} : { class: "drop", id: "drop", "data-path": JSON.stringify(path) },
+    snapshot ? snapshotNote(snapshot) : tools(path, refresh),
     uploads.map((one, i) => el("p", { class: "card" }, one.name, el("progress", { id: `upload-${i}`, value: one.part, max: 1 }))),
     // The servers list names in an order of their own, so what is not shown yet belongs anywhere in between.
-    hasMore && el("p", { class: "card" }, `Only ${count(entries.length)} entries are shown, and there are more. `,
-      el("button", { type: "button", onclick: () => { ++pages; refresh(); } }, "Show more")),
+    hasMore && el("p", { class: "card" }, `Only ${count(entries.length)} entries are shown, and there are more. `, paging.more),
     entries.length === 0 ? el("p", { class: "card" }, "This folder is empty.")
-      : el("div", { class: "scroll" }, el("table", { class: "files" },
-        el("thead", {}, el("tr", {}, ["Name", "Size"].map((head) => el("th", { scope: "col" }, head)),
-          ["Changed", ""].map((head) => el("th", { scope: "col", class: "wide" }, head)))),
-        el("tbody", {}, entries.map((entry) => row(path, entry, refresh))))));
+      : listing(["Name", "Size", "Changed", ""], entries.map((entry) => row(path, entry, snapshot, refresh))));
+}
+
+/** All that is below the folder, beside its quotas. */
+function usage(sums) {
+  const quota = (used, limit, text) => limit > 0 && el("span", { class: `quota ${used >= limit ? "bad" : used >= 0.9 * limit ? "warn" : ""}` },
+    bar(used / limit, "Part of the quota that is used"), `${Math.floor((100 * used) / limit)} % of a quota of ${text}`);
+  return el("p", { class: "usage", id: "usage" },
+    el("span", {}, el("strong", {}, bytes(sums.bytes)), ` in ${plural(sums.files, "file")} and ${plural(sums.folders, "folder")}`),
+    quota(sums.bytes, sums.quota_bytes, bytes(sums.quota_bytes)),
+    quota(sums.files + sums.folders, sums.quota_files, plural(sums.quota_files, "name")));
+}
+
+async function folder(path, tab, { snapshot, isAdmin }, refresh) {
+  const paging = { pages, more: el("button", { type: "button", onclick: () => { ++pages; refresh(); } }, "Show more") };
+  if (snapshot) return [el("div", { class: "head" }, crumbs(path)), await contents(path, paging, snapshot, refresh).catch(failure)];
+  const sums = await lately(addressOf(path, "/api/du"));
+  const content = tab === "trash" ? trash(path, sums, paging, refresh)
+    : tab === "snapshots" ? snapshots(path, isAdmin, refresh) : contents(path, paging, null, refresh);
+  return [
+    el("div", { class: "head" }, crumbs(path, { tab }), sums && usage(sums)),
+    el("nav", { class: "tabs", "aria-label": "Of this folder" }, Object.entries(TABS).map(([name, title]) =>
+      el("a", { href: linkToTab(path, name), "aria-current": name === tab ? "page" : null }, title))),
+    await content.catch(failure),
+  ];
 }
 
 const COPY_STATES = { data: "good", hole: "good", bad: "bad", lost: "bad", missing: "warn", away: "warn" };
@@ -148,19 +168,27 @@ function copyOf(path, block, copy, index, hasLab, refresh) {
 }
 
 async function file(path, status, refresh) {
-  const told = await get(`${addressOf(path, "/api/blocks")}?first=${firstBlock}`);
+  const [found, kept] = await Promise.allSettled([get(`${addressOf(path, "/api/blocks")}?first=${firstBlock}`), versionsOf(path)]);
+  const versions = kept.value ? versionList(path, kept.value, refresh) : failure(kept.reason);
+  if (found.reason?.status === 404 && kept.value?.length > 0)
+    return [crumbs(path, { isFile: true }), el("p", { class: "card warn" }, "No file has this name now."), versions];
+  if (found.reason) return [crumbs(path, { isFile: true }), failure(found.reason)];
+  const told = found.value;
   const last = firstBlock + told.blocks.length;
   const go = (title, block) => el("button", { type: "button", disabled: block < 0 || block >= told.count,
     onclick: () => { firstBlock = block; refresh(); } }, title);
   return [
-    crumbs(path, true),
+    crumbs(path, { isFile: true }),
     el("p", { class: "actions" },
       el("a", { class: "button main", href: addressOf(path), download: path.at(-1) }, "Download"),
       changes(path, true, true, refresh),
-      el("span", {}, `${bytes(told.size)}, ${plural(told.count, "block")} of ${told.block_size} bytes`),
-      status.lab && el("label", {}, "A click on a copy will ", el("select", { id: "damage" },
+      el("span", {}, `${bytes(told.size)}, ${plural(told.count, "block")} of ${bytes(told.block_size)}`)),
+    versions,
+    el("h2", {}, "Copies of its blocks"),
+    status.lab && el("p", { class: "actions" },
+      el("label", {}, "A click on a copy will ", el("select", { id: "damage" },
         Object.entries(MODES).map(([mode, title]) => el("option", { value: mode }, title)))),
-      status.lab && action("Read the file", async () => {
+      action("Read the file", async () => {
         const reply = await fetch(addressOf(path), { cache: "no-store" });
         if (!reply.ok) throw new Error(`The file cannot be read: the gateway answered ${reply.status}.`);
         return `${bytes((await reply.arrayBuffer()).byteLength)} were read, and each block was right.`;
@@ -176,18 +204,27 @@ async function file(path, status, refresh) {
   ];
 }
 
+const fileInSnapshot = (path, snapshot, refresh) => [
+  el("div", { class: "head" }, crumbs(path, { isFile: true })), snapshotNote(snapshot),
+  el("p", { class: "actions" },
+    el("a", { class: "button main", href: addressOf(path), download: path.at(-1) }, "Download"),
+    restoreButton(snapshot.live, snapshot.name, refresh), el("a", { class: "button", href: linkTo(snapshot.live, true) }, "All versions")),
+];
+
 export const files = {
   title: "Files",
-  async show({ status, path, refresh }) {
-    const key = JSON.stringify(path);
-    if (path.length > 0 && !location.hash.endsWith("/")) {
+  async show({ status, path, refresh, isAdmin }) {
+    const key = location.hash;
+    const [place, tab = ""] = key.split("?");
+    const snapshot = await snapshotOf(path);
+    if (path.length > 0 && !place.endsWith("/")) {
       if (fileShown !== key) firstBlock = 0;
       fileShown = key;
-      return file(path, status, refresh);
+      return snapshot ? fileInSnapshot(path, snapshot, refresh) : file(path, status, refresh);
     }
     if (folderShown !== key) pages = 1;
     folderShown = key;
-    return folder(path, refresh);
+    return folder(path, Object.hasOwn(TABS, tab) ? tab : "", { snapshot, isAdmin }, refresh);
   },
 };
 

@@ -3,10 +3,6 @@
 /** The metaserver tells some numbers as text. */
 export const count = (number) => Number(number ?? 0).toLocaleString("en");
 
-/** For a card: "2.7M". */
-export const short = (number) => number < 1e6 ? count(number)
-  : number.toLocaleString("en", { notation: "compact", maximumFractionDigits: 1 });
-
 export function bytes(size) {
   if (size === 1) return "1 byte";
   const units = ["bytes", "KiB", "MiB", "GiB", "TiB", "PiB"];

@@ -17,15 +17,15 @@ const main = document.getElementById("main");
 const nav = document.getElementById("nav");
 let status = { state: "unknown", slots: [] };
 let me;
-let shown = "";
+let shown;
 let timer;
 
 /** Who is no administrator has only files. */
 const isForMe = (name) => me?.admin !== false || name === "files";
 
-/** "#files/docs/a%20b" -> ["files", "docs", "a b"]. */
+/** "#files/docs/a%20b/?trash" -> ["files", "docs", "a b"]. */
 function place() {
-  const [name, ...rest] = location.hash.slice(1).split("/");
+  const [name, ...rest] = location.hash.slice(1).split("?")[0].split("/");
   const isView = Object.hasOwn(views, name) && isForMe(name) && (name !== "lab" || status.lab !== false);
   return [isView ? name : Object.keys(views).find(isForMe), ...rest.filter(Boolean).map(nameIn)];
 }
@@ -52,7 +52,7 @@ async function refresh() {
   let content;
   try {
     status = me?.admin === false ? { state: "ok", slots: [], lab: false } : await get("/api/status");
-    content = await views[name].show({ status, path, refresh });
+    content = await views[name].show({ status, path, refresh, isAdmin: me?.admin !== false });
   } catch (error) {
     content = el("p", { class: "card bad" }, error.message);
   }
@@ -65,12 +65,11 @@ async function refresh() {
     document.title = status.state === "ok" ? `${views[name].title} · mendfs` : `(!) ${views[name].title} · mendfs`;
     showNav(name);
     views[name].after?.();
-    if (shown && shown !== hash) {
+    if (shown !== undefined && shown !== hash) {
       main.focus({ preventScroll: true });
       scrollTo(0, 0);
     }
-    if (shown !== hash) nav.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
-    shown = hash || "#overview";
+    shown = hash;
   }
   clearTimeout(timer);
   if (!document.hidden) timer = setTimeout(refresh, LOOK_EVERY);

@@ -1,8 +1,9 @@
 // Views of what the servers are and have: dataservers, blocks, clients, metadata and clocks.
 import { blocksByCopies, isOut, isSilent, nameOfNode, nodeId, serverName } from "./advice.js";
 import { get, post } from "./api.js";
-import { el, say, table } from "./dom.js";
+import { bar, el, say, table } from "./dom.js";
 import { bytes, clientParts, count, duration, plural, sentence, time } from "./format.js";
+import { byHost, usedPart } from "./hosts.js";
 
 /** A button that asks the gateway to do something, and says what came of it. */
 export function action(title, what, refresh, attributes = {}) {
@@ -42,12 +43,11 @@ function rebuild(slot) {
 
 function server(slot, refresh) {
   const name = serverName(slot);
-  const used = slot.total_bytes > 0 ? 1 - slot.free_bytes / slot.total_bytes : 0;
   const state = isOut(slot) ? "taken out" : slot.state;
   return el("section", { class: `card server ${STATES[slot.state] ?? "warn"}` },
     el("h3", {}, name, " ", el("span", { class: "badge" }, state)),
     slot.state === "rebuilding" && rebuild(slot),
-    el("p", {}, el("meter", { value: used, max: 1, high: 0.9, "aria-label": "disk space used" }),
+    el("p", {}, bar(usedPart(slot), "Space that is used"),
       `${bytes(slot.free_bytes ?? 0)} free of ${bytes(slot.total_bytes ?? 0)}`),
     pairs([
       ["Address", slot.address],
@@ -69,27 +69,21 @@ function server(slot, refresh) {
         }, refresh)));
 }
 
-/** [title, slots] for each host, by rack and name. */
-function byHost(slots) {
-  const hosts = new Map();
-  for (const slot of slots) {
-    const title = `${slot.rack ? `Rack ${slot.rack}, host` : "Host"} ${slot.host || "not known yet"}`;
-    if (!hosts.has(title)) hosts.set(title, []);
-    hosts.get(title).push(slot);
-  }
-  return [...hosts].sort(([a], [b]) => a.localeCompare(b, "en", { numeric: true }));
-}
+export const checkpointButton = (refresh) => action("Checkpoint", async () =>
+  `The checkpoint ${(await post("/api/checkpoints")).name} is made.`, refresh);
+
+/** Its name is its time in UTC: "20260131-120000". */
+export const timeOfCheckpoint = (name) =>
+  Date.parse(name.replace(/^(\d{4})(\d\d)(\d\d)-(\d\d)(\d\d)(\d\d)$/, "$1-$2-$3T$4:$5:$6Z")) / 1000;
 
 export const servers = {
   title: "Servers",
   async show({ status, refresh }) {
     return [
-      byHost(status.slots ?? []).map(([title, slots]) => el("section", {}, el("h2", {}, title),
+      byHost(status.slots ?? []).map(({ rack, host, slots }) => el("section", {},
+        el("h2", { class: "name" }, `${rack ? `Rack ${rack}, host` : "Host"} ${host}`),
         el("div", { class: "cards" }, slots.map((slot) => server(slot, refresh))))),
-      el("p", {}, action("Checkpoint", async () => {
-        const { nodes } = await post("/checkpoint");
-        return Object.entries(nodes).map(([id, text]) => `${nameOfNode(id)}: ${text}`).join("; ");
-      }, refresh), " makes all uploads survive a power cut, and writes a list of them."),
+      el("p", {}, checkpointButton(refresh), " copies the metadata as it is now."),
     ];
   },
 };
@@ -143,8 +137,11 @@ export const clients = {
   },
 };
 
+export const roleOf = (one, group) => isSilent(one) ? "is away" : one.is_replaced ? "has another directory"
+  : one.address === group.leader ? "leads" : one.votes ? "follows" : "catches up";
+
 function member(one, group) {
-  const role = isSilent(one) ? "is away" : one.address === group.leader ? "leads" : one.votes ? "follows" : "catches up";
+  const role = roleOf(one, group);
   const behind = one.has === undefined ? null : Math.max(0, group.committed - one.has);
   const state = isSilent(one) ? one.silent_ms === undefined ? "was never heard" : `silent for ${duration(one.silent_ms / 1000)}`
     : behind === null || behind < 100 ? "has all changes" : `lacks ${plural(behind, "change")}`;

@@ -45,6 +45,7 @@ constexpr Row kRows[] = {
     {ErrorCode::NotSupported, "NotSupported", EOPNOTSUPP},
     {ErrorCode::StaleHandle, "StaleHandle", ESTALE},
     {ErrorCode::TooBig, "TooBig", E2BIG},
+    {ErrorCode::OverQuota, "OverQuota", EDQUOT},
     {ErrorCode::Unavailable, "Unavailable", EIO},
     {ErrorCode::OutcomeUnknown, "OutcomeUnknown", EIO},
     {ErrorCode::Corruption, "Corruption", EIO},
@@ -72,7 +73,7 @@ Error error_from_errno(int error_number, std::string_view what) {
   // Without a free descriptor nothing is known about the object: later there may be one.
   if (error_number == EMFILE || error_number == ENFILE)
     return Error{ErrorCode::Unavailable, std::string(what) + ": " + std::strerror(error_number)};
-  // A quota that is used up is a full disk to whoever has it.
+  // A quota on the disk that we write to is a full disk to us.
   if (error_number == EDQUOT) return Error{ErrorCode::NoSpace, std::string(what) + ": " + std::strerror(error_number)};
   ErrorCode code = ErrorCode::Io;
   for (const Row& row : kRows) {

@@ -41,6 +41,7 @@ enum class ErrorCode : std::uint8_t {
   NotSupported = 20,     // EOPNOTSUPP
   StaleHandle = 21,      // ESTALE: the inode is gone
   TooBig = 22,           // E2BIG
+  OverQuota = 23,        // EDQUOT: of one of our folders
   // Ours: each says what to do next.
   Unavailable = 64,     // retry until the deadline: not reachable, not ready, still rebuilding
   OutcomeUnknown = 65,  // ask again with the same (session, sequence)

@@ -15,7 +15,9 @@ enum class RunKind : std::uint8_t {
   Data = 0,
   Hole = 1,  // zeros, with a version: ordered and replicated like a write
   Lost = 2,  // known to have existed, no good copy left: reads give EIO, a write over the whole block heals it
-  kMax = Lost,
+  /// As if never written, but with a version: it undoes a write. Unlike a hole it hides nothing of the layers below.
+  Unwritten = 3,
+  kMax = Unwritten,
 };
 
 struct RunHeader {

@@ -110,6 +110,9 @@ struct WriteId {
   }
 };
 
+/// As a limit: all bytes count. A cut to this size cuts nothing off, and is a seal.
+constexpr std::uint64_t kEndless = UINT64_MAX;
+
 /// One shrink of a file: bytes from `size` on that were written under a lower number are dead, for every purpose.
 struct Cut {
   std::uint64_t number = 0;
@@ -133,6 +136,8 @@ class CutList {
   std::uint64_t number() const { return cuts_.empty() ? 0 : cuts_.back().number; }
   /// Bytes of a run written under `number` that still count: up to this offset of the file; UINT64_MAX: all.
   std::uint64_t limit_for(std::uint64_t number) const;
+  /// The newest cut is a seal: this data number is a layer of other files, and nobody's top.
+  bool is_sealed() const { return !cuts_.empty() && cuts_.back().size == kEndless; }
   /// Adds a cut; one that is already covered changes nothing. Returns whether something changed.
   bool add(Cut cut);
   bool merge(const CutList& other);
@@ -148,6 +153,21 @@ class CutList {
 };
 /// Cut of a deleted file: to nothing, and no write is taken after it.
 constexpr std::uint64_t kCutDeleted = UINT64_MAX;
+
+/// Frozen bytes that show wherever those above have never written a block (docs/decisions/0030-layers.md). All layers
+/// of a file have its layout.
+struct Layer {
+  InodeNumber number = 0;  // by which dataservers know it
+  CutList cuts;
+  std::uint64_t limit = kEndless;  // from this offset on, nothing shows of it or of those below it
+  bool operator==(const Layer&) const = default;
+  template <class V>
+  void fields(V& v) {
+    v("number", number);
+    v("cuts", cuts);
+    v("limit", limit);
+  }
+};
 
 using Digest = std::array<std::byte, 32>;
 

@@ -13,6 +13,15 @@ namespace mendfs::client {
 
 using namespace protocol;
 
+namespace {
+
+template <class T>
+Task<Result<T>> at_once(T value) {
+  co_return value;
+}
+
+}  // namespace
+
 Filesystem::Filesystem(Loop& loop, Network& network, Random& random, Logger& log, Options options, Hooks hooks)
     : parts_(std::make_unique<Parts>(loop, network, random, log, std::move(options), std::move(hooks))) {}
 
@@ -76,7 +85,10 @@ Task<Result<void>> Filesystem::set_xattr(SetXattrRequest request) {
 Task<Result<void>> Filesystem::remove_xattr(InodeNumber inode, std::string name) {
   return parts_->names.remove_xattr(inode, std::move(name));
 }
-Task<Result<StatFsReply>> Filesystem::statfs() { return parts_->names.statfs(); }
+Task<Result<StatFsReply>> Filesystem::statfs(InodeNumber at) { return parts_->names.statfs(at); }
+Task<Result<FolderReply>> Filesystem::ask_folder(FolderRequest request) {
+  return parts_->names.ask_folder(std::move(request), parts_->loop.now());
+}
 Task<Result<void>> Filesystem::sync_directory(InodeNumber inode) { return parts_->names.sync_directory(inode); }
 
 Task<Result<void>> Filesystem::sync_all() {
@@ -134,11 +146,25 @@ Task<Result<std::uint64_t>> Filesystem::copy(FilePlace from, FilePlace to, std::
   return parts_->copier.copy(from, to, size);
 }
 
-Task<Result<LockOutcome>> Filesystem::lock(LockWish wish) { return parts_->lock_protocol.lock(std::move(wish)); }
+Result<Uuid> Filesystem::offer(HandleId source) { return parts_->cloner.offer(source); }
+
+Task<Result<void>> Filesystem::clone(Uuid offer, HandleId target) { return parts_->cloner.clone(offer, target); }
+
+Task<Result<DataMap>> Filesystem::map_top(HandleId handle, std::uint64_t offset) {
+  MENDFS_CO_TRY(std::shared_ptr<Handle> found, parts_->handles.find(handle));
+  co_return co_await parts_->holes.map_top(std::move(found), offset);
+}
+
+Task<Result<LockOutcome>> Filesystem::lock(LockWish wish) {
+  if (is_in_snapshot(wish.inode)) return at_once(LockOutcome::Granted);
+  return parts_->lock_protocol.lock(std::move(wish));
+}
 Task<Result<LockOutcome>> Filesystem::unlock(InodeNumber inode, LockOwner owner, ByteSpan bytes) {
+  if (is_in_snapshot(inode)) return at_once(LockOutcome::Granted);
   return parts_->lock_protocol.unlock(inode, owner, bytes);
 }
 Task<Result<std::optional<FileLock>>> Filesystem::test_lock(InodeNumber inode, FileLock lock) {
+  if (is_in_snapshot(inode)) return at_once(std::optional<FileLock>());
   return parts_->lock_decider.test(inode, lock);
 }
 bool Filesystem::has_locks(InodeNumber inode, std::uint64_t owner) const {

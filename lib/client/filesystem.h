@@ -24,10 +24,12 @@
 #include "client/base/prepared_write.h"
 #include "client/base/types.h"
 #include "client/base/wait_log.h"
+#include "client/state/data_map.h"
 #include "env/loop.h"
 #include "env/network.h"
 #include "env/random.h"
 #include "env/task.h"
+#include "protocol/meta/folder.h"
 #include "protocol/meta/locks.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
@@ -68,7 +70,10 @@ class Filesystem {
   Task<Result<std::vector<std::string>>> list_xattrs(InodeNumber inode);
   Task<Result<void>> set_xattr(protocol::SetXattrRequest request);
   Task<Result<void>> remove_xattr(InodeNumber inode, std::string name);
-  Task<Result<protocol::StatFsReply>> statfs();
+  /// With the quotas of the inode `at`; 0: of the whole filesystem.
+  Task<Result<protocol::StatFsReply>> statfs(InodeNumber at = 0);
+  /// Sums, the trash and versions, for the user that the request names. A change is tried once: OutcomeUnknown.
+  Task<Result<protocol::FolderReply>> ask_folder(protocol::FolderRequest request);
   /// fsync of a directory, syncfs: what was changed before is durable afterwards.
   Task<Result<void>> sync_directory(InodeNumber inode);
   Task<Result<void>> sync_all();
@@ -104,9 +109,16 @@ class Filesystem {
   Task<Result<void>> allocate(HandleId handle, AllocateMode mode, std::uint64_t offset, std::uint64_t length);
   /// Copies up to `size` bytes, and says how many: fewer at the end of the file, or if there were very many.
   Task<Result<std::uint64_t>> copy(FilePlace from, FilePlace to, std::uint64_t size);
+  /// A secret with which the file can be cloned while this handle is open. Only who may read the file gets one.
+  Result<Uuid> offer(HandleId source);
+  /// The empty file gets the bytes of the offered one, without a copy. Refusals: protocol::CloneRequest.
+  Task<Result<void>> clone(Uuid offer, HandleId target);
+  /// Where the top of a file has blocks of its own, from `offset` on: also those that it has made holes.
+  Task<Result<DataMap>> map_top(HandleId handle, std::uint64_t offset);
 
   // Locks of fcntl(2) and flock(2), between all mounts. Who gives up waiting has what they had before. When a process
-  // has lost a lock, the handle through which it was taken answers Io.
+  // has lost a lock, the handle through which it was taken answers Io. In a snapshot nothing needs to be
+  // protected, and each lock is granted.
   Task<Result<LockOutcome>> lock(LockWish wish);
   Task<Result<LockOutcome>> unlock(InodeNumber inode, protocol::LockOwner owner, protocol::ByteSpan bytes);
   /// The lock that would keep this one from being granted. For type None: one that the owner has of these bytes.

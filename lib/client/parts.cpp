@@ -51,7 +51,8 @@ Filesystem::Parts::Parts(Loop& its_loop, Network& its_network, Random& random, L
       appends(loop, background, inodes, writer, reporter, lock_protocol),
       io(loop, options, background, meta, cache, kernel, inodes, read_times, handles, writer, syncer, reporter, setter,
          read_ahead, appends),
-      copier(loop, handles, holes, io) {
+      cloner(options, random, background, meta, cache, kernel, handles, writer, reporter),
+      copier(loop, handles, holes, io, cloner) {
   meta.set_hooks(meta_hooks());
 }
 
@@ -93,6 +94,7 @@ MetaClient::Hooks Filesystem::Parts::meta_hooks() {
     if (is_started) follow(ring);
   };
   from_meta.on_changed = [this](const protocol::MetaReply& reply) {
+    inodes.rooms.learn(reply.rooms, reply.epoch);
     // What a change of ours touched goes into the cache.
     if (reply.repeated)
       cache.forget_before(reply.index);
@@ -183,6 +185,7 @@ Task<void> Filesystem::Parts::run_housekeeping() {
       // An fsync through another handle is for the bytes of closed ones too, while these may not be durable.
       return file.unsynced().empty() || file.is_gone() || now - file.use().last_used > 2 * timing::kDataSyncEvery;
     });
+    inodes.rooms.forget_unused();
     names.forget_durable();
     handles.forget_old_read_ahead();
     appends.give_back_unused();

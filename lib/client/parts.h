@@ -88,6 +88,7 @@ struct Filesystem::Parts {
   Holes holes;
   Appends appends;
   FileIo io;
+  Cloner cloner;
   Copier copier;
 
  private:

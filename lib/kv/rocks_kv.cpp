@@ -8,6 +8,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/table.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
@@ -28,6 +29,8 @@ constexpr std::size_t kMemtableSizeMax = std::size_t{4} << 30;
 /// Entries that load() brings in.
 constexpr int kLoadedMax = 256;
 constexpr int kLoadThreads = 4;
+/// Of the entries of a table: with so many removals it is compacted at once.
+constexpr double kRemovalsMax = 0.6;
 
 /// What background threads report, brought to the loop.
 struct Reports {
@@ -276,6 +279,9 @@ rocksdb::Options options_for(const RocksOptions& wanted) {
   options.manifest_preallocation_size = wanted.spare_bytes / 8;
   options.max_manifest_file_size = wanted.spare_bytes;
   options.level_compaction_dynamic_level_bytes = true;
+  // Else the space of what was removed comes back only when much more is written.
+  options.table_properties_collector_factories.push_back(
+      rocksdb::NewCompactOnDeletionCollectorFactory(0, 0, kRemovalsMax));
 
   // Nothing is flushed but by checkpoint(): not when memory fills, not at the end, not after an error.
   options.write_buffer_size = kMemtableSizeMax;

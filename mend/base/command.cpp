@@ -1,5 +1,10 @@
 #include "mend/base/command.h"
 
+#include <utility>
+
+#include "mend/base/answer.h"
+#include "rpc/arguments.h"
+
 namespace mendfs::mend {
 
 int exit_code_of(const Error& error) { return error.code == ErrorCode::Refused ? kExitNotWell : kExitNoAnswer; }
@@ -10,14 +15,26 @@ Error about(const std::string& path, const Error& error) {
   return error.code == ErrorCode::Refused ? Error{error.code, path + ": " + error.message} : error;
 }
 
+Task<Result<std::string>> path_from_root(Servers* servers, std::string path) {
+  const std::string mount = mount_around(path);
+  if (!mount.empty()) MENDFS_CO_TRY_VOID(co_await servers->ask("ring.status"));
+  const PathInMount found = path_in_mount(path, mount);
+  if (found.top == kRootInode) co_return found.path;
+  // The folder may have been renamed since it was mounted.
+  const std::string top = std::to_string(found.top);
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(rpc::Array(1, top));
+  MENDFS_CO_TRY(const rpc::Struct paths, members_of(co_await servers->ask("ns.paths", std::move(parameters))));
+  if (!paths.contains(top)) co_return Error(ErrorCode::Refused, "the folder that " + mount + " shows is gone");
+  MENDFS_CO_TRY(const std::string folder, rpc::as_text({paths.at(top)}, 0, "path"));
+  co_return found.path == "/" ? folder : folder + found.path;
+}
+
 Task<Outcome> run_choice(Choice* choice, Servers* servers) {
   if (choice->path != nullptr) {
-    const std::string mount = mount_around(*choice->path);
-    if (!mount.empty()) {
-      const auto answer = co_await servers->ask("ring.status");
-      if (!answer.ok()) co_return complain(answer.error());
-    }
-    *choice->path = path_from_root(*choice->path, mount);
+    const Result<std::string> path = co_await path_from_root(servers, *choice->path);
+    if (!path.ok()) co_return complain(path.error());
+    *choice->path = *path;
   }
   co_return co_await choice->run(*servers);
 }

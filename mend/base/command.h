@@ -42,10 +42,14 @@ struct Choice {
   Clues clues;
   std::function<Task<Outcome>(Servers&)> run;
   std::function<Outcome()> run_alone;  // instead: it asks no server
+  std::string key_file;                // --key; empty: not given
   std::string* path = nullptr;         // what add_path() has found; run() gets it as the metaserver knows it
 };
 
-/// Finds the path that was named, and runs the command. Says so if no metaserver leads: the mount would only wait.
+/// What the metaserver calls a path in a mount, of all of the filesystem or of a folder. Any other path is taken for
+/// one from the root already. Says so if no metaserver leads: the mount would only wait.
+Task<Result<std::string>> path_from_root(Servers* servers, std::string path);
+/// Finds the path that was named, and runs the command.
 Task<Outcome> run_choice(Choice* choice, Servers* servers);
 
 /// The options that say to which metaserver: before a subcommand or behind it.

@@ -11,14 +11,23 @@ void add_file_commands(CLI::App& group, Choice& choice);  // info, verify, heal
 void add_damaged(CLI::App& group, Choice& choice);
 void add_declare_lost(CLI::App& group, Choice& choice);
 void add_scrub(CLI::App& group, Choice& choice);
+void add_census(CLI::App& group, Choice& choice);
 void add_locks(CLI::App& group, Choice& choice);
+void add_init(CLI::App& group, Choice& choice);
+void add_join(CLI::App& group, Choice& choice);
+void add_token(CLI::App& app, Choice& choice);
+void add_host_commands(CLI::App& app, Choice& choice);
 void add_key_new(CLI::App& group, Choice& choice);
+void add_key_rotate(CLI::App& group, Choice& choice);
 void add_server_list(CLI::App& group, Choice& choice);
 void add_server_move(CLI::App& group, Choice& choice);
 void add_server_add(CLI::App& group, Choice& choice);
 void add_server_drain(CLI::App& group, Choice& choice);
 void add_server_replace(CLI::App& group, Choice& choice);
 void add_set(CLI::App& group, Choice& choice);
+void add_folder_commands(CLI::App& group, Choice& choice);  // du, trash, versions
+void add_clone(CLI::App& group, Choice& choice);
+void add_snapshot(CLI::App& app, Choice& choice);
 void add_simulate(CLI::App& app, Choice& choice);
 void add_meta(CLI::App& app, Choice& choice);
 void add_checkpoint(CLI::App& app, Choice& choice);
@@ -29,18 +38,26 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   app.fallthrough();  // --log-level may stand at the end, too
   app.footer(
       "The filesystem is the one that --metaserver or --at name, else the variable MENDFS_METASERVER, else the mount\n"
-      "that the current folder lies in, else the metaserver at port 1111 of this machine.\n\n"
+      "that the current folder lies in, else the one that this host has joined, else that at its port 1111.\n\n"
       "Exit code: 0 done; 1 refused by a server, or not all is well, and the error says why;\n"
       "2 no metaserver answers, or the command line is wrong.");
   add_clues(app, choice);
+  add_init(app, choice);
+  add_join(app, choice);
+  add_token(app, choice);
+  add_host_commands(app, choice);
   add_status(app, choice);
   add_events(app, choice);
   add_file_commands(app, choice);
   add_damaged(app, choice);
   add_declare_lost(app, choice);
   add_scrub(app, choice);
+  add_census(app, choice);
   add_locks(app, choice);
   add_set(app, choice);
+  add_folder_commands(app, choice);
+  add_snapshot(app, choice);
+  add_clone(app, choice);
   add_simulate(app, choice);
   CLI::App& server = *app.add_subcommand("server", "The dataservers of the filesystem");
   server.require_subcommand(1);
@@ -55,6 +72,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   CLI::App& key = *app.add_subcommand("key", "The key that all hosts of a filesystem share");
   key.require_subcommand(1);
   add_key_new(key, choice);
+  add_key_rotate(key, choice);
 }
 
 }  // namespace mendfs::mend

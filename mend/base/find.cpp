@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "cli/known_metaservers.h"
 #include "env/addresses.h"
 #include "protocol/meta/mount_xattr.h"
 
@@ -37,6 +38,7 @@ Result<Found> find_metaservers(const Clues& clues, const AskMount& ask_mount) {
   // Whatever is wrong with the current folder, nobody has asked for it.
   const Result<std::optional<std::string>> here = ask_mount(kCurrentFolder);
   if (here.ok() && *here) return from_text(**here, "the mount of the current folder");
+  if (!clues.known.empty()) return Found{clues.known, fmt::format("named by {}", cli::kMetaserversFile)};
   return Found{{kDefault}, fmt::format("by default; --metaserver, --at or {} name another", kVariable)};
 }
 

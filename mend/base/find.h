@@ -1,5 +1,6 @@
 // Which metaservers `mend` talks to: all, or some, of one group. The first clue counts: --metaserver, --at, the
-// variable MENDFS_METASERVER, the mount that the current folder lies in, port 1111 of this machine.
+// variable MENDFS_METASERVER, the mount that the current folder lies in, the filesystem that this host has joined,
+// port 1111 of this machine.
 #pragma once
 
 #include <functional>
@@ -18,6 +19,7 @@ struct Clues {
   std::vector<Address> metaservers;  // --metaserver; empty: not given
   std::string path;                  // --at; empty: not given
   std::string variable;              // MENDFS_METASERVER; empty: not set
+  std::vector<Address> known;        // cli::KnownMetaservers
 };
 
 struct Found {

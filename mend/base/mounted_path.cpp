@@ -34,8 +34,8 @@ std::string mount_around(const std::string& path) {
   return "";
 }
 
-std::string path_from_root(const std::string& path, const std::string& mount) {
-  const std::string as_it_is = path.starts_with('/') ? path : "/" + path;
+PathInMount path_in_mount(const std::string& path, const std::string& mount) {
+  PathInMount as_it_is{.path = path.starts_with('/') ? path : "/" + path};
   if (mount.empty()) return as_it_is;
   std::error_code error;
   fs::path root = fs::canonical(mount, error);
@@ -43,8 +43,9 @@ std::string path_from_root(const std::string& path, const std::string& mount) {
   while (root.has_relative_path() && device_of(root.parent_path()) == device_of(root)) root = root.parent_path();
   const fs::path file = fs::weakly_canonical(path, error);  // it may not exist, which the metaserver says
   const fs::path within = file.lexically_relative(root);
-  if (error || within.empty() || *within.begin() == "..") return as_it_is;
-  return within == "." ? "/" : "/" + within.string();
+  struct stat top {};
+  if (error || within.empty() || *within.begin() == ".." || ::stat(root.c_str(), &top) != 0) return as_it_is;
+  return {top.st_ino, within == "." ? "/" : "/" + within.string()};
 }
 
 }  // namespace mendfs::mend

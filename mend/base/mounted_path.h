@@ -1,6 +1,7 @@
 // A file's path from the root of its filesystem, for those who name it in a mount.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace mendfs::mend {
@@ -8,8 +9,12 @@ namespace mendfs::mend {
 /// The mountpoint of mendfs that `path` lies below, or a link to it; empty: it lies in no mount. Waits for no server.
 std::string mount_around(const std::string& path);
 
+struct PathInMount {
+  std::uint64_t top = 1;  // the inode of the folder that is mounted; 1: the root
+  std::string path;       // from there, with "/" in front
+};
 /// `mount`: mount_around(path). Without one, the path is taken for one from the root already. A mount waits until a
 /// metaserver leads.
-std::string path_from_root(const std::string& path, const std::string& mount);
+PathInMount path_in_mount(const std::string& path, const std::string& mount);
 
 }  // namespace mendfs::mend

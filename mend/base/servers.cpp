@@ -19,7 +19,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kAskTimeout = 2s;
-constexpr Duration kChangeTimeout = 30s;
 /// Of servers that run, on a busy machine. One that does not run is known at once by its closed port.
 constexpr Duration kLeaderTimeout = 15s;
 constexpr Duration kDataserverTimeout = 30s;
@@ -124,8 +123,8 @@ Task<Result<rpc::Value>> Servers::ask(std::string method, std::vector<rpc::Value
   return call_metaserver(std::move(method), std::move(parameters), kAskTimeout);
 }
 
-Task<Result<rpc::Value>> Servers::change(std::string method, std::vector<rpc::Value> parameters) {
-  return call_metaserver(std::move(method), std::move(parameters), kChangeTimeout);
+Task<Result<rpc::Value>> Servers::change(std::string method, std::vector<rpc::Value> parameters, Duration timeout) {
+  return call_metaserver(std::move(method), std::move(parameters), timeout);
 }
 
 Task<Result<rpc::Value>> Servers::ask_server(Address server, std::string method, std::vector<rpc::Value> parameters) {
@@ -134,6 +133,10 @@ Task<Result<rpc::Value>> Servers::ask_server(Address server, std::string method,
 
 Task<Result<rpc::Value>> Servers::glance_at(Address server, std::string method) {
   return call(std::move(server), std::move(method), {}, kAskTimeout);
+}
+
+Task<Result<std::string>> Servers::glance_at_target(Address server, std::string target) {
+  return network_.post(std::move(server), std::move(target), "", loop_.now() + kAskTimeout);
 }
 
 Task<Result<protocol::CheckReply>> Servers::check(std::string address, protocol::CheckRequest request) {

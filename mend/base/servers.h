@@ -17,6 +17,8 @@ namespace mendfs::mend {
 
 class Servers {
  public:
+  static constexpr Duration kChangeTimeout = std::chrono::seconds(30);
+
   Servers(Loop& loop, Network& network, Found found);
 
   /// The one that leads, once it was asked.
@@ -28,11 +30,14 @@ class Servers {
   Task<Result<rpc::Value>> ask(std::string method, std::vector<rpc::Value> parameters = {});
   /// Has the metaserver change something, which may take as long as other servers need. Errors as above; also
   /// OutcomeUnknown: it may have been done.
-  Task<Result<rpc::Value>> change(std::string method, std::vector<rpc::Value> parameters);
+  Task<Result<rpc::Value>> change(std::string method, std::vector<rpc::Value> parameters,
+                                  Duration timeout = kChangeTimeout);
   /// Asks any server, and waits as long as a busy one may need.
   Task<Result<rpc::Value>> ask_server(Address server, std::string method, std::vector<rpc::Value> parameters = {});
   /// The same, for what one can do without: it waits for a moment only.
   Task<Result<rpc::Value>> glance_at(Address server, std::string method);
+  /// The same for what a server tells beside XML-RPC.
+  Task<Result<std::string>> glance_at_target(Address server, std::string target);
   /// Asks a dataserver how its copies are. A reply has a part for each, and tells something of the first.
   Task<Result<protocol::CheckReply>> check(std::string address, protocol::CheckRequest request);
 

@@ -7,6 +7,7 @@
 #include <ctime>
 
 #include "mend/base/answer.h"
+#include "mend/files/folder_text.h"
 
 namespace mendfs::mend {
 namespace {
@@ -29,6 +30,14 @@ std::string outcome_of(const rpc::Struct& event) {
   return fmt::format("mended from dataserver {} in {:.1f} ms", number(event, "source"), real(event, "seconds") * 1000);
 }
 
+std::string describe_early_expiry(const rpc::Struct& event) {
+  const std::string why = event.contains("server")
+                              ? fmt::format("dataserver {} needed the space", number(event, "server"))
+                              : "it had too many names";
+  return fmt::format("{} the trash expired {} early ({}): {}\n", time_of(event),
+                     count_of(number(event, "files"), "file", "files"), bytes_text(number(event, "bytes")), why);
+}
+
 }  // namespace
 
 std::vector<rpc::Struct> events_of(const rpc::Value& listed, std::uint64_t server) {
@@ -49,10 +58,23 @@ void add_names(rpc::Struct& event, const EventNames& names) {
   if (client != names.clients.end()) event["client"] = client->second;
 }
 
+std::string orphans_text(std::uint64_t files, std::uint64_t bytes, bool is_held) {
+  return fmt::format("found {} ({}), data that no file had. The trash keeps it {}: mend trash list /lost+found",
+                     count_of(files, "orphan", "orphans"), bytes_text(bytes),
+                     is_held ? "until you empty it, since that is unusually much" : "for a week");
+}
+
 std::string describe_event(const rpc::Struct& event) {
+  if (text(event, "what") == "orphans")
+    return fmt::format("{} a census {}\n", time_of(event),
+                       orphans_text(number(event, "files"), number(event, "bytes"), flag(event, "held")));
+  if (text(event, "what") == "expired early") return describe_early_expiry(event);
   if (text(event, "what") == "emptied")
     return fmt::format("{} dataserver {} started with an empty store, and is rebuilt from the other copies\n",
                        time_of(event), number(event, "server"));
+  if (text(event, "what") == "token")
+    return fmt::format("{} {} at {} fetched the key from dataserver {}, with the token {}\n", time_of(event),
+                       text(event, "host"), text(event, "peer"), number(event, "server"), text(event, "token"));
   const std::string path = text(event, "path");
   const std::string file = path.empty() ? fmt::format("inode {}", number(event, "inode")) : path;
   const std::uint64_t count = number(event, "blocks");

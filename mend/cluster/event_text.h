@@ -24,4 +24,7 @@ void add_names(rpc::Struct& event, const EventNames& names);
 /// A line, with its end.
 std::string describe_event(const rpc::Struct& event);
 
+/// "found the data of 3 files ...", and what becomes of it.
+std::string orphans_text(std::uint64_t files, std::uint64_t bytes, bool is_held);
+
 }  // namespace mendfs::mend

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "env/future.h"
+#include "env/posix/sockets/key_report.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "mend/cluster/event_text.h"
@@ -37,10 +38,13 @@ class EventReader {
 
  private:
   Task<Result<rpc::Value>> ask_slot(rpc::Struct slot);
+  Task<std::vector<rpc::Struct>> ask_for_token_uses(rpc::Struct slot);
   Task<void> name(std::vector<rpc::Struct>* events, const rpc::Struct* status);
 
   Servers& servers_;
   std::map<std::uint64_t, std::uint64_t> seen_;  // the last number of each dataserver
+  std::uint64_t trash_seen_ = 0;                 // the time of the last event of the trash
+  std::set<std::string> seen_uses_;
   std::set<std::uint64_t> silent_;
 };
 
@@ -49,6 +53,25 @@ Task<Result<rpc::Value>> EventReader::ask_slot(rpc::Struct slot) {
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(std::to_string(seen_[number(slot, "slot")]));
   co_return co_await servers_.ask_server(std::move(address), "events.list", std::move(parameters));
+}
+
+/// None of a dataserver that has no key.
+Task<std::vector<rpc::Struct>> EventReader::ask_for_token_uses(rpc::Struct slot) {
+  std::vector<rpc::Struct> events;
+  const Result<Address> address = parse_address(text(slot, "address"));
+  if (!address.ok()) co_return events;
+  const Result<std::string> answer = co_await servers_.glance_at_target(*address, kKeysTarget);
+  const std::optional<KeyReport> report = KeyReport::parse(answer.ok() ? *answer : "");
+  if (!report) co_return events;
+  for (const TokenUse& use : report->uses)
+    if (seen_uses_.insert(use.text()).second)
+      events.push_back({{"what", "token"},
+                        {"found_ns", use.time},
+                        {"server", number(slot, "slot")},
+                        {"token", use.token},
+                        {"peer", use.peer},
+                        {"host", use.host}});
+  co_return events;
 }
 
 Task<void> EventReader::name(std::vector<rpc::Struct>* events, const rpc::Struct* status) {
@@ -79,6 +102,7 @@ Task<Result<std::vector<rpc::Struct>>> EventReader::read() {
   for (const rpc::Struct& slot : slots) questions.push_back(ask_slot(slot));
   const std::vector<Result<rpc::Value>> answers = co_await all_of(servers_.loop(), std::move(questions));
   std::vector<rpc::Struct> events;
+  std::vector<Task<std::vector<rpc::Struct>>> token_questions;
   silent_.clear();
   for (std::size_t i = 0; i < slots.size(); ++i) {
     const std::uint64_t slot = number(slots[i], "slot");
@@ -86,12 +110,20 @@ Task<Result<std::vector<rpc::Struct>>> EventReader::read() {
       silent_.insert(slot);
       continue;
     }
+    token_questions.push_back(ask_for_token_uses(slots[i]));
     for (rpc::Struct& event : events_of(*answers[i], slot)) {
       seen_[slot] = number(event, "number");
       events.push_back(std::move(event));
     }
   }
   if (!events.empty()) co_await name(&events, status);
+  for (rpc::Struct& event : structs(part_of(*status, "trash"), "events")) {
+    if (number(event, "found_ns") <= trash_seen_) continue;
+    trash_seen_ = number(event, "found_ns");
+    events.push_back(std::move(event));
+  }
+  const std::vector<std::vector<rpc::Struct>> uses = co_await all_of(servers_.loop(), std::move(token_questions));
+  for (const std::vector<rpc::Struct>& some : uses) events.insert(events.end(), some.begin(), some.end());
   sort_events(events);
   co_return events;
 }
@@ -136,7 +168,8 @@ void add_events(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<EventOptions>();
   CLI::App& app = add_command(group, "events",
                               "Shows what the dataservers have found damaged, the newest 1000 events of each: when, by "
-                              "whom, which blocks, and where the good copy came from.",
+                              "whom, which blocks, and where the good copy came from. Also when files left the trash "
+                              "early, when a census found orphans, and each use of a token.",
                               choice);
   app.add_flag("--follow,-f", options->follow, "Go on, and show new events as they come");
   app.add_flag("--json", options->as_json, "Print a line of JSON for each");

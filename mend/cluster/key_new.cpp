@@ -1,17 +1,15 @@
 // `mend key new`: a key for all hosts of a filesystem.
-#include <fmt/core.h>
 #include <grp.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
 #include <memory>
 #include <string>
 
+#include "env/posix/sockets/key_lines.h"
 #include "mend/base/commands.h"
 
 namespace mendfs::mend {
@@ -32,12 +30,9 @@ Result<void> close_to_others(int file) {
 }
 
 Result<void> write_new_key(std::FILE* file) {
-  std::array<unsigned char, 32> bytes{};
-  if (::getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size()))
-    return error_from_errno(errno, "no random numbers");
+  MENDFS_TRY(const SharedSecret secret, random_secret(kKeySize));
   MENDFS_TRY_VOID(close_to_others(::fileno(file)));
-  std::string line;
-  for (const unsigned char byte : bytes) line += fmt::format("{:02x}", byte);
+  const std::string line = to_hex_digits(secret.bytes);
   if (std::fprintf(file, "%s\n", line.c_str()) < 0 || std::fflush(file) != 0)
     return error_from_errno(errno, "the key cannot be written");
   return {};

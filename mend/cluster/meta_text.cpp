@@ -12,11 +12,6 @@ namespace {
 
 constexpr std::uint64_t kSilentAfterMs = 3000;
 
-bool answers(const rpc::Struct& member) {
-  if (flag(member, "is_self")) return true;
-  return member.contains("silent_ms") && number(member, "silent_ms") < kSilentAfterMs;
-}
-
 /// Followers hear the leader only, so one of them knows nothing of the others.
 bool is_unheard(const rpc::Struct& member, const rpc::Struct& status) {
   const std::string leader = text(status, "leader");
@@ -27,7 +22,7 @@ bool is_unheard(const rpc::Struct& member, const rpc::Struct& status) {
 std::string state_of_member(const rpc::Struct& member, std::uint64_t last, bool is_leader) {
   if (is_leader) return "leads";
   if (flag(member, "is_replaced")) return "has another directory than before: add it again with \"mend meta add\"";
-  if (!answers(member)) {
+  if (!member_answers(member)) {
     if (!member.contains("silent_ms")) return "does not answer";
     return fmt::format("has not answered for {} s", number(member, "silent_ms") / 1000);
   }
@@ -39,7 +34,7 @@ std::string state_of_member(const rpc::Struct& member, std::uint64_t last, bool 
 
 std::string state_beside_dataservers(const rpc::Struct& member) {
   if (flag(member, "is_replaced")) return "up, with another directory than before";
-  if (!answers(member))
+  if (!member_answers(member))
     return member.contains("silent_ms") ? fmt::format("down for {} s", number(member, "silent_ms") / 1000) : "down";
   return flag(member, "votes") ? "up" : "up, catching up";
 }
@@ -47,7 +42,7 @@ std::string state_beside_dataservers(const rpc::Struct& member) {
 /// What follows from it that some members are away.
 std::string consequence(const std::vector<rpc::Struct>& members) {
   const auto votes = [](const rpc::Struct& member) { return flag(member, "votes"); };
-  const auto is_there = [&](const rpc::Struct& member) { return votes(member) && answers(member); };
+  const auto is_there = [&](const rpc::Struct& member) { return votes(member) && member_answers(member); };
   const auto left = std::count_if(members.begin(), members.end(), is_there);
   const auto needed = std::count_if(members.begin(), members.end(), votes) / 2 + 1;
   if (left < needed) return fmt::format("until {} of them are there, names cannot be looked up", needed);
@@ -56,6 +51,11 @@ std::string consequence(const std::vector<rpc::Struct>& members) {
 }
 
 }  // namespace
+
+bool member_answers(const rpc::Struct& member) {
+  if (flag(member, "is_self")) return true;
+  return member.contains("silent_ms") && number(member, "silent_ms") < kSilentAfterMs;
+}
 
 std::string describe_followers(const rpc::Struct& status) {
   const std::vector<rpc::Struct> members = structs(status, "members");
@@ -66,7 +66,7 @@ std::string describe_followers(const rpc::Struct& status) {
     lines += fmt::format("metaserver   {:<21} {}\n", address, state_beside_dataservers(member));
     if (flag(member, "is_replaced"))
       lines += fmt::format("             add it again: mend meta add {}\n", address);
-    else if (!answers(member))
+    else if (!member_answers(member))
       lines += fmt::format("             start it again: {}\n", consequence(members));
   }
   return lines;
@@ -94,7 +94,7 @@ std::string trouble_in_group(const rpc::Struct& status) {
     const std::string address = text(member, "address");
     if (flag(member, "is_replaced"))
       return fmt::format("the metaserver at {} has another directory than before: mend meta add {}", address, address);
-    if (!answers(member)) return fmt::format("the metaserver at {} does not answer: start it again", address);
+    if (!member_answers(member)) return fmt::format("the metaserver at {} does not answer: start it again", address);
     if (!flag(member, "votes")) return fmt::format("the metaserver at {} is catching up: it votes soon", address);
   }
   return "";

@@ -14,4 +14,7 @@ std::string describe_followers(const rpc::Struct& status);
 /// What is wrong first of all, and what to do. Empty: there is a leader, and all members answer it.
 std::string trouble_in_group(const rpc::Struct& status);
 
+/// A member of meta.status, as the leader has heard it.
+bool member_answers(const rpc::Struct& member);
+
 }  // namespace mendfs::mend

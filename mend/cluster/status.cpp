@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/known_metaservers.h"
 #include "env/clock_sync.h"
 #include "env/future.h"
 #include "mend/base/answer.h"
@@ -36,6 +37,15 @@ Task<Unit> refresh_if_up(Servers* servers, rpc::Value* slot, ClockLook metaserve
   co_return Unit{};
 }
 
+/// So a host that has joined learns of later metaservers without a mount.
+void remember_group(const rpc::Struct& group) {
+  std::vector<Address> members;
+  for (const rpc::Struct& member : structs(group, "members"))
+    if (Result<Address> address = parse_address(text(member, "address")); address.ok())
+      members.push_back(std::move(*address));
+  cli::remember_metaservers(members);
+}
+
 Task<Result<rpc::Struct>> ask_status(Servers* servers) {
   std::vector<rpc::Value> parameters{kCountWaitSeconds};
   ClockLook clock{.begun = servers->loop().wall_now()};
@@ -52,6 +62,7 @@ Task<Result<rpc::Struct>> ask_status(Servers* servers) {
   }
   if (Result<rpc::Value> group = co_await servers->ask("meta.status"); group.ok())
     (*status)["group"] = std::move(*group);
+  remember_group(part_of(*status, "group"));
   co_return std::move(*status);
 }
 

@@ -10,12 +10,12 @@
 #include "mend/base/answer.h"
 #include "mend/cluster/host_text.h"
 #include "mend/cluster/meta_text.h"
+#include "mend/files/folder_text.h"
+#include "protocol/common/full_disk.h"
 
 namespace mendfs::mend {
 namespace {
 
-/// Bytes beyond the reserve: the other dataservers refuse writes on behalf of one that has less.
-constexpr std::uint64_t kFullBelow = 8u << 20;
 /// With more dataservers than this, each gets one line.
 constexpr std::size_t kDetailedSlotsMax = 16;
 constexpr std::size_t kFindingsShownMax = 8;
@@ -37,7 +37,8 @@ std::string duration_of(const rpc::Struct& members, const std::string& milliseco
 }
 
 bool is_full(const rpc::Struct& slot) {
-  return number(slot, "total_bytes") > 0 && number(slot, "free_bytes") < kFullBelow;
+  const std::uint64_t size = number(slot, "total_bytes");
+  return size > 0 && number(slot, "free_bytes") < protocol::full_below(size);
 }
 
 std::string rebuild_of(const rpc::Struct& slot) {
@@ -95,6 +96,24 @@ std::string describe_verdict(const rpc::Struct& verdict) {
   if (findings.size() > kFindingsShownMax)
     lines += fmt::format("And {} more\n  `mend status --json` has all.\n", findings.size() - kFindingsShownMax);
   return lines + "\n";
+}
+
+/// Nothing for a filesystem that has none.
+std::string describe_trash_reach(const rpc::Struct& trash, std::uint64_t now) {
+  const std::uint64_t count = number(trash, "entries");
+  const std::uint64_t oldest = number(trash, "oldest_ns");
+  const std::uint64_t gaps = number(trash, "incomplete_until_ns");
+  const std::uint64_t retention = number(trash, "root_seconds") * 1'000'000'000;
+  if (count == 0 && retention == 0) return "";
+  const auto ago = [now](std::uint64_t time) {
+    return fmt::format("{} ({})", duration(static_cast<double>(now - std::min(now, time)) / 1e9), moment_text(time));
+  };
+  std::string line = count == 0 ? "trash        empty"
+                                : fmt::format("trash        {}, {}, reaches back {}", count_of(count, "name", "names"),
+                                              bytes_text(number(trash, "bytes")), ago(oldest));
+  if (gaps != 0 && ((count > 0 && gaps >= oldest) || gaps + retention > now))
+    line += "; space was short, so it is complete only for " + ago(gaps);
+  return line + "\n";
 }
 
 /// Ranges of which there are not as many complete copies as there should be.
@@ -161,6 +180,7 @@ std::string describe(const std::string& metaserver, const rpc::Struct& status) {
     for (const rpc::Value& range : lost) ranges.push_back(number({{"range", range}}, "range"));
     lines += fmt::format("once given up as lost: the placement groups {}\n", fmt::join(ranges, ", "));
   }
+  lines += describe_trash_reach(part_of(status, "trash"), number(status, "time_ns"));
   // Gateways have no mountpoint, and neither has the metaserver, which moves files that follow "mend set".
   for (const rpc::Struct& session : structs(status, "sessions")) {
     const std::string client = text(session, "client");

@@ -14,19 +14,29 @@ using protocol::CheckedRun;
 
 bool is_stored(const CheckedRun& run) { return run.state != BlockState::Absent && run.state != BlockState::Unknown; }
 
+std::uint32_t highest_layer(const std::vector<CheckedRun>& row) {
+  std::uint32_t highest = UINT32_MAX;
+  for (const CheckedRun& run : row)
+    if (is_stored(run)) highest = std::min(highest, run.layer);
+  return highest == UINT32_MAX ? 0 : highest;
+}
+
 /// Nothing: they are holes.
 std::vector<CopyState> judge_row(const std::vector<CheckedRun>& row,
                                  const std::vector<std::optional<protocol::CheckedPart>>& answers) {
   const bool is_anywhere = std::ranges::any_of(row, is_stored);
   if (!is_anywhere && std::ranges::count(row, BlockState::Absent, &CheckedRun::state) > 0) return {};
-  const Version newest = std::ranges::max(row, {}, &CheckedRun::version).version;
+  const std::uint32_t layer = highest_layer(row);
+  Version newest;
+  for (const CheckedRun& run : row)
+    if (run.layer == layer) newest = std::max(newest, run.version);
   std::vector<CopyState> copies;
   for (std::size_t i = 0; i < row.size(); ++i) {
     if (!answers[i] || !is_anywhere)
       copies.push_back(CopyState::Unknown);
-    else if (row[i].state == BlockState::Bad)
+    else if (row[i].state == BlockState::Bad && row[i].layer == layer)
       copies.push_back(CopyState::Damaged);
-    else if (!is_stored(row[i]) || row[i].state == BlockState::Lost)
+    else if (!is_stored(row[i]) || row[i].state == BlockState::Lost || row[i].layer != layer)
       copies.push_back(CopyState::Missing);
     else
       copies.push_back(row[i].version < newest ? CopyState::Outdated : CopyState::Good);
@@ -48,6 +58,11 @@ Result<LocatedFile> read_located(const std::string& path, const rpc::Value& answ
   const Result<Layout> layout = protocol::read_layout(*members);
   if (!layout.ok() || file.data_number == 0) return nonsense;
   file.layout = *layout;
+  for (const rpc::Struct& layer : structs(*members, "layers")) {
+    file.below.push_back({number(layer, "data_number"), {}, number(layer, "limit")});
+    if (number(layer, "references") > 1)
+      file.shared_from = std::min(file.shared_from, static_cast<std::uint32_t>(file.below.size()));
+  }
   for (const rpc::Value& address : list(*members, "addresses"))
     file.addresses.push_back(text({{"address", address}}, "address"));
   for (const rpc::Value& host : list(*members, "hosts")) file.hosts.push_back(text({{"host", host}}, "host"));
@@ -96,10 +111,12 @@ std::uint32_t judge(const BlockRun& blocks, const std::vector<std::optional<prot
   for (const std::optional<protocol::CheckedPart>& answer : answers) parts.push_back(answer.value_or(silence));
   std::uint32_t done = 0;
   for (const std::vector<CheckedRun>& row : protocol::side_by_side(std::move(parts))) {
-    BlockCopies run{protocol::blocks_from(blocks, done, row.front().count), judge_row(row, answers)};
+    BlockCopies run{protocol::blocks_from(blocks, done, row.front().count), judge_row(row, answers),
+                    highest_layer(row)};
     done += run.blocks.count;
     if (run.copies.empty() || run.blocks.count == 0) continue;
-    BlockRun* const last = found.empty() || found.back().copies != run.copies ? nullptr : &found.back().blocks;
+    const bool is_alike = !found.empty() && found.back().copies == run.copies && found.back().layer == run.layer;
+    BlockRun* const last = is_alike ? &found.back().blocks : nullptr;
     if (last != nullptr && last->at(last->count) == run.blocks.first && run.blocks.count <= UINT32_MAX - last->count)
       last->count += run.blocks.count;
     else

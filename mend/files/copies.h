@@ -24,6 +24,12 @@ struct LocatedFile {
   std::uint64_t data_number = 0;           // by which dataservers know it
   std::vector<std::string> hosts = {};     // by slot; empty: not known
   std::uint64_t host_count = 0;            // of the filesystem
+  std::vector<Layer> below = {};           // as in protocol::FileRef, without cuts
+  std::uint32_t shared_from = UINT32_MAX;  // others lie on this layer, too, and so on all below it
+
+  InodeNumber number_of(std::uint32_t layer) const {
+    return layer == 0 || layer > below.size() ? data_number : below[layer - 1].number;
+  }
   std::string host_of(Slot slot) const { return slot < hosts.size() ? hosts[slot] : ""; }
   std::uint64_t block_count() const { return (size + layout.block_size - 1) / layout.block_size; }
   const std::vector<Slot>& holders_of(BlockIndex block) const { return holders[column_of(block, layout)]; }
@@ -42,6 +48,8 @@ inline bool is_wrong(CopyState state) { return state != CopyState::Good && state
 struct BlockCopies {
   BlockRun blocks;
   std::vector<CopyState> copies;  // as LocatedFile::holders_of()
+  std::uint32_t layer = 0;        // the highest in which any holder has them
+
   bool is_wrong() const;
   bool operator==(const BlockCopies&) const = default;
 };

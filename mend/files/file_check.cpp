@@ -30,7 +30,7 @@ using Answer = std::optional<protocol::CheckedPart>;
 Task<Answer> ask_for_blocks(Servers* servers, CheckedFile* checked, Slot slot, BlockRun blocks) {
   if (checked->silent.contains(slot)) co_return std::nullopt;
   protocol::CheckRequest request;
-  request.parts.push_back({checked->file.data_number, checked->file.layout, blocks, true});
+  request.parts.push_back({checked->file.data_number, checked->file.layout, blocks, true, checked->file.below});
   Result<protocol::CheckReply> reply = co_await servers->check(checked->file.addresses[slot], std::move(request));
   if (reply.ok()) co_return std::move(reply->parts.front());
   checked->silent.emplace(slot, reply.error().message);
@@ -71,7 +71,8 @@ Task<Result<LocatedFile>> locate(Servers* servers, std::string path) {
   co_return read_located(path, *answer);
 }
 
-Task<Result<std::uint64_t>> mend_run(Servers* servers, const LocatedFile* file, Slot slot, BlockRun blocks) {
+Task<Result<std::uint64_t>> mend_run(Servers* servers, const LocatedFile* file, Slot slot, InodeNumber data_number,
+                                     BlockRun blocks) {
   MENDFS_CO_TRY(const Address server, parse_address(file->addresses[slot]));
   // A server that has lost all of the file does not know how it is laid out.
   rpc::Struct layout;
@@ -79,7 +80,7 @@ Task<Result<std::uint64_t>> mend_run(Servers* servers, const LocatedFile* file, 
   std::uint64_t mended = 0;
   while (blocks.count > 0) {
     const std::uint32_t count = std::min(blocks.count, kBytesMendedAtOnce / file->layout.block_size);
-    std::vector<rpc::Value> parameters{std::to_string(file->data_number), std::to_string(blocks.first), layout, count};
+    std::vector<rpc::Value> parameters{std::to_string(data_number), std::to_string(blocks.first), layout, count};
     const Result<rpc::Value> answer = co_await servers->ask_server(server, "block.repair", std::move(parameters));
     MENDFS_CO_TRY(const rpc::Struct members, members_of(answer));
     mended += number(members, "repaired");
@@ -104,8 +105,8 @@ Task<Result<CheckedFile>> check_copies(Servers* servers, std::string path) {
     std::ranges::sort(checked.blocks, {}, [](const BlockCopies& copies) { return copies.blocks.first; });
     // Bytes that were moved or cut off meanwhile look like holes.
     MENDFS_CO_TRY(file, co_await locate(servers, path));
-    if (file.data_number == checked.file.data_number && file.size >= checked.file.size &&
-        (checked.silent.empty() || file.holders == checked.file.holders))
+    if (file.data_number == checked.file.data_number && file.below == checked.file.below &&
+        file.size >= checked.file.size && (checked.silent.empty() || file.holders == checked.file.holders))
       co_return checked;
   }
   co_return Error{ErrorCode::Refused, path + " is replaced, truncated or moved again and again: try later"};
@@ -118,7 +119,8 @@ Task<Mended> mend_copies(Servers* servers, CheckedFile checked) {
     for (std::size_t copy = 0; copy < wrong.copies.size(); ++copy) {
       const Slot slot = checked.file.holders_of(wrong.blocks.first)[copy];
       if (!is_wrong(wrong.copies[copy]) || failed.contains(slot)) continue;
-      const Result<std::uint64_t> count = co_await mend_run(servers, &checked.file, slot, wrong.blocks);
+      const Result<std::uint64_t> count =
+          co_await mend_run(servers, &checked.file, slot, checked.file.number_of(wrong.layer), wrong.blocks);
       if (count.ok()) {
         mended.count += *count;
         continue;

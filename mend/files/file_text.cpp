@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "mend/base/answer.h"
 #include "mend/base/server_names.h"
 
 namespace mendfs::mend {
@@ -29,6 +30,13 @@ std::vector<std::pair<BlockIndex, const BlockCopies*>> each_block(const CheckedF
     for (std::uint32_t i = 0; i < run.blocks.count; ++i) blocks.emplace_back(run.blocks.at(i), &run);
   std::ranges::sort(blocks, {}, [](const auto& block) { return block.first; });
   return blocks;
+}
+
+std::uint64_t count_shared(const CheckedFile& checked) {
+  std::uint64_t count = 0;
+  for (const BlockCopies& run : checked.blocks)
+    if (run.layer >= checked.file.shared_from) count += run.blocks.count;
+  return count;
 }
 
 std::uint64_t unplaced_of(const BlockCopies& run, const LocatedFile& file) {
@@ -72,6 +80,9 @@ std::string describe(const CheckedFile& checked, bool with_blocks) {
   std::string lines =
       fmt::format("{}: {} bytes, inode {}, {} blocks of {} bytes, {} copies of each\n", file.path, file.size,
                   file.inode, count_copies(checked).blocks, file.layout.block_size, file.layout.copy_count);
+  if (!file.below.empty())
+    lines += fmt::format("{} blocks are shared with clones, versions or snapshots; {} below its own\n",
+                         count_shared(checked), count_of(file.below.size(), "layer lies", "layers lie"));
   for (const auto& [slot, by_state] : count_by_slot(checked)) {
     std::vector<std::string> counts;
     for (const auto& [state, count] : by_state) counts.push_back(fmt::format("{} {}", count, to_text(state)));
@@ -102,6 +113,8 @@ ordered_json to_json(const CheckedFile& checked, bool with_blocks) {
                     {"size", std::to_string(file.size)},
                     {"block_size", file.layout.block_size},
                     {"blocks", counts.blocks},
+                    {"blocks_shared", count_shared(checked)},
+                    {"layers", file.below.size()},
                     {"copies_good", counts.good},
                     {"copies_wrong", counts.wrong},
                     {"copies_unknown", counts.unknown},

@@ -1,12 +1,17 @@
-// `mend set`: how many copies there are of what is in a folder.
+// `mend set`: how many copies there are of what is in a folder, its quota and its trash.
 #include <fmt/core.h>
 
+#include <charconv>
 #include <memory>
 #include <utility>
 
+#include "base/byte_size.h"
+#include "base/text.h"
 #include "cli/redundancy.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
+#include "mend/base/folder_calls.h"
+#include "mend/files/folder_text.h"
 
 namespace mendfs::mend {
 namespace {
@@ -25,24 +30,105 @@ std::string size_text(std::uint64_t size) {
 struct SetOptions {
   std::string path;
   cli::Redundancy wanted;
+  protocol::FolderSettings settings;
   bool as_json = false;
 };
 
+bool is_no_quota(std::string_view text) { return text == "off" || text == "none"; }
+
+Result<std::uint64_t> parse_quota(std::string_view text) {
+  return is_no_quota(text) ? Result<std::uint64_t>(0) : parse_byte_size(text);
+}
+
+Result<std::uint64_t> parse_quota_of_files(std::string_view text) {
+  std::uint64_t count = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
+  if (is_no_quota(text) || (error == std::errc{} && end == text.data() + text.size() && count <= INT64_MAX))
+    return count;
+  return Error{ErrorCode::InvalidArgument, fmt::format("'{}' is no number of files, nor off", as_one_line(text))};
+}
+
+template <class T>
+CLI::Option* add_setting(CLI::App& app, const std::string& name, std::optional<T>& target,
+                         Result<T> (*parse)(std::string_view), const std::string& description) {
+  const auto check = [parse](const std::string& text) {
+    const Result<T> parsed = parse(text);
+    return parsed.ok() ? std::string() : parsed.error().message;
+  };
+  return app
+      .add_option_function<std::string>(
+          name, [&target, parse](const std::string& text) { target = *parse(text); }, description)
+      ->check(CLI::Validator(check, ""));
+}
+
+/// Nothing: they were only asked about, and the metaserver cannot tell them yet.
+Task<Result<std::optional<protocol::FolderReply>>> set_quota_and_trash(Servers* servers, SetOptions options) {
+  const protocol::FolderSettings& wanted = options.settings;
+  const bool is_change = wanted.quota_bytes || wanted.quota_files || wanted.trash;
+  protocol::FolderRequest request;
+  request.action = is_change ? protocol::FolderRequest::Action::Set : protocol::FolderRequest::Action::Measure;
+  request.settings = wanted;
+  Target target;
+  target.path = options.path;
+  Result<protocol::FolderReply> reply = co_await ask_folder(servers, std::move(target), std::move(request));
+  if (reply.ok()) co_return std::optional(std::move(*reply));
+  if (is_change || reply.code() == ErrorCode::Unavailable) co_return reply.error();
+  co_return std::optional<protocol::FolderReply>();
+}
+
+std::string describe_retention(const protocol::FolderReply& reply, bool is_set) {
+  if (reply.trash != 0) return fmt::format("trash: deleted files are kept for {}\n", time_span_text(reply.trash));
+  return is_set ? "trash: off. What is in it stays until its time is over, or until mend trash empty.\n" : "";
+}
+
+/// Refuses what the metaserver would, before anything is changed.
+Task<Result<void>> check_quota_and_trash(Servers* servers, SetOptions options) {
+  const protocol::FolderSettings& wanted = options.settings;
+  if (!wanted.quota_bytes && !wanted.quota_files && !wanted.trash) co_return Result<void>();
+  Target target;
+  target.path = options.path;
+  protocol::FolderRequest measure;
+  MENDFS_CO_TRY(const protocol::FolderReply now, co_await ask_folder(servers, std::move(target), std::move(measure)));
+  const auto is_below = [](std::uint64_t quota, std::uint64_t used) { return quota != 0 && quota < used; };
+  if (is_below(wanted.quota_bytes.value_or(0), now.amount.bytes) ||
+      is_below(wanted.quota_files.value_or(0), now.amount.files + now.amount.directories))
+    co_return Error{ErrorCode::Refused, fmt::format("{}: the folder has {} already, which is more than that quota",
+                                                    as_one_line(options.path), amount_text(now.amount))};
+  co_return Result<void>();
+}
+
 Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   const cli::Redundancy& wanted = options.wanted;
+  const bool migrates = wanted.copies || wanted.write_min || wanted.block_size;
+  if (migrates) {
+    const Result<void> fits = co_await check_quota_and_trash(servers, options);
+    if (!fits.ok()) co_return complain(fits.error());
+  }
   std::vector<rpc::Value> parameters{options.path, wanted.copies.value_or(0), wanted.write_min.value_or(0),
                                      wanted.block_size.value_or(0)};
   const auto answer = co_await servers->change("ns.set_redundancy", std::move(parameters));
   if (!answer.ok()) co_return complain(about(options.path, answer.error()));
-  if (options.as_json) co_return Outcome{kExitDone, print(to_json(*answer)), ""};
   const rpc::Struct* kept = answer->get<rpc::Struct>();
   if (kept == nullptr) co_return complain({ErrorCode::Unavailable, "the metaserver gave no answer: another version?"});
+  const Result<std::optional<protocol::FolderReply>> limits = co_await set_quota_and_trash(servers, options);
+  if (!limits.ok())
+    co_return complain({limits.code(), limits.error().message + (migrates ? "; only how files are kept was set" : "")});
+  const std::optional<protocol::FolderReply>& folder = *limits;
+  if (options.as_json) {
+    rpc::Struct all = *kept;
+    if (folder) all.merge(members_of_settings(*folder));
+    co_return Outcome{kExitDone, print(to_json(std::move(all))), ""};
+  }
   std::string lines =
       fmt::format("{}: copies {}, write-min {}, block size {}: {}\n", options.path, number(*kept, "copies"),
                   number(*kept, "write_min"), size_text(number(*kept, "block_size")), text(*kept, "survives"));
+  if (folder) lines += describe_settings(*folder) + describe_retention(*folder, options.settings.trash.has_value());
   const std::uint64_t following = number(*kept, "following");
-  if (wanted.copies || wanted.write_min || wanted.block_size)
-    lines += "Existing files are migrated in the background. Without options, this command shows the progress.\n";
+  if (migrates)
+    lines +=
+        "Existing files are migrated in the background. Clones share no blocks afterwards, so each takes its full "
+        "size.\n"
+        "Without options, this command shows the progress.\n";
   else if (following > 0)
     lines += fmt::format("still migrating: {}\n", count_of(following, "folder", "folders"));
   for (const rpc::Struct& file : structs(*kept, "waiting"))
@@ -57,9 +143,21 @@ void add_set(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<SetOptions>();
   CLI::App& app = add_command(group, "set",
                               "Sets how the files in a folder are kept, and says which losses they survive. Existing "
-                              "files are migrated in the background. What is not named stays as it is.",
+                              "files are migrated in the background. Clones share no blocks afterwards, so each takes "
+                              "its full size. Also sets its quota and its trash. What is not "
+                              "named stays as it is.",
                               choice);
   cli::add_redundancy(app, options->wanted);
+  protocol::FolderSettings& settings = options->settings;
+  add_setting(app, "--trash", settings.trash, &parse_retention,
+              "Keep deleted and replaced files for so long, as in 24h or 7d; off; or inherit: as the folder above")
+      ->type_name("TIME");
+  add_setting(app, "--quota", settings.quota_bytes, &parse_quota,
+              "All files below have at most this size together, as in 100G; or off")
+      ->type_name("SIZE");
+  add_setting(app, "--quota-files", settings.quota_files, &parse_quota_of_files,
+              "At most so many files and folders are below; or off")
+      ->type_name("N");
   app.add_flag("--json", options->as_json, "Print JSON");
   add_path(app, "path", options->path, "The folder, in a mount, or as /folder from the root of the filesystem", choice)
       ->required();

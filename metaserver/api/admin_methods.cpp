@@ -6,6 +6,7 @@
 #include <set>
 
 #include "metaserver/health/hosts.h"
+#include "metaserver/undo/trash_status.h"
 #include "protocol/common/timing.h"
 #include "rpc/arguments.h"
 
@@ -161,6 +162,12 @@ Result<Struct> AdminMethods::describe_ring() {
   out["cluster"] = ring ? to_string(ring->cluster.cluster) : std::string();
   out["drain_space_missing"] = ring ? health_.drain_space_missing(*ring) : 0;
   out["inodes"] = inodes;
+  MENDFS_TRY(const bool are_counted, submitter_.checked(names_.are_names_counted()));
+  if (ring && are_counted) {
+    MENDFS_TRY(const FolderRecord root, submitter_.checked(names_.folder(kRootInode)));
+    out["sums"] = Struct{{"bytes", root.sums.bytes()}, {"files", root.sums.files}, {"folders", root.sums.directories}};
+  }
+  MENDFS_TRY(out["trash"], submitter_.checked(describe_trash(names_)));
   out["sizes_pending"] = std::uint64_t{sizes.size()};
   out["cuts_pending"] = std::uint64_t{cuts_.pending_count()};
   out["epoch"] = incarnation_.epoch;

@@ -43,6 +43,29 @@ std::vector<InodeNumber> named_by(const Request& request) {
   return inodes;
 }
 
+/// The files, or the directories of new ones, whose quotas the asker has to know.
+std::vector<InodeNumber> limited_in(const MakeRequest& request) {
+  return std::vector<InodeNumber>(request.open_for_write ? 1 : 0, request.parent);
+}
+std::vector<InodeNumber> limited_in(const OpenRequest& request) {
+  return std::vector<InodeNumber>(request.write ? 1 : 0, request.inode);
+}
+std::vector<InodeNumber> limited_in(const SetAttributesRequest& request) {
+  return std::vector<InodeNumber>(request.size ? 1 : 0, request.inode);
+}
+std::vector<InodeNumber> limited_in(const StatFsRequest& request) { return {request.at}; }
+std::vector<InodeNumber> limited_in(const CloneRequest& request) { return {request.inode}; }
+std::vector<InodeNumber> limited_in(const ReportRequest& request) { return {request.inode}; }
+std::vector<InodeNumber> limited_in(const ReportManyRequest& request) {
+  std::vector<InodeNumber> inodes;
+  for (const ReportRequest& report : request.reports) inodes.push_back(report.inode);
+  return inodes;
+}
+template <class Request>
+std::vector<InodeNumber> limited_in(const Request&) {
+  return {};
+}
+
 /// The inodes of which an answer tells something that clients cache.
 std::vector<InodeNumber> told_by(const LookupRequest& request, const Attributes& found) {
   return {request.parent, found.inode};
@@ -66,6 +89,8 @@ std::vector<Attributes> found_in(const ReadDirectoryReply& page) {
   for (const Dentry& entry : page.entries) found.push_back(entry.attributes);
   return found;
 }
+
+Error in_a_snapshot() { return {ErrorCode::ReadOnly, "a snapshot cannot be changed"}; }
 
 template <class Reply>
 Result<Outcome> to_outcome(const Result<Reply>& reply) {
@@ -104,6 +129,7 @@ void FsMethods::add_to(rpc::MethodTable& methods) {
   add<AbandonRequest>(methods, "Cuts off what a writer could not deliver and nobody else counts on.");
   add<ReportManyRequest>(methods, "The same of many files.");
   add<UnmarkRequest>(methods, "Drops a session's marks on files that it has closed and has nothing to tell of.");
+  add<CloneRequest>(methods, "Gives an empty file the bytes of another one, without a copy.");
   add<SetXattrRequest>(methods, "Sets an extended attribute.");
   add<RemoveXattrRequest>(methods, "Removes an extended attribute.");
   add<GetXattrRequest>(methods, "An extended attribute's value.");
@@ -124,6 +150,7 @@ Task<std::string> FsMethods::serve(std::string packed) {
   Result<Request> request = unpack<Request>(packed);
   const SessionId session = request.ok() ? request->call.session : SessionId{};
   const InodeNumber directory = request.ok() ? directory_of(*request) : 0;
+  const std::vector<InodeNumber> limited = request.ok() ? limited_in(*request) : std::vector<InodeNumber>();
   if (!request.ok()) {
     outcome = request.error();
   } else if (submitter_.failure()) {
@@ -148,16 +175,21 @@ Task<std::string> FsMethods::serve(std::string packed) {
     std::erase_if(reply.touched.inodes,
                   [&](const Attributes& attributes) { return delegations_.is_owed(attributes, session); });
     reply.body = std::move(outcome->body);
+    reply.rooms = rooms_above(limited);
   } else {
     reply.message = outcome.error().message;
   }
   reply.durable = member_.durable();
   reply.lists = lists_.newest_told();
   reply.time = loop_.wall_now();
+  if (const Result<SnapshotTotals> totals = submitter_.checked(names_.snapshot_totals()); totals.ok())
+    reply.newest_freeze = totals->newest_freeze;
   if (sessions_.is_open(session)) {
     Audience& audience = feed_.audience();
     reply.view = audience.view_of(session);
-    reply.is_alone = directory != 0 && audience.is_alone(session, directory, loop_.now());
+    // A kernel cannot be told to forget the name of a directory, so it keeps none of a ".snap".
+    reply.is_alone =
+        directory != 0 && !is_snapshots_directory(directory) && audience.is_alone(session, directory, loop_.now());
   }
   co_return pack(reply);
 }
@@ -192,6 +224,9 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     const Result<OpenRequest::Answer> found = read(request);
     if (!found.ok() || !is_change(request)) co_return co_await tell(std::move(request), found);
     const InodeNumber inode = request.inode;
+    if (is_in_snapshot(inode)) co_return in_a_snapshot();
+    MENDFS_CO_TRY(const bool is_shared, submitter_.checked(names_.shares_bytes(inode)));
+    if (is_shared || !found->attributes.below.empty()) MENDFS_CO_TRY_VOID(co_await thaw_if_frozen(inode, is_shared));
     const Result<Outcome> opened = co_await change(std::move(request));
     // From now on it stays where it is.
     MENDFS_CO_TRY_VOID(co_await cuts_.until_moved(inode));
@@ -238,6 +273,10 @@ Task<Result<Outcome>> FsMethods::tell(Request request, Result<Reply> reply) {
       inodes.push_back(inode);
     }
   }
+  if (std::ranges::any_of(inodes, is_in_snapshot)) {
+    feed_.audience().tell(request.call.session, kAllSnapshots, as_of);
+    inodes.push_back(kAllSnapshots);
+  }
   Result<Outcome> outcome = to_outcome(reply);
   if (outcome.ok()) outcome->as_of = as_of;
   co_await feed_.until_seen(request.call.session, std::move(inodes), as_of);
@@ -247,6 +286,17 @@ Task<Result<Outcome>> FsMethods::tell(Request request, Result<Reply> reply) {
 template <class Request>
 Task<Result<Outcome>> FsMethods::change(Request request) {
   MENDFS_CO_TRY_VOID(read_only_.check());
+  if (std::ranges::any_of(named_by(request), is_in_snapshot)) co_return in_a_snapshot();
+  if constexpr (std::is_same_v<Request, RemoveRequest> || std::is_base_of_v<RenameRequest, Request>) {
+    bool is_snapshots = is_snapshots_name(request.parent, request.name);
+    if constexpr (std::is_base_of_v<RenameRequest, Request>)
+      is_snapshots = is_snapshots || is_snapshots_name(request.new_parent, request.new_name);
+    if (is_snapshots) {
+      // The first attempt may have taken a real one away.
+      MENDFS_CO_TRY(const std::optional<Outcome> before, submitter_.checked(names_.remembered(request.call)));
+      if (!before) co_return in_a_snapshot();
+    }
+  }
   if constexpr (std::is_same_v<Request, SetXattrRequest>) {
     if (RedundancyKeeper::is_attribute(request.name)) co_return co_await redundancy_.set_attribute(std::move(request));
   }
@@ -255,6 +305,9 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     const bool is_alone = feed_.audience().is_alone(request.call.session, request.parent, loop_.now());
     if (request.open_for_write && is_alone) request.mode |= kMayOweSize;
   }
+  if constexpr (std::is_base_of_v<RenameRequest, Request>) {
+    if (const InodeNumber moved = moved_into_quota(request); moved != 0) co_await delegations_.until_summed(moved);
+  }
   MENDFS_CO_TRY(std::optional<Outcome> known, submitter_.checked(names_.remembered(request.call)));
   Result<Outcome> outcome = Outcome{};
   bool may_be_cut = known.has_value();  // the first time that it was asked for
@@ -262,6 +315,8 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     outcome = std::move(*known);
   } else if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
     outcome = co_await truncates_.submit(request, &may_be_cut);
+  } else if constexpr (std::is_same_v<Request, CloneRequest>) {
+    outcome = co_await clones_.submit(request);
   } else {
     Command::Body body = request;
     outcome = co_await submitter_.submit(std::move(body));
@@ -281,42 +336,37 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
   co_return outcome;
 }
 
-Result<Attributes> FsMethods::read(const LookupRequest& request) {
-  return submitter_.checked(names_.lookup(request.parent, request.name));
+bool FsMethods::is_snapshots_name(InodeNumber parent, const std::string& name) {
+  if (name != kSnapshotsName) return false;
+  const Result<Attributes> found = submitter_.checked(names_.lookup(parent, name));
+  return found.ok() && is_in_snapshot(found->inode);
 }
 
-Result<Attributes> FsMethods::read(const GetAttributesRequest& request) {
-  return submitter_.checked(names_.attributes(request.inode));
+Task<Result<void>> FsMethods::thaw_if_frozen(InodeNumber inode, bool is_shared) {
+  MENDFS_CO_TRY(const InodeRecord file, submitter_.checked(names_.record(inode)));
+  if (!file.layering.is_frozen && !is_shared) co_return Result<void>();
+  MENDFS_CO_TRY_VOID(read_only_.check());
+  Command::Body body = ThawFile{inode};
+  const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
+  co_return refusal_of(thawed);
 }
 
-Result<OpenRequest::Answer> FsMethods::read(const OpenRequest& request) {
-  if (sessions_.has_let_go(request.call.session, request.inode))
-    return Error{ErrorCode::StaleHandle, "this file was deleted"};
-  return submitter_.checked(names_.open(request));
-}
-
-Result<ReadLinkReply> FsMethods::read(const ReadLinkRequest& request) {
-  MENDFS_TRY(std::string target, submitter_.checked(names_.read_link(request.inode)));
-  return ReadLinkReply{std::move(target)};
-}
-
-Result<ReadDirectoryReply> FsMethods::read(const ReadDirectoryRequest& request) {
-  const std::uint32_t count = std::clamp(request.count_max, 1U, kDirectoryPageMax);
-  return submitter_.checked(names_.read_directory(request.inode, request.cookie, count));
-}
-
-Result<XattrReply> FsMethods::read(const GetXattrRequest& request) {
-  if (RedundancyKeeper::is_attribute(request.name)) {
-    MENDFS_TRY(std::string words, redundancy_.attribute(request.inode, request.name));
-    return XattrReply{std::move(words)};
+std::vector<Room> FsMethods::rooms_above(const std::vector<InodeNumber>& inodes) {
+  std::vector<Room> all;
+  for (const InodeNumber inode : inodes) {
+    const Result<std::vector<Room>> rooms = submitter_.checked(names_.rooms(inode));
+    if (!rooms.ok()) continue;
+    for (const Room& room : *rooms)
+      if (std::ranges::count(all, room.directory, &Room::directory) == 0) all.push_back(room);
   }
-  MENDFS_TRY(std::string value, submitter_.checked(names_.xattr(request.inode, request.name)));
-  return XattrReply{std::move(value)};
+  return all;
 }
 
-Result<ListXattrReply> FsMethods::read(const ListXattrRequest& request) {
-  MENDFS_TRY(std::vector<std::string> names, submitter_.checked(names_.xattr_names(request.inode)));
-  return ListXattrReply{std::move(names)};
+InodeNumber FsMethods::moved_into_quota(const RenameRequest& request) {
+  if (request.parent == request.new_parent) return 0;
+  if (rooms_above({request.parent, request.new_parent}).size() == rooms_above({request.parent}).size()) return 0;
+  const Result<Attributes> moved = submitter_.checked(names_.lookup(request.parent, request.name));
+  return moved.ok() ? moved->inode : 0;
 }
 
 }  // namespace mendfs::metaserver

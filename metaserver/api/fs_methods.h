@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "env/loop.h"
 #include "metaserver/api/mount_calls.h"
@@ -12,6 +13,7 @@
 #include "metaserver/commit/read_only_mode.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/member.h"
+#include "metaserver/migrate/clone_gate.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/sessions/delegations.h"
@@ -30,7 +32,7 @@ class FsMethods {
   FsMethods(Loop& loop, Member& member, Namespace& names, Submitter& submitter, ChangeFeed& feed,
             const Incarnation& incarnation, const ReadOnlyMode& read_only, ListPublisher& lists, CutTeller& cuts,
             LockKeeper& locks, SessionKeeper& sessions, Delegations& delegations, Truncates& truncates,
-            RedundancyKeeper& redundancy, MountCalls& mounts)
+            RedundancyKeeper& redundancy, CloneGate& clones, MountCalls& mounts)
       : loop_(loop),
         member_(member),
         names_(names),
@@ -45,6 +47,7 @@ class FsMethods {
         delegations_(delegations),
         truncates_(truncates),
         redundancy_(redundancy),
+        clones_(clones),
         mounts_(mounts) {}
 
   void add_to(rpc::MethodTable& methods);
@@ -66,6 +69,15 @@ class FsMethods {
   template <class Request>
   Task<Result<Outcome>> change(Request request);
 
+  /// Before a file is opened for writing that has layers, or `is_shared` with a snapshot.
+  Task<Result<void>> thaw_if_frozen(InodeNumber inode, bool is_shared);
+  /// It is a ".snap", and no real one.
+  bool is_snapshots_name(InodeNumber parent, const std::string& name);
+  /// As MetaReply::rooms.
+  std::vector<protocol::Room> rooms_above(const std::vector<InodeNumber>& inodes);
+  /// What the rename moves below a quota of bytes that did not limit it before; 0 for nothing.
+  InodeNumber moved_into_quota(const protocol::RenameRequest& request);
+
   // Reads.
   Result<protocol::Attributes> read(const protocol::LookupRequest& request);
   Result<protocol::Attributes> read(const protocol::GetAttributesRequest& request);
@@ -74,7 +86,7 @@ class FsMethods {
   Result<protocol::ReadDirectoryReply> read(const protocol::ReadDirectoryRequest& request);
   Result<protocol::XattrReply> read(const protocol::GetXattrRequest& request);
   Result<protocol::ListXattrReply> read(const protocol::ListXattrRequest& request);
-  Result<protocol::StatFsReply> read(const protocol::StatFsRequest&) { return mounts_.stat_fs(); }
+  Result<protocol::StatFsReply> read(const protocol::StatFsRequest& request) { return mounts_.stat_fs(request); }
   Result<protocol::Nothing> read(const protocol::EndWaitRequest& request) { return locks_.read(request); }
   Result<protocol::RenewRequest::Answer> read(const protocol::RenewRequest& request) { return mounts_.renew(request); }
 
@@ -92,6 +104,7 @@ class FsMethods {
   Delegations& delegations_;
   Truncates& truncates_;
   RedundancyKeeper& redundancy_;
+  CloneGate& clones_;
   MountCalls& mounts_;
 };
 

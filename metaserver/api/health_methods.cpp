@@ -79,7 +79,7 @@ using LossTallies = std::map<std::pair<std::uint32_t, std::uint32_t>, LossTally>
 
 void tally_loss(const protocol::Attributes& file, const std::set<Slot>& gone, const RingState& ring,
                 const Topology& topology, const RingWatch& watch, LossTallies& tallies) {
-  if (!S_ISREG(file.mode) || file.link_count == 0) return;
+  if (!S_ISREG(file.mode)) return;
   const HolderList* first = ring.lists->find(range_of(0, file.layout));
   if (first == nullptr) return;
   const auto left_of = [&](std::vector<Slot> slots) {
@@ -170,7 +170,7 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
   std::optional<TreeWalk> walk;
   if (parameters.empty()) {
     MENDFS_CO_TRY(const bool has_suspects, co_await survey_.look_for_suspects());
-    if (has_suspects) walk.emplace(names_);
+    if (has_suspects) walk.emplace(names_, TreeWalk::Snapshots::Walked);
   } else {
     MENDFS_CO_TRY(const std::uint64_t next, rpc::as_integer(parameters, 0, "next"));
     auto kept = walks_.extract(next);
@@ -237,7 +237,10 @@ Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
     if (is_done) break;
     after = files.back().inode;
     const Topology topology(*ring);
-    for (const protocol::Attributes& file : files) tally_loss(file, gone, *ring, topology, *map_.watch(), tallies);
+    for (const protocol::Attributes& file : files) {
+      MENDFS_CO_TRY(const bool has_a_path, submitter_.checked(names_.has_a_path(file)));
+      if (has_a_path) tally_loss(file, gone, *ring, topology, *map_.watch(), tallies);
+    }
   }
   rpc::Array kinds;
   for (const auto& [kind, tally] : tallies) {

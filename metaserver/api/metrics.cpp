@@ -57,6 +57,13 @@ std::string write_metrics(const rpc::Struct& status, const CallTable& calls) {
               "Placement groups with two copies on one host, although another host has none.",
               static_cast<double>(rpc::number(*verdict, "ranges_sharing_a_host")));
   }
+  const auto trashed = status.find("trash");
+  if (const rpc::Struct* trash = trashed == status.end() ? nullptr : trashed->second.get<rpc::Struct>()) {
+    text.tell(prefix + "trash_entries", "gauge", "Names in the trash.",
+              static_cast<double>(rpc::number(*trash, "entries")));
+    text.tell(prefix + "trash_bytes", "gauge", "The sizes of the files that only the trash has.",
+              static_cast<double>(rpc::number(*trash, "bytes")));
+  }
   text.tell(prefix + "sessions", "gauge", "Mounts and gateways.",
             static_cast<double>(rpc::list(status, "sessions").size()));
   text.tell(prefix + "lost_ranges", "gauge", "Shares of the blocks that were given up as lost.",

@@ -2,16 +2,38 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
 
 #include "base/assert.h"
+#include "metaserver/undo/trash_status.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
 
 using namespace protocol;
+
+namespace {
+
+/// A quota within those that `reply` tells of.
+void limit_by_quota(StatFsReply& reply, const FolderRecord& folder) {
+  if (folder.quota_bytes != 0) {
+    const std::uint64_t room = folder.quota_bytes - std::min(folder.quota_bytes, folder.sums.bytes());
+    const bool is_known = reply.total_bytes > 0;
+    reply.free_bytes = is_known ? std::min(reply.free_bytes, room) : room;
+    reply.withheld_bytes = room - reply.free_bytes;
+    reply.total_bytes = folder.quota_bytes;
+  }
+  if (folder.quota_files != 0) {
+    reply.inode_count = folder.sums.inodes();
+    const std::uint64_t room = folder.quota_files - std::min(folder.quota_files, reply.inode_count);
+    reply.free_inodes = std::min(room, reply.free_inodes.value_or(room));
+  }
+}
+
+}  // namespace
 
 Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest request) {
   if (request.protocol_version != kProtocolVersion)
@@ -34,13 +56,19 @@ Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest req
   co_return answer;
 }
 
-Result<StatFsReply> MountCalls::stat_fs() {
+Result<StatFsReply> MountCalls::stat_fs(const StatFsRequest& request) {
   StatFsReply reply;
   MENDFS_TRY(reply.inode_count, submitter_.checked(names_.inode_count()));
   MENDFS_TRY(const std::optional<Space> space, space_.measure());
-  if (!space) return reply;
-  reply.free_bytes = space->free;
-  reply.total_bytes = space->used + space->free;
+  if (space) {
+    MENDFS_TRY(const Space shown, submitter_.checked(without_trash(names_, *space)));
+    reply.free_bytes = shown.free;
+    reply.total_bytes = shown.used + shown.free;
+  }
+  if (request.at == 0) return reply;
+  const Result<std::vector<Ancestor>> quotas = submitter_.checked(names_.quotas(request.at));
+  if (quotas.ok())
+    for (auto above = quotas->rbegin(); above != quotas->rend(); ++above) limit_by_quota(reply, above->folder);
   return reply;
 }
 

@@ -33,7 +33,7 @@ class MountCalls {
   /// Refused: the session has ended.
   Result<protocol::RenewRequest::Answer> renew(const protocol::RenewRequest& request);
   /// From the dataservers' last reports: they may be down.
-  Result<protocol::StatFsReply> stat_fs();
+  Result<protocol::StatFsReply> stat_fs(const protocol::StatFsRequest& request);
 
  private:
   Namespace& names_;

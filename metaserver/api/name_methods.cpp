@@ -85,7 +85,8 @@ void NameMethods::add_to(rpc::MethodTable& methods) {
       &NameMethods::list);
   add(methods, "ns.locate", "S:s,S:6",
       "ns.locate(path): where a file's blocks are: block i is on the slots holders[(start + i) mod slot_count], the "
-      "primary first. Dataservers know the file by its data_number. Example: ns.locate('/a') -> {'inode': ..., "
+      "primary first. Dataservers know the file by its data_number. Blocks that it has never written come from the "
+      "first of its `layers` that has them. Example: ns.locate('/a') -> {'inode': ..., "
       "'data_number': ..., 'start': 3, 'slot_count': 5, 'block_size': 512, 'holders': [[0, 1], [1, 2], ...], "
       "'addresses': ['127.0.0.1:2222', ...], ...}",
       &NameMethods::locate);
@@ -145,6 +146,15 @@ Task<Result<Value>> NameMethods::locate(Parameters parameters) {
   const Layout& layout = attributes.layout;
   Struct out = describe(attributes);
   out["data_number"] = attributes.data();
+  MENDFS_CO_TRY(const std::vector<std::uint64_t> references,
+                submitter_.checked(names_.layer_references(attributes.inode)));
+  Array layers;
+  for (std::size_t i = 0; i < std::min(attributes.below.size(), references.size()); ++i) {
+    const Layer& layer = attributes.below[i];
+    layers.emplace_back(Struct{
+        {"data_number", layer.number}, {"limit", std::min(layer.limit, kFileSizeMax)}, {"references", references[i]}});
+  }
+  out["layers"] = std::move(layers);
   protocol::add_layout(out, layout);
   out["cuts"] = describe_cuts(attributes.cuts);
   out["cluster"] = to_string(ring->cluster.cluster);

@@ -52,6 +52,9 @@ Task<std::map<InodeNumber, std::string>> PathFinder::find(std::set<InodeNumber> 
   std::set<InodeNumber> wanted;
   for (const InodeNumber number : numbers) {
     const InodeNumber inode = inode_of(number);
+    // A directory knows its way to the root.
+    if (const Result<std::string> path = names_.path_of(inode); path.ok() && !path->empty() && is_right(inode, *path))
+      known_[inode] = *path;
     const auto known = known_.find(inode);
     const auto missing = missing_.find(inode);
     const bool is_missing = missing != missing_.end() && loop_.now() < missing->second + kMissingFor;
@@ -83,11 +86,14 @@ Task<void> PathFinder::search(std::set<InodeNumber> wanted) {
     if (found.ok())
       for (TreeWalk::Entry& entry : *found) {
         const InodeNumber inode = entry.attributes.inode;
-        const InodeNumber data = entry.attributes.data();
-        const bool is_wanted = wanted.erase(inode) > 0;
-        const bool is_data_wanted = wanted.erase(data) > 0;
-        if (is_data_wanted) moved_[data] = inode;
-        if (is_wanted || is_data_wanted) known_[inode] = std::move(entry.path);
+        const protocol::FileRef file = protocol::ref_of(entry.attributes);
+        bool is_wanted = wanted.erase(inode) > 0;
+        for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer) {
+          if (wanted.erase(file.number_of(layer)) == 0) continue;
+          moved_[file.number_of(layer)] = inode;
+          is_wanted = true;
+        }
+        if (is_wanted) known_[inode] = std::move(entry.path);
       }
     co_await sleep_for(loop_, Duration(0));
   }

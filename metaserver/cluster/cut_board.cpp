@@ -101,6 +101,7 @@ CutBoard::Batch CutBoard::next_batch(Slot slot) const {
   Batch batch{.records = {}, .through = called.through, .start = called.start};
   for (auto next = items_.upper_bound(called.through); next != items_.end() && batch.records.size() < kBatchMax;
        ++next) {
+    batch.records.insert(batch.records.end(), next->second.before.begin(), next->second.before.end());
     batch.records.push_back(next->second.record);
     batch.through = next->first;
   }

@@ -33,6 +33,7 @@ class CutBoard {
     InodeNumber inode = 0;   // under which the namespace has queued it
     std::uint32_t ring = 0;  // its index
     protocol::CutRecord record;
+    std::vector<protocol::CutRecord> before = {};  // these go with it, and are recorded first
   };
   /// For one call.
   struct Batch {

@@ -55,7 +55,8 @@ Result<std::vector<PendingCuts>> CutTeller::queued(Kind kind, InodeNumber after,
 }
 
 bool CutTeller::add(const PendingCuts& file) {
-  const bool is_news = board_.add({.inode = file.inode, .ring = ring_index(file.layout.ring), .record = file.record});
+  const bool is_news = board_.add(
+      {.inode = file.inode, .ring = ring_index(file.layout.ring), .record = file.record, .before = file.before});
   if (is_news) work_.notify_all();
   return is_news;
 }
@@ -135,16 +136,17 @@ Result<bool> CutTeller::is_cut_awaited(InodeNumber inode) {
 
 /// A move is recorded as the deletion of the old bytes. It is queued under the number of the new ones.
 Result<bool> CutTeller::is_move_awaited(InodeNumber inode) {
-  MENDFS_TRY(const protocol::Attributes file, submitter_.checked(names_.attributes(inode)));
-  MENDFS_TRY(const std::optional<PendingCuts> old, take(Kind::Deletion, file.data()));
+  MENDFS_TRY(const InodeNumber copy, submitter_.checked(names_.untold_move(inode)));
+  if (copy == 0) return false;
+  MENDFS_TRY(const std::optional<PendingCuts> old, take(Kind::Deletion, copy));
   if (!old || board_.is_at_holders(old->record.inode)) return false;
   const std::set<Slot>& holders = board_.holders_of(ring_index(old->layout.ring));
   return std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return map_.watch()->view(slot).reachable; });
 }
 
 Task<Result<void>> CutTeller::until_moved(InodeNumber inode) {
-  const Result<bool> is_being_moved = submitter_.checked(names_.is_being_moved(inode));
-  if (!is_being_moved.ok() || !*is_being_moved) co_return Result<void>();
+  const Result<InodeNumber> copy = submitter_.checked(names_.untold_move(inode));
+  if (!copy.ok() || *copy == 0) co_return Result<void>();
   const Time deadline = loop_.now() + timing::kMetaCallTimeout * 4 / 5;
   // A power cut must not take the move back once somebody has written to the new place.
   MENDFS_CO_TRY_VOID(co_await submitter_.sync(member_.applied()));

@@ -84,8 +84,9 @@ Result<void> check_candidates(const std::vector<Candidate>& candidates) {
   if (!missing.empty())
     return Error{ErrorCode::Unavailable,
                  fmt::format("no answer from dataserver {}: all dataservers must run for the first mount", missing)};
+  // One that was started with --join takes any place.
   for (const Candidate& candidate : candidates) {
-    if (candidate.identity->slot_count != candidates.size())
+    if (candidate.identity->index != protocol::kAnySlot && candidate.identity->slot_count != candidates.size())
       return refused_ring(
           fmt::format("dataserver {} was started as one of {}, but the mount names {}: every dataserver and the "
                       "mount must name the same ports, as in: {}",
@@ -93,7 +94,7 @@ Result<void> check_candidates(const std::vector<Candidate>& candidates) {
   }
   for (std::size_t i = 0; i < candidates.size(); ++i) {
     const Slot index = candidates[i].identity->index;
-    if (index == i) continue;
+    if (index == i || index == protocol::kAnySlot) continue;
     const std::string difference = fmt::format(
         "dataserver {} was started with index {}, but the mount names it in place {}", candidates[i].address, index, i);
     if (const auto order = own_order(candidates))

@@ -16,11 +16,6 @@ constexpr std::size_t kCommandSizeMax = 1u << 20;
 /// Leaves the rest of kMetaLogSyncMax to the device.
 constexpr auto kSyncDelay = timing::kMetaLogSyncMax / 2;
 
-template <class... Commands>
-bool is_one_of(const Command::Body& body) {
-  return (std::holds_alternative<Commands>(body) || ...);
-}
-
 /// Whether it changes what other sessions see at once: not who writes a file, nor when it was read.
 bool is_shown(const Command::Body& body) {
   return !is_one_of<protocol::OpenRequest, protocol::UnmarkRequest, protocol::RecordReadsRequest>(body);
@@ -33,7 +28,9 @@ bool is_of_files_or_sessions(const Command& command) {
   return call_of(command) != nullptr ||
          is_one_of<AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, OpenSession, CloseSession, EndLocks,
                    UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing,
-                   CountInodes, ChangeUser>(command.body);
+                   CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion, ThawFile,
+                   SettleCopy, TidyLayer, EndMerge, TakeSnapshot, AdvanceSnapshot, SetSchedule, TrashOrphans,
+                   EndCensus>(command.body);
 }
 
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.
@@ -54,6 +51,9 @@ bool must_be_durable_first(const Command::Body& body) {
   if (is_one_of<StartEpoch, BeginEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, MoveSlot,
                 FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
     return true;
+  // Seals, and what becomes of layers.
+  if (is_one_of<ThawFile, TidyLayer, EndMerge, TakePlace, protocol::CloneRequest, TakeSnapshot>(body)) return true;
+  if (const auto* advance = std::get_if<AdvanceSnapshot>(&body)) return advance->step != AdvanceSnapshot::Step::Free;
   // Where they are, and who holds what.
   if (is_one_of<MakeCluster, AddServer, RemoveServer, SetHolders, RenewRings, SetRedundancy, TakeRing, LimitCopies,
                 EndRings>(body))
@@ -182,8 +182,9 @@ void Submitter::on_failed() { news_.notify_all(); }
 void Submitter::tell_feed(LogIndex index, const Command& command, const Outcome& outcome) {
   const protocol::CallHeader* call = call_of(command);
   const SessionId origin = call != nullptr ? call->session : SessionId{};
-  // Mounts are to hear of a new home at once, too.
-  const bool is_awaited = !origin.is_zero() || std::holds_alternative<ChangeUser>(command.body);
+  // Mounts are to hear of a new home, of what is restored, and of snapshots at once too.
+  const bool is_awaited =
+      !origin.is_zero() || is_one_of<ChangeUser, RestoreTrash, RestoreVersion, AdvanceSnapshot>(command.body);
   feed_.add(index, origin, outcome.touched, is_awaited && is_shown(command.body));
   const InodeNumber inode = answered_inode(command.body);
   if (call != nullptr && inode != 0) feed_.audience().tell(origin, inode, index);

@@ -104,6 +104,8 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
     changed_.notify_all();
   }
   MENDFS_TRY(auto applied, apply_entry(names(), index, entry));
+  // So the state shrinks too, and a restart does not replay the deletions.
+  if (applied && is_one_of<EndCensus>(applied->first.body)) bytes_since_save_ += options_.checkpoint_bytes;
   if (applied && listener_ != nullptr)
     listener_->on_applied({entry.term, index}, applied->first, std::move(applied->second));
   return names().commit_if_due();

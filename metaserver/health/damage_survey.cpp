@@ -37,6 +37,7 @@ struct DamageSurvey::Doubt {
   BlockIndex end = 0;
   BlockIndex file_end = 0;  // as far as the metaserver knows: a writer may be further
   std::uint64_t news = 0;   // when its holders were not yet asked
+  InodeNumber damaged = 0;  // the data number in which damage was reported
   std::vector<Slot> holders;
   bool is_unreadable = false;
   bool has_bad_copy = false;
@@ -120,10 +121,15 @@ Task<Result<void>> DamageSurvey::count_all() {
     if (files.empty()) break;
     after = files.back().inode;
     files_walked_ += files.size();
-    std::erase_if(files, [](const protocol::Attributes& file) { return file.link_count == 0; });
+    // A layer is no file to count, but only it shows all its blocks, and whether their damage is mended.
+    std::erase_if(files, [this](const protocol::Attributes& file) {
+      const Result<bool> has_a_path = submitter_.checked(names_.has_a_path(file));
+      return !protocol::is_layer(file.mode) && !(has_a_path.ok() && *has_a_path);
+    });
     for (const protocol::Attributes& file : files) gone.erase(file.data());
-    MENDFS_CO_TRY(const std::vector<Harm> harms, co_await examine(std::move(files)));
-    for (const Harm harm : harms) found_so_far_ += harm == Harm::None ? 0 : 1;
+    MENDFS_CO_TRY(const std::vector<Harm> harms, co_await examine(files));
+    for (std::size_t i = 0; i < files.size(); ++i)
+      found_so_far_ += harms[i] == Harm::None || protocol::is_layer(files[i].mode) ? 0 : 1;
   }
   for (const InodeNumber number : gone) unmended_.erase(number);
   news_counted_ = news;
@@ -181,10 +187,11 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
     const HolderList* list = ring.lists->find(range);
     return list == nullptr ? std::vector<Slot>() : readable_holders(*list, *map_.watch());
   };
-  const auto doubt = [&](BlockIndex begin, BlockIndex end, bool verifies) {
+  const auto doubt = [&](BlockIndex begin, BlockIndex end, InodeNumber damaged) {
     Doubt& added = doubts.emplace_back();
     added.file = index;
-    added.part = {file.data(), layout, protocol::column_from(begin, layout.slot_count, end), verifies};
+    added.part = {file.data(), layout, protocol::column_from(begin, layout.slot_count, end), damaged != 0, file.below};
+    added.damaged = damaged;
     added.begin = begin;
     added.end = end;
     added.file_end = block_count;
@@ -196,15 +203,21 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
     return Harm::Away;
   for (const FileColumn& column : columns) {
     const auto is_lost = [&](const LostRange& lost) {
-      return lost.range == column.range && file.data() <= lost.inode_high;
+      const auto is_old = [&](const Layer& layer) { return layer.number <= lost.inode_high; };
+      return lost.range == column.range && (file.data() <= lost.inode_high || std::ranges::any_of(file.below, is_old));
     };
-    if (std::ranges::any_of(ring.cluster.lost, is_lost)) doubt(column.first, block_count, false);
+    if (!protocol::is_layer(file.mode) && std::ranges::any_of(ring.cluster.lost, is_lost))
+      doubt(column.first, block_count, 0);
   }
-  if (const auto places = unmended_.find(file.data()); places != unmended_.end()) {
+  const protocol::FileRef layers = protocol::ref_of(file);
+  for (std::uint32_t layer = 0; layer < (protocol::is_layer(file.mode) ? 1 : layers.layer_count()); ++layer) {
+    const auto places = unmended_.find(layers.number_of(layer));
+    if (places == unmended_.end()) continue;
     const std::uint64_t span = std::uint64_t{protocol::kUnmendedSpan} * layout.slot_count;
     const std::uint64_t block_count_max = (kFileSizeMax + layout.block_size - 1) / layout.block_size;
     for (const auto& [first, news] : places->second)
-      if (!holders_of(range_of(first, layout)).empty()) doubt(first, std::min(block_count_max, first + span), true);
+      if (!holders_of(range_of(first, layout)).empty())
+        doubt(first, std::min(block_count_max, first + span), places->first);
   }
   return Harm::None;
 }
@@ -219,7 +232,8 @@ Task<Result<std::vector<Harm>>> DamageSurvey::examine(std::vector<protocol::Attr
     for (const Doubt& doubt : doubts) {
       if (doubt.is_unreadable) harms[doubt.file] = doubt.has_bad_copy ? Harm::Damaged : Harm::Lost;
       if (harms[doubt.file] == Harm::Lost) losses_rest_until_ = Time::min();
-      if (doubt.part.verifies && doubt.is_settled() && !doubt.is_unreadable && !doubt.has_bad_copy) forget(doubt);
+      if (doubt.damaged == doubt.part.inode && doubt.is_settled() && !doubt.is_unreadable && !doubt.has_bad_copy)
+        forget(doubt);
     }
     std::erase_if(doubts, [&](const Doubt& doubt) { return doubt.is_settled() || harms[doubt.file] != Harm::None; });
     if (doubts.empty()) co_return harms;

@@ -15,10 +15,13 @@ std::vector<FileColumn> columns_of(const Layout& layout, std::uint64_t size) {
 
 bool is_readable(const std::vector<protocol::CheckedRun>& copies) {
   using protocol::BlockState;
-  const auto has = [&](BlockState state) {
-    return std::ranges::count(copies, state, &protocol::CheckedRun::state) > 0;
-  };
-  return has(BlockState::Data) || has(BlockState::Hole) || (has(BlockState::Absent) && !has(BlockState::Lost));
+  std::uint32_t lost_in = UINT32_MAX;  // the highest layer
+  for (const protocol::CheckedRun& copy : copies)
+    if (copy.state == BlockState::Lost) lost_in = std::min(lost_in, copy.layer);
+  return std::ranges::any_of(copies, [lost_in](const protocol::CheckedRun& copy) {
+    if (copy.state == BlockState::Absent) return lost_in == UINT32_MAX;
+    return (copy.state == BlockState::Data || copy.state == BlockState::Hole) && copy.layer <= lost_in;
+  });
 }
 
 }  // namespace mendfs::metaserver

@@ -8,15 +8,11 @@
 #include <utility>
 
 #include "metaserver/health/hosts.h"
+#include "protocol/common/full_disk.h"
 
 namespace mendfs::metaserver {
 namespace {
 
-/// With less beyond its reserve, a dataserver refuses writes (dataserver/store/store_sizes.cpp). On a small disk this
-/// is less than what moves leave free.
-std::uint64_t full_below(std::uint64_t disk_size) {
-  return std::clamp<std::uint64_t>(disk_size / 64, 2u << 20, 8u << 20);
-}
 /// The next segment of the command log does not fit.
 constexpr std::uint64_t kMetaserverFullBelow = 16u << 20;
 /// A busy disk makes writes wait for less.
@@ -177,7 +173,7 @@ class Judge {
   void judge_disk(const Health::Dataserver& server) {
     if (!server.answers || server.total_bytes == 0 || ranges_of_[server.slot].empty()) return;
     const std::uint64_t free_percent = server.free_bytes * 100 / server.total_bytes;
-    if (server.free_bytes < full_below(server.total_bytes))
+    if (server.free_bytes < protocol::full_below(server.total_bytes))
       add(Bad, "dataservers", fmt::format("The disk of dataserver {} is full", server.slot),
           "Writes to its blocks get ENOSPC. Delete files, or add a dataserver.");
     else if (free_percent < 10)

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "env/env.h"
@@ -32,6 +33,9 @@ class FileMover {
   /// The file lies in this ring then, or in the one that has taken its place. Busy: somebody has it open for writing,
   /// or has changed it meanwhile. StaleHandle: it is gone, or the copy is. Many files may be moved at once.
   Task<Result<void>> move(InodeNumber inode, RingNumber ring);
+  /// Writes all that the upper layer has before `end` into the lower one, durably. Nobody sees that: the upper one
+  /// hides just these blocks. Io: one of them is lost. `may_go_on` is asked now and then. Requires: it is settled.
+  Task<Result<void>> merge(EndMerge layers, std::uint64_t end, std::function<bool()> may_go_on);
   /// How many bytes a copy of the file has: its holes do not count.
   Task<Result<std::uint64_t>> used_size(protocol::Attributes file);
   /// There is nothing to move for a while. Requires: no other call is under way.
@@ -40,6 +44,7 @@ class FileMover {
  private:
   Task<Result<void>> mount();
   Task<Result<void>> copy(InodeNumber from, client::HandleId to);
+  Task<Result<void>> merge_stretch(client::HandleId from, client::HandleId to, std::uint64_t begin, std::uint64_t end);
   enum class Zeros { AreData, AreHoles };
   Task<Result<void>> copy_data(client::HandleId from, client::HandleId to, Zeros zeros);
 

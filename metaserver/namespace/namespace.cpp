@@ -5,6 +5,8 @@
 #include "metaserver/namespace/records/touched.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/saved.h"
+#include "metaserver/namespace/tables/sums.h"
 
 namespace mendfs::metaserver {
 
@@ -35,6 +37,13 @@ bool changes_servers(const State& state) {
     if (changed != state.command_changes().end() && changed->first.starts_with(key.substr(0, prefix_size))) return true;
   }
   return false;
+}
+
+/// All others tell of bytes that are stored already, or take something away, or were checked by the leader.
+Quotas quotas_for(const Command::Body& body) {
+  const bool is_asked_for = is_one_of<protocol::MakeRequest, protocol::RenameRequest, protocol::KnownRenameRequest,
+                                      SetAttributes, RestoreVersion, ChangeUser, protocol::CloneRequest>(body);
+  return is_asked_for ? Quotas::Obeyed : Quotas::Ignored;
 }
 
 Result<void> check_epoch(State& state, const Command& command) {
@@ -95,8 +104,8 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
     }
     outcome.body = std::move(*body);
     outcome.index = index;
-    // Who writes a file is nobody's to cache.
-    if (!std::holds_alternative<protocol::UnmarkRequest>(command.body)) {
+    // Who writes a file is nobody's to cache, nor where it counts, nor whether the trash has it.
+    if (!is_one_of<protocol::UnmarkRequest, CountNames, DropTrash>(command.body)) {
       MENDFS_TRY(outcome.touched, touched_by_command(state_));
     }
   } else {
@@ -118,7 +127,10 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
 Result<std::string> Namespace::apply_new(std::uint64_t index, const Command& command) {
   MENDFS_TRY_VOID(check_epoch(state_, command));
   Context context{state_, paths_, queues_, index, command.time, command.epoch};
-  return std::visit([&](const auto& body) { return apply_body(context, body); }, command.body);
+  MENDFS_TRY(std::string reply, std::visit([&](const auto& body) { return apply_body(context, body); }, command.body));
+  MENDFS_TRY_VOID(save_for_snapshots(state_));
+  MENDFS_TRY_VOID(update_sums(context, quotas_for(command.body)));
+  return reply;
 }
 
 void Namespace::skip(std::uint64_t index, bool is_start) {

@@ -32,9 +32,12 @@
 #include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/session_record.h"
+#include "metaserver/namespace/records/snapshot_records.h"
 #include "metaserver/namespace/records/state.h"
 #include "metaserver/namespace/records/work_queues.h"
 #include "metaserver/namespace/tables/directory_paths.h"
+#include "metaserver/namespace/tables/parents.h"
+#include "metaserver/namespace/tables/snapshot_view.h"
 #include "protocol/block/data.h"
 #include "protocol/block/ring_data.h"
 #include "protocol/control/control.h"
@@ -59,6 +62,7 @@ struct PendingCuts {
   InodeNumber inode = 0;
   protocol::CutRecord record;
   Layout layout;
+  std::vector<protocol::CutRecord> before = {};  // these first
 };
 
 /// A file that waits for the recovery of its size: the fence `fence` must be enforced everywhere before data is asked.
@@ -77,6 +81,19 @@ struct LeftOpenInfo {
   SessionId session;
   WallTime since = 0;
   std::vector<InodeNumber> inodes;
+};
+
+/// Where a name is among all that the trash has. It gives nothing of the name away.
+struct TrashPlace {
+  InodeNumber parent = 0;
+  std::uint64_t hash = 0;
+  InodeNumber directory = 0;  // 0 for the files of that name
+  bool operator==(const TrashPlace&) const = default;
+};
+struct TrashedList {
+  TrashPlace place;
+  std::string name;
+  std::vector<std::uint64_t> ids;  // the oldest first
 };
 
 class Namespace {
@@ -103,7 +120,7 @@ class Namespace {
   /// Refused: the session is unknown or fenced, or this reply was forgotten. Malformed: no valid sequence.
   Result<std::optional<Outcome>> remembered(const protocol::CallHeader& call);
 
-  // Reads. StaleHandle: the inode is gone.
+  // Reads. StaleHandle: the inode is gone. Those up to resolve() also take numbers in snapshots, and find ".snap".
   Result<protocol::Attributes> lookup(InodeNumber parent, const std::string& name);
   Result<protocol::Attributes> attributes(InodeNumber inode);
   /// What an open that does not write finds: StaleHandle also when the name it came by leads elsewhere.
@@ -118,7 +135,8 @@ class Namespace {
   /// Of a directory, without a slash at its end.
   Result<std::string> path_of(InodeNumber directory) { return paths_.path_of(state_, directory); }
   Result<std::uint64_t> inode_count();
-  /// Up to `count_max` inodes above `after`, in their order, but for deleted ones. Empty: there are no more.
+  /// Up to `count_max` inodes above `after`, in their order, but for deleted ones. Layers are among them. Empty: there
+  /// are no more.
   Result<std::vector<protocol::Attributes>> inodes(InodeNumber after, std::size_t count_max);
   /// The greatest inode ever made.
   Result<InodeNumber> inode_high();
@@ -156,12 +174,85 @@ class Namespace {
   Result<bool> needs_cut(const protocol::SetAttributesRequest& request);
   /// Sessions that have the file open for writing.
   Result<std::vector<SessionId>> writers(InodeNumber inode);
-  /// Not all dataservers know that the file's bytes were moved: they may still read the old ones.
-  Result<bool> is_being_moved(InodeNumber inode);
+  /// Not all dataservers know that the file's bytes were moved: they may still read the old ones, which this inode is
+  /// deleted with. 0: all know.
+  Result<InodeNumber> untold_move(InodeNumber inode);
   /// Folders above `after` that were set anew, and in which not everything has followed yet: EndFollowing ends it.
   Result<std::map<InodeNumber, FollowingRecord>> following(InodeNumber after, std::size_t count_max);
   /// Whether another session has made the file and is still to report its size, or has died before that.
   Result<bool> is_size_owed(InodeNumber inode, const SessionId& asking);
+
+  // Sums, quotas and the trash (folder_reads.cpp).
+  Result<InodeRecord> record(InodeNumber inode);
+  /// Until then the sums lack something, and no quota or trash can be set.
+  Result<bool> are_names_counted();
+  /// Also of kTrashedFiles and kTrashedSparseFiles.
+  Result<FolderRecord> folder(InodeNumber directory);
+  /// As ancestors_of().
+  Result<std::vector<Ancestor>> ancestors(InodeNumber inode);
+  /// The directories whose quotas limit a file, or what is in a directory. The nearest first.
+  Result<std::vector<Ancestor>> quotas(InodeNumber inode);
+  /// The same, of the quotas of bytes.
+  Result<std::vector<protocol::Room>> rooms(InodeNumber inode);
+  /// For how long the trash keeps names that go in it.
+  Result<Duration> retention(InodeNumber directory);
+  Result<TrashTotals> trash_totals();
+  Result<EarlyExpiries> early_expiries();
+  Result<std::optional<TrashRecord>> trash_entry(std::uint64_t id);
+  /// The oldest first.
+  Result<std::vector<TrashRecord>> trash_after(std::uint64_t id, std::size_t count_max);
+  /// Entries whose time is over. A directory comes after those in it.
+  Result<std::vector<std::uint64_t>> trash_due(WallTime now, std::size_t count_max);
+  /// In the order of their places.
+  Result<std::vector<TrashedList>> trashed_from(const TrashPlace& from, std::size_t count_max);
+  /// What has had this name, the oldest first.
+  Result<TrashedName> trashed_files(InodeNumber parent, const std::string& name);
+  Result<std::vector<InodeNumber>> trashed_directories(InodeNumber parent, const std::string& name);
+
+  // Layers (layer_reads.cpp).
+  /// For each layer below the file, the nearest first: how many inodes lie right on it.
+  Result<std::vector<std::uint64_t>> layer_references(InodeNumber inode);
+  /// Whether the size and the bytes of a frozen copy are final (commands/frozen_copies.h).
+  Result<bool> is_settled(InodeNumber copy);
+  /// A power cut may have taken write marks. Whether all sessions have set theirs again since this start.
+  Result<bool> are_marks_back();
+  /// Above `after`, in their order. SettleCopy ends it.
+  Result<std::vector<InodeRecord>> unsettled_copies(InodeNumber after, std::size_t count_max);
+  /// Layers above `after` that nobody shares, each with the step that is due.
+  Result<std::vector<TidyLayer>> untidy_layers(InodeNumber after, std::size_t count_max, WallTime now);
+
+  // Snapshots (snapshot_reads.cpp).
+  Result<SnapshotTotals> snapshot_totals();
+  Result<std::optional<SnapshotRecord>> snapshot(SnapshotId id);
+  /// In any state.
+  Result<std::map<SnapshotId, SnapshotRecord>> snapshots(SnapshotId after, std::size_t count_max);
+  /// Those that are not shown: AdvanceSnapshot ends it.
+  Result<std::vector<SnapshotId>> unfinished_snapshots(SnapshotId after, std::size_t count_max);
+  /// The folder's own, but for deleted ones. The oldest first.
+  Result<std::vector<SnapshotRecord>> snapshots_of(InodeNumber folder);
+  /// The same of all that have the directory. Of two with one name, only that of the nearer folder.
+  Result<std::vector<SnapshotRecord>> snapshots_with(InodeNumber directory);
+  /// As its ".snap" shows it. NotFound: the snapshot is pending.
+  Result<protocol::Attributes> directory_in(const SnapshotRecord& snapshot, InodeNumber directory);
+  /// In a snapshot, or as it is now.
+  Result<SeenInode> see(InodeNumber number);
+  Result<protocol::Schedule> schedule(InodeNumber folder);
+  Result<std::map<InodeNumber, protocol::Schedule>> schedules(InodeNumber after, std::size_t count_max);
+  /// A snapshot has the present bytes of the file: ThawFile comes before a write.
+  Result<bool> shares_bytes(InodeNumber inode);
+  /// Whether people can get at its bytes by a name, if only in a snapshot.
+  Result<bool> has_a_path(const protocol::Attributes& inode);
+  /// Where a listing has the name.
+  Result<std::uint64_t> cookie_of(const std::string& name);
+  /// Does now what the first snapshot would have to wait for.
+  Result<void> prepare_for_snapshots();
+
+  // The census (number_walk.cpp).
+  Result<CensusRecord> census();
+  /// Rises by about one for each number that is no longer in use.
+  Result<std::int64_t> numbers_given_up();
+  /// Commits, and answers the store as it is then.
+  Result<std::unique_ptr<KvView>> view();
 
   // Locks (lock_reads.cpp).
   Result<protocol::FileLocks> locks(InodeNumber inode);
@@ -198,6 +289,12 @@ class Namespace {
   Result<Outcome> apply_once(std::uint64_t index, const Command& command);
   Result<std::string> apply_new(std::uint64_t index, const Command& command);
   Result<InodeRecord> find(InodeNumber parent, const std::string& name);
+  Result<protocol::Attributes> find_snapshots_directory(InodeNumber directory);
+  Result<protocol::Attributes> look_up_in_snapshot(InodeNumber parent, const std::string& name);
+  Result<protocol::ReadDirectoryReply> list_in_snapshot(InodeNumber number, std::uint64_t cookie,
+                                                        std::uint32_t count_max);
+  /// Of an inode or a number in a snapshot.
+  Result<InodeRecord> shown_record(InodeNumber number);
   Result<std::vector<PendingCuts>> queued_files(char queue, InodeNumber after, std::size_t count_max);
 
   State state_;

@@ -28,11 +28,24 @@ Result<InodeRecord> Namespace::find(InodeNumber parent, const std::string& name)
 }
 
 Result<protocol::Attributes> Namespace::lookup(InodeNumber parent, const std::string& name) {
-  MENDFS_TRY(InodeRecord record, find(parent, name));
-  return std::move(record.attributes);
+  if (protocol::is_in_snapshot(parent)) return look_up_in_snapshot(parent, name);
+  Result<InodeRecord> record = find(parent, name);
+  if (record.code() == ErrorCode::NotFound && name == protocol::kSnapshotsName) return find_snapshots_directory(parent);
+  if (!record.ok()) return record.error();
+  return std::move(record->attributes);
+}
+
+Result<InodeRecord> Namespace::shown_record(InodeNumber number) {
+  if (!protocol::is_in_snapshot(number)) return load_inode(state_, number);
+  MENDFS_TRY(SeenInode seen, see(number));
+  return std::move(seen.record);
 }
 
 Result<protocol::OpenRequest::Answer> Namespace::open(const protocol::OpenRequest& request) {
+  if (protocol::is_in_snapshot(request.inode)) {
+    MENDFS_TRY(protocol::Attributes frozen, attributes(request.inode));
+    return protocol::OpenRequest::Answer{std::move(frozen), false};
+  }
   const bool is_by_name = request.parent != 0;
   Result<InodeRecord> record = is_by_name ? find(request.parent, request.name) : load_inode(state_, request.inode);
   if (record.code() == ErrorCode::Corruption || record.code() == ErrorCode::Io) return record.error();
@@ -44,15 +57,17 @@ Result<protocol::OpenRequest::Answer> Namespace::open(const protocol::OpenReques
 }
 
 Result<protocol::Attributes> Namespace::attributes(InodeNumber inode) {
-  MENDFS_TRY(InodeRecord record, load_inode(state_, inode));
+  MENDFS_TRY(InodeRecord record, shown_record(inode));
   return std::move(record.attributes);
 }
 
 Result<protocol::ReadDirectoryReply> Namespace::read_directory(InodeNumber inode, std::uint64_t cookie,
                                                                std::uint32_t count_max) {
+  count_max = std::clamp(count_max, 1u, protocol::kDirectoryPageMax);
+  if (protocol::is_in_snapshot(inode)) return list_in_snapshot(inode, cookie, count_max);
   MENDFS_TRY(const InodeRecord directory, load_directory(state_, inode));
   MENDFS_TRY(Dentries dentries, Dentries::open(state_, inode));
-  MENDFS_TRY(DirectoryPage page, dentries.page(cookie, std::clamp(count_max, 1u, protocol::kDirectoryPageMax)));
+  MENDFS_TRY(DirectoryPage page, dentries.page(cookie, count_max));
   protocol::ReadDirectoryReply reply;
   reply.parent = directory.parent;
   reply.end = page.end;
@@ -65,12 +80,18 @@ Result<protocol::ReadDirectoryReply> Namespace::read_directory(InodeNumber inode
 }
 
 Result<std::string> Namespace::read_link(InodeNumber inode) {
-  MENDFS_TRY(InodeRecord record, load_inode(state_, inode));
+  MENDFS_TRY(InodeRecord record, shown_record(inode));
   if (!S_ISLNK(record.attributes.mode)) return Error{ErrorCode::InvalidArgument, "not a symlink"};
   return std::move(record.symlink_target);
 }
 
 Result<std::string> Namespace::xattr(InodeNumber inode, const std::string& name) {
+  if (protocol::is_in_snapshot(inode)) {
+    MENDFS_TRY(SeenInode seen, see(inode));
+    const auto found = std::ranges::find(seen.xattrs, name, &NamedValue::name);
+    if (found == seen.xattrs.end()) return Error{ErrorCode::NoAttribute, "no such extended attribute"};
+    return std::move(found->value);
+  }
   MENDFS_TRY(const InodeRecord record, load_inode(state_, inode));
   // Most inodes have none, and the kernel asks for security.capability before every write.
   if (record.xattr_count == 0) return Error{ErrorCode::NoAttribute, "no such extended attribute"};
@@ -80,14 +101,10 @@ Result<std::string> Namespace::xattr(InodeNumber inode, const std::string& name)
 }
 
 Result<std::vector<std::string>> Namespace::xattr_names(InodeNumber inode) {
-  MENDFS_TRY(const InodeRecord record, load_inode(state_, inode));
+  MENDFS_TRY(SeenInode seen, see(inode));
   std::vector<std::string> names;
-  if (record.xattr_count == 0) return names;
-  const std::string prefix = keys::xattrs(inode);
-  MENDFS_TRY_VOID(state_.scan(prefix, keys::after_prefix(prefix), [&](std::string_view key, std::string_view) {
-    names.emplace_back(key.substr(keys::kXattrNameOffset));
-    return true;
-  }));
+  names.reserve(seen.xattrs.size());
+  for (NamedValue& xattr : seen.xattrs) names.push_back(std::move(xattr.name));
   return names;
 }
 
@@ -154,16 +171,22 @@ Result<FormerAddresses> Namespace::former_addresses(Slot slot) {
 Result<std::optional<ClusterRecord>> Namespace::cluster() { return state_.get_record<ClusterRecord>(keys::cluster()); }
 
 Result<std::vector<protocol::Attributes>> Namespace::inodes(InodeNumber after, std::size_t count_max) {
-  std::vector<protocol::Attributes> found;
+  std::vector<InodeRecord> records;
   bool readable = true;
   const std::string end = keys::after_prefix(std::string(1, keys::kInodeTag));
   MENDFS_TRY_VOID(state_.scan(keys::inode(after + 1), end, [&](std::string_view, std::string_view value) {
     Result<InodeRecord> record = unpack<InodeRecord>(value);
     readable = record.ok();
-    if (readable && !record->deleting) found.push_back(std::move(record->attributes));
-    return readable && found.size() < count_max;
+    if (readable && !record->deleting) records.push_back(std::move(*record));
+    return readable && records.size() < count_max;
   }));
   if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds an inode that cannot be read"};
+  std::vector<protocol::Attributes> found;
+  found.reserve(records.size());
+  for (InodeRecord& record : records) {
+    MENDFS_TRY_VOID(resolve_layers(state_, record));
+    found.push_back(std::move(record.attributes));
+  }
   return found;
 }
 
@@ -286,12 +309,14 @@ Result<std::vector<InodeNumber>> Namespace::orphans(InodeNumber after, std::size
   return queues_.list(state_, keys::kOrphanTag, after, count_max);
 }
 
-Result<bool> Namespace::is_being_moved(InodeNumber inode) {
+Result<InodeNumber> Namespace::untold_move(InodeNumber inode) {
   MENDFS_TRY(const InodeRecord record, load_inode(state_, inode));
-  const InodeNumber copy = record.attributes.moved_data;
-  if (copy == 0) return false;
-  MENDFS_TRY(const std::optional<std::string> queued, state_.get(keys::queued(keys::kDeletionTag, copy)));
-  return queued.has_value();
+  if (record.attributes.moved_data == 0) return InodeNumber{0};
+  // It may have been frozen since. The number of a layer may also be the inode of another file.
+  const std::vector<Layer>& below = record.attributes.below;
+  const InodeNumber copy = below.empty() ? record.attributes.moved_data : below.back().number;
+  MENDFS_TRY(const std::optional<InodeRecord> old, state_.get_record<InodeRecord>(keys::inode(copy)));
+  return old && old->deleting && old->moved_to.number == copy ? copy : 0;
 }
 
 Result<std::map<InodeNumber, FollowingRecord>> Namespace::following(InodeNumber after, std::size_t count_max) {
@@ -313,12 +338,18 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
   std::vector<PendingCuts> files;
   for (const InodeNumber inode : inodes) {
     MENDFS_TRY(InodeRecord record, load_named_inode(state_, inode));
+    std::vector<protocol::CutRecord> before;
+    // Whoever still writes to a layer of the file must not get past its cut.
+    if (!record.attributes.below.empty()) before = protocol::records_of(protocol::ref_of(record.attributes));
+    if (record.layering.news)
+      for (protocol::CutRecord& told : protocol::records_of(*record.layering.news)) before.push_back(std::move(told));
     files.push_back({inode,
                      {.inode = record.attributes.data(),
                       .cuts = std::move(record.attributes.cuts),
                       .deleted = record.deleting,
                       .moved_to = record.moved_to},
-                     record.attributes.layout});
+                     record.attributes.layout,
+                     std::move(before)});
   }
   return files;
 }
@@ -336,9 +367,7 @@ Result<std::vector<PendingRecovery>> Namespace::recoveries(InodeNumber after, st
   std::vector<PendingRecovery> pending;
   for (const InodeNumber inode : inodes) {
     MENDFS_TRY(InodeRecord record, load_named_inode(state_, inode));
-    pending.push_back({inode,
-                       {record.attributes.data(), record.attributes.layout, record.attributes.cuts},
-                       record.recovery.value_or(0)});
+    pending.push_back({inode, protocol::ref_of(record.attributes), record.recovery.value_or(0)});
   }
   return pending;
 }

@@ -12,9 +12,20 @@ constexpr std::uint32_t kPageSize = 128;
 
 }  // namespace
 
+Result<void> TreeWalk::add_snapshots(const Directory& folder) {
+  MENDFS_TRY(const std::vector<SnapshotRecord> own, names_.snapshots_of(folder.inode));
+  for (const SnapshotRecord& snapshot : own) {
+    if (snapshot.state != SnapshotState::Shown) continue;
+    MENDFS_TRY(const protocol::Attributes top, names_.directory_in(snapshot, folder.inode));
+    left_.push_back({top.inode, folder.path + "/" + std::string(protocol::kSnapshotsName) + "/" + snapshot.name, 0});
+  }
+  return {};
+}
+
 Result<std::vector<TreeWalk::Entry>> TreeWalk::next() {
   const Directory at = std::move(left_.back());
   left_.pop_back();
+  if (snapshots_ == Snapshots::Walked && at.cookie == 0) MENDFS_TRY_VOID(add_snapshots(at));
   MENDFS_TRY(protocol::ReadDirectoryReply page, names_.read_directory(at.inode, at.cookie, kPageSize));
   if (!page.end && !page.entries.empty()) left_.push_back({at.inode, at.path, page.entries.back().cookie});
   std::vector<Entry> entries;

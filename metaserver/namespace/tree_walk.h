@@ -24,7 +24,9 @@ class TreeWalk {
     protocol::Attributes attributes;
   };
 
-  explicit TreeWalk(Namespace& names) : names_(names) {}
+  enum class Snapshots { PassedOver, Walked };  // each one below the ".snap" of its own folder
+  explicit TreeWalk(Namespace& names, Snapshots snapshots = Snapshots::PassedOver)
+      : names_(names), snapshots_(snapshots) {}
 
   bool is_done() const { return left_.empty(); }
   /// Perhaps none: a directory may be empty. StaleHandle: this one is gone, and the walk goes on with the next.
@@ -37,7 +39,10 @@ class TreeWalk {
     std::uint64_t cookie = 0;  // where to go on
   };
 
+  Result<void> add_snapshots(const Directory& folder);
+
   Namespace& names_;
+  Snapshots snapshots_;
   std::vector<Directory> left_ = {{kRootInode, "", 0}};
 };
 

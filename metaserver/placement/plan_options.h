@@ -8,6 +8,22 @@
 
 namespace mendfs::metaserver {
 
+/// See metaserver/census/census_rules.h.
+struct CensusOptions {
+  Duration look_every = std::chrono::seconds(10);
+  /// So many deleted inodes are worth a census as soon as no more are deleted, or after `every_if_many`.
+  std::uint64_t many = 1000;
+  Duration every_if_many = std::chrono::minutes(10);
+  Duration every = std::chrono::hours(24);
+  Duration after_start = std::chrono::minutes(1);
+  /// None begins by itself for so long after a restore.
+  Duration pause = std::chrono::hours(7 * 24);
+  /// So long the trash keeps orphans. More than these amounts may be too much to let them expire.
+  Duration keep = std::chrono::hours(7 * 24);
+  std::uint64_t usual_files = 1000;
+  std::uint64_t usual_bytes = 1U << 30;
+};
+
 struct PlanOptions {
   /// Nobody listens at its port for so long: it may be starting again.
   Duration refuses_max = std::chrono::milliseconds(300);
@@ -32,6 +48,9 @@ struct PlanOptions {
   std::uint64_t pool_ahead = 1U << 30;
   /// So long a ring must be unused before it ends.
   Duration end_after = std::chrono::seconds(10);
+  /// With more entries in the trash, the oldest go.
+  std::uint64_t trash_count_max = 10'000'000;
+  CensusOptions census = {};
 };
 
 }  // namespace mendfs::metaserver

@@ -144,6 +144,8 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   MENDFS_CO_TRY(const RingState ring, state());
   const auto has_more = [&](const auto& known) { return known.second.copy_count > server_count; };
   if (std::none_of(ring.lists->lists().begin(), ring.lists->lists().end(), has_more)) co_return Result<void>();
+  MENDFS_CO_TRY(const TrashTotals trash, submitter_.checked(names_.trash_totals()));
+  std::uint32_t copies_in_trash = 0;
   for (InodeNumber after = 0;;) {
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> inodes,
                   submitter_.checked(names_.inodes(after, kInodesAtOnce)));
@@ -153,6 +155,11 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
       MENDFS_CO_TRY(const Redundancy setting, submitter_.checked(names_.setting_of(found.layout)));
       const std::uint32_t copies = setting.copy_count;
       if (copies <= server_count) continue;
+      // Told last: nobody should empty the trash in vain.
+      if (found.link_count == 0 && trash.count > 0) {
+        copies_in_trash = std::max(copies_in_trash, copies);
+        continue;
+      }
       const Result<std::string> path = S_ISDIR(found.mode) ? names_.path_of(found.inode) : Error{};
       const std::string what = path.ok() ? fmt::format("the folder {}/", *path) : fmt::format("inode {}", found.inode);
       co_return refused(fmt::format(
@@ -164,6 +171,12 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
     after = inodes.back().inode;
     co_await turn_for_long(env_.loop);
   }
+  if (copies_in_trash > 0)
+    co_return refused(fmt::format(
+        "deleted files need {} dataserver{} for their copies, and {} would be left. Add one first (mend server add "
+        "HOST:PORT), or drop them for good (mend trash empty /, and the snapshots of mend snapshot list /) and try "
+        "again in a minute",
+        copies_in_trash, copies_in_trash == 1 ? "" : "s", server_count));
   Command::Body body = LimitCopies{server_count};
   co_return co_await log(std::move(body));
 }
@@ -193,10 +206,11 @@ Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
   }
   const std::optional<std::uint64_t> missing = space_missing(options_, ring, *map_.watch(), env_.loop.now());
   if (!missing) return {};
+  MENDFS_TRY(const TrashTotals trash, submitter_.checked(names_.trash_totals()));
   return refused(
-      fmt::format("the disks of the others are too full, and {} of space is missing. Delete files, or add a "
+      fmt::format("the disks of the others are too full, and {} of space is missing. Delete files{}, or add a "
                   "dataserver first: mend server add HOST:PORT",
-                  space_in_words(*missing)));
+                  space_in_words(*missing), trash.count > 0 ? " and empty the trash (mend trash empty /)" : ""));
 }
 
 Task<Result<void>> ServerKeeper::drain(std::vector<Slot> slots) {

@@ -21,22 +21,25 @@ namespace {
 /// A page of the tree may come on top.
 constexpr std::size_t kFilesAtOnce = protocol::KnownCutsRequest::kCountMax / 2;
 
+/// The limit of a layer is a size that the file has had, and each truncate since has lowered it.
+std::uint64_t least_size(const protocol::FileRef& file) {
+  for (const Layer& layer : file.below)
+    if (layer.limit != kEndless) return layer.limit;
+  return 0;
+}
+
 }  // namespace
 
 Task<Result<void>> NewerData::take() {
   if (map_.watch() == nullptr) co_return Result<void>();  // there is no data yet
+  MENDFS_CO_TRY_VOID(co_await drop_deleted_snapshots());
   TreeWalk walk(names_);
   Files files;
   std::uint64_t compared = 0;
   while (!walk.is_done()) {
     MENDFS_CO_TRY(std::vector<TreeWalk::Entry> found, submitter_.checked(walk.next()));
-    for (TreeWalk::Entry& entry : found) {
-      if (!S_ISREG(entry.attributes.mode)) continue;
-      KnownFile& file = files.emplace_back();
-      file.place = {entry.attributes.data(), entry.attributes.layout};
-      file.cuts = entry.attributes.cuts;
-      file.entry = std::move(entry);
-    }
+    for (TreeWalk::Entry& entry : found)
+      if (S_ISREG(entry.attributes.mode)) files.push_back(known_file(std::move(entry)));
     if (files.size() < kFilesAtOnce && !walk.is_done()) {
       co_await sleep_for(env_.loop, Duration(0));
       continue;
@@ -45,49 +48,144 @@ Task<Result<void>> NewerData::take() {
     compared += files.size();
     MENDFS_CO_TRY_VOID(co_await compare(std::exchange(files, {})));
   }
+  MENDFS_CO_TRY_VOID(co_await compare_trash());
+  MENDFS_CO_TRY_VOID(co_await compare_nameless());
   env_.log.warn("the metadata fits the data again files={} deleted={} changed={}", compared, deleted_, changed_);
   co_return co_await submitter_.sync(member_.applied());
 }
 
+NewerData::KnownFile NewerData::known_file(TreeWalk::Entry entry) {
+  KnownFile file;
+  file.entry = std::move(entry);
+  return file;
+}
+
+/// Their files may have been overwritten since. They are released at once, so that nothing is kept for them.
+Task<Result<void>> NewerData::drop_deleted_snapshots() {
+  using Snapshots = std::map<SnapshotId, SnapshotRecord>;
+  for (SnapshotId after = 0;;) {
+    MENDFS_CO_TRY(const Snapshots page, submitter_.checked(names_.snapshots(after, kFilesAtOnce)));
+    if (page.empty()) co_return Result<void>();
+    after = page.rbegin()->first;
+    std::set<InodeNumber> ids;
+    for (const auto& entry : page) ids.insert(entry.first);
+    KnownRecords known;
+    MENDFS_CO_TRY_VOID(co_await ask_for_records(std::move(ids), &known));
+    std::vector<Command::Body> changes;
+    for (const auto& [id, snapshot] : page) {
+      if (!snapshot.is_deleted() && !known.at(id).deleted) continue;
+      if (!snapshot.is_deleted()) env_.log.warn("a snapshot was deleted after the checkpoint name={}", snapshot.name);
+      // Those that it is past are refused.
+      for (const AdvanceSnapshot::Step step : {AdvanceSnapshot::Step::Hide, AdvanceSnapshot::Step::Release})
+        changes.emplace_back(AdvanceSnapshot{id, step});
+    }
+    MENDFS_CO_TRY_VOID(co_await submit_all(std::move(changes)));
+  }
+}
+
+/// Its files may have expired since, or have been restored and changed.
+Task<Result<void>> NewerData::compare_trash() {
+  for (std::uint64_t after = 0;;) {
+    MENDFS_CO_TRY(const std::vector<TrashRecord> entries, submitter_.checked(names_.trash_after(after, kFilesAtOnce)));
+    if (entries.empty()) co_return Result<void>();
+    after = entries.back().id;
+    Files files;
+    for (const TrashRecord& trashed : entries) {
+      TreeWalk::Entry entry;
+      MENDFS_CO_TRY(entry.attributes, submitter_.checked(names_.attributes(trashed.inode)));
+      if (S_ISREG(entry.attributes.mode)) files.emplace_back(known_file(std::move(entry))).trash_id = trashed.id;
+    }
+    MENDFS_CO_TRY_VOID(co_await compare(std::move(files)));
+  }
+}
+
+/// Those that are only open, and frozen copies: they may have been cloned since, and their layers merged.
+Task<Result<void>> NewerData::compare_nameless() {
+  for (InodeNumber after = 0;;) {
+    MENDFS_CO_TRY(std::vector<protocol::Attributes> page, submitter_.checked(names_.inodes(after, kFilesAtOnce)));
+    if (page.empty()) co_return Result<void>();
+    after = page.back().inode;
+    Files files;
+    for (protocol::Attributes& attributes : page) {
+      if (attributes.link_count > 0 || !S_ISREG(attributes.mode) || protocol::is_layer(attributes.mode)) continue;
+      MENDFS_CO_TRY(const InodeRecord record, submitter_.checked(names_.record(attributes.inode)));
+      if (record.trash_count == 0) files.emplace_back().entry.attributes = std::move(attributes);
+    }
+    if (!files.empty()) MENDFS_CO_TRY_VOID(co_await compare(std::move(files)));
+    co_await turn_for_long(env_.loop);
+  }
+}
+
 Task<Result<void>> NewerData::compare(Files files) {
   MENDFS_CO_TRY_VOID(co_await find_bytes(&files));
+  MENDFS_CO_TRY_VOID(co_await find_former_bytes(&files));
+  // First: the number that a deleted file had may be a layer of another one by now.
+  MENDFS_CO_TRY_VOID(co_await take_places(&files));
   MENDFS_CO_TRY(Files left, co_await drop_deleted(std::move(files)));
-  MENDFS_CO_TRY_VOID(co_await take_places(&left));
   co_return co_await take_sizes(std::move(left));
 }
 
-/// Bytes may have been moved several times: each time, the number that they had was deleted.
 Task<Result<void>> NewerData::find_bytes(Files* files) {
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   std::vector<KnownFile*> open;
   for (KnownFile& file : *files) open.push_back(&file);
+  KnownRecords known;
+  known.try_emplace(0);  // of bytes whose file does not matter
+  dead_.clear();
   while (!open.empty()) {
+    std::set<InodeNumber> missing;
+    std::erase_if(open, [&](KnownFile* file) {
+      std::optional<NewestLayers> found = find_newest_layers(file->entry.attributes, known, missing);
+      if (!found) return false;
+      file->now = std::move(*found);
+      // A census has dropped the record that says so. Its old bytes may have become a part of another file.
+      const protocol::Attributes& old = file->entry.attributes;
+      if (dead_.contains(old.inode)) file->now = {{old.inode, old.layout, {}}, true};
+      // A ring ends when no file is left in it.
+      file->now.is_deleted |= ring->lists->has_ended(range_at(0, file->now.file.layout.ring));
+      return true;
+    });
+    MENDFS_CO_TRY_VOID(co_await ask_for_records(std::move(missing), &known));
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> NewerData::find_former_bytes(Files* files) {
+  Files bytes;
+  std::vector<KnownFile*> owners;
+  for (KnownFile& file : *files) {
+    const protocol::Attributes& old = file.entry.attributes;
+    // An empty file is written without a new layer.
+    if (old.size == 0 || (!file.is_moved() && !file.now.is_deleted)) continue;
+    const Result<bool> is_shared = submitter_.checked(names_.shares_bytes(old.inode));
+    if (!is_shared.ok() || !*is_shared) continue;
+    protocol::Attributes& alone = bytes.emplace_back().entry.attributes = old;
+    alone.moved_data = old.data();
+    alone.inode = 0;
+    owners.push_back(&file);
+  }
+  MENDFS_CO_TRY_VOID(co_await find_bytes(&bytes));
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    const NewestLayers& found = bytes[i].now;
+    const bool are_others = owners[i]->now.is_deleted || found.file.inode != owners[i]->now.file.inode;
+    if (are_others && !found.is_deleted) owners[i]->former = found.file;
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, KnownRecords* known) {
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  for (auto next = numbers.begin(); next != numbers.end();) {
     protocol::KnownCutsRequest request{.cluster = ring->cluster.cluster, .inodes = {}};
-    for (const KnownFile* file : open) request.inodes.push_back(file->place.number);
+    for (; next != numbers.end() && request.inodes.size() < protocol::KnownCutsRequest::kCountMax; ++next) {
+      request.inodes.push_back(*next);
+      known->try_emplace(*next);
+    }
     MENDFS_CO_TRY(const std::vector<protocol::KnownCutsReply> replies, co_await ask_all(std::move(request)));
-    std::map<InodeNumber, protocol::CutRecord> known;
     for (const protocol::KnownCutsReply& reply : replies) {
-      for (const protocol::CutRecord& record : reply.records) {
-        protocol::CutRecord& all = known[record.inode];
-        all.cuts.merge(record.cuts);
-        all.deleted |= record.deleted;
-        if (record.moved_to.number != 0) all.moved_to = record.moved_to;
-      }
+      for (const protocol::CutRecord& record : reply.records) add_known(*known, record);
+      dead_.insert(reply.dead.begin(), reply.dead.end());
     }
-    std::vector<KnownFile*> moved;
-    for (KnownFile* file : open) {
-      const protocol::CutRecord& record = known[file->place.number];
-      if (record.moved_to.number != 0) {
-        file->place = record.moved_to;
-        file->cuts = {};
-        moved.push_back(file);
-      } else {
-        // A ring ends when no file is left in it.
-        file->is_deleted = record.deleted || ring->lists->has_ended(range_at(0, file->place.layout.ring));
-        file->cuts.merge(record.cuts);
-      }
-    }
-    open = std::move(moved);
   }
   co_return Result<void>();
 }
@@ -97,11 +195,15 @@ Task<Result<NewerData::Files>> NewerData::drop_deleted(Files files) {
   std::vector<std::string> gone;
   std::vector<Command::Body> changes;
   for (KnownFile& file : files) {
-    if (file.is_deleted) {
+    if (!file.now.is_deleted) {
+      left.push_back(std::move(file));
+    } else if (file.trash_id != 0) {
+      DropTrash drop;
+      drop.ids.push_back(file.trash_id);
+      changes.emplace_back(std::move(drop));
+    } else if (file.entry.parent != 0) {
       changes.emplace_back(DropDeleted{.parent = file.entry.parent, .name = std::move(file.entry.name)});
       gone.push_back(std::move(file.entry.path));
-    } else {
-      left.push_back(std::move(file));
     }
   }
   deleted_ += gone.size();
@@ -115,8 +217,23 @@ Task<Result<NewerData::Files>> NewerData::drop_deleted(Files files) {
 Task<Result<void>> NewerData::take_places(const Files* files) {
   std::vector<Command::Body> changes;
   for (const KnownFile& file : *files) {
-    MENDFS_ASSERT(!file.is_deleted);
-    if (file.is_moved()) changes.emplace_back(TakePlace{.inode = file.entry.attributes.inode, .place = file.place});
+    const protocol::Attributes& old = file.entry.attributes;
+    const protocol::FileRef& now = file.now.file;
+    if (!file.former && !file.is_moved() && !file.is_frozen() && old.below.empty() && now.below.empty()) continue;
+    TakePlace change{.inode = old.inode, .place = {now.inode, now.layout}, .below = now.below};
+    if (file.now.is_deleted) {
+      change.place.layout = old.layout;
+      change.below.clear();
+    } else if (file.is_frozen()) {
+      change.place.number = 0;
+      change.below.insert(change.below.begin(), Layer{now.inode, now.cuts, kEndless});
+    }
+    if (file.former) {
+      change.former = file.former->below;
+      change.former.insert(change.former.begin(), Layer{file.former->inode, file.former->cuts, kEndless});
+      change.former_layout = file.former->layout;
+    }
+    changes.emplace_back(std::move(change));
   }
   co_return co_await submit_all(std::move(changes));
 }
@@ -125,14 +242,24 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
 Task<Result<void>> NewerData::take_sizes(Files files) {
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   protocol::ExtentsRequest request{.cluster = ring->cluster.cluster, .files = {}};
-  for (const KnownFile& file : files)
-    request.files.push_back({.inode = file.place.number, .layout = file.place.layout, .cuts = file.cuts});
+  for (const KnownFile& file : files) {
+    // Its layers may have been sealed a moment ago. One without a name may be gone.
+    const Result<protocol::Attributes> taken = submitter_.checked(names_.attributes(file.entry.attributes.inode));
+    protocol::FileRef& asked = request.files.emplace_back(taken.ok() ? protocol::ref_of(*taken) : file.now.file);
+    if (!file.is_frozen()) asked.cuts = file.now.file.cuts;
+    if (!taken.ok()) asked.below.clear();
+    asked.owner = 0;
+  }
   MENDFS_CO_TRY(const std::vector<protocol::ExtentsReply> replies, co_await ask_all(std::move(request)));
   std::vector<Command::Body> changes;
   for (std::size_t i = 0; i < files.size(); ++i) {
     const protocol::Attributes& old = files[i].entry.attributes;
-    CutList& cuts = files[i].cuts;
-    std::uint64_t size = std::min(old.size, cuts.limit_for(old.cuts.number()));
+    const protocol::FileRef& now = files[i].now.file;
+    CutList cuts;
+    for (const Cut& cut : now.cuts.cuts())
+      if (cut.size != kEndless) cuts.add(cut);
+    const std::uint64_t kept = files[i].now.merged_size.value_or(std::min(old.size, cuts.limit_for(old.cuts.number())));
+    std::uint64_t size = std::max(kept, least_size(now));
     for (const protocol::ExtentsReply& reply : replies) size = std::max(size, reply.sizes.at(i));
     // Mounts take a lower number for an older state.
     if (cuts.number() < old.cuts.number()) cuts.add({old.cuts.number(), size});

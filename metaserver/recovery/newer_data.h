@@ -1,7 +1,8 @@
 // What the dataservers know better than metadata that is older than their data, as after the restore of a checkpoint.
-// Files that were deleted since lose their names. Files that were cut or written since get the cuts that the
-// dataservers know, or else a read would wait for ever, and the size that their data has. The bytes of some files are
-// at another place now (docs/decisions/0026-data-numbers.md). Loop thread only.
+// Files that were deleted since lose their names, or leave the trash. Files that were cut or written since get the cuts
+// that the dataservers know, or else a read would wait for ever, and the size that their data has. The bytes of some
+// files are at another place now, or in other layers (docs/decisions/0026-data-numbers.md, 0030-layers.md). Loop thread
+// only.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +20,7 @@
 #include "metaserver/group/member.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/tree_walk.h"
+#include "metaserver/recovery/newest_layers.h"
 
 namespace mendfs::metaserver {
 
@@ -43,15 +45,23 @@ class NewerData {
  private:
   struct KnownFile {
     TreeWalk::Entry entry;
-    DataPlace place;          // of its bytes now
-    CutList cuts;             // those that the dataservers know too
-    bool is_deleted = false;  // and so are its bytes
-    bool is_moved() const { return place.number != entry.attributes.data(); }
+    std::uint64_t trash_id = 0;  // if it was found in the trash. Of files without a name only the attributes are known
+    NewestLayers now;
+    std::optional<protocol::FileRef> former;  // the bytes that it had, if it has others now and a snapshot has those
+    bool is_moved() const { return now.file.inode != entry.attributes.data(); }
+    /// Its top has become a layer, and nothing was written since.
+    bool is_frozen() const { return now.file.cuts.is_sealed(); }
   };
   using Files = std::vector<KnownFile>;
+  static KnownFile known_file(TreeWalk::Entry entry);
+  Task<Result<void>> drop_deleted_snapshots();
+  Task<Result<void>> compare_trash();
+  Task<Result<void>> compare_nameless();
   Task<Result<void>> compare(Files files);
   /// Where their bytes are, and how they were cut.
   Task<Result<void>> find_bytes(Files* files);
+  Task<Result<void>> find_former_bytes(Files* files);
+  Task<Result<void>> ask_for_records(std::set<InodeNumber> numbers, KnownRecords* known);
   /// Answers what is left.
   Task<Result<Files>> drop_deleted(Files files);
   Task<Result<void>> take_places(const Files* files);
@@ -70,7 +80,8 @@ class NewerData {
   SlotCalls& calls_;
   std::function<void(std::string)> say_;
   std::set<Slot> absent_;
-  std::uint64_t deleted_ = 0;  // names
+  std::set<InodeNumber> dead_;  // of the numbers that find_bytes() has asked for
+  std::uint64_t deleted_ = 0;   // names
   std::uint64_t changed_ = 0;
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "metaserver/api/admin_methods.h"
+#include "metaserver/api/folder_methods.h"
 #include "metaserver/api/fs_methods.h"
 #include "metaserver/api/lock_methods.h"
 #include "metaserver/api/name_methods.h"
@@ -11,6 +12,7 @@
 #include "metaserver/api/ring_methods.h"
 #include "metaserver/api/server_methods.h"
 #include "metaserver/api/user_methods.h"
+#include "metaserver/census/census_keeper.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/lost_ranges.h"
@@ -18,11 +20,14 @@
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/restore.h"
 #include "metaserver/migrate/follower.h"
+#include "metaserver/migrate/layer_keeper.h"
 #include "metaserver/placement/holder_keeper.h"
 #include "metaserver/recovery/leadership.h"
 #include "metaserver/recovery/newer_data.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
+#include "metaserver/snapshots/snapshot_answers.h"
+#include "metaserver/undo/trash_keeper.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control.h"
 
@@ -86,13 +91,23 @@ struct LeaderService::Parts {
         locks(env.loop, names, submitter, feed, map, delegations),
         sessions(env, names, submitter, feed, map, calls, heartbeats, space, cuts, locks, options.keep_left_open),
         truncates(env.loop, member, names, submitter, feed, cuts),
+        trash(env, names, submitter, read_only, map, options.plan),
+        census({env, names, submitter, incarnation, read_only, map, calls, options.plan.census}),
         mover(env, names, submitter, incarnation, cuts, sessions),
         follower(env.loop, names, submitter, read_only, map, space, sessions, redundancy, mover),
+        settler(env.loop, names, submitter, incarnation, map, calls),
+        merger(env, names, submitter, incarnation, cuts, sessions),
+        layers(env, names, submitter, read_only, map, space, sessions, settler, merger),
+        clones(env.loop, names, submitter, settler),
+        snapshots(env, names, submitter, feed, read_only, map, sessions, delegations, settler),
+        scheduler(env, names, submitter, read_only, snapshots),
+        snapshot_answers(env.loop, names, snapshots, scheduler),
         mounts(names, submitter, heartbeats, lists, creator, space, locks, sessions),
         paths(env.loop, names, submitter),
         health(env, member, names, submitter, incarnation, read_only, map, options.plan),
         fs_methods(env.loop, member, names, submitter, feed, incarnation, read_only, lists, cuts, locks, sessions,
-                   delegations, truncates, redundancy, mounts),
+                   delegations, truncates, redundancy, clones, mounts),
+        folder_methods(env.loop, names, submitter, feed, read_only, delegations, snapshot_answers),
         name_methods(names, submitter, map, delegations),
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
         ring_methods(lost, slot_mover, leadership),
@@ -101,6 +116,7 @@ struct LeaderService::Parts {
         lock_methods(env.loop, names, submitter, locks, delegations, paths) {
     methods.measure(env.loop);
     fs_methods.add_to(methods);
+    folder_methods.add_to(methods);
     name_methods.add_to(methods);
     admin_methods.add_to(methods);
     health.add_to(methods);
@@ -109,6 +125,7 @@ struct LeaderService::Parts {
     user_methods.add_to(methods);
     lock_methods.add_to(methods);
     paths.add_to(methods);
+    census.add_to(methods);
   }
 
   Namespace& names;
@@ -136,12 +153,22 @@ struct LeaderService::Parts {
   LockKeeper locks;
   SessionKeeper sessions;
   Truncates truncates;
+  TrashKeeper trash;
+  CensusKeeper census;
   FileMover mover;
   Follower follower;
+  LayerSettler settler;
+  FileMover merger;
+  LayerKeeper layers;
+  CloneGate clones;
+  SnapshotKeeper snapshots;
+  Scheduler scheduler;
+  SnapshotAnswers snapshot_answers;
   MountCalls mounts;
   PathFinder paths;
   HealthMethods health;
   FsMethods fs_methods;
+  FolderMethods folder_methods;
   NameMethods name_methods;
   AdminMethods admin_methods;
   RingMethods ring_methods;
@@ -200,7 +227,13 @@ Task<void> LeaderService::begin() {
                   member_.applied());
     options_.on_serving();
     parts_->pools.start();
+    parts_->trash.start();
+    parts_->census.start();
     parts_->follower.start();
+    parts_->settler.start();
+    parts_->layers.start();
+    parts_->snapshots.start();
+    parts_->scheduler.start();
   } else {
     member_.fail(begun.error());
   }
@@ -245,6 +278,7 @@ Task<Result<void>> LeaderService::restore() {
   const Time begun = env_.loop.now();
   MENDFS_CO_TRY(const std::vector<std::string> dataservers, named_dataservers(env_.disk));
   parts_->read_only.turn_on(what);
+  parts_->sessions.keep_orphans(true);
   while (parts_->read_only.is_on()) {
     std::vector<std::string> named = dataservers;
     const Result<void> accepted = co_await parts_->leadership.accept_old_metadata(wanted, std::move(named));
@@ -259,6 +293,7 @@ Task<Result<void>> LeaderService::restore() {
   NewerData newer_data(env_, member_, parts_->names, parts_->submitter, parts_->map, parts_->calls, say,
                        parts_->leadership.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
+  parts_->sessions.keep_orphans(false);
   const Result<void> replaced =
       co_await replace_ended_pools(&env_, &parts_->names, &parts_->map, &parts_->pools, &parts_->copies_mutex);
   // All that is there can be served, and the PoolKeeper tries again.

@@ -75,6 +75,18 @@ Task<Result<void>> Delegations::until_reported(std::vector<InodeNumber> inodes, 
   co_return Error{ErrorCode::Unavailable, "another mount has made the file and does not say how long it is"};
 }
 
+bool Delegations::has_owed_size(InodeNumber inode) {
+  const Result<protocol::Attributes> found = submitter_.checked(names_.attributes(inode));
+  if (!found.ok() || !S_ISDIR(found->mode)) return found.ok() && is_owed(*found, {});
+  const Result<FolderRecord> folder = submitter_.checked(names_.folder(inode));
+  return folder.ok() && folder->sums.owed > 0;
+}
+
+Task<void> Delegations::until_summed(InodeNumber inode) {
+  const Time deadline = loop_.now() + 4 * timing::kUnmarkAfter;
+  while (loop_.now() < deadline && has_owed_size(inode)) co_await feed_.until_changed(deadline);
+}
+
 Task<bool> Delegations::until_locks_are_known(std::vector<InodeNumber> inodes, SessionId asking) {
   // Counted from a holder's last sign of life, so that a dead one is waited for once.
   Time deadline = loop_.now();

@@ -33,11 +33,15 @@ class Delegations {
   /// Waits until these files are reported; of a dead session, until the size is recovered from the data. Unavailable:
   /// that takes longer than the mount's attempt.
   Task<Result<void>> until_reported(std::vector<InodeNumber> inodes, SessionId asking);
+  /// Waits for a moment until this file, or all below this directory, is reported. That is time enough for closed
+  /// files.
+  Task<void> until_summed(InodeNumber inode);
   /// Waits until the locks that others grant by themselves on these files are handed over. False: a holder is dead or
   /// takes more than 3 s, and may have any lock.
   Task<bool> until_locks_are_known(std::vector<InodeNumber> inodes, SessionId asking);
 
  private:
+  bool has_owed_size(InodeNumber inode);
   bool is_held(InodeNumber inode, protocol::Right right, const SessionId& asking);
   std::vector<SessionId> holders(InodeNumber inode, protocol::Right right, const SessionId& asking);
   Task<bool> until_returned(std::vector<InodeNumber> inodes, protocol::Right right, SessionId asking, Time deadline);

@@ -262,7 +262,7 @@ Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
 
 Task<void> SessionKeeper::delete_orphans() {
   // A lapsed session may have one open until its fence holds.
-  if (!map_.fence_enforced(newest_fence_)) co_return;
+  if (are_orphans_kept_ || !map_.fence_enforced(newest_fence_)) co_return;
   const Result<std::vector<InodeNumber>> orphans =
       submitter_.checked(names_.orphans(deleted_up_to_, kOrphansPerRenewal));
   if (!orphans.ok()) co_return;

@@ -55,6 +55,8 @@ class SessionKeeper {
   Result<std::vector<InodeNumber>> renew(const SessionId& session, const std::vector<InodeNumber>& not_open);
   /// A file without a name was deleted: nobody need be asked for it any more.
   void forget_orphan(InodeNumber inode) { poll_.forget_inode(inode); }
+  /// While a checkpoint is restored: the bytes of an orphan may be a layer of another file by now.
+  void keep_orphans(bool are_kept) { are_orphans_kept_ = are_kept; }
   /// The session has said that it will never open this file again.
   bool has_let_go(const SessionId& session, InodeNumber inode) const { return poll_.has_let_go(session, inode); }
 
@@ -96,6 +98,7 @@ class SessionKeeper {
   Time awake_at_{};  // when this process was last seen to run
   std::uint64_t newest_fence_ = 0;
   std::map<SessionId, InodeNumber> asked_up_to_;  // where each session's questions go on
+  bool are_orphans_kept_ = false;
   InodeNumber deleted_up_to_ = 0;
   InodeNumber recovered_up_to_ = 0;
   std::set<RingNumber> recovering_;  // their holders are being asked for sizes

@@ -17,6 +17,7 @@
 #include "metaserver/namespace/records/inode_record.h"
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/session_record.h"
+#include "metaserver/namespace/records/snapshot_records.h"
 #include "metaserver/raft/member_file.h"
 #include "tests/formats/sample.h"
 
@@ -79,13 +80,18 @@ void check_metaserver(KeptBytes& kept) {
   using namespace metaserver;
   check_commands(kept, std::make_index_sequence<std::variant_size_v<Command::Kinds>>());
   kept.check<AcceptedLoss>("AcceptedLoss");
+  kept.check<CensusRecord>("CensusRecord");
   kept.check<ClusterRecord>("ClusterRecord");
+  kept.check<CountedNames>("CountedNames");
   kept.check<Counters>("Counters");
   kept.check<DentryRecord>("DentryRecord");
+  kept.check<EarlyExpiries>("EarlyExpiries");
+  kept.check<FolderRecord>("FolderRecord");
   kept.check<FollowingRecord>("FollowingRecord");
   kept.check<FormerAddresses>("FormerAddresses");
   kept.check<HolderList>("HolderList");
   kept.check<InodeRecord>("InodeRecord");
+  kept.check<Layering>("Layering");
   kept.check<LeavingRecord>("LeavingRecord");
   kept.check<LeftOpenRecord>("LeftOpenRecord");
   kept.check<LockedFile>("LockedFile");
@@ -95,11 +101,23 @@ void check_metaserver(KeptBytes& kept) {
   kept.check<RingUse>("RingUse");
   kept.check<SessionRecord>("SessionRecord");
   kept.check<SlotRecord>("SlotRecord");
+  kept.check<SnapshotRecord>("SnapshotRecord");
+  kept.check<SnapshotTotals>("SnapshotTotals");
+  kept.check<FolderSnapshots>("FolderSnapshots");
+  kept.check<InSnapshots>("InSnapshots");
+  kept.check<SavedRecord>("SavedRecord");
+  kept.check<SavedInode>("SavedInode");
+  kept.check<SavedBytes>("SavedBytes");
+  kept.check<protocol::Schedule>("Schedule");
+  kept.check<TrashedName>("TrashedName");
+  kept.check<TrashRecord>("TrashRecord");
+  kept.check<TrashTotals>("TrashTotals");
   kept.check<protocol::UserRecord>("UserRecord");
   kept.check<VersionRecord>("VersionRecord");
   // Within kept replies.
   kept.check<protocol::Attributes>("Attributes");
   kept.check<protocol::OpenRequest::Answer>("OpenAnswer");
+  kept.check<protocol::CloneRequest::Answer>("CloneAnswer");
   kept.check<raft::Member>("Member");
   kept.check<raft::MemberFile>("MemberFile");
 }
@@ -111,7 +129,9 @@ void check_dataserver(KeptBytes& kept) {
   kept.check<ConfirmedStore>("ConfirmedStore");
   kept.check<CutEntry>("CutEntry");
   kept.check<CutsMeta>("CutsMeta");
+  kept.check<DeadEntry>("DeadEntry");
   kept.check<DeletionsMeta>("DeletionsMeta");
+  kept.check<NumberPage>("NumberPage");
   kept.check<RunHeader>("RunHeader");
   kept.check<SegmentSummary>("SegmentSummary");
   kept.check<StoredRun>("StoredRun");

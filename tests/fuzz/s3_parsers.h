@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "gateway/s3/wire/chunk_decoder.h"
 #include "gateway/s3/wire/documents.h"
 #include "gateway/s3/wire/keys.h"
@@ -63,10 +64,12 @@ inline void parse_as_request(std::string_view text) {
   (void)copy_source_of(head->field("x-amz-copy-source").value_or(""));
   if (const Result<ByteRange> range = copy_range_of(head->field("x-amz-copy-source-range"), 100))
     MENDFS_ASSERT(range->offset <= 100 && range->size <= 100 - range->offset);
+  const std::string shown = as_key(head->key);
+  MENDFS_ASSERT(as_utf8(shown) == shown && as_names(shown) == head->key);
   if (const Result<Key> key = key_of("b", head->key)) {
     std::string joined;
     for (const std::string& name : key->path) joined.append(check_name(name).ok() ? name : "").append("/");
-    MENDFS_ASSERT(joined == "b/" + head->key + (key->is_folder ? "" : "/"));
+    MENDFS_ASSERT(joined == "b/" + as_names(head->key) + (key->is_folder ? "" : "/"));
   }
   const Result<Payload> payload = payload_of(*head);
   if (!payload) return;

@@ -3,10 +3,12 @@
 import json
 import os
 import pathlib
+import stat
+import subprocess
 import tarfile
 
 import cluster
-from cluster import Scenario, eventually
+from cluster import BIN, Scenario, eventually
 from manifest import content_of, manifest_of
 
 KEPT = pathlib.Path(__file__).resolve().parents[1] / "compat"
@@ -22,6 +24,21 @@ def differences(expected, actual):
         if wanted != found:
             different[path] = (wanted, found)
     return different
+
+
+def sums_by_walk(mnt):
+    found = {info.st_ino: info for info in map(os.lstat, mnt.rglob("*"))}.values()
+    directories = sum(stat.S_ISDIR(info.st_mode) for info in found)
+    return sum(info.st_size for info in found if stat.S_ISREG(info.st_mode)), len(found) - directories, directories
+
+
+def sums_by_du(mnt):
+    """None while the names are being counted."""
+    done = subprocess.run([BIN / "mend", "du", "--json", mnt], capture_output=True)
+    if done.returncode != 0:
+        return None
+    told = json.loads(done.stdout)
+    return int(told["bytes"]), told["files"], told["directories"]
 
 
 class OldStores(Scenario):
@@ -72,6 +89,7 @@ class OldStores(Scenario):
 
         self.change(mnt)
         changed = manifest_of(mnt)
+        eventually(lambda: sums_by_du(mnt) == sums_by_walk(mnt), "the sums are those of a walk")
         self.assertEqual(differences(kept["files"], changed).keys(), {
             ".", "new", "large", "directory/hard link", "513 bytes", "punched", "overwritten", "many", "many/5", "late",
             "late/5"})

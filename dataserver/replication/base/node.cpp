@@ -201,9 +201,29 @@ Result<void> Node::admit_cuts(const protocol::FileRef& file) {
   if (known.deleted) return Error{ErrorCode::StaleHandle, "the file is deleted"};
   if (known.cuts.number() > theirs.number())
     return Error{ErrorCode::Stale, "the file has been truncated since: fetch its inode anew"};
+  std::vector<protocol::CutRecord> news;
+  for (const Layer& layer : file.below) {
+    MENDFS_TRY(const store::FileCuts lower, store.cuts(layer.number));
+    if (lower.deleted || lower.cuts.number() > layer.cuts.number())
+      return Error{ErrorCode::Stale, "layers of the file were merged: fetch its inode anew"};
+    if (lower.cuts.number() < layer.cuts.number()) news.push_back({layer.number, layer.cuts});
+  }
   CutList merged = known.cuts;
-  if (!merged.merge(theirs)) return {};
-  Result<store::Position> recorded = store.add_cuts({file.inode, merged, false});
+  if (merged.merge(theirs)) news.push_back({file.inode, merged});
+  return record(news);
+}
+
+Result<void> Node::admit_write(const protocol::FileRef& file) {
+  MENDFS_TRY_VOID(admit_cuts(file));
+  if (!file.is_elsewhere()) return {};
+  MENDFS_TRY(const store::FileCuts known, store.cuts(file.owner));
+  if (known.newest && known.newest->inode >= file.inode) return {};
+  return record(protocol::records_of(file));
+}
+
+Result<void> Node::record(std::span<const protocol::CutRecord> news) {
+  if (news.empty()) return {};
+  Result<store::Position> recorded = store.add_cuts(news);
   if (recorded) return {};
   stop_if_store_failed(recorded.error());
   return recorded.error();

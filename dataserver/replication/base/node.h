@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -100,7 +101,10 @@ class Node {
   /// Records cuts that the request knows and this server does not. Stale when it is the other way round, or the file's
   /// bytes have another number now; StaleHandle when the file is deleted. At once, so nothing changes between it and
   /// what follows.
+  /// The same holds for each layer below it, and one that is deleted is Stale.
   Result<void> admit_cuts(const protocol::FileRef& file);
+  /// The same before a write. It also records where the file is (protocol::CutRecord::newest).
+  Result<void> admit_write(const protocol::FileRef& file);
   /// Little but the store's reserve is left.
   bool is_full() { return store.is_nearly_full(); }
   /// Makes what lies in the log before `position` durable, at most all there is, and says up to where it is now.
@@ -117,6 +121,7 @@ class Node {
  private:
   void follow_address(Slot peer, protocol::Channel& channel);
   protocol::HelloRequest make_hello(Slot peer) const;
+  Result<void> record(std::span<const protocol::CutRecord> news);
 
   std::function<void(Error)> stop_;
   HolderTable lists_;

@@ -19,7 +19,7 @@ Result<void> check_part(const WritePart& part, std::uint32_t block_size) {
   if (part.last_end == 0 || part.last_end > block_size) return malformed("end within the last block");
   if (part.first_begin >= block_size) return malformed("begin within the first block");
   if (part.blocks.count == 1 && part.first_begin >= part.last_end) return malformed("no bytes");
-  if (part.kind == RunKind::Lost) return malformed("a lost run");
+  if (part.kind != RunKind::Data && part.kind != RunKind::Hole) return malformed("neither data nor a hole");
   const std::size_t digest_count = part.kind == RunKind::Data ? part.blocks.count : 0;
   if (part.digests.size() != digest_count) return malformed("digest count");
   return {};

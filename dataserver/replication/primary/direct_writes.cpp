@@ -33,6 +33,8 @@ protocol::ServedTask<DirectWriteRequest> DirectWrites::write(DirectWriteRequest 
     if (const std::shared_ptr<Primary> primary = primaries_.find(copied.range))
       primary->promised_writes().confirm_copies({request.id.session, copied.sequence}, copied.list);
   protocol::Served<DirectWriteRequest> answer;
+  // It may end within a block, and would hide the rest of that.
+  if (request.is_first && !request.file.below.empty()) co_return answer;
   std::size_t begin = 0;
   for (DirectPart& part : request.ranges) {
     const std::uint64_t size = data_size(part, request.file.layout.block_size);
@@ -90,7 +92,7 @@ Result<void> DirectWrites::store_copy(const WriteRequest& request, Range range, 
   MENDFS_TRY_VOID(check_promise(range, promise));
   if (!node_.is_complete(range) || node_.is_full() || window_.is_answered(request.id))
     return Error{ErrorCode::Unavailable, "the primary has to forward this write"};
-  MENDFS_TRY_VOID(node_.admit_cuts(request.file));
+  MENDFS_TRY_VOID(node_.admit_write(request.file));
   MENDFS_TRY(const WritePlan plan, plan_write(request, std::move(data)));
   if (!request.is_first && !plan.has_whole_blocks_only())
     return Error{ErrorCode::Malformed, "a part of a block, which only its primary can merge"};

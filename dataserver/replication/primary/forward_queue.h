@@ -15,6 +15,7 @@
 #include "base/buffer.h"
 #include "block/run.h"
 #include "block/types.h"
+#include "protocol/block/data.h"
 
 namespace mendfs::replication {
 
@@ -31,7 +32,8 @@ class ForwardQueue {
     std::uint64_t answered_below = 0;
     bool durable = false;
     CutList cuts;
-    std::vector<Run> runs;  // of one file
+    std::vector<Run> runs;                                 // of one file
+    std::optional<protocol::FileRef> file = std::nullopt;  // as in protocol::ForwardRequest
 
     InodeNumber inode() const { return runs.front().header.inode; }
     std::size_t data_size() const;

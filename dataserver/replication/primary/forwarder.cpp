@@ -43,6 +43,7 @@ protocol::ForwardRequest Forwarder::make_request(const ForwardQueue::Message& me
     request.answered_below = std::max(request.answered_below, entry.answered_below);
     request.durable = request.durable || entry.durable;
     request.cuts.merge(entry.cuts);
+    if (entry.file) request.file = entry.file;
     for (const Run& run : entry.runs) {
       request.runs.push_back({run.header, run.digests});
       request.runs.back().header.copy = copy;

@@ -12,6 +12,13 @@ std::shared_ptr<WriteOperation> PendingWrites::find(const WriteId& id) const {
   return found == operations_.end() ? nullptr : found->second;
 }
 
+std::vector<std::shared_ptr<WriteOperation>> PendingWrites::appended() const {
+  std::vector<std::shared_ptr<WriteOperation>> found;
+  for (const auto& [id, operation] : operations_)
+    if (!operation->version.is_zero()) found.push_back(operation);
+  return found;
+}
+
 std::shared_ptr<WriteOperation> PendingWrites::add(const WriteId& id) {
   auto operation = std::make_shared<WriteOperation>(loop_);
   operation->id = id;

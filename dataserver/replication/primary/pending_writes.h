@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <vector>
 
 #include "base/error.h"
 #include "dataserver/replication/base/write_operation.h"
@@ -21,6 +22,8 @@ class PendingWrites {
 
   /// Nullptr: none.
   std::shared_ptr<WriteOperation> find(const WriteId& id) const;
+  /// Those that are appended here.
+  std::vector<std::shared_ptr<WriteOperation>> appended() const;
   /// Requires: none has this id.
   std::shared_ptr<WriteOperation> add(const WriteId& id);
   /// Requires: it is pending. A success is on all replicas.

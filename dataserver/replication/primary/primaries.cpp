@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "block/placement.h"
+
 namespace mendfs::replication {
 
 void Primaries::follow_lists(const std::vector<Range>& changed) {
@@ -61,6 +63,19 @@ BlockedWrites Primaries::blocked() const {
     all.on = one.on;
   }
   return all;
+}
+
+Task<Result<std::vector<Range>>> Primaries::settle(Layout layout, std::uint64_t lists) {
+  const protocol::FileRef any{0, layout, {}, lists};
+  MENDFS_CO_TRY_VOID(node_.check_file(any));
+  std::vector<Range> settled;
+  for (const Range range : all_ranges(layout)) {
+    const std::shared_ptr<Primary> primary = find(range);
+    if (!primary) continue;
+    MENDFS_CO_TRY_VOID(co_await primary->settle());
+    settled.push_back(range);
+  }
+  co_return settled;
 }
 
 }  // namespace mendfs::replication

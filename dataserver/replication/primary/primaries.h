@@ -30,6 +30,9 @@ class Primaries {
   /// Of the blocks that a request begins with. Unavailable: another server's.
   Result<std::shared_ptr<Primary>> find(const protocol::WriteRequest& request) const;
 
+  /// Primary::settle() of those of this ring. Answers their ranges.
+  Task<Result<std::vector<Range>>> settle(Layout layout, std::uint64_t lists);
+
   /// The confirmed one; 0: none yet.
   std::uint64_t term() const { return term_; }
   /// Nothing but the writes themselves is in their way.

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "protocol/common/timing.h"
+
 namespace mendfs::replication {
 
 using protocol::HolderPosition;
@@ -12,6 +14,7 @@ Primary::Primary(Node& node, Range range, WriteWindow& window, Repairer& repaire
     : node_(node),
       range_(range),
       window_(window),
+      repairer_(repairer),
       promises_(versions_),
       replicas_(node, range, versions_),
       gate_(node, range, window, licence, replicas_),
@@ -49,6 +52,7 @@ Task<WriteOutcome> Primary::write(WriteRequest request, Buffer data) {
   MENDFS_CO_TRY_VOID(node_.admit_cuts(request.file));
   Result<void> ready = co_await gate_.until_ready();
   if (!ready) co_return ready.error();
+  if (!node_.is_complete(range_)) MENDFS_CO_TRY_VOID(co_await hear_of_seal(&request));
   if (request.retry && !window_.find(id, range_)) {
     Result<void> asked = co_await retries_.ask_others(id);
     if (!asked) co_return asked.error();
@@ -63,6 +67,34 @@ Task<WriteOutcome> Primary::write(WriteRequest request, Buffer data) {
     scope_.spawn(run(operation, std::move(request), std::move(data)));
   }
   co_return co_await join(std::move(operation), durable);
+}
+
+/// A store that is being rebuilt may not know yet that the file has another top. What it took for the old one would lie
+/// below the bytes of the new one. Later seals pass through here.
+Task<Result<void>> Primary::hear_of_seal(const WriteRequest* request) {
+  constexpr std::size_t kHeardMax = 1u << 16;
+  const InodeNumber inode = request->file.inode;
+  if (cuts_heard_.contains(inode) || request->parts.empty()) co_return Result<void>();
+  BlockRun block = request->parts.front().blocks;
+  block.count = 1;
+  MENDFS_CO_TRY_VOID(co_await repairer_.fetch_cuts(inode, range_, block));
+  if (cuts_heard_.size() >= kHeardMax) cuts_heard_.clear();
+  cuts_heard_.insert(inode);
+  co_return Result<void>();
+}
+
+Task<Result<void>> Primary::settle() {
+  MENDFS_CO_TRY_VOID(co_await gate_.until_ready());
+  if (!node_.is_complete(range_)) co_return Error{ErrorCode::Unavailable, "this server is being rebuilt"};
+  MENDFS_CO_TRY_VOID(co_await promised_.fetch_from_others());
+  const std::vector<std::shared_ptr<WriteOperation>> appended = pending_.appended();
+  for (const std::shared_ptr<WriteOperation>& operation : appended)
+    MENDFS_CO_TRY_VOID(co_await pending_.wait_for(operation));
+  while (replicas_.is_passing_on() && gate_.check_not_closed())
+    co_await sleep_for(node_.env.loop, timing::kForwardAgainAfter);
+  const std::vector<Slot> others = replicas_.slots();
+  MENDFS_CO_TRY_VOID(co_await sync_.sync_all(others));
+  co_return gate_.check_not_closed();
 }
 
 Task<WriteOutcome> Primary::join(std::shared_ptr<WriteOperation> operation, bool durable) {

@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 
 #include "base/error.h"
 #include "dataserver/replication/primary/pending_writes.h"
@@ -41,6 +42,8 @@ class Primary {
 
   /// Requires: whoever awaits it keeps this object.
   Task<WriteOutcome> write(protocol::WriteRequest request, Buffer data);
+  /// See protocol::SettleRingRequest. Requires: whoever awaits it keeps this object.
+  Task<Result<void>> settle();
   PromisedWrites& promised_writes() { return promised_; }
   Rollback& rollback() { return rollback_; }
 
@@ -49,6 +52,7 @@ class Primary {
   BlockedWrites blocked() const { return replicas_.blocked(); }
 
  private:
+  Task<Result<void>> hear_of_seal(const protocol::WriteRequest* request);
   Task<WriteOutcome> join(std::shared_ptr<WriteOperation> operation, bool durable);
   Task<WriteOutcome> answer_stored(Version version);
   Task<void> run(std::shared_ptr<WriteOperation> operation, protocol::WriteRequest request, Buffer data);
@@ -57,6 +61,7 @@ class Primary {
   Node& node_;
   Range range_;
   WriteWindow& window_;
+  Repairer& repairer_;
   Versions versions_;
   Promises promises_;
   ReplicaSet replicas_;
@@ -67,7 +72,8 @@ class Primary {
   ReplicaSync sync_;
   PromisedWrites promised_;
   Rollback rollback_;
-  Scope scope_;  // last: its coroutines use all of the above
+  std::set<InodeNumber> cuts_heard_;  // from another holder, while this one is being rebuilt
+  Scope scope_;                       // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::replication

@@ -55,6 +55,8 @@ Task<void> PromisedWrites::settle_unused() {
   is_settling_ = false;
 }
 
+Task<Result<void>> PromisedWrites::fetch_from_others() { return fetch_unused(Version()); }
+
 Task<Result<void>> PromisedWrites::fetch_unused(Version up_to) {
   for (const Slot holder : node_.other_holders(range_)) {
     RangePull pull(node_, range_, holder, versions_.committed(), RangePull::Unverifiable::KeepOlder);
@@ -71,7 +73,7 @@ Task<Result<void>> PromisedWrites::fetch_unused(Version up_to) {
 Result<bool> PromisedWrites::is_untouched(InodeNumber inode, const WritePlan& plan) const {
   for (const BlockRun& blocks : plan.blocks()) {
     MENDFS_TRY(const std::vector<store::Piece> pieces, node_.store.find(inode, blocks));
-    const auto is_absent = [](const store::Piece& piece) { return piece.state == store::BlockState::Absent; };
+    const auto is_absent = [](const store::Piece& piece) { return piece.version.is_zero(); };
     if (!std::all_of(pieces.begin(), pieces.end(), is_absent)) return false;
   }
   return true;
@@ -80,7 +82,7 @@ Result<bool> PromisedWrites::is_untouched(InodeNumber inode, const WritePlan& pl
 Result<protocol::PromisedVersion> PromisedWrites::write(WriteRequest request, Version promised, Buffer data) {
   MENDFS_TRY_VOID(gate_.check_request(request));
   MENDFS_TRY_VOID(gate_.check_ready());
-  MENDFS_TRY_VOID(node_.admit_cuts(request.file));
+  MENDFS_TRY_VOID(node_.admit_write(request.file));
   MENDFS_TRY(const WritePlan plan, plan_write(request, std::move(data)));
   const bool is_new = !pending_.find(request.id) && !window_.find(request.id, range_);
   // A first write is older than all others: it comes before them, or is put in order.

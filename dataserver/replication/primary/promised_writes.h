@@ -27,6 +27,9 @@ class PromisedWrites {
   /// All replicas that the range had under the list of this number have the write, says its client.
   void confirm_copies(const WriteId& id, std::uint64_t list);
 
+  /// Fetches what has reached only other replicas so far, and passes it on to the rest. All promises still hold.
+  Task<Result<void>> fetch_from_others();
+
   /// Gives up what it waits for. Requires: the gate is closed.
   void end() { scope_.cancel_all(); }
 

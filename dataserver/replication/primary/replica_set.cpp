@@ -121,6 +121,7 @@ void ReplicaSet::forward(const std::shared_ptr<WriteOperation>& operation, const
     entry.durable = request.durable;
     entry.cuts = request.file.cuts;
     entry.runs = runs;
+    if (request.file.is_elsewhere() || !request.file.below.empty()) entry.file = request.file;
     peer->forwarder.add(std::move(entry));
   }
 }
@@ -130,11 +131,15 @@ void ReplicaSet::pass_on(const Run& run, Slot source) {
   if (!known || run.header.kind == RunKind::Lost) return;
   const ForwardQueue::Entry entry{
       .id = next_entry_id_++, .writer = run.header.writer, .cuts = known->cuts, .runs = {run}};
-  for (const auto& peer : peers_)
-    if (peer->slot() != source) peer->forwarder.add(entry);
+  for (const auto& peer : peers_) {
+    if (peer->slot() == source) continue;
+    passed_on_.insert(entry.id);
+    peer->forwarder.add(entry);
+  }
 }
 
 void ReplicaSet::on_delivered(std::uint64_t entry_id, const protocol::HolderPosition& position) {
+  if (const auto passed = passed_on_.find(entry_id); passed != passed_on_.end()) passed_on_.erase(passed);
   const auto found = forwarded_.find(entry_id);
   if (found == forwarded_.end()) return;
   WriteOperation& operation = *found->second;

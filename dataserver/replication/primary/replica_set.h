@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "base/error.h"
@@ -49,6 +50,8 @@ class ReplicaSet {
                const std::vector<Run>& runs);
   /// A write that was never acknowledged had reached `source`, and is here now. The others would not ask for it.
   void pass_on(const Run& run, Slot source);
+  /// Some of these have not reached all of them yet.
+  bool is_passing_on() const { return !passed_on_.empty(); }
 
  private:
   struct Peer;
@@ -60,6 +63,7 @@ class ReplicaSet {
   std::uint32_t write_min_;
   Time begun_{};
   std::map<std::uint64_t, std::shared_ptr<WriteOperation>> forwarded_;  // by entry id, until every replica has it
+  std::multiset<std::uint64_t> passed_on_;  // entry ids, once for each replica that lacks it
   std::uint64_t next_entry_id_ = 1;
   std::vector<std::unique_ptr<Peer>> peers_;  // last: their coroutines use all of the above
 };

@@ -57,6 +57,7 @@ Task<Result<bool>> Retries::is_everywhere(protocol::WriteRequest write, std::vec
 Task<Result<bool>> Retries::is_at(Slot holder, protocol::FileRef file, std::vector<BlockRun> blocks, Version version) {
   protocol::ReadRequest request;
   request.file = std::move(file);
+  request.file.below.clear();  // their versions say nothing of this write
   request.file.lists = std::max(request.file.lists, node_.list_number(range_));
   for (const BlockRun& run : blocks) request.parts.push_back({protocol::ReadMode::Digest, run});
   const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;

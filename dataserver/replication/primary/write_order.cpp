@@ -34,7 +34,7 @@ Task<Result<void>> WriteOrder::apply(std::shared_ptr<WriteOperation> operation, 
     // From here to the append nothing waits.
     MENDFS_CO_TRY_VOID(gate_.check_request(*request));
     MENDFS_CO_TRY_VOID(gate_.check_ready());
-    MENDFS_CO_TRY_VOID(node_.admit_cuts(request->file));
+    MENDFS_CO_TRY_VOID(node_.admit_write(request->file));
     bool unchanged = true;
     auto old = old_blocks.begin();
     for (const PlannedRun& run : plan->runs) {
@@ -68,11 +68,11 @@ Result<std::vector<Run>> WriteOrder::append(WriteOperation& operation, const pro
   old_bytes.reserve(old_blocks.size());
   for (const OldBlock& old : old_blocks) old_bytes.push_back(old.bytes);
   std::vector<Run> runs = make_runs(plan, header, old_bytes);
-  for (const OldBlock& old : old_blocks) {
-    if (!old.is_lost) continue;
-    // Of a plan that only writes anew: a run for each.
-    Run& lost = runs.at(&old - old_blocks.data());
-    lost.header.kind = RunKind::Lost;
+  // A plan that only writes anew has a run for each block, which stays what it is.
+  const bool is_anew = plan.runs.front().partial && plan.runs.front().patches.empty();
+  for (std::size_t i = 0; is_anew && i < old_blocks.size(); ++i) {
+    if (old_blocks[i].is_absent) runs.at(i).header.kind = RunKind::Unwritten;
+    if (old_blocks[i].is_lost) runs.at(i).header.kind = RunKind::Lost;
   }
   const Result<void> has_space = replicas_.check_space();
   Result<store::Position> appended =

@@ -21,6 +21,26 @@ OldBlock lost_block(const store::ReadPiece& piece) {
 }  // namespace
 
 Task<Result<OldBlock>> OldBlocks::read(FileRef file, BlockRun block) {
+  const std::vector<Layer> below = std::exchange(file.below, {});
+  MENDFS_CO_TRY(OldBlock old, co_await read_layer(file, block));
+  const std::uint64_t begin = block.first * file.layout.block_size;
+  std::uint64_t limit = kEndless;
+  for (const Layer& layer : below) {
+    limit = std::min(limit, layer.limit);
+    if (!old.is_absent || limit <= begin) break;
+    const bool is_sure = node_.is_complete(range_) && !node_.is_declared_lost(range_, layer.number);
+    if (is_sure && !node_.store.may_have(layer.number, block)) continue;
+    file.inode = layer.number;
+    file.cuts = layer.cuts;
+    MENDFS_CO_TRY(const OldBlock lower, co_await read_layer(file, block));
+    old.bytes = lower.bytes.slice(0, std::min<std::uint64_t>(lower.bytes.size(), limit - begin));
+    old.is_lost = lower.is_lost;
+    old.is_absent = lower.is_absent;
+  }
+  co_return old;
+}
+
+Task<Result<OldBlock>> OldBlocks::read_layer(FileRef file, BlockRun block) {
   RepairOutcome mended;
   bool others_asked = false;
   Version committed = versions_.committed();  // when they were asked
@@ -59,6 +79,7 @@ OldBlock OldBlocks::of_piece(const FileRef& file, const store::ReadPiece& piece)
   OldBlock old;
   old.cut = piece.cut;
   old.version = piece.version;
+  old.is_absent = piece.state == store::BlockState::Absent;
   if (piece.state != store::BlockState::Data) return old;
   old.bytes = Buffer::allocate(file.layout.block_size);
   std::size_t size = 0;
@@ -87,6 +108,7 @@ Result<OldBlock> OldBlocks::of_bad(const FileRef& file, const store::ReadPiece& 
     const std::uint64_t limit = file.cuts.limit_for(run.header.cut);
     const std::uint64_t begin = run.header.blocks.first * file.layout.block_size;
     const std::uint64_t counting = limit > begin ? limit - begin : 0;
+    old.is_absent = run.header.kind == RunKind::Unwritten || counting == 0;
     old.bytes = run.data.slice(0, std::min<std::uint64_t>(run.data.size(), counting));
     return old;
   }

@@ -13,10 +13,11 @@
 
 namespace mendfs::replication {
 
-/// The bytes that count of one block, and what the index named when they were read.
+/// The bytes that count of one block, and what the index named in the top layer when they were read.
 struct OldBlock {
-  Buffer bytes;          // at most B; empty for a hole or a block never written
-  bool is_lost = false;  // no good copy is left
+  Buffer bytes;            // at most B; empty for a hole or a block never written
+  bool is_lost = false;    // no good copy is left
+  bool is_absent = false;  // never written
   std::uint64_t cut = 0;
   Version version;
 };
@@ -27,13 +28,13 @@ class OldBlocks {
   OldBlocks(Node& node, Range range, Repairer& repairer, const Versions& versions)
       : node_(node), range_(range), repairer_(repairer), versions_(versions) {}
 
-  /// Of one block. Unavailable: another holder must be asked and does not
-  /// answer.
+  /// Of one block, from the highest layer that has it. Unavailable: another holder must be asked and does not answer.
   Task<Result<OldBlock>> read(protocol::FileRef file, BlockRun block);
   /// Nothing was stored for the block since `old` was read.
   Result<bool> is_unchanged(InodeNumber inode, const BlockRun& block, const OldBlock& old) const;
 
  private:
+  Task<Result<OldBlock>> read_layer(protocol::FileRef file, BlockRun block);
   OldBlock of_piece(const protocol::FileRef& file, const store::ReadPiece& piece) const;
   Result<OldBlock> of_bad(const protocol::FileRef& file, const store::ReadPiece& bad, const RepairOutcome& mended,
                           Version committed) const;

@@ -104,6 +104,12 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
   source_is_rebuilding_ = reply.rebuilding;
   lost_below_ = reply.lost_below;
   blocks_total_ = reply.blocks_total;
+  for (const NumberPage& dead : reply.dead) {
+    const Result<std::uint64_t> recorded = node_.store.add_dead(dead);
+    if (recorded) continue;
+    node_.stop_if_store_failed(recorded.error());
+    return recorded.error();
+  }
   return record_cuts(reply.cuts);
 }
 

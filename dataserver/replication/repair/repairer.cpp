@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dataserver/replication/base/incoming.h"
+#include "dataserver/replication/base/layer_view.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::replication {
@@ -50,6 +51,36 @@ Task<Result<RepairOutcome>> Repairer::repair(InodeNumber inode, Range range, Blo
     if (!done) co_return done.error();
   }
   co_return outcome;
+}
+
+Task<Result<std::uint64_t>> Repairer::repair_layers(protocol::FileRef file, BlockRun blocks, Finder finder) {
+  const Range range = range_of(blocks.first, file.layout);
+  std::uint64_t repaired = 0;
+  for (std::uint32_t layer = 0, lowest = 0; layer <= lowest; ++layer) {
+    MENDFS_CO_TRY(const RepairOutcome outcome, co_await repair(file.number_of(layer), range, blocks, finder));
+    repaired += outcome.repaired;
+    if (layer == file.below.size()) break;
+    MENDFS_CO_TRY(const std::vector<LayerPiece> pieces, find_in_layers(node_, file, blocks));
+    lowest = std::ranges::max(pieces, {}, &LayerPiece::layer).layer;
+  }
+  co_return repaired;
+}
+
+Task<Result<void>> Repairer::fetch_cuts(InodeNumber inode, Range range, BlockRun block) {
+  for (const Slot holder : node_.other_holders(range)) {
+    protocol::FetchRequest request;
+    request.lists = node_.list_number(range);
+    request.range = range;
+    request.parts.push_back({inode, block});
+    const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
+    auto answer = co_await node_.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline);
+    if (!answer || !answer->reply.complete) continue;
+    const Result<store::Position> recorded = node_.store.add_cuts(answer->reply.cuts);
+    if (recorded) co_return Result<void>();
+    node_.stop_if_store_failed(recorded.error());
+    co_return recorded.error();
+  }
+  co_return Error{ErrorCode::Unavailable, "being rebuilt, and no complete replica answers"};
 }
 
 Task<Result<void>> Repairer::repair_chunk(Range range, BlockRun blocks, DamageEvent event, RepairOutcome* outcome) {
@@ -153,7 +184,7 @@ void Repairer::keep_older(const std::vector<store::ReadPiece>& own, std::vector<
   for (const protocol::FetchMiss& miss : misses) {
     if (miss.state != protocol::BlockState::Absent) continue;
     Run nothing;
-    nothing.header.kind = RunKind::Hole;
+    nothing.header.kind = RunKind::Unwritten;
     nothing.header.blocks = miss.part.blocks;
     fetched.push_back(std::move(nothing));
   }

@@ -19,8 +19,8 @@ struct RepairOutcome {
   std::uint64_t repaired = 0;      // blocks really mended
   bool all_answered = true;        // every other holder told what it has
   bool complete_answered = false;  // one of them is complete for the range
-  // What complete holders have of blocks that are bad here, where it is older than what this server's index names (a
-  // hole: nothing at all). Not installed.
+  // What complete holders have of blocks that are bad here, where it is older than what this server's index names
+  // (Unwritten: nothing at all). Not installed.
   std::vector<Run> older;
   Version newest_bad;  // of what complete holders have damaged
 };
@@ -32,6 +32,11 @@ class Repairer {
   /// Looks at the blocks here and at the other holders. Repairs of the same blocks go one after the other, so what is
   /// reported twice is mended and counted once. Requires: the blocks were checked, and count <= kBlocksMax.
   Task<Result<RepairOutcome>> repair(InodeNumber inode, Range range, BlockRun blocks, Finder finder);
+  /// The same in each layer of a file, from the top down to those that have the blocks. Answers how many were mended.
+  Task<Result<std::uint64_t>> repair_layers(protocol::FileRef file, BlockRun blocks, Finder finder);
+  /// Records the cuts of a file as a complete holder knows them. `block`: any one of the file in the range.
+  /// Unavailable: none answers.
+  Task<Result<void>> fetch_cuts(InodeNumber inode, Range range, BlockRun block);
   /// Mends what is lost or damaged here with the copies that a former holder has sent.
   Task<Result<void>> take_offer(protocol::OfferRequest offer, Buffer data, Slot source);
   DamageLog& events() { return events_; }

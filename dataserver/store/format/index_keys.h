@@ -6,6 +6,8 @@
 //   "p"                      Checkpoint       "e"           Position: end of the log that the index has seen
 //   "n"                      nothing: built from the segments; before the first flush nobody knows which were removed
 //   "d"                      nothing: runs have changed since the summaries of the segments were put
+//   "g" first number         DeadEntry        "w" first     nothing: the index may have more of its dead numbers
+//   "a"                      Position: end of the log when numbers were last found dead
 #pragma once
 
 #include <cstdint>
@@ -22,10 +24,13 @@ constexpr std::string_view kCheckpoint = "p";
 constexpr std::string_view kEnd = "e";
 constexpr std::string_view kBuiltAnew = "n";
 constexpr std::string_view kRunsChanged = "d";
+constexpr std::string_view kDeadNews = "a";
 constexpr char kRun = 'r';
 constexpr char kCuts = 'c';
 constexpr char kSegment = 's';
 constexpr char kTrim = 't';
+constexpr char kDead = 'g';
+constexpr char kSweep = 'w';
 
 template <class T>
 void append_big_endian(std::string& key, T value) {

@@ -87,6 +87,12 @@ Result<RunHeader> decode_run(const RecordPrefix& prefix, ByteView head) {
   return header;
 }
 
+Result<NumberPage> decode_dead(const RecordPrefix& prefix, ByteView head) {
+  MENDFS_TRY(NumberPage page, decode_meta<NumberPage>(prefix, head));
+  if (!page.is_sound()) return Error{ErrorCode::Corruption, "a record of dead numbers that are out of order"};
+  return page;
+}
+
 bool digests_are_intact(const RecordPrefix& prefix, std::span<const Digest> digests) {
   return digests.size() == prefix.digest_count && digests_checksum(digests) == prefix.digests_checksum;
 }

@@ -23,10 +23,12 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "base/buffer.h"
 #include "base/error.h"
+#include "block/number_page.h"
 #include "block/run.h"
 #include "block/types.h"
 #include "protocol/block/data.h"
@@ -61,7 +63,8 @@ enum class RecordType : std::uint8_t {
   Sync = 4,       // SyncMeta: how far the log was durable when this was written
   Void = 5,       // recovery laid it over bytes that never became a record; its data means nothing
   Deletions = 6,  // DeletionsMeta
-  kMax = Deletions,
+  Dead = 7,       // a NumberPage: all dead numbers of that page up to then
+  kMax = Dead,
 };
 
 struct BeginMeta {
@@ -81,11 +84,14 @@ struct CutsMeta : protocol::CutRecord {
     v("inode", inode);
     v("cuts", cuts);
     v("deleted", deleted);
+    // Without it a record has the size that level 16 has counted for it.
+    if (newest || !std::is_same_v<V, Packer>) v.since(17, "newest", newest);
     v.tail("moved_to", moved_to);
   }
 };
 
-/// Files that are deleted. That holds for ever, so the index need not know which record says it.
+/// Files that are deleted. That holds for ever, so the index need not know which record says it. Those that are dead as
+/// well are left out when the record is moved.
 struct DeletionsMeta {
   std::vector<InodeNumber> inodes;
   template <class V>
@@ -154,6 +160,8 @@ Result<Meta> decode_meta(const RecordPrefix& prefix, ByteView head) {
 }
 /// A run record's header; Corruption when it cannot be one or is inconsistent with its prefix.
 Result<RunHeader> decode_run(const RecordPrefix& prefix, ByteView head);
+/// The same for a record of dead numbers.
+Result<NumberPage> decode_dead(const RecordPrefix& prefix, ByteView head);
 
 /// Whether the digests are those the head was written with. The data they guard needs no checksum of its own.
 bool digests_are_intact(const RecordPrefix& prefix, std::span<const Digest> digests);

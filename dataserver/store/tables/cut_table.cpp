@@ -9,10 +9,14 @@
 namespace mendfs::store {
 
 bool CutEntry::merge(const protocol::CutRecord& heard) {
-  if (!heard.deleted) return !deleted && cuts.merge(heard.cuts);
+  if (is_dead) return false;
+  // A file gets its tops in the order of their numbers. One that it gets back is reached by `moved_to`.
+  const bool is_newer = heard.newest && (!newest || heard.newest->inode > newest->inode);
+  if (is_newer) newest = heard.newest;
+  if (!heard.deleted) return (!deleted && cuts.merge(heard.cuts)) || is_newer;
   const bool is_moved = heard.moved_to.number > moved_to.number;
   if (is_moved) moved_to = heard.moved_to;
-  if (std::exchange(deleted, true)) return is_moved;
+  if (std::exchange(deleted, true)) return is_moved || is_newer;
   cuts = {};
   return true;
 }
@@ -22,12 +26,14 @@ Result<const CutEntry*> CutTable::get(InodeNumber inode) {
     used_.splice(used_.begin(), used_, found->second.used);
     return &found->second.entry;
   }
+  CutEntry entry;  // files never cut are remembered too
+  MENDFS_TRY(entry.is_dead, dead_.contains(inode));
+  entry.deleted = entry.is_dead;
   MENDFS_TRY(const bool is_new, is_young(inode));
   std::optional<std::string> value;
-  if (!is_new) {
+  if (!is_new && !entry.is_dead) {
     MENDFS_TRY(value, kv_.get(keys::numbered(keys::kCuts, inode)));
   }
-  CutEntry entry;  // files never cut are remembered too
   if (value) {
     Result<CutEntry> stored = unpack<CutEntry>(*value);
     if (!stored) return Error{ErrorCode::Corruption, "the index has an impossible entry of cuts"};
@@ -103,6 +109,48 @@ Result<void> CutTable::trimmed(std::span<const InodeNumber> inodes) {
   if (inodes.empty()) return {};
   KvBatch batch;
   for (const InodeNumber inode : inodes) batch.remove(keys::numbered(keys::kTrim, inode));
+  return kv_.apply(batch);
+}
+
+Result<void> CutTable::put_dead(DeadEntry entry, Position log_end) {
+  MENDFS_TRY(const DeadEntry* const old, dead_.page_of(entry.numbers.first()));
+  NumberPage news = entry.numbers;
+  news.remove(old->numbers);
+  MENDFS_TRY_VOID(dead_.put(std::move(entry), !news.empty(), log_end));
+  for (const NumberPage::Span& span : news.spans()) {
+    for (InodeNumber inode = news.first() + span.first; inode <= news.first() + span.last; ++inode) {
+      const auto found = cached_.find(inode);
+      if (found == cached_.end()) continue;
+      used_.erase(found->second.used);
+      cached_.erase(found);
+    }
+  }
+  return {};
+}
+
+Result<CutTable::Entries> CutTable::stored(InodeNumber from, InodeNumber until) {
+  Entries entries;
+  bool is_sound = true;
+  MENDFS_TRY_VOID(
+      kv_.scan(keys::numbered(keys::kCuts, from), keys::numbered(keys::kCuts, until), [&](auto key, auto value) {
+        const std::optional<InodeNumber> inode = keys::number_of<InodeNumber>(key);
+        Result<CutEntry> entry = unpack<CutEntry>(value);
+        is_sound = inode && entry;
+        if (is_sound) entries.emplace_back(*inode, std::move(*entry));
+        return is_sound;
+      }));
+  if (!is_sound) return Error{ErrorCode::Corruption, "the index has an impossible entry of cuts"};
+  return entries;
+}
+
+Result<void> CutTable::sweep(const Entries& entries, std::span<const InodeNumber> with_runs) {
+  KvBatch batch;
+  for (const auto& [inode, entry] : entries) batch.remove(keys::numbered(keys::kCuts, inode));
+  for (const InodeNumber inode : with_runs) {
+    batch.put(keys::numbered(keys::kTrim, inode), "");
+    trim_from_ = std::min(trim_from_, inode);
+  }
+  if (batch.empty()) return {};
   return kv_.apply(batch);
 }
 

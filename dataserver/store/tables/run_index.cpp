@@ -55,8 +55,45 @@ Result<std::vector<StoredRun>> RunIndex::overlapping(const ClassKey& key, Unit b
   return found;
 }
 
+bool RunIndex::may_have(const ClassKey& key, Unit begin, Unit end) {
+  if (end - begin > Occupancy::kPageUnits) return true;
+  for (Unit number = begin / Occupancy::kPageUnits; number * Occupancy::kPageUnits < end; ++number) {
+    const Occupancy::Page* page = occupancy_.find(key, number);
+    if (page == nullptr) {
+      if (!occupancy_.make_room()) return true;
+      Result<Occupancy::Page> read = read_page(key, number);
+      // The look that follows meets the error, too.
+      if (!read) return true;
+      page = &occupancy_.keep(key, std::move(*read));
+    }
+    if (page->has_any(begin, end)) return true;
+  }
+  return false;
+}
+
+Result<Occupancy::Page> RunIndex::read_page(const ClassKey& key, Unit number) {
+  const Unit begin = number * Occupancy::kPageUnits;
+  Occupancy::Page page(number);
+  MENDFS_TRY_VOID(write_pending());
+  MENDFS_TRY(const std::optional<StoredRun> before, last_before(key, begin));
+  if (before) page.add(before->first, before->end());
+  Result<void> parsed;
+  const auto add = [&](std::string_view entry_key, std::string_view value) {
+    const Result<StoredRun> run = parse(entry_key, value);
+    if (run)
+      page.add(run->first, run->end());
+    else
+      parsed = run.error();
+    return run.ok();
+  };
+  MENDFS_TRY_VOID(kv_.scan(keys::run(key, begin), keys::run(key, begin + Occupancy::kPageUnits), add));
+  MENDFS_TRY_VOID(parsed);
+  return page;
+}
+
 Result<RunChange> RunIndex::insert(const ClassKey& key, const StoredRun& run, Position log_end) {
   MENDFS_TRY(const std::vector<StoredRun> overlapped, overlapping(key, run.first, run.end()));
+  occupancy_.drop(key, run.first, run.end());
   RunChange change = lay_over(overlapped, run);
   MENDFS_TRY_VOID(apply(key, change, log_end));
   return change;

@@ -19,6 +19,7 @@
 
 #include "base/error.h"
 #include "dataserver/store/format/stored_run.h"
+#include "dataserver/store/tables/occupancy.h"
 #include "env/kv.h"
 #include "env/task.h"
 
@@ -32,6 +33,8 @@ class RunIndex {
   Task<void> load(ClassKey key, Unit begin, Unit end);
   /// The current runs with a unit in [begin, end), whole, in order.
   Result<std::vector<StoredRun>> overlapping(const ClassKey& key, Unit begin, Unit end);
+  /// False: there is no such run. See occupancy.h.
+  bool may_have(const ClassKey& key, Unit begin, Unit end);
   /// Lays `run` over what is there; the index has then seen the log up to `log_end`.
   Result<RunChange> insert(const ClassKey& key, const StoredRun& run, Position log_end);
   /// All changes so far are in the store afterwards.
@@ -44,6 +47,8 @@ class RunIndex {
   std::size_t cached_runs() const { return cached_runs_; }
 
  private:
+  static constexpr std::size_t kOccupancySizeMax = 64u << 20;
+
   struct KeyHash {
     std::size_t operator()(const ClassKey& key) const {
       return (key.inode ^ std::uint64_t{key.residue} << 48) * 0x9e3779b97f4a7c15ULL >> 7;
@@ -60,6 +65,7 @@ class RunIndex {
 
   const StoredRun* known_run(const ClassKey& key, Unit begin, Unit end);
   std::size_t window_runs_max() const;
+  Result<Occupancy::Page> read_page(const ClassKey& key, Unit number);
   Result<bool> is_young(const ClassKey& key);
   Result<Window*> window_over(const ClassKey& key, Unit begin, Unit end);
   Result<Window> read_window(const ClassKey& key, Unit begin, Unit end);
@@ -76,6 +82,7 @@ class RunIndex {
   std::list<ClassKey> used_;                                     // most recently used first
   std::optional<InodeNumber> newest_at_start_;                   // of all runs in the store
   std::unordered_map<std::uint32_t, InodeNumber> newest_since_;  // by residue
+  Occupancy occupancy_{kOccupancySizeMax};
   KvBatch pending_;
   Position pending_end_ = 0;
 };

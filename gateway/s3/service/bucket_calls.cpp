@@ -62,7 +62,8 @@ Outcome answer_get_location(Call& call) {
   co_return Document("LocationConstraint").add_text(location).reply();
 }
 
-/// Without a Status: it was never turned on.
+/// Without a Status, also where a trash is set. A Status promises versions that stay until the client deletes them, and
+/// `rclone purge` would try that, and fail.
 Outcome answer_get_versioning(Call&) { co_return Document("VersioningConfiguration").reply(); }
 
 /// S3 grants nothing to anybody else. What other users may do is decided by their homes, and by the modes of the files.

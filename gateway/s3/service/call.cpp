@@ -28,7 +28,7 @@ Task<Result<Object>> Call::open_object() {
   MENDFS_CO_TRY_VOID(check_version(head.parameter("versionId")));
   Result<Key> key = key_of(head.bucket, head.key);
   if (!key) co_return fault(kNoSuchKey, failure_of(key.error()).sentence);
-  co_return co_await objects.open(std::move(*key));
+  co_return co_await versions.open(std::move(*key), head.parameter("versionId"));
 }
 
 Task<Result<Upload>> Call::find_upload() {

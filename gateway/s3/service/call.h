@@ -8,6 +8,7 @@
 #include "gateway/http/exchange.h"
 #include "gateway/s3/store/multipart.h"
 #include "gateway/s3/store/sorted_folders.h"
+#include "gateway/s3/store/versions.h"
 
 namespace mendfs::gateway::s3 {
 
@@ -24,13 +25,15 @@ struct Call {
   Tree& tree;
   Records& records;
   SortedFolders& folders;
+  TrashedKeys& trashed;
   Objects& objects;
+  KeyVersions& versions;
   Multipart& multipart;
 
   /// A small body, verified.
   Task<Result<std::string>> read_text(Payload payload);
   Task<Result<std::string>> read_text();
-  /// The object that the path names.
+  /// The object that the path and versionId name.
   Task<Result<Object>> open_object();
   /// The upload that the path and uploadId name.
   Task<Result<Upload>> find_upload();

@@ -39,21 +39,35 @@ Result<ListForm> list_form_of(const Head& head, const char* count_name, const ch
   return form;
 }
 
-enum class Shown { Plain, WithOwners, AsVersions };
+enum class Shown { Plain, WithOwners };
+
+void add_listed(const Call& call, const Listed& entry, Document& document, Shown shown) {
+  document.add("LastModified", write_time(entry.mtime)).add("ETag", entry.etag).add_number("Size", entry.size);
+  if (shown == Shown::WithOwners) call.add_user(document);
+  document.add("StorageClass", "STANDARD");
+}
 
 Reply page_reply(const Call& call, const ListForm& form, const ListPage& page, Document& document, Shown shown) {
   document.add("Name", form.query.bucket).add_number("MaxKeys", form.query.count_max);
   form.add_head(document, page.is_truncated);
   for (const Listed& entry : page.entries) {
     if (entry.is_prefix) continue;
-    document.open(shown == Shown::AsVersions ? "Version" : "Contents").add("Key", form.shown(entry.key));
-    if (shown == Shown::AsVersions) document.add("VersionId", "null").add_flag("IsLatest", true);
-    document.add("LastModified", write_time(entry.mtime)).add("ETag", entry.etag).add_number("Size", entry.size);
-    if (shown != Shown::Plain) call.add_user(document);
-    document.add("StorageClass", "STANDARD").close();
+    add_listed(call, entry, document.open("Contents").add("Key", form.shown(entry.key)), shown);
+    document.close();
   }
   form.add_prefixes(document, page);
   return document.reply();
+}
+
+void add_version(const Call& call, const ListForm& form, const Version& version, Document& document) {
+  const Listed& entry = version.listed;
+  document.open(version.is_delete_marker ? "DeleteMarker" : "Version").add("Key", form.shown(entry.key));
+  document.add("VersionId", entry.version_id).add_flag("IsLatest", version.is_latest);
+  if (version.is_delete_marker)
+    call.add_user(document.add("LastModified", write_time(entry.mtime)));
+  else
+    add_listed(call, entry, document, Shown::WithOwners);
+  document.close();
 }
 
 }  // namespace
@@ -88,13 +102,27 @@ Outcome answer_list_objects_v2(Call& call) {
 
 Outcome answer_list_versions(Call& call) {
   MENDFS_CO_TRY(const ListForm form, list_form_of(call.head, "max-keys", "key-marker"));
-  MENDFS_CO_TRY(const ListPage page, co_await list_page(call.tree, call.folders, call.records, form.query));
+  const std::string after_id = call.head.parameter("version-id-marker").value_or("");
+  if (!after_id.empty()) MENDFS_CO_TRY_VOID(check_version(after_id));
+  MENDFS_CO_TRY(const VersionPage page, co_await call.versions.list(call.folders, call.trashed, form.query, after_id));
   Document document("ListVersionsResult");
   document.add("Prefix", form.shown(form.query.prefix)).add("KeyMarker", form.shown(form.query.after));
-  document.add("VersionIdMarker", call.head.parameter("version-id-marker").value_or(""));
-  if (page.is_truncated)
-    document.add("NextKeyMarker", form.shown(page.entries.back().key)).add("NextVersionIdMarker", "null");
-  co_return page_reply(call, form, page, document, Shown::AsVersions);
+  document.add("VersionIdMarker", after_id);
+  if (page.is_truncated) {
+    const Listed& last = page.entries.back().listed;
+    document.add("NextKeyMarker", form.shown(last.key)).add("NextVersionIdMarker", last.version_id);
+  }
+  document.add("Name", form.query.bucket).add_number("MaxKeys", form.query.count_max);
+  form.add_head(document, page.is_truncated);
+  ListPage prefixes;
+  for (const Version& version : page.entries) {
+    if (version.listed.is_prefix)
+      prefixes.entries.push_back(version.listed);
+    else
+      add_version(call, form, version, document);
+  }
+  form.add_prefixes(document, prefixes);
+  co_return document.reply();
 }
 
 Outcome answer_list_uploads(Call& call) {

@@ -26,6 +26,8 @@ std::vector<Field> fields_of_object(const Call& call, const Object& object) {
                             {"Accept-Ranges", "bytes"},
                             {"X-Content-Type-Options", "nosniff"}};
   for (const auto& [name, value] : metadata) fields.push_back({name, value});
+  if (const std::optional<std::string> id = call.head.parameter("versionId"))
+    fields.push_back({"x-amz-version-id", *id});
   if (!object.record.tags.empty()) fields.push_back({"x-amz-tagging-count", std::to_string(object.record.tags.size())});
   return fields;
 }

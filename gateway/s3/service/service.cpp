@@ -84,6 +84,7 @@ Result<const Operation*> operation_of(const Head& head) {
 struct Service::Parts {
   Records records;
   SortedFolders folders;
+  TrashedKeys trashed;
   Expiry expiry;
 };
 
@@ -92,7 +93,7 @@ Service::Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& thre
       uploads_(uploads),
       accounts_(accounts),
       threads_(threads),
-      parts_(new Parts{Records(tree), SortedFolders(tree, threads), Expiry(tree, accounts, log)}),
+      parts_(new Parts{Records(tree), SortedFolders(tree, threads), TrashedKeys(), Expiry(tree, accounts, log)}),
       server_(tree.loop(), log, *this) {}
 
 Service::~Service() = default;
@@ -120,9 +121,10 @@ Task<Result<Reply>> Service::answer(Exchange* exchange, std::string request_id) 
   Tree tree(tree_, account->user, account->home);
   Uploads uploads(uploads_, tree);
   Objects objects(tree, uploads, parts_->records);
+  KeyVersions versions(tree, objects, parts_->records, account->is_admin);
   Multipart multipart(tree, objects, parts_->records, threads_);
-  Call call{*exchange,       request_id,      head,    signer,   *account, threads_, tree,
-            parts_->records, parts_->folders, objects, multipart};
+  Call call{*exchange,       request_id,      head,    signer,   *account, threads_, tree, parts_->records,
+            parts_->folders, parts_->trashed, objects, versions, multipart};
   if (operation->about != About::All && operation->answer != &answer_create_bucket)
     MENDFS_CO_TRY_VOID(co_await find_bucket(tree, head.bucket));
   co_return co_await operation->answer(call);

@@ -34,7 +34,7 @@ Task<Result<Object>> open_source(Call* call, ObjectName name) {
   MENDFS_CO_TRY_VOID(co_await find_bucket(call->tree, name.bucket));
   Result<Key> key = key_of(name.bucket, name.key);
   if (!key) co_return fault(kNoSuchKey, failure_of(key.error()).sentence);
-  MENDFS_CO_TRY(Object source, co_await call->objects.open(std::move(*key)));
+  MENDFS_CO_TRY(Object source, co_await call->versions.open(std::move(*key), name.version_id));
   MENDFS_CO_TRY(const bool is_known, call->condition("x-amz-copy-source-").is_known(source.validators()));
   if (is_known) co_return fault(kPreconditionFailed, "the source has not changed");
   co_return source;
@@ -70,8 +70,8 @@ Outcome copy_object(Call* call, ObjectName from, Key key, NewObject wish) {
   if (!replaces(head, "x-amz-tagging-directive")) wish.record.tags = source.record.tags;
   wish.record.checksum.algorithm = asked.algorithm ? asked.algorithm : source.record.checksum.algorithm;
   const bool has_same_sum = wish.record.checksum.algorithm == source.record.checksum.algorithm;
-  if (from.bucket == head.bucket && from.key == head.key && has_same_sum) {
-    if (!has_new_metadata)
+  if (from.bucket == head.bucket && from.key == head.key && !source.is_old && has_same_sum) {
+    if (!has_new_metadata && !from.version_id)
       co_return fault(kInvalidRequest, "a copy of an object onto itself must replace its metadata");
     // This is how clients change metadata. No byte has to move, unless the log is to decide a condition.
     if (!wish.condition.is_given()) {
@@ -104,7 +104,7 @@ Task<Result<void>> delete_one(Call* call, Deletions::Object object) {
   if (!key) co_return Result<void>{};  // no object has it
   Condition condition;
   if (object.etag) condition.if_match = in_quotes(*object.etag);
-  co_return co_await call->objects.remove(std::move(*key), std::move(condition));
+  co_return co_await call->versions.remove(std::move(*key), object.version_id, std::move(condition));
 }
 
 /// The kind of checksum that an upload is begun with.

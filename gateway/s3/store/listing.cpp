@@ -68,7 +68,7 @@ class KeyWalk {
         found->is_prefix = true;
       } else {
         found->folder = level.inode;
-        found->name = *level.next++;
+        found->name = as_names(*level.next++);
       }
       if (found->key.size() > kServedKeySizeMax)
         co_return fault(kKeyTooLong, "a path of more than 4096 bytes cannot be listed: " + found->key);
@@ -136,21 +136,29 @@ Task<Result<std::optional<Listed>>> describe(Tree* tree, Records* records, Candi
   if (!found && !has_vanished(found.code())) co_return found.error();
   const bool is_folder = listed->key.ends_with('/');
   if (!found || (is_folder ? !S_ISDIR(found->mode) : !S_ISREG(found->mode))) co_return std::optional<Listed>();
-  // An MD5 tells of the bytes.
-  const Result<void> readable = co_await tree->check(*found, kMayRead);
-  if (!readable && readable.code() != ErrorCode::AccessDenied) co_return readable.error();
-  Record record;
-  record.etag = content_of(*found);
-  if (readable) {
-    MENDFS_CO_TRY(record, co_await records->of(*found));
-  }
-  listed->size = is_folder ? 0 : found->size;
-  listed->mtime = found->mtime;
-  listed->etag = record.quoted_etag();
+  MENDFS_CO_TRY(listed, co_await describe_object(*tree, *records, std::move(listed->key), *found));
   co_return listed;
 }
 
 }  // namespace
+
+Task<Result<Listed>> describe_object(Tree& tree, Records& records, std::string key, protocol::Attributes attributes) {
+  // An MD5 tells of the bytes.
+  const Result<void> readable = co_await tree.check(attributes, kMayRead);
+  if (!readable && readable.code() != ErrorCode::AccessDenied) co_return readable.error();
+  Record record;
+  record.etag = content_of(attributes);
+  if (readable) {
+    MENDFS_CO_TRY(record, co_await records.of(attributes));
+  }
+  Listed listed;
+  listed.key = std::move(key);
+  listed.size = S_ISDIR(attributes.mode) ? 0 : attributes.size;
+  listed.mtime = attributes.mtime;
+  listed.etag = record.quoted_etag();
+  listed.version_id = content_of(attributes);
+  co_return listed;
+}
 
 std::optional<std::string> common_prefix(const std::string& key, const std::string& prefix,
                                          const std::string& delimiter) {

@@ -30,7 +30,11 @@ struct Listed {
   std::uint64_t size = 0;
   std::int64_t mtime = 0;
   std::string etag;  // in quotes
+  std::string version_id;
 };
+/// Of a file, or of a folder that is an object.
+Task<Result<Listed>> describe_object(Tree& tree, Records& records, std::string key, protocol::Attributes attributes);
+
 struct ListPage {
   std::vector<Listed> entries;
   bool is_truncated = false;

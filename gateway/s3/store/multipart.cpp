@@ -146,15 +146,15 @@ Task<Result<void>> remove_upload_folder(Tree& tree, Path folder) {
     for (const protocol::Dentry& entry : *entries) {
       Path path = folder;
       path.push_back(entry.name);
-      removals.push_back(tree.remove(std::move(path), Condition()));
+      removals.push_back(tree.remove(std::move(path), Condition(), Tree::Removal::Final));
     }
     // What could not be removed keeps the folder.
     (void)co_await side_by_side(tree.loop(), std::move(removals));
-    removed = co_await tree.remove(folder, Condition());
+    removed = co_await tree.remove(folder, Condition(), Tree::Removal::Final);
   }
   if (!removed && removed.code() != ErrorCode::NotFound) co_return removed;
   folder.pop_back();
-  (void)co_await tree.remove(std::move(folder), Condition());
+  (void)co_await tree.remove(std::move(folder), Condition(), Tree::Removal::Final);
   co_return Result<void>{};
 }
 

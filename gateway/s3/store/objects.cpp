@@ -126,6 +126,7 @@ Task<Result<Object>> Objects::put_folder(Key key, Body& body, NewObject wish) {
 }
 
 Task<Result<void>> Objects::rewrite(const Object* object, Record record) {
+  if (object->is_old) co_return fault(kAccessDenied, "an old version stays as it is");
   MENDFS_CO_TRY_VOID(co_await tree_.check(object->attributes, kMayWrite));
   MENDFS_CO_TRY_VOID(co_await records_.write(object->attributes.inode, std::move(record)));
   co_return co_await tree_.in_time(tree_.filesystem().sync_directory(object->attributes.inode));

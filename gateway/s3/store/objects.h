@@ -20,6 +20,7 @@ struct Object {
   protocol::Attributes attributes;
   Record record;
   std::optional<OpenFile> file;  // of a file that was opened
+  bool is_old = false;           // a version that the key had before
 
   std::uint64_t size() const;
   Validators validators() const;
@@ -39,7 +40,7 @@ class Objects {
   Task<Result<Object>> open(Key key);
   /// All of the body becomes the object, or nothing changes.
   Task<Result<Object>> put(Key key, Body& body, NewObject wish);
-  /// Gives an object another record. Its bytes stay.
+  /// Gives an object another record. Its bytes stay. AccessDenied for an old version.
   Task<Result<void>> rewrite(const Object* object, Record record);
   /// Also succeeds if there is no such object.
   Task<Result<void>> remove(Key key, Condition condition);

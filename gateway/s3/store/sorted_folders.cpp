@@ -58,16 +58,16 @@ Task<Result<std::shared_ptr<SortedFolders::Names>>> SortedFolders::read(InodeNum
   auto names = std::make_shared<Names>();
   std::uint64_t cookie = 0;
   for (bool has_more = true; has_more;) {
-    MENDFS_CO_TRY(protocol::ReadDirectoryReply page, co_await tree_.in_time(tree_.filesystem().read_directory(
-                                                         folder, cookie, protocol::kDirectoryPageMax)));
+    MENDFS_CO_TRY(const protocol::ReadDirectoryReply page, co_await tree_.in_time(tree_.filesystem().read_directory(
+                                                               folder, cookie, protocol::kDirectoryPageMax)));
     has_more = !page.end && !page.entries.empty();
-    for (protocol::Dentry& entry : page.entries) {
+    for (const protocol::Dentry& entry : page.entries) {
       cookie = entry.cookie;
       if (is_draft_name(entry.name) || entry.name == kUploadsFolder) continue;
       if (S_ISREG(entry.attributes.mode))
-        names->push_back(std::move(entry.name));
+        names->push_back(as_key(entry.name));
       else if (S_ISDIR(entry.attributes.mode))
-        names->push_back(entry.name + "/");
+        names->push_back(as_key(entry.name) + "/");
     }
   }
   std::function<Unit()> sort = [names] {

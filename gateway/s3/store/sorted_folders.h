@@ -17,7 +17,7 @@ namespace mendfs::gateway::s3 {
 
 class SortedFolders {
  public:
-  /// Of files, and of folders with "/" behind them. Without what belongs to unfinished uploads.
+  /// As in keys: of files, and of folders with "/" behind them. Without what belongs to unfinished uploads.
   using Names = std::vector<std::string>;
   /// When a listing began. It is shown all that was there then, and perhaps more.
   using Moment = std::uint64_t;

@@ -43,6 +43,8 @@ Fault fault_for(ErrorCode code) {
     case ErrorCode::OutcomeUnknown:
     case ErrorCode::Io:
       return {503, "ServiceUnavailable"};
+    case ErrorCode::OverQuota:  // Amazon has no quotas: this is what Ceph answers
+      return {403, "QuotaExceeded"};
     case ErrorCode::NoSpace:
     case ErrorCode::PartlyStored:
       return {507, "InsufficientCapacity"};

@@ -37,6 +37,8 @@ constexpr Fault kSignatureDoesNotMatch{403, "SignatureDoesNotMatch"};
 constexpr Fault kNoSuchBucket{404, "NoSuchBucket"};
 constexpr Fault kNoSuchKey{404, "NoSuchKey"};
 constexpr Fault kNoSuchUpload{404, "NoSuchUpload"};
+constexpr Fault kNoSuchVersion{404, "NoSuchVersion"};
+constexpr Fault kMethodNotAllowed{405, "MethodNotAllowed"};
 constexpr Fault kBucketAlreadyExists{409, "BucketAlreadyExists"};
 constexpr Fault kBucketNotEmpty{409, "BucketNotEmpty"};
 constexpr Fault kConditionalRequestConflict{409, "ConditionalRequestConflict"};

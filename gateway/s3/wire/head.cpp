@@ -4,6 +4,7 @@
 #include <array>
 
 #include "gateway/s3/wire/fault.h"
+#include "gateway/s3/wire/keys.h"
 
 namespace mendfs::gateway::s3 {
 namespace {
@@ -78,9 +79,10 @@ Result<ObjectName> copy_source_of(std::string_view text) {
   const std::optional<Fields> query = parse_query(text);
   Error wrong = fault(kInvalidArgument, "x-amz-copy-source is BUCKET/KEY, percent-encoded");
   if (!path || !query || query->size() > query->count("versionId")) return wrong;
-  MENDFS_TRY_VOID(check_version(find_in(*query, "versionId")));
   std::string_view rest = std::string_view(*path).substr(path->starts_with('/') ? 1 : 0);
   ObjectName name;
+  name.version_id = find_in(*query, "versionId");
+  MENDFS_TRY_VOID(check_version(name.version_id));
   name.bucket = take_until(rest, '/');
   name.key = rest;
   if (name.bucket.empty() || name.key.empty()) return wrong;
@@ -100,8 +102,10 @@ Result<ByteRange> copy_range_of(const std::optional<std::string>& text, std::uin
 }
 
 Result<void> check_version(const std::optional<std::string>& version_id) {
-  if (version_id.value_or("null") == "null") return {};
-  return fault(kNotImplemented, "versions are not implemented: an object has only the version \"null\"");
+  if (!version_id || *version_id == kCurrentVersion) return {};
+  std::string_view rest = *version_id;
+  if (number_of(take_until(rest, '-'), 16) && number_of(rest, 16)) return {};
+  return fault(kInvalidArgument, "this is no id of a version: ListObjectVersions shows them");
 }
 
 }  // namespace mendfs::gateway::s3

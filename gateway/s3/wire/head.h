@@ -35,12 +35,13 @@ Result<std::uint32_t> count_of(const std::optional<std::string>& text, std::uint
 struct ObjectName {
   std::string bucket;
   std::string key;
+  std::optional<std::string> version_id = {};
 };
 /// Of x-amz-copy-source.
 Result<ObjectName> copy_source_of(std::string_view text);
 /// Of x-amz-copy-source-range, for a source of `size` bytes.
 Result<ByteRange> copy_range_of(const std::optional<std::string>& text, std::uint64_t size);
-/// NotImplemented unless it names the only version that an object has.
+/// InvalidArgument unless a version could have this id.
 Result<void> check_version(const std::optional<std::string>& version_id);
 
 }  // namespace mendfs::gateway::s3

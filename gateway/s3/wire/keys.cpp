@@ -1,5 +1,10 @@
 #include "gateway/s3/wire/keys.h"
 
+#include <algorithm>
+#include <bit>
+#include <optional>
+#include <utility>
+
 #include "base/text.h"
 #include "gateway/files/upload.h"
 #include "gateway/http/message.h"
@@ -15,7 +20,57 @@ bool has_only(std::string_view text, std::string_view characters) {
   return text.find_first_not_of(characters) == std::string_view::npos;
 }
 
+/// U+10FE80 to U+10FEFF in UTF-8: these two bytes, one with the top two bits of B, and one with its other six.
+constexpr std::string_view kStandInFront = "\xF4\x8F";
+constexpr std::size_t kStandInSize = 4;
+
+/// For which the first character stands.
+std::optional<char> stray_byte_of(std::string_view text) {
+  if (text.size() < kStandInSize || !text.starts_with(kStandInFront)) return std::nullopt;
+  const unsigned high = static_cast<unsigned char>(text[2]);
+  const unsigned low = static_cast<unsigned char>(text[3]);
+  if ((high != 0xBA && high != 0xBB) || (low & 0xC0) != 0x80) return std::nullopt;
+  return static_cast<char>((high & 3) << 6 | (low & 0x3F));
+}
+
+/// Of the first one. 0: there is none, or it stands for a byte.
+std::size_t plain_character_size(std::string_view text) {
+  const auto lead = static_cast<unsigned char>(text.front());
+  if (lead < 0x80) return 1;
+  const std::string_view character = text.substr(0, static_cast<std::size_t>(std::countl_one(lead)));
+  const bool is_one = character.size() <= kStandInSize && as_utf8(character) == character;
+  return is_one && !stray_byte_of(character) ? character.size() : 0;
+}
+
 }  // namespace
+
+std::string as_key(std::string_view names) {
+  std::string key;
+  key.reserve(names.size());
+  while (!names.empty()) {
+    const std::size_t size = plain_character_size(names);
+    key.append(names.substr(0, size));
+    if (size == 0) {
+      const unsigned byte = static_cast<unsigned char>(names.front());
+      key.append(kStandInFront);
+      key.push_back(static_cast<char>(0xB8 | byte >> 6));
+      key.push_back(static_cast<char>(0x80 | (byte & 0x3F)));
+    }
+    names.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  return key;
+}
+
+std::string as_names(std::string_view key) {
+  std::string names;
+  names.reserve(key.size());
+  while (!key.empty()) {
+    const std::optional<char> stray = stray_byte_of(key);
+    names.push_back(stray.value_or(key.front()));
+    key.remove_prefix(stray ? kStandInSize : 1);
+  }
+  return names;
+}
 
 bool is_bucket_name(std::string_view name) {
   return check_name(name).ok() && name.front() != '.' &&
@@ -39,13 +94,16 @@ Result<Key> key_of(const std::string& bucket, std::string_view key) {
   found.path.push_back(bucket);
   found.is_folder = key.ends_with('/');
   while (!key.empty()) {
-    const std::string_view name = take_until(key, '/');
+    const std::string_view part = take_until(key, '/');
+    std::string name = as_names(part);
+    if (name != part && as_key(name) != part)
+      return fault(kInvalidArgument, "in a key, U+10FE80 to U+10FEFF stand for bytes that are not UTF-8");
     if (name.empty())
       return fault(kInvalidArgument, "a key is the path of a file: it has no \"//\", and no \"/\" at its front");
     MENDFS_TRY_VOID(check_name(name));
     if (name == kUploadsFolder || is_draft_name(name))
-      return fault(kInvalidArgument, "names such as " + std::string(name) + " are for unfinished uploads");
-    found.path.emplace_back(name);
+      return fault(kInvalidArgument, "names such as " + name + " are for unfinished uploads");
+    found.path.push_back(std::move(name));
   }
   return found;
 }

@@ -15,6 +15,15 @@ constexpr const char* kUploadsFolder = ".s3-uploads";
 /// Of the keys that mounts can make, which may be longer than those of S3, only these are served.
 constexpr std::size_t kServedKeySizeMax = 4096;
 
+/// The version id that stands for whatever file has the key now.
+constexpr const char* kCurrentVersion = "null";
+
+/// A name has any bytes, and a key is UTF-8. So in a key, a byte B of no character is the character U+10FE00 + B, which
+/// is for private use. The bytes of such a character in a name are written likewise, so no two names have one key.
+std::string as_key(std::string_view names);
+/// The way back. All other bytes stay.
+std::string as_names(std::string_view key);
+
 /// Whether a folder of this name is a bucket.
 bool is_bucket_name(std::string_view name);
 /// S3's rules, which are narrower.
@@ -26,7 +35,7 @@ struct Key {
 };
 /// An error: no file can have this key.
 Result<Key> key_of(const std::string& bucket, std::string_view key);
-/// The same for an object that S3 is to make. A mount can make longer keys, and such that are not UTF-8.
+/// The same for an object that S3 is to make. A mount can make longer keys.
 Result<Key> new_key_of(const std::string& bucket, std::string_view key);
 
 }  // namespace mendfs::gateway::s3

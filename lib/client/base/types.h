@@ -34,6 +34,8 @@ struct Options {
   bool keep_pages = false;
   /// Off: a read checks the copy that it gives out, and the scrub alone the others and what the kernel keeps.
   bool audit = true;
+  /// Off: copy_file_range(2) copies all bytes, and never clones.
+  bool clones = true;
   /// They verify large reads, and outlive the filesystem. Null: the loop does.
   Threads* verifiers = nullptr;
 };
@@ -78,6 +80,7 @@ struct OpenFlags {
   bool sync = false;      // O_SYNC, O_DSYNC
   bool truncate = false;  // O_TRUNC, when the kernel leaves it to us
   bool noatime = false;
+  protocol::Actor by = {};  // who truncates
 };
 
 struct Opened {

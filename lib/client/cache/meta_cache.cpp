@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -63,6 +64,16 @@ void MetaCache::forget_before(std::uint64_t index) {
   while (!by_use_.empty()) tell_and_erase(by_use_.back());
 }
 
+/// A snapshot has come or gone at that log entry, or before.
+void MetaCache::forget_snapshots(std::uint64_t index) {
+  floor_ = std::max(floor_, index);
+  if (!std::exchange(has_snapshots_, false)) return;
+  listings_.clear();
+  std::vector<InodeNumber> numbers;
+  std::ranges::copy_if(by_use_, std::back_inserter(numbers), protocol::is_in_snapshot);
+  for (const InodeNumber number : numbers) tell_and_erase(number);
+}
+
 void MetaCache::changed_here(const protocol::Touched& touched, std::uint64_t index) {
   const Moved moved = moved_by(touched);
   for (const InodeNumber inode : touched.gone) {
@@ -109,6 +120,7 @@ void MetaCache::changed_here(const protocol::Touched& touched, std::uint64_t ind
 
 std::vector<InodeNumber> MetaCache::changed_elsewhere(const protocol::ChangesRequest::Answer& changes) {
   for (const InodeNumber inode : changes.inodes) {
+    if (inode == protocol::kAllSnapshots) forget_snapshots(changes.newest);
     note(key_of(inode), changes.newest);
     listings_.drop(inode);
     Node* known = find_node(inode);
@@ -288,6 +300,7 @@ MetaCache::Node& MetaCache::node(InodeNumber inode) {
   if (is_new) {
     by_use_.push_front(inode);
     found->second.place = by_use_.begin();
+    has_snapshots_ = has_snapshots_ || protocol::is_in_snapshot(inode);
     ++size_;
   } else {
     by_use_.splice(by_use_.begin(), by_use_, found->second.place);

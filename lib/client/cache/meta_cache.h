@@ -206,6 +206,7 @@ class MetaCache {
   Directory& directory(InodeNumber inode);
   /// Whether so many names cannot be here with their inodes.
   bool are_too_many(std::size_t names) const { return names > limits_.entries / 2; }
+  void forget_snapshots(std::uint64_t index);
   void lose_name(const protocol::NameState& name);
   void erase_name(InodeNumber parent, Directory& directory, const std::string& name);
   void erase_node(InodeNumber inode);
@@ -215,6 +216,7 @@ class MetaCache {
   Hooks hooks_;
   Limits limits_;
   bool is_kept_true_ = false;
+  bool has_snapshots_ = false;  // perhaps
   Time trusted_until_{};
   std::unordered_map<InodeNumber, Node> nodes_;
   std::list<InodeNumber> by_use_;  // latest first

@@ -16,6 +16,8 @@ constexpr std::uint64_t kPieceSizeMax = 1u << 20;
 }  // namespace
 
 Task<Result<std::uint64_t>> Copier::copy(FilePlace from, FilePlace to, std::uint64_t size) {
+  const std::optional<std::uint64_t> cloned = co_await cloner_.clone_piece(from, to, size);
+  if (cloned) co_return *cloned;
   size = std::min(size, kCallSizeMax);
   std::uint64_t done = 0;
   while (done < size) {

@@ -70,6 +70,8 @@ Task<Result<Buffer>> FileIo::read(HandleId id, std::uint64_t offset, std::uint32
     bytes = co_await read_ahead_.read(handle, offset, static_cast<std::uint32_t>(end - offset));
     if (!bytes) co_return bytes;
   }
+  // Once a snapshot is deleted, the file with which it has shared these bytes may overwrite them.
+  if (protocol::is_in_snapshot(file->inode)) MENDFS_CO_TRY_VOID(co_await inodes_.get_attributes(file->inode));
   if (!handle->flags.noatime) read_times_.record(file->view());
   // Bytes were given up meanwhile: nothing beyond the new end is given out.
   if (offset >= file->size()) co_return Buffer();
@@ -96,6 +98,21 @@ Task<Result<void>> FileIo::check_space(std::uint64_t size) {
   if (is_known && size > space->reply.free_bytes)
     co_return Error{ErrorCode::NoSpace, "more is to be allocated than the dataservers have free"};
   co_return Result<void>{};
+}
+
+/// `more`: by which the file is to become longer. What the mount knows may be old, so it asks before it refuses.
+Task<Result<void>> FileIo::check_quotas(File file, std::uint64_t more) {
+  if (inodes_.rooms.admit(file, more)) co_return Result<void>{};
+  // Some of them may be deleted by now.
+  const std::vector<File> others = inodes_.rooms.unreported();
+  for (const File& other : others) (void)co_await reporter_.report(other);
+  protocol::StatFsRequest request;
+  request.at = file->inode;
+  const auto answer = co_await meta_.call(request, file->inode);
+  if (!answer) co_return answer.error();
+  inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
+  if (inodes_.rooms.admit(file, more)) co_return Result<void>{};
+  co_return Error{ErrorCode::OverQuota, "the quota of a folder has no room for this; delete files, or have it raised"};
 }
 
 /// S_ISGID without group execute means something else, and stays.
@@ -136,8 +153,10 @@ Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, Writ
   // Whether a holder is away is known only with a connection to it.
   co_await writer_.connect(file, bytes.offset, bytes.data.size());
   co_await writer_.until_room(file);
-  MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
   const bool is_append = flags.append && !flags.from_page_cache;
+  const std::uint64_t end = (is_append ? file->size() : bytes.offset) + bytes.data.size();
+  if (end > file->size() && !flags.from_page_cache) MENDFS_CO_TRY_VOID(co_await check_quotas(file, end - file->size()));
+  MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
   std::shared_ptr<const Appends::Turn> turn;
   if (is_append) {
     MENDFS_CO_TRY(turn, co_await find_end(file));
@@ -184,6 +203,8 @@ Task<Result<void>> FileIo::allocate(HandleId id, AllocateMode mode, std::uint64_
     co_return Error{ErrorCode::FileTooBig, "beyond the largest file"};
   const std::uint64_t end = offset + length;
   MENDFS_CO_TRY_VOID(co_await inodes_.catch_up(file));
+  const bool extends = mode == AllocateMode::Extend || mode == AllocateMode::ZeroRange;
+  if (extends && end > file->size()) MENDFS_CO_TRY_VOID(co_await check_quotas(file, end - file->size()));
   if (mode != AllocateMode::PunchHole) {
     const std::uint64_t begin = std::max(offset, file->size());
     MENDFS_CO_TRY_VOID(co_await check_space(end - std::min(begin, end)));
@@ -191,7 +212,6 @@ Task<Result<void>> FileIo::allocate(HandleId id, AllocateMode mode, std::uint64_
   if (mode == AllocateMode::KeepSize) co_return Result<void>{};
   if (mode != AllocateMode::Extend && offset < file->size())
     MENDFS_CO_TRY_VOID(co_await make_hole(handle, offset, end));
-  const bool extends = mode == AllocateMode::Extend || mode == AllocateMode::ZeroRange;
   if (!extends) co_return Result<void>{};
   if (handle->has_lost_lock) co_return lost_lock();
   Task<Result<void>> work = grow(file, end);

@@ -58,6 +58,7 @@ class FileIo {
   Task<void> until_kernel_knows_cut(File file, std::uint64_t read_end);
   Task<Result<void>> drop_capability(File file);
   Task<Result<void>> check_space(std::uint64_t size);
+  Task<Result<void>> check_quotas(File file, std::uint64_t more);
   Task<Result<void>> clear_suid(File file);
   Task<Result<std::shared_ptr<const Appends::Turn>>> find_end(File file);
   Task<Result<void>> make_hole(std::shared_ptr<Handle> handle, std::uint64_t offset, std::uint64_t end);

@@ -69,6 +69,7 @@ Task<Result<Opened>> Handles::open(InodeNumber inode, OpenFlags flags, Came came
   protocol::SetAttributesRequest cut;
   cut.inode = inode;
   cut.size = 0;
+  cut.by = flags.by;
   Result<Attributes> cut_to_nothing = co_await setter_.set_attributes(std::move(cut));
   if (!cut_to_nothing) {
     release(opened->handle);
@@ -101,6 +102,7 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
   // The kernel may have them already.
   if (is_small_read && !kernel_.kept_pages.has(inode)) bytes = read_ahead_.fetch_small(inodes_.open(*cached, 0));
   const SessionId session = meta_.session();
+  const std::uint64_t freeze = meta_.newest_freeze();
   auto answer = co_await meta_.call(std::move(request), inode);
   if (!answer) {
     if (name && answer.code() == ErrorCode::StaleHandle) cache_.drop_name(*name);
@@ -115,7 +117,9 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
     co_return Error{ErrorCode::StaleHandle, "the file has lost its name"};
   const bool is_second = flags.write && !lock && inodes_.find(inode) != nullptr;
   const File file = inodes_.open(attributes, answer->change.epoch);
+  Inodes::record_freeze(*file, freeze);
   reporter_.record_open(file, flags.write, session, answer->change);
+  if (flags.write) inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
   // Another open was asked for at the same time. Its close may have taken the write mark away meanwhile.
   if (is_second) {
     reporter_.forget_mark(file);
@@ -148,13 +152,16 @@ Task<Result<Opened>> Handles::do_create(protocol::MakeRequest request, OpenFlags
   request.open_for_write = flags.write;
   const SessionId session = meta_.session();
   const std::uint64_t made_after = first_versions_.count();
+  const std::uint64_t freeze = meta_.newest_freeze();
   const Reporter::Making making(reporter_);
   const auto answer = co_await names_.make_inode(std::move(request));
   if (!answer) co_return answer.error();
   const File file = inodes_.open(answer->reply, answer->change.epoch);
+  Inodes::record_freeze(*file, freeze);
   file->use_.made_after = made_after;
   reporter_.record_open(file, flags.write, session, answer->change);
   reporter_.record_made(file);
+  inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
   if (answer->change.epoch < meta_.epoch()) watch_.look_again(file);
   Opened opened = add(file, flags);
   claim->handle = opened.handle;

@@ -54,14 +54,17 @@ Task<void> MetaserverWatch::look_at(File file, bool is_new_session) {
   if (session != meta_.session()) co_return;  // and again: a later call looks
   if (!refreshed)
     writer_.drop(file, refreshed.error());
-  else if (is_new_session && file->attributes().cuts.number() != cut)
+  else if (is_new_session && file->attributes().is_truncated_since(cut))
     writer_.drop(file, Error{ErrorCode::Io, "the file was truncated while the session was lost"});
   // A restarted metaserver may have lost the mark. Where nothing is to be written any more, the report is enough.
   const bool is_written = file->use().writer_count > 0 || file->writes().has_queued();
   if (is_new_session || is_written) reporter_.forget_mark(file);
   // Before what is queued goes on under the new session.
-  if (!file->is_gone() && is_written) (void)co_await reporter_.ensure_mark(file);
+  Result<void> marked;
+  if (!file->is_gone() && is_written) marked = co_await reporter_.ensure_mark(file);
   if (session != meta_.session()) co_return;
+  // The file was at rest for a while, so a snapshot or a clone may have its bytes.
+  if (is_new_session && !marked) writer_.drop(file, marked.error());
   writer_.go_on_under(file, session);
 }
 

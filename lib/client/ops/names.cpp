@@ -30,6 +30,11 @@ bool is_known_to_lack(MetaCache& cache, const Inodes& inodes, InodeNumber inode,
   return file != nullptr && !Inodes::is_behind(*file) && (file->attributes().mode & mark) == 0;
 }
 
+Task<Result<void>> report_all_closed(Reporter* reporter) {
+  co_await reporter->report_closed();
+  co_return Result<void>{};
+}
+
 }  // namespace
 
 Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
@@ -38,7 +43,8 @@ Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
   if (name == ".") co_return co_await inodes_.get_attributes(parent);
   const std::optional<InodeNumber> known = name == ".." ? std::nullopt : cache_.find(parent, name);
   const std::optional<Attributes> attributes = known ? cache_.attributes(*known) : std::nullopt;
-  const bool is_missing = known == InodeNumber{0};
+  // No listing has a ".snap", and no change of a directory tells that it comes or goes.
+  const bool is_missing = known == InodeNumber{0} && name != kSnapshotsName;
   // What has no link is under no name any more, whatever is still to be heard of that.
   const bool is_there = attributes && attributes->link_count > 0;
   cache_.count_look(is_missing || is_there);
@@ -54,7 +60,7 @@ Task<Result<Attributes>> Names::lookup(InodeNumber parent, std::string name) {
   auto answer = co_await meta_.call(std::move(request), parent);
   if (!answer) co_return answer.error();
   cache_.learn(answer->reply, answer->as_of);
-  cache_.learn_name(parent, name, answer->reply.inode, answer->as_of);
+  if (!is_snapshots_directory(answer->reply.inode)) cache_.learn_name(parent, name, answer->reply.inode, answer->as_of);
   cache_.learn_alone(parent, answer->is_alone, answer->as_of);
   inodes_.record_name(answer->reply.inode, std::move(name));
   co_return inodes_.view(answer->reply, answer->change.epoch);
@@ -280,10 +286,33 @@ Task<Result<void>> Names::remove_xattr(InodeNumber inode, std::string name) {
   return change_xattr(std::move(request));
 }
 
-Task<Result<StatFsReply>> Names::statfs() {
-  auto answer = co_await meta_.call(StatFsRequest{});
+Task<Result<StatFsReply>> Names::statfs(InodeNumber at) {
+  // A quota shows what is used to the byte.
+  if (at != 0 && !inodes_.rooms.unreported().empty()) co_await report_closed();
+  StatFsRequest request;
+  request.at = at;
+  auto answer = co_await meta_.call(request);
   if (!answer) co_return answer.error();
   co_return answer->reply;
+}
+
+/// It goes on if whoever asks gives up.
+Task<void> Names::report_closed() {
+  Task<Result<void>> work = report_all_closed(&reporter_);
+  (void)co_await background_.run(std::move(work));
+}
+
+Task<Result<FolderReply>> Names::ask_folder(FolderRequest request, Time now) {
+  if (!request.only_reads()) MENDFS_CO_TRY_VOID(check_writable(options_));
+  request.client = options_.client_name;
+  co_await report_closed();
+  const bool only_reads = request.only_reads();
+  Task<Result<Answered<FolderRequest>>> call =
+      only_reads ? meta_.call(std::move(request)) : meta_.try_call(std::move(request), now + kFolderChangeWaitMax);
+  auto answer = co_await std::move(call);
+  if (!answer) co_return answer.error();
+  if (!only_reads) writer_.expect_space();
+  co_return std::move(answer->reply);
 }
 
 void Names::forget_durable() {

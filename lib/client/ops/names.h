@@ -19,6 +19,7 @@
 #include "client/write/syncer.h"
 #include "client/write/writer.h"
 #include "env/task.h"
+#include "protocol/meta/folder.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
 #include "protocol/meta/xattr.h"
@@ -51,7 +52,8 @@ class Names {
   Task<Result<std::vector<std::string>>> list_xattrs(InodeNumber inode);
   Task<Result<void>> set_xattr(protocol::SetXattrRequest request);
   Task<Result<void>> remove_xattr(InodeNumber inode, std::string name);
-  Task<Result<protocol::StatFsReply>> statfs();
+  Task<Result<protocol::StatFsReply>> statfs(InodeNumber at);
+  Task<Result<protocol::FolderReply>> ask_folder(protocol::FolderRequest request, Time now);
   Task<Result<void>> sync_directory(InodeNumber inode);
 
   /// Makes a name and its inode; with the session's write mark if the request says so. The caller has checked that the
@@ -72,6 +74,7 @@ class Names {
   Task<Result<void>> record_change(InodeNumber directory, Change change);
   Task<Result<void>> protect_source(const protocol::RenameRequest* request);
   bool may_be_unsynced(InodeNumber parent, const std::string& name);
+  Task<void> report_closed();
   Task<void> read_whole(InodeNumber directory);
 
   const Options& options_;

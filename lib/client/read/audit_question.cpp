@@ -16,7 +16,7 @@ struct Findings {
 void judge(const AuditQuestion& question, const GivenRun& given, std::uint32_t index, const CopyView& other,
            bool is_same, Findings& findings) {
   const BlockRun block{given.blocks.at(index), given.blocks.step, 1};
-  switch (audit({given.state, given.version}, other, is_same)) {
+  switch (audit({given.state, given.version, given.layer}, other, is_same)) {
     case Audit::Same:
       ++findings.result.agreed;
       break;
@@ -58,12 +58,12 @@ Result<AuditResult> compare(const AuditQuestion& question, std::span<const proto
     const GivenRun& given = question.given[run.part];
     if (run.blocks.first == given.blocks.first) done = 0;
     const bool agrees = run.state == protocol::BlockState::Data && given.state == CopyState::Data &&
-                        run.version == given.version &&
+                        run.version == given.version && run.layer == given.layer &&
                         std::equal(run.sums.begin(), run.sums.end(), given.sums.begin() + done);
     if (agrees) {
       findings.result.agreed += run.blocks.count;
     } else {
-      const CopyView other{copy_state_of(run.state), run.version};
+      const CopyView other{copy_state_of(run.state), run.version, run.layer};
       const bool both_data = other.state == CopyState::Data && given.state == CopyState::Data;
       for (std::uint32_t i = 0; i < run.blocks.count; ++i)
         judge(question, given, done + i, other, both_data && run.sums[i] == given.sums[done + i], findings);
@@ -80,7 +80,7 @@ Result<std::vector<GivenRun>> given_by(const AuditQuestion& question, std::span<
   std::vector<GivenRun> given;
   for (const protocol::AuditRun& run : answer)
     if (run.state != protocol::BlockState::Unknown)
-      given.push_back({run.blocks, question.slot, copy_state_of(run.state), run.version, run.sums});
+      given.push_back({run.blocks, question.slot, copy_state_of(run.state), run.version, run.sums, run.layer});
   return given;
 }
 
@@ -90,7 +90,7 @@ std::size_t value_count(const protocol::ReadRun& run) { return run.digests.size(
 std::size_t value_count(const protocol::AuditRun& run) { return run.sums.size(); }
 
 template <class AnswerRun>
-Result<void> check(std::span<const BlockRun> asked, std::span<const AnswerRun> runs) {
+Result<void> check(std::span<const BlockRun> asked, std::span<const AnswerRun> runs, std::size_t listed_count) {
   const Error misfit{ErrorCode::Malformed, "the server's answer does not fit what it was asked"};
   std::size_t part = 0;
   std::uint32_t done = 0;
@@ -100,7 +100,8 @@ Result<void> check(std::span<const BlockRun> asked, std::span<const AnswerRun> r
     if (run.part != part || run.blocks.count == 0 || run.blocks.count > want.count - done) return misfit;
     if (run.blocks.first != want.at(done)) return misfit;
     if (run.blocks.count > 1 && run.blocks.step != want.step) return misfit;
-    if (value_count(run) != (run.state == protocol::BlockState::Data ? run.blocks.count : 0)) return misfit;
+    const bool has_values = run.state == protocol::BlockState::Data && part + listed_count < asked.size();
+    if (value_count(run) != (has_values ? run.blocks.count : 0)) return misfit;
     done += run.blocks.count;
     if (done == want.count) {
       ++part;
@@ -113,12 +114,13 @@ Result<void> check(std::span<const BlockRun> asked, std::span<const AnswerRun> r
 
 }  // namespace
 
-Result<void> check_answer(std::span<const BlockRun> asked, std::span<const protocol::ReadRun> runs) {
-  return check(asked, runs);
+Result<void> check_answer(std::span<const BlockRun> asked, std::span<const protocol::ReadRun> runs,
+                          std::size_t listed_count) {
+  return check(asked, runs, listed_count);
 }
 
 Result<void> check_answer(std::span<const BlockRun> asked, std::span<const protocol::AuditRun> runs) {
-  return check(asked, runs);
+  return check(asked, runs, 0);
 }
 
 CopyState copy_state_of(protocol::BlockState state) {

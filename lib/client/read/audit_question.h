@@ -17,6 +17,7 @@ namespace mendfs::client {
 struct SlotBlocks {
   Slot slot = 0;
   std::vector<BlockRun> blocks;
+  std::size_t listed_count = 0;  // of a read: for so many at the end, only the index is asked
 };
 
 /// Blocks of one range that a read gave out, or a server says it has: all from one copy, in one state and version.
@@ -26,6 +27,7 @@ struct GivenRun {
   CopyState state = CopyState::Absent;
   Version version;
   std::vector<std::uint64_t> sums;  // of Data, block by block: CopySum
+  std::uint32_t layer = 0;
 };
 
 struct AuditQuestion {
@@ -49,7 +51,8 @@ Result<AuditResult> compare(const AuditQuestion& question, std::span<const proto
 Result<std::vector<GivenRun>> given_by(const AuditQuestion& question, std::span<const protocol::AuditRun> answer);
 
 /// Whether the runs cover the blocks asked for, in order, each with as many digests or sums as it must have.
-Result<void> check_answer(std::span<const BlockRun> asked, std::span<const protocol::ReadRun> runs);
+Result<void> check_answer(std::span<const BlockRun> asked, std::span<const protocol::ReadRun> runs,
+                          std::size_t listed_count = 0);
 Result<void> check_answer(std::span<const BlockRun> asked, std::span<const protocol::AuditRun> runs);
 
 CopyState copy_state_of(protocol::BlockState state);

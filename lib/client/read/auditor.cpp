@@ -23,7 +23,9 @@ constexpr std::size_t kMessageItems = 256;
 /// Smaller messages say more of the way than of the disk.
 constexpr std::uint64_t kPaceBlocks = 1024;
 
-bool is_same(const protocol::FileRef& a, const protocol::FileRef& b) { return a.inode == b.inode && a.cuts == b.cuts; }
+bool is_same(const protocol::FileRef& a, const protocol::FileRef& b) {
+  return a.has_same_layers(b) && a.cuts == b.cuts;
+}
 
 /// Of the parts [first_part, end_part). An answer out of order gives fewer, and is refused for it.
 std::span<protocol::AuditRun> runs_of(protocol::AuditAnswer& answer, std::uint32_t first_part, std::uint32_t end_part) {

@@ -44,19 +44,38 @@ Task<std::optional<protocol::MapReply>> Holes::ask(Slot slot, protocol::MapReque
   co_return std::nullopt;
 }
 
+Task<std::vector<std::optional<protocol::MapReply>>> Holes::ask_all(protocol::MapRequest request) {
+  std::set<Slot> holders;
+  for (const Range range : all_ranges(request.file.layout))
+    for (const Slot slot : servers_.slots_of(range)) holders.insert(slot);
+  if (holders.empty()) servers_.expect_new_lists();
+  std::vector<Task<std::optional<protocol::MapReply>>> questions;
+  for (const Slot slot : holders) questions.push_back(ask(slot, request));
+  co_return co_await all_of(loop_, std::move(questions));
+}
+
+Task<Result<DataMap>> Holes::map_top(std::shared_ptr<Handle> handle, std::uint64_t offset) {
+  const Layout layout = handle->file->layout();
+  const BlockIndex first = hole_unit_before(offset) / layout.block_size;
+  protocol::MapRequest request{handle->file->ref(), first, true};
+  request.file.below.clear();
+  std::vector<std::optional<protocol::MapReply>> replies = co_await ask_all(std::move(request));
+  std::vector<protocol::MapReply> answers;
+  for (std::optional<protocol::MapReply>& reply : replies)
+    if (reply) answers.push_back(std::move(*reply));
+  DataMap joined = join_maps(answers, layout, first);
+  if (answers.size() == replies.size() && joined.is_sure) co_return joined;
+  co_return Error{ErrorCode::Unavailable, "not all dataservers say which blocks they have"};
+}
+
 /// From `offset` on, as far as one answer of each server tells.
 Task<DataMap> Holes::map(InodeNumber inode, protocol::FileRef file, std::uint64_t offset) {
   // First: what is delivered meanwhile may have been written to a server after its answer.
   ByteSet queued;
   if (const File open = inodes_.find(inode)) add_queued(open->writes(), offset, queued);
   const BlockIndex first = hole_unit_before(offset) / file.layout.block_size;
-  std::set<Slot> holders;
-  for (const Range range : all_ranges(file.layout))
-    for (const Slot slot : servers_.slots_of(range)) holders.insert(slot);
-  if (holders.empty()) servers_.expect_new_lists();
-  std::vector<Task<std::optional<protocol::MapReply>>> questions;
-  for (const Slot slot : holders) questions.push_back(ask(slot, protocol::MapRequest{file, first}));
-  std::vector<std::optional<protocol::MapReply>> replies = co_await all_of(loop_, std::move(questions));
+  protocol::MapRequest request{file, first};
+  std::vector<std::optional<protocol::MapReply>> replies = co_await ask_all(std::move(request));
   std::vector<protocol::MapReply> answers;
   for (std::optional<protocol::MapReply>& reply : replies)
     if (reply) answers.push_back(std::move(*reply));
@@ -74,7 +93,7 @@ Task<std::uint64_t> Holes::used_size(protocol::Attributes attributes) {
   std::uint64_t used = 0;
   bool is_sure = true;
   for (std::uint64_t offset = 0; offset < attributes.size;) {
-    protocol::FileRef file{attributes.data(), attributes.layout, attributes.cuts, 0};
+    protocol::FileRef file = protocol::ref_of(attributes);
     const DataMap part = co_await map(inode, std::move(file), offset);
     const std::uint64_t end = std::min(part.until, attributes.size);
     used += part.data.count(offset, end);

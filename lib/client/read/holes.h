@@ -29,6 +29,7 @@ class Holes {
   // As in Filesystem.
   Task<std::uint64_t> used_size(protocol::Attributes attributes);
   Task<Result<std::optional<std::uint64_t>>> seek(std::shared_ptr<Handle> handle, std::uint64_t offset, SeekTo what);
+  Task<Result<DataMap>> map_top(std::shared_ptr<Handle> handle, std::uint64_t offset);
 
  private:
   struct Used {
@@ -38,6 +39,8 @@ class Holes {
 
   ContentMark content_of(const protocol::Attributes& attributes) const;
   Task<DataMap> map(InodeNumber inode, protocol::FileRef file, std::uint64_t offset);
+  /// Each holder of the file. Nothing of one that is silent.
+  Task<std::vector<std::optional<protocol::MapReply>>> ask_all(protocol::MapRequest request);
   Task<std::optional<protocol::MapReply>> ask(Slot slot, protocol::MapRequest request);
 
   Loop& loop_;

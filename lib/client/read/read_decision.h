@@ -22,12 +22,19 @@ enum class CopyState : std::uint8_t {
 
 struct CopyView {
   CopyState state = CopyState::Unasked;
-  Version version;  // of Bad: what the index names
+  Version version;          // of Bad: what the index names
+  std::uint32_t layer = 0;  // as in protocol::ReadRun
+  bool is_listed = false;   // its bytes are not here, but its server's index has named data in that layer
+
+  /// Something was written there.
+  bool exists() const {
+    return is_listed || state == CopyState::Data || state == CopyState::Hole || state == CopyState::Lost;
+  }
 };
 
 enum class ReadStep : std::uint8_t {
   Serve,  // this copy: its bytes, or zeros for Absent and Hole
-  Ask,    // this copy, not asked yet
+  Ask,    // this copy, not asked yet or only listed
   Wait,   // a copy that could be good cannot be had now
   Fail,   // every holder has answered and no good copy is left
 };
@@ -41,7 +48,8 @@ struct ReadDecision {
 /// A verified copy of a complete server is given out at once. Its version may be below what a bad copy's index names:
 /// a write is acknowledged only when all copies have it, so what one complete holder never had was never acknowledged.
 /// Absent does not overrule Lost: something was there. Nor is it believed before the other copies were asked: a record
-/// that vanished from one server must not be read as zeros.
+/// that vanished from one server must not be read as zeros. For the same reason, bytes of a lower layer count only once
+/// the other copies were asked, and none has anything in a higher one.
 ReadDecision decide_read(std::span<const CopyView> copies);
 
 enum class Audit : std::uint8_t {

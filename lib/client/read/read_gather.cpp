@@ -39,7 +39,8 @@ bool is_suspect(const CopyView& view) { return view.state == CopyState::Bad || v
 
 /// Another copy is there, so this one may be lost. Or a write was on its way to it.
 bool is_missing(const CopyView& view, const CopyView& served) {
-  return view.state == CopyState::Absent && served.state != CopyState::Absent;
+  if (view.state == CopyState::Absent) return served.state != CopyState::Absent;
+  return view.exists() && view.layer > served.layer;
 }
 
 }  // namespace
@@ -102,30 +103,53 @@ std::vector<SlotBlocks> ReadGather::next_round(const std::function<bool(Slot)>& 
   if (is_served()) return {};
   const std::vector<Slot> chosen = choose_slots(file_.layout, *lists_, is_usable, rotation);
   BlockCollector wanted;
+  BlockCollector listed;
   for (Share& share : shares_) {
     for (Stretch& stretch : share.stretches) {
       if (stretch.served) continue;
-      std::optional<Slot> target;
-      for (std::uint32_t copy = 0; copy < share.holders.size(); ++copy) {
-        if (stretch.copies[copy].state != CopyState::Unasked) continue;
-        const Slot slot = share.holders[copy];
-        if (!is_usable(slot))
+      for (std::uint32_t copy = 0; copy < share.holders.size(); ++copy)
+        if (stretch.copies[copy].state == CopyState::Unasked && !is_usable(share.holders[copy]))
           stretch.copies[copy].state = CopyState::NoAnswer;
-        else if (!target || slot == chosen[column_of(share.range)])
-          target = slot;
-      }
       const ReadDecision decision = decide_read(stretch.copies);
-      if (target && decision.step == ReadStep::Ask) wanted.add(*target, share.blocks_of(stretch));
-      // Absent on one server, and the others have nothing to say.
+      // Absent on one server, and the others have nothing to say. Or the file has layers, and all have answered.
       if (decision.step == ReadStep::Serve) serve(share, stretch, decision.copy);
+      if (decision.step != ReadStep::Ask) continue;
+      const std::optional<Slot> target = choose_copy(share, stretch, chosen[column_of(share.range)], listed);
+      if (target) wanted.add(*target, share.blocks_of(stretch));
     }
   }
-  return wanted.take();
+  std::vector<SlotBlocks> requests = wanted.take();
+  for (const SlotBlocks& more : listed.take()) {
+    auto request = std::ranges::find(requests, more.slot, &SlotBlocks::slot);
+    if (request == requests.end()) request = requests.insert(request, {more.slot, {}});
+    request->blocks.insert(request->blocks.end(), more.blocks.begin(), more.blocks.end());
+    request->listed_count = more.blocks.size();
+  }
+  return requests;
+}
+
+std::optional<Slot> ReadGather::choose_copy(const Share& share, const Stretch& stretch, Slot preferred,
+                                            BlockCollector& listed) const {
+  std::uint32_t highest = UINT32_MAX;
+  for (const CopyView& view : stretch.copies)
+    if (view.exists()) highest = std::min(highest, view.layer);
+  std::optional<Slot> target;
+  for (std::uint32_t copy = 0; copy < share.holders.size(); ++copy) {
+    const CopyView& view = stretch.copies[copy];
+    if (view.state != CopyState::Unasked || (view.is_listed && view.layer != highest)) continue;
+    if (!target || share.holders[copy] == preferred) target = share.holders[copy];
+  }
+  for (std::uint32_t copy = 0; !file_.below.empty() && copy < share.holders.size(); ++copy) {
+    const CopyView& view = stretch.copies[copy];
+    if (view.state == CopyState::Unasked && !view.is_listed && share.holders[copy] != target)
+      listed.add(share.holders[copy], share.blocks_of(stretch));
+  }
+  return target;
 }
 
 Result<std::vector<ReadGather::Part>> ReadGather::accept(const SlotBlocks& asked, const protocol::ReadReply& reply,
                                                          ByteView data) {
-  Result<void> fits = check_answer(asked.blocks, reply.runs);
+  Result<void> fits = check_answer(asked.blocks, reply.runs, asked.listed_count);
   std::uint64_t data_size = 0;
   for (const protocol::ReadRun& run : reply.runs) data_size += run.digests.size() * file_.layout.block_size;
   if (fits && data_size != data.size())
@@ -148,7 +172,8 @@ Result<std::vector<ReadGather::Part>> ReadGather::accept(const SlotBlocks& asked
                        run.state,
                        run.version,
                        digests.first(data_count),
-                       data.first(size)});
+                       data.first(size),
+                       run.layer});
       digests = digests.subspan(data_count);
       data = data.subspan(size);
     }
@@ -184,11 +209,14 @@ void ReadGather::take(const Part& part, const Verdict& verdict) {
   Share& share = share_with(part.blocks.first);
   const std::uint32_t copy = copy_on(share, part.slot);
   const auto begin = static_cast<std::uint32_t>((part.blocks.first - share.blocks.first) / share.blocks.step);
-  if (verdict.is_good.empty())
+  if (verdict.is_good.empty()) {
+    const bool is_listed = part.state == protocol::BlockState::Data && part.digests.empty();
+    const CopyState state = is_listed ? CopyState::Unasked : copy_state_of(part.state);
     return note(share, begin, begin + part.blocks.count, copy,
-                {{copy_state_of(part.state), part.version}, verdict.sums});
+                {{state, part.version, part.layer, is_listed}, verdict.sums});
+  }
   for (std::uint32_t i = 0; i < part.blocks.count; ++i) {
-    const CopyView seen{verdict.is_good[i] ? CopyState::Data : CopyState::Bad, part.version};
+    const CopyView seen{verdict.is_good[i] ? CopyState::Data : CopyState::Bad, part.version, part.layer};
     note(share, begin + i, begin + i + 1, copy, {seen, std::span(verdict.sums).subspan(i, 1)});
   }
 }
@@ -199,22 +227,27 @@ void ReadGather::note(Share& share, std::uint32_t begin, std::uint32_t end, std:
   for (; at < after; ++at) {
     Stretch& stretch = share.stretches[at];
     MENDFS_ASSERT(!stretch.served);  // or verify() would have written over good bytes
-    stretch.copies[copy] = said.view;
-    const ReadDecision decision = decide_read(stretch.copies);
-    if (decision.step != ReadStep::Serve) continue;
-    // A copy with bytes is given out as soon as it is here, so it can only be this one.
-    if (stretch.copies[decision.copy].state == CopyState::Data) {
+    if (!said.sums.empty()) {
+      // These bytes have taken the place of those that were here.
+      for (CopyView& view : stretch.copies)
+        if (view.state == CopyState::Data) view = {CopyState::Unasked, view.version, view.layer, true};
       const std::span<const std::uint64_t> sums = said.sums.subspan(stretch.begin - begin, stretch.count);
       stretch.sums.assign(sums.begin(), sums.end());
     }
-    serve(share, stretch, decision.copy);
+    stretch.copies[copy] = said.view;
+    // With layers, other answers of this round are about the same blocks: the next round decides.
+    if (!file_.below.empty()) continue;
+    const ReadDecision decision = decide_read(stretch.copies);
+    if (decision.step == ReadStep::Serve) serve(share, stretch, decision.copy);
   }
 }
 
 void ReadGather::serve(const Share& share, Stretch& stretch, std::uint32_t copy) {
-  if (stretch.copies[copy].state != CopyState::Data)
+  if (stretch.copies[copy].state != CopyState::Data) {
+    stretch.sums.clear();
     for (std::uint32_t i = 0; i < stretch.count; ++i)
       std::memset(place_of(share.blocks.at(stretch.begin + i)), 0, file_.layout.block_size);
+  }
   stretch.served = copy;
   served_count_ += stretch.count;
 }
@@ -296,9 +329,9 @@ void ReadGather::add_given(const Share& share, const Stretch& stretch, std::vect
   const BlockRun blocks = share.blocks_of(stretch);
   const bool continues = !runs.empty() && runs.back().blocks.at(runs.back().blocks.count) == blocks.first &&
                          runs.back().slot == slot && runs.back().state == view.state &&
-                         runs.back().version == view.version;
+                         runs.back().version == view.version && runs.back().layer == view.layer;
   if (!continues) {
-    runs.push_back({blocks, slot, view.state, view.version, stretch.sums});
+    runs.push_back({blocks, slot, view.state, view.version, stretch.sums, view.layer});
     return;
   }
   runs.back().blocks.count += blocks.count;

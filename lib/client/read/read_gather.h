@@ -5,6 +5,8 @@
 //   until next_round() asks nobody:
 //     for each of its requests: send; accept() the answer, verify() and take() each part of it; or refuse()
 //   then every block is served, or failed, or nobody can say now.
+//
+// Of a file with layers, the servers of the other copies are asked in the same round what their index has.
 #pragma once
 
 #include <cstdint>
@@ -50,6 +52,7 @@ class ReadGather {
     Version version;
     std::span<const Digest> digests;
     ByteView data;
+    std::uint32_t layer = 0;
   };
   /// An answer to what next_round() asked, for take(). Malformed when it does not answer that: the server counts as
   /// NoAnswer.
@@ -118,6 +121,9 @@ class ReadGather {
   std::byte* place_of(BlockIndex block) {
     return bytes_.writable().data() + (block - first_) * file_.layout.block_size;
   }
+  /// Which copy's bytes to ask for now. The others that have not told yet are added to `listed`.
+  std::optional<Slot> choose_copy(const Share& share, const Stretch& stretch, Slot preferred,
+                                  BlockCollector& listed) const;
   void note(Share& share, std::uint32_t begin, std::uint32_t end, std::uint32_t copy, const Said& said);
   /// Gives out this copy; its bytes, if it has any, are in place.
   void serve(const Share& share, Stretch& stretch, std::uint32_t copy);

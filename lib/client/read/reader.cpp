@@ -84,7 +84,7 @@ Task<Result<Reader::Gather>> Reader::gather(File file, std::uint64_t offset, std
       const Result<void> refreshed = co_await inodes_.refresh(file);
       if (!refreshed) co_return refreshed.error();
       // A server that was told of a move long ago may know no more than that the bytes are gone.
-      const bool is_moved = blocks->file().inode != file->attributes().data();
+      const bool is_moved = !blocks->file().has_same_layers(file->ref());
       if (!is_moved && asked.code() == ErrorCode::StaleHandle) co_return asked.error();
       blocks = begin(*file, offset, size);
       if (is_moved) continue;
@@ -134,7 +134,10 @@ Task<Result<void>> Reader::run_rounds(InodeNumber inode, Gather gather, bool onl
 
 Task<Result<void>> Reader::ask(Gather gather, SlotBlocks request) {
   protocol::ReadRequest message{gather->file(), {}};
-  for (const BlockRun& run : request.blocks) message.parts.push_back({protocol::ReadMode::Data, run});
+  for (const BlockRun& run : request.blocks) {
+    const bool is_listed = message.parts.size() + request.listed_count >= request.blocks.size();
+    message.parts.push_back({is_listed ? protocol::ReadMode::Index : protocol::ReadMode::Data, run});
+  }
   auto answer = co_await servers_.call(request.slot, std::move(message), {}, loop_.now() + timing::kReadHedgeAfter);
   if (answer) {
     auto parts = gather->accept(request, answer->reply, answer->data);

@@ -141,6 +141,7 @@ void MetaClient::learn(protocol::MetaReply& reply) {
   durable_ = std::max(durable_, reply.durable);
   newest_ = std::max(newest_, reply.as_of);
   newest_list_ = std::max(newest_list_, reply.lists);
+  newest_freeze_ = std::max(newest_freeze_, reply.newest_freeze);
   learn_view(reply);
   if (reply.index != 0 && hooks_.on_changed) hooks_.on_changed(reply);
 }

@@ -45,6 +45,7 @@ struct Answered {
   std::uint64_t as_of = 0;    // the last log entry that the reply knows of
   bool is_alone = false;      // protocol::MetaReply
   protocol::Touched touched;  // by this change; nothing if the answer is a repeated one
+  std::vector<protocol::Room> rooms = {};
 };
 
 class MetaClient {
@@ -115,6 +116,8 @@ class MetaClient {
   std::uint64_t view() const { return view_; }
   /// The same of protocol::MetaReply::lists.
   std::uint64_t newest_list() const { return newest_list_; }
+  /// The greatest protocol::MetaReply::newest_freeze.
+  std::uint64_t newest_freeze() const { return newest_freeze_; }
   /// It has not said anything for a moment, and may have restarted.
   bool is_silent() const;
   /// What the metaserver's clock says: the one that all times come from.
@@ -165,6 +168,7 @@ class MetaClient {
   std::uint64_t epoch_ = 0;
   std::uint64_t view_ = 0;
   std::uint64_t newest_list_ = 0;
+  std::uint64_t newest_freeze_ = 0;
   MetaserverClock clock_;
   Time heard_{};
   std::uint64_t durable_ = 0;
@@ -202,8 +206,8 @@ template <class Request>
 Result<Answered<Request>> MetaClient::answered(protocol::MetaReply reply) {
   auto body = unpack<typename Request::Reply>(reply.body);
   if (!body) return Error{ErrorCode::Malformed, "the metaserver answered nonsense"};
-  return Answered<Request>{
-      std::move(*body), {reply.epoch, reply.index}, reply.as_of, reply.is_alone, std::move(reply.touched)};
+  return Answered<Request>{std::move(*body), {reply.epoch, reply.index}, reply.as_of,
+                           reply.is_alone,   std::move(reply.touched),   std::move(reply.rooms)};
 }
 
 }  // namespace mendfs::client

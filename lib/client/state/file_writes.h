@@ -25,10 +25,11 @@ namespace mendfs::client {
 
 /// Small writes that wait for more of their file, to set out together (decision 14).
 struct WriteGathering {
-  std::size_t size = 0;    // written since something was last sent
-  bool is_timed = false;   // they set out after a moment
-  bool is_paused = false;  // nothing sets out
-  bool has_sent = false;   // something has set out before
+  std::size_t size = 0;           // written since something was last sent
+  bool is_timed = false;          // they set out after a moment
+  bool is_paused = false;         // nothing sets out
+  bool looks_for_freeze = false;  // and nothing sets out until then
+  bool has_sent = false;          // something has set out before
   /// The end of a large write is still to come, it seems: this one and later ones wait for it.
   struct CutShort {
     Ticket from = 0;
@@ -134,6 +135,8 @@ class FileWrites {
   void keep_promise(Range range, const protocol::PromisedVersion& version, Time now) {
     promises_[column_of(range)] = {version, now};
   }
+  /// The file has another top. What is queued stays as it is.
+  void forget_promises() { promises_.assign(layout_.slot_count, {}); }
   /// The one of this range, if it can still be used. It can be used once.
   std::optional<protocol::PromisedVersion> take_promise(Range range, Time now);
 

@@ -27,6 +27,17 @@ class Handle {
     std::uint64_t from = 0;
     DataMap map;
   } known_data;
+  // Of Cloner.
+  std::optional<std::uint64_t> secret;  // whoever names it may clone the file
+  /// The last clone that was made through it, and how the contents of both files were then.
+  struct Cloned {
+    InodeNumber source = 0;
+    std::uint64_t source_change = 0;
+    std::uint64_t target_change = 0;
+    std::uint64_t write_count = 0;  // FileWrites::change_count()
+  };
+  std::optional<Cloned> cloned;
+
   /// A lock that was taken through it was lost. Whoever goes on as if they had it gets errors.
   bool has_lost_lock = false;
 

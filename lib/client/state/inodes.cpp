@@ -66,6 +66,13 @@ Task<Result<void>> Inodes::refresh_uncut(File file) {
   co_return refreshed;
 }
 
+Task<Result<void>> Inodes::look_for_freeze(File file) {
+  const std::uint64_t freeze = meta_.newest_freeze();
+  const Result<void> refreshed = co_await refresh_uncut(file);
+  if (refreshed || refreshed.code() == ErrorCode::StaleHandle) record_freeze(*file, freeze);
+  co_return refreshed;
+}
+
 Task<Result<void>> Inodes::catch_up(File file) {
   const std::uint64_t heard = file->changes_heard_;
   if (file->changes_known_ >= heard) co_return Result<void>{};

@@ -10,6 +10,7 @@
 #include "client/cache/meta_cache.h"
 #include "client/session/meta_client.h"
 #include "client/state/open_file.h"
+#include "client/state/rooms.h"
 #include "client/state/untold_reads.h"
 #include "env/loop.h"
 #include "env/task.h"
@@ -47,11 +48,21 @@ class Inodes {
   Task<Result<void>> catch_up(File file);
   /// Whether another mount has changed the file since its attributes were last asked for.
   static bool is_behind(const OpenFile& file) { return file.changes_known_ < file.changes_heard_; }
+  /// A snapshot may have given the file a new top. Nothing may be sent to the old one then: the snapshot would have
+  /// it, and lack what this mount has written to another file before.
+  bool may_be_frozen(const OpenFile& file) const { return file.freeze_known_ < meta_.newest_freeze(); }
+  Task<Result<void>> look_for_freeze(File file);
+  /// Its attributes were asked for when MetaClient::newest_freeze() was this.
+  static void record_freeze(OpenFile& file, std::uint64_t freeze) {
+    file.freeze_known_ = std::max(file.freeze_known_, freeze);
+  }
   /// Others have changed files.
   void hear_of(const protocol::ChangesRequest::Answer& changes);
 
   /// Of ReadTimes.
   UntoldReads untold_reads;
+  /// Whoever gets an answer that has some tells them.
+  Rooms rooms;
 
   /// Names of files lately seen, for the log.
   void record_name(InodeNumber inode, std::string name);

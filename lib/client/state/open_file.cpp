@@ -26,7 +26,10 @@ void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {
   if (newer.data() != attributes_.data()) {
     // What this mount was promised is older than the bytes there. What is unsynced stays so: a power cut may have taken
     // it before it was copied, and only the holders of the old place can tell.
-    writes_.move_to(newer.layout);
+    if (newer.layout == attributes_.layout)
+      writes_.forget_promises();
+    else
+      writes_.move_to(newer.layout);
     use_.made_after.reset();
   }
   const std::uint64_t cut = attributes_.cuts.number();

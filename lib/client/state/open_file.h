@@ -56,7 +56,7 @@ class OpenFile {
   /// How its bytes are spread. They may be moved whenever this mount has no write mark on the file.
   const Layout& layout() const { return attributes_.layout; }
   /// For a request. Servers::call() adds which lists of holders are known.
-  protocol::FileRef ref() const { return {attributes_.data(), attributes_.layout, attributes_.cuts, 0}; }
+  protocol::FileRef ref() const { return protocol::ref_of(attributes_); }
 
   /// As this mount sees it.
   std::uint64_t size() const { return std::max(attributes_.size, writes_.end()); }
@@ -94,6 +94,7 @@ class OpenFile {
   /// How often another mount was heard to have changed it, and of which of these `attributes_` tell. Of Inodes.
   std::uint64_t changes_heard_ = 0;
   std::uint64_t changes_known_ = 0;
+  std::uint64_t freeze_known_ = 0;  // `attributes_` know of this MetaClient::newest_freeze(). Of Inodes
 
   FileWrites writes_;
   std::size_t counted_cost_ = 0;  // of `writes_`, in what Writer::queued_size() says

@@ -15,7 +15,7 @@ bool is_atime_old(const protocol::Attributes& seen, WallTime now) {
 }  // namespace
 
 void ReadTimes::record(protocol::Attributes seen) {
-  if (!are_kept_) return;
+  if (!are_kept_ || protocol::is_in_snapshot(seen.inode)) return;
   UntoldReads& untold = inodes_.untold_reads;
   untold.show_in(&seen);
   const WallTime now = meta_.wall_now();

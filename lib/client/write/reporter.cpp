@@ -59,6 +59,11 @@ void Reporter::record_change(const File& file, const Change& change) {
   file->report_.last_change = std::max(file->report_.last_change, change);
 }
 
+void Reporter::record_clone(const File& file, const Change& change) {
+  file->report_.may_owe = false;
+  record_change(file, change);
+}
+
 void Reporter::add_attributes(const File& file, const protocol::SetAttributesRequest& request) {
   MENDFS_ASSERT(file->metadata.is_locked());
   MENDFS_ASSERT(has_write_to_report(*file) && !request.size);
@@ -94,16 +99,23 @@ Task<void> Reporter::report_progress(File file) { (void)co_await report(std::mov
 Task<void> Reporter::report_again(Time deadline) {
   std::vector<File> files;
   for (const auto& [inode, file] : inodes_.open_files())
-    if (file->writes().end() > 0) files.push_back(file);
+    if (file->writes().end() > 0 || file->use().writer_count > 0) files.push_back(file);
   auto [promise, future] = make_promise<Unit>(loop_);
   // A truncate that waits for a dataserver keeps its file's report waiting.
   background_.spawn(report_all(std::move(files), promise));
   (void)co_await future.until(deadline);
 }
 
+Task<Result<void>> Reporter::report_and_mark(File file) {
+  MENDFS_CO_TRY_VOID(co_await report(file));
+  if (file->use().writer_count == 0 && !file->writes().has_queued()) co_return Result<void>{};
+  forget_mark(file);
+  co_return co_await ensure_mark(std::move(file));
+}
+
 Task<void> Reporter::report_all(std::vector<File> files, Promise<Unit> done) {
   std::vector<Task<Result<void>>> reports;
-  for (const File& file : files) reports.push_back(report(file));
+  for (const File& file : files) reports.push_back(report_and_mark(file));
   (void)co_await all_of(loop_, std::move(reports));
   done.set(Unit{});
 }
@@ -182,6 +194,7 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked) {
     auto answer = co_await meta_.call(std::move(request), file->inode);
     if (answer) {
       take_in(file, answer->reply, answer->change, reported, asked);
+      inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
       if (is_set) remember_set(report, meta_);
       // What was reported before is lost: once more, with this.
       if (size > file->attributes().size) continue;

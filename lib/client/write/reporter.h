@@ -46,6 +46,8 @@ class Reporter {
   void record_made(const File& file);
   /// It was changed at the metaserver: an fsync makes that durable.
   static void record_change(const File& file, const Change& change);
+  /// It has become a clone. The metaserver has told others its size, so nothing is owed any more.
+  static void record_clone(const File& file, const Change& change);
   /// An attribute was changed, which nobody reports again.
   void record_set(const File& file, const Change& change);
   /// A chown has changed nothing but the ctime. Requires: may_owe().
@@ -57,7 +59,8 @@ class Reporter {
   Task<Result<void>> ensure_mark(File file);
   /// Reports what is committed.
   Task<Result<void>> report(File file);
-  /// The same of all files that were written: a power cut may have taken their sizes. Waits until `deadline` at most.
+  /// The same of all files that were written, and the marks of those that may be: a power cut may have taken both.
+  /// Waits until `deadline` at most.
   Task<void> report_again(Time deadline);
   /// The same, for others to see how far the file has come. If it fails, it is due again.
   Task<void> report_progress(File file);
@@ -105,6 +108,7 @@ class Reporter {
  private:
   static WallTime time_of_change(const OpenFile& file, WallTime now);
   Task<Result<void>> report(File file, bool may_close);
+  Task<Result<void>> report_and_mark(File file);
   Task<void> report_all(std::vector<File> files, Promise<Unit> done);
   protocol::ReportRequest make_report(const File& file, bool closes);
   void take_in(const File& file, const protocol::Attributes& known, const Change& change, const Unreported& reported,

@@ -80,7 +80,11 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
       co_await await_new_session(delivery->file, &retry);
       continue;
     }
-    if (request.id.session != meta_.session()) begin_anew(&request);
+    if (request.id.session != meta_.session()) {
+      // A snapshot may have got the old top meanwhile, and its holders may have no seal yet.
+      if (!request.file.has_same_layers(file.ref())) co_return Error{ErrorCode::Stale, "the file has other layers"};
+      begin_anew(&request);
+    }
     if (servers_.has_ended(range)) co_return co_await find_new_place(delivery);
     const HolderList* holders = servers_.find(range);
     // The primary waits for the other holders. To say which of them is away, the mount has to ping them, too.
@@ -112,11 +116,11 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
         break;
       case ErrorCode::Stale:
       case ErrorCode::StaleHandle: {
-        // Cut, moved or deleted: a server that was told of a move long ago may know no more than that the bytes are
-        // gone.
+        // Cut, moved or deleted: of a move long ago, a server may know no more than that the bytes are gone.
         const Result<void> refreshed = co_await inodes_.refresh_uncut(delivery->file);
         if (!refreshed) co_return refreshed.error();
         if (file.writes().move_count() != delivery->move_count) continue;
+        if (!request.file.has_same_layers(file.ref())) co_return Error{ErrorCode::Stale, "the file has other layers"};
         if (answer.code() == ErrorCode::Stale && file.attributes().cuts == request.file.cuts) break;
         co_return answer.error();
       }

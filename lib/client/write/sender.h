@@ -82,6 +82,10 @@ class Sender {
   /// Files were deleted or cut: writes that are refused for want of space are worth trying again.
   void expect_space() { full_disks_.expect_space(); }
 
+  // As in Inodes.
+  bool may_be_frozen(const OpenFile& file) const { return inodes_.may_be_frozen(file); }
+  Task<Result<void>> look_for_freeze(File file) { return inodes_.look_for_freeze(std::move(file)); }
+
  private:
   Task<void> await_new_session(File file, Retry* retry);
   Task<Error> find_new_place(const Delivery* delivery);

@@ -214,6 +214,10 @@ void Writer::send_waiting(const File& file, bool is_for_fsync) {
   FileWrites& writes = file->writes_;
   WriteGathering& gathering = file->gathering_;
   if (gathering.is_paused || writes.has_given_up()) return;
+  if (writes.has_queued() && sender_.may_be_frozen(*file)) {
+    if (!std::exchange(gathering.looks_for_freeze, true)) scope_.spawn(send_after_freeze(file));
+    return;
+  }
   gathering.size = 0;
   const Ticket end = gathering.cut_short ? gathering.cut_short->from : kNoTicket;
   std::vector<Outgoing> messages;
@@ -234,6 +238,13 @@ void Writer::send_waiting(const File& file, bool is_for_fsync) {
   if (ids.size() == 1 && file->session() == ids.front().session) direct = send_directly(file, &messages);
   gathering.has_sent = true;
   for (Outgoing& outgoing : messages) scope_.spawn(deliver(file, std::move(outgoing), direct));
+}
+
+Task<void> Writer::send_after_freeze(File file) {
+  const Result<void> looked = co_await sender_.look_for_freeze(file);
+  file->gathering_.looks_for_freeze = false;
+  if (!looked) drop(file, looked.error());
+  if (looked) send_waiting(file);
 }
 
 /// Under promised versions, if there are any. Requires: all messages have one id.
@@ -301,7 +312,7 @@ void Writer::commit(const Delivery& delivery, const protocol::WriteReply& reply)
   syncer_.record_committed(file, {delivery.range, reply.version.term}, reply.holders, delivery.request.durable);
   if (delivery.request.is_first)
     first_versions_.keep(delivery.range, reply.next, loop_.now());
-  else
+  else if (delivery.request.file.inode == file->attributes().data())
     file->writes_.keep_promise(delivery.range, reply.next, loop_.now());
 }
 

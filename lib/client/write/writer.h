@@ -101,6 +101,7 @@ class Writer {
   void count_queued(const File& file);
   void add(const File& file, const PreparedWrite& bytes, Part part, Ticket ticket);
   Task<void> send_gathered(File file);
+  Task<void> send_after_freeze(File file);
   void send_waiting(const File& file, bool is_for_fsync = false);
   std::shared_ptr<DirectWrite> send_directly(const File& file, std::vector<Outgoing>* messages);
   Task<void> deliver(File file, Outgoing outgoing, std::shared_ptr<DirectWrite> direct);

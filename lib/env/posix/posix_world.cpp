@@ -5,6 +5,7 @@
 #include "base/large_blocks.h"
 #include "env/posix/disk/posix_disk.h"
 #include "env/posix/network/posix_network.h"
+#include "env/posix/sockets/key_keeper.h"
 #include "env/posix/sockets/refusing.h"
 #include "env/posix/system/open_files.h"
 #include "env/posix/system/posix_random.h"
@@ -32,8 +33,12 @@ Result<std::unique_ptr<PosixWorld>> PosixWorld::make(const WorldOptions& options
   access.open_address = options.open_address;
   MENDFS_TRY(std::optional<Key> key,
              options.is_server ? Key::find_for_server(options.key_file) : Key::find(options.key_file));
-  if (key) world->tls_ = std::make_shared<TlsContext>(std::move(*key));
-  access.tls = world->tls_;
+  if (key) {
+    access.tls = world->tls_ = std::make_shared<TlsContext>(std::move(*key));
+    KeyKeeper::Options keeping{options.key_file.empty() ? kKeyFile : options.key_file, options.directory,
+                               options.takes_tokens};
+    access.keeper = std::make_shared<KeyKeeper>(*world->loop_, *world->log_, world->tls_, std::move(keeping));
+  }
   world->network_ = std::make_unique<PosixNetwork>(*world->loop_, *world->log_, std::move(access));
   world->no_kv_ = std::make_unique<RefusingKvFactory>();
   world->readiness_ = std::make_unique<PosixReadiness>(*world->loop_);
@@ -58,6 +63,13 @@ void PosixWorld::trim_memory_later() {
 PosixWorld::~PosixWorld() = default;
 
 const Key* PosixWorld::key() const { return tls_ ? &tls_->key() : nullptr; }
+
+std::unique_ptr<Network> PosixWorld::network_with(KeyLines key) {
+  Access access;
+  access.tls = other_tls_.emplace_back(std::make_shared<TlsContext>(Key(std::move(key))));
+  access.is_always_sealed = true;
+  return std::make_unique<PosixNetwork>(*loop_, *log_, std::move(access));
+}
 
 Env PosixWorld::env(KvFactory& kv) { return Env{*loop_, *network_, *disk_, kv, *random_, *log_}; }
 Env PosixWorld::env() { return env(*no_kv_); }

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "env/env.h"
 #include "env/posix/system/posix_loop.h"
@@ -14,6 +15,7 @@
 namespace mendfs {
 
 class Key;
+struct KeyLines;
 class TlsContext;
 
 struct WorldOptions {
@@ -22,6 +24,7 @@ struct WorldOptions {
   Duration look_for = Duration::zero();  // before sleeping: PosixLoop
   std::string key_file;                  // empty: kKeyFile, if it is there and this user may read it
   bool is_server = false;                // it does not start if kKeyFile is there and it may not
+  bool takes_tokens = false;             // it gives the key to who proves a token of this host
   std::optional<Address> open_address;   // Access::open_address
   int thread_count = 0;                  // of threads(); 0: as the cores allow
   std::string directory;         // where `disk` keeps its files, made if missing; empty: the program keeps nothing
@@ -38,8 +41,10 @@ class PosixWorld {
   Logger& log() { return *log_; }
   /// Others have to show the same one.
   bool has_key() const { return tls_ != nullptr; }
-  /// Null if there is none. Its file may be a pipe, which cannot be read again.
+  /// As it is now; null if there is none. Its file may be a pipe, which cannot be read again.
   const Key* key() const;
+  /// Another network, which proves this key or token to every server. It is destroyed before the world.
+  std::unique_ptr<Network> network_with(KeyLines key);
   /// `kv` keeps its stores under the same directory and outlives the Env.
   Env env(KvFactory& kv);
   /// For programs that keep nothing.
@@ -56,6 +61,7 @@ class PosixWorld {
   void trim_memory_later();
 
   std::shared_ptr<TlsContext> tls_;
+  std::vector<std::shared_ptr<TlsContext>> other_tls_;  // of network_with(): the loop may still hold their sessions
   int thread_count_ = 0;
 
   // Destroyed from the last to the first: the disk's threads post to the loop until they have ended.

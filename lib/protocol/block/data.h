@@ -6,6 +6,7 @@
 // Nothing here is trusted by the receiver: runs are checked (block/run.h) and sizes compared with the data.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -16,6 +17,7 @@
 #include "block/types.h"
 #include "protocol/common/fields.h"
 #include "protocol/meta/meta.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::protocol {
 
@@ -109,14 +111,36 @@ struct FileRef {
   /// The sender knows all lists of holders up to this number. A server that does not know them all may have been taken
   /// off one, and answers Unavailable.
   std::uint64_t lists = 0;
+  std::vector<Layer> below = {};  // the nearest first. Their cuts are compared and recorded as those of the top are
+  InodeNumber owner = 0;          // the inode whose bytes these are; 0: that does not matter
+
+  /// Its inode number alone does not tell where its bytes are.
+  bool is_elsewhere() const { return owner != 0 && (owner != inode || !below.empty()); }
+  bool has_same_layers(const FileRef& other) const { return inode == other.inode && below == other.below; }
+  /// Layer 0 is the top, 1 is the first one below it, and so on.
+  InodeNumber number_of(std::uint32_t layer) const { return layer == 0 ? inode : below[layer - 1].number; }
+  const CutList& cuts_of(std::uint32_t layer) const { return layer == 0 ? cuts : below[layer - 1].cuts; }
+  /// Where that layer's bytes end to show, given where those of the one above it do.
+  std::uint64_t limit_of(std::uint32_t layer, std::uint64_t above) const {
+    return layer == 0 ? above : std::min(above, below[layer - 1].limit);
+  }
+  std::uint32_t layer_count() const { return static_cast<std::uint32_t>(below.size()) + 1; }
+  bool operator==(const FileRef&) const = default;
   template <class V>
   void fields(V& v) {
     v("inode", inode);
     v("layout", layout);
     v("cuts", cuts);
     v("lists", lists);
+    v("below", below);
+    v("owner", owner);
   }
 };
+
+inline FileRef ref_of(const Attributes& file) {
+  const bool is_owner = !is_layer(file.mode) && !is_in_snapshot(file.inode);
+  return {file.data(), file.layout, file.cuts, 0, file.below, is_owner ? file.inode : 0};
+}
 
 /// Where in a holder's log something is, and under which life of it: durable once that holder has synced past it.
 struct HolderPosition {
@@ -145,7 +169,8 @@ enum class BlockState : std::uint8_t {
   kMax = Bad,
 };
 
-enum class ReadMode : std::uint8_t { Data = 0, Digest = 1, kMax = Digest };
+/// Index: only the states, as the index has them. Nothing is read.
+enum class ReadMode : std::uint8_t { Data = 0, Digest = 1, Index = 2, kMax = Index };
 
 struct ReadPart {
   ReadMode mode = ReadMode::Data;
@@ -163,6 +188,7 @@ struct ReadRun {
   BlockState state = BlockState::Absent;
   Version version;
   std::vector<Digest> digests;  // state Data: of each block's B bytes as a reader sees them (cut bytes are zeros)
+  std::uint32_t layer = 0;      // the highest that has them (FileRef::number_of). Absent: the lowest
   template <class V>
   void fields(V& v) {
     v("part", part);
@@ -170,6 +196,7 @@ struct ReadRun {
     v("state", state);
     v("version", version);
     v("digests", digests);
+    v("layer", layer);
   }
 };
 struct ReadReply {
@@ -209,6 +236,7 @@ struct AuditRun {
   BlockState state = BlockState::Absent;
   Version version;
   std::vector<std::uint64_t> sums;  // state Data: CopySum of each block's B bytes as a reader sees them
+  std::uint32_t layer = 0;          // as in ReadRun
   template <class V>
   void fields(V& v) {
     v("part", part);
@@ -216,6 +244,7 @@ struct AuditRun {
     v("state", state);
     v("version", version);
     v("sums", sums);
+    v("layer", layer);
   }
 };
 struct AuditAnswer {
@@ -256,7 +285,7 @@ struct RepairReply {
   }
 };
 /// "Your copy of these blocks looks wrong": the server looks itself, and fetches from another holder what is bad,
-/// missing or older here. Answered when done.
+/// missing or older here, in each layer down to those that have the blocks. Answered when done.
 struct RepairRequest {
   static constexpr MessageType kType = MessageType::Repair;
   using Reply = RepairReply;

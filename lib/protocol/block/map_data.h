@@ -31,16 +31,18 @@ struct MapReply {
     v("ranges", ranges);
   }
 };
-/// Which blocks from `first` on this server has data of, in all its ranges.
+/// Which blocks from `first` on this server has data of, in all its ranges and through all layers.
 struct MapRequest {
   static constexpr MessageType kType = MessageType::Map;
   using Reply = MapReply;
   FileRef file;
   BlockIndex first = 0;
+  bool with_holes = false;  // blocks that were made holes count, too
   template <class V>
   void fields(V& v) {
     v("file", file);
     v("first", first);
+    v("with_holes", with_holes);
   }
 };
 

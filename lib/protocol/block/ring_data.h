@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
+#include "block/number_page.h"
 #include "block/run.h"
 #include "block/types.h"
 #include "protocol/block/data.h"
@@ -25,6 +27,8 @@ struct ForwardRequest {
   bool durable = false;
   CutList cuts;                  // of the file
   std::vector<RunSummary> runs;  // of one file
+  /// If FileRef::is_elsewhere(). So whoever stores a byte of a new top has sealed the old one.
+  std::optional<FileRef> file = std::nullopt;
   template <class V>
   void fields(V& v) {
     v("term", term);
@@ -35,6 +39,7 @@ struct ForwardRequest {
     v("durable", durable);
     v("cuts", cuts);
     v("runs", runs);
+    v("file", file);
   }
 };
 
@@ -63,14 +68,29 @@ struct CutRecord {
   CutList cuts;
   bool deleted = false;
   DataPlace moved_to = {};  // deleted here, because the file's bytes are there now
+  /// What the file with this inode number consisted of when it got its newest top, if that is not just this number. For
+  /// the restore of a checkpoint. It stays when the bytes of this number are deleted.
+  std::optional<FileRef> newest = std::nullopt;
+  bool is_empty() const { return !deleted && cuts.number() == 0 && !newest; }
   template <class V>
   void fields(V& v) {
     v("inode", inode);
     v("cuts", cuts);
     v("deleted", deleted);
     v("moved_to", moved_to);
+    v("newest", newest);
   }
 };
+
+/// What dataservers record of a file that is_elsewhere(): where it is, and the cuts of all its layers.
+inline std::vector<CutRecord> records_of(const FileRef& file) {
+  std::vector<CutRecord> records;
+  records.reserve(file.below.size() + 2);
+  for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer)
+    records.push_back({file.number_of(layer), file.cuts_of(layer)});
+  if (file.is_elsewhere()) records.push_back({file.owner, {}, false, {}, file});
+  return records;
+}
 struct FetchReply {
   std::vector<RunSummary> runs;
   std::vector<FetchMiss> misses;
@@ -109,10 +129,11 @@ struct ListReply {
   bool complete = false;    // this server is complete for the range
   bool rebuilding = false;  // it is not, and will not be before it has found a source itself
   Generation generation;
-  std::uint64_t blocks_total = 0;  // of the range here, roughly: for progress
-  Version watermark;               // all versions up to it are committed, and stored here
-  std::uint64_t lost_below = 0;    // as SyncReply::lost_below, once this server is complete
-  std::uint64_t position = 0;      // of the end of its log, when the request came
+  std::uint64_t blocks_total = 0;     // of the range here, roughly: for progress
+  Version watermark;                  // all versions up to it are committed, and stored here
+  std::uint64_t lost_below = 0;       // as SyncReply::lost_below, once this server is complete
+  std::uint64_t position = 0;         // of the end of its log, when the request came
+  std::vector<NumberPage> dead = {};  // they go with the cuts, and stand for deletions (protocol/control/census.h)
   template <class V>
   void fields(V& v) {
     v("runs", runs);
@@ -126,6 +147,7 @@ struct ListReply {
     v("watermark", watermark);
     v("lost_below", lost_below);
     v("position", position);
+    v("dead", dead);
   }
 };
 /// What a server holds of a range with a version above `above`, in the order of its segments: current runs only,

@@ -17,11 +17,13 @@ struct CheckedRun {
   std::uint32_t count = 0;
   BlockState state = BlockState::Unknown;  // Absent: never written, says a server that is complete
   Version version;
+  std::uint32_t layer = 0;  // as in ReadRun
   template <class V>
   void fields(V& v) {
     v("count", count);
     v("state", state);
     v("version", version);
+    v("layer", layer);
   }
 };
 
@@ -36,14 +38,16 @@ struct CheckedPart {
 struct CheckPart {
   InodeNumber inode = 0;  // the data number
   Layout layout;
-  BlockRun blocks;       // of one column
-  bool verifies = true;  // the bytes are read and compared with their digests; else only the index is asked
+  BlockRun blocks;                // of one column
+  bool verifies = true;           // the bytes are read and compared with their digests; else only the index is asked
+  std::vector<Layer> below = {};  // as in FileRef; their cuts are not needed
   template <class V>
   void fields(V& v) {
     v("inode", inode);
     v("layout", layout);
     v("blocks", blocks);
     v("verifies", verifies);
+    v("below", below);
   }
 };
 
@@ -129,7 +133,7 @@ inline std::vector<std::vector<CheckedRun>> side_by_side(std::vector<CheckedPart
     std::vector<CheckedRun>& row = rows.emplace_back();
     for (std::size_t i = 0; i < answers.size(); ++i) {
       CheckedRun& run = answers[i].runs[next[i]];
-      row.push_back({count, run.state, run.version});
+      row.push_back({count, run.state, run.version, run.layer});
       run.count -= count;
       if (run.count == 0) ++next[i];
     }

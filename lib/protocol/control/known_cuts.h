@@ -13,9 +13,11 @@ namespace mendfs::protocol {
 /// Of those files that were ever cut or deleted, as far as this dataserver has heard.
 struct KnownCutsReply {
   std::vector<CutRecord> records;
+  std::vector<InodeNumber> dead = {};  // of these, those whose inodes are gone too (census.h)
   template <class V>
   void fields(V& v) {
     v("records", records);
+    v("dead", dead);
   }
 };
 /// Changes nothing.

@@ -61,6 +61,19 @@ struct TimeChange {
   }
 };
 
+/// Who takes a name or all bytes away, as the trash tells it.
+struct Actor {
+  static constexpr std::uint32_t kUnknown = UINT32_MAX;
+  std::uint32_t uid = kUnknown;
+  std::uint32_t process = 0;  // on the mount's machine; 0: not known
+  auto operator<=>(const Actor&) const = default;
+  template <class V>
+  void fields(V& v) {
+    v("uid", uid);
+    v("process", process);
+  }
+};
+
 /// What is absent stays (UTIME_OMIT). A size below the file's makes a cut; ctime always changes.
 struct SetAttributesRequest {
   static constexpr const char* kMethod = "fs.setattr";
@@ -75,6 +88,7 @@ struct SetAttributesRequest {
   std::optional<TimeChange> atime;
   std::optional<TimeChange> mtime;
   bool clear_suid = false;  // kernel asked: drop S_ISUID, and S_ISGID where group execute is set
+  Actor by = {};
   template <class V>
   void fields(V& v) {
     v("call", call);
@@ -86,6 +100,7 @@ struct SetAttributesRequest {
     v("atime", atime);
     v("mtime", mtime);
     v("clear_suid", clear_suid);
+    v.since(17, "by", by);
   }
 };
 
@@ -137,6 +152,8 @@ struct RemoveRequest {
   std::string name;
   bool directory = false;  // rmdir instead of unlink
   std::optional<Expected> expected = std::nullopt;
+  Actor by = {};
+  bool is_final = false;  // no trash keeps it: nobody has ever had it for a file
   template <class V>
   void fields(V& v) {
     v("call", call);
@@ -144,6 +161,8 @@ struct RemoveRequest {
     v("name", name);
     v("directory", directory);
     v.since(17, "expected", expected);
+    v.since(17, "by", by);
+    v.since(17, "is_final", is_final);
   }
 };
 
@@ -177,6 +196,7 @@ struct RenameRequest {
   bool exchange = false;
   std::optional<Expected> expected = std::nullopt;      // under `name`
   std::optional<Expected> new_expected = std::nullopt;  // under `new_name`
+  Actor by = {};
   template <class V>
   void fields(V& v) {
     v("call", call);
@@ -188,6 +208,7 @@ struct RenameRequest {
     v("exchange", exchange);
     v.since(17, "expected", expected);
     v.since(17, "new_expected", new_expected);
+    v.since(17, "by", by);
   }
 };
 
@@ -285,15 +306,22 @@ struct OpenRequest {
   }
 };
 
+/// The trash counts as free. Below a quota, this tells of the nearest one.
 struct StatFsReply {
   std::uint64_t total_bytes = 0;  // of user data: disk space divided by the copies
   std::uint64_t free_bytes = 0;
   std::uint64_t inode_count = 0;
+  std::uint64_t withheld_bytes = 0;               // of a quota: not used, but the disks or another quota have less room
+  std::optional<std::uint64_t> free_inodes = {};  // nothing: no quota limits them
+
+  std::uint64_t used_bytes() const { return total_bytes - std::min(total_bytes, free_bytes + withheld_bytes); }
   template <class V>
   void fields(V& v) {
     v("total_bytes", total_bytes);
     v("free_bytes", free_bytes);
     v("inode_count", inode_count);
+    v("withheld_bytes", withheld_bytes);
+    v("free_inodes", free_inodes);
   }
 };
 struct StatFsRequest {
@@ -301,9 +329,11 @@ struct StatFsRequest {
   static constexpr bool kMayChange = false;
   using Reply = StatFsReply;
   CallHeader call;
+  InodeNumber at = 0;  // its quotas count; 0: none does
   template <class V>
   void fields(V& v) {
     v("call", call);
+    v("at", at);
   }
 };
 

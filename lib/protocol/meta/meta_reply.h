@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "block/types.h"
 #include "protocol/common/fields.h"
+#include "protocol/meta/snapshot_numbers.h"
 
 namespace mendfs::protocol {
 
@@ -65,7 +66,14 @@ struct Attributes {
   std::uint64_t content_change = 0;
   /// When utimes last gave the mtime: writes from before that are reported later leave it. 0: not since level 17.
   std::int64_t mtime_set_at = 0;
+  /// What shows where the file's own blocks were never written, the nearest first. It may change while `change` does
+  /// not.
+  std::vector<Layer> below = {};
+  /// So many of the last numbers of `cuts` were used up by merges of layers, which change no byte.
+  std::uint64_t merge_cuts = 0;
 
+  /// Whether it was truncated since its newest cut had this number.
+  bool is_truncated_since(std::uint64_t cut) const { return cut < cuts.number() - merge_cuts || cut > cuts.number(); }
   InodeNumber data() const { return moved_data != 0 ? moved_data : inode; }
   bool operator==(const Attributes&) const = default;
   template <class V>
@@ -74,6 +82,8 @@ struct Attributes {
     v("moved_data", moved_data);
     v.since(17, "content_change", content_change);
     v.since(17, "mtime_set_at", mtime_set_at);
+    v.since(17, "below", below);
+    v.since(17, "merge_cuts", merge_cuts);
   }
   /// Those that the metaserver has stored from the beginning.
   template <class V>
@@ -121,6 +131,19 @@ struct Touched {
   }
 };
 
+/// How many more bytes the quota of a directory lets in.
+struct Room {
+  InodeNumber directory = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t as_of = 0;  // the last log entry that this knows of
+  template <class V>
+  void fields(V& v) {
+    v("directory", directory);
+    v("bytes", bytes);
+    v("as_of", as_of);
+  }
+};
+
 /// The reply to every "fs.*" method; `body` is the packed reply struct when code is Ok.
 struct MetaReply {
   ErrorCode code = ErrorCode::Ok;
@@ -134,10 +157,15 @@ struct MetaReply {
   std::uint64_t view = 0;
   /// The newest list of holders that any mount may know. What it has written since, those who left a list lack.
   std::uint64_t lists = 0;
+  /// The id of the newest snapshot that has frozen files which were open for writing. What a mount writes once it has
+  /// heard of it must go to their new layers.
+  std::uint64_t newest_freeze = 0;
   /// No other session has cached anything of the directories in which this names something.
   bool is_alone = false;
   bool repeated = false;  // this change was made before, and what it touched was told then
   Touched touched;        // by this change
+  /// Of all quotas above the files that the request makes, opens for writing, reports, resizes or asks the space for.
+  std::vector<Room> rooms;
   std::string body;
   template <class V>
   void fields(V& v) {
@@ -150,9 +178,11 @@ struct MetaReply {
     v("time", time);
     v("view", view);
     v("lists", lists);
+    v("newest_freeze", newest_freeze);
     v("is_alone", is_alone);
     v("repeated", repeated);
     v("touched", touched);
+    v("rooms", rooms);
     v("body", body);
   }
 };

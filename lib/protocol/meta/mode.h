@@ -18,6 +18,8 @@ constexpr std::uint32_t kMayHaveHoles = 1u << 19;  // of files; all others are d
 /// that session is told such attributes.
 constexpr std::uint32_t kSizeIsOwed = 1u << 20;
 
+/// No file of anybody: frozen bytes on which files lie (docs/decisions/0030-layers.md).
+constexpr std::uint32_t kIsLayer = 1u << 21;
 /// Of files: a writer whose session has lapsed left bytes beyond the end. The next truncate cuts them off.
 constexpr std::uint32_t kHasStrays = 1u << 22;
 
@@ -25,6 +27,7 @@ constexpr std::uint32_t kHasStrays = 1u << 22;
 constexpr std::uint32_t kHasS3Record = 1u << 27;
 
 constexpr bool may_have_holes(std::uint32_t mode) { return (mode & kMayHaveHoles) != 0; }
+constexpr bool is_layer(std::uint32_t mode) { return (mode & kIsLayer) != 0; }
 
 constexpr std::string_view kCapabilityName = "security.capability";
 constexpr std::string_view kAccessAclName = "system.posix_acl_access";

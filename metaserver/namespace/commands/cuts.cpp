@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/cluster.h"
@@ -21,7 +22,8 @@ Result<void> cut(Context& context, InodeRecord& record, std::uint64_t size) {
     return Error{ErrorCode::Unavailable, "a dataserver that is down must first learn how the file was truncated"};
   cuts = std::move(longer);
   context.queues.add(context.state, keys::kCutTag, record.inode());
-  return {};
+  record.attributes.merge_cuts = 0;
+  return limit_layers(context, record, size);
 }
 
 Body apply_body(Context& context, const AcknowledgeCuts& command) {
@@ -32,7 +34,10 @@ Body apply_body(Context& context, const AcknowledgeCuts& command) {
   for (const Cut& each : cuts.cuts())
     if (each.number >= command.number) unknown.add(each);
   cuts = std::move(unknown);
-  if (command.number == cuts.number()) context.queues.remove(context.state, keys::kCutTag, command.inode);
+  if (command.number == cuts.number()) {
+    context.queues.remove(context.state, keys::kCutTag, command.inode);
+    record.layering.news.reset();
+  }
   store_inode(context.state, record);
   return done();
 }

@@ -1,20 +1,54 @@
 #include "metaserver/namespace/commands/links.h"
 
 #include "metaserver/namespace/commands/writers.h"
-#include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/parents.h"
+#include "metaserver/namespace/tables/sums.h"
+#include "metaserver/namespace/tables/trash.h"
 
 namespace mendfs::metaserver {
 
-void drop_name(Context& context, InodeRecord& record) {
+Result<void> drop_name(Context& context, InodeRecord& record, InodeNumber parent, const std::string& name) {
+  if (record.is_directory()) {
+    MENDFS_TRY(const std::vector<SnapshotRecord> snapshots, own_snapshots(context.state, record.inode()));
+    if (!snapshots.empty()) return Error{ErrorCode::NotEmpty, "the directory has snapshots: delete those first"};
+  }
+  MENDFS_TRY_VOID(remove_name(context.state, record, parent, name));
   if (record.is_directory())
     record.attributes.link_count = 0;
   else
     --record.attributes.link_count;
   touch(context, record);
-  if (record.is_orphan()) context.queues.add(context.state, keys::kOrphanTag, record.inode());
+  return {};
+}
+
+Result<void> put_away(Context& context, const InodeRecord& record, LostName lost) {
+  Duration keep{0};
+  if (!lost.is_final) {
+    MENDFS_TRY(keep, retention_in(context.state, lost.parent));
+  }
+  bool is_kept = keep.count() > 0;
+  if (!is_kept && record.is_directory()) {
+    // What was in it could not be found without it.
+    MENDFS_TRY(const FolderRecord own, load_folder(context.state, record.inode()));
+    is_kept = own.trash_count > 0;
+  }
+  if (!is_kept) {
+    store_or_orphan(context, record);
+    return {};
+  }
+  TrashRecord entry;
+  entry.inode = record.inode();
+  entry.parent = lost.parent;
+  entry.name = std::move(lost.name);
+  entry.reason = record.is_directory() ? protocol::TrashReason::Deleted : lost.reason;
+  entry.by = lost.by;
+  MENDFS_TRY(entry.client, client_of(context.state, lost.session));
+  store_inode(context.state, record);
+  return put_in_trash(context, std::move(entry), keep);
 }
 
 Result<void> check_expected(const std::optional<protocol::Expected>& expected, const InodeRecord* found,
@@ -46,8 +80,10 @@ Body apply_body(Context& context, const protocol::LinkRequest& request) {
   if (record.is_orphan()) return Error{ErrorCode::NotFound, "the file has lost its last name"};
   if (record.attributes.link_count >= protocol::kLinkCountMax)
     return Error{ErrorCode::TooManyLinks, "a file has at most 65000 names"};
+  MENDFS_TRY_VOID(check_other_name(context.state, record, 0, request.parent));
 
   ++record.attributes.link_count;
+  MENDFS_TRY_VOID(add_name(context.state, record, request.parent, request.name));
   touch(context, record);
   store_inode(context.state, record);
   ++parent.entry_count;
@@ -85,12 +121,14 @@ Body apply_body(Context& context, const protocol::RemoveRequest& request) {
     return Error{ErrorCode::IsDirectory, "a directory is removed by rmdir"};
   }
 
-  drop_name(context, record);
-  store_inode(context.state, record);
+  MENDFS_TRY_VOID(drop_name(context, record, request.parent, request.name));
   --parent.entry_count;
   touch_content(context, parent);
   store_inode(context.state, parent);
   dentries.remove(request.name);
+  MENDFS_TRY_VOID(put_away(context, record,
+                           {request.parent, request.name, protocol::TrashReason::Deleted, request.by,
+                            request.call.session, request.is_final}));
   return pack(protocol::Nothing{});
 }
 

@@ -4,6 +4,7 @@
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/parents.h"
 #include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/rights.h"
 #include "metaserver/namespace/tables/ring_use.h"
@@ -103,6 +104,7 @@ Body apply_body(Context& context, const protocol::MakeRequest& request) {
     }
   }
   MENDFS_TRY_VOID(enter_ring(context.state, record));
+  MENDFS_TRY_VOID(add_name(context.state, record, request.parent, request.name));
   ++parent.entry_count;
   touch_content(context, parent);
   store_inode(context.state, parent);

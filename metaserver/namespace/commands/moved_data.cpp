@@ -1,7 +1,9 @@
 // Files whose bytes are moved to another data number, because their folder's settings have changed.
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -21,17 +23,6 @@ Result<bool> is_at_rest(State& state, const InodeRecord& file) {
   if (!file.is_file() || size_is_unsure(file)) return false;
   MENDFS_TRY(const std::optional<std::string> cut, state.get(keys::queued(keys::kCutTag, file.inode())));
   return !cut;
-}
-
-/// A checkpoint that was made while the file was being copied knows the copy as a file without a name. These bytes are
-/// the file's now, so no dataserver may hear that they are gone.
-Result<void> forget_copy(Context& context, InodeNumber copy) {
-  const Result<InodeRecord> found = load_inode(context.state, copy);
-  if (found.code() == ErrorCode::StaleHandle) return {};
-  if (!found.ok()) return found.error();
-  MENDFS_TRY_VOID(apply_body(context, DeleteInode{.inode = copy}));
-  MENDFS_TRY_VOID(apply_body(context, ForgetInode{.inode = copy}));
-  return {};
 }
 
 /// The leader has chosen a ring of the pool that has room. For any other one the pool chooses.
@@ -73,6 +64,11 @@ Body apply_body(Context& context, const MoveData& command) {
       copy.attributes.size == file.attributes.size || protocol::may_have_holes(file.attributes.mode);
   if (!copy.is_file() || !copy.is_orphan() || copy.attributes.cuts.number() != 0 || !is_as_long)
     return Error{ErrorCode::InvalidArgument, "this is no whole copy"};
+  std::optional<InodeRecord> note;
+  if (file.layering.below != 0) {
+    MENDFS_TRY_VOID(seal(context, file.layering.below));
+    MENDFS_TRY(note, make_note(context, file, true));
+  }
   const std::uint64_t cut = file.attributes.cuts.number();
   copy.moved_to = {copy.attributes.data(), copy.attributes.layout};
   copy.attributes.moved_data = file.attributes.data();
@@ -89,22 +85,9 @@ Body apply_body(Context& context, const MoveData& command) {
   file.attributes.moved_data = copy.moved_to.number;
   raise_inode_change(context, file);
   store_inode(context.state, file);
+  if (note) tell_layers(context, file, std::move(*note));
   store_inode(context.state, copy);
   return apply_body(context, DeleteInode{.inode = command.copy});
-}
-
-Body apply_body(Context& context, const TakePlace& command) {
-  MENDFS_TRY(InodeRecord file, load_inode(context.state, command.inode));
-  if (!file.is_file()) return Error{ErrorCode::InvalidArgument, "only files have bytes"};
-  MENDFS_TRY_VOID(forget_copy(context, command.place.number));
-  file.attributes.moved_data = command.place.number;
-  MENDFS_TRY_VOID(change_layout(context.state, file, command.place.layout));
-  file.attributes.cuts = {};
-  file.attributes.mode |= protocol::kMayHaveHoles;
-  context.queues.remove(context.state, keys::kCutTag, command.inode);
-  raise_inode_change(context, file);
-  store_inode(context.state, file);
-  return done();
 }
 
 Body apply_body(Context& context, const EndFollowing& command) {

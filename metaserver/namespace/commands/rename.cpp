@@ -5,6 +5,8 @@
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/parents.h"
+#include "metaserver/namespace/tables/sums.h"
 
 namespace mendfs::metaserver {
 
@@ -93,12 +95,44 @@ Result<void> check_link_count(const InodeRecord& directory, const InodeRecord& c
   return {};
 }
 
+/// The name in which an inode counts takes its sums along, and those are checked.
+Result<void> check_moved_link(State& state, const InodeRecord& record, InodeNumber from, const std::string& name,
+                              InodeNumber to) {
+  if (record.parent == from && record.name == name) return {};
+  return check_other_name(state, record, from, to);
+}
+
 void set_parent(InodeRecord& record, InodeRecord& from, InodeRecord& to, const std::string& name) {
   if (!record.is_directory()) return;
   record.parent = to.inode();
   record.name = name;
   --from.attributes.link_count;
   ++to.attributes.link_count;
+}
+
+/// Everything has been checked.
+Result<void> move_names(Context& context, const protocol::RenameRequest& request, const Move& move) {
+  State& state = context.state;
+  MENDFS_TRY(Dentries dentries, Dentries::open(state, request.parent));
+  MENDFS_TRY(Dentries new_dentries, Dentries::open(state, request.new_parent));
+  touch(context, *move.source);
+  MENDFS_TRY_VOID(move_name(state, *move.source, request.parent, request.name, request.new_parent, request.new_name));
+  set_parent(*move.source, *move.parent, *move.new_parent, request.new_name);
+  new_dentries.set(request.new_name, move.source->inode());
+  if (request.exchange) {
+    touch(context, *move.target);
+    MENDFS_TRY_VOID(move_name(state, *move.target, request.new_parent, request.new_name, request.parent, request.name));
+    set_parent(*move.target, *move.new_parent, *move.parent, request.name);
+    dentries.set(request.name, move.target->inode());
+    return {};
+  }
+  dentries.remove(request.name);
+  --move.parent->entry_count;
+  ++move.new_parent->entry_count;
+  if (move.target == nullptr) return {};
+  if (move.target->is_directory()) --move.new_parent->attributes.link_count;
+  --move.new_parent->entry_count;
+  return drop_name(context, *move.target, request.new_parent, request.new_name);
 }
 
 }  // namespace
@@ -135,30 +169,22 @@ Body apply_body(Context& context, const protocol::RenameRequest& request) {
   if (!request.exchange) MENDFS_TRY_VOID(check_replaced(move));
   if (move.parent != move.new_parent) {
     MENDFS_TRY_VOID(check_link_count(*move.new_parent, *move.source, move.target));
-    if (request.exchange) MENDFS_TRY_VOID(check_link_count(*move.parent, *move.target, move.source));
-  }
-
-  touch(context, *move.source);
-  set_parent(*move.source, *move.parent, *move.new_parent, request.new_name);
-  new_dentries.set(request.new_name, *source);
-  if (request.exchange) {
-    touch(context, *move.target);
-    set_parent(*move.target, *move.new_parent, *move.parent, request.name);
-    dentries.set(request.name, *target);
-  } else {
-    dentries.remove(request.name);
-    --move.parent->entry_count;
-    ++move.new_parent->entry_count;
-    if (move.target != nullptr) {
-      if (move.target->is_directory()) --move.new_parent->attributes.link_count;
-      --move.new_parent->entry_count;
-      drop_name(context, *move.target);
+    MENDFS_TRY_VOID(check_moved_link(state, *move.source, request.parent, request.name, request.new_parent));
+    if (request.exchange) {
+      MENDFS_TRY_VOID(check_link_count(*move.parent, *move.target, move.source));
+      MENDFS_TRY_VOID(check_moved_link(state, *move.target, request.new_parent, request.new_name, request.parent));
     }
   }
+
+  MENDFS_TRY_VOID(move_names(context, request, move));
   touch_content(context, *move.parent);
   if (move.new_parent != move.parent) touch_content(context, *move.new_parent);
   if (move.source->is_directory() || (request.exchange && move.target->is_directory())) context.paths.clear();
   inodes.store();
+  if (move.target != nullptr && !request.exchange)
+    MENDFS_TRY_VOID(put_away(
+        context, *move.target,
+        {request.new_parent, request.new_name, protocol::TrashReason::Replaced, request.by, request.call.session}));
   return pack(protocol::Nothing{});
 }
 

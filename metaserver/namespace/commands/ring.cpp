@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "block/placement.h"
+#include "metaserver/namespace/commands/census.h"
+#include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/locked_files.h"
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -11,6 +13,7 @@
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/pools.h"
 #include "metaserver/namespace/tables/rings.h"
+#include "metaserver/namespace/tables/trash.h"
 
 namespace mendfs::metaserver {
 
@@ -65,6 +68,7 @@ Body apply_body(Context& context, const StartEpoch&) {
   MENDFS_TRY(Counters counters, load_counters(context.state));
   if (context.epoch <= counters.epoch || context.epoch > kEpochMax)
     return Error{ErrorCode::Refused, "an epoch is greater than all before it"};
+  MENDFS_TRY_VOID(end_numbers(context.state, counters));
   counters.epoch = context.epoch;
   counters.inodes_made = 0;
   counters.terms_made = 0;
@@ -83,6 +87,9 @@ Body apply_body(Context& context, const BeginEpoch& command) {
   context.state.put_record(keys::start(context.epoch), command.start);
   MENDFS_TRY(Counters counters, load_counters(context.state));
   counters.fence_last = std::max(counters.fence_last, command.fence_last);
+  // Level 16 has not noted when it was restored.
+  MENDFS_TRY(const std::optional<std::string> loss, context.state.get(keys::accepted_loss()));
+  if (loss && counters.level < 17 && command.level >= 17) MENDFS_TRY_VOID(pause_census(context));
   counters.level = std::max(counters.level, command.level);
   store_counters(context.state, counters);
   MENDFS_TRY_VOID(expect_claims(context.state));
@@ -91,6 +98,9 @@ Body apply_body(Context& context, const BeginEpoch& command) {
 
 Body apply_body(Context& context, const AcceptLoss& command) {
   context.state.put_record(keys::accepted_loss(), AcceptedLoss{command.told, context.epoch});
+  MENDFS_TRY_VOID(hold_trash(context));
+  MENDFS_TRY_VOID(pause_census(context));
+  pause_merges(context);
   return done();
 }
 
@@ -119,6 +129,7 @@ Body apply_body(Context& context, const MakeCluster& command) {
   store_counters(context.state, counters);
   store_inode(context.state, root_directory(context, command, layout_of(ring)));
   if (command.pool.empty()) return done();
+  MENDFS_TRY_VOID(apply_body(context, CountNames{.count_max = UINT32_MAX}));
   return apply_body(context, CountInodes{.count_max = UINT32_MAX});
 }
 

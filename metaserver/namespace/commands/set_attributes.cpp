@@ -1,6 +1,8 @@
 // chmod, chown, truncate and utimens, and the times of reads.
 #include "block/hole_size.h"
 #include "metaserver/namespace/commands/cuts.h"
+#include "metaserver/namespace/commands/frozen_copies.h"
+#include "metaserver/namespace/commands/saved_bytes.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
@@ -51,9 +53,11 @@ bool needs_cut(const InodeRecord& record, const protocol::SetAttributesRequest& 
 }
 
 Body apply_body(Context& context, const SetAttributes& command) {
-  MENDFS_TRY(InodeRecord record, load_inode(context.state, command.inode));
+  MENDFS_TRY(InodeRecord record, load_changeable_inode(context.state, command.inode));
   const bool is_cut = needs_cut(record, command);
   if (is_cut && !command.may_cut) return Error{ErrorCode::Unavailable, "the file has grown meanwhile: ask again"};
+  if (is_cut) MENDFS_TRY_VOID(save_bytes(context, record));
+  if (is_cut && command.size == 0u) MENDFS_TRY_VOID(keep_version(context, record, command));
   return set(context, std::move(record), command, is_cut);
 }
 

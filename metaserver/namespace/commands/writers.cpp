@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "metaserver/namespace/commands/cuts.h"
+#include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/locked_files.h"
 #include "metaserver/namespace/records/session_record.h"
 #include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/rights.h"
@@ -66,10 +68,14 @@ Result<void> record_set_mtime(State& state, InodeRecord& record, WallTime at) {
 }
 
 Body apply_body(Context& context, const protocol::OpenRequest& request) {
-  MENDFS_TRY(InodeRecord record, load_inode(context.state, request.inode));
+  MENDFS_TRY(InodeRecord record, (request.write ? load_changeable_inode : load_inode)(context.state, request.inode));
   if (request.write) {
     if (record.is_directory()) return Error{ErrorCode::IsDirectory, "a directory is not written to"};
+    MENDFS_TRY(const Cover sharing, cover_of_bytes(context.state, record));
+    if (record.layering.is_frozen || !sharing.empty())
+      return Error{ErrorCode::Unavailable, "the file was frozen meanwhile: ask again"};
     if (record.is_file()) {
+      MENDFS_TRY_VOID(ask_for_tidying(context, record));
       mark_writer(context.state, record, request.call.session);
       store_inode(context.state, record);
     }
@@ -143,11 +149,11 @@ Body apply_body(Context& context, const protocol::ReportManyRequest& request) {
 }
 
 Body apply_body(Context& context, const protocol::AbandonRequest& request) {
-  MENDFS_TRY(InodeRecord record, load_inode(context.state, request.inode));
+  MENDFS_TRY(InodeRecord record, load_changeable_inode(context.state, request.inode));
   if (!record.is_file()) return Error{ErrorCode::InvalidArgument, "only files have bytes to give up"};
   if (request.size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
-  // Others may have delivered bytes there and not told of them yet.
-  if (!is_written_elsewhere(record, request.call.session)) {
+  // Others may have delivered bytes there and not told of them yet. What a merge leaves in a layer is hidden.
+  if (!is_written_elsewhere(record, request.call.session) && !record.is_layer()) {
     MENDFS_TRY_VOID(cut(context, record, std::max(request.size, record.attributes.size)));
     touch(context, record);
     store_inode(context.state, record);

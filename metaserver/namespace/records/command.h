@@ -15,9 +15,14 @@
 #include "base/error.h"
 #include "block/types.h"
 #include "env/loop.h"
+#include "metaserver/namespace/records/census_records.h"
 #include "metaserver/namespace/records/data_commands.h"
+#include "metaserver/namespace/records/folder_commands.h"
+#include "metaserver/namespace/records/layer_commands.h"
 #include "metaserver/namespace/records/server_commands.h"
+#include "metaserver/namespace/records/snapshot_commands.h"
 #include "metaserver/namespace/records/user_commands.h"
+#include "protocol/meta/clone.h"
 #include "protocol/meta/known_rename.h"
 #include "protocol/meta/locks.h"
 #include "protocol/meta/meta.h"
@@ -262,18 +267,19 @@ struct Command {
   std::uint64_t epoch = 0;  // of the metaserver that logged it; refused once a later one has begun
 
   /// An alternative's place is its tag in the log: append, never reorder.
-  using Kinds =
-      std::variant<StartEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, OpenSession,
-                   CloseSession, LapseSession, AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize,
-                   protocol::MakeRequest, protocol::RemoveRequest, protocol::LinkRequest, protocol::RenameRequest,
-                   protocol::SetAttributesRequest, protocol::OpenRequest, protocol::SettleRequest,
-                   protocol::SetXattrRequest, protocol::RemoveXattrRequest, protocol::AbandonRequest,
-                   protocol::UnmarkRequest, BeginEpoch, protocol::LockRequest, protocol::UnlockRequest,
-                   protocol::ClaimLocksRequest, EndLocks, protocol::ReportRequest, protocol::RecordReadsRequest,
-                   MoveSlot, UpdateVersion, KeepBytes, SetAttributes, FenceSession, protocol::KnownRenameRequest,
-                   protocol::ReportManyRequest, AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer,
-                   SetLeaving, RemoveServer, RenewRings, SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing,
-                   TakeRing, LimitCopies, SetLocation, SetManyLeaving, SetPool, EndRings, CountInodes, ChangeUser>;
+  using Kinds = std::variant<
+      StartEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, OpenSession, CloseSession,
+      LapseSession, AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, protocol::MakeRequest,
+      protocol::RemoveRequest, protocol::LinkRequest, protocol::RenameRequest, protocol::SetAttributesRequest,
+      protocol::OpenRequest, protocol::SettleRequest, protocol::SetXattrRequest, protocol::RemoveXattrRequest,
+      protocol::AbandonRequest, protocol::UnmarkRequest, BeginEpoch, protocol::LockRequest, protocol::UnlockRequest,
+      protocol::ClaimLocksRequest, EndLocks, protocol::ReportRequest, protocol::RecordReadsRequest, MoveSlot,
+      UpdateVersion, KeepBytes, SetAttributes, FenceSession, protocol::KnownRenameRequest, protocol::ReportManyRequest,
+      AcceptLoss, DropDeleted, TakeData, MakeCluster, SetHolders, AddServer, SetLeaving, RemoveServer, RenewRings,
+      SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
+      SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
+      ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule,
+      TrashOrphans, EndCensus>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();
@@ -291,6 +297,11 @@ struct Command {
   };
   Body body;
 };
+
+template <class... Commands>
+bool is_one_of(const Command::Body& body) {
+  return (std::holds_alternative<Commands>(body) || ...);
+}
 
 /// The header of a client's request; nullptr for the metaserver's own commands.
 const protocol::CallHeader* call_of(const Command& command);

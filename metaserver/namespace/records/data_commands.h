@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "block/types.h"
 
@@ -34,14 +35,21 @@ struct MoveData {
   }
 };
 
-/// What the dataservers know better than this metadata, as TakeData: the file's bytes were moved since.
+/// What the dataservers know better than this metadata, as TakeData: where the file's bytes are by now.
 struct TakePlace {
   InodeNumber inode = 0;
-  DataPlace place;
+  DataPlace place;                // of its top. Number 0: it gets a new one
+  std::vector<Layer> below = {};  // all its layers
+  /// The layers that have the bytes which the file had before, if it has others now and snapshots may have those.
+  std::vector<Layer> former = {};
+  Layout former_layout = {};
   template <class V>
   void fields(V& v) {
     v("inode", inode);
     v("place", place);
+    v.since(17, "below", below);
+    v.since(17, "former", former);
+    v.since(17, "former_layout", former_layout);
   }
 };
 

@@ -9,7 +9,10 @@
 #include <vector>
 
 #include "block/types.h"
+#include "metaserver/namespace/records/cover.h"
+#include "metaserver/namespace/records/layering.h"
 #include "protocol/meta/meta.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
 
@@ -42,9 +45,11 @@ struct Counters {
 struct InodeRecord {
   protocol::Attributes attributes;
   bool deleting = false;  // its blocks are going: gone for everybody but the deletion queue
-  // Directories only.
-  InodeNumber parent = 0;         // the root's is the root; kept when the last name goes
+  // A directory keeps these when it loses its name, and the root's parent is the root. Of others: tables/parents.h.
+  InodeNumber parent = 0;
   std::string name;               // in its parent
+  std::uint64_t trash_count = 0;  // entries of the trash that keep it
+  // Directories only.
   std::uint64_t entry_count = 0;  // without "." and ".."
   // Symlinks only.
   std::string symlink_target;
@@ -54,6 +59,8 @@ struct InodeRecord {
   std::uint32_t xattr_count = 0;
   std::uint32_t xattr_bytes = 0;  // names and values
   DataPlace moved_to = {};        // its bytes are going because those of a file were moved there
+  Layering layering = {};
+  InSnapshots snapshots = {};
   template <class V>
   void fields(V& v) {
     attributes.first_fields(v);
@@ -68,6 +75,16 @@ struct InodeRecord {
     v("xattr_bytes", xattr_bytes);
     v.since(17, "content_change", attributes.content_change);
     v.since(17, "mtime_set_at", attributes.mtime_set_at);
+    v.since(17, "trash_count", trash_count);
+    bool is_layered = !(layering == Layering()) || attributes.merge_cuts != 0;
+    v.since(17, "is_layered", is_layered);
+    if (is_layered) {
+      v.since(17, "layering", layering);
+      v.since(17, "merge_cuts", attributes.merge_cuts);
+    }
+    bool knows_snapshots = !(snapshots == InSnapshots());
+    v.since(17, "knows_snapshots", knows_snapshots);
+    if (knows_snapshots) v.since(17, "snapshots", snapshots);
     v.tail("moved_data", attributes.moved_data);
     v.tail("moved_to", moved_to);
   }
@@ -75,14 +92,17 @@ struct InodeRecord {
   InodeNumber inode() const { return attributes.inode; }
   bool is_directory() const { return S_ISDIR(attributes.mode); }
   bool is_file() const { return S_ISREG(attributes.mode); }
+  bool is_layer() const { return protocol::is_layer(attributes.mode); }
   bool is_orphan() const { return attributes.link_count == 0; }
 };
 
 struct DentryRecord {
   InodeNumber inode = 0;
+  SnapshotId born = 0;  // only later snapshots have this name
   template <class V>
   void fields(V& v) {
     v("inode", inode);
+    v.since(17, "born", born);
   }
 };
 

@@ -20,5 +20,12 @@ constexpr std::uint32_t kXattrCountMax = 256;
 constexpr std::uint32_t kXattrBytesMax = 128 * 1024;
 /// Cuts of a file that its holders have not all recorded: a shrink beyond is Unavailable until they have.
 constexpr std::size_t kCutCountMax = 256;
+/// More levels than can be made in a lifetime: a circle in a damaged store ends here.
+constexpr std::size_t kDirectoryDepthMax = 1u << 24;
+/// Files in the trash that have had one name.
+constexpr std::size_t kTrashedPerNameMax = 10;
+/// A file that is written between all of them has as many layers.
+constexpr std::size_t kSnapshotsPerFolderMax = 256;
+constexpr std::uint64_t kSnapshotCountMax = 65'536;
 
 }  // namespace mendfs::metaserver

@@ -25,10 +25,15 @@ Result<T> of_store(Result<T> result) {
 }  // namespace
 
 Result<std::optional<std::string>> State::get(const std::string& key) {
-  for (const Changes* changes : {&command_, &group_, &kept_})
+  if (auto found = command_.find(key); found != command_.end()) return found->second;
+  return get_before(key);
+}
+
+Result<std::optional<std::string>> State::get_before(const std::string& key) {
+  for (const Changes* changes : {&group_, &kept_})
     if (auto found = changes->find(key); found != changes->end()) return found->second;
   MENDFS_TRY(std::optional<std::string> stored, of_store(kv_.get(key)));
-  if (stored && is_kept_in_memory(key)) kept_.emplace(key, *stored);
+  if (stored ? is_kept_in_memory(key) : key == keys::snapshot_totals()) kept_.emplace(key, stored);
   return stored;
 }
 
@@ -66,10 +71,34 @@ Result<void> State::scan(const std::string& begin, const std::string& end, const
   return {};
 }
 
+Result<std::set<InodeNumber>> State::marked_files() {
+  if (!marks_) {
+    std::set<std::string> marks;
+    const std::string prefix(1, keys::kWriteMarkTag);
+    Changes changes = lift_changes();
+    const Result<void> scanned = scan(prefix, keys::after_prefix(prefix), [&](std::string_view key, std::string_view) {
+      marks.emplace(key);
+      return true;
+    });
+    lay_under(std::move(changes));
+    if (!scanned.ok()) return scanned.error();
+    marks_ = std::move(marks);
+  }
+  std::set<InodeNumber> files;
+  for (const std::string& key : *marks_) files.insert(keys::big_endian_at(key, keys::kWriteMarkInodeOffset));
+  return files;
+}
+
 void State::accept() {
   while (!command_.empty()) {
     auto change = command_.extract(command_.begin());
     group_bytes_ += change.key().size() + (change.mapped() ? change.mapped()->size() : 0);
+    if (marks_ && change.key().front() == keys::kWriteMarkTag) {
+      if (change.mapped())
+        marks_->insert(change.key());
+      else
+        marks_->erase(change.key());
+    }
     auto placed = group_.insert(std::move(change));
     if (!placed.inserted) placed.position->second = std::move(placed.node.mapped());
   }

@@ -6,11 +6,15 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/error.h"
+#include "block/types.h"
 #include "env/kv.h"
 #include "protocol/common/fields.h"
 
@@ -24,12 +28,12 @@ class State {
   /// A record by its key; Corruption when the bytes are none.
   template <class T>
   Result<std::optional<T>> get_record(const std::string& key) {
-    MENDFS_TRY(std::optional<std::string> bytes, get(key));
-    if (!bytes) return std::optional<T>();
-    Result<T> record = unpack<T>(*bytes);
-    if (record.code() == ErrorCode::Refused) return Error{ErrorCode::Corruption, record.error().message};
-    if (!record.ok()) return Error{ErrorCode::Corruption, "the metadata store holds a record that cannot be read"};
-    return std::optional<T>(std::move(*record));
+    return record_in<T>(get(key));
+  }
+  /// The same as it was before the command that is being applied.
+  template <class T>
+  Result<std::optional<T>> get_record_before(const std::string& key) {
+    return record_in<T>(get_before(key));
   }
   void put(std::string key, std::string value) { command_.insert_or_assign(std::move(key), std::move(value)); }
   template <class T>
@@ -46,6 +50,15 @@ class State {
   using Changes = std::map<std::string, std::optional<std::string>, std::less<>>;
   const Changes& command_changes() const { return command_; }
 
+  /// Takes them away for a moment: the state is as before the command.
+  Changes lift_changes() { return std::exchange(command_, {}); }
+  /// They are back, but for the keys that were changed meanwhile.
+  void lay_under(Changes changes) { command_.merge(changes); }
+
+  /// Those that have a write mark, as before the command. Marks leave traces in the store that are slow to pass over.
+  /// So only the first call looks there.
+  Result<std::set<InodeNumber>> marked_files();
+
   /// The command's changes stay.
   void accept();
   /// The command's changes never were.
@@ -54,13 +67,27 @@ class State {
   Result<void> commit();
   /// So much has been accepted since the last commit that memory and reads of ranges would suffer from more.
   bool is_commit_due() const;
+  /// Of what was committed.
+  std::unique_ptr<KvView> view() { return kv_.view(); }
 
  private:
+  Result<std::optional<std::string>> get_before(const std::string& key);
+  template <class T>
+  static Result<std::optional<T>> record_in(const Result<std::optional<std::string>>& found) {
+    if (!found.ok()) return found.error();
+    if (!*found) return std::optional<T>();
+    Result<T> record = unpack<T>(**found);
+    if (record.code() == ErrorCode::Refused) return Error{ErrorCode::Corruption, record.error().message};
+    if (!record.ok()) return Error{ErrorCode::Corruption, "the metadata store holds a record that cannot be read"};
+    return std::optional<T>(std::move(*record));
+  }
+
   Kv& kv_;
   Changes command_;
   Changes group_;
-  std::size_t group_bytes_ = 0;  // of what was accepted, replaced or not
-  Changes kept_;                 // what the store holds, of the few records that every command looks at
+  std::size_t group_bytes_ = 0;                 // of what was accepted, replaced or not
+  Changes kept_;                                // what the store holds, of the few records that every command looks at
+  std::optional<std::set<std::string>> marks_;  // their keys, once they were asked for
 };
 
 }  // namespace mendfs::metaserver

@@ -13,6 +13,14 @@
 //   m use <index>                                 RingUse
 //   m counted                                     the last inode that is counted in these
 //   m people                                      the edition of the users: where in the log they changed last
+//   m summed                                      CountedNames
+//   m trash                                       TrashTotals
+//   m early                                       EarlyExpiries
+//   m paused                                      until when no layers are merged
+//   m snapshots                                   SnapshotTotals
+//   m pages                                       the pages of inodes (tables/snapshot_numbers.h)
+//   m census                                      CensusRecord
+//   G <number>                                    nothing: the last one that its epoch has given out
 //   a <name>                                      UserRecord
 //   e <epoch>                                     the log index at which it began
 //   b <epoch>                                     Uuid of the start that began it
@@ -21,12 +29,27 @@
 //   f <number>                                    SessionId that was fenced with it
 //   i <inode>                                     InodeRecord
 //   d <directory> <hash of name> <name>           DentryRecord
+//   t <directory>                                 FolderRecord
+//   n <inode> <directory> <name>                  nothing: a name of a file, beside the one in its record
+//   T <id>                                        TrashRecord
+//   E <until> <id>                                nothing: when that entry expires
+//   N <parent> <hash of name> <directory> <name>  TrashedName; the directory is 0 for files
 //   x <inode> <name>                              an extended attribute's value
 //   w <session> <inode>                           nothing: the session has the file open for writing
 //   o <inode>                                     nothing: without a name, perhaps open
 //   q <inode>                                     nothing: deleted, not all holders know
 //   c <inode>                                     nothing: cut, not all holders know
 //   z <inode>                                     nothing: its writer died, the size is to be recovered
+//   L <data number>                               the inode of the layer that has it
+//   M <inode>                                     nothing: a layer on which one inode lies at most
+//   S <inode>                                     nothing: a frozen copy whose size is not known yet
+//   P <id>                                        SnapshotRecord
+//   Q <slot>                                      the id of the snapshot that is shown with it
+//   W <id>                                        nothing: a snapshot that is pending or deleted
+//   C <directory>                                 FolderSnapshots
+//   Y <directory>                                 Schedule
+//   O <key> 0 <id>                                SavedRecord, of a key 'i', 'd', or B <inode> for a file's bytes
+//   F <id> <key of a SavedRecord>                 nothing: the newest snapshot for which that is kept
 //   l <inode>                                     LockedFile, of files on which somebody has a lock
 //   k <session> <inode>                           nothing: the session has a lock on the file
 //   v <name>                                      VersionRecord
@@ -99,6 +122,23 @@ constexpr char kLeftOpenTag = 'u';
 constexpr char kHoldersTag = 'p';
 constexpr char kFollowingTag = 'y';
 constexpr char kUserTag = 'a';
+constexpr char kFolderTag = 't';
+constexpr char kOtherNameTag = 'n';
+constexpr char kTrashTag = 'T';
+constexpr char kTrashEndTag = 'E';
+constexpr char kTrashedNameTag = 'N';
+constexpr char kLayerTag = 'L';
+constexpr char kLastGivenTag = 'G';
+constexpr char kUntidyTag = 'M';
+constexpr char kUnsettledTag = 'S';
+constexpr char kSnapshotTag = 'P';
+constexpr char kSnapshotSlotTag = 'Q';
+constexpr char kSnapshotWorkTag = 'W';
+constexpr char kFolderSnapshotsTag = 'C';
+constexpr char kScheduleTag = 'Y';
+constexpr char kSavedTag = 'O';
+constexpr char kBytesTag = 'B';
+constexpr char kFiledTag = 'F';
 
 inline std::string version() { return "mversion"; }
 inline std::string counters() { return "mcounters"; }
@@ -170,6 +210,50 @@ inline std::string dentry(InodeNumber directory, std::uint64_t hash, std::string
 constexpr std::size_t kDentryHashOffset = 9;
 constexpr std::size_t kDentryNameOffset = 17;
 
+inline std::string counted_names() { return "msummed"; }
+inline std::string folder(InodeNumber directory) { return of_number(kFolderTag, directory); }
+inline std::string other_names(InodeNumber inode) { return of_number(kOtherNameTag, inode); }
+inline std::string other_name(InodeNumber inode, InodeNumber directory, std::string_view name) {
+  std::string key = other_names(inode);
+  append_big_endian(key, directory);
+  return key.append(name);
+}
+constexpr std::size_t kOtherNameDirectoryOffset = 9;
+constexpr std::size_t kOtherNameOffset = 17;
+
+inline std::string layer_of(InodeNumber data) { return of_number(kLayerTag, data); }
+inline std::string merges_paused() { return "mpaused"; }
+
+inline std::string trash_totals() { return "mtrash"; }
+inline std::string early_expiries() { return "mearly"; }
+inline std::string trash(std::uint64_t id) { return of_number(kTrashTag, id); }
+inline std::string trash_end(std::int64_t until, std::uint64_t id) {
+  std::string key = of_number(kTrashEndTag, static_cast<std::uint64_t>(until));
+  append_big_endian(key, id);
+  return key;
+}
+constexpr std::size_t kTrashEndIdOffset = 9;
+inline std::string trashed_name(InodeNumber parent, std::uint64_t hash, InodeNumber directory, std::string_view name) {
+  std::string key = of_number(kTrashedNameTag, parent);
+  append_big_endian(key, hash);
+  append_big_endian(key, directory);
+  return key.append(name);
+}
+constexpr std::size_t kTrashedNameOffset = 25;
+
+inline std::string snapshot_totals() { return "msnapshots"; }
+inline std::string pages() { return "mpages"; }
+inline std::string snapshot(std::uint64_t id) { return of_number(kSnapshotTag, id); }
+inline std::string snapshot_in(std::uint64_t slot) { return of_number(kSnapshotSlotTag, slot); }
+inline std::string folder_snapshots(InodeNumber directory) { return of_number(kFolderSnapshotsTag, directory); }
+inline std::string schedule(InodeNumber directory) { return of_number(kScheduleTag, directory); }
+inline std::string bytes_of_file(InodeNumber inode) { return of_number(kBytesTag, inode); }
+inline std::string filed(std::uint64_t id) { return of_number(kFiledTag, id); }
+/// No name has a NUL, so all that is saved of one key stands together.
+inline std::string saved(const std::string& key, std::uint64_t id) { return kSavedTag + key + of_number('\0', id); }
+inline std::string_view saved_key(std::string_view saved) { return saved.substr(1, saved.size() - 10); }
+inline std::uint64_t saved_until(std::string_view saved) { return big_endian_at(saved, saved.size() - 8); }
+
 inline std::string xattrs(InodeNumber inode) { return of_number(kXattrTag, inode); }
 inline std::string xattr(InodeNumber inode, std::string_view name) { return xattrs(inode).append(name); }
 constexpr std::size_t kXattrNameOffset = 9;
@@ -193,13 +277,17 @@ inline std::string lock_mark(const SessionId& session, InodeNumber inode) {
 constexpr std::size_t kLockMarkSessionOffset = 1;
 constexpr std::size_t kLockMarkInodeOffset = 17;
 
+inline std::string census() { return "mcensus"; }
+inline std::string last_given(InodeNumber number) { return of_number(kLastGivenTag, number); }
+
 inline std::string users_edition() { return "mpeople"; }
 inline std::string user(std::string_view name) { return std::string(1, kUserTag).append(name); }
 
 inline std::string version_of(std::string_view name) { return std::string(1, kVersionTag).append(name); }
 inline std::string kept_bytes(std::string_view hash) { return std::string(1, kKeptBytesTag).append(hash); }
 
-/// One of the queues of work: kOrphanTag, kDeletionTag, kCutTag, kRecoveryTag.
+/// One of the queues of work: kOrphanTag, kDeletionTag, kCutTag, kRecoveryTag, kUntidyTag, kUnsettledTag,
+/// kSnapshotWorkTag.
 inline std::string queued(char queue, InodeNumber inode) { return of_number(queue, inode); }
 constexpr std::size_t kQueuedInodeOffset = 1;
 

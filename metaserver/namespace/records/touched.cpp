@@ -6,7 +6,8 @@
 namespace mendfs::metaserver {
 namespace {
 
-Result<void> add_inode(protocol::Touched& touched, const std::string& key, const std::optional<std::string>& value) {
+Result<void> add_inode(State& state, protocol::Touched& touched, const std::string& key,
+                       const std::optional<std::string>& value) {
   if (!value) {
     touched.gone.push_back(keys::big_endian_at(key, 1));
     return {};
@@ -15,6 +16,7 @@ Result<void> add_inode(protocol::Touched& touched, const std::string& key, const
   if (record.deleting) {
     touched.gone.push_back(record.inode());
   } else {
+    MENDFS_TRY_VOID(resolve_layers(state, record));
     touched.inodes.push_back(std::move(record.attributes));
   }
   return {};
@@ -34,11 +36,12 @@ Result<void> add_name(protocol::Touched& touched, const std::string& key, const 
 
 }  // namespace
 
-Result<protocol::Touched> touched_by_command(const State& state) {
+Result<protocol::Touched> touched_by_command(State& state) {
   protocol::Touched touched;
   for (const auto& [key, value] : state.command_changes()) {
-    if (key.front() == keys::kInodeTag) MENDFS_TRY_VOID(add_inode(touched, key, value));
+    if (key.front() == keys::kInodeTag) MENDFS_TRY_VOID(add_inode(state, touched, key, value));
     if (key.front() == keys::kDentryTag) MENDFS_TRY_VOID(add_name(touched, key, value));
+    if (key.front() == keys::kSnapshotSlotTag) touched.inodes.emplace_back().inode = protocol::kAllSnapshots;
   }
   return touched;
 }

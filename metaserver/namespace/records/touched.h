@@ -8,6 +8,6 @@
 namespace mendfs::metaserver {
 
 /// Of the command that is being applied.
-Result<protocol::Touched> touched_by_command(const State& state);
+Result<protocol::Touched> touched_by_command(State& state);
 
 }  // namespace mendfs::metaserver

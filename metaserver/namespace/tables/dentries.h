@@ -44,10 +44,12 @@ class Dentries {
   /// Up to count_max entries with a hash above `after`, and those that share the last one's.
   Result<DirectoryPage> page(std::uint64_t after, std::uint32_t count_max) const;
 
+  std::uint64_t hash(std::string_view name) const { return name_hash(name, seed_); }
+  std::string key(std::string_view name) const;
+
  private:
   Dentries(State& state, InodeNumber directory, std::uint64_t seed)
       : state_(&state), directory_(directory), seed_(seed) {}
-  std::string key(std::string_view name) const;
 
   State* state_;
   InodeNumber directory_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/tables/inodes.h"
 
 namespace mendfs::metaserver {
@@ -13,8 +14,6 @@ namespace {
 constexpr std::size_t kBytesMax = 4u << 20;
 /// Rough cost of an entry beside its path.
 constexpr std::size_t kEntryCost = 96;
-/// More levels than can be made in a lifetime: a circle in a damaged store ends here.
-constexpr std::size_t kDepthMax = 1u << 24;
 
 }  // namespace
 
@@ -27,7 +26,7 @@ Result<std::string> DirectoryPaths::path_of(State& state, InodeNumber directory)
       break;
     }
     MENDFS_TRY(InodeRecord record, load_directory(state, at));
-    if (names.size() > kDepthMax)
+    if (names.size() > kDirectoryDepthMax)
       return Error{ErrorCode::Corruption, "the metadata store holds a circle of directories"};
     names.push_back(std::move(record.name));
     at = record.parent;

@@ -20,6 +20,7 @@ Result<std::optional<InodeRecord>> find_inode(State& state, InodeNumber inode) {
   MENDFS_TRY(std::optional<InodeRecord> record, state.get_record<InodeRecord>(keys::inode(inode)));
   if (record && record->inode() != inode)
     return Error{ErrorCode::Corruption, "the metadata store holds an inode under another one's number"};
+  if (record) MENDFS_TRY_VOID(resolve_layers(state, *record));
   return record;
 }
 
@@ -29,6 +30,12 @@ Result<InodeRecord> load_inode(State& state, InodeNumber inode) {
   MENDFS_TRY(std::optional<InodeRecord> record, find_inode(state, inode));
   if (!record || record->deleting) return Error{ErrorCode::StaleHandle, "the inode is gone"};
   return std::move(*record);
+}
+
+Result<InodeRecord> load_changeable_inode(State& state, InodeNumber inode) {
+  MENDFS_TRY(InodeRecord record, load_inode(state, inode));
+  if (record.snapshots.is_held) return Error{ErrorCode::StaleHandle, "the file is deleted, and only snapshots have it"};
+  return record;
 }
 
 Result<InodeRecord> load_named_inode(State& state, InodeNumber inode) {

@@ -16,6 +16,8 @@ void store_counters(State& state, const Counters& counters);
 
 /// StaleHandle when it is gone, or its blocks are going.
 Result<InodeRecord> load_inode(State& state, InodeNumber inode);
+/// The same, and StaleHandle for a deleted file that is kept for snapshots.
+Result<InodeRecord> load_changeable_inode(State& state, InodeNumber inode);
 /// An inode that another record of the state names, perhaps one whose blocks are going: Corruption when it is missing.
 Result<InodeRecord> load_named_inode(State& state, InodeNumber inode);
 /// As load_inode; NotDirectory for anything else. May have lost its name.

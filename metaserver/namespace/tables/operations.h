@@ -64,6 +64,7 @@ Body apply_body(Context& context, const AcceptLoss& command);
 // newer_data.cpp
 Body apply_body(Context& context, const DropDeleted& command);
 Body apply_body(Context& context, const TakeData& command);
+Body apply_body(Context& context, const TakePlace& command);
 // servers.cpp
 Body apply_body(Context& context, const AddServer& command);
 Body apply_body(Context& context, const SetLeaving& command);
@@ -83,8 +84,32 @@ Body apply_body(Context& context, const CountInodes& command);
 // moved_data.cpp
 Body apply_body(Context& context, const MakeCopy& command);
 Body apply_body(Context& context, const MoveData& command);
-Body apply_body(Context& context, const TakePlace& command);
 Body apply_body(Context& context, const EndFollowing& command);
+// layers.cpp
+Body apply_body(Context& context, const ThawFile& command);
+// merges.cpp
+Body apply_body(Context& context, const TidyLayer& command);
+Body apply_body(Context& context, const EndMerge& command);
+// clone.cpp
+Body apply_body(Context& context, const protocol::CloneRequest& request);
+// frozen_copies.cpp
+Body apply_body(Context& context, const SettleCopy& command);
+// snapshots.cpp
+Body apply_body(Context& context, const TakeSnapshot& command);
+Body apply_body(Context& context, const AdvanceSnapshot& command);
+Body apply_body(Context& context, const SetSchedule& command);
+
+// sums.cpp
+Body apply_body(Context& context, const CountNames& command);
+Body apply_body(Context& context, const SetFolder& command);
+// trash.cpp
+Body apply_body(Context& context, const DropTrash& command);
+// restore.cpp
+Body apply_body(Context& context, const RestoreTrash& command);
+Body apply_body(Context& context, const RestoreVersion& command);
+// census.cpp
+Body apply_body(Context& context, const TrashOrphans& command);
+Body apply_body(Context& context, const EndCensus& command);
 // users.cpp
 Body apply_body(Context& context, const ChangeUser& command);
 // version_map.cpp

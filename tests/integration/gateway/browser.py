@@ -77,6 +77,11 @@ class Browser:
     def open(self, address):
         self.ask("POST", f"{self.session}/url", {"url": address})
 
+    def set_width(self, width, height=800):
+        """Also below that of the smallest window."""
+        metrics = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
+        self.ask("POST", f"{self.session}/goog/cdp/execute", {"cmd": "Emulation.setDeviceMetricsOverride", "params": metrics})
+
     def run(self, script, *arguments):
         return self.ask("POST", f"{self.session}/execute/sync", {"script": script, "args": list(arguments)})
 

@@ -1,6 +1,7 @@
 """The dashboard in a browser, as a person uses it: upload a file, damage it, read it, and see it mended."""
 
 import os
+import shutil
 import sys
 
 import browser
@@ -49,10 +50,93 @@ class Dashboard(WithGateway):
         page.click("nav a", "Overview")
         page.wait_for("Dataserver 0 does not answer")
         page.wait_for("Files stay readable.")
+        page.wait_for("1 file; copies are missing")
+        self.assertEqual(page.run("return [...document.querySelectorAll('.host.bad .disk.bad > :first-child')].map((one) => one.innerText)"),
+                         ["dataserver 0"])
         self.system.dataserver(1).kill()
         page.wait_for("1 file cannot be read")
         page.open(address + "#none")
         page.wait_for("Overview")
+        self.system.metaserver.kill()
+        page.wait_for("No metaserver answers")
+        self.assertIn("not known", page.text())
+
+    def test_mistakes_are_undone_on_a_narrow_screen(self):
+        (self.mnt / "lab" / "thesis").mkdir(parents=True)
+        self.assertEqual(self.mend("set", "/lab", "--trash", "1h", "--quota", "1M").returncode, 0)
+        stray = self.mnt / "lab" / os.fsdecode(b"caf\xe9?" + b"long" * 30)
+        stray.write_text("stray")
+        stray.unlink()
+        self.put("/fs/lab/thesis/chapter", b"chapter")
+        shutil.rmtree(self.mnt / "lab" / "thesis")
+        for content in (b"old", bytes(1 << 19)):
+            self.put("/fs/lab/paper", content)
+        page = self.browser()
+        page.set_width(390)
+
+        def look_at(place, text):
+            page.open(f"http://127.0.0.1:{self.gateway.port}/#{place}")
+            page.wait_for(text)
+            self.assertEqual(page.run("""return [...document.querySelectorAll("html, nav a, button, .button, select")]
+              .filter((one) => one.getBoundingClientRect().right > 390 || one.scrollWidth > 390).map((one) => one.innerText)"""), [])
+
+        look_at("files/lab/", "50 % of a quota of 1.0 MiB")
+        self.assertIn("512 KiB in 1 file and 0 folders", page.text())
+        look_at("files/lab/?trash", "thesis")
+        page.click("button[aria-label='Restore thesis']")
+        page.wait_for("Restored 1 file and 1 folder.")
+        page.click("button[aria-label^='Restore caf']")
+        page.wait_for("Restored 1 file.")
+        self.assertEqual(((self.mnt / "lab/thesis/chapter").read_text(), stray.read_text()), ("chapter", "stray"))
+        look_at("files/lab/paper", "Earlier versions")
+        self.assertEqual(self.gateway.ask("GET", page.run("return document.querySelector('#versions a').getAttribute('href')"))[2], b"old")
+        page.click("#versions button", "Restore")
+        page.wait_for("is restored.")
+        self.assertEqual((self.mnt / "lab/paper").read_text(), "old")
+
+        look_at("servers", "Check all blocks")
+        look_at("overview", "3 files in 2 folders")
+        page.click("button", "Checkpoint")
+        made = eventually(self.system.metaserver.rpc.checkpoint.list, "there is a checkpoint")
+        page.wait_for(f"The checkpoint {made[0]} is made.")
+
+    def test_a_file_comes_back_from_a_snapshot(self):
+        (self.mnt / "lab" / "sub").mkdir(parents=True)
+        self.put("/fs/lab/sub/paper", b"monday")
+        page = self.browser()
+        page.open(f"http://127.0.0.1:{self.gateway.port}/#files/lab/?snapshots")
+        page.wait_for("This folder has no snapshots.")
+        page.run("window.prompt = () => 'a & b'; window.confirm = () => true")
+        page.click("button", "New snapshot")
+        page.wait_for("The snapshot a & b is made.")
+        (self.mnt / "lab/sub/paper").unlink()
+        page.click("td a", "a & b")
+        page.click("td a", "sub")
+        page.click("button[aria-label='Restore paper']")
+        page.wait_for("paper is restored from a & b.")
+        self.assertNotIn("Upload", page.text())
+        self.assertEqual((self.mnt / "lab/sub/paper").read_text(), "monday")
+        page.click("a", "All snapshots")
+        page.click("button[aria-label='Delete a & b']")
+        page.wait_for("This folder has no snapshots.")
+
+    def test_files_that_leave_the_trash_early_are_an_event(self):
+        self.system = self.cluster(dataservers=2, start=False)
+        for server in self.system.dataservers:
+            server.command += ["--max-size", "64M"]
+        self.system.restart_servers()
+        self.mnt = self.system.mount().path
+        self.gateway = self.start_gateway()
+        self.assertEqual(self.mend("set", "/", "--trash", "1h", "--block-size", "64K").returncode, 0)
+
+        def expiries():
+            self.put("/fs/file", os.urandom(8 << 20))
+            return [event for event in self.gateway.json("GET", "/api/events")[1]["events"] if event["what"] == "expired early"]
+
+        self.assertIn(eventually(expiries, "the trash gives way")[0]["node"], ("node1", "node2"))
+        page = self.browser()
+        page.open(f"http://127.0.0.1:{self.gateway.port}/#events")
+        page.wait_for("left the trash early")
 
     def test_after_a_drain_all_is_well_and_servers_keep_their_numbers(self):
         (self.mnt / "file").write_bytes(b"x" * 20_000)
@@ -84,6 +168,10 @@ class Dashboard(WithGateway):
         page.click("td a", "hers")
         page.wait_for("4 blocks of 512 bytes")
         self.assertEqual(page.run("return document.getElementById('nav').innerText"), "Files")
+        self.assertEqual(self.mend("snapshot", "create", "/ann", "monday").returncode, 0)
+        page.open(f"http://127.0.0.1:{self.gateway.port}/?again#files/?snapshots")
+        page.wait_for("monday")
+        self.assertEqual(page.run("return document.querySelectorAll('main button').length"), 0)
 
     def test_a_file_whose_name_is_no_text(self):
         (self.mnt / os.fsdecode(b"caf\xe9 \xc3\xa9.txt")).write_bytes(b"x" * 2000)

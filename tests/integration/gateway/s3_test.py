@@ -7,6 +7,7 @@ import os
 import random
 import socket
 import subprocess
+import xml.etree.ElementTree
 import time
 import urllib.parse
 import zlib
@@ -174,10 +175,9 @@ class Objects(WithS3):
             connection.sendall(f"PUT /box/a HTTP/1.1\r\nHost: 127.0.0.1:{self.port}\r\n{lines}\r\nearly".encode())
             connection.shutdown(socket.SHUT_WR)
             self.assertIn(b"IncompleteBody", connection.makefile("rb").read())
-        for xml in (b'<!DOCTYPE a [<!ENTITY k "a">]><Delete><Object><Key>&k;</Key></Object></Delete>', b"<Delete>" * 9999):
-            self.assertEqual(self.ask("POST", "/box?delete", xml), (400, "MalformedXML"))
-        for method, target in (("DELETE", "/box?policy"), ("PUT", "/box?versioning"), ("DELETE", "/box/a?versionId=1"),
-                               ("PUT", "/box/a?retention"), ("POST", "/box")):
+        for text in (b'<!DOCTYPE a [<!ENTITY k "a">]><Delete><Object><Key>&k;</Key></Object></Delete>', b"<Delete>" * 9999):
+            self.assertEqual(self.ask("POST", "/box?delete", text), (400, "MalformedXML"))
+        for method, target in (("DELETE", "/box?policy"), ("PUT", "/box?versioning"), ("PUT", "/box/a?retention"), ("POST", "/box")):
             self.assertEqual(self.ask(method, target), (501, "NotImplemented"))
         ranged = {"x-amz-copy-source": "box/a", "x-amz-copy-source-range": "bytes=0-0"}
         self.assertEqual(self.ask("PUT", "/box/cut", headers=ranged), (400, "InvalidArgument"))
@@ -247,6 +247,18 @@ class Listings(WithS3):
             options = {"Prefix": prefix, "Delimiter": delimiter, marker: after, "MaxKeys": choose.choice([2, 7])}
             self.assertEqual(self.listed(operation, **options), sorted(key for key in rolled if key > after), options)
 
+    def test_a_name_that_is_no_text_has_a_key_that_is(self):
+        names = [b"caf\xe9/\xff", b"caf\xc3\xa9", b"cafe", "caf\uffe9".encode(), "caf\U0010fee9".encode()]
+        for name in names:
+            (self.box / os.fsdecode(name)).parent.mkdir(exist_ok=True)
+            (self.box / os.fsdecode(name)).write_bytes(name)
+        page = self.gateway.ask("GET", "/box", None, self.signed("GET", "/box"), self.port)[2]
+        keys = [key.text for key in xml.etree.ElementTree.fromstring(page).iterfind(".//{*}Key")]
+        self.assertEqual((keys, sorted(map(self.read, keys))), (sorted(keys), sorted(names)))
+        self.assertEqual(self.listed("list_objects", MaxKeys=1), keys)
+        self.store("new\U0010feff", b"new")
+        self.assertEqual((self.box / os.fsdecode(b"new\xff")).read_bytes(), b"new")
+
     def test_a_large_folder_is_read_once_for_a_listing(self):
         (self.box / "0").touch()
         for number in range(1, 1030):
@@ -278,6 +290,10 @@ class Listings(WithS3):
         (self.box / "large").write_bytes(bytes(5 * MIB + 1))
         rclone("sync", "m:box", source)
         self.assertEqual((source / "large").read_bytes(), bytes(5 * MIB + 1))
+        self.assertEqual(self.mend("set", "/", "--trash", "1h").returncode, 0)
+        self.store("a.b", b"new")
+        rclone("copy", "--s3-versions", "--include", "a-v*", "m:box", source / "old")
+        self.assertEqual([path.read_text() for path in (source / "old").iterdir()], ["a.b"])
         rclone("purge", "m:box")
         self.assertFalse(self.box.exists())
 

@@ -68,7 +68,7 @@ class Copies(Twin):
                 self.assertEqual(os.pread(target.fileno(), 10_000, 0), content)
         self.assertEqual((self.system.mount().path / "target").read_bytes(), content)
 
-    def test_blocks_are_not_shared(self):
+    def test_the_kernel_does_not_pass_ficlone_on(self):
         (self.mnt / "source").write_bytes(b"x")
         with open(self.mnt / "source", "rb") as source, open(self.mnt / "target", "wb") as target:
             self.assert_errno(errno.EOPNOTSUPP, fcntl.ioctl, target.fileno(), FICLONE, source.fileno())

@@ -87,6 +87,27 @@ class Postgres(Scenario):
             self.start()
             self.assert_balanced()
 
+    def test_it_starts_from_a_snapshot_that_another_mount_has_taken(self):
+        self.run_program("pgbench", "-h", self.sockets, "-i", "-q", "postgres")
+        other = self.system.mount().path
+        bench = self.bench("-T", "600")
+        for turn in (1, 2):
+            eventually(lambda: int(self.ask("select count(*) from pgbench_history")) > 20 * turn, "pgbench runs",
+                       LONG_DEADLINE)
+            subprocess.run([cluster.BIN / "mend", "snapshot", "create", other / "data", str(turn)], check=True,
+                           stdout=subprocess.DEVNULL)
+        bench.kill()
+        bench.communicate()
+        self.run_program("pg_ctl", "-D", self.data, "stop", "-m", "immediate")
+        for turn in (1, 2):
+            self.data = self.system.directory / f"copy{turn}"
+            subprocess.run(["cp", "-a", other / "data/.snap" / str(turn), self.data], check=True)
+            (self.data / "postmaster.pid").unlink()
+            self.start()
+            self.assertGreater(int(self.ask("select count(*) from pgbench_history")), 20 * turn)
+            self.assert_balanced()
+            self.run_program("pg_ctl", "-D", self.data, "stop", "-m", "immediate")
+
 
 if __name__ == "__main__":
     cluster.main()

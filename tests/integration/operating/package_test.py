@@ -110,7 +110,8 @@ echo "$@"
 
     def test_the_port_may_be_missing(self):
         for given, used in (("m", "m:1111"), ("m:5", "m:5"), ("[::1]", "[::1]:1111"), ("[::1]:5", "[::1]:5"),
-                            ("m0,m1:5,[::1]", "m0:1111,m1:5,[::1]:1111")):
+                            ("m0,m1:5,[::1]", "m0:1111,m1:5,[::1]:1111"), ("m:/", "m:1111:/"),
+                            ("m0,[::1]:5:/a,b:/*", "m0:1111,[::1]:5:/a,b:/*")):
             name = given.replace(",", "\\,")
             self.assertEqual(self.run_helper(given, "/a b").stdout, f"/a b {used} -o fsname={name}\n")
 

@@ -83,6 +83,8 @@ class Scripts(Scenario):
         (self.mnt / "file").write_bytes(b"kept")
         eventually(lambda: self.status() == 0, "all is well")
         self.assertIn("up already", self.up())
+        (self.mnt / "file").unlink()
+        subprocess.run([BIN / "mend", "trash", "restore", self.mnt / "file"], check=True, capture_output=True)
         self.assertEqual(self.script("down")[0], 0)
         self.assertFalse(is_mounted(self.mnt))
         self.assertEqual(self.names(), [])

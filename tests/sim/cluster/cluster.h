@@ -98,6 +98,10 @@ class Cluster {
   void move_meta() { meta_port_ += 1000; }
   void move_data(Slot slot) { data_ports_[slot] += 1000; }
 
+  /// From the next start of a metaserver on.
+  void limit_trash(std::uint64_t count) { trash_count_max_ = count; }
+  metaserver::CensusOptions& census_options() { return census_; }
+
   /// The newest lists of holders that any dataserver knows.
   HolderTable lists();
   /// Of each of these, the holders that have all that was acknowledged.
@@ -142,6 +146,8 @@ class Cluster {
   std::vector<std::uint64_t> start_counts_;
   std::set<Slot> retired_;
   std::set<std::string> fenced_;
+  std::uint64_t trash_count_max_ = metaserver::PlanOptions().trash_count_max;
+  metaserver::CensusOptions census_;
   std::uint32_t client_count_ = 0;
   Time started_at_{0};  // the last server that was, or was retired
   Monitor monitor_;

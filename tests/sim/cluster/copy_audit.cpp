@@ -30,7 +30,8 @@ Task<std::string> CopyAudit::compare(protocol::Attributes attributes) {
       std::string unreachable = co_await connect(slot);
       if (!unreachable.empty()) co_return unreachable;
       Copies copies;
-      protocol::FileRef file{attributes.data(), layout, attributes.cuts, lists.newest()};
+      protocol::FileRef file = protocol::ref_of(attributes);
+      file.lists = lists.newest();
       std::string failure = co_await read(std::move(file), range, slot, &copies);
       if (!failure.empty()) co_return failure;
       if (!first) {

@@ -56,4 +56,21 @@ Task<std::string> find_leftovers(Env& env, Cluster& cluster, std::set<InodeNumbe
   }
 }
 
+Task<std::string> remove_from_root(client::Filesystem& filesystem, std::set<InodeNumber> inodes) {
+  for (std::uint64_t cookie = 0;;) {
+    const Result<protocol::ReadDirectoryReply> page = co_await filesystem.read_directory(kRootInode, cookie, 256);
+    if (!page.ok()) co_return page.error().message;
+    for (const protocol::Dentry& entry : page->entries) {
+      cookie = entry.cookie;
+      if (!inodes.contains(entry.attributes.inode)) continue;
+      protocol::RemoveRequest request;
+      request.parent = kRootInode;
+      request.name = entry.name;
+      const Result<void> removed = co_await filesystem.remove(std::move(request));
+      if (!removed.ok()) co_return entry.name + " is not removed: " + removed.error().message;
+    }
+    if (page->end) co_return std::string();
+  }
+}
+
 }  // namespace mendfs::sim

@@ -15,4 +15,7 @@ namespace mendfs::sim {
 /// power cut took: nobody knows that they ever were. What is left over; empty: nothing.
 Task<std::string> find_leftovers(Env& env, Cluster& cluster, std::set<InodeNumber> files, std::set<InodeNumber> lost);
 
+/// Under whatever names they have: a power cut may have taken a rename back. Answers what went wrong.
+Task<std::string> remove_from_root(client::Filesystem& filesystem, std::set<InodeNumber> inodes);
+
 }  // namespace mendfs::sim

@@ -10,6 +10,7 @@ namespace mendfs::sim {
 namespace {
 
 constexpr std::uint32_t kReadSize = 128 * 1024;
+constexpr std::size_t kClonesMax = 3;  // beside the files of a worker
 constexpr const char* kMadeBeforePowerCut = "a file is gone that was made just before the metaserver lost power";
 
 }  // namespace
@@ -127,6 +128,7 @@ Task<bool> FileWorker::take_over(Journal::File* file) {
   Mine& mine = mine_.back();
   file->unlinked = file->may_be_gone = file->size_in_doubt = file->growth_in_doubt = file->loss_untold = false;
   file->inode = found->inode;
+  if (std::exchange(file->may_be_empty, false) && found->size == 0) file->model = FileModel(kBlockSizeDefault);
   if (file->size_untold) file->model.settle(file->model.mark());
   journal_.excuse(!file->size_untold && found->size != file->model.size(), "a dead writer's last size is not found");
   file->size_untold = false;
@@ -157,6 +159,8 @@ Task<bool> FileWorker::step_of(Mine& mine) {
   } else if (options_.unlinks && random_.one_in(24)) {
     return unlink(mine);
   }
+  if (options_.clones && !mine.removed && mine_.size() < options_.file_count + kClonesMax && random_.one_in(10))
+    return clone(static_cast<std::size_t>(&mine - mine_.data()));
   switch (random_.below(17)) {
     case 0:
       return sync(mine);

@@ -1,6 +1,6 @@
-// A user of one mount who writes, reads, syncs, cuts, renames, removes and reopens files of its own, and checks all it
-// reads against the oracle; other mounts read the same files through check_file(). When its machine dies, the next one
-// takes its files over.
+// A user of one mount who writes, reads, syncs, cuts, clones, renames, removes and reopens files of its own, and checks
+// all it reads against the oracle; other mounts read the same files through check_file(). When its machine dies, the
+// next one takes its files over.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,7 @@ struct WorkerOptions {
   std::string client;  // what its mount calls itself
   /// Now and then removes a file that it goes on using.
   bool unlinks = false;
+  bool clones = false;
   /// Writes may end with NoSpace.
   bool disks_fill = false;
   /// Writes may be given up, for that reason or another one, and the writer hears of it later.
@@ -59,6 +60,7 @@ class FileWorker {
   struct Mine {
     Journal::File* file;
     client::HandleId handle = 0;
+    InodeNumber made_as = 0;
     bool removed = false;     // by us: it has no name any more
     bool lost_bytes = false;  // a write failed, and the size is not known
     /// The metaserver had lost so much when a mode was set that may not be durable.
@@ -66,7 +68,10 @@ class FileWorker {
     std::size_t fenced_before = 0;  // sessions of this mount, when it was removed
     bool gone = false;              // removed, and deleted since: the session was lost for a while
   };
-  Task<bool> create();
+  /// `model`: it is to be a clone with these bytes.
+  Task<bool> create(const FileModel* model = nullptr);
+  Task<bool> clone(std::size_t source);
+  Task<bool> fill_clone(Uuid offer, Mine& target);
   Task<bool> take_over(Journal::File* file);
   Task<bool> step(Mine& mine);
   Task<bool> step_of(Mine& mine);
@@ -79,6 +84,7 @@ class FileWorker {
   Task<bool> truncate(Mine& mine);
   Task<bool> change_mode(Mine& mine);
   Task<bool> reopen(Mine& mine);
+  Task<bool> find_and_open(Mine& mine);
   Task<bool> rename(Mine& mine);
   Task<bool> unlink(Mine& mine);
   Task<bool> replace(Mine& mine);

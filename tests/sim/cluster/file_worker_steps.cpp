@@ -20,10 +20,14 @@ std::string random_bytes(SimRandom& random, std::size_t size) {
 
 }  // namespace
 
-Task<bool> FileWorker::create() {
+Task<bool> FileWorker::create(const FileModel* model) {
   journal_.files.push_back(std::make_unique<Journal::File>());
   Journal::File* file = journal_.files.back().get();
   file->name = fmt::format("{}-{}", name_, creations_++);
+  if (model != nullptr) {
+    file->model = *model;
+    file->may_be_empty = file->is_cloned = true;
+  }
   mine_.push_back({file});
   begin("creating " + file->name);
   protocol::MakeRequest request;
@@ -37,7 +41,8 @@ Task<bool> FileWorker::create() {
   if (!opened.ok()) co_return failed(mine_.back(), "creation", opened.error());
   file->made = loop_.now();
   file->may_be_gone = file->in_doubt = losses != journal_.meta_losses;
-  file->inode = opened->attributes.inode;
+  mine_.back().made_as = opened->attributes.inode;
+  if (model == nullptr) file->inode = opened->attributes.inode;
   mine_.back().handle = opened->handle;
   co_return true;
 }
@@ -159,7 +164,7 @@ void FileWorker::settled(Mine& mine, FileModel::Mark mark, std::uint64_t losses_
 Task<bool> FileWorker::truncate(Mine& mine) {
   protocol::SetAttributesRequest request;
   request.inode = mine.file->inode;
-  const std::uint64_t size = random_.below(options_.file_size_max);
+  const std::uint64_t size = mine.file->is_cloned && random_.one_in(5) ? 0 : random_.below(options_.file_size_max);
   request.size = size;
   begin(fmt::format("cutting {} to {}", mine.file->name, size));
   Journal::File& file = *mine.file;
@@ -203,6 +208,10 @@ Task<bool> FileWorker::reopen(Mine& mine) {
   const bool flushed = co_await flush(mine);
   if (!flushed || mine.lost_bytes) co_return flushed;
   filesystem_.release(mine.handle);
+  co_return co_await find_and_open(mine);
+}
+
+Task<bool> FileWorker::find_and_open(Mine& mine) {
   Journal::File& file = *mine.file;
   begin("opening " + file.name);
   Result<protocol::Attributes> found = co_await filesystem_.lookup(kRootInode, file.name);
@@ -276,7 +285,8 @@ Task<bool> FileWorker::replace(Mine& mine) {
   filesystem_.release(mine.handle);
   mine.file->deleted = true;
   mine_.erase(mine_.begin() + (&mine - mine_.data()));
-  return create();
+  if (options_.clones && mine_.size() >= options_.file_count) co_return true;
+  co_return co_await create();
 }
 
 }  // namespace mendfs::sim

@@ -160,10 +160,29 @@ std::vector<Seed> make_seeds() {
       {Door::Chunks, "WRITE_FILE:b:some: text", "", "", "FILE_WRITTEN"},
       {Door::Chunks, "READ_FILE:b", "", "", "FILE_CONTENT:some: text"},
       {Door::Chunks, "DELETE_FILE:b", "", "", "FILE_DELETED"}};
-  for (const char* path :
-       {"/?after=0", "/health", "/metrics", "/status", "/web/main.js", "/fs/docs?limit=10&after=0", "/api/status",
-        "/api/time/sync", "/api/cluster/status", "/api/raft/status", "/api/files", "/api/kv/a%20key", "/api/events",
-        "/api/locks", "/api/me", "/api/metadata", "/api/history?after=1.5", "/api/blocks/docs/a?first=0"})
+  for (const char* path : {"/?after=0",
+                           "/health",
+                           "/metrics",
+                           "/status",
+                           "/web/main.js",
+                           "/fs/docs?limit=10&after=0",
+                           "/api/status",
+                           "/api/time/sync",
+                           "/api/cluster/status",
+                           "/api/raft/status",
+                           "/api/files",
+                           "/api/kv/a%20key",
+                           "/api/events",
+                           "/api/locks",
+                           "/api/me",
+                           "/api/checkpoints",
+                           "/api/metadata",
+                           "/api/history?after=1.5",
+                           "/api/blocks/docs/a?first=0",
+                           "/api/du/docs",
+                           "/api/trash/docs?after=",
+                           "/api/snapshots/docs?name=a&after=",
+                           "/api/versions/docs/a"})
     all.push_back({Door::Main, std::string("GET ") + path, "", "", "200"});
   for (const std::string& path :
        {"/files/" + id, "/api/files/" + id, "/api/files/" + id + "/metadata", "/api/files/" + id + "/chunks"})

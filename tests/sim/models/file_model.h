@@ -56,6 +56,7 @@ class FileModel {
   void settle_size(Mark mark) { size_settled_ = std::max(size_settled_, mark); }
   /// Changes up to `mark` survive a power cut: an fsync that began after them has succeeded.
   void make_durable(Mark mark);
+  bool is_all_durable() const { return durable_ == last_; }
   /// More than one machine lost power: changes that are not durable may be gone. A make_durable() without a report in
   /// between says that they are not.
   void lose_power();
@@ -91,6 +92,8 @@ class FileModel {
     std::uint64_t excused_sizes = 0;
   };
   const Counts& counts() const { return counts_; }
+  /// For a copy, which has not been asked yet.
+  void forget_counts() { counts_ = {}; }
 
  private:
   struct Change {

@@ -295,7 +295,7 @@ void Invariants::see(const Answered& answered, const protocol::ReadRequest& requ
     data = data.subspan(bytes.size());
     const auto given = given_.find({range_of(run.blocks.first, request.file.layout), run.version});
     if (given == given_.end()) continue;
-    const std::uint64_t limit = request.file.cuts.limit_for(given->second.cut);
+    const std::uint64_t limit = request.file.cuts_of(run.layer).limit_for(given->second.cut);
     for (std::uint32_t i = 0; i < run.blocks.count; ++i) {
       const std::uint64_t begin = run.blocks.at(i) * block_size;
       if (limit >= begin + block_size) continue;

@@ -48,6 +48,9 @@ struct Journal {
     bool unlinked = false;
     /// A write or cut was begun and not answered.
     bool changing = false;
+    /// It is being made a clone, and is empty if that has not happened. Until that is known, `inode` is 0.
+    bool may_be_empty = false;
+    bool is_cloned = false;  // as the source or the target
     /// Nobody can open it any more: its blocks are to go.
     bool deleted = false;
     /// What was written last is on all copies, but its writer died before it told the size: to be found in the data.
@@ -113,6 +116,7 @@ struct Journal {
   std::uint64_t syncs = 0;
   std::uint64_t cuts = 0;
   std::uint64_t unlinks = 0;
+  std::uint64_t clones = 0;
   std::uint64_t full_disks = 0;
   std::uint64_t holes = 0;  // found in files
 

@@ -4,21 +4,24 @@
 #include <sys/stat.h>
 
 #include "block/placement.h"
+#include "tests/sim/cluster/census_audit.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/copy_audit.h"
 #include "tests/sim/cluster/deletion_audit.h"
 #include "tests/sim/cluster/protocol_watch.h"
+#include "tests/sim/cluster/sums_audit.h"
 #include "tests/sim/cluster/users.h"
 #include "tests/sim/seeds/ballast.h"
 #include "tests/sim/seeds/disk_watch.h"
 #include "tests/sim/seeds/host_audit.h"
+#include "tests/sim/seeds/snapshotter.h"
+#include "tests/sim/seeds/undoer.h"
 
 namespace mendfs::sim {
 namespace {
 
 constexpr auto kFaultsLast = 25s;
-/// After the last fault everything must be done and whole within these: leases,
-/// back-off and a rebuild fit in.
+/// After the last fault everything must be done and whole within these: leases, back-off and a rebuild fit in.
 constexpr auto kWorkEndsWithin = 120s;
 constexpr auto kWholeWithin = 120s;
 
@@ -37,7 +40,12 @@ class Run {
         users_(cluster_, journal_),
         faults_(shape_, cluster_, users_, journal_, world_.random().next(), seed / 4 % 2 == 0, seed / 8 % 2 == 0),
         has_sharers_(seed % 3 == 0),
-        has_lockers_(seed % 3 == 1) {
+        has_lockers_(seed % 3 == 1),
+        has_clones_(seed % 5 < 3) {
+    if (seed % 7 < 3) undoer_.emplace(cluster_, journal_);
+    // A snapshot would keep the files that have to make room.
+    if (seed % 5 < 3 && !shape_.is_full) snapshotter_.emplace(cluster_, journal_);
+    cluster_.census_options() = frequent_censuses();
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
     journal_.is_recovered = [this](const std::string& client, Time died) {
@@ -48,6 +56,7 @@ class Run {
   Outcome execute() {
     cluster_.start_all();
     if (shape_.disk_unit != 0) disks_.emplace(cluster_, journal_);
+    if (undoer_) perform("setting a trash", &Run::prepare_undoer, 60s);
     if (shape_.is_full) perform("filling the disks", &Run::fill, 300s);
     start_users();
     // The ring is made in peace: making it needs every server at once.
@@ -55,9 +64,13 @@ class Run {
     for (int tries = 0; shape_.is_full && tries < 6 && !world_.run_until(is_made, 10s); ++tries)
       perform("making room to begin", &Run::make_room, kWorkEndsWithin);
     if (!world_.run_until(is_made, 60s)) journal_.fail("the filesystem cannot be mounted: " + describe());
+    if (undoer_) undoer_->start();
+    if (snapshotter_) snapshotter_->start();
     faults_.begin();
     (void)world_.run_until([&] { return stuck_or_done(); }, kFaultsLast);
     faults_.stop();
+    if (undoer_) undoer_->stop();
+    if (snapshotter_) snapshotter_->stop();
     if (shape_.is_full && !users_.done()) perform("the work on full disks", &Run::keep_room, kWorkEndsWithin);
     if (!world_.run_until([&] { return stuck_or_done(); }, kWorkEndsWithin))
       journal_.fail("the users are stuck although all is well: " + describe());
@@ -67,7 +80,10 @@ class Run {
     Outcome outcome{journal_.failure, world_.trace(), summary(), journal_.shared.reads, journal_.excused, {}};
     outcome.checked = {{"locks", journal_.locked.grants},
                        {"locks that a mount granted by itself", journal_.locked.granted_here},
-                       {"recalls", journal_.locked.recalls}};
+                       {"recalls", journal_.locked.recalls},
+                       {"clones", journal_.clones}};
+    if (undoer_) outcome.checked["files restored from the trash"] = undoer_->restored_count();
+    if (snapshotter_) outcome.checked["files read in snapshots"] = snapshotter_->read_count();
     for (const auto& file : journal_.files) {
       const FileModel::Counts& counts = file->model.counts();
       outcome.checks += counts.checks;
@@ -83,6 +99,7 @@ class Run {
     options.disks_fill = faults_.fills_disks() || shape_.is_full;
     options.writes_fail = options.disks_fill || faults_.strands_copies();
     options.unlinks = faults_.has_all();
+    options.clones = has_clones_;
     users_.start(options, faults_.has_all());
     if (has_sharers_) users_.start_sharers(options.disks_fill);
     if (has_lockers_) users_.start_lockers();
@@ -95,11 +112,14 @@ class Run {
 
   bool stuck_or_done() const { return !journal_.failure.empty() || users_.done(); }
 
-  /// Everything is whole again, all copies agree, and a mount that knows
-  /// nothing reads what was written.
+  /// Everything is whole again, all copies agree, and a mount that knows nothing reads what was written.
   void converge() {
     if (!world_.run_until([&] { return users_.reader_done() || !journal_.failure.empty(); }, 60s))
       journal_.fail("the reader is stuck: " + describe());
+    if (undoer_ && !world_.run_until([&] { return undoer_->is_done(); }, 60s))
+      journal_.fail("the user of the trash is stuck: " + describe());
+    if (snapshotter_ && !world_.run_until([&] { return snapshotter_->is_done(); }, 120s))
+      journal_.fail("the user of snapshots is stuck: " + describe());
     const auto is_whole = [&] { return faults_.has_settled() && cluster_.healthy(); };
     const auto lacks_space = [&] { return shape_.is_full && cluster_.is_drain_short(); };
     for (const Time end = world_.now() + kWholeWithin; journal_.failure.empty() && !is_whole();) {
@@ -114,6 +134,9 @@ class Run {
       journal_.fail("a write met ENOSPC, but no disk was ever full");
     perform("the last audit", &Run::audit, 400s);
     lose_a_host();
+    if (journal_.clones == 0 || !journal_.failure.empty()) return;
+    cluster_.start_all();
+    perform("deleting the files", &Run::delete_files, 400s);
   }
 
   /// Runs a job to its end, with a mount that knows nothing.
@@ -139,6 +162,8 @@ class Run {
     if (!wrong.empty()) journal_.fail(wrong);
   }
 
+  Task<void> prepare_undoer(Env&, client::Filesystem& filesystem) { return undoer_->prepare(filesystem); }
+
   Task<void> fill(Env& env, client::Filesystem& filesystem) {
     note(co_await ballast_.fill(env.loop, filesystem, shape_.redundancy.copy_count, kFullPercent, SIZE_MAX));
   }
@@ -160,6 +185,7 @@ class Run {
   Task<void> make_room(Env& env, client::Filesystem& filesystem) {
     if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
     note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, kFullPercent));
+    if (undoer_ && cluster_.is_drain_short()) co_await undoer_->empty_trash(filesystem);
     co_await sleep_for(env.loop, 10s);
   }
 
@@ -210,30 +236,74 @@ class Run {
       if (difference.empty()) break;
     }
     if (!difference.empty()) journal_.fail("the copies differ: " + difference);
+    if (snapshotter_) co_await snapshotter_->check(filesystem);
+    if (snapshotter_) co_await snapshotter_->clear(filesystem);
     const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
     note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
-    std::set<InodeNumber> inodes = users_.names().nodes();
-    std::set<InodeNumber> lost;  // with their creation
+    if (undoer_) co_await undoer_->check(filesystem);
+    note(co_await find_wrong_sums(filesystem));
+    if (undoer_) co_await undoer_->clear(filesystem);
+    std::set<InodeNumber> inodes = other_inodes();
     for (const auto& file : journal_.files) {
       const Result<protocol::Attributes> found = co_await filesystem.get_attributes(file->inode);
       bool is_there = !file->unlinked;
       if (file->may_be_back || file->may_be_gone) is_there = found.ok() && found->link_count > 0;
       if (is_there) inodes.insert(file->inode);
       if (is_there) check_kept(file->name, found);
-      if (!is_there && file->may_be_gone) lost.insert(file->inode);
+      if (!is_there && file->may_be_gone) lost_.insert(file->inode);
     }
+    note(co_await drop_orphans(env, cluster_, filesystem, lost_));
+    std::set<std::uint32_t> rings = co_await check_leftovers(env, filesystem, std::move(inodes));
+    note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies));
+  }
+
+  /// All that are no files of the workers.
+  std::set<InodeNumber> other_inodes() {
+    std::set<InodeNumber> inodes = users_.names().nodes();
     if (has_sharers_) inodes.insert(journal_.shared.inode);
     if (has_lockers_) inodes.insert(journal_.locked.inode);
     inodes.merge(ballast_.inodes());
+    return inodes;
+  }
+
+  /// Nothing is stored but these. Answers the rings in which they lie.
+  Task<std::set<std::uint32_t>> check_leftovers(Env& env, client::Filesystem& filesystem,
+                                                std::set<InodeNumber> inodes) {
     std::set<InodeNumber> files;
+    std::set<InodeNumber> others;
     std::set<std::uint32_t> rings;
     for (const InodeNumber inode : inodes) {
       const Result<protocol::Attributes> found = co_await filesystem.get_attributes(inode);
       files.insert(found.ok() ? found->data() : inode);
-      if (found.ok() && S_ISREG(found->mode)) rings.insert(ring_index(found->layout.ring));
+      if (!found.ok() || !S_ISREG(found->mode)) continue;
+      rings.insert(ring_index(found->layout.ring));
+      for (const Layer& layer : found->below) others.insert(layer.number);
     }
-    note(co_await find_leftovers(env, cluster_, std::move(files), std::move(lost)));
-    note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies));
+    note(co_await find_leftovers(env, cluster_, files, others));
+    inodes.merge(files);
+    note(co_await find_unforgotten(env, cluster_, std::move(inodes)));
+    co_return rings;
+  }
+
+  /// Half of them first, so that the others are read while their layers are merged. At last no layer is left.
+  Task<void> delete_files(Env& env, client::Filesystem& filesystem) {
+    co_await delete_every(2, filesystem);
+    for (int i = 0; i < 3; ++i) {
+      co_await sleep_for(env.loop, 2s);
+      co_await read_files(env, filesystem);
+    }
+    co_await delete_every(1, filesystem);
+    (void)co_await check_leftovers(env, filesystem, other_inodes());
+  }
+
+  Task<void> delete_every(std::size_t step, client::Filesystem& filesystem) {
+    std::set<InodeNumber> doomed;
+    for (std::size_t i = 0; i < journal_.files.size(); i += step) {
+      journal_.files[i]->unlinked = true;
+      doomed.insert(journal_.files[i]->inode);
+    }
+    note(co_await remove_from_root(filesystem, std::move(doomed)));
+    if (undoer_) co_await undoer_->empty_trash(filesystem);
   }
 
   void check_kept(const std::string& name, const Result<protocol::Attributes>& file) {
@@ -248,20 +318,23 @@ class Run {
   /// For the report of a failure: what the servers have now.
   std::string diagnose() {
     SimProcess& machine = cluster_.new_client();
-    client::Options mount = cluster_.mount_options(machine);
     std::string difference = "unknown";
-    {
-      Scope scope;
-      bool done = false;
-      scope.spawn(detail::keep_end(look(machine.env(), this, std::move(mount), &difference), &done));
-      (void)world_.run_until([&] { return done; }, 60s);
-    }
+    bool done = false;
+    Scope scope;
+    scope.spawn(detail::keep_end(look(machine.env(), this, cluster_.mount_options(machine), &difference), &done));
+    (void)world_.run_until([&] { return done; }, 60s);
     return difference.empty() ? "all copies are the same" : difference;
   }
 
   static Task<void> look(Env& env, Run* self, client::Options mount, std::string* difference) {
     std::unique_ptr<client::Filesystem> filesystem = co_await mount_patiently(env, std::move(mount));
     *difference = co_await compare_copies(env, self, filesystem.get());
+  }
+
+  static Task<Result<protocol::Attributes>> attributes_now(client::Filesystem* filesystem, InodeNumber inode) {
+    MENDFS_CO_TRY(client::Opened opened, co_await filesystem->open_found(inode, client::OpenFlags()));
+    filesystem->release(opened.handle);
+    co_return std::move(opened.attributes);
   }
 
   /// The first difference between two copies of a block of any file; empty: none.
@@ -271,11 +344,17 @@ class Run {
     for (const auto& file : self->journal_.files)
       if (file->inode != 0 && !file->unlinked) files.emplace_back(file->name, file->inode);
     if (self->journal_.shared.inode != 0) files.emplace_back("the shared file", self->journal_.shared.inode);
-    for (std::size_t i = 0; i < files.size(); ++i) {
-      Result<protocol::Attributes> attributes = co_await filesystem->get_attributes(files[i].second);
+    for (std::size_t i = 0; i < files.size();) {
+      const Result<protocol::Attributes> attributes = co_await attributes_now(filesystem, files[i].second);
       if (!attributes.ok()) co_return files[i].first + ": " + attributes.error().message;
       const std::string difference = co_await copies.compare(*attributes);
-      if (!difference.empty()) co_return files[i].first + ": " + difference;
+      if (difference.empty()) {
+        ++i;
+        continue;
+      }
+      // Unless its layers were merged meanwhile.
+      const Result<protocol::Attributes> after = co_await attributes_now(filesystem, files[i].second);
+      if (!after.ok() || *after == *attributes) co_return files[i].first + ": " + difference;
     }
     co_return std::string();
   }
@@ -286,10 +365,12 @@ class Run {
     const double seconds = std::chrono::duration<double>(world_.now()).count();
     return fmt::format(
         "{}; {} servers, {:.0f} s, {} messages; {} writes, {} "
-        "reads, {} syncs, {} cuts, {} unlinks, {} full disks, {} names, {} and {} shared, {} from kept pages; {}",
+        "reads, {} syncs, {} cuts, {} unlinks, {} clones, {} full disks, {} names, {} and {} shared, {} from kept "
+        "pages; {}",
         shape_.describe(), cluster_.slot_count(), seconds, world_.network().delivered_count(), journal_.writes,
-        journal_.reads, journal_.syncs, journal_.cuts, journal_.unlinks, journal_.full_disks, users_.names().changes,
-        journal_.shared.writes, journal_.shared.reads, journal_.shared.kept_reads, faults_.describe());
+        journal_.reads, journal_.syncs, journal_.cuts, journal_.unlinks, journal_.clones, journal_.full_disks,
+        users_.names().changes, journal_.shared.writes, journal_.shared.reads, journal_.shared.kept_reads,
+        faults_.describe());
   }
 
   const Shape shape_;
@@ -301,8 +382,12 @@ class Run {
   ProtocolWatch watch_;
   Users users_;
   FaultPlan faults_;
+  std::optional<Undoer> undoer_;
+  std::optional<Snapshotter> snapshotter_;
   bool has_sharers_;  // mounts that write the same blocks
   bool has_lockers_;  // mounts that lock the same file
+  bool has_clones_;
+  std::set<InodeNumber> lost_;  // with their creation
 };
 
 }  // namespace

@@ -22,6 +22,17 @@ TEST_CASE("mount options are taken as mount takes them, later words win", "[fuse
   CHECK(libfuse_options(options) == "default_permissions,subtype=mendfs,fsname=box,allow_other,noatime,suid,noexec");
 }
 
+TEST_CASE("a folder is named by an option, or behind the metaservers", "[fuse]") {
+  MountOptions options;
+  CHECK(take_subdir("m0:1111,m1", options) == "m0:1111,m1");
+  CHECK(options.subdir.empty());
+  CHECK(take_subdir("m0,m1:5,[::1],7:/a,b:/c", options) == "m0:1111,m1:5,[::1]:1111,7");
+  CHECK(options.subdir == "/a,b:/c");
+  REQUIRE(add_mount_options("subdir=lab", options).ok());
+  CHECK(options.subdir == "lab");
+  CHECK_FALSE(add_mount_options("subdir=", options).ok());
+}
+
 TEST_CASE("a name of the filesystem may have commas", "[fuse]") {
   MountOptions options;
   REQUIRE(add_mount_options(R"(fsname=m0:1\,m1:1\\,noatime)", options).ok());

@@ -19,6 +19,8 @@ Result<std::optional<std::string>> some_mount(const std::string& path) {
 TEST_CASE("the first clue counts", "[mend]") {
   Clues clues;
   CHECK(find_metaservers(clues, no_mount)->addresses == Addresses{{"127.0.0.1", 1111}});
+  clues.known = {{"joined", 5}};
+  CHECK(find_metaservers(clues, no_mount)->addresses == clues.known);
   CHECK(find_metaservers(clues, some_mount)->addresses == Addresses{{"here", 1}});
   clues.variable = "variable:3";
   CHECK(find_metaservers(clues, some_mount)->addresses == Addresses{{"variable", 3}});

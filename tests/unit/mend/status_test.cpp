@@ -47,6 +47,9 @@ TEST_CASE("the state of a server in words", "[mend]") {
   slot["total_bytes"] = "1000000000000";
   slot["free_bytes"] = 1000;
   CHECK(state_of(slot) == "up, its disk is full");
+  slot["total_bytes"] = 48 << 20;
+  slot["free_bytes"] = 7 << 20;
+  CHECK(state_of(slot) == "up");
 
   slot = slot_in("down");
   CHECK(state_of(slot) == "down for 12 s");

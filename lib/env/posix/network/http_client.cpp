@@ -16,6 +16,7 @@
 #include "env/nobody_listens.h"
 #include "env/posix/network/frame_connection.h"
 #include "env/posix/network/http_format.h"
+#include "env/posix/sockets/key_keeper.h"
 
 namespace mendfs {
 namespace {
@@ -44,10 +45,12 @@ Error outcome_unknown(const Address& server, const std::string& reason) {
 /// Room for it, nearly always.
 constexpr std::size_t kRequestHeadSize = 256;
 
-std::string make_request(const Address& server, const std::string& target, const std::string& body) {
+std::string make_request(const Address& server, const std::string& target, const std::string& body,
+                         const KeyKeeper* keeper) {
   std::string request;
   request.reserve(kRequestHeadSize + target.size() + body.size());
   request.append("POST ").append(target).append(" HTTP/1.1\r\nHost: ").append(to_string(server));
+  if (keeper != nullptr) request.append("\r\n").append(kKeysField).append(": ").append(keeper->own_text());
   request.append("\r\nUser-Agent: mendfs\r\nContent-Type: text/xml\r\nContent-Length: ");
   request.append(std::to_string(body.size())).append("\r\n\r\n").append(body);
   return request;
@@ -117,8 +120,8 @@ Task<bool> has_all_rights(HttpConnection* connection, Address server, Time deadl
 
 }  // namespace
 
-HttpClient::HttpClient(PosixLoop& loop, Logger& log, std::shared_ptr<TlsContext> tls)
-    : loop_(loop), log_(log), tls_(std::move(tls)) {}
+HttpClient::HttpClient(PosixLoop& loop, Logger& log, const Access& access)
+    : loop_(loop), log_(log), tls_(access.tls), keeper_(access.keeper), is_always_sealed_(access.is_always_sealed) {}
 HttpClient::~HttpClient() = default;
 
 /// Anybody may take a name in the abstract namespace, also that of a server on another machine: only root's and our own
@@ -132,6 +135,7 @@ bool HttpClient::is_trusted(const Socket& local) const {
 /// Nothing when nobody of this machine listens at any of these addresses, or is too busy to accept. The kernel says so
 /// at once; Asio would wait.
 std::optional<Socket> HttpClient::connect_locally(const std::vector<Tcp::endpoint>& endpoints) const {
+  if (is_always_sealed_) return std::nullopt;
   for (const Unix::endpoint& local : local_endpoints_of(endpoints)) {
     SocketOf<Unix> socket(loop_.context().get_executor());
     error_code error;
@@ -148,7 +152,7 @@ Task<Result<std::string>> HttpClient::post(Address server, std::string target, s
   Places& places = places_.try_emplace(server, loop_, kRequestsMax).first->second;
   const std::optional<Places::Guard> place = co_await places.take(deadline);
   if (!place) co_return unavailable(server, "too many requests before this one");
-  const std::string request = make_request(server, target, body);
+  const std::string request = make_request(server, target, body, keeper_.get());
   if (std::optional<OwnedConnection> kept = take_kept(server)) {
     Exchanged exchanged = co_await exchange(std::move(*kept), &request, server, deadline);
     // When not one byte of it was taken, the server went away a moment ago, and may be back already.
@@ -176,6 +180,10 @@ Task<HttpClient::Exchanged> HttpClient::exchange(OwnedConnection connection, con
     co_return Exchanged{
         Error{ErrorCode::Malformed, fmt::format("{} gave no valid reply: {}", to_string(server), error.message())}};
   http::response<http::string_body> reply = parser.release();
+  if (keeper_) {
+    const auto said = reply[kKeysField];
+    keeper_->hear({said.data(), said.size()}, connection->secret_name());
+  }
   if (reply.keep_alive()) keep(server, std::move(connection));
   const bool is_refused = reply.result() == http::status::forbidden;  // for want of a key
   if (is_refused || reply.result() == http::status::service_unavailable)
@@ -213,6 +221,16 @@ Task<Result<OwnedConnection>> HttpClient::open(Address server, Time deadline) {
     const bool is_enough = co_await has_all_rights(connection.operator->(), server, deadline);
     if (is_enough) co_return connection;
   }
+  Result<Wire> wire = co_await connect_by_tcp(endpoints, TlsSide::Connects, deadline);
+  // The old key has ended there, and this process is about to hear so.
+  if (!wire.ok() && tls_ && tls_->key().lines().has_new && wire.error().message == kHasAnotherKey)
+    wire = co_await connect_by_tcp(endpoints, TlsSide::ConnectsWithNewKey, deadline);
+  if (!wire.ok()) co_return unavailable(server, wire.error().message);
+  co_return OwnedConnection(start_connection(loop_, std::move(*wire)));
+}
+
+/// An error is the end of a sentence about the server.
+Task<Result<Wire>> HttpClient::connect_by_tcp(std::vector<Tcp::endpoint> endpoints, TlsSide side, Time deadline) {
   struct Connecting {
     Connecting(asio::io_context& context, std::vector<Tcp::endpoint> all)
         : socket(context.get_executor()), endpoints(std::move(all)) {}
@@ -220,7 +238,7 @@ Task<Result<OwnedConnection>> HttpClient::open(Address server, Time deadline) {
     std::vector<Tcp::endpoint> endpoints;
   };
   // Kept alive by the attempt, which goes on when nobody waits for it any more.
-  auto connecting = std::make_shared<Connecting>(loop_.context(), endpoints);
+  auto connecting = std::make_shared<Connecting>(loop_.context(), std::move(endpoints));
   auto pair = make_promise<error_code>(loop_);
   asio::async_connect(connecting->socket, connecting->endpoints,
                       [connecting, promise = pair.first](const error_code& error, const Tcp::endpoint& /*endpoint*/) {
@@ -230,20 +248,18 @@ Task<Result<OwnedConnection>> HttpClient::open(Address server, Time deadline) {
   if (!done) {
     error_code ignored;
     connecting->socket.close(ignored);
-    co_return unavailable(server, "the time is up");
+    co_return Error(ErrorCode::Unavailable, "the time is up");
   }
-  if (*done == asio::error::connection_refused) co_return unavailable(server, std::string(kNobodyListens));
-  if (*done) co_return unavailable(server, done->message());
+  if (*done == asio::error::connection_refused) co_return Error(ErrorCode::Unavailable, std::string(kNobodyListens));
+  if (*done) co_return Error(ErrorCode::Unavailable, done->message());
 
   // TCP connects a port that nobody listens on with itself when the kernel happens to choose it as the source.
   error_code error;
   if (connecting->socket.local_endpoint(error) == connecting->socket.remote_endpoint(error))
-    co_return unavailable(server, std::string(kNobodyListens));
+    co_return Error(ErrorCode::Unavailable, std::string(kNobodyListens));
   Socket socket(std::move(connecting->socket));
-  if (!tls_) co_return OwnedConnection(start_connection(loop_, Wire(std::move(socket))));
-  Result<Wire> wire = co_await seal(&loop_, tls_.get(), TlsSide::Connects, std::move(socket), deadline);
-  if (!wire.ok()) co_return unavailable(server, wire.error().message);
-  co_return OwnedConnection(start_connection(loop_, std::move(*wire)));
+  if (!tls_) co_return Wire(std::move(socket));
+  co_return co_await seal(&loop_, tls_.get(), side, std::move(socket), deadline);
 }
 
 Task<Result<std::vector<Tcp::endpoint>>> HttpClient::resolve(Address server, Time deadline) {

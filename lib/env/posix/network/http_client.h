@@ -19,8 +19,7 @@ namespace mendfs {
 
 class HttpClient {
  public:
-  /// Without `tls` this process has no key.
-  HttpClient(PosixLoop& loop, Logger& log, std::shared_ptr<TlsContext> tls);
+  HttpClient(PosixLoop& loop, Logger& log, const Access& access);
   ~HttpClient();
 
   /// As Network::post and Network::connect.
@@ -43,6 +42,7 @@ class HttpClient {
   bool is_trusted(const Socket& local) const;
   std::optional<Socket> connect_locally(const std::vector<Tcp::endpoint>& endpoints) const;
   Task<Result<OwnedConnection>> open(Address server, Time deadline);
+  Task<Result<Wire>> connect_by_tcp(std::vector<Tcp::endpoint> endpoints, TlsSide side, Time deadline);
   Task<Result<std::vector<Tcp::endpoint>>> resolve(Address server, Time deadline);
   Task<Exchanged> exchange(OwnedConnection connection, const std::string* request, Address server, Time deadline);
 
@@ -52,7 +52,9 @@ class HttpClient {
 
   PosixLoop& loop_;
   Logger& log_;
-  std::shared_ptr<TlsContext> tls_;
+  std::shared_ptr<TlsContext> tls_;  // these as in Access
+  std::shared_ptr<KeyKeeper> keeper_;
+  bool is_always_sealed_;
   std::map<Address, std::vector<Kept>> kept_;
   std::map<Address, Places> places_;  // for the requests on their way to each server
 };

@@ -51,6 +51,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void close();
 
   const Socket& socket() const { return wire_.socket(); }
+  const std::string& secret_name() const { return wire_.secret_name(); }
   struct Released {
     Wire wire;
     std::string received;

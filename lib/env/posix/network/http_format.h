@@ -18,5 +18,7 @@ constexpr const char* kMemoryField = "Mendfs-Memory";
 constexpr const char* kMemoryTaken = "taken";
 /// In each answer to a caller who does not have all rights.
 constexpr const char* kGuestField = "Mendfs-Guest";
+/// In requests and replies between those who have a key: KeyHolder::text() of the sender.
+constexpr const char* kKeysField = "Mendfs-Keys";
 
 }  // namespace mendfs

@@ -17,6 +17,7 @@
 #include "env/posix/network/http_format.h"
 #include "env/posix/sockets/acceptor.h"
 #include "env/posix/sockets/admission.h"
+#include "env/posix/sockets/key_keeper.h"
 #include "env/posix/sockets/socket.h"
 
 namespace mendfs {
@@ -66,6 +67,7 @@ struct ReplyForm {
   bool is_head_only = false;
   bool is_for_http_1_0 = false;
   bool is_for_guest = false;
+  bool has_all_rights = false;
 };
 
 ReplyForm reply_form_of(const Request& request, Rights rights) {
@@ -74,7 +76,8 @@ ReplyForm reply_form_of(const Request& request, Rights rights) {
   return {.keeps_alive = request.keep_alive() && !(is_1_0 && request.chunked()),
           .is_head_only = request.method() == http::verb::head,
           .is_for_http_1_0 = is_1_0,
-          .is_for_guest = rights != Rights::All};
+          .is_for_guest = rights != Rights::All,
+          .has_all_rights = rights == Rights::All};
 }
 
 /// The names are English, as no program of ours sets a locale.
@@ -87,9 +90,9 @@ std::string http_date(WallTime now) {
 }
 
 /// Room for it, nearly always.
-constexpr std::size_t kReplyHeadSize = 192;
+constexpr std::size_t kReplyHeadSize = 256;
 
-std::string write_reply(const HttpReply& reply, const ReplyForm& form, WallTime now) {
+std::string write_reply(const HttpReply& reply, const ReplyForm& form, WallTime now, const KeyKeeper* keeper) {
   const auto status = static_cast<http::status>(reply.status);
   const auto reason = http::obsolete_reason(status);
   std::string text;
@@ -100,6 +103,7 @@ std::string write_reply(const HttpReply& reply, const ReplyForm& form, WallTime 
   text.append("\r\nContent-Length: ").append(std::to_string(reply.body.size())).append("\r\n");
   if (status == http::status::method_not_allowed) text.append("Allow: POST\r\n");  // only XML-RPC refuses methods
   if (form.is_for_guest) text.append(kGuestField).append(": yes\r\n");
+  if (keeper != nullptr) text.append(kKeysField).append(": ").append(keeper->own_text()).append("\r\n");
   if (!form.keeps_alive) text.append("Connection: close\r\n");
   if (form.keeps_alive && form.is_for_http_1_0) text.append("Connection: keep-alive\r\n");
   text.append("\r\n");
@@ -150,11 +154,13 @@ class GuestCount {
 
 class HttpListener final : public Listener {
  public:
-  HttpListener(PosixLoop& loop, Logger& log, Acceptors acceptors, Admission admission, ConnectionHandler& handler)
+  HttpListener(PosixLoop& loop, Logger& log, Acceptors acceptors, Admission admission,
+               std::shared_ptr<KeyKeeper> keeper, ConnectionHandler& handler)
       : loop_(loop),
         log_(log),
         acceptors_(std::move(acceptors)),
         admission_(std::move(admission)),
+        keeper_(std::move(keeper)),
         handler_(handler),
         guest_handler_(dynamic_cast<GuestHandler*>(&handler)) {
     scope_.spawn(accept_all(&acceptors_.tcp));
@@ -176,6 +182,7 @@ class HttpListener final : public Listener {
   Task<bool> serve_request(HttpConnection* connection, Rights rights);
   /// Whether the connection goes on to another request.
   Task<bool> send_reply(HttpConnection* connection, HttpReply reply, ReplyForm form);
+  std::optional<HttpReply> ask_keeper(const HttpConnection& connection, const HttpRequest& request, Rights rights);
   Task<HttpReply> ask_handler(HttpRequest request, Rights rights);
   Task<void> serve_frames(HttpConnection* connection, std::string memory_offer);
 
@@ -183,6 +190,7 @@ class HttpListener final : public Listener {
   Logger& log_;
   Acceptors acceptors_;
   Admission admission_;
+  std::shared_ptr<KeyKeeper> keeper_;  // may be null
   ConnectionHandler& handler_;
   GuestHandler* guest_handler_;  // null: it answers nobody without a key
   std::size_t guest_count_ = 0;
@@ -225,6 +233,20 @@ Task<void> HttpListener::serve(Socket socket) {
   while (go_on) go_on = co_await serve_request(connection.operator->(), rights);
 }
 
+/// Nothing if the request is for the handler. That never hears of a caller with a token.
+std::optional<HttpReply> HttpListener::ask_keeper(const HttpConnection& connection, const HttpRequest& request,
+                                                  Rights rights) {
+  if (rights == Rights::None && !connection.secret_name().empty()) {
+    std::optional<Grant> grant;
+    if (keeper_ && request.target == kGrantTarget)
+      grant = keeper_->grant(connection.secret_name(), peer_name(connection.socket()), request.body);
+    if (grant) return make_plain_reply(http::status::ok, grant->text());
+    return make_plain_reply(http::status::forbidden, "a token only fetches the key, and only while it is valid\n");
+  }
+  if (!keeper_ || request.target != kKeysTarget || !allows(rights, Rights::Status)) return std::nullopt;
+  return make_plain_reply(http::status::ok, keeper_->report().text());
+}
+
 Task<HttpReply> HttpListener::ask_handler(HttpRequest request, Rights rights) {
   const std::string target = request.target;
   try {
@@ -256,6 +278,10 @@ Task<bool> HttpListener::serve_request(HttpConnection* connection, Rights rights
     form.keeps_alive = false;
     co_return co_await send_reply(connection, make_plain_reply(http::status::bad_request, *flaw), form);
   }
+  if (keeper_ && rights == Rights::All) {
+    const auto said = request[kKeysField];
+    keeper_->hear_caller({said.data(), said.size()}, connection->secret_name());
+  }
   if (wants_frames(request) && rights == Rights::All) {
     co_await serve_frames(connection, std::string(request[kMemoryField]));
     co_return false;
@@ -265,12 +291,13 @@ Task<bool> HttpListener::serve_request(HttpConnection* connection, Rights rights
   asked.method = std::string(request.method_string());
   asked.target = path_of_target({request.target().data(), request.target().size()});
   asked.body = std::move(request.body());
-  HttpReply answer = co_await ask_handler(std::move(asked), rights);
-  co_return co_await send_reply(connection, std::move(answer), form);
+  std::optional<HttpReply> answer = ask_keeper(*connection, asked, rights);
+  if (!answer) answer = co_await ask_handler(std::move(asked), rights);
+  co_return co_await send_reply(connection, std::move(*answer), form);
 }
 
 Task<bool> HttpListener::send_reply(HttpConnection* connection, HttpReply reply, ReplyForm form) {
-  const std::string text = write_reply(reply, form, loop_.wall_now());
+  const std::string text = write_reply(reply, form, loop_.wall_now(), form.has_all_rights ? keeper_.get() : nullptr);
   const HttpConnection::Sent sent = co_await connection->send(&text, std::nullopt);
   co_return !sent.error && form.keeps_alive;
 }
@@ -318,7 +345,7 @@ Result<std::unique_ptr<Listener>> listen_http(PosixLoop& loop, Logger& log, cons
   if (error) return listen_failure(error, acceptors.open.is_open() ? *access.open_address : address);
   Admission admission(loop, log, access.tls, open);
   return std::unique_ptr<Listener>(
-      std::make_unique<HttpListener>(loop, log, std::move(acceptors), std::move(admission), handler));
+      std::make_unique<HttpListener>(loop, log, std::move(acceptors), std::move(admission), access.keeper, handler));
 }
 
 }  // namespace mendfs

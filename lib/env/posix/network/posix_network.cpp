@@ -8,10 +8,7 @@
 namespace mendfs {
 
 PosixNetwork::PosixNetwork(PosixLoop& loop, Logger& log, Access access)
-    : loop_(loop),
-      log_(log),
-      access_(std::move(access)),
-      client_(std::make_unique<HttpClient>(loop, log, access_.tls)) {}
+    : loop_(loop), log_(log), access_(std::move(access)), client_(std::make_unique<HttpClient>(loop, log, access_)) {}
 
 PosixNetwork::~PosixNetwork() = default;
 

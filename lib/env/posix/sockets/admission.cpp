@@ -22,8 +22,8 @@ constexpr auto kReportEvery = std::chrono::seconds(10);
 constexpr char kTlsBegins = 0x16;
 
 std::string make_refusal() {
-  const std::string reason =
-      fmt::format("it wants the filesystem's key: copy {} from a host that has it, or use --key\n", kKeyFile);
+  const std::string reason = fmt::format(
+      "it wants the filesystem's key: run mend join, copy {} from a host that has it, or use --key\n", kKeyFile);
   return fmt::format(
       "HTTP/1.1 403 Forbidden\r\nContent-Type: text/plain\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{}",
       reason.size(), reason);
@@ -71,8 +71,9 @@ Task<std::optional<Admission::Admitted>> Admission::admit(Socket socket) {
     const std::string peer = peer_name(socket);
     Result<Wire> wire = co_await seal(&loop_, tls_.get(), TlsSide::Accepts, std::move(socket), deadline);
     if (wire.ok()) {
-      admitted.emplace(Admitted{std::move(*wire), Rights::All});
-    } else {
+      const bool has_key = tls_->key().lines().find(wire->secret_name()) != nullptr;
+      admitted.emplace(Admitted{std::move(*wire), has_key ? Rights::All : Rights::None});
+    } else if (wire.error().message != kHasHungUp) {  // as all do who have found the leader elsewhere
       report(peer, wire.error().message);
     }
     co_return admitted;

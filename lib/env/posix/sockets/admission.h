@@ -23,7 +23,7 @@ class Admission {
 
   struct Admitted {
     Wire wire;
-    Rights rights;
+    Rights rights;  // None on a sealed wire: it has proved a token
   };
   /// Nothing if it may not do anything, which it was told.
   Task<std::optional<Admitted>> admit(Socket socket);

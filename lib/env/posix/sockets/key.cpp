@@ -7,44 +7,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <climits>
 #include <cstring>
 #include <fstream>
 
-#include "base/text.h"
-#include "block/checksum.h"
-
 namespace mendfs {
 namespace {
 
-constexpr std::size_t kNameSize = 8;
-constexpr std::size_t kLineCountMax = 16;
 constexpr std::size_t kKeyFileSizeMax = 64u << 10;
-/// A new key would shut this host out, and may take the place of the only copy.
-constexpr const char* kCopyAdvice = "copy the file from a host that has the filesystem's key";
-
-/// Nothing if it is no line of a key.
-std::optional<std::string> decode(std::string_view line) {
-  std::string bytes;
-  if (line.size() != 2 * Key::kSecretSize) return std::nullopt;
-  for (std::size_t i = 0; i < line.size(); i += 2) {
-    unsigned char byte = 0;
-    const auto [end, error] = std::from_chars(line.data() + i, line.data() + i + 2, byte, 16);
-    if (error != std::errc{} || end != line.data() + i + 2) return std::nullopt;
-    bytes.push_back(static_cast<char>(byte));
-  }
-  return bytes;
-}
-
-std::string name_of(const std::string& secret) {
-  const Digest digest = sha256(bytes_of("the name of a key of mendfs: " + secret));
-  std::string name;
-  for (std::size_t i = 0; i < kNameSize; ++i) name += fmt::format("{:02x}", static_cast<unsigned>(digest[i]));
-  return name;
-}
 
 Error wrong(std::string sentence) { return {ErrorCode::InvalidArgument, std::move(sentence)}; }
 
@@ -137,18 +108,9 @@ Result<Key> Key::read(const std::string& file) {
   stream.read(content.data(), static_cast<std::streamsize>(content.size()));
   if (stream.bad()) return wrong(fmt::format("the key {} cannot be read: {}", file, std::strerror(errno)));
   content.resize(static_cast<std::size_t>(stream.gcount()));
-  Key key;
+  MENDFS_TRY(KeyLines lines, KeyLines::parse(content, file));
+  Key key(std::move(lines));
   key.readers_ = Readers::of(file);
-  for (const TextLine& line : content_lines(content)) {
-    if (key.secrets_.size() == kLineCountMax) break;
-    const std::optional<std::string> bytes = decode(line.text);
-    if (!bytes)
-      return wrong(fmt::format("line {} of {} is no key, which has {} hexadecimal digits: mend the line, or {}",
-                               line.number, file, 2 * kSecretSize, kCopyAdvice));
-    key.secrets_.push_back({name_of(*bytes), *bytes});
-  }
-  if (key.secrets_.empty())
-    return wrong(fmt::format("{} has no key: {}. For the first key, see mend key new --help", file, kCopyAdvice));
   return key;
 }
 
@@ -165,11 +127,6 @@ Result<std::optional<Key>> Key::find_for_server(const std::string& file) {
   if (!file.empty() || is_absent || ::access(kKeyFile, R_OK) == 0) return find(file);
   return wrong(fmt::format("the key {} cannot be read: {}. Let this user read it, or name another one with --key",
                            kKeyFile, std::strerror(errno)));
-}
-
-const Key::Secret* Key::secret_of(std::string_view name) const {
-  const auto found = std::find_if(secrets_.begin(), secrets_.end(), [&](const Secret& s) { return s.name == name; });
-  return found == secrets_.end() ? nullptr : &*found;
 }
 
 bool Key::is_for(const Person& person) const { return is_privileged(person.user) || readers_.include(person); }

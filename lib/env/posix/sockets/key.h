@@ -5,25 +5,20 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/error.h"
+#include "env/posix/sockets/key_lines.h"
 #include "env/posix/sockets/readers.h"
 #include "env/posix/sockets/socket.h"
 
 namespace mendfs {
 
-/// What programs use if no other file is named.
-constexpr const char* kKeyFile = "/etc/mendfs/key";
-
 class Key {
  public:
-  struct Secret {
-    std::string name;   // tells others which one it is, and nothing about the bytes
-    std::string bytes;  // kSecretSize
-  };
-  static constexpr std::size_t kSecretSize = 32;
+  /// One that is in no file, so nobody may read it.
+  explicit Key(KeyLines lines) : lines_(std::move(lines)) {}
 
   /// InvalidArgument, with a sentence, when `file` cannot be read, is no key or can be read by everybody.
   static Result<Key> read(const std::string& file);
@@ -32,14 +27,14 @@ class Key {
   /// The same, but a key that is not for this user is an error: without one, a server would let everybody in.
   static Result<std::optional<Key>> find_for_server(const std::string& file);
 
-  /// Each line of the file has one: all are accepted, and the first is used to connect.
-  const std::vector<Secret>& secrets() const { return secrets_; }
-  const Secret* secret_of(std::string_view name) const;
+  const KeyLines& lines() const { return lines_; }
+  const std::vector<SharedSecret>& secrets() const { return lines_.secrets; }
+  void keep_only_last() { lines_ = lines_.only_last(); }
   /// Root, the user of this process, and whoever could read the file when this process did.
   bool is_for(const Person& person) const;
 
  private:
-  std::vector<Secret> secrets_;
+  KeyLines lines_;
   Readers readers_;
 };
 

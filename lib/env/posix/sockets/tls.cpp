@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #include <boost/asio/error.hpp>
 #include <cerrno>
@@ -31,12 +32,14 @@ constexpr std::size_t kReadAtOnceMax = 1u << 20;
 /// TLS allows 24 million records under the same keys with this cipher (RFC 8446, 5.5).
 constexpr std::size_t kNewKeysAfter = std::size_t{64} << 30;
 
-TlsContext* context_of(SSL* session) {
-  return static_cast<TlsContext*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(session)));
+/// 0 if there is no such descriptor.
+ino_t inode_of_socket(int socket) {
+  struct stat status {};
+  return ::fstat(socket, &status) == 0 ? status.st_ino : 0;
 }
 
 /// What OpenSSL takes for an earlier session that both sides remember. Null when it has no memory.
-SSL_SESSION* make_remembered(SSL* session, const Key::Secret& secret) {
+SSL_SESSION* make_remembered(SSL* session, const SharedSecret& secret) {
   const SSL_CIPHER* cipher = SSL_CIPHER_find(session, kCipherNumber.data());
   SSL_SESSION* made = SSL_SESSION_new();
   const auto* bytes = reinterpret_cast<const unsigned char*>(secret.bytes.data());
@@ -47,28 +50,12 @@ SSL_SESSION* make_remembered(SSL* session, const Key::Secret& secret) {
   return nullptr;
 }
 
-int show_key(SSL* session, const EVP_MD* /*hash*/, const unsigned char** name, std::size_t* name_size,
-             SSL_SESSION** remembered) {
-  const Key::Secret& secret = context_of(session)->key().secrets().front();
-  *name = reinterpret_cast<const unsigned char*>(secret.name.data());
-  *name_size = secret.name.size();
-  *remembered = make_remembered(session, secret);
-  return *remembered != nullptr ? 1 : 0;
-}
-
-int find_key(SSL* session, const unsigned char* name, std::size_t name_size, SSL_SESSION** remembered) {
-  const Key::Secret* secret = context_of(session)->key().secret_of({reinterpret_cast<const char*>(name), name_size});
-  *remembered = secret == nullptr ? nullptr : make_remembered(session, *secret);
-  return 1;  // without one it goes on to certificates, which nobody has
-}
-
-SSL_CTX* make_context(const SSL_METHOD* method, TlsContext* owner) {
+SSL_CTX* make_context(const SSL_METHOD* method) {
   SSL_CTX* context = SSL_CTX_new(method);
   MENDFS_ASSERT(context != nullptr);
   const bool is_set = SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
                       SSL_CTX_set_ciphersuites(context, kCipher) == 1 && SSL_CTX_set1_groups_list(context, kCurve) == 1;
   MENDFS_ASSERT(is_set);
-  SSL_CTX_set_app_data(context, owner);
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   // Messages say how long they are, so a cut is seen without a last word of TLS.
@@ -113,9 +100,9 @@ std::string explain_failure() {
     case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
     case SSL_R_NO_SHARED_CIPHER:
     case SSL_R_BINDER_DOES_NOT_VERIFY:
-      return "it has another key: every host needs the same file (--key)";
+      return std::string(kHasAnotherKey);
     case 0:
-      return "the connection ended while the keys were compared";
+      return std::string(kHasHungUp);
     default:
       break;
   }
@@ -127,14 +114,39 @@ std::string explain_failure() {
 
 }  // namespace
 
+struct TlsSession::Calls {
+  static TlsSession& owner_of(SSL* session) { return *static_cast<TlsSession*>(SSL_get_app_data(session)); }
+
+  static int show_key(SSL* session, const EVP_MD* /*hash*/, const unsigned char** name, std::size_t* name_size,
+                      SSL_SESSION** remembered) {
+    TlsSession& self = owner_of(session);
+    const std::vector<SharedSecret>& secrets = self.context_.key().secrets();
+    const SharedSecret& secret = self.side_ == TlsSide::ConnectsWithNewKey ? secrets.back() : secrets.front();
+    self.secret_name_ = secret.name;
+    *name = reinterpret_cast<const unsigned char*>(self.secret_name_.data());
+    *name_size = self.secret_name_.size();
+    *remembered = make_remembered(session, secret);
+    return *remembered != nullptr ? 1 : 0;
+  }
+
+  /// A peer may name several. OpenSSL asks until one is found, and the peer must prove that one.
+  static int find_key(SSL* session, const unsigned char* name, std::size_t name_size, SSL_SESSION** remembered) {
+    TlsSession& self = owner_of(session);
+    const std::optional<SharedSecret> secret = self.context_.find({reinterpret_cast<const char*>(name), name_size});
+    self.secret_name_ = secret ? secret->name : "";
+    *remembered = secret ? make_remembered(session, *secret) : nullptr;
+    return 1;  // without one it goes on to certificates, which nobody has
+  }
+};
+
 TlsContext::TlsContext(Key key)
     : key_(std::move(key)),
-      connecting_(make_context(TLS_client_method(), this)),
-      accepting_(make_context(TLS_server_method(), this)) {
+      connecting_(make_context(TLS_client_method())),
+      accepting_(make_context(TLS_server_method())) {
   // A server without the key could show a certificate: none is good.
   SSL_CTX_set_verify(connecting_, SSL_VERIFY_PEER, nullptr);
-  SSL_CTX_set_psk_use_session_callback(connecting_, show_key);
-  SSL_CTX_set_psk_find_session_callback(accepting_, find_key);
+  SSL_CTX_set_psk_use_session_callback(connecting_, TlsSession::Calls::show_key);
+  SSL_CTX_set_psk_find_session_callback(accepting_, TlsSession::Calls::find_key);
 }
 
 TlsContext::~TlsContext() {
@@ -142,17 +154,44 @@ TlsContext::~TlsContext() {
   SSL_CTX_free(accepting_);
 }
 
+void TlsContext::replace_key(Key key) {
+  for (const TlsSession* session : *sessions_) {
+    const std::string& name = session->secret_name();
+    if (key_.lines().find(name) != nullptr && key.lines().find(name) == nullptr) session->hang_up();
+  }
+  key_ = std::move(key);
+}
+
+std::optional<SharedSecret> TlsContext::find(std::string_view name) const {
+  if (const SharedSecret* secret = key_.lines().find(name)) return *secret;
+  return find_token_ ? find_token_(name) : std::nullopt;
+}
+
 TlsSession::TlsSession(TlsContext& context, TlsSide side, int socket)
     : context_(context),
+      sessions_(context.sessions_),
+      side_(side),
       socket_(socket),
-      session_(SSL_new(side == TlsSide::Connects ? context.connecting_ : context.accepting_)) {
+      socket_inode_(inode_of_socket(socket)),
+      session_(SSL_new(side == TlsSide::Accepts ? context.accepting_ : context.connecting_)) {
   BIO* const source = BIO_new_socket(socket, BIO_NOCLOSE);
   MENDFS_ASSERT(session_ != nullptr && source != nullptr);
   SSL_set_bio(session_, source, make_sink(&sealed_));
-  side == TlsSide::Connects ? SSL_set_connect_state(session_) : SSL_set_accept_state(session_);
+  SSL_set_app_data(session_, this);
+  side == TlsSide::Accepts ? SSL_set_accept_state(session_) : SSL_set_connect_state(session_);
+  sessions_->insert(this);
 }
 
-TlsSession::~TlsSession() { SSL_free(session_); }
+TlsSession::~TlsSession() {
+  sessions_->erase(this);
+  SSL_free(session_);
+}
+
+/// Whoever reads or writes hears of it.
+void TlsSession::hang_up() const {
+  // Its owner may have closed the descriptor, which may be another's by now.
+  if (inode_of_socket(socket_) == socket_inode_) ::shutdown(socket_, SHUT_RDWR);
+}
 
 TlsSession::Step TlsSession::introduce() {
   while (true) {

@@ -6,9 +6,13 @@
 #include <array>
 #include <boost/asio/buffer.hpp>
 #include <boost/system/error_code.hpp>
+#include <functional>
 #include <memory>
+#include <optional>
+#include <set>
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "env/posix/sockets/key.h"
 
@@ -16,6 +20,9 @@ struct ssl_ctx_st;
 struct ssl_st;
 
 namespace mendfs {
+
+class KeyKeeper;
+class TlsSession;
 
 /// What the connections of one process have in common.
 class TlsContext {
@@ -25,10 +32,21 @@ class TlsContext {
   TlsContext(const TlsContext&) = delete;
 
   const Key& key() const { return key_; }
+  /// Connections end if they were made with a secret that `key` does not have.
+  void replace_key(Key key);
+
+  /// Gives the secret of a valid token, by its name. Who connects may then prove that instead of the key.
+  using FindToken = std::function<std::optional<SharedSecret>(std::string_view name)>;
+  void find_tokens_with(FindToken find) { find_token_ = std::move(find); }
 
  private:
   friend class TlsSession;
+  std::optional<SharedSecret> find(std::string_view name) const;
+
   Key key_;
+  FindToken find_token_;
+  /// Shared with them: a session that the loop still holds may be destroyed later than this.
+  std::shared_ptr<std::set<TlsSession*>> sessions_ = std::make_shared<std::set<TlsSession*>>();
   ssl_ctx_st* connecting_;
   ssl_ctx_st* accepting_;
   std::string spare_;                   // room for sealed bytes: passes from session to session
@@ -39,9 +57,14 @@ class TlsContext {
 struct Access {
   std::shared_ptr<TlsContext> tls;      // null: it has no key, and lets everybody in
   std::optional<Address> open_address;  // here its server gives everybody what is public (Rights::Public)
+  std::shared_ptr<KeyKeeper> keeper;    // of `tls`; null: the key stays as it is
+  bool is_always_sealed = false;        // it shows its key also to servers of its own machine
 };
 
-enum class TlsSide { Connects, Accepts };
+/// TlsSession::failure(), if the other side has only gone.
+constexpr std::string_view kHasHungUp = "the connection ended while the keys were compared";
+
+enum class TlsSide { Connects, ConnectsWithNewKey, Accepts };
 
 /// One connection. Reads from the socket, and writes to it, what is sealed; never waits. Outlived by its context.
 class TlsSession {
@@ -58,6 +81,8 @@ class TlsSession {
   Step introduce();
   /// Why introduce() failed, as the end of a sentence about the other side.
   const std::string& failure() const { return failure_; }
+  /// After the introduction: the name of the key, or of the token, that both sides have proved.
+  const std::string& secret_name() const { return secret_name_; }
 
   /// As read(2) into `room`: would_block when nothing is there, eof at the end.
   std::size_t read(std::span<const boost::asio::mutable_buffer> room, error_code& error);
@@ -67,13 +92,21 @@ class TlsSession {
   std::size_t write(std::span<const boost::asio::const_buffer> pieces, error_code& error);
 
  private:
+  friend class TlsContext;
+  /// What OpenSSL calls.
+  struct Calls;
+  void hang_up() const;
   bool seal(std::span<const boost::asio::const_buffer> pieces);
   bool seal_record(const void* data, std::size_t size);
   bool send_sealed(error_code& error);
 
   TlsContext& context_;
+  std::shared_ptr<std::set<TlsSession*>> sessions_;
+  TlsSide side_;
   int socket_;
+  ino_t socket_inode_;
   ssl_st* session_;
+  std::string secret_name_;
   std::string failure_;
   bool has_more_ = true;         // it may have come with the last word of the introduction
   std::string sealed_;           // to be sent

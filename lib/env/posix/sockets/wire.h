@@ -30,6 +30,11 @@ class Wire {
   /// To wait, to close, and to ask about the other side.
   Socket& socket() { return socket_; }
   const Socket& socket() const { return socket_; }
+  /// As TlsSession's; empty if it is not sealed.
+  const std::string& secret_name() const {
+    static const std::string none;
+    return tls_ ? tls_->secret_name() : none;
+  }
   /// For a wire of the same descriptor.
   std::unique_ptr<TlsSession> take_tls() { return std::move(tls_); }
 

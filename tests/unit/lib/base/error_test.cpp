@@ -55,7 +55,7 @@ TEST_CASE("each code has a name of its own, and only Ok has no errno", "[error]"
     ++known;
     CHECK(names.insert(name).second);
   }
-  CHECK(known == 31);
+  CHECK(known == 32);
 }
 
 TEST_CASE("errors of POSIX go to errno and back", "[error]") {
@@ -68,6 +68,7 @@ TEST_CASE("errors of POSIX go to errno and back", "[error]") {
   CHECK(error_from_errno(EDQUOT, "write a/b").code == ErrorCode::NoSpace);
   CHECK(error_from_errno(EXFULL, "x").code == ErrorCode::Io);
   CHECK(error_from_errno(EMFILE, "open x").code == ErrorCode::Unavailable);
+  CHECK(to_errno(ErrorCode::OverQuota) == EDQUOT);
   CHECK(to_errno(ErrorCode::Stale) == ESTALE);
   CHECK(to_errno(ErrorCode::Corruption) == EIO);
 }

@@ -35,6 +35,16 @@ struct Idle : Mounted {
   void move(std::uint32_t block_size, ErrorCode answer = ErrorCode::Stale) {
     cluster.forget_data(cluster.move_data(inode, block_size), answer);
   }
+  /// The file gets a new top, which is answered. The dataservers have sealed the old one.
+  InodeNumber freeze() {
+    protocol::Attributes& known = cluster.names.inodes.at(inode);
+    CutList sealed = known.cuts;
+    sealed.add({sealed.number() + 1, kEndless});
+    for (FakeStore& store : cluster.stores) store.gone[known.data()] = ErrorCode::Stale;
+    known.below.insert(known.below.begin(), {known.data(), sealed, kEndless});
+    ++known.change;
+    return known.moved_data = cluster.names.next_inode++;
+  }
   /// The next bytes of the file as it should be.
   void overwrite(std::uint64_t offset, std::size_t size, unsigned seed, WriteFlags flags = {}) {
     const std::vector<std::byte> bytes = pattern(size, seed);
@@ -134,6 +144,30 @@ TEST_CASE("an fsync after a move says whether a power cut took bytes before it",
   const Result<void> synced = mount.cluster.run(mount.filesystem->fsync(mount.file.handle, true));
   CHECK(synced.code() == (is_lost ? ErrorCode::Io : ErrorCode::Ok));
   CHECK(mount.cluster.run(mount.filesystem->fsync(mount.file.handle, true)));
+}
+
+// The numbers are those of the table in docs/decisions/0030-layers.md.
+TEST_CASE("6: an fsync under a new top is also for the bytes of the old one", "[client]") {
+  Idle mount(512);
+  mount.freeze();
+  mount.overwrite(0, 512, 2);
+  mount.flush(mount.file.handle);
+  for (const FakeStore& store : mount.cluster.stores) REQUIRE(store.synced < store.position);
+  REQUIRE(mount.cluster.run(mount.filesystem->fsync(mount.file.handle, true)));
+  // Also the one that has nothing of the new top.
+  for (const FakeStore& store : mount.cluster.stores) CHECK(store.synced == store.position);
+}
+
+TEST_CASE("7: a hole that is on its way when the file gets a new top is made there", "[client]") {
+  Idle mount(512);
+  mount.overwrite(0, 512, 2);
+  mount.flush(mount.file.handle);
+  const InodeNumber top = mount.freeze();
+  REQUIRE(mount.cluster.run(mount.filesystem->allocate(mount.file.handle, AllocateMode::PunchHole, 4096, 4096)));
+  mount.flush(mount.file.handle);
+  for (BlockIndex block = 8; block < 16; ++block)
+    for (const Slot slot : mount.cluster.holders(block, mount.file.attributes.layout))
+      CHECK(mount.cluster.stores[slot].blocks.at({top, block}).is_hole);
 }
 
 TEST_CASE("a copy of a moved file has its bytes", "[client]") {

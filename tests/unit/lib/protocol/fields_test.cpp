@@ -132,7 +132,7 @@ TEST_CASE("packed values are little-endian, without names or padding", "[fields]
 TEST_CASE("what no sender means is Malformed", "[fields]") {
   CHECK(unpack<bool>(std::string("\2", 1)).code() == ErrorCode::Malformed);
   CHECK(unpack<RunKind>(std::string("\2", 1)).ok());
-  CHECK(unpack<RunKind>(std::string("\3", 1)).code() == ErrorCode::Malformed);
+  CHECK(unpack<RunKind>(std::string("\4", 1)).code() == ErrorCode::Malformed);
   CHECK(unpack<std::optional<bool>>(std::string("\2\1", 2)).code() == ErrorCode::Malformed);
   CHECK(unpack<std::uint32_t>(std::string("\0\0\0\0\0", 5)).code() == ErrorCode::Malformed);
 }

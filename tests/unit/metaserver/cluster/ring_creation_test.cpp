@@ -43,6 +43,13 @@ TEST_CASE("a ring is made of blank servers that say what the mount says", "[ring
   CHECK(check_candidates(fitting()).ok());
 }
 
+TEST_CASE("servers that were started with --join take any place", "[ring]") {
+  std::vector<Candidate> candidates = fitting();
+  candidates[1].identity->index = protocol::kAnySlot;
+  candidates[1].identity->slot_count = 1;
+  CHECK(check_candidates(candidates).ok());
+}
+
 TEST_CASE("servers that do not answer are all named", "[ring]") {
   std::vector<Candidate> candidates = fitting();
   candidates[0].identity.reset();

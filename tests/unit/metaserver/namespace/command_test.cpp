@@ -75,7 +75,22 @@ std::vector<Command> one_of_each() {
       SetPool{{}, {{1, 5}}, {{{{0, 1}, {1, 0}}, 7}}},
       EndRings{{1, 2}},
       CountInodes{5},
-      ChangeUser{ChangeUser::Change::Rotate, {"ann", "key", "secret", 5, {6}, "/a", true}}};
+      ChangeUser{ChangeUser::Change::Rotate, {"ann", "key", "secret", 5, {6}, "/a", true}},
+      CountNames{5},
+      SetFolder{5, {6, 7, 8}},
+      DropTrash{{5, 6}, Shortage{2}},
+      RestoreTrash{{{5, 6}}},
+      RestoreVersion{5, 6, {7, 8}, "client"},
+      ThawFile{5},
+      SettleCopy{5, 6},
+      TidyLayer{5, LayerStep::Merge},
+      EndMerge{5, 6},
+      protocol::CloneRequest{{}, 5, 6, 7, 8, 9},
+      TakeSnapshot{5, "monday", true},
+      AdvanceSnapshot{5, AdvanceSnapshot::Step::Free},
+      SetSchedule{5, {6, 7, 8}},
+      TrashOrphans{{{{5, {}}, {}, 6}}, 7},
+      EndCensus{{5, 6, 7, 8, {9, 10, true}}}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {
@@ -131,7 +146,8 @@ TEST_CASE("only what clients ask has a call", "[namespace]") {
         std::holds_alternative<EndLocks>(command.body) || std::holds_alternative<MoveSlot>(command.body) ||
         std::holds_alternative<UpdateVersion>(command.body) || std::holds_alternative<KeepBytes>(command.body) ||
         std::holds_alternative<FenceSession>(command.body) ||
-        command.body.index() >= Command::Body(AcceptLoss{}).index();
+        (command.body.index() >= Command::Body(AcceptLoss{}).index() &&
+         !is_one_of<protocol::CloneRequest>(command.body));
     CHECK((call_of(command) != nullptr) == !is_own);
   }
 }

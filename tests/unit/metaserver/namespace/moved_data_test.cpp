@@ -73,9 +73,9 @@ TEST_CASE_METHOD(MovedDataFixture, "dataservers are told where the bytes are bef
                  "[namespace]") {
   const InodeNumber inode = file_of(300);
   const Attributes copy = filled_copy_of(inode, set_anew(kRootInode));
-  CHECK_FALSE(*names->is_being_moved(inode));
+  CHECK(*names->untold_move(inode) == 0);
   REQUIRE(move(inode, copy.inode) == ErrorCode::Ok);
-  CHECK(*names->is_being_moved(inode));
+  CHECK(*names->untold_move(inode) != 0);
   const std::vector<PendingCuts> deletions = *names->deletions(0, 10);
   REQUIRE(deletions.size() == 1);
   CHECK(deletions[0].inode == copy.inode);
@@ -83,7 +83,7 @@ TEST_CASE_METHOD(MovedDataFixture, "dataservers are told where the bytes are bef
   CHECK(deletions[0].record.deleted);
   CHECK(deletions[0].record.moved_to == DataPlace{copy.inode, copy.layout});
   REQUIRE(apply(ForgetInode{copy.inode}).code == ErrorCode::Ok);
-  CHECK_FALSE(*names->is_being_moved(inode));
+  CHECK(*names->untold_move(inode) == 0);
   CHECK(names->deletions(0, 10)->empty());
 }
 

@@ -121,6 +121,10 @@ TEST_CASE("each checksum has its check value, however its bytes come", "[s3]") {
 TEST_CASE("a key is the path of a file in its bucket", "[s3]") {
   CHECK(key_of("b", "a/b c")->path == std::vector<std::string>{"b", "a", "b c"});
   CHECK(key_of("b", "a/")->is_folder);
+  CHECK(as_key("caf\xE9 \u00E9") == "caf\U0010FEE9 \u00E9");
+  for (const std::string name : {"caf\xE9", "\x80\xFF", "\xED\xA0\x80", "\xF4\x8F\xBB", "\U0010FEE9", "\U0010FF00"})
+    CHECK(new_key_of("b", as_key(name))->path.back() == name);
+  CHECK(code_of(key_of("b", "\U0010FEC3\U0010FEA9")) == "InvalidArgument");  // a second key for "\u00E9"
   for (const char* key :
        {"a//b", "/a", "/", "a//", "../x", "a/./b", ".s3-uploads/x", "a/.upload-0123456789abcdef", "\xe9"})
     CHECK(code_of(new_key_of("b", key)) == "InvalidArgument");

@@ -1,4 +1,4 @@
-#include "gateway/files/rights.h"
+#include "protocol/meta/rights.h"
 
 #include <sys/stat.h>
 
@@ -6,7 +6,7 @@
 #include <cstring>
 #include <optional>
 
-namespace mendfs::gateway {
+namespace mendfs::protocol {
 namespace {
 
 constexpr unsigned kAll = kMayRead | kMayWrite | kMaySearch;
@@ -48,7 +48,7 @@ std::optional<unsigned> granted_by_acl(const User& user, std::uint32_t owning_gr
   return granted;
 }
 
-unsigned granted_to(const User& user, const protocol::Attributes& inode, std::string_view acl, unsigned wanted) {
+unsigned granted_to(const User& user, const Attributes& inode, std::string_view acl, unsigned wanted) {
   if (user.uid == inode.uid) return inode.mode >> 6 & kAll;
   // Linux does not look at an ACL whose mask leaves nothing (fs/namei.c, acl_permission_check()).
   if (!acl.empty() && (inode.mode & S_IRWXG) != 0)
@@ -60,7 +60,7 @@ unsigned granted_to(const User& user, const protocol::Attributes& inode, std::st
 
 bool User::is_in(std::uint32_t group) const { return std::find(groups.begin(), groups.end(), group) != groups.end(); }
 
-bool may(const User& user, const protocol::Attributes& inode, std::string_view acl, unsigned wanted) {
+bool may(const User& user, const Attributes& inode, std::string_view acl, unsigned wanted) {
   if (user.is_root()) {
     // Root runs only what somebody may run.
     const bool is_program = S_ISDIR(inode.mode) || (inode.mode & (S_IXUSR | S_IXGRP | S_IXOTH)) != 0;
@@ -69,8 +69,8 @@ bool may(const User& user, const protocol::Attributes& inode, std::string_view a
   return (granted_to(user, inode, acl, wanted) & wanted) == wanted;
 }
 
-bool may_take_name(const User& user, const protocol::Attributes& directory, const protocol::Attributes& inode) {
+bool may_take_name(const User& user, const Attributes& directory, const Attributes& inode) {
   return (directory.mode & S_ISVTX) == 0 || user.is_root() || user.uid == inode.uid || user.uid == directory.uid;
 }
 
-}  // namespace mendfs::gateway
+}  // namespace mendfs::protocol

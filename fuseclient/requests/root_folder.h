@@ -1,0 +1,36 @@
+// The folder that is mounted (-o subdir). The kernel calls the root of every mount node 1, so that folder and the root
+// of the filesystem swap their numbers on the way from the kernel and back. All other code knows only inodes.
+#pragma once
+
+#include <linux/fuse.h>
+
+#include <string>
+
+#include "base/error.h"
+#include "client/filesystem.h"
+#include "env/task.h"
+#include "fuseclient/system/mount_options.h"
+
+namespace mendfs::fuse {
+
+class RootFolder {
+ public:
+  explicit RootFolder(InodeNumber inode = kRootInode) : inode_(inode) {}
+
+  /// The kernel's node of an inode, and the inode of a node. Any thread.
+  InodeNumber swapped(InodeNumber number) const {
+    if (number == kRootInode) return inode_;
+    return number == inode_ ? kRootInode : number;
+  }
+  /// A whole request, as it came from the kernel: the directories that it names become inodes.
+  void translate(fuse_in_header& request) const;
+
+ private:
+  InodeNumber inode_;
+};
+
+/// The folder of `options.subdir`. In a filesystem that has no names yet it is made, for this user. Otherwise a missing
+/// one is taken for a typing error.
+Task<Result<RootFolder>> find_root_folder(client::Filesystem* filesystem, MountOptions options);
+
+}  // namespace mendfs::fuse

@@ -1,0 +1,31 @@
+// Small files that are read and replaced in one piece: settings and keys. Each call waits for the disk.
+#pragma once
+
+#include <sys/types.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/error.h"
+
+namespace mendfs {
+
+/// Who may do what with a file.
+struct FileRights {
+  static constexpr id_t kWriter = static_cast<id_t>(-1);
+  mode_t mode = 0644;
+  uid_t user = kWriter;
+  gid_t group = kWriter;
+  std::string acl = {};  // as the kernel gives it; empty: none
+};
+/// Nothing if the file cannot be looked at.
+std::optional<FileRights> rights_of_file(const std::string& path);
+
+/// NotFound if it is not there. TooBig above a MiB.
+Result<std::string> read_whole(const std::string& path);
+/// After a crash the file is the old or the new one. Nobody else can read a part of it before it has its rights. A
+/// symbolic link stays, and its target is replaced.
+Result<void> write_whole(const std::string& path, std::string_view content, const FileRights& rights);
+
+}  // namespace mendfs

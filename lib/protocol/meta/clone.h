@@ -1,0 +1,48 @@
+// Clones: an empty file gets the bytes of another one without a copy (docs/decisions/0030-layers.md). As meta.h.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "block/types.h"
+#include "protocol/meta/meta_reply.h"
+
+namespace mendfs::protocol {
+
+/// A file that would have more layers below its top is not cloned.
+constexpr std::size_t kLayerCountMax = 32;
+
+/// Busy: somebody has the source open for writing, or a file has changed. InvalidArgument: they are kept in different
+/// ways, or the target is not fit. TooManyLinks: the source has too many layers.
+struct CloneRequest {
+  static constexpr const char* kMethod = "fs.clone";
+  static constexpr bool kMayChange = true;
+  struct Answer {
+    Attributes attributes;            // of the target
+    std::uint64_t source_change = 0;  // Attributes::content_change
+    template <class V>
+    void fields(V& v) {
+      v("attributes", attributes);
+      v("source_change", source_change);
+    }
+  };
+  using Reply = Answer;
+  CallHeader call;
+  InodeNumber inode = 0;  // the target, which only this session has open for writing
+  InodeNumber source = 0;
+  std::uint64_t size = kEndless;  // so many bytes from the beginning, at most
+  // To make an earlier clone longer: what its answer said of the contents of both. Else the target must be empty.
+  std::optional<std::uint64_t> source_change = std::nullopt;
+  std::optional<std::uint64_t> target_change = std::nullopt;
+  template <class V>
+  void fields(V& v) {
+    v("call", call);
+    v("inode", inode);
+    v("source", source);
+    v("size", size);
+    v("source_change", source_change);
+    v("target_change", target_change);
+  }
+};
+
+}  // namespace mendfs::protocol

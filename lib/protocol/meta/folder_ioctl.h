@@ -1,0 +1,23 @@
+// How users without the key ask a FolderRequest: by an ioctl(2) on a folder of a mount. The mount puts that folder in
+// as `top`, and the caller as `user`.
+#pragma once
+
+#include <sys/ioctl.h>
+
+#include <array>
+#include <cstdint>
+
+#include "protocol/meta/folder.h"
+
+namespace mendfs::protocol {
+
+/// The packed request goes in, and pack_answer() comes out. The number of an ioctl has 14 bits for this size.
+struct FolderIoctl {
+  std::uint32_t size = 0;
+  std::array<char, 16'376> bytes{};
+};
+static_assert(sizeof(FolderIoctl) >= kFolderReplySizeMax + 256);
+
+constexpr unsigned kFolderIoctl = _IOWR('m', 0xf5, FolderIoctl);
+
+}  // namespace mendfs::protocol

@@ -1,0 +1,129 @@
+#include "mend/base/folder_calls.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <iterator>
+#include <memory>
+#include <utility>
+
+#include "base/text.h"
+#include "env/future.h"
+#include "protocol/meta/folder_ioctl.h"
+
+namespace mendfs::mend {
+namespace {
+
+using protocol::FolderReply;
+using protocol::FolderRequest;
+
+/// The folders of its mount in which a path may begin, the highest first: what has had the name of a folder is only
+/// seen from above.
+Result<std::vector<std::filesystem::path>> tops_for(const std::filesystem::path& path) {
+  std::vector<std::filesystem::path> tops;
+  std::optional<dev_t> device;
+  for (std::filesystem::path at = path;; at = at.parent_path()) {
+    struct stat status {};
+    if (::stat(at.c_str(), &status) == 0) {
+      if (device.value_or(status.st_dev) != status.st_dev) break;
+      device = status.st_dev;
+      if (S_ISDIR(status.st_mode)) tops.push_back(at);
+    }
+    if (!at.has_relative_path()) break;
+  }
+  if (tops.empty() || mount_around(tops.front().string()).empty())
+    return Error{ErrorCode::InvalidArgument, "this leads out of the mount"};
+  std::ranges::reverse(tops);
+  return tops;
+}
+
+Result<FolderReply> ask_at(int folder, const FolderRequest& request) {
+  const auto message = std::make_unique<protocol::FolderIoctl>();
+  const std::string packed = pack(request);
+  if (packed.size() > message->bytes.size()) return Error{ErrorCode::NameTooLong, "the path is too long"};
+  message->size = static_cast<std::uint32_t>(packed.copy(message->bytes.data(), packed.size()));
+  if (::ioctl(folder, protocol::kFolderIoctl, message.get()) == 0)
+    return protocol::unpack_answer(
+        std::string_view(message->bytes.data(), message->bytes.size()).substr(0, message->size));
+  if (errno == ENOTTY) return Error{ErrorCode::NotSupported, "the mount is of an older version: mount it anew"};
+  return error_from_errno(errno, "the mount does not answer");
+}
+
+Result<FolderReply> ask_through_mount(const std::string& typed, FolderRequest request) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(typed, error);
+  if (!error) path = std::filesystem::weakly_canonical(path, error);
+  if (error) return error_from_errno(error.value(), "cannot get there");
+  if (!path.has_filename()) path = path.parent_path();
+  MENDFS_TRY(const std::vector<std::filesystem::path> tops, tops_for(path));
+  for (const std::filesystem::path& top : tops) {
+    const int folder = ::open(top.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder < 0) continue;
+    request.path = path.lexically_relative(top).string();
+    Result<FolderReply> reply = ask_at(folder, request);
+    ::close(folder);
+    return reply;
+  }
+  return Error{ErrorCode::AccessDenied, "you may read no folder of the mount on the way there"};
+}
+
+Task<Result<FolderReply>> ask_metaserver(Servers* servers, FolderRequest request) {
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(rpc::Bytes{pack(request)});
+  const Duration timeout = request.only_reads() ? Servers::kChangeTimeout : protocol::kFolderChangeWaitMax;
+  MENDFS_CO_TRY(const rpc::Value answer,
+                co_await servers->change(FolderRequest::kMethod, std::move(parameters), timeout));
+  const rpc::Bytes* packed = answer.get<rpc::Bytes>();
+  co_return protocol::unpack_answer(packed != nullptr ? packed->bytes : "");
+}
+
+}  // namespace
+
+CLI::Option* add_target(CLI::App& app, Target& target, const std::string& description, Choice& choice) {
+  const auto take = [&target, &choice](const std::string& path) {
+    target.path = path;
+    while (target.path.size() > 1 && target.path.back() == '/') target.path.pop_back();
+    target.is_in_mount = !mount_around(path).empty();
+    if (!target.is_in_mount) choice.path = &target.path;
+  };
+  return app.add_option_function<std::string>("path", take, description + ", in a mount or as /path from the root")
+      ->type_name("PATH")
+      ->required();
+}
+
+Task<Result<FolderReply>> ask_folder(Servers* servers, Target target, FolderRequest request) {
+  const std::string lister = request.is_about_snapshots() ? "snapshot" : "trash";
+  Result<FolderReply> reply = Error{};
+  if (target.is_in_mount) {
+    reply = ask_through_mount(target.path, std::move(request));
+  } else {
+    request.path = target.path;
+    request.client = "mend";
+    reply = co_await ask_metaserver(servers, std::move(request));
+  }
+  const ErrorCode code = reply.code();
+  if (code == ErrorCode::Ok || code == ErrorCode::Unavailable || code == ErrorCode::NotSupported) co_return reply;
+  if (code == ErrorCode::OutcomeUnknown)
+    co_return Error{code, reply.error().message + "; some of it may be done: see mend " + lister + " list"};
+  co_return about(as_one_line(target.path), Error(ErrorCode::Refused, reply.error().message));
+}
+
+Task<Result<FolderReply>> ask_all_pages(Servers* servers, Target target, FolderRequest request) {
+  MENDFS_CO_TRY(FolderReply all, co_await ask_folder(servers, target, request));
+  while (!all.next.empty()) {
+    request.after = all.next;
+    MENDFS_CO_TRY(FolderReply page, co_await ask_folder(servers, target, request));
+    std::ranges::move(page.entries, std::back_inserter(all.entries));
+    std::ranges::move(page.snapshots, std::back_inserter(all.snapshots));
+    std::ranges::move(page.changes, std::back_inserter(all.changes));
+    all.left += page.left;
+    all.next = std::move(page.next);
+  }
+  co_return all;
+}
+
+}  // namespace mendfs::mend

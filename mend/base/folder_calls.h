@@ -1,0 +1,26 @@
+// Asks about a path and all below it (protocol/meta/folder.h). A path in a mount is asked about through that mount,
+// with the rights of the user, who needs no key. A path from the root goes to the metaserver, with all rights.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "mend/base/command.h"
+#include "protocol/meta/folder.h"
+
+namespace mendfs::mend {
+
+struct Target {
+  std::string path;  // as the user would type it again
+  bool is_in_mount = false;
+};
+
+/// Instead of add_path(). `target` outlives the choice.
+CLI::Option* add_target(CLI::App& app, Target& target, const std::string& description, Choice& choice);
+
+/// Errors as those of Servers::change(). A refusal names the path.
+Task<Result<protocol::FolderReply>> ask_folder(Servers* servers, Target target, protocol::FolderRequest request);
+/// The same with the entries of all pages.
+Task<Result<protocol::FolderReply>> ask_all_pages(Servers* servers, Target target, protocol::FolderRequest request);
+
+}  // namespace mendfs::mend

@@ -1,0 +1,38 @@
+// Sums, quotas, the trash and versions, as people type and read them. Pure, but for the names of users and the time
+// zone.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "protocol/meta/folder.h"
+#include "rpc/value.h"
+
+namespace mendfs::mend {
+
+/// "24h", "30m", "7d", "off" or "inherit", as FolderSettings::trash. InvalidArgument.
+Result<std::int64_t> parse_retention(std::string_view text);
+/// "24 hours", "90 seconds".
+std::string time_span_text(std::int64_t nanoseconds);
+/// "2026-03-01 14:05:09".
+std::string moment_text(std::int64_t nanoseconds);
+/// "512 B", "1.5 GiB".
+std::string bytes_text(std::uint64_t size);
+/// "file", "directory", "symlink" or "other".
+const char* kind_of_mode(std::uint32_t mode);
+/// "3 files, 1 folder, 1.5 GiB".
+std::string amount_text(const protocol::Amount& amount);
+
+// Lines, each with its end. `path`: as it was typed.
+std::string describe_settings(const protocol::FolderReply& reply);
+std::string describe_trash(const std::string& path, const protocol::FolderReply& reply);
+std::string describe_restore(const std::string& path, const protocol::FolderReply& reply, bool was_all);
+std::string describe_versions(const std::string& path, const protocol::FolderReply& reply);
+
+// For --json.
+rpc::Struct members_of_amount(const protocol::FolderReply& reply);
+rpc::Struct members_of_settings(const protocol::FolderReply& reply);
+rpc::Struct members_of_entry(const protocol::FolderReply& reply, const protocol::TrashEntry& entry);
+
+}  // namespace mendfs::mend

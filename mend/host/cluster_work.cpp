@@ -1,0 +1,236 @@
+#include "mend/host/cluster_work.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstring>
+#include <utility>
+
+#include "cli/known_metaservers.h"
+#include "env/future.h"
+#include "env/posix/sockets/key_lines.h"
+#include "env/posix/system/whole_file.h"
+#include "mend/base/answer.h"
+#include "mend/base/folder_calls.h"
+#include "mend/cluster/meta_text.h"
+#include "mend/host/this_host.h"
+#include "mend/host/tokens.h"
+#include "protocol/meta/session.h"
+#include "rpc/xml.h"
+
+namespace mendfs::mend {
+namespace {
+
+constexpr Duration kLookAgainAfter = std::chrono::milliseconds(500);
+/// For a server to start, or for an election.
+constexpr Duration kAbsenceMax = std::chrono::seconds(30);
+/// Another host may be taking the same step. That shows soon.
+constexpr Duration kRefusalMax = std::chrono::seconds(2);
+
+Result<void> read_group(ClusterView& view, const rpc::Struct& status) {
+  for (const rpc::Struct& member : structs(status, "members")) {
+    MENDFS_TRY(Address address, parse_address(text(member, "address")));
+    view.members.push_back({.address = std::move(address),
+                            .votes = flag(member, "votes"),
+                            .answers = member_answers(member) && !flag(member, "is_replaced"),
+                            .leads = text(member, "address") == text(status, "leader")});
+  }
+  return {};
+}
+
+/// Only those that have a key tell.
+Task<void> ask_members_for_hosts(Servers* servers, ClusterView* view) {
+  std::vector<Address> answering;
+  for (const ClusterView::Metaserver& member : view->members)
+    if (member.answers) answering.push_back(member.address);
+  const std::vector<ServerKeys> answers = co_await ask_for_keys(servers, std::move(answering));
+  for (ClusterView::Metaserver& member : view->members)
+    for (const ServerKeys& told : answers)
+      if (told.address == member.address && told.report) member.host = told.report->server.host();
+}
+
+Task<std::vector<Address>> find_spares(Servers* servers, const ClusterView* view) {
+  std::vector<Address> candidates;
+  std::vector<Task<Result<rpc::Value>>> questions;
+  for (const std::string& host : view->hosts()) {
+    if (view->has_member_on(host)) continue;
+    candidates.push_back({host, kMetaserverPort});
+    questions.push_back(servers->glance_at(candidates.back(), "meta.members"));
+  }
+  const std::vector<Result<rpc::Value>> answers = co_await all_of(servers->loop(), std::move(questions));
+  std::vector<Address> spares;
+  for (std::size_t i = 0; i < candidates.size(); ++i) {
+    const Result<rpc::Struct> told = members_of(answers[i]);
+    if (!told.ok() || flag(*told, "leads")) continue;
+    // Its directory is blank, or it was a member before.
+    const std::string filesystem = text(*told, "cluster");
+    if (filesystem.empty() || filesystem == view->filesystem) spares.push_back(candidates[i]);
+  }
+  co_return spares;
+}
+
+template <class Request>
+Task<Result<void>> call_as_mount(Servers* servers, Request request) {
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(rpc::Bytes{pack(request)});
+  MENDFS_CO_TRY(const rpc::Value answer, co_await servers->change(Request::kMethod, std::move(parameters)));
+  const auto* packed = answer.get<rpc::Bytes>();
+  MENDFS_CO_TRY(const protocol::MetaReply reply, unpack<protocol::MetaReply>(packed != nullptr ? packed->bytes : ""));
+  if (reply.code != ErrorCode::Ok) co_return Error(reply.code, reply.message);
+  co_return Result<void>();
+}
+
+/// The first session makes the filesystem. Its root folder is root's.
+Task<Result<void>> create_filesystem(Servers* servers, std::vector<Address> dataservers) {
+  protocol::OpenSessionRequest opening;
+  MENDFS_CO_TRY(const SharedSecret random, random_secret(sizeof opening.call.session));
+  std::memcpy(static_cast<void*>(&opening.call.session), random.bytes.data(), random.bytes.size());
+  for (const Address& address : dataservers) opening.addresses.push_back(to_string(address));
+  opening.client_name = "mend init";
+  protocol::CloseSessionRequest closing;
+  closing.call = opening.call;
+  MENDFS_CO_TRY_VOID(co_await call_as_mount(servers, std::move(opening)));
+  co_return co_await call_as_mount(servers, closing);
+}
+
+Task<Result<protocol::FolderReply>> ask_about_root(Servers* servers, protocol::FolderRequest request) {
+  Target root;
+  root.path = "/";
+  return ask_folder(servers, std::move(root), std::move(request));
+}
+
+/// No method for a step that is not one call.
+rpc::Call call_of(const Step& step) {
+  const std::string address = step.addresses.empty() ? "" : to_string(step.addresses[0]);
+  switch (step.kind) {
+    case Step::Kind::AddDataserver:
+      return {"ring.add_server", {address}};
+    case Step::Kind::SetCopies:
+      return {"ns.set_redundancy", {"/", kProtectedCopies, kProtectedWriteMin, 0}};
+    case Step::Kind::AddMetaserver:
+      return {"meta.add", {address}};
+    case Step::Kind::Drain:
+      return {"ring.drain_server", std::vector<rpc::Value>(1, rpc::Array(step.slots.begin(), step.slots.end()))};
+    case Step::Kind::Transfer:
+      return {"meta.transfer", {address}};
+    case Step::Kind::RemoveMetaserver:
+      return {"meta.remove", {address}};
+    case Step::Kind::Create:
+    case Step::Kind::SetTrash:
+    case Step::Kind::Wait:
+      break;
+  }
+  return {};
+}
+
+Task<Result<void>> take_step(Servers* servers, Step step) {
+  if (step.kind == Step::Kind::Create) co_return co_await create_filesystem(servers, step.addresses);
+  if (step.kind == Step::Kind::SetTrash) {
+    protocol::FolderRequest request;
+    request.action = protocol::FolderRequest::Action::Set;
+    request.settings.trash = Duration(std::chrono::hours(kProtectedTrashHours)).count();
+    MENDFS_CO_TRY_VOID(co_await ask_about_root(servers, std::move(request)));
+  }
+  rpc::Call call = call_of(step);
+  if (call.method.empty()) co_return Result<void>();
+  MENDFS_CO_TRY_VOID(co_await servers->change(std::move(call.method), std::move(call.parameters)));
+  co_return Result<void>();
+}
+
+Task<Result<ClusterView>> look_patiently(Servers* servers) {
+  const Time deadline = servers->loop().now() + kAbsenceMax;
+  for (;;) {
+    Result<ClusterView> view = co_await look_at_cluster(servers);
+    if (view.ok() || servers->loop().now() >= deadline) co_return view;
+    co_await sleep_for(servers->loop(), kLookAgainAfter);
+  }
+}
+
+Task<Result<void>> until_it_answers(Servers* servers, Address server, std::string method) {
+  const Time deadline = servers->loop().now() + kAbsenceMax;
+  for (;;) {
+    const Result<rpc::Value> answer = co_await servers->glance_at(server, method);
+    if (answer.ok()) co_return Result<void>();
+    if (servers->loop().now() >= deadline)
+      co_return Error(
+          ErrorCode::Unavailable,
+          answer.error().message + ". Start it, or see in its log why it has ended. Then type: mend host add");
+    co_await sleep_for(servers->loop(), kLookAgainAfter);
+  }
+}
+
+}  // namespace
+
+Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
+  ClusterView view;
+  MENDFS_CO_TRY(const rpc::Struct status, members_of(co_await servers->ask("ring.status")));
+  view.filesystem = text(status, "cluster");
+  for (const rpc::Struct& slot : structs(status, "slots")) {
+    MENDFS_CO_TRY(Address address, parse_address(text(slot, "address")));
+    view.dataservers.push_back({number(slot, "slot"), std::move(address), text(slot, "host"), flag(slot, "leaving")});
+  }
+  MENDFS_CO_TRY(const rpc::Struct group, members_of(co_await servers->ask("meta.status")));
+  if (text(group, "role") != "leader") co_return Error(ErrorCode::Unavailable, "no metaserver leads just now");
+  MENDFS_CO_TRY_VOID(read_group(view, group));
+  if (view.filesystem.empty()) co_return view;
+  co_await ask_members_for_hosts(servers, &view);
+  view.spares = co_await find_spares(servers, &view);
+  std::vector<rpc::Value> question{"/", 0, 0, 0};
+  MENDFS_CO_TRY(const rpc::Struct root, members_of(co_await servers->ask("ns.set_redundancy", std::move(question))));
+  view.copies = number(root, "copies");
+  view.write_min = number(root, "write_min");
+  view.is_migrating = number(root, "following") > 0;
+  // A filesystem of an earlier version cannot tell while it counts its files. Its settings stay as they are.
+  protocol::FolderRequest measure;
+  const Result<protocol::FolderReply> folder = co_await ask_about_root(servers, std::move(measure));
+  if (!folder.ok() && folder.code() != ErrorCode::Refused) co_return folder.error();
+  view.has_trash = !folder.ok() || folder->trash != 0;
+  co_return view;
+}
+
+Task<Result<ClusterView>> carry_out(Servers* servers, StepPlanner plan) {
+  std::string said;
+  Time since = servers->loop().now();
+  Result<void> taken;
+  for (;;) {
+    MENDFS_CO_TRY(ClusterView view, co_await look_patiently(servers));
+    MENDFS_CO_TRY(const std::vector<Step> steps, plan(view));
+    if (steps.empty()) co_return view;
+    const Step& step = steps.front();
+    if (std::exchange(said, step.words) != step.words) {
+      say_now(step.words + "\n");
+      since = servers->loop().now();
+    } else if (step.kind != Step::Kind::Wait) {
+      const Duration patience = taken.code() == ErrorCode::Refused ? kRefusalMax : kAbsenceMax;
+      if (servers->loop().now() > since + patience)
+        co_return taken.ok() ? Error(ErrorCode::Refused, "this step has no effect: " + said) : taken.error();
+    }
+    taken = co_await take_step(servers, step);
+    if (!taken.ok() || step.kind == Step::Kind::Wait) co_await sleep_for(servers->loop(), kLookAgainAfter);
+  }
+}
+
+std::string describe_steps(const std::vector<Step>& steps) {
+  std::string lines;
+  for (const Step& step : steps) lines += step.words + "\n";
+  return lines;
+}
+
+Task<Result<ClusterView>> add_this_host(Servers* servers, std::vector<HostDisk> disks) {
+  Address metaserver{disks.at(0).address.host, kMetaserverPort};
+  MENDFS_CO_TRY_VOID(co_await until_it_answers(servers, std::move(metaserver), "meta.members"));
+  for (const HostDisk& disk : disks)
+    MENDFS_CO_TRY_VOID(co_await until_it_answers(servers, disk.address, "node.identity"));
+  StepPlanner plan = [&disks](const ClusterView& now) { return Result<std::vector<Step>>(steps_to_add(now, disks)); };
+  MENDFS_CO_TRY(ClusterView view, co_await carry_out(servers, std::move(plan)));
+  cli::KnownMetaservers known = cli::KnownMetaservers::read();
+  if (known.filesystem.empty()) {
+    known.filesystem = view.filesystem;
+    known.add(view.metaservers());
+    MENDFS_CO_TRY_VOID(write_whole(cli::kMetaserversFile, known.text(), FileRights()));
+  }
+  co_return view;
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,76 @@
+// `mend host add` and `remove`: all servers of a host come or go.
+#include <fmt/format.h>
+
+#include <memory>
+#include <utility>
+
+#include "mend/base/commands.h"
+#include "mend/host/cluster_work.h"
+#include "mend/host/this_host.h"
+
+namespace mendfs::mend {
+namespace {
+
+struct HostRemoval {
+  std::string name;
+  bool is_dry_run = false;
+};
+
+Task<Outcome> add_host(Servers* servers) {
+  Result<std::vector<HostDisk>> disks = read_disks();
+  if (!disks.ok()) co_return complain(disks.error());
+  if (disks->empty())
+    co_return Outcome{kExitNotWell, "", "this host has no disks yet: name them to mend init, or to mend join TOKEN"};
+  const Result<ClusterView> view = co_await add_this_host(servers, std::move(*disks));
+  if (!view.ok()) co_return complain(view.error());
+  co_return Outcome{kExitDone, describe_protection(*view), ""};
+}
+
+Task<Result<std::string>> take_host_out(Servers* servers, HostRemoval removal) {
+  MENDFS_CO_TRY(const ClusterView before, co_await look_at_cluster(servers));
+  MENDFS_CO_TRY(const LeavingHost host, find_host(before, removal.name));
+  if (removal.is_dry_run) {
+    MENDFS_CO_TRY(const std::vector<Step> steps, steps_to_remove(before, host));
+    co_return describe_steps(steps) + "Nothing was changed.\n";
+  }
+  StepPlanner plan = [&host](const ClusterView& now) { return steps_to_remove(now, host); };
+  MENDFS_CO_TRY(const ClusterView after, co_await carry_out(servers, std::move(plan)));
+  cli::remember_metaservers(after.metaservers());
+  std::string units = "mendfs-gateway mendfs-metaserver";
+  for (const ClusterView::Dataserver& server : before.dataservers)
+    if (host.has(server.address)) units += " " + dataserver_unit(server.address.port);
+  co_return fmt::format(
+      "{} has left, and can be switched off. If it stays on, type there: systemctl disable --now {}\n"
+      "It has the key until you replace that: mend key rotate\n{}",
+      host.name, units, describe_protection(after));
+}
+
+Task<Outcome> remove_host(Servers* servers, HostRemoval removal) {
+  const Result<std::string> lines = co_await take_host_out(servers, std::move(removal));
+  if (!lines.ok()) co_return complain(lines.error());
+  co_return Outcome{kExitDone, *lines, ""};
+}
+
+}  // namespace
+
+void add_host_commands(CLI::App& app, Choice& choice) {
+  CLI::App& group = *app.add_subcommand("host", "The hosts that have disks");
+  group.require_subcommand(1);
+  add_command(group, "add",
+              "Has the filesystem take the servers of this host, once they run. mend init and mend join do that by "
+              "themselves where systemd starts the servers.",
+              choice)
+      .callback([&choice] { choice.run = [](Servers& servers) { return add_host(&servers); }; });
+
+  auto removal = std::make_shared<HostRemoval>();
+  CLI::App& remove = add_command(group, "remove",
+                                 "Drains the disks of a host, and moves its metaserver to a host that has none. "
+                                 "Returns when the host can be switched off. It may be dead already.",
+                                 choice);
+  remove.add_option("host", removal->name, "Its name, as in `mend status`")->required();
+  remove.add_flag("--dry-run", removal->is_dry_run, "Only print what would be done");
+  remove.callback(
+      [removal, &choice] { choice.run = [removal](Servers& servers) { return remove_host(&servers, *removal); }; });
+}
+
+}  // namespace mendfs::mend

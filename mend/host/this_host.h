@@ -1,0 +1,36 @@
+// Looks at this host for a plan, and changes it as the plan says. Each call waits for the disk, or for systemd.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "mend/setup/host_plan.h"
+
+namespace mendfs::mend {
+
+/// `address`: by which others call this host; empty: as before, or by its name. `disks`: as the command line has them.
+Result<HostFacts> look_at_host(const std::string& address, const std::vector<std::string>& disks);
+/// Those that were set up.
+Result<std::vector<HostDisk>> read_disks();
+
+/// Says each thing that is done, and with `is_dry_run` only says it.
+class HostWorker {
+ public:
+  explicit HostWorker(bool is_dry_run) : is_dry_run_(is_dry_run) {}
+
+  /// Its folders and files.
+  Result<void> prepare(const HostPlan& plan) const;
+  /// Has systemd start them, now and at each boot.
+  Result<void> start(const std::vector<Service>& services) const;
+
+ private:
+  Result<void> run(std::vector<std::string> command) const;
+
+  bool is_dry_run_;
+};
+
+/// Standard output, at once: the next step may take a while.
+void say_now(const std::string& text);
+
+}  // namespace mendfs::mend

@@ -1,0 +1,203 @@
+#include "mend/setup/cluster_steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/text.h"
+#include "env/addresses.h"
+
+namespace mendfs::mend {
+namespace {
+
+using StepKind = Step::Kind;
+
+/// Two are worse than one: both must run.
+constexpr std::size_t kGroupSize = 3;
+/// Of a new filesystem. Another setting is somebody's choice.
+constexpr std::uint64_t kFirstCopies = 2;
+
+Step step_for(StepKind kind, const char* words, const Address& address) {
+  return {.kind = kind, .words = fmt::format(fmt::runtime(words), to_string(address)), .addresses = {address}};
+}
+
+Step wait_for_vote(const Address& address) {
+  return step_for(StepKind::Wait, "wait until the metaserver {} has all names", address);
+}
+
+void add_member(std::vector<Step>& steps, const Address& address) {
+  steps.push_back(step_for(StepKind::AddMetaserver, "add the metaserver {}", address));
+  steps.push_back(wait_for_vote(address));
+}
+
+void wait_for_votes(std::vector<Step>& steps, const std::vector<ClusterView::Metaserver>& members) {
+  for (const ClusterView::Metaserver& member : members)
+    if (member.answers && !member.votes) steps.push_back(wait_for_vote(member.address));
+}
+
+/// The copies come last, as they say that this was done.
+void protect_root(std::vector<Step>& steps, const ClusterView& view) {
+  if (view.copies != kFirstCopies || view.write_min != kFirstCopies) return;
+  if (!view.has_trash)
+    steps.push_back({StepKind::SetTrash, fmt::format("keep deleted files for {} hours", kProtectedTrashHours)});
+  steps.push_back({StepKind::SetCopies,
+                   fmt::format("keep {} copies, and write while {} can be made; files are migrated in the background",
+                               kProtectedCopies, kProtectedWriteMin)});
+}
+
+Result<void> move_metaserver(std::vector<Step>& steps, const ClusterView& view, const LeavingHost& host) {
+  std::vector<ClusterView::Metaserver> staying = view.members;
+  std::erase_if(staying, [&](const auto& member) { return host.has(member.address); });
+  if (staying.size() == view.members.size()) return {};
+  wait_for_votes(steps, staying);
+  const auto spare = std::ranges::find_if(view.spares, [&](const Address& one) { return !host.has(one); });
+  if (staying.size() % 2 == 0 && spare != view.spares.end()) {
+    add_member(steps, *spare);
+    staying.push_back({.address = *spare});
+  }
+  const auto answering = static_cast<std::size_t>(std::ranges::count_if(staying, &ClusterView::Metaserver::answers));
+  if (staying.empty())
+    return Error{ErrorCode::Refused, fmt::format("{} has the only metaserver: let another host join first", host.name)};
+  if (2 * answering <= staying.size())
+    return Error{ErrorCode::Refused,
+                 fmt::format("too few metaservers would answer without {}: start the others first (mend meta status)",
+                             host.name)};
+  const Address& heir = std::ranges::find_if(staying, &ClusterView::Metaserver::answers)->address;
+  for (const ClusterView::Metaserver& member : view.members) {
+    if (!host.has(member.address)) continue;
+    if (member.leads) steps.push_back(step_for(StepKind::Transfer, "let the metaserver {} lead", heir));
+    steps.push_back(step_for(StepKind::RemoveMetaserver, "remove the metaserver {}", member.address));
+  }
+  return {};
+}
+
+/// Each host as an address has it, and what its servers call it. A dataserver's word counts before a metaserver's: it
+/// tells machines of one name apart.
+std::multimap<std::string, std::string> names_by_address(const ClusterView& view) {
+  std::multimap<std::string, std::string> names;
+  const auto add = [&](const auto& server) {
+    names.emplace(server.address.host, server.host.empty() ? server.address.host : server.host);
+  };
+  for (const ClusterView::Dataserver& server : view.dataservers) add(server);
+  for (const ClusterView::Metaserver& member : view.members)
+    if (!names.contains(member.address.host)) add(member);
+  return names;
+}
+
+}  // namespace
+
+std::vector<std::string> ClusterView::hosts() const {
+  std::set<std::string> names;
+  for (const Dataserver& server : dataservers)
+    if (!server.is_leaving) names.insert(server.address.host);
+  return {names.begin(), names.end()};
+}
+
+std::vector<Address> ClusterView::metaservers() const {
+  std::vector<Address> all;
+  all.reserve(members.size() + spares.size());
+  for (const Metaserver& member : members) all.push_back(member.address);
+  all.insert(all.end(), spares.begin(), spares.end());
+  return all;
+}
+
+bool ClusterView::has_member_on(const std::string& host) const {
+  return std::ranges::any_of(members, [&](const Metaserver& member) {
+    const auto is_beside = [&](const Dataserver& server) {
+      return server.address.host == host && !server.host.empty() &&
+             (server.host == member.host || server.host == member.address.host);
+    };
+    return member.address.host == host || std::ranges::any_of(dataservers, is_beside);
+  });
+}
+
+std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks) {
+  std::vector<Address> missing;
+  for (const HostDisk& disk : disks)
+    if (std::ranges::count(view.dataservers, disk.address, &ClusterView::Dataserver::address) == 0)
+      missing.push_back(disk.address);
+  std::vector<Step> steps;
+  if (view.filesystem.empty()) {
+    steps.push_back({StepKind::Create, "make the filesystem of the dataservers " + to_string(missing), missing});
+    return steps;
+  }
+  ClusterView after = view;
+  for (const Address& address : missing) {
+    steps.push_back(step_for(StepKind::AddDataserver, "add the dataserver {}", address));
+    after.dataservers.push_back({.address = address, .host = address.host});
+  }
+  wait_for_votes(steps, view.members);
+  if (view.members.size() >= kGroupSize || view.members.size() + view.spares.size() < kGroupSize) return steps;
+  if (after.hosts().size() >= kProtectedCopies) protect_root(steps, view);
+  for (std::size_t i = 0; view.members.size() + i < kGroupSize; ++i) add_member(steps, view.spares[i]);
+  return steps;
+}
+
+Result<LeavingHost> find_host(const ClusterView& view, const std::string& name) {
+  const std::multimap<std::string, std::string> names = names_by_address(view);
+  LeavingHost host{name, {}};
+  std::set<std::string> aliases;
+  for (const auto& [address, called] : names) {
+    if (address != name && called != name) continue;
+    host.in_addresses.insert(address);
+    aliases.insert(address);
+    aliases.insert(called);
+  }
+  if (aliases.empty())
+    return Error{ErrorCode::Refused, fmt::format("no host of this filesystem is called {}: name one of {}",
+                                                 as_one_line(name), fmt::join(view.hosts(), ", "))};
+  // These are not taken along unasked: they may be virtual machines that were given one --host.
+  for (const auto& [address, called] : names)
+    if (!host.in_addresses.contains(address) && (aliases.contains(called) || aliases.contains(address)))
+      return Error{ErrorCode::Refused,
+                   fmt::format("the host of {} also has servers at {}: to remove all of them, call it {}",
+                               as_one_line(name), address, as_one_line(aliases.contains(called) ? called : address))};
+  return host;
+}
+
+Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const LeavingHost& host) {
+  std::vector<std::uint64_t> to_drain;
+  bool has_dataservers = false;
+  for (const ClusterView::Dataserver& server : view.dataservers) {
+    if (!host.has(server.address)) continue;
+    has_dataservers = true;
+    if (!server.is_leaving) to_drain.push_back(server.slot);
+  }
+  // First what the metaserver may refuse, so that nothing has changed then.
+  std::vector<Step> steps;
+  if (!to_drain.empty())
+    steps.push_back(
+        {StepKind::Drain, fmt::format("drain the dataservers {}", fmt::join(to_drain, ", ")), {}, to_drain});
+  MENDFS_TRY_VOID(move_metaserver(steps, view, host));
+  if (has_dataservers)
+    steps.push_back({StepKind::Wait, "wait until the others have its blocks: mend status says how far that is"});
+  return steps;
+}
+
+std::string describe_protection(const ClusterView& view) {
+  const std::size_t host_count = view.hosts().size();
+  std::vector<std::string> gaps;
+  if (host_count == 1)
+    gaps.emplace_back("All copies are on one host. They survive the loss of a disk, but not of the host.");
+  if (view.members.size() == 1)
+    gaps.push_back(fmt::format("The names of all files are on one disk of {}, and nothing works while that is off.",
+                               view.members[0].address.host));
+  if (view.members.size() == 2) gaps.emplace_back("There are two metaservers, and nothing works while one is off.");
+  if (view.write_min >= view.copies || view.write_min >= host_count)
+    gaps.emplace_back(host_count == 1 ? "Writes wait while a disk is down." : "Writes wait while a host is off.");
+  if (gaps.empty() && view.is_migrating)
+    return "Any one host may be switched off, once the older files are migrated: mend set / says how far that is.\n";
+  if (gaps.empty()) return "Any one host may be switched off.\n";
+  if (!view.has_trash) gaps.emplace_back("Deleted files are gone at once.");
+  std::string advice = fmt::format("Type: mend set --copies {} --write-min {} /", kProtectedCopies, kProtectedWriteMin);
+  if (view.members.size() < kGroupSize)
+    advice = "Start mendfs-metaserver on three hosts, and type there: mend host add";
+  if (host_count < kGroupSize)
+    advice = fmt::format("That ends when {} joined.", host_count == 1 ? "two more hosts have" : "a third host has");
+  return fmt::format("Not protected yet:\n  {}\n{}\n", fmt::join(gaps, "\n  "), advice);
+}
+
+}  // namespace mendfs::mend

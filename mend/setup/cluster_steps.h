@@ -1,0 +1,92 @@
+// The steps by which a host's servers come to belong to the filesystem, or leave it. They follow from how the cluster
+// is now. So whoever carries them out looks again after each, and can be interrupted at any time. Pure.
+//
+// Each host with disks runs a metaserver. One that is no member of the group is a spare: it waits until the third host
+// joins, or until a member's host is removed.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "env/network.h"
+#include "mend/setup/host_files.h"
+
+namespace mendfs::mend {
+
+/// The root folder of a filesystem with three hosts.
+constexpr std::uint32_t kProtectedCopies = 3;
+constexpr std::uint32_t kProtectedWriteMin = 2;
+constexpr std::uint32_t kProtectedTrashHours = 24;
+
+struct ClusterView {
+  struct Dataserver {
+    std::uint64_t slot = 0;
+    Address address;
+    std::string host;  // as `mend status` calls it
+    bool is_leaving = false;
+  };
+  struct Metaserver {
+    Address address;
+    bool votes = true;
+    bool answers = true;
+    bool leads = false;
+    std::string host = {};  // its host name; empty: it has not told
+  };
+  std::string filesystem;  // its ID; empty: it is not made yet
+  std::vector<Dataserver> dataservers;
+  std::vector<Metaserver> members;
+  std::vector<Address> spares;  // that answer
+  // Of the root folder:
+  std::uint64_t copies = 0;
+  std::uint64_t write_min = 0;
+  bool has_trash = false;
+  bool is_migrating = false;
+
+  /// Of the dataservers that stay, as their addresses name them.
+  std::vector<std::string> hosts() const;
+  /// Members, then spares.
+  std::vector<Address> metaservers() const;
+  /// `host`: one of hosts(). The member's address may name it in another way.
+  bool has_member_on(const std::string& host) const;
+};
+
+struct Step {
+  enum class Kind {
+    Create,
+    AddDataserver,
+    SetTrash,
+    SetCopies,
+    AddMetaserver,
+    Drain,
+    Transfer,
+    RemoveMetaserver,
+    Wait
+  };
+  Kind kind = Kind::Wait;
+  std::string words;  // for people: "add the dataserver h2:2222"
+  std::vector<Address> addresses = {};
+  std::vector<std::uint64_t> slots = {};
+};
+
+std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks);
+
+/// A machine, which the addresses of its servers may name in several ways.
+struct LeavingHost {
+  std::string name;
+  std::set<std::string> in_addresses;
+
+  bool has(const Address& server) const { return in_addresses.contains(server.host); }
+};
+/// `name`: as an address has it, or as `mend status` calls the host. Refused if there is no such host, or if the name
+/// stands for only some of its servers.
+Result<LeavingHost> find_host(const ClusterView& view, const std::string& name);
+/// None once it has left. Refused if the metaservers could not go on without it.
+Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const LeavingHost& host);
+
+/// Lines that say what is not protected yet, and what to do; or that any one host may be switched off.
+std::string describe_protection(const ClusterView& view);
+
+}  // namespace mendfs::mend

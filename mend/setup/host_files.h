@@ -1,0 +1,52 @@
+// The files that set a host up, as text: settings, the list of its disks, and what systemd is told of each. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/error.h"
+#include "env/network.h"
+
+namespace mendfs::mend {
+
+constexpr const char* kSettingsFolder = "/etc/mendfs";
+constexpr const char* kMetaserverSettings = "/etc/mendfs/metaserver.conf";
+constexpr const char* kDataserverSettings = "/etc/mendfs/dataserver.conf";
+constexpr const char* kGatewaySettings = "/etc/mendfs/gateway.conf";
+constexpr const char* kDisksFile = "/etc/mendfs/disks";
+constexpr const char* kStateFolder = "/var/lib/mendfs";
+constexpr const char* kLogFolder = "/var/log/mendfs";
+/// Of the services.
+constexpr const char* kServiceUser = "mendfs";
+constexpr std::uint16_t kMetaserverPort = 1111;
+
+/// The value of an option in a file of settings, without its quotes.
+std::optional<std::string> setting_in(std::string_view file, std::string_view name);
+/// The file with `name = value`: in the place of that option, or of its example. Everything else stays.
+std::string with_setting(std::string_view file, std::string_view name, std::string_view value);
+/// The option becomes a comment.
+std::string without_setting(std::string_view file, std::string_view name);
+
+/// A disk of this host.
+struct HostDisk {
+  Address address;  // of its dataserver
+  std::string folder;
+  bool operator==(const HostDisk&) const = default;
+};
+Result<std::vector<HostDisk>> parse_disks(std::string_view file);
+std::string disks_text(const std::vector<HostDisk>& disks);
+
+/// Whether it can stand between quotes in all of these files.
+bool is_plain_path(std::string_view path);
+/// As one word for a shell.
+std::string shell_word(std::string_view text);
+
+std::string dataserver_unit(std::uint16_t port);
+std::string drop_in_path(const HostDisk& disk);
+/// The service needs the disk's mount, and may write there. `programs`: their folder. Requires: plain paths.
+std::string drop_in_text(const HostDisk& disk, const std::string& programs);
+
+}  // namespace mendfs::mend

@@ -1,0 +1,214 @@
+#include "metaserver/api/folder_methods.h"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <charconv>
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "env/future.h"
+#include "metaserver/snapshots/snapshot_versions.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+using protocol::FolderReply;
+using protocol::FolderRequest;
+
+/// Of a page's entries. The rest is for the path, and the other fields.
+constexpr std::size_t kEntryBytesMax = protocol::kFolderReplySizeMax - protocol::kPathSizeMax - 512;
+/// So a page may be empty, and not be the last.
+constexpr Duration kPageTakesMax = std::chrono::milliseconds(500);
+
+/// False: the page is full. `size`: of its entries.
+bool add_to_page(FolderReply& page, std::size_t& size, protocol::TrashEntry entry) {
+  size += pack(entry).size();
+  if (size > kEntryBytesMax) return false;
+  page.entries.push_back(std::move(entry));
+  return true;
+}
+
+Error within_snapshot() { return {ErrorCode::ReadOnly, "this is in a snapshot: name the path without .snap"}; }
+Error nothing_there() { return {ErrorCode::NotFound, "there is no such file or folder in this filesystem"}; }
+
+}  // namespace
+
+void FolderMethods::add_to(rpc::MethodTable& methods) {
+  methods.add_packed(FolderRequest::kMethod, "Sums, quotas, the trash, versions and snapshots of a path, for mend.",
+                     [this](std::string packed) { return serve(std::move(packed)); });
+}
+
+Task<std::string> FolderMethods::serve(std::string packed) {
+  Result<FolderRequest> request = unpack<FolderRequest>(packed);
+  if (!request.ok()) co_return protocol::pack_answer(request.error());
+  const Result<FolderReply> reply = submitter_.checked(co_await answer(std::move(*request)));
+  co_return protocol::pack_answer(reply);
+}
+
+FolderMethods::Answer FolderMethods::answer(FolderRequest request) {
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, names_.cluster());
+  if (!cluster) co_return Error{ErrorCode::NotFound, "there is no filesystem yet: the first mount makes it"};
+  if (request.path.size() > protocol::kPathSizeMax)
+    co_return Error{ErrorCode::NameTooLong, "a path has at most 4096 bytes"};
+  std::optional<Mutex::Lock> turn;
+  if (!request.only_reads()) {
+    if (!request.is_about_snapshots()) turn.emplace(co_await editor_.turn());
+    MENDFS_CO_TRY_VOID(read_only_.check());
+  }
+  if (protocol::is_in_snapshot(request.top)) co_return within_snapshot();
+  MENDFS_CO_TRY(Subject subject, Subject::of(names_, request));
+  const InodeNumber reached = subject.found() ? subject.found()->inode : 0;
+  if (protocol::is_in_snapshot(reached) || (subject.base().ok() && protocol::is_in_snapshot(*subject.base())))
+    co_return within_snapshot();
+  MENDFS_CO_TRY(FolderReply reply, co_await act(subject, std::move(request)));
+  reply.path = subject.path_text().substr(0, protocol::kPathSizeMax);
+  MENDFS_CO_TRY(const EarlyExpiries early, names_.early_expiries());
+  reply.incomplete_until = early.incomplete_until;
+  const std::optional<protocol::Attributes>& found = subject.found();
+  const Result<InodeNumber> folder = found && S_ISDIR(found->mode) ? found->inode : subject.base();
+  if (folder.ok()) {
+    MENDFS_CO_TRY(const Duration retention, names_.retention(*folder));
+    reply.trash = retention.count();
+  }
+  co_return reply;
+}
+
+FolderMethods::Answer FolderMethods::act(Subject& subject, FolderRequest request) {
+  using Action = FolderRequest::Action;
+  if (request.is_about_snapshots()) return snapshots_.answer(subject, std::move(request));
+  if (request.action == Action::ListTrash) return list_trash(subject, std::move(request.after));
+  if (request.action == Action::ListVersions) return list_versions(subject, request.top, std::move(request.after));
+  if (request.action == Action::Set) return set(subject, request.settings);
+  if (request.action == Action::RestoreTrash) return editor_.restore(subject, request.all);
+  if (request.action == Action::EmptyTrash) return editor_.empty(subject);
+  if (request.action == Action::Measure) return measure(subject);
+  return restore_version(subject, std::move(request));
+}
+
+FolderMethods::Answer FolderMethods::measure(Subject& subject) {
+  const std::optional<protocol::Attributes> found = subject.found();
+  if (!found) co_return nothing_there();
+  FolderReply reply;
+  if (S_ISDIR(found->mode)) MENDFS_CO_TRY_VOID(subject.check(*found, protocol::kMayRead | protocol::kMaySearch));
+  co_await delegations_.until_summed(found->inode);
+  if (!S_ISDIR(found->mode)) {
+    MENDFS_CO_TRY(const protocol::Attributes file, names_.attributes(found->inode));
+    reply.amount = {S_ISREG(file.mode) ? file.size : 0, 1, 0};
+    co_return reply;
+  }
+  MENDFS_CO_TRY(const bool are_counted, names_.are_names_counted());
+  if (!are_counted) co_return Error{ErrorCode::Busy, "the files are still being counted: try again in a minute"};
+  MENDFS_CO_TRY(const FolderRecord folder, names_.folder(found->inode));
+  reply.amount = {folder.sums.bytes(), folder.sums.files, folder.sums.directories};
+  reply.quota_bytes = folder.quota_bytes;
+  reply.quota_files = folder.quota_files;
+  co_return reply;
+}
+
+FolderMethods::Answer FolderMethods::set(Subject& subject, protocol::FolderSettings settings) {
+  if (!subject.is_admin()) co_return Error{ErrorCode::AccessDenied, "only administrators set quotas and the trash"};
+  const std::optional<protocol::Attributes> found = subject.found();
+  if (!found) co_return nothing_there();
+  if (settings.quota_bytes) co_await delegations_.until_summed(found->inode);
+  Command::Body body = SetFolder{found->inode, settings};
+  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
+  MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  co_return co_await measure(subject);
+}
+
+Task<void> FolderMethods::learn_sizes(std::vector<protocol::TrashEntry>& entries) {
+  std::vector<InodeNumber> owed;
+  for (const protocol::TrashEntry& entry : entries)
+    if ((entry.mode & protocol::kSizeIsOwed) != 0) owed.push_back(entry.inode);
+  if (owed.empty()) co_return;
+  // The list is worth more than the sizes that a dead mount owes.
+  (void)co_await delegations_.until_reported(std::move(owed), {});
+  for (protocol::TrashEntry& entry : entries) {
+    const Result<protocol::Attributes> now = names_.attributes(entry.inode);
+    if (!now.ok()) continue;
+    entry.size = now->size;
+    entry.mtime = now->mtime;
+  }
+}
+
+FolderMethods::Answer FolderMethods::list_trash(Subject& subject, std::string after) {
+  TrashSearch search(subject);
+  MENDFS_CO_TRY_VOID(search.begin_at(after));
+  FolderReply page;
+  std::size_t size = 0;
+  const Time end = loop_.now() + kPageTakesMax;
+  while (!search.is_done() && page.next.empty()) {
+    co_await turn_for_long(loop_);
+    MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
+    for (const Trashed& one : found) {
+      if (one.entry.is_restored || add_to_page(page, size, describe(subject, one))) continue;
+      page.next = one.cursor;
+      break;
+    }
+    if (page.next.empty() && !search.is_done() && loop_.now() > end) page.next = search.cursor();
+  }
+  co_await learn_sizes(page.entries);
+  co_return page;
+}
+
+Result<std::vector<protocol::TrashEntry>> FolderMethods::versions_of(Subject& subject, InodeNumber top) {
+  const std::optional<protocol::Attributes>& found = subject.found();
+  if (found && S_ISDIR(found->mode))
+    return Error{ErrorCode::IsDirectory, "a folder has no versions: mend trash list shows what was in it"};
+  MENDFS_TRY(const std::vector<Trashed> trashed, trashed_versions(subject));
+  MENDFS_TRY(std::vector<protocol::TrashEntry> in_snapshots, snapshot_versions(subject, top, WhichVersions::Different));
+  std::ranges::sort(in_snapshots, std::greater(), &protocol::TrashEntry::id);
+  // Each kind keeps its order, even if the clock was set back.
+  std::vector<protocol::TrashEntry> versions;
+  auto next = in_snapshots.begin();
+  for (const Trashed& one : trashed) {
+    while (next != in_snapshots.end() && next->time > one.entry.time) versions.push_back(*next++);
+    versions.push_back(describe(subject, one));
+  }
+  versions.insert(versions.end(), next, in_snapshots.end());
+  if (versions.empty() && !found) return nothing_there();
+  return versions;
+}
+
+FolderMethods::Answer FolderMethods::list_versions(Subject& subject, InodeNumber top, std::string after) {
+  std::size_t next = 0;
+  const char* const end = after.data() + after.size();
+  if (!after.empty() && std::from_chars(after.data(), end, next).ptr != end)
+    co_return Error{ErrorCode::InvalidArgument, "no page of the versions begins there"};
+  MENDFS_CO_TRY(const std::vector<protocol::TrashEntry> versions, versions_of(subject, top));
+  FolderReply page;
+  std::size_t size = 0;
+  while (next < versions.size() && add_to_page(page, size, versions[next])) ++next;
+  if (next < versions.size()) page.next = std::to_string(next);
+  co_await learn_sizes(page.entries);
+  co_return page;
+}
+
+Result<protocol::TrashEntry> FolderMethods::version_for(Subject& subject, const FolderRequest& request) {
+  if (!request.snapshot.empty()) {
+    MENDFS_TRY(std::vector<protocol::TrashEntry> all, snapshot_versions(subject, request.top, WhichVersions::All));
+    const auto found = std::ranges::find(all, request.snapshot, &protocol::TrashEntry::snapshot);
+    if (found == all.end()) return Error{ErrorCode::NotFound, "no snapshot of this name has such a file for you"};
+    return std::move(*found);
+  }
+  MENDFS_TRY(std::vector<protocol::TrashEntry> versions, versions_of(subject, request.top));
+  if (request.version == 0 || request.version > versions.size())
+    return Error{ErrorCode::NotFound,
+                 fmt::format("there is no version {}: it has {}", request.version, versions.size())};
+  return std::move(versions[request.version - 1]);
+}
+
+FolderMethods::Answer FolderMethods::restore_version(Subject& subject, FolderRequest request) {
+  FolderReply reply;
+  MENDFS_CO_TRY(reply.entries.emplace_back(), version_for(subject, request));
+  co_await learn_sizes(reply.entries);
+  reply.amount = {reply.entries.front().size, 1, 0};
+  MENDFS_CO_TRY_VOID(co_await editor_.restore_version(subject, reply.entries.front(), std::move(request.client)));
+  co_return reply;
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,209 @@
+#include "metaserver/census/census.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "block/placement.h"
+#include "env/future.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/known_cuts.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr auto kCensusPatience = std::chrono::seconds(30);
+constexpr auto kCensusAgainAfter = std::chrono::milliseconds(500);
+/// Others wait for so many at once.
+constexpr std::size_t kOrphansAtOnce = 128;
+
+/// Blocks that a former holder has of a ring that has ended are about to be freed.
+bool has_holders(const Layout& layout, const HolderTable& lists) {
+  if (!check_layout(layout).ok()) return false;
+  for (const Range range : all_ranges(layout))
+    if (lists.find(range) == nullptr) return false;
+  return true;
+}
+
+}  // namespace
+
+Result<void> Census::check_ready() const {
+  MENDFS_TRY(const SharedRing ring, parts_.map.state());
+  for (const auto& [range, list] : ring->lists->lists()) {
+    for (const Holder& holder : list.holders) {
+      if (!parts_.map.watch()->view(holder.slot).reachable)
+        return Error{ErrorCode::Unavailable, fmt::format("dataserver {} does not answer", holder.slot)};
+      if (!parts_.map.watch()->is_source(holder.slot, list, *ring))
+        return Error{ErrorCode::Unavailable, fmt::format("dataserver {} is being rebuilt", holder.slot)};
+    }
+  }
+  // Until then one of them may be writing a file whose creation was lost.
+  MENDFS_TRY(const bool are_back, parts_.submitter.checked(parts_.names.are_marks_back()));
+  if (!are_back) return Error{ErrorCode::Unavailable, "not all mounts have called since the metaserver started"};
+  return {};
+}
+
+Task<Result<void>> Census::take() {
+  MENDFS_CO_TRY(const CensusRecord before, parts_.submitter.checked(parts_.names.census()));
+  restored_at_ = before.restored_at;
+  MENDFS_CO_TRY_VOID(co_await patiently(&Census::read_numbers));
+  while (page_ < numbers_.end) MENDFS_CO_TRY_VOID(co_await patiently(&Census::settle_page));
+  while (!unmeasured_.empty()) MENDFS_CO_TRY_VOID(co_await patiently(&Census::measure_orphans));
+  MENDFS_CO_TRY_VOID(co_await trash_orphans());
+  Command::Body body = EndCensus{result_};
+  const Result<Outcome> ended = co_await parts_.submitter.submit(std::move(body));
+  MENDFS_CO_TRY_VOID(refusal_of(ended));
+  parts_.env.log.info("a census has ended inodes={} dead={} orphans={}", result_.inodes, result_.dead,
+                      result_.orphans.files);
+  co_return Result<void>();
+}
+
+Task<Result<void>> Census::patiently(Step step) {
+  const Time deadline = parts_.env.loop.now() + kCensusPatience;
+  for (;;) {
+    MENDFS_CO_TRY_VOID(parts_.read_only.check());
+    MENDFS_CO_TRY(const CensusRecord record, parts_.submitter.checked(parts_.names.census()));
+    if (record.restored_at != restored_at_) co_return Error{ErrorCode::Busy, "old metadata was accepted meanwhile"};
+    Result<void> done = check_ready();
+    if (done.ok()) done = co_await (this->*step)();
+    waits_for_ = done.ok() ? std::string() : done.error().message;
+    if (done.ok() || parts_.submitter.failure() || parts_.env.loop.now() >= deadline) co_return done;
+    co_await sleep_for(parts_.env.loop, kCensusAgainAfter);
+  }
+}
+
+Task<Result<void>> Census::read_numbers() {
+  Submitter& submitter = parts_.submitter;
+  MENDFS_CO_TRY(NumberWalk walk, submitter.checked(NumberWalk::begin(parts_.names)));
+  const std::uint64_t index = parts_.names.applied_index();
+  result_.epoch = parts_.incarnation.epoch;
+  while (!walk.is_done()) {
+    MENDFS_CO_TRY_VOID(submitter.checked(walk.step()));
+    co_await turn_for_long(parts_.env.loop);
+  }
+  numbers_ = walk.take();
+  result_.given_up = numbers_.given_up;
+  result_.inodes = numbers_.inode_count;
+  // A power cut must not bring back an inode whose number dataservers know as dead.
+  co_return co_await submitter.sync(index);
+}
+
+template <class Request>
+Task<Result<std::vector<typename Request::Reply>>> Census::ask_holders(SharedRing ring, Request request) {
+  using Reply = typename Request::Reply;
+  const std::set<Slot> holders = ring->holders();
+  request.cluster = ring->cluster.cluster;
+  std::vector<Task<Result<Reply>>> questions;
+  questions.reserve(holders.size());
+  for (const Slot slot : holders)
+    questions.push_back(parts_.calls.call<Request>(slot, request, timing::kControlTimeout));
+  std::vector<Result<Reply>> answers = co_await all_of(parts_.env.loop, std::move(questions));
+  std::vector<Reply> replies;
+  replies.reserve(answers.size());
+  for (const Slot slot : holders) {
+    Result<Reply>& answer = answers[replies.size()];
+    if (!answer.ok())
+      co_return Error{ErrorCode::Unavailable, fmt::format("dataserver {}: {}", slot, answer.error().message)};
+    replies.push_back(std::move(*answer));
+  }
+  // Blocks may have gone from one that answered late to one that answered early.
+  MENDFS_CO_TRY(const SharedRing now, parts_.map.state());
+  if (now->lists->newest() != ring->lists->newest())
+    co_return Error{ErrorCode::Unavailable, "blocks are being moved between the dataservers"};
+  co_return replies;
+}
+
+Task<Result<void>> Census::settle_page() {
+  MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
+  protocol::SurveyRequest survey;
+  survey.start = parts_.incarnation.start;
+  survey.lists = ring->lists->newest();
+  survey.in_use = numbers_.data.page_of(page_);
+  survey.from = page_;
+  // Only the dataservers know of the pages between.
+  survey.until = numbers_.next_given_page(survey.in_use.end());
+  PageFindings findings(page_);
+  while (survey.from < std::min(survey.in_use.end(), survey.until)) {
+    MENDFS_CO_TRY(const std::vector<protocol::SurveyReply> replies, co_await ask_holders(ring, survey));
+    InodeNumber next = survey.until;
+    for (const protocol::SurveyReply& reply : replies) {
+      MENDFS_CO_TRY_VOID(findings.add(reply));
+      next = std::min(next, reply.next);
+    }
+    if (next <= survey.from) co_return Error{ErrorCode::Malformed, "a dataserver does not get on"};
+    survey.from = next;
+  }
+
+  protocol::DeadRequest verdict;
+  verdict.start = parts_.incarnation.start;
+  verdict.dead = findings.dead(numbers_);
+  if (!verdict.dead.empty()) {
+    MENDFS_CO_TRY(const std::vector<protocol::DeadReply> replies, co_await ask_holders(ring, std::move(verdict)));
+    std::uint64_t news = 0;
+    for (const protocol::DeadReply& reply : replies) news = std::max(news, reply.news);
+    result_.dead += news;
+  }
+  for (const DataPlace& place : findings.orphans()) unmeasured_.push_back(place);
+  page_ = survey.from < numbers_.end ? NumberPage::first_of(survey.from) : numbers_.end;
+  co_return Result<void>();
+}
+
+/// A holder without a block of it may know a cut, and would answer Stale for ever.
+Task<Result<void>> Census::measure_orphans() {
+  MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
+  const std::size_t first = unmeasured_.size() - std::min(unmeasured_.size(), kOrphansAtOnce);
+  protocol::KnownCutsRequest question;
+  for (std::size_t i = first; i < unmeasured_.size(); ++i) question.inodes.push_back(unmeasured_[i].number);
+  MENDFS_CO_TRY(const std::vector<protocol::KnownCutsReply> known, co_await ask_holders(ring, std::move(question)));
+  std::map<InodeNumber, CutList> cuts;
+  for (const protocol::KnownCutsReply& reply : known)
+    for (const protocol::CutRecord& record : reply.records) cuts[record.inode].merge(record.cuts);
+
+  protocol::ExtentsRequest extents;
+  std::vector<TrashOrphans::Data> found;
+  for (std::size_t i = first; i < unmeasured_.size(); ++i) {
+    const DataPlace& place = unmeasured_[i];
+    if (!has_holders(place.layout, *ring->lists)) continue;
+    found.push_back({place, cuts[place.number], 0});
+    extents.files.push_back({place.number, place.layout, cuts[place.number]});
+  }
+  MENDFS_CO_TRY(const std::vector<protocol::ExtentsReply> ends, co_await ask_holders(ring, std::move(extents)));
+  for (const protocol::ExtentsReply& reply : ends) {
+    if (reply.sizes.size() != found.size()) co_return Error{ErrorCode::Malformed, "a dataserver tells too few sizes"};
+    for (std::size_t i = 0; i < found.size(); ++i) found[i].size = std::max(found[i].size, reply.sizes[i]);
+  }
+  unmeasured_.resize(first);
+  for (TrashOrphans::Data& data : found) {
+    ++result_.orphans.files;
+    result_.orphans.bytes += std::min(data.size, UINT64_MAX - result_.orphans.bytes);
+    orphans_.push_back(std::move(data));
+  }
+  co_return Result<void>();
+}
+
+/// Never tried again: only a new walk tells which of them have become files.
+Task<Result<void>> Census::trash_orphans() {
+  if (orphans_.empty()) co_return Result<void>();
+  OrphanCount& count = result_.orphans;
+  MENDFS_CO_TRY(const FolderRecord root, parts_.submitter.checked(parts_.names.folder(kRootInode)));
+  count.is_held = is_unusual(count, numbers_.inode_count, root.sums.bytes(), parts_.options);
+  parts_.env.log.warn("data that no file has goes to /lost+found in the trash files={} bytes={} held={}", count.files,
+                      count.bytes, count.is_held);
+  while (!orphans_.empty()) {
+    MENDFS_CO_TRY_VOID(parts_.read_only.check());
+    TrashOrphans command;
+    command.keep = count.is_held ? TrashOrphans::kHeld : parts_.options.keep.count();
+    for (; !orphans_.empty() && command.found.size() < kOrphansAtOnce; orphans_.pop_back())
+      command.found.push_back(std::move(orphans_.back()));
+    Command::Body body = std::move(command);
+    const Result<Outcome> outcome = co_await parts_.submitter.submit(std::move(body));
+    MENDFS_CO_TRY_VOID(refusal_of(outcome));
+    co_await turn_for_long(parts_.env.loop);
+  }
+  co_return Result<void>();
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,63 @@
+// One census. It reads which numbers the metadata uses, asks all holders what they have under the others, tells them
+// which are dead, and puts data that no file has into the trash. It may end at any moment: what it has told stays true,
+// and the next one finds the rest. Loop thread only.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "env/env.h"
+#include "env/task.h"
+#include "metaserver/census/census_rules.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/number_walk.h"
+
+namespace mendfs::metaserver {
+
+class Census {
+ public:
+  struct Parts {
+    Env& env;
+    Namespace& names;
+    Submitter& submitter;
+    const Incarnation& incarnation;
+    const ReadOnlyMode& read_only;
+    ClusterMap& map;
+    SlotCalls& calls;
+    CensusOptions options;
+  };
+  explicit Census(const Parts& parts) : parts_(parts) {}
+
+  /// Once. It waits for half a minute for what is missing, and then gives up with the reason.
+  Task<Result<void>> take();
+  /// Unavailable: it would have to wait, and for what. Requires: there is a filesystem.
+  Result<void> check_ready() const;
+  /// A sentence; empty while it goes on.
+  const std::string& waits_for() const { return waits_for_; }
+
+ private:
+  /// Each may be done again after an error.
+  using Step = Task<Result<void>> (Census::*)();
+  Task<Result<void>> patiently(Step step);
+  Task<Result<void>> read_numbers();
+  Task<Result<void>> settle_page();
+  Task<Result<void>> measure_orphans();
+  Task<Result<void>> trash_orphans();
+  template <class Request>
+  Task<Result<std::vector<typename Request::Reply>>> ask_holders(SharedRing ring, Request request);
+
+  const Parts& parts_;
+  WallTime restored_at_ = 0;
+  std::string waits_for_;
+  Numbers numbers_;
+  InodeNumber page_ = 0;  // the first number of the next one
+  std::vector<DataPlace> unmeasured_;
+  std::vector<TrashOrphans::Data> orphans_;
+  CensusResult result_;
+};
+
+}  // namespace mendfs::metaserver

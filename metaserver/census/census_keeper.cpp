@@ -1,0 +1,106 @@
+#include "metaserver/census/census_keeper.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "rpc/arguments.h"
+
+namespace mendfs::metaserver {
+
+void CensusKeeper::add_to(rpc::MethodTable& methods) {
+  methods.add({.name = "census.start",
+               .signature = "S:,S:b",
+               .help = "census.start([force]): begins a census, after which the dataservers forget deleted files, and "
+                       "data that no file has is in the trash. For a week after a restore it needs `force`. Answers as "
+                       "census.status(). Example: census.start()['running'] -> True",
+               .handler = [this](Parameters parameters) { return ask(std::move(parameters)); }});
+  methods.add({.name = "census.status",
+               .signature = "S:",
+               .help = "census.status(): running, waits_for, trouble (why the last one did not end), paused_until_ns, "
+                       "count (of those that have ended), deleted_since, and of the last one: ended_ns, inodes, dead, "
+                       "orphan_files, orphan_bytes, orphans_held. Example: census.status()['dead'] -> 1000",
+               .handler = [this](Parameters) { return status(); },
+               .rights = Rights::Status});
+}
+
+Task<void> CensusKeeper::run() {
+  Loop& loop = parts_.env.loop;
+  last_at_ = loop.now();
+  while (!parts_.submitter.failure()) {
+    if (!is_asked_) {
+      auto asked = asked_.next();
+      (void)co_await asked.until(loop.now() + parts_.options.look_every);
+    }
+    if (!std::exchange(is_asked_, false)) {
+      const Result<bool> due = parts_.submitter.checked(is_due());
+      if (!due.ok() || !*due) continue;
+    }
+    trouble_.clear();
+    const Result<void> taken = co_await running_.emplace(parts_).take();
+    running_.reset();
+    last_at_ = loop.now();
+    if (taken.ok()) continue;
+    trouble_ = taken.error().message;
+    parts_.env.log.warn("a census has not come to its end, and is taken again later reason=\"{}\"", trouble_);
+  }
+}
+
+WallTime CensusKeeper::paused_until(const CensusRecord& record) const {
+  const WallTime pause = parts_.options.pause.count();
+  const WallTime until = std::min(record.restored_at, INT64_MAX - pause) + pause;
+  return record.restored_at != 0 && parts_.env.loop.wall_now() < until ? until : 0;
+}
+
+Result<bool> CensusKeeper::is_due() {
+  if (parts_.read_only.is_on() || parts_.map.watch() == nullptr) return false;
+  MENDFS_TRY(const CensusRecord record, parts_.names.census());
+  MENDFS_TRY(const std::int64_t given_up, parts_.names.numbers_given_up());
+  CensusFacts facts;
+  facts.given_up = given_up - record.last.given_up;
+  facts.is_quiet = std::exchange(given_up_seen_, given_up) == given_up;
+  MENDFS_TRY(facts.inodes, parts_.names.inode_count());
+  facts.is_new_epoch = parts_.incarnation.epoch > std::max<std::uint64_t>(record.last.epoch, 1);
+  facts.since_last = parts_.env.loop.now() - last_at_;
+  if (paused_until(record) != 0 || !is_census_due(facts, parts_.options)) return false;
+  if (!trouble_.empty() && facts.since_last < parts_.options.every_if_many) return false;
+  return Census(parts_).check_ready().ok();
+}
+
+Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
+  bool is_forced = false;
+  if (!parameters.empty()) {
+    MENDFS_CO_TRY(is_forced, rpc::as_bool(parameters, 0, "force"));
+  }
+  MENDFS_CO_TRY_VOID(parts_.read_only.check());
+  MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
+  if (!ring) co_return Error{ErrorCode::NotFound, "there is no filesystem yet: the first mount makes it"};
+  MENDFS_CO_TRY(const CensusRecord record, parts_.submitter.checked(parts_.names.census()));
+  if (!is_forced && paused_until(record) != 0)
+    co_return Error{ErrorCode::Busy,
+                    "the metadata was restored less than a week ago. A census puts the data of all newer files into "
+                    "the trash, where it is freed in time. If the restore was the right one: mend census --force"};
+  is_asked_ = true;
+  asked_.notify_all();
+  co_return co_await status();
+}
+
+Task<Result<rpc::Value>> CensusKeeper::status() {
+  MENDFS_CO_TRY(const CensusRecord record, parts_.submitter.checked(parts_.names.census()));
+  MENDFS_CO_TRY(const std::int64_t given_up, parts_.submitter.checked(parts_.names.numbers_given_up()));
+  rpc::Struct out;
+  out["running"] = is_asked_ || running_.has_value();
+  out["waits_for"] = running_ ? running_->waits_for() : std::string();
+  out["trouble"] = is_asked_ ? std::string() : trouble_;
+  out["paused_until_ns"] = paused_until(record);
+  out["count"] = record.count;
+  out["deleted_since"] = std::max<std::int64_t>(given_up - record.last.given_up, 0);
+  out["ended_ns"] = record.ended_at;
+  out["inodes"] = record.last.inodes;
+  out["dead"] = record.last.dead;
+  out["orphan_files"] = record.last.orphans.files;
+  out["orphan_bytes"] = record.last.orphans.bytes;
+  out["orphans_held"] = record.last.orphans.is_held;
+  co_return rpc::Value(std::move(out));
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,42 @@
+// Takes a census when one is due or asked for, one at a time, and answers the "census.*" methods. What makes one due is
+// in the metadata, so the next leader goes on. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "env/future.h"
+#include "metaserver/census/census.h"
+#include "rpc/method_table.h"
+
+namespace mendfs::metaserver {
+
+class CensusKeeper {
+ public:
+  explicit CensusKeeper(const Census::Parts& parts) : parts_(parts), asked_(parts.env.loop) {}
+
+  void start() { scope_.spawn(run()); }
+  void add_to(rpc::MethodTable& methods);
+
+ private:
+  using Parameters = std::vector<rpc::Value>;
+  Task<void> run();
+  Result<bool> is_due();
+  /// 0: it is not paused.
+  WallTime paused_until(const CensusRecord& record) const;
+  Task<Result<rpc::Value>> ask(Parameters parameters);
+  Task<Result<rpc::Value>> status();
+
+  const Census::Parts parts_;
+  std::optional<Census> running_;
+  bool is_asked_ = false;
+  Signal asked_;
+  std::string trouble_;             // why the last one did not end
+  Time last_at_{};                  // when it ended, well or not, or this leader began
+  std::int64_t given_up_seen_ = 0;  // at the last look
+  Scope scope_;                     // last: its coroutine uses all of the above
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,49 @@
+#include "metaserver/migrate/clone_gate.h"
+
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "protocol/common/timing.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// The write mark of a file that was closed a moment ago is still to go.
+constexpr Duration kMarksGoWithin = 4 * timing::kUnmarkAfter;
+constexpr Duration kMarksLookEvery = std::chrono::milliseconds(10);
+/// By then the holders have synced by themselves.
+constexpr Duration kSyncedAfter = 2 * timing::kDataSyncEvery;
+
+}  // namespace
+
+Task<Result<Outcome>> CloneGate::submit(protocol::CloneRequest request) {
+  if (protocol::is_in_snapshot(request.source)) {
+    // Nobody has that one open for writing.
+    MENDFS_CO_TRY(const SeenInode seen, submitter_.checked(names_.see(request.source)));
+    request.source = seen.holder;
+    request.size = std::min(request.size, seen.record.attributes.size);
+  }
+  const Time deadline = loop_.now() + kMarksGoWithin;
+  MENDFS_CO_TRY(InodeRecord source, submitter_.checked(names_.record(request.source)));
+  while (!source.writers.empty() && loop_.now() < deadline) {
+    co_await sleep_for(loop_, kMarksLookEvery);
+    MENDFS_CO_TRY(source, submitter_.checked(names_.record(request.source)));
+  }
+  MENDFS_CO_TRY(const bool are_marks_back, submitter_.checked(names_.are_marks_back()));
+  if (!are_marks_back)
+    co_return Error{ErrorCode::Busy, "the metaserver has restarted, and a mount has not said yet what it writes"};
+
+  // The command is refused if the source is written from here on.
+  if (!request.source_change) request.source_change = source.attributes.content_change;
+  const bool is_fresh = source.attributes.ctime > loop_.wall_now() - kSyncedAfter.count();
+  if (is_fresh && source.is_file() && source.writers.empty()) {
+    const Result<void> synced = co_await settler_.sync_holders(source.attributes.layout, timing::kMetaCallTimeout / 2);
+    if (!synced.ok())
+      co_return Error{ErrorCode::Busy, "it was written a moment ago, and a dataserver does not say that it has it"};
+  }
+  Command::Body body = request;
+  co_return co_await submitter_.submit(std::move(body));
+}
+
+}  // namespace mendfs::metaserver

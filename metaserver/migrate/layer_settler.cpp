@@ -1,0 +1,152 @@
+#include "metaserver/migrate/layer_settler.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "block/placement.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/settle.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr std::size_t kCopiesSettledAtOnce = 256;
+
+Error not_settled() { return {ErrorCode::Unavailable, "the holders of the file are changing"}; }
+
+}  // namespace
+
+Task<void> LayerSettler::run() {
+  for (InodeNumber after = 0; !submitter_.failure();) {
+    auto work = work_.next();
+    Result<std::vector<InodeRecord>> page = submitter_.checked(names_.unsettled_copies(after, kCopiesSettledAtOnce));
+    if (!page.ok()) co_return;
+    after = page->size() < kCopiesSettledAtOnce ? 0 : page->back().inode();
+    // Each ring goes on by itself, so a dataserver that is away delays only its own files.
+    std::map<RingNumber, std::vector<InodeRecord>> by_ring;
+    for (InodeRecord& copy : *page) by_ring[copy.attributes.layout.ring].push_back(std::move(copy));
+    for (auto& [ring, copies] : by_ring)
+      if (settling_.insert(ring).second) scope_.spawn(settle_copies(ring, std::move(copies)));
+    (void)co_await work.until(loop_.now() + timing::kHeartbeatEvery);
+  }
+}
+
+Task<void> LayerSettler::settle_copies(RingNumber ring, std::vector<InodeRecord> copies) {
+  std::vector<protocol::FileRef> files;
+  std::vector<DeadWritersFile> sizes;
+  for (const InodeRecord& copy : copies) {
+    const protocol::Attributes& attributes = copy.attributes;
+    files.push_back(protocol::ref_of(attributes));
+    sizes.push_back({.reported = attributes.size,
+                     .block_size = attributes.layout.block_size,
+                     .is_owed = (attributes.mode & protocol::kSizeIsOwed) != 0,
+                     .was_appended = copy.layering.was_appended,
+                     .had_strays = (attributes.mode & protocol::kHasStrays) != 0});
+  }
+  const Result<void> asked = co_await settle_all(std::move(files), &sizes);
+  if (asked.ok()) {
+    std::vector<Task<Result<Outcome>>> commands;
+    commands.reserve(copies.size());
+    for (std::size_t i = 0; i < copies.size(); ++i)
+      commands.push_back(submitter_.submit(SettleCopy{copies[i].inode(), recovered_size(sizes[i])}));
+    const std::vector<Result<Outcome>> outcomes = co_await all_of(loop_, std::move(commands));
+    settled_.notify_all();
+    if (outcomes.front().ok()) work_.notify_all();
+  }
+  settling_.erase(ring);
+}
+
+Task<Result<std::uint64_t>> LayerSettler::settle(protocol::Attributes layer) {
+  std::vector<protocol::FileRef> files{protocol::ref_of(layer)};
+  std::vector<DeadWritersFile> sizes(1);
+  sizes.front().reported = layer.size;
+  MENDFS_CO_TRY_VOID(co_await settle_all(std::move(files), &sizes));
+  co_return sizes.front().stored_end;
+}
+
+Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files, std::vector<DeadWritersFile>* sizes) {
+  if (map_.watch() == nullptr) co_return not_settled();
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  const Layout layout = files.front().layout;
+  protocol::CutsRequest seals{.cluster = ring->cluster.cluster, .start = incarnation_.start, .records = {}};
+  for (protocol::FileRef& file : files) {
+    file.owner = 0;
+    file.lists = ring->lists->newest();
+    for (protocol::CutRecord& record : protocol::records_of(file)) seals.records.push_back(std::move(record));
+  }
+  MENDFS_CO_TRY_VOID(co_await ask_holders(ring, layout, std::move(seals), timing::kControlTimeout));
+
+  protocol::SettleRingRequest settling{ring->cluster.cluster, layout, ring->lists->newest()};
+  MENDFS_CO_TRY(const std::vector<protocol::SettleRingReply> settled,
+                co_await ask_holders(ring, layout, settling, timing::kControlTimeout));
+  std::set<Range> ranges;
+  for (const protocol::SettleRingReply& reply : settled) ranges.insert(reply.ranges.begin(), reply.ranges.end());
+  if (ranges.size() != layout.slot_count) co_return not_settled();
+
+  protocol::ExtentsRequest question{.cluster = ring->cluster.cluster, .files = std::move(files)};
+  for (const DeadWritersFile& size : *sizes) question.known_sizes.push_back(size.reported);
+  MENDFS_CO_TRY(const std::vector<protocol::ExtentsReply> extents,
+                co_await ask_holders(ring, layout, std::move(question), timing::kControlTimeout));
+  for (const protocol::ExtentsReply& reply : extents) {
+    if (reply.sizes.size() != sizes->size() || reply.gaps.size() != sizes->size()) co_return not_settled();
+    for (std::size_t i = 0; i < sizes->size(); ++i) {
+      (*sizes)[i].stored_end = std::max((*sizes)[i].stored_end, reply.sizes[i]);
+      (*sizes)[i].first_gap = std::min((*sizes)[i].first_gap, reply.gaps[i]);
+    }
+  }
+  // A holder that has come in meanwhile was not told.
+  MENDFS_CO_TRY(const SharedRing now, map_.state());
+  for (const Range range : all_ranges(layout)) {
+    const HolderList* const list = now->lists->find(range);
+    if (list == nullptr || list->number > ring->lists->newest()) co_return not_settled();
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> LayerSettler::sync_holders(Layout layout, Duration patience) {
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  protocol::CutsRequest nothing{.cluster = ring->cluster.cluster, .start = incarnation_.start, .records = {}};
+  MENDFS_CO_TRY_VOID(co_await ask_holders(ring, layout, std::move(nothing), patience));
+  co_return Result<void>();
+}
+
+Task<Result<void>> LayerSettler::sync_all() {
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  const auto is_there = [this](Slot slot) { return map_.watch()->view(slot).reachable; };
+  for (const auto& entry : ring->lists->lists())
+    if (!entry.second.holders.empty() && std::ranges::none_of(entry.second.slots(), is_there)) co_return not_settled();
+  const protocol::CutsRequest nothing{.cluster = ring->cluster.cluster, .start = incarnation_.start, .records = {}};
+  std::vector<Task<Result<protocol::CutsReply>>> questions;
+  for (const Slot slot : ring->holders())
+    if (is_there(slot)) questions.push_back(calls_.call<protocol::CutsRequest>(slot, nothing, timing::kControlTimeout));
+  const std::vector<Result<protocol::CutsReply>> answers = co_await all_of(loop_, std::move(questions));
+  for (const Result<protocol::CutsReply>& answer : answers)
+    if (!answer.ok()) co_return Error{ErrorCode::Unavailable, answer.error().message};
+  co_return Result<void>();
+}
+
+template <class Request>
+Task<Result<std::vector<typename Request::Reply>>> LayerSettler::ask_holders(SharedRing ring, Layout layout,
+                                                                             Request request, Duration patience) {
+  using Reply = typename Request::Reply;
+  std::set<Slot> holders;
+  for (const Range range : all_ranges(layout)) {
+    const HolderList* const list = ring->lists->find(range);
+    if (list == nullptr) co_return not_settled();
+    for (const Holder& holder : list->holders) holders.insert(holder.slot);
+  }
+  std::vector<Task<Result<Reply>>> questions;
+  questions.reserve(holders.size());
+  for (const Slot slot : holders) questions.push_back(calls_.call<Request>(slot, request, patience));
+  std::vector<Result<Reply>> answers = co_await all_of(loop_, std::move(questions));
+  std::vector<Reply> replies;
+  for (Result<Reply>& answer : answers) {
+    if (!answer.ok()) co_return Error{ErrorCode::Unavailable, answer.error().message};
+    replies.push_back(std::move(*answer));
+  }
+  co_return replies;
+}
+
+}  // namespace mendfs::metaserver

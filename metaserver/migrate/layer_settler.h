@@ -1,0 +1,71 @@
+// Makes sure that sealed layers change no more: all their holders record the seals, and then each primary brings what
+// any holder has taken to all of them (protocol/control/settle.h).
+//
+// It does that by itself for the frozen copies of files that were open for writing, and finds their sizes as if the
+// writers had died at that moment (namespace/commands/frozen_copies.h). While a holder is away, they stay unsettled.
+// Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <vector>
+
+#include "env/future.h"
+#include "env/loop.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+#include "metaserver/sessions/recovered_size.h"
+
+namespace mendfs::metaserver {
+
+class LayerSettler {
+ public:
+  LayerSettler(Loop& loop, Namespace& names, Submitter& submitter, const Incarnation& incarnation, ClusterMap& map,
+               SlotCalls& calls)
+      : loop_(loop),
+        names_(names),
+        submitter_(submitter),
+        incarnation_(incarnation),
+        map_(map),
+        calls_(calls),
+        work_(loop),
+        settled_(loop) {}
+
+  void start() { scope_.spawn(run()); }
+  /// Frozen copies were made: they are seen to now, and not within a second.
+  void look_now() { work_.notify_all(); }
+  /// Notified when some have been settled.
+  Signal& settled() { return settled_; }
+
+  /// Settles a sealed layer, and answers where the bytes of it and of those below it end. Unavailable: not now.
+  Task<Result<std::uint64_t>> settle(protocol::Attributes layer);
+  /// All that the holders of this ring have stored survives a power cut.
+  Task<Result<void>> sync_holders(Layout layout, Duration patience);
+  /// The same of all dataservers that are there. Unavailable unless each range is on one of them.
+  Task<Result<void>> sync_all();
+
+ private:
+  Task<void> run();
+  Task<void> settle_copies(RingNumber ring, std::vector<InodeRecord> copies);
+  /// Of one ring. `sizes`: what is known of each; `stored_end` and `first_gap` are filled in.
+  Task<Result<void>> settle_all(std::vector<protocol::FileRef> files, std::vector<DeadWritersFile>* sizes);
+  template <class Request>
+  Task<Result<std::vector<typename Request::Reply>>> ask_holders(SharedRing ring, Layout layout, Request request,
+                                                                 Duration patience);
+
+  Loop& loop_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const Incarnation& incarnation_;
+  ClusterMap& map_;
+  SlotCalls& calls_;
+  std::set<RingNumber> settling_;
+  Signal work_;
+  Signal settled_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,52 @@
+// Makes layers, and counts who lies on them (records/layering.h).
+//
+// These functions change the record that they are given, Attributes::below included, and the caller stores it. They
+// load and store other layers and the counters. What seals or tells something is only for commands that
+// must_be_durable_first().
+#pragma once
+
+#include <cstdint>
+
+#include "metaserver/namespace/records/inode_record.h"
+#include "metaserver/namespace/records/layer_commands.h"
+#include "metaserver/namespace/tables/context.h"
+
+namespace mendfs::metaserver {
+
+/// For an inode, or for bytes alone.
+Result<InodeNumber> draw_number(State& state);
+/// Stores a new layer with these bytes, on which nobody lies yet.
+Result<InodeRecord> make_layer(Context& context, const DataPlace& place, CutList cuts);
+/// Requires: the record lies on none.
+Result<void> lie_on(Context& context, InodeRecord& record, InodeNumber layer, std::uint64_t limit);
+/// It gives its reference back at once, if it has one.
+Result<void> leave_layer(Context& context, InodeRecord& record);
+/// `to` lies where `from` did, and `from` nowhere. Requires: `to` lies on none.
+Result<void> pass_reference(Context& context, InodeRecord& from, InodeRecord& to);
+/// Has the LayerKeeper look at the layer below it, if it is the only one there.
+Result<void> ask_for_tidying(Context& context, const InodeRecord& record);
+
+/// Its top becomes a layer, and it gets an empty one. Nothing happens if it is frozen already. Dataservers hear
+/// nothing.
+Result<void> freeze(Context& context, InodeRecord& file);
+/// Mounts that take this layer for a top are answered Stale, by every holder that hears of it.
+Result<void> seal(Context& context, InodeNumber layer);
+/// Seals what a frozen file lies on, and tells the dataservers its new top.
+Result<void> thaw(Context& context, InodeRecord& file);
+/// The file was cut to `size`: no more shows of its layers.
+Result<void> limit_layers(Context& context, InodeRecord& file, std::uint64_t size);
+/// Tells the dataservers what the file consists of now. `note` is deleted for that: with its own bytes, if it has taken
+/// some of the file's, and with its reference.
+void tell_layers(Context& context, const InodeRecord& file, InodeRecord note);
+/// An inode for tell_layers(), in the file's ring. It has taken the file's reference, if `takes_reference`.
+Result<InodeRecord> make_note(Context& context, InodeRecord& file, bool takes_reference);
+/// Stores a layer or a note as deleted, and queues it for the dataservers.
+void begin_deletion(Context& context, InodeRecord& record);
+
+/// For TidyLayer (merges.cpp).
+Result<LayerStep> next_step(State& state, const InodeRecord& layer, WallTime now);
+/// This metadata is old. Files that it does not know may lie on its layers, and a newer checkpoint may be restored
+/// next.
+void pause_merges(Context& context);
+
+}  // namespace mendfs::metaserver

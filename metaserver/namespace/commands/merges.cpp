@@ -1,0 +1,177 @@
+// What becomes of layers that nobody shares any more.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "metaserver/namespace/commands/layers.h"
+#include "metaserver/namespace/commands/writers.h"
+#include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/ring_use.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr Duration kMergesPausedFor = std::chrono::hours(24);
+/// The top of a file that is written again and again would be copied each time.
+constexpr Duration kRestBeforeMerge = std::chrono::seconds(10);
+
+Result<LayerStep> step_below_file(State& state, const InodeRecord& layer, const InodeRecord& file, WallTime now) {
+  if (file.is_orphan()) return LayerStep::Leave;
+  // Strays lie beyond the size, and their writer may come back.
+  if (size_is_unsure(file) || (file.attributes.mode & protocol::kHasStrays) != 0) return LayerStep::Wait;
+  if (!file.layering.is_frozen) {
+    const bool is_resting = now < file.attributes.ctime || now - file.attributes.ctime >= kRestBeforeMerge.count();
+    return is_resting ? LayerStep::Merge : LayerStep::Wait;
+  }
+  if (layer.layering.below == 0) return LayerStep::Collapse;
+  MENDFS_TRY(const InodeRecord lower, load_named_inode(state, layer.layering.below));
+  return lower.layering.references == 1 ? LayerStep::Wait : LayerStep::Collapse;
+}
+
+/// And so are all below it on which nobody else lies.
+Result<void> delete_layers(Context& context, InodeRecord layer) {
+  while (layer.layering.references == 0) {
+    const InodeNumber below = layer.layering.below;
+    MENDFS_TRY_VOID(leave_layer(context, layer));
+    context.state.remove(keys::layer_of(layer.attributes.data()));
+    begin_deletion(context, layer);
+    if (below == 0) break;
+    MENDFS_TRY(layer, load_named_inode(context.state, below));
+  }
+  return {};
+}
+
+/// `upper` takes the bytes of the layer on which it lies, and its place on the next one. That layer's record is left
+/// with the old number of `upper`, to be deleted. The caller stores both.
+Result<void> take_bytes(Context& context, InodeRecord& upper, InodeRecord& lower) {
+  const InodeNumber number = lower.attributes.data();
+  lower.moved_to = {number, lower.attributes.layout};
+  lower.attributes.moved_data = upper.attributes.data();
+  lower.layering.references = lower.layering.referrers = 0;
+  upper.attributes.moved_data = number == upper.inode() ? 0 : number;
+  upper.attributes.cuts = std::exchange(lower.attributes.cuts, {});
+  upper.layering.below = 0;
+  upper.layering.limit = kEndless;
+  upper.layering.is_frozen = false;
+  raise_inode_change(context, upper);
+  context.queues.add(context.state, keys::kCutTag, upper.inode());
+  return pass_reference(context, lower, upper);
+}
+
+/// What does not show of the layer goes. The number is above those of both, so that whoever still takes one of them for
+/// what it was is answered Stale.
+void cut_for(const InodeRecord& upper, InodeRecord& lower, std::uint64_t size) {
+  CutList& cuts = lower.attributes.cuts;
+  cuts.add({std::max(cuts.number(), upper.attributes.cuts.number()) + 1, size});
+  lower.layering.limit = std::min(lower.layering.limit, size);
+}
+
+Result<void> collapse(Context& context, InodeRecord layer) {
+  MENDFS_TRY(InodeRecord file, load_named_inode(context.state, layer.layering.referrers));
+  const std::uint64_t truncated_at = file.attributes.cuts.number() - file.attributes.merge_cuts;
+  const std::uint64_t size = std::min(file.attributes.size, file.layering.limit);
+  cut_for(file, layer, size);
+  context.state.remove(keys::layer_of(layer.attributes.data()));
+  MENDFS_TRY_VOID(take_bytes(context, file, layer));
+  MENDFS_TRY_VOID(limit_layers(context, file, size));
+  // It cuts nothing off. The restore of a checkpoint takes the size from it.
+  if (size < file.attributes.size) file.attributes.cuts.add({file.attributes.cuts.number() + 1, file.attributes.size});
+  file.attributes.merge_cuts = file.attributes.cuts.number() - truncated_at;
+  store_inode(context.state, file);
+  begin_deletion(context, layer);
+  return {};
+}
+
+Result<EndMerge> begin_merge(Context& context, InodeNumber layer) {
+  State& state = context.state;
+  MENDFS_TRY(InodeRecord old, load_named_inode(state, layer));
+  MENDFS_TRY(InodeRecord upper, load_named_inode(state, old.layering.referrers));
+  if (!upper.is_layer()) {
+    MENDFS_TRY_VOID(freeze(context, upper));
+    store_inode(state, upper);
+    MENDFS_TRY(upper, load_named_inode(state, upper.layering.below));
+  }
+  MENDFS_TRY_VOID(seal(context, upper.inode()));
+  MENDFS_TRY(upper, load_named_inode(state, upper.inode()));
+
+  MENDFS_TRY(InodeRecord lower,
+             make_layer(context, {old.attributes.data(), old.attributes.layout}, old.attributes.cuts));
+  MENDFS_TRY_VOID(pass_reference(context, old, lower));
+  cut_for(upper, lower, upper.layering.limit);
+  store_inode(state, lower);
+  MENDFS_TRY_VOID(seal(context, lower.inode()));
+  MENDFS_TRY_VOID(lie_on(context, upper, lower.inode(), upper.layering.limit));
+  store_inode(state, upper);
+  context.queues.add(state, keys::kCutTag, lower.inode());
+  context.queues.add(state, keys::kUntidyTag, lower.inode());
+
+  unmark_all_writers(context, old);
+  context.queues.remove(state, keys::kCutTag, layer);
+  context.queues.remove(state, keys::kUntidyTag, layer);
+  MENDFS_TRY_VOID(leave_ring(state, old));
+  state.remove(keys::inode(layer));
+  return EndMerge{upper.inode(), lower.inode()};
+}
+
+}  // namespace
+
+Result<LayerStep> next_step(State& state, const InodeRecord& layer, WallTime now) {
+  if (layer.layering.references == 0) return LayerStep::Delete;
+  if (layer.layering.references > 1) return LayerStep::Leave;
+  MENDFS_TRY(const std::optional<WallTime> paused_until, state.get_record<WallTime>(keys::merges_paused()));
+  MENDFS_TRY(const InodeRecord upper, load_named_inode(state, layer.layering.referrers));
+  if (upper.deleting || (paused_until && now < *paused_until)) return LayerStep::Wait;
+  if (!upper.is_layer()) return step_below_file(state, layer, upper, now);
+  return upper.layering.references == 0 ? LayerStep::Wait : LayerStep::Merge;
+}
+
+void pause_merges(Context& context) {
+  const WallTime until = std::min(context.time, INT64_MAX - kMergesPausedFor.count()) + kMergesPausedFor.count();
+  context.state.put_record(keys::merges_paused(), until);
+}
+
+Body apply_body(Context& context, const TidyLayer& command) {
+  MENDFS_TRY(InodeRecord layer, load_inode(context.state, command.layer));
+  if (!layer.is_layer()) return Error{ErrorCode::InvalidArgument, "this is no layer"};
+  MENDFS_TRY(const LayerStep step, next_step(context.state, layer, context.time));
+  if (step != command.step) return Error{ErrorCode::Stale, "something else is to become of the layer by now"};
+  switch (step) {
+    case LayerStep::Wait:
+      break;
+    case LayerStep::Leave:
+      context.queues.remove(context.state, keys::kUntidyTag, command.layer);
+      break;
+    case LayerStep::Delete:
+      MENDFS_TRY_VOID(delete_layers(context, std::move(layer)));
+      break;
+    case LayerStep::Collapse:
+      MENDFS_TRY_VOID(collapse(context, std::move(layer)));
+      break;
+    case LayerStep::Merge: {
+      MENDFS_TRY(const EndMerge end, begin_merge(context, command.layer));
+      return pack(end);
+    }
+  }
+  return done();
+}
+
+Body apply_body(Context& context, const EndMerge& command) {
+  State& state = context.state;
+  MENDFS_TRY(InodeRecord upper, load_inode(state, command.upper));
+  MENDFS_TRY(InodeRecord lower, load_inode(state, command.lower));
+  if (!upper.is_layer() || upper.layering.below != command.lower || lower.layering.references != 1)
+    return Error{ErrorCode::Stale, "these layers are not to be merged any more"};
+  state.remove(keys::layer_of(upper.attributes.data()));
+  state.put_record(keys::layer_of(lower.attributes.data()), upper.inode());
+  MENDFS_TRY_VOID(take_bytes(context, upper, lower));
+  store_inode(state, upper);
+  // Nothing is written into the layer before the dataservers know where the upper number has gone.
+  MENDFS_TRY_VOID(lie_on(context, lower, upper.inode(), kEndless));
+  begin_deletion(context, lower);
+  return done();
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,18 @@
+// What becomes of a deleted directory whose name another one has now. The plan of a restore and its commands agree.
+#pragma once
+
+#include <string_view>
+
+#include "metaserver/namespace/records/folder_records.h"
+
+namespace mendfs::metaserver {
+
+/// Whether what was in the deleted one may go into the other: that has the same owner, and gives nobody more rights.
+/// The ACLs are those of access, or empty.
+bool can_merge(const protocol::Attributes& there, std::string_view acl_there, const protocol::Attributes& deleted,
+               std::string_view acl_deleted);
+
+/// The quotas and the trash that it has no setting of its own for.
+void take_settings(FolderRecord& there, const FolderRecord& deleted);
+
+}  // namespace mendfs::metaserver

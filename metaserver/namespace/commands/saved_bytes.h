@@ -1,0 +1,21 @@
+// Keeps the bytes that snapshots have of a file. Until they may change, a snapshot reads those of the file itself: so
+// they are moved and merged with it. Only a writer, a cut and the deletion change them.
+//
+// These functions change `file`, which the caller stores. They do nothing unless a snapshot has its present bytes.
+#pragma once
+
+#include "metaserver/namespace/records/inode_record.h"
+#include "metaserver/namespace/tables/context.h"
+
+namespace mendfs::metaserver {
+
+/// Before a write mark or a cut: the snapshots get a frozen copy. Answers it, or 0. Only for commands that
+/// must_be_durable_first().
+Result<InodeNumber> save_bytes(Context& context, InodeRecord& file);
+/// The snapshots have the bytes of `holder` from now on, which has no name and may be the file itself. The caller
+/// stores both. False: none has the present bytes.
+Result<bool> hand_bytes_over(State& state, InodeRecord& file, InodeRecord& holder);
+/// Stores a file without a name that is as this one of a snapshot, and answers it.
+Result<InodeRecord> copy_from_snapshot(Context& context, InodeNumber number);
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,226 @@
+// The life of a snapshot: taken, shown, hidden, released, freed (records/snapshot_records.h).
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/text.h"
+#include "metaserver/namespace/commands/frozen_copies.h"
+#include "metaserver/namespace/commands/layers.h"
+#include "metaserver/namespace/commands/saved_bytes.h"
+#include "metaserver/namespace/records/limits.h"
+#include "metaserver/namespace/records/state_keys.h"
+#include "metaserver/namespace/tables/covers.h"
+#include "metaserver/namespace/tables/dentries.h"
+#include "metaserver/namespace/tables/inodes.h"
+#include "metaserver/namespace/tables/operations.h"
+#include "metaserver/namespace/tables/parents.h"
+#include "metaserver/namespace/tables/pools.h"
+#include "metaserver/namespace/tables/saved.h"
+#include "metaserver/namespace/tables/snapshot_numbers.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// Others wait for so many at once.
+constexpr std::size_t kSavedFreedAtOnce = 256;
+/// A restored checkpoint does not know the slots that were used since. A mount may still have numbers with them.
+constexpr std::uint64_t kSlotsForEpoch = 1021;
+static_assert(kSnapshotCountMax < SnapshotNumbers::kSlotCount);
+
+Result<InodeRecord> load_snapshot_folder(State& state, InodeNumber inode) {
+  MENDFS_TRY(InodeRecord folder, load_inode(state, inode));
+  if (!folder.is_directory()) return Error{ErrorCode::NotDirectory, "only folders have snapshots"};
+  if (folder.is_orphan()) return Error{ErrorCode::NotFound, "the directory was removed"};
+  return folder;
+}
+
+Result<void> check_new_snapshot(State& state, const TakeSnapshot& command, const SnapshotTotals& totals) {
+  if (!check_name(command.name).ok() || is_dot_or_dot_dot(command.name))
+    return Error{ErrorCode::InvalidArgument, "a snapshot is named like a folder: 1 to 255 bytes, and no '/'"};
+  MENDFS_TRY(const CountedNames counted, load_counted_names(state));
+  if (!counted.is_done) return Error{ErrorCode::Busy, "the files are still being counted: try again in a minute"};
+  MENDFS_TRY(const std::vector<SnapshotRecord> own, own_snapshots(state, command.folder));
+  if (std::ranges::count(own, command.name, &SnapshotRecord::name) > 0)
+    return Error{ErrorCode::Exists, fmt::format("it has a snapshot {} already", as_one_line(command.name))};
+  if (own.size() >= kSnapshotsPerFolderMax)
+    return Error{ErrorCode::TooManyLinks, fmt::format("a folder has at most {} snapshots: delete some", own.size())};
+  if (totals.count >= kSnapshotCountMax)
+    return Error{ErrorCode::TooManyLinks,
+                 fmt::format("a filesystem has at most {} snapshots: delete some", kSnapshotCountMax)};
+  return {};
+}
+
+/// Their writers go on in new layers. Answers the frozen copies that have to be settled.
+Result<std::vector<InodeNumber>> freeze_open_files(Context& context) {
+  State& state = context.state;
+  MENDFS_TRY(std::set<InodeNumber> open, state.marked_files());
+  MENDFS_TRY(const std::vector<InodeNumber> left, context.queues.list(state, keys::kRecoveryTag, 0, SIZE_MAX));
+  open.insert(left.begin(), left.end());
+  std::vector<InodeNumber> copies;
+  for (const InodeNumber inode : open) {
+    MENDFS_TRY(InodeRecord file, load_named_inode(state, inode));
+    MENDFS_TRY(const InodeNumber copy, save_bytes(context, file));
+    if (copy == 0) continue;
+    store_inode(state, file);
+    copies.push_back(copy);
+  }
+  return copies;
+}
+
+void count_change(Context& context, SnapshotTotals totals) {
+  ++totals.changes;
+  totals.changed_at = context.time;
+  context.state.put_record(keys::snapshot_totals(), totals);
+}
+
+Result<void> show_snapshot(Context& context, SnapshotRecord& snapshot, const SnapshotTotals& totals) {
+  for (snapshot.slot = totals.changes + context.epoch * kSlotsForEpoch;; ++snapshot.slot) {
+    snapshot.slot %= SnapshotNumbers::kSlotCount;
+    MENDFS_TRY(const std::optional<std::string> taken, context.state.get(keys::snapshot_in(snapshot.slot)));
+    if (!taken) break;
+  }
+  context.state.put_record(keys::snapshot_in(snapshot.slot), snapshot.id);
+  context.queues.remove(context.state, keys::kSnapshotWorkTag, snapshot.id);
+  snapshot.unsettled.clear();
+  snapshot.state = SnapshotState::Shown;
+  count_change(context, totals);
+  return {};
+}
+
+Result<void> hide_snapshot(Context& context, SnapshotRecord& snapshot, const SnapshotTotals& totals) {
+  if (snapshot.state == SnapshotState::Shown) context.state.remove(keys::snapshot_in(snapshot.slot));
+  MENDFS_TRY(InodeRecord note, load_named_inode(context.state, snapshot.id));
+  begin_deletion(context, note);
+  context.queues.add(context.state, keys::kSnapshotWorkTag, snapshot.id);
+  snapshot.state = SnapshotState::Hidden;
+  count_change(context, totals);
+  return {};
+}
+
+Result<void> release_snapshot(State& state, SnapshotRecord& snapshot) {
+  MENDFS_TRY(FolderSnapshots folder, load_folder_snapshots(state, snapshot.folder));
+  std::erase(folder.ids, snapshot.id);
+  MENDFS_TRY(const std::optional<std::string> directory, state.get(keys::inode(snapshot.folder)));
+  if (!directory && folder.ids.empty())
+    state.remove(keys::folder_snapshots(snapshot.folder));
+  else
+    state.put_record(keys::folder_snapshots(snapshot.folder), folder);
+  snapshot.state = SnapshotState::Released;
+  return {};
+}
+
+/// It goes to another snapshot that has it, or is freed.
+Result<void> pass_on_saved(Context& context, const std::string& key) {
+  State& state = context.state;
+  MENDFS_TRY(const std::optional<SavedRecord> saved, state.get_record<SavedRecord>(key));
+  if (!saved) return Error{ErrorCode::Corruption, "the metadata store lacks a record of a snapshot"};
+  MENDFS_TRY(const bool is_kept, file_saved(state, key, *saved));
+  if (is_kept) return {};
+  state.remove(key);
+  if (keys::saved_key(key).front() != keys::kBytesTag) return {};
+  MENDFS_TRY(const SavedBytes bytes, unpack_saved<SavedBytes>(saved->value));
+  MENDFS_TRY(InodeRecord holder, load_named_inode(state, bytes.holder));
+  holder.snapshots.is_held = false;
+  store_inode(state, holder);
+  give_back_frozen_copy(context, bytes.holder);
+  return {};
+}
+
+/// Whether nothing is left.
+Result<bool> free_some_saved(Context& context, SnapshotRecord& snapshot) {
+  const std::string prefix = keys::filed(snapshot.id);
+  std::vector<std::string> found;
+  const auto collect = [&](std::string_view key, std::string_view) {
+    found.emplace_back(key.substr(prefix.size()));
+    return found.size() < kSavedFreedAtOnce;
+  };
+  MENDFS_TRY_VOID(context.state.scan(prefix + snapshot.freed_up_to, keys::after_prefix(prefix), collect));
+  for (const std::string& key : found) {
+    context.state.remove(prefix + key);
+    MENDFS_TRY_VOID(pass_on_saved(context, key));
+    snapshot.freed_up_to = key;
+  }
+  return found.size() < kSavedFreedAtOnce;
+}
+
+}  // namespace
+
+Body apply_body(Context& context, const TakeSnapshot& command) {
+  State& state = context.state;
+  MENDFS_TRY(InodeRecord directory, load_snapshot_folder(state, command.folder));
+  MENDFS_TRY(SnapshotTotals totals, load_snapshot_totals(state));
+  MENDFS_TRY_VOID(check_new_snapshot(state, command, totals));
+
+  MENDFS_TRY(directory.attributes.layout, layout_for_file(state, directory.attributes.layout, context.index));
+  MENDFS_TRY(const InodeRecord note, make_note(context, directory, false));
+  store_inode(state, note);
+  MENDFS_TRY_VOID(SnapshotNumbers::list_pages(state));
+
+  SnapshotRecord snapshot;
+  snapshot.id = totals.newest = note.inode();
+  snapshot.folder = command.folder;
+  snapshot.name = command.name;
+  snapshot.time = context.time;
+  snapshot.is_scheduled = command.is_scheduled;
+  MENDFS_TRY(const FolderRecord sums, load_folder(state, command.folder));
+  snapshot.amount = {sums.sums.bytes(), sums.sums.files, sums.sums.directories};
+  MENDFS_TRY(FolderSnapshots folder, load_folder_snapshots(state, command.folder));
+  folder.ids.push_back(snapshot.id);
+  folder.has_had_any = true;
+  state.put_record(keys::folder_snapshots(command.folder), folder);
+  ++totals.count;
+  state.put_record(keys::snapshot_totals(), totals);
+
+  MENDFS_TRY(snapshot.unsettled, freeze_open_files(context));
+  if (!snapshot.unsettled.empty()) totals.newest_freeze = snapshot.id;
+  state.put_record(keys::snapshot_totals(), totals);
+  state.put_record(keys::snapshot(snapshot.id), snapshot);
+  context.queues.add(state, keys::kSnapshotWorkTag, snapshot.id);
+  return pack(snapshot.id);
+}
+
+Body apply_body(Context& context, const AdvanceSnapshot& command) {
+  using Step = AdvanceSnapshot::Step;
+  State& state = context.state;
+  MENDFS_TRY(std::optional<SnapshotRecord> found, state.get_record<SnapshotRecord>(keys::snapshot(command.id)));
+  if (!found) return Error{ErrorCode::Stale, "the snapshot is gone"};
+  SnapshotRecord& snapshot = *found;
+  MENDFS_TRY(SnapshotTotals totals, load_snapshot_totals(state));
+  if (command.step == Step::Show && snapshot.state == SnapshotState::Pending) {
+    MENDFS_TRY_VOID(show_snapshot(context, snapshot, totals));
+  } else if (command.step == Step::Hide && !snapshot.is_deleted()) {
+    MENDFS_TRY_VOID(hide_snapshot(context, snapshot, totals));
+  } else if (command.step == Step::Release && snapshot.state == SnapshotState::Hidden) {
+    MENDFS_TRY_VOID(release_snapshot(state, snapshot));
+  } else if (command.step == Step::Free && snapshot.state == SnapshotState::Released) {
+    MENDFS_TRY(const bool is_gone, free_some_saved(context, snapshot));
+    if (is_gone) {
+      --totals.count;
+      state.put_record(keys::snapshot_totals(), totals);
+      state.remove(keys::snapshot(snapshot.id));
+      context.queues.remove(state, keys::kSnapshotWorkTag, snapshot.id);
+      return done();
+    }
+  } else {
+    return Error{ErrorCode::Stale, "something else has become of the snapshot meanwhile"};
+  }
+  state.put_record(keys::snapshot(snapshot.id), snapshot);
+  return done();
+}
+
+Body apply_body(Context& context, const SetSchedule& command) {
+  if (command.schedule.count() == 0) {
+    context.state.remove(keys::schedule(command.folder));
+    return done();
+  }
+  if (command.schedule.count() > protocol::Schedule::kCountMax)
+    return Error{ErrorCode::InvalidArgument,
+                 fmt::format("a schedule keeps at most {} snapshots in all", protocol::Schedule::kCountMax)};
+  MENDFS_TRY_VOID(load_snapshot_folder(context.state, command.folder));
+  context.state.put_record(keys::schedule(command.folder), command.schedule);
+  return done();
+}
+
+}  // namespace mendfs::metaserver

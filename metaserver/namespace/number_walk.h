@@ -1,0 +1,57 @@
+// Which numbers the metadata has given out, and which of them it still uses: all as of one moment, whatever happens
+// during the walk. Who keeps a number anywhere but in the record of an inode must add it here. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "block/number_page.h"
+#include "env/kv.h"
+#include "metaserver/namespace/namespace.h"
+
+namespace mendfs::metaserver {
+
+/// Takes 4 bytes for each span of numbers.
+class NumberSet {
+ public:
+  void add(InodeNumber number) { pages_.try_emplace(NumberPage::first_of(number), number).first->second.add(number); }
+  NumberPage page_of(InodeNumber number) const;
+
+ private:
+  std::map<InodeNumber, NumberPage> pages_;
+};
+
+struct Numbers {
+  NumberSet inodes;                  // also of the trash, of layers, and of what is being deleted
+  NumberSet data;                    // under which these have bytes
+  std::set<InodeNumber> last_given;  // of each epoch. A power cut or a restore may have taken later ones
+  InodeNumber end = 0;               // numbers from here on are still to be given out
+  std::uint64_t inode_count = 0;
+  std::int64_t given_up = 0;  // as CensusResult::given_up
+
+  NumberPage given_in_page_of(InodeNumber number) const;
+  /// Where the first page from that of `first` on begins that has a number that was given out; `end` at most.
+  InodeNumber next_given_page(InodeNumber first) const;
+};
+
+class NumberWalk {
+ public:
+  /// The moment is that of Namespace::applied_index() now. The walk ends before the namespace's store does.
+  static Result<NumberWalk> begin(Namespace& names);
+
+  bool is_done() const { return view_ == nullptr; }
+  /// Reads some hundred inodes.
+  Result<void> step();
+  /// Requires: is_done().
+  Numbers take() { return std::move(numbers_); }
+
+ private:
+  std::unique_ptr<KvView> view_;
+  InodeNumber next_ = 0;
+  Numbers numbers_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,104 @@
+// The commands about sums, quotas and the trash (command.h). The leader has checked the rights of whoever asks.
+#pragma once
+
+#include <sys/stat.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "metaserver/namespace/records/folder_records.h"
+
+namespace mendfs::metaserver {
+
+/// Adds so many more names to the sums (CountedNames).
+struct CountNames {
+  std::uint32_t count_max = 0;
+  template <class V>
+  void fields(V& v) {
+    v("count_max", count_max);
+  }
+};
+
+/// Busy: not all names are counted yet. InvalidArgument: a quota below what is used.
+struct SetFolder {
+  InodeNumber folder = 0;
+  protocol::FolderSettings settings;
+  template <class V>
+  void fields(V& v) {
+    v("folder", folder);
+    v("settings", settings);
+  }
+};
+
+/// These entries go for good. Those that are gone are passed over, and so are directories that still have entries. The
+/// reply is the Amount that has gone.
+struct DropTrash {
+  std::vector<std::uint64_t> ids;
+  std::optional<Shortage> shortage = {};  // it is before their time, and nobody has asked for it
+  template <class V>
+  void fields(V& v) {
+    v("ids", ids);
+    v("shortage", shortage);
+  }
+};
+
+/// Entries get their names back, or one beside it that is free. A directory comes back as a copy, since a kernel may
+/// still take the inode for dead. One that has its name may serve (commands/restore.h). No quota refuses this.
+struct RestoreTrash {
+  struct Item {
+    std::uint64_t id = 0;
+    InodeNumber into = 0;
+    template <class V>
+    void fields(V& v) {
+      v("id", id);
+      v("into", into);
+    }
+  };
+  std::vector<Item> items;
+  template <class V>
+  void fields(V& v) {
+    v("items", items);
+  }
+};
+struct RestoreReply {
+  struct Item {
+    InodeNumber inode = 0;  // 0: the entry is gone
+    std::string other_name;
+    template <class V>
+    void fields(V& v) {
+      v("inode", inode);
+      v("other_name", other_name);
+    }
+  };
+  std::vector<Item> items;
+  protocol::Amount amount;
+  template <class V>
+  void fields(V& v) {
+    v("items", items);
+    v("amount", amount);
+  }
+};
+
+/// The entry takes its name back, and what has the name now goes into the trash.
+struct RestoreVersion {
+  std::uint64_t id = 0;
+  InodeNumber into = 0;
+  protocol::Actor by = {};
+  std::string client = {};
+  // In place of the entry: a file of a snapshot, of which a clone gets this name.
+  InodeNumber from = 0;
+  std::string name = {};
+  template <class V>
+  void fields(V& v) {
+    v("id", id);
+    v("into", into);
+    v("by", by);
+    v("client", client);
+    v("from", from);
+    v("name", name);
+  }
+};
+
+}  // namespace mendfs::metaserver

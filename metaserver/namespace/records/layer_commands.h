@@ -1,0 +1,64 @@
+// The commands about layers (command.h, docs/decisions/0030-layers.md).
+#pragma once
+
+#include <cstdint>
+
+#include "block/types.h"
+
+namespace mendfs::metaserver {
+
+/// Before a frozen file is opened for writing: the layer below it is sealed, and its top may be written. A file
+/// whose bytes a snapshot has is frozen for that first.
+struct ThawFile {
+  InodeNumber inode = 0;
+  template <class V>
+  void fields(V& v) {
+    v("inode", inode);
+  }
+};
+
+/// The bytes of a frozen copy of an open file are on all holders and change no more. This is its size.
+struct SettleCopy {
+  InodeNumber inode = 0;
+  std::uint64_t size = 0;
+  template <class V>
+  void fields(V& v) {
+    v("inode", inode);
+    v("size", size);
+  }
+};
+
+/// What is to become of a layer on which one inode lies at most.
+enum class LayerStep : std::uint8_t {
+  Wait,
+  Leave,     // nothing: it leaves the queue
+  Delete,    // nobody lies on it
+  Collapse,  // a file with an empty top takes it as its top
+  Merge,     // the layer above it is written into it. A file's top is frozen for that
+  kMax = Merge,
+};
+
+/// Takes that step. Stale: another one is due by now. The reply to a Merge is the EndMerge for it.
+struct TidyLayer {
+  InodeNumber layer = 0;
+  LayerStep step = LayerStep::Wait;
+  template <class V>
+  void fields(V& v) {
+    v("layer", layer);
+    v("step", step);
+  }
+};
+
+/// `lower` has all bytes of `upper`, durably. Each merge gives the lower layer a new inode number. So an earlier one
+/// can neither write to it nor end.
+struct EndMerge {
+  InodeNumber upper = 0;
+  InodeNumber lower = 0;
+  template <class V>
+  void fields(V& v) {
+    v("upper", upper);
+    v("lower", lower);
+  }
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,53 @@
+// The commands about snapshots (command.h). The leader has checked the rights of whoever asks.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "metaserver/namespace/records/cover.h"
+#include "protocol/meta/snapshot.h"
+
+namespace mendfs::metaserver {
+
+/// The reply is its id. Exists: the folder has one of this name. TooManyLinks: it has too many.
+struct TakeSnapshot {
+  InodeNumber folder = 0;
+  std::string name;
+  bool is_scheduled = false;
+  template <class V>
+  void fields(V& v) {
+    v("folder", folder);
+    v("name", name);
+    v("is_scheduled", is_scheduled);
+  }
+};
+
+/// Brings a snapshot into its next SnapshotState. Stale: it is in another one than the step is for.
+struct AdvanceSnapshot {
+  enum class Step : std::uint8_t {
+    Show,
+    Hide,  // also a pending one
+    Release,
+    Free,  // some of what was saved for it. With the last of that it is gone
+    kMax = Free,
+  };
+  SnapshotId id = 0;
+  Step step = Step::Show;
+  template <class V>
+  void fields(V& v) {
+    v("id", id);
+    v("step", step);
+  }
+};
+
+struct SetSchedule {
+  InodeNumber folder = 0;
+  protocol::Schedule schedule;
+  template <class V>
+  void fields(V& v) {
+    v("folder", folder);
+    v("schedule", schedule);
+  }
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,125 @@
+// Snapshots, and what is saved for them, as they are stored (docs/internals/disk-format.md, "State").
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "env/loop.h"
+#include "metaserver/namespace/records/cover.h"
+#include "metaserver/namespace/records/inode_record.h"
+#include "protocol/meta/folder.h"
+
+namespace mendfs::metaserver {
+
+struct SnapshotTotals {
+  std::uint64_t count = 0;  // in any state
+  SnapshotId newest = 0;
+  SnapshotId newest_freeze = 0;  // as in MetaReply
+  std::uint64_t changes = 0;     // how often one was shown or hidden
+  WallTime changed_at = 0;
+  template <class V>
+  void fields(V& v) {
+    v("count", count);
+    v("newest", newest);
+    v("newest_freeze", newest_freeze);
+    v("changes", changes);
+    v("changed_at", changed_at);
+  }
+};
+
+enum class SnapshotState : std::uint8_t {
+  Pending,   // its moment is fixed, but its bytes may still change or be lost
+  Shown,     // in ".snap"
+  Hidden,    // deleted, and still kept: a mount may not have heard of it, nor the dataservers
+  Released,  // what only it has is being freed
+  kMax = Released,
+};
+
+struct SnapshotRecord {
+  SnapshotId id = 0;  // also a nameless inode, by whose deletion dataservers know that the snapshot is gone
+  InodeNumber folder = 0;
+  std::string name;
+  WallTime time = 0;
+  bool is_scheduled = false;
+  protocol::Amount amount;
+  SnapshotState state = SnapshotState::Pending;
+  std::vector<InodeNumber> unsettled;  // Pending: the frozen copies of files that were open for writing
+  std::uint64_t slot = 0;              // Shown: a part of the inode numbers in it
+  std::string freed_up_to;             // Released
+  bool is_deleted() const { return state >= SnapshotState::Hidden; }
+  template <class V>
+  void fields(V& v) {
+    v("id", id);
+    v("folder", folder);
+    v("name", name);
+    v("time", time);
+    v("is_scheduled", is_scheduled);
+    v("amount", amount);
+    v("state", state);
+    v("unsettled", unsettled);
+    v("slot", slot);
+    v("freed_up_to", freed_up_to);
+  }
+};
+
+/// A directory without one has the defaults.
+struct FolderSnapshots {
+  std::vector<SnapshotId> ids;  // its own, until they are released; in their order
+  bool has_had_any = false;
+  SnapshotId moved_at = 0;  // only later snapshots of the directories above it have it there
+  Cover carried;            // these have it where it was before
+  template <class V>
+  void fields(V& v) {
+    v("ids", ids);
+    v("has_had_any", has_had_any);
+    v("moved_at", moved_at);
+    v("carried", carried);
+  }
+};
+
+/// What a key had before it changed. Its own key ends with the id of the snapshot that was the newest then.
+struct SavedRecord {
+  SnapshotId since = 0;  // it is for the snapshots after this one
+  Cover cover;           // it is kept for these
+  std::string value;     // a packed SavedInode, DentryRecord or SavedBytes
+  template <class V>
+  void fields(V& v) {
+    v("since", since);
+    v("cover", cover);
+    v("value", value);
+  }
+};
+
+struct NamedValue {
+  std::string name;
+  std::string value;
+  bool operator==(const NamedValue&) const = default;
+  template <class V>
+  void fields(V& v) {
+    v("name", name);
+    v("value", value);
+  }
+};
+
+struct SavedInode {
+  std::string record;  // a packed InodeRecord. Where that has its bytes says nothing
+  std::vector<NamedValue> xattrs;
+  template <class V>
+  void fields(V& v) {
+    v("record", record);
+    v("xattrs", xattrs);
+  }
+};
+
+struct SavedBytes {
+  InodeNumber holder = 0;  // InSnapshots::is_held
+  SnapshotId open_in = 0;  // the file was open for writing when this one was taken: it has the size of the holder
+  template <class V>
+  void fields(V& v) {
+    v("holder", holder);
+    v("open_in", open_in);
+  }
+};
+
+}  // namespace mendfs::metaserver

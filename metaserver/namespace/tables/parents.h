@@ -1,0 +1,36 @@
+// In which directories an inode has its names.
+//
+// One name of a file is in its record (`parent`, `name`), and the file counts in the sums of that directory. Its other
+// names have keys of their own. Nothing is known of names that CountNames has not passed yet.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "metaserver/namespace/records/folder_records.h"
+#include "metaserver/namespace/records/inode_record.h"
+#include "metaserver/namespace/records/state.h"
+
+namespace mendfs::metaserver {
+
+Result<FolderRecord> load_folder(State& state, InodeNumber directory);
+void store_folder(State& state, InodeNumber directory, const FolderRecord& folder);
+Result<CountedNames> load_counted_names(State& state);
+
+// To be called for each name that is given, taken or moved. They change `record`, which the caller stores.
+Result<void> add_name(State& state, InodeRecord& record, InodeNumber directory, const std::string& name);
+/// Before its link count falls. If the file counted here, it counts in the oldest of its other directories from now on.
+Result<void> remove_name(State& state, InodeRecord& record, InodeNumber directory, const std::string& name);
+Result<void> move_name(State& state, InodeRecord& record, InodeNumber directory, const std::string& name,
+                       InodeNumber new_directory, const std::string& new_name);
+
+struct Ancestor {
+  InodeNumber inode = 0;
+  FolderRecord folder;
+};
+/// This directory and those above it, the nearest first. None for 0.
+Result<std::vector<Ancestor>> folders_from(State& state, InodeNumber directory);
+/// All directories that the inode lies below, by any of its names, each once. It is not among them itself.
+Result<std::vector<Ancestor>> ancestors_of(State& state, const InodeRecord& record);
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,33 @@
+// Saves an inode or a name when it first changes after a snapshot that has it. No command does that itself: it is read
+// off the records that it wrote. Bytes are another matter (commands/saved_bytes.h).
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "metaserver/namespace/records/snapshot_records.h"
+#include "metaserver/namespace/records/state.h"
+
+namespace mendfs::metaserver {
+
+/// Once, at the end of each command. Costs nothing while there is no snapshot.
+Result<void> save_for_snapshots(State& state);
+
+/// Keeps a record under its key of keys::saved(), for the newest snapshot of its cover. False: there is none left, and
+/// nothing was done.
+Result<bool> file_saved(State& state, const std::string& saved_key, const SavedRecord& record);
+/// The first one that was saved of `key` from this snapshot on. Nothing: it has not changed since.
+Result<std::optional<SavedRecord>> find_saved(State& state, const std::string& key, SnapshotId snapshot);
+
+/// Of a saved record, or of its value.
+template <class Record>
+Result<Record> unpack_saved(std::string_view packed) {
+  Result<Record> record = unpack<Record>(packed);
+  if (!record.ok()) return Error{ErrorCode::Corruption, "the metadata store holds a snapshot that cannot be read"};
+  return record;
+}
+
+Result<std::vector<NamedValue>> all_xattrs(State& state, const InodeRecord& record);
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,28 @@
+// When a scheduled snapshot is taken, what it is called, and when it goes. Hours, days and weeks are those of UTC, and
+// a week begins on Monday. Pure.
+//
+// One series serves all three: of each of the last so many hours, days and weeks that have a snapshot, the first one
+// stays. So nothing expires while the filesystem is off.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "env/loop.h"
+#include "protocol/meta/snapshot.h"
+
+namespace mendfs::metaserver {
+
+/// "@GMT-2026.03.01-14.00.02": the default format of Samba's shadow_copy2.
+std::string scheduled_name(WallTime time);
+
+// `taken`: the times of the folder's scheduled snapshots, in the order in which they were taken.
+bool is_snapshot_due(const protocol::Schedule& schedule, const std::vector<WallTime>& taken, WallTime now);
+/// Their places in `taken`.
+std::vector<std::size_t> expired_snapshots(const protocol::Schedule& schedule, const std::vector<WallTime>& taken);
+
+/// When the next hour begins.
+WallTime next_hour(WallTime now);
+
+}  // namespace mendfs::metaserver

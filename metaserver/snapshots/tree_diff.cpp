@@ -1,0 +1,153 @@
+#include "metaserver/snapshots/tree_diff.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <utility>
+
+namespace mendfs::metaserver {
+namespace {
+
+using protocol::Attributes;
+using protocol::PathChange;
+
+constexpr std::uint32_t kNamesComparedAtOnce = 64;
+
+InodeNumber directory_or_none(const std::optional<Attributes>& found) {
+  return found && S_ISDIR(found->mode) ? found->inode : 0;
+}
+
+Result<std::optional<Attributes>> find_in(Namespace& names, InodeNumber directory, const std::string& name) {
+  if (directory == 0) return std::optional<Attributes>();
+  Result<Attributes> found = names.lookup(directory, name);
+  if (found.code() == ErrorCode::NotFound) return std::optional<Attributes>();
+  if (!found.ok()) return found.error();
+  // Not the ".snap" of a folder as it is now.
+  if (protocol::is_snapshots_directory(found->inode)) return std::optional<Attributes>();
+  return std::optional<Attributes>(std::move(*found));
+}
+
+Result<protocol::ReadDirectoryReply> page_of(Namespace& names, InodeNumber directory, std::uint64_t cookie) {
+  protocol::ReadDirectoryReply nothing;
+  nothing.end = true;
+  if (directory == 0) return nothing;
+  Result<protocol::ReadDirectoryReply> page = names.read_directory(directory, cookie, kNamesComparedAtOnce);
+  if (page.code() == ErrorCode::StaleHandle && !protocol::is_in_snapshot(directory)) return nothing;
+  return page;
+}
+
+}  // namespace
+
+Result<bool> are_alike(Namespace& names, const Attributes& one, const Attributes& other) {
+  const auto rights = [](const Attributes& inode) {
+    return std::tuple(inode.mode & protocol::kStatBits, inode.uid, inode.gid);
+  };
+  const auto content = [](const Attributes& inode) {
+    return std::tuple(inode.size, inode.mtime, inode.content_change);
+  };
+  if (rights(one) != rights(other) || (!S_ISDIR(one.mode) && content(one) != content(other))) return false;
+  MENDFS_TRY(const SeenInode first, names.see(one.inode));
+  MENDFS_TRY(const SeenInode second, names.see(other.inode));
+  if (first.xattrs != second.xattrs) return false;
+  // Who wrote the earlier one has told of it by the later one, unless that is open too.
+  const auto moment = [](const Attributes& inode) {
+    return protocol::is_in_snapshot(inode.inode) ? inode.change : UINT64_MAX;
+  };
+  const SeenInode& later = moment(one) > moment(other) ? first : second;
+  return S_ISDIR(one.mode) || (first.origin == second.origin && !later.was_open);
+}
+
+Result<void> TreeDiff::begin(Pair top, const std::string& cursor) {
+  cursor_ = cursor;
+  if (cursor.empty()) {
+    top_ = std::move(top);
+    return {};
+  }
+  MENDFS_TRY(bool is_inside, enter(top, ""));
+  Namespace& names = subject_.names();
+  for (std::string_view rest = cursor == "." ? std::string_view() : cursor; is_inside && !rest.empty();) {
+    Pair next{std::string(rest.substr(0, rest.find('/'))), {}, {}};
+    rest.remove_prefix(std::min(next.name.size() + 1, rest.size()));
+    if (!check_name(next.name).ok() || is_dot_or_dot_dot(next.name))
+      return Error{ErrorCode::InvalidArgument, "no page of the changes begins there"};
+    Folder& folder = folders_.back();
+    MENDFS_TRY(const std::uint64_t cookie, names.cookie_of(next.name));
+    folder.cookie = cookie - 1;
+    folder.done_up_to = next.name;
+    MENDFS_TRY(next.before, find_in(names, folder.before, next.name));
+    MENDFS_TRY(next.after, find_in(names, folder.after, next.name));
+    MENDFS_TRY(is_inside, enter(next, folder.path + next.name + "/"));
+  }
+  passed_over_ = 0;
+  return {};
+}
+
+Result<bool> TreeDiff::enter(const Pair& pair, std::string path) {
+  Folder folder{directory_or_none(pair.before), directory_or_none(pair.after), std::move(path)};
+  if (folder.before == 0 && folder.after == 0) return false;
+  for (const std::optional<Attributes>* side : {&pair.before, &pair.after}) {
+    if (directory_or_none(*side) == 0) continue;
+    const Result<void> allowed = subject_.check(**side, protocol::kMayRead | protocol::kMaySearch);
+    if (allowed.code() == ErrorCode::AccessDenied) {
+      ++passed_over_;
+      return false;
+    }
+    if (!allowed.ok()) return allowed.error();
+  }
+  folders_.push_back(std::move(folder));
+  return true;
+}
+
+/// As far as both listings have come.
+Result<void> TreeDiff::read_more(Folder& folder) {
+  MENDFS_TRY(protocol::ReadDirectoryReply before, page_of(subject_.names(), folder.before, folder.cookie));
+  MENDFS_TRY(protocol::ReadDirectoryReply after, page_of(subject_.names(), folder.after, folder.cookie));
+  std::uint64_t until = UINT64_MAX;
+  for (const protocol::ReadDirectoryReply* page : {&before, &after})
+    if (!page->end) until = std::min(until, page->entries.back().cookie);
+  std::map<std::pair<std::uint64_t, std::string>, Pair> pairs;
+  for (protocol::Dentry& entry : before.entries) pairs[{entry.cookie, entry.name}].before = std::move(entry.attributes);
+  for (protocol::Dentry& entry : after.entries) pairs[{entry.cookie, entry.name}].after = std::move(entry.attributes);
+  for (auto& [place, pair] : pairs) {
+    if (place.first > until || place <= std::pair(folder.cookie + 1, folder.done_up_to)) continue;
+    pair.name = place.second;
+    folder.left.push_back(std::move(pair));
+  }
+  folder.done_up_to.clear();
+  folder.cookie = until;
+  folder.is_read = until == UINT64_MAX;
+  return {};
+}
+
+Result<std::optional<PathChange>> TreeDiff::next() {
+  Pair pair;
+  if (top_) {
+    pair = std::move(*top_);
+    top_.reset();
+    cursor_ = ".";
+  } else if (Folder& folder = folders_.back(); !folder.left.empty()) {
+    pair = std::move(folder.left.front());
+    folder.left.pop_front();
+    cursor_ = folder.path + pair.name;
+  } else {
+    if (folder.is_read)
+      folders_.pop_back();
+    else
+      MENDFS_TRY_VOID(read_more(folder));
+    return std::optional<PathChange>();
+  }
+  if (cursor_.size() >= protocol::kPathSizeMax)
+    return Error{ErrorCode::NameTooLong, "it has a path of over 4095 bytes"};
+  MENDFS_TRY_VOID(enter(pair, cursor_ == "." ? "" : cursor_ + "/"));
+  if (!pair.after) return std::optional(PathChange{PathChange::Kind::Removed, cursor_, pair.before->mode});
+  if (!pair.before) return std::optional(PathChange{PathChange::Kind::Added, cursor_, pair.after->mode});
+  const Result<bool> is_same = are_alike(subject_.names(), *pair.before, *pair.after);
+  // It was deleted a moment ago, or else the snapshot was, which the next page of a listing will say.
+  if (!is_same.ok() && is_same.code() != ErrorCode::StaleHandle) return is_same.error();
+  if (is_same.ok() && *is_same) return std::optional<PathChange>();
+  return std::optional(PathChange{PathChange::Kind::Modified, cursor_, pair.after->mode});
+}
+
+}  // namespace mendfs::metaserver

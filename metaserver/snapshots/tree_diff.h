@@ -1,0 +1,63 @@
+// The paths that differ between two states of a folder, some at a time. It walks both, so it takes as long as they
+// have names. The later one may be the present, and change between two calls. Loop thread only.
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "metaserver/namespace/namespace.h"
+#include "metaserver/undo/subject.h"
+#include "protocol/meta/snapshot.h"
+
+namespace mendfs::metaserver {
+
+/// Whether a backup of the one would do for the other. The names in a directory do not count, nor its times. A file
+/// that was open for writing is like no other.
+Result<bool> are_alike(Namespace& names, const protocol::Attributes& one, const protocol::Attributes& other);
+
+class TreeDiff {
+ public:
+  /// What has a name in the two states.
+  struct Pair {
+    std::string name;
+    std::optional<protocol::Attributes> before;
+    std::optional<protocol::Attributes> after;
+  };
+
+  /// Folders that the subject's user may not list are passed over.
+  explicit TreeDiff(Subject& subject) : subject_(subject) {}
+  /// Goes on after the path `cursor`; from the beginning if that is empty.
+  Result<void> begin(Pair top, const std::string& cursor);
+  bool is_done() const { return !top_ && folders_.empty(); }
+  /// Looks at one more name.
+  Result<std::optional<protocol::PathChange>> next();
+  /// The path that was looked at last.
+  const std::string& cursor() const { return cursor_; }
+  /// Of those that next() has found.
+  std::uint64_t passed_over() const { return passed_over_; }
+
+ private:
+  struct Folder {
+    InodeNumber before = 0;  // 0: it is no folder then
+    InodeNumber after = 0;
+    std::string path;  // with a slash at its end, or empty
+    std::uint64_t cookie = 0;
+    bool is_read = false;
+    std::deque<Pair> left = {};
+    std::string done_up_to = {};  // of the names with the first cookie that is to come
+  };
+
+  /// Whether its names are next, if it is a folder.
+  Result<bool> enter(const Pair& pair, std::string path);
+  Result<void> read_more(Folder& folder);
+
+  Subject& subject_;
+  std::optional<Pair> top_;  // until it is looked at
+  std::vector<Folder> folders_;
+  std::string cursor_;
+  std::uint64_t passed_over_ = 0;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,116 @@
+#include "metaserver/undo/restore_plan.h"
+
+#include <algorithm>
+
+#include "metaserver/namespace/commands/restore.h"
+#include "metaserver/namespace/tables/sums.h"
+#include "protocol/meta/mode.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+Result<std::string> access_acl_of(Namespace& names, const protocol::Attributes& inode) {
+  if ((inode.mode & protocol::kHasAccessAcl) == 0) return std::string();
+  return names.xattr(inode.inode, std::string(protocol::kAccessAclName));
+}
+
+}  // namespace
+
+InodeNumber RestorePlan::live(InodeNumber parent) const {
+  const Target& target = targets_.at(parent);
+  return target.is_restored ? 0 : target.folder;
+}
+
+Result<void> RestorePlan::add_need(InodeNumber folder, Need need) {
+  MENDFS_TRY(const Subject::Folder* const known, subject_.folder(folder));
+  Need& sum = needs_[{known->depth, folder}];
+  sum.bytes += std::min(need.bytes, UINT64_MAX - sum.bytes);
+  sum.inodes += need.inodes;
+  return {};
+}
+
+Result<void> RestorePlan::put_into(const Target& target, Need need) {
+  if (!target.is_new && writable_.insert(target.folder).second) {
+    MENDFS_TRY(const protocol::Attributes folder, subject_.names().attributes(target.folder));
+    MENDFS_TRY_VOID(subject_.check(folder, protocol::kMayWrite | protocol::kMaySearch));
+  }
+  return add_need(target.folder, need);
+}
+
+/// The folder into which this deleted one is merged: one that has its name now, or gets it by an earlier step.
+Result<std::optional<RestorePlan::Target>> RestorePlan::stand_in_for(const Subject::Folder& folder,
+                                                                     const Target& parent) {
+  Namespace& names = subject_.names();
+  Result<protocol::Attributes> there = names.lookup(parent.folder, folder.name);
+  const bool is_new = there.code() == ErrorCode::NotFound;
+  if (is_new) {
+    const auto [planned, is_free] = new_folders_.try_emplace({parent.folder, folder.name}, folder.attributes.inode);
+    if (is_free) return std::optional<Target>();
+    there = names.attributes(planned->second);
+  }
+  if (!there.ok()) return there.error();
+  MENDFS_TRY(const std::string acl_there, access_acl_of(names, *there));
+  MENDFS_TRY(const std::string acl_deleted, access_acl_of(names, folder.attributes));
+  if (!can_merge(*there, acl_there, folder.attributes, acl_deleted)) return std::optional<Target>();
+  return std::optional(Target{there->inode, is_new, true});
+}
+
+/// A deleted one. Requires: its parent has a target.
+Result<void> RestorePlan::add_directory(const Subject::Folder& folder) {
+  const InodeNumber inode = folder.attributes.inode;
+  const Target parent = targets_.at(folder.parent);
+  MENDFS_TRY(const FolderRecord record, subject_.names().folder(inode));
+  MENDFS_TRY(const std::optional<Target> stand_in, stand_in_for(folder, parent));
+  if (stand_in) {
+    MENDFS_TRY(const std::optional<TrashRecord> entry, subject_.names().trash_entry(record.trash_id));
+    if (entry && !entry->is_restored) take_settings(gained_[stand_in->folder], record);
+  } else {
+    MENDFS_TRY_VOID(put_into(parent, {0, 1}));
+  }
+  steps_[folder.depth - 1].push_back({record.trash_id, folder.parent, inode});
+  targets_[inode] = stand_in.value_or(Target{inode, true, true});
+  return {};
+}
+
+Result<RestorePlan::Target> RestorePlan::target_for(InodeNumber directory) {
+  std::vector<const Subject::Folder*> deleted;
+  for (InodeNumber at = directory; !targets_.contains(at);) {
+    MENDFS_TRY(const Subject::Folder* const folder, subject_.folder(at));
+    const bool is_base = folder->depth <= subject_.base_depth();
+    if (is_base || folder->attributes.link_count > 0) {
+      targets_[at] = {is_base ? base_ : at, false, false};
+      break;
+    }
+    deleted.push_back(folder);
+    at = folder->parent;
+  }
+  for (; !deleted.empty(); deleted.pop_back()) MENDFS_TRY_VOID(add_directory(*deleted.back()));
+  return targets_.at(directory);
+}
+
+Result<void> RestorePlan::add(const RestoreChoice::Candidate& chosen) {
+  MENDFS_TRY(const Target target, target_for(chosen.is_directory ? chosen.inode : chosen.parent));
+  if (chosen.is_directory) return {};
+  const bool counts = !chosen.has_name && files_.insert(chosen.inode).second;
+  MENDFS_TRY_VOID(put_into(target, counts ? Need{chosen.bytes, 1} : Need{}));
+  MENDFS_TRY(const Subject::Folder* const parent, subject_.folder(chosen.parent));
+  steps_[parent->depth].push_back({chosen.id, chosen.parent, 0});
+  return {};
+}
+
+/// The deepest comes first, and hands its need on to its parent.
+Result<void> RestorePlan::check_next_quota() {
+  const auto deepest = needs_.extract(std::prev(needs_.end()));
+  const InodeNumber inode = deepest.key().second;
+  const Need need = deepest.mapped();
+  MENDFS_TRY(FolderRecord record, subject_.names().folder(inode));
+  if (const auto gained = gained_.find(inode); gained != gained_.end()) take_settings(record, gained->second);
+  MENDFS_TRY_VOID(check_quota(record, need.bytes, need.inodes));
+  if (inode == kRootInode) return {};
+  MENDFS_TRY(const Subject::Folder* const folder, subject_.folder(inode));
+  const auto own = targets_.find(inode);
+  const bool is_new = own != targets_.end() && own->second.is_new;
+  return add_need(is_new ? targets_.at(folder->parent).folder : folder->parent, need);
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,66 @@
+// Where the entries that are to come back will go, and whether they may. Nothing is changed here. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "metaserver/undo/restore_choice.h"
+#include "metaserver/undo/subject.h"
+
+namespace mendfs::metaserver {
+
+class RestorePlan {
+ public:
+  /// `base`: that of the subject.
+  RestorePlan(Subject& subject, InodeNumber base) : subject_(subject), base_(base) {}
+
+  /// With the deleted folders above it. AccessDenied: the user may not write where it goes.
+  Result<void> add(const RestoreChoice::Candidate& chosen);
+  /// After the last add(), until is_checked(): each call checks one folder. OverQuota: what was added does not fit.
+  Result<void> check_next_quota();
+  bool is_checked() const { return needs_.empty(); }
+
+  struct Step {
+    std::uint64_t id = 0;
+    InodeNumber parent = 0;     // as in the trash
+    InodeNumber directory = 0;  // its inode, if it is one
+  };
+  /// By the depth of their parents: each needs the folders of those before.
+  const std::map<std::size_t, std::vector<Step>>& steps() const { return steps_; }
+  /// The folder with a name that stands for this parent without being restored. 0: it is restored by a step.
+  InodeNumber live(InodeNumber parent) const;
+
+ private:
+  struct Target {
+    InodeNumber folder = 0;  // one that there is now, or if `is_new` the deleted one of which a copy is made
+    bool is_new = false;
+    bool is_restored = false;
+  };
+  struct Need {
+    std::uint64_t bytes = 0;
+    std::uint64_t inodes = 0;
+  };
+  Result<Target> target_for(InodeNumber directory);
+  Result<std::optional<Target>> stand_in_for(const Subject::Folder& folder, const Target& parent);
+  Result<void> add_need(InodeNumber folder, Need need);
+  Result<void> add_directory(const Subject::Folder& folder);
+  Result<void> put_into(const Target& target, Need need);
+
+  Subject& subject_;
+  InodeNumber base_;
+  std::map<InodeNumber, Target> targets_;
+  std::map<std::pair<InodeNumber, std::string>, InodeNumber> new_folders_;  // by Target::folder of the parent, and name
+  // By Target::folder.
+  std::map<std::pair<std::size_t, InodeNumber>, Need> needs_;  // with its depth first
+  std::map<InodeNumber, FolderRecord> gained_;                 // the settings of those that are merged into it
+  std::set<InodeNumber> writable_;
+  std::set<InodeNumber> files_;
+  std::map<std::size_t, std::vector<Step>> steps_;
+};
+
+}  // namespace mendfs::metaserver

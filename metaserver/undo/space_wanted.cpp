@@ -1,0 +1,76 @@
+#include "metaserver/undo/space_wanted.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "block/placement.h"
+#include "metaserver/cluster/disk_use.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr double kPartKeptFree = 0.2;
+constexpr double kFullBelowPart = 0.02;
+/// The dataservers keep so much for each other.
+constexpr double kFullBelowBytes = 16 << 20;
+
+/// The copies that nobody has been given yet, spread over those who could take them.
+SpaceWanted::Bytes copies_to_come(const RingState& ring, const RingWatch& watch, const DiskUse& use, Time given_up) {
+  SpaceWanted::Bytes coming;
+  const auto stays = [&](const Holder& holder) {
+    const SlotView& view = watch.view(holder.slot);
+    return use.is_member(holder.slot) && (view.reachable || view.since > given_up);
+  };
+  for (const auto& entry : ring.lists->lists()) {
+    const HolderList& list = entry.second;
+    const auto missing = static_cast<double>(list.copy_count - std::ranges::count_if(list.holders, stays));
+    if (missing <= 0) continue;
+    std::vector<Slot> heirs = use.members();
+    std::erase_if(heirs, [&](Slot slot) { return list.has(slot) || !watch.view(slot).reachable; });
+    double size = 0;
+    for (const Slot slot : heirs) size += use.size(slot);
+    for (const Slot slot : heirs)
+      coming[slot] += use.bytes(list.range) * std::min(1.0, missing * use.size(slot) / size);
+  }
+  return coming;
+}
+
+}  // namespace
+
+SpaceWanted::SpaceWanted(const RingState& ring, const RingWatch& watch, Time given_up) {
+  const DiskUse use(ring, watch);
+  Bytes coming = copies_to_come(ring, watch, use, given_up);
+  for (const Slot slot : use.members()) {
+    const SlotView& view = watch.view(slot);
+    if (!view.reachable || !view.last) continue;
+    const double free = use.free(slot) + static_cast<double>(view.last->dead_bytes);
+    const double lack = use.size(slot) * kPartKeptFree + coming[slot] - free;
+    if (lack > 0) {
+      lacking_[slot] = lack;
+      margins_[slot] = use.size(slot) * kPartKeptFree + coming[slot];
+    }
+    if (free < std::max(kFullBelowBytes, use.size(slot) * kFullBelowPart)) full_.insert(slot);
+  }
+}
+
+void SpaceWanted::expect(Slot slot, double bytes) {
+  const auto found = lacking_.find(slot);
+  if (found == lacking_.end()) return;
+  found->second -= bytes;
+  if (found->second <= 0) lacking_.erase(found);
+}
+
+SpaceWanted::Bytes SpaceWanted::taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists) {
+  Bytes taken;
+  const std::uint64_t blocks = (size + layout.block_size - 1) / layout.block_size;
+  for (BlockIndex first = 0; first < std::min<std::uint64_t>(blocks, layout.slot_count); ++first) {
+    const HolderList* const list = lists.find(range_of(first, layout));
+    if (list == nullptr) continue;
+    const std::uint64_t count = (blocks - first + layout.slot_count - 1) / layout.slot_count;
+    const std::uint64_t bytes = std::min(size, count * layout.block_size) + count * sizeof(Digest);
+    for (const Holder& holder : list->holders) taken[holder.slot] += static_cast<double>(bytes);
+  }
+  return taken;
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,41 @@
+// How many bytes each dataserver lacks to have a fifth of its disk free. The trash has to give way so early: space
+// comes back seconds after a deletion, and a write waits no longer than that. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "block/holders.h"
+#include "metaserver/cluster/ring_watch.h"
+
+namespace mendfs::metaserver {
+
+class SpaceWanted {
+ public:
+  /// Bytes on the disks, by dataserver.
+  using Bytes = std::map<Slot, double>;
+
+  /// What compaction can give back counts as free. The copies of those that leave, or are away since `given_up`, count
+  /// as stored by the others.
+  SpaceWanted(const RingState& ring, const RingWatch& watch, Time given_up);
+
+  /// Only those that lack something.
+  const Bytes& lacking() const { return lacking_; }
+  /// Whether writes may be waiting for it.
+  bool is_full(Slot slot) const { return full_.contains(slot); }
+  /// What it is to have free. Requires: it has lacked something.
+  double margin(Slot slot) const { return margins_.at(slot); }
+  /// So much is about to be free.
+  void expect(Slot slot, double bytes);
+
+  /// What the copies of a file without holes take.
+  static Bytes taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists);
+
+ private:
+  Bytes lacking_;
+  Bytes margins_;
+  std::set<Slot> full_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,235 @@
+#include "metaserver/undo/trash_editor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "env/future.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+using protocol::FolderReply;
+
+/// Others wait for so many at once.
+constexpr std::size_t kEntriesInCommand = 128;
+/// Each takes about 200 bytes of memory while it is restored.
+constexpr std::size_t kRestoredAtOnceMax = 1'000'000;
+constexpr std::size_t kBesideToldMax = 10;
+constexpr std::size_t kBesidePathSizeMax = 1024;
+
+void add_amount(protocol::Amount& sum, const protocol::Amount& more) {
+  sum.bytes += more.bytes;
+  sum.files += more.files;
+  sum.directories += more.directories;
+}
+
+/// What was replaced comes back only if it is asked for by its own path. Orphans are no deletion in the root.
+bool is_restorable(const Subject& subject, const Trashed& one) {
+  const bool is_below = one.parent->depth >= subject.path().size();
+  const protocol::TrashReason reason = one.entry.reason;
+  if (reason == protocol::TrashReason::Orphaned && subject.path().empty()) return false;
+  const bool is_version = reason == protocol::TrashReason::Replaced || reason == protocol::TrashReason::Truncated;
+  return !one.entry.is_restored && !(is_below && is_version);
+}
+
+/// `numbers`: those that are known, by directory.
+Result<std::size_t> number_of_folder(Subject& subject, std::map<InodeNumber, std::size_t>& numbers,
+                                     InodeNumber directory) {
+  std::vector<const Subject::Folder*> unknown;
+  std::size_t number = 0;
+  for (InodeNumber at = directory;; at = unknown.back()->parent) {
+    MENDFS_TRY(const Subject::Folder* const folder, subject.folder(at));
+    if (folder->depth <= subject.base_depth()) break;
+    if (const auto known = numbers.find(at); known != numbers.end()) {
+      number = known->second;
+      break;
+    }
+    unknown.push_back(folder);
+  }
+  for (; !unknown.empty(); unknown.pop_back())
+    number = numbers[unknown.back()->attributes.inode] = RestoreChoice::path_number(number, unknown.back()->name);
+  return number;
+}
+
+Result<void> add_candidates(Subject& subject, const std::vector<Trashed>& found,
+                            std::map<InodeNumber, std::size_t>& numbers, RestoreChoice& choice) {
+  for (const Trashed& one : found) {
+    if (!is_restorable(subject, one)) continue;
+    MENDFS_TRY(const std::size_t folder, number_of_folder(subject, numbers, one.entry.parent));
+    choice.add(one.entry, folder, one.inode);
+  }
+  return {};
+}
+
+}  // namespace
+
+Task<Result<std::string>> TrashEditor::submit_seen(Command::Body body) {
+  Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
+  MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  last_index_ = outcome->index;
+  std::vector<InodeNumber> changed;
+  changed.reserve(outcome->touched.inodes.size());
+  for (const protocol::Attributes& inode : outcome->touched.inodes) changed.push_back(inode.inode);
+  co_await feed_.until_seen(outcome->index, SessionId{}, std::move(changed));
+  co_await turn_for_long(loop_);
+  co_return std::move(outcome->body);
+}
+
+Task<Result<protocol::Amount>> TrashEditor::drop(Ids ids) {
+  protocol::Amount dropped;
+  while (!ids.empty()) {
+    DropTrash command;
+    for (; !ids.empty() && command.ids.size() < kEntriesInCommand; ids.pop()) command.ids.push_back(ids.top());
+    Command::Body body = std::move(command);
+    MENDFS_CO_TRY(const std::string packed, co_await submit_seen(std::move(body)));
+    MENDFS_CO_TRY(const protocol::Amount amount, unpack<protocol::Amount>(packed));
+    add_amount(dropped, amount);
+  }
+  MENDFS_CO_TRY_VOID(co_await submitter_.sync(last_index_));
+  co_return dropped;
+}
+
+Task<Result<void>> TrashEditor::find_candidates(Subject& subject, RestoreChoice& choice) {
+  std::map<InodeNumber, std::size_t> numbers;
+  // A search passes all folders that have anything in the trash. The files of one name are found without it.
+  MENDFS_CO_TRY(const bool needs_search, may_be_folder(subject));
+  if (!needs_search) {
+    MENDFS_CO_TRY(const std::vector<Trashed> versions, trashed_versions(subject));
+    // It may be in a folder that is too old for versions.
+    if (!versions.empty() || choice.only_counts()) co_return add_candidates(subject, versions, numbers, choice);
+  }
+  for (TrashSearch search(subject); !search.is_done();) {
+    co_await turn_for_long(loop_);
+    MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
+    MENDFS_CO_TRY_VOID(add_candidates(subject, found, numbers, choice));
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, RestorePlan& plan) {
+  while (!choice.is_done()) {
+    co_await turn_for_long(loop_);
+    const std::vector<RestoreChoice::Candidate> chosen = choice.next(all);
+    for (const RestoreChoice::Candidate& one : chosen) {
+      const Result<void> added = plan.add(one);
+      // Its folder has expired meanwhile.
+      if (!added.ok() && added.code() != ErrorCode::StaleHandle) co_return added.error();
+    }
+  }
+  for (std::size_t count = 1; !plan.is_checked(); ++count) {
+    if (count % kEntriesInCommand == 0) co_await turn_for_long(loop_);
+    MENDFS_CO_TRY_VOID(plan.check_next_quota());
+  }
+  co_return Result<void>();
+}
+
+/// `directories`: for each item, the inode of the deleted directory, or 0.
+Task<Result<void>> TrashEditor::restore_some(Subject& subject, RestoreTrash command,
+                                             std::vector<InodeNumber> directories, Copies& copies, FolderReply& reply) {
+  // Afterwards the entries are gone.
+  std::vector<std::optional<TrashRecord>> entries;
+  entries.reserve(command.items.size());
+  for (const RestoreTrash::Item& item : command.items) {
+    MENDFS_CO_TRY(entries.emplace_back(), subject.names().trash_entry(item.id));
+  }
+  Command::Body body = std::move(command);
+  MENDFS_CO_TRY(const std::string packed, co_await submit_seen(std::move(body)));
+  MENDFS_CO_TRY(const RestoreReply restored, unpack<RestoreReply>(packed));
+  add_amount(reply.amount, restored.amount);
+  for (std::size_t i = 0; i < restored.items.size(); ++i) {
+    const RestoreReply::Item& item = restored.items[i];
+    const std::optional<TrashRecord>& entry = entries[i];
+    if (directories[i] != 0) copies[directories[i]] = item.inode;
+    if (item.other_name.empty() || !entry || ++reply.beside_count > kBesideToldMax) continue;
+    MENDFS_CO_TRY(const Subject::Folder* const parent, subject.folder(entry->parent));
+    reply.beside.push_back({subject.rest_of(*parent, entry->name).substr(0, kBesidePathSizeMax), item.other_name});
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> TrashEditor::carry_out(Subject& subject, RestorePlan& plan, FolderReply& reply) {
+  Copies copies;
+  Ids emptied;
+  for (const auto& level : plan.steps()) {
+    const std::vector<RestorePlan::Step>& steps = level.second;
+    for (std::size_t first = 0; first < steps.size(); first += kEntriesInCommand) {
+      RestoreTrash command;
+      std::vector<InodeNumber> directories;
+      for (std::size_t i = first; i < std::min(steps.size(), first + kEntriesInCommand); ++i) {
+        const RestorePlan::Step& step = steps[i];
+        const InodeNumber live = plan.live(step.parent);
+        const InodeNumber into = live != 0 ? live : copies[step.parent];
+        if (into == 0) continue;  // it has expired meanwhile, after all that was in it
+        command.items.push_back({step.id, into});
+        directories.push_back(step.directory);
+        if (step.directory != 0) emptied.push(step.id);
+      }
+      MENDFS_CO_TRY_VOID(co_await restore_some(subject, std::move(command), std::move(directories), copies, reply));
+    }
+  }
+  MENDFS_CO_TRY_VOID(co_await drop(std::move(emptied)));
+  co_return Result<void>();
+}
+
+Task<Result<FolderReply>> TrashEditor::restore(Subject& subject, bool all) {
+  RestoreChoice choice(kRestoredAtOnceMax);
+  MENDFS_CO_TRY_VOID(co_await find_candidates(subject, choice));
+  if (choice.count() == 0)
+    co_return Error{ErrorCode::NotFound, "the trash has nothing of this path that you may restore"};
+  MENDFS_CO_TRY(const InodeNumber base, subject.base());
+  RestorePlan plan(subject, base);
+  MENDFS_CO_TRY_VOID(co_await make_plan(choice, all, plan));
+  FolderReply reply;
+  MENDFS_CO_TRY_VOID(co_await carry_out(subject, plan, reply));
+  RestoreChoice rest(0);
+  MENDFS_CO_TRY_VOID(co_await find_candidates(subject, rest));
+  reply.left = rest.count();
+  co_return reply;
+}
+
+Task<Result<FolderReply>> TrashEditor::empty(Subject& subject) {
+  FolderReply reply;
+  Ids ids;
+  for (TrashSearch search(subject); !search.is_done();) {
+    co_await turn_for_long(loop_);
+    MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
+    for (const Trashed& one : found) {
+      // Who needs space may not know of them.
+      if (one.entry.reason == protocol::TrashReason::Orphaned && subject.path().empty()) continue;
+      if (subject.is_admin() || one.inode.uid == subject.user().uid)
+        ids.push(one.entry.id);
+      else if (!one.entry.is_restored)
+        ++reply.left;
+    }
+  }
+  if (ids.empty() && reply.left > 0)
+    co_return Error{ErrorCode::AccessDenied, "these files belong to others: only an administrator can drop them"};
+  MENDFS_CO_TRY(reply.amount, co_await drop(std::move(ids)));
+  co_return reply;
+}
+
+Task<Result<void>> TrashEditor::restore_version(Subject& subject, protocol::TrashEntry version, std::string client) {
+  MENDFS_CO_TRY(const InodeNumber base, subject.base());
+  MENDFS_CO_TRY(const protocol::Attributes folder, subject.names().attributes(base));
+  MENDFS_CO_TRY_VOID(subject.check(folder, protocol::kMayWrite | protocol::kMaySearch));
+  const std::optional<protocol::Attributes>& present = subject.found();
+  if (present && !protocol::may_take_name(subject.user(), folder, *present))
+    co_return Error{ErrorCode::AccessDenied, "the file that has this name now belongs to somebody else"};
+  RestoreVersion command;
+  command.id = version.id;
+  if (version.reason == protocol::TrashReason::Snapshot) {
+    // It comes back with its owner and its privileges.
+    if (!subject.is_admin() && version.uid != subject.user().uid)
+      co_return Error{ErrorCode::AccessDenied, "this version belongs to somebody else: copy it from .snap"};
+    command.from = version.inode;
+    command.name = subject.path().back();
+  }
+  command.into = base;
+  command.by.uid = subject.user().uid;
+  command.client = std::move(client);
+  Command::Body body = std::move(command);
+  MENDFS_CO_TRY_VOID(co_await submit_seen(std::move(body)));
+  co_return co_await submitter_.sync(last_index_);
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,57 @@
+// What people do with the trash: restore from it, and empty it. One at a time, in commands of some hundred entries.
+// What is refused is refused before the first of them. What is broken off goes on when it is asked for again. All that
+// was answered survives a power cut, and all mounts see it. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <queue>
+#include <string>
+#include <vector>
+
+#include "env/mutex.h"
+#include "env/task.h"
+#include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/undo/restore_plan.h"
+#include "metaserver/undo/subject.h"
+#include "metaserver/undo/trash_search.h"
+
+namespace mendfs::metaserver {
+
+class TrashEditor {
+ public:
+  TrashEditor(Loop& loop, Submitter& submitter, ChangeFeed& feed)
+      : loop_(loop), submitter_(submitter), feed_(feed), turn_(loop) {}
+
+  /// Whoever has it makes the subject, and calls one of these.
+  Task<Mutex::Lock> turn() { return turn_.lock(); }
+  /// `all`: as in RestoreChoice::next().
+  Task<Result<protocol::FolderReply>> restore(Subject& subject, bool all);
+  /// A user empties only what is theirs.
+  Task<Result<protocol::FolderReply>> empty(Subject& subject);
+  Task<Result<void>> restore_version(Subject& subject, protocol::TrashEntry version, std::string client);
+
+ private:
+  /// By the inodes of deleted directories, those that stand for them now.
+  using Copies = std::map<InodeNumber, InodeNumber>;
+  /// The oldest first: a directory is younger than all that was in it.
+  using Ids = std::priority_queue<std::uint64_t, std::vector<std::uint64_t>, std::greater<>>;
+  Task<Result<void>> make_plan(RestoreChoice& choice, bool all, RestorePlan& plan);
+  Task<Result<void>> find_candidates(Subject& subject, RestoreChoice& choice);
+  Task<Result<void>> carry_out(Subject& subject, RestorePlan& plan, protocol::FolderReply& reply);
+  Task<Result<void>> restore_some(Subject& subject, RestoreTrash command, std::vector<InodeNumber> directories,
+                                  Copies& copies, protocol::FolderReply& reply);
+  Task<Result<protocol::Amount>> drop(Ids ids);
+  /// The packed reply, once no mount has anything from before.
+  Task<Result<std::string>> submit_seen(Command::Body body);
+
+  Loop& loop_;
+  Submitter& submitter_;
+  ChangeFeed& feed_;
+  Mutex turn_;
+  std::uint64_t last_index_ = 0;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,71 @@
+// Ends entries of the trash: when their time is over, when a dataserver needs their space, and when there are too many.
+// It is the leader's clock that counts, and all members apply its commands. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "env/env.h"
+#include "env/task.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+#include "metaserver/placement/plan_options.h"
+#include "metaserver/undo/space_wanted.h"
+
+namespace mendfs::metaserver {
+
+class TrashKeeper {
+ public:
+  TrashKeeper(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map,
+              const PlanOptions& plan)
+      : env_(env), names_(names), submitter_(submitter), read_only_(read_only), map_(map), plan_(plan) {}
+
+  /// It also has the names of a filesystem of level 16 counted, without which there is no trash.
+  void start() { scope_.spawn(run()); }
+
+ private:
+  /// Of entries that were dropped: the heartbeats do not tell of it yet.
+  struct Freed {
+    Time at{};
+    SpaceWanted::Bytes bytes;
+    double doubt = 0;  // with which some of them were guessed; 0: none was
+  };
+
+  Task<void> run();
+  // Each does one step, and answers whether there may be more to do.
+  Task<Result<bool>> count_names();
+  Task<Result<bool>> expire();
+  Task<Result<bool>> limit_count();
+  Task<Result<bool>> make_room();
+
+  void end_doubt();
+  void look_again_if_due(const SpaceWanted& wanted);
+  SpaceWanted space_wanted(const RingState& ring);
+  Result<bool> frees_space(const TrashRecord& entry, const RingState& ring, SpaceWanted& wanted, Freed& freed);
+  Task<Result<void>> drop(DropTrash command);
+
+  Env& env_;
+  Namespace& names_;
+  Submitter& submitter_;
+  const ReadOnlyMode& read_only_;
+  ClusterMap& map_;
+  const PlanOptions plan_;
+  std::deque<Freed> freed_;
+  /// What a file with holes or shared layers frees is guessed: all that it could, divided by this. It grows each time
+  /// that a shortage outlasts a guess. So a small shortage takes few of them, and many empty ones are soon passed.
+  double doubt_ = 1;
+  /// No entry up to this one frees anything on that dataserver, under the lists of holders with this number.
+  std::map<Slot, std::uint64_t> passed_;
+  std::uint64_t passed_lists_ = 0;
+  Time passed_at_{};
+  bool has_passed_too_many_ = false;
+  std::uint64_t limited_through_ = 0;  // no entry up to this one can go because there are too many
+  Scope scope_;                        // last: its coroutine uses all of the above
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,67 @@
+#include "metaserver/undo/trash_status.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace mendfs::metaserver {
+
+Result<rpc::Struct> describe_trash(Namespace& names) {
+  MENDFS_TRY(const TrashTotals totals, names.trash_totals());
+  MENDFS_TRY(const FolderRecord dense, names.folder(kTrashedFiles));
+  MENDFS_TRY(const FolderRecord sparse, names.folder(kTrashedSparseFiles));
+  MENDFS_TRY(const Duration retention, names.retention(kRootInode));
+  MENDFS_TRY(const EarlyExpiries early, names.early_expiries());
+  MENDFS_TRY(const std::optional<TrashRecord> oldest, names.trash_entry(totals.first_id));
+  MENDFS_TRY(const CensusRecord census, names.census());
+  std::multimap<WallTime, rpc::Struct> by_time;
+  for (const CensusRecord::Event& event : census.events) {
+    rpc::Struct told;
+    told["found_ns"] = event.time;
+    told["what"] = "orphans";
+    told["files"] = event.orphans.files;
+    told["bytes"] = event.orphans.bytes;
+    told["held"] = event.orphans.is_held;
+    by_time.emplace(event.time, std::move(told));
+  }
+  for (const EarlyExpiries::Event& event : early.events) {
+    rpc::Struct told;
+    told["found_ns"] = event.time;
+    told["what"] = "expired early";
+    told["files"] = event.amount.files + event.amount.directories;
+    told["bytes"] = event.amount.bytes;
+    if (const std::optional<Slot> slot = event.shortage.slot) told["server"] = *slot;
+    by_time.emplace(event.time, std::move(told));
+  }
+  rpc::Array events;
+  events.reserve(by_time.size());
+  for (auto& [time, told] : by_time) events.emplace_back(std::move(told));
+  rpc::Struct out;
+  out["entries"] = totals.count;
+  out["bytes"] = dense.sums.bytes() + std::min(sparse.sums.bytes(), UINT64_MAX - dense.sums.bytes());
+  out["root_seconds"] = std::int64_t{std::chrono::duration_cast<std::chrono::seconds>(retention).count()};
+  out["oldest_ns"] = oldest ? oldest->time : WallTime{0};
+  out["incomplete_until_ns"] = early.incomplete_until;
+  out["events"] = std::move(events);
+  return out;
+}
+
+Result<Space> without_trash(Namespace& names, Space space) {
+  MENDFS_TRY(const FolderRecord dense, names.folder(kTrashedFiles));
+  MENDFS_TRY(const FolderRecord sparse, names.folder(kTrashedSparseFiles));
+  if (dense.sums.files + sparse.sums.files == 0) return space;
+  MENDFS_TRY(const FolderRecord root, names.folder(kRootInode));
+  MENDFS_TRY(const protocol::Attributes top, names.attributes(kRootInode));
+  // What is used has the digests in it, and what is free has not.
+  const double stored_per_byte = 1 + static_cast<double>(sizeof(Digest)) / top.layout.block_size;
+  const auto stored = [&](const FolderRecord& of) { return static_cast<double>(of.sums.bytes()) * stored_per_byte; };
+  const auto used = static_cast<double>(space.used);
+  // Of sparse files, as much as all other files cannot explain.
+  const double unexplained = std::max(0.0, used - stored(dense) - stored(root));
+  const double trash = std::min(used, stored(dense) + std::min(stored(sparse), unexplained));
+  space.used -= std::min(space.used, static_cast<std::uint64_t>(trash));
+  space.free += static_cast<std::uint64_t>(trash / stored_per_byte);
+  return space;
+}
+
+}  // namespace mendfs::metaserver

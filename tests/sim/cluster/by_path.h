@@ -1,0 +1,25 @@
+// Files by their paths from the root, for users who do one thing after the other.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "client/filesystem.h"
+
+namespace mendfs::sim {
+
+Task<Result<protocol::Attributes>> find_path(client::Filesystem& filesystem, std::string path);
+/// A directory, a symlink or a file. `content`: of the last two. A file is closed, and synced if `is_synced`.
+Task<Result<InodeNumber>> make_path(client::Filesystem& filesystem, std::string path, std::uint32_t mode,
+                                    std::string content = "", bool is_synced = true);
+/// Of a file or a symlink, whether it has a name or not.
+Task<Result<std::string>> content_of_inode(client::Filesystem& filesystem, InodeNumber inode);
+/// All that is below a directory, by its path from there: "/a/b".
+Task<Result<std::map<std::string, protocol::Attributes>>> list_tree(client::Filesystem& filesystem, InodeNumber top);
+/// As rm -r.
+Task<Result<void>> remove_path(client::Filesystem& filesystem, std::string path, protocol::Actor by = {});
+Task<Result<void>> rename_path(client::Filesystem& filesystem, std::string from, std::string to);
+
+protocol::FolderRequest folder_request(protocol::FolderRequest::Action action, std::string path);
+
+}  // namespace mendfs::sim

@@ -1,0 +1,75 @@
+// Takes snapshots of the whole filesystem while others write it and the faults last, and deletes some. Each one must
+// have what the oracles of the files allow at its moment, and must stay exactly as it was first read.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/filesystem.h"
+#include "env/task.h"
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/models/journal.h"
+
+namespace mendfs::sim {
+
+class Snapshotter {
+ public:
+  Snapshotter(Cluster& cluster, Journal& journal) : cluster_(cluster), journal_(journal) {}
+
+  /// On a machine of its own, which never dies.
+  void start();
+  void stop() { is_stopping_ = true; }
+  bool is_done() const { return is_done_; }
+
+  // These fail the run if something is wrong.
+  /// They are called "s1", "s2", ...
+  Task<void> take(client::Filesystem& filesystem);
+  /// Reads all that it has kept.
+  Task<void> check(client::Filesystem& filesystem);
+  /// Deletes all. Requires: is_done().
+  Task<void> clear(client::Filesystem& filesystem);
+
+  std::uint64_t read_count() const { return read_count_; }
+
+ private:
+  /// A file of the journal, as it was before the snapshot was asked for.
+  struct Before {
+    Journal::File* file = nullptr;
+    FileModel::Seen seen;
+    std::set<std::string> names;
+    bool must_be_there = false;
+    std::optional<FileModel> model = std::nullopt;  // when the snapshot was first found: nothing later is in it
+  };
+  struct Kept {
+    std::string name;
+    std::vector<Before> files;
+    bool is_shown = false;
+    std::optional<std::map<std::string, std::string>> entries = std::nullopt;  // described, by their paths
+    std::map<std::string, std::string> contents = {};
+  };
+
+  Task<void> work(Env& env, client::Options mount);
+  Task<void> check_one(client::Filesystem& filesystem, Kept* kept);
+  /// What is wrong; empty: nothing.
+  Task<Result<std::string>> compare(client::Filesystem& filesystem, Kept* kept);
+  static std::string compare_with_oracle(Kept& kept, const std::string& path, InodeNumber number,
+                                         const std::string& bytes);
+  /// Of those that it does not keep.
+  Task<Result<void>> delete_others(client::Filesystem& filesystem);
+
+  Cluster& cluster_;
+  Journal& journal_;
+  std::vector<Kept> kept_;
+  std::uint64_t taken_count_ = 0;
+  std::uint64_t read_count_ = 0;
+  bool is_stopping_ = false;
+  bool is_done_ = true;
+  Scope scope_;
+};
+
+}  // namespace mendfs::sim

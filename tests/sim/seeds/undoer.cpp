@@ -1,0 +1,176 @@
+#include "tests/sim/seeds/undoer.h"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+
+#include <iterator>
+#include <utility>
+#include <vector>
+
+#include "env/future.h"
+#include "tests/sim/cluster/by_path.h"
+#include "tests/sim/cluster/client_program.h"
+
+namespace mendfs::sim {
+namespace {
+
+using UndoAction = protocol::FolderRequest::Action;
+
+constexpr const char* kUndoneTree = "/undo/tree";
+constexpr const char* kUndonePaper = "/undo/paper";
+constexpr std::uint32_t kUndoneFileMode = S_IFREG | 0644;
+constexpr std::size_t kUndoneSize = 3 * kBlockSizeDefault + 7;
+constexpr int kRestoresAtEndMax = 200;
+
+}  // namespace
+
+Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
+  const std::string tree = kUndoneTree;
+  MENDFS_CO_TRY_VOID(co_await make_path(filesystem, "/undo", S_IFDIR | 0755));
+  for (const char* path : {"", "/deep", "/deep/hollow"}) {
+    MENDFS_CO_TRY_VOID(co_await make_path(filesystem, tree + path, S_IFDIR | 0755));
+    if (*path != '\0') made_[path] = Made();
+  }
+  made_["/a"].content.assign(kUndoneSize, 'a');
+  made_["/deep/b"].content.assign(kUndoneSize, 'b');
+  made_["/symlink"].content = "a";
+  for (const char* path : {"/a", "/deep/b", "/deep/empty", "/symlink"}) {
+    const std::uint32_t mode = std::string_view(path) == "/symlink" ? S_IFLNK : kUndoneFileMode;
+    MENDFS_CO_TRY(const InodeNumber inode, co_await make_path(filesystem, tree + path, mode, made_[path].content));
+    made_[path].inode = inode;
+  }
+  MENDFS_CO_TRY(const protocol::Attributes deep, co_await find_path(filesystem, tree + "/deep"));
+  protocol::LinkRequest link;
+  link.inode = made_["/a"].inode;
+  link.parent = deep.inode;
+  link.name = "link";
+  MENDFS_CO_TRY_VOID(co_await filesystem.link(std::move(link)));
+  made_["/deep/link"] = made_["/a"];
+
+  protocol::FolderRequest set = folder_request(UndoAction::Set, "/");
+  set.settings.trash = Duration(24h).count();
+  MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(set));
+  for (const char letter : {'1', '2'}) {
+    const std::string content(kUndoneSize, letter);
+    MENDFS_CO_TRY(const InodeNumber inode, co_await make_path(filesystem, "/undo/new", kUndoneFileMode, content));
+    versions_[inode] = content;
+    MENDFS_CO_TRY_VOID(co_await rename_path(filesystem, "/undo/new", kUndonePaper));
+  }
+  // It syncs all of the above, too.
+  set = folder_request(UndoAction::Set, "/undo");
+  set.settings.quota_bytes = 3 * kUndoneSize;
+  set.settings.quota_files = made_.size() + 1;
+  MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(set));
+  co_return Result<void>();
+}
+
+Task<void> Undoer::prepare(client::Filesystem& filesystem) {
+  const Result<void> made = co_await make_all(filesystem);
+  if (!made.ok()) journal_.fail("the folder with a trash cannot be made: " + made.error().message);
+}
+
+void Undoer::start() {
+  SimProcess& machine = cluster_.new_client();
+  is_done_ = false;
+  scope_.spawn(work(machine.env(), cluster_.mount_options(machine)));
+}
+
+Task<Result<void>> Undoer::restore(client::Filesystem& filesystem, std::string path) {
+  protocol::FolderRequest request = folder_request(UndoAction::RestoreTrash, std::move(path));
+  request.all = true;
+  MENDFS_CO_TRY(const protocol::FolderReply reply, co_await filesystem.ask_folder(std::move(request)));
+  restored_count_ += reply.amount.files;
+  co_return Result<void>();
+}
+
+Task<Result<void>> Undoer::step(client::Filesystem& filesystem, std::uint64_t drawn) {
+  const std::string any = kUndoneTree + std::next(made_.begin(), static_cast<long>(drawn / 5 % made_.size()))->first;
+  if (drawn % 5 == 0) co_return co_await remove_path(filesystem, kUndoneTree);
+  if (drawn % 5 == 1) co_return co_await remove_path(filesystem, any);
+  if (drawn % 5 == 2) co_return co_await restore(filesystem, kUndoneTree);
+  if (drawn % 5 == 3) co_return co_await restore(filesystem, any);
+  protocol::FolderRequest request = folder_request(UndoAction::RestoreVersion, kUndonePaper);
+  request.version = 1;
+  MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(std::move(request)));
+  co_return Result<void>();
+}
+
+Task<void> Undoer::work(Env& env, client::Options mount) {
+  const std::unique_ptr<client::Filesystem> filesystem = co_await mount_patiently(env, std::move(mount));
+  while (!is_stopping_) {
+    // Whatever else goes wrong, or is taken back by a power cut, shows in the end.
+    const Result<void> done = co_await step(*filesystem, env.random.below(1000));
+    if (done.code() == ErrorCode::OverQuota) journal_.fail("a restore does not fit: " + done.error().message);
+    co_await sleep_for(env.loop, std::chrono::milliseconds(env.random.below(1000)));
+  }
+  co_await filesystem->unmount(env.loop.now() + 5s);
+  is_done_ = true;
+}
+
+Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesystem, bool may_be_gone) {
+  MENDFS_CO_TRY(const protocol::Attributes paper, co_await find_path(filesystem, kUndonePaper));
+  MENDFS_CO_TRY(const protocol::FolderReply older,
+                co_await filesystem.ask_folder(folder_request(UndoAction::ListVersions, kUndonePaper)));
+  std::vector<InodeNumber> inodes(1, paper.inode);
+  for (const protocol::TrashEntry& version : older.entries) inodes.push_back(version.inode);
+  std::map<InodeNumber, std::string> left = versions_;
+  for (const InodeNumber inode : inodes) {
+    MENDFS_CO_TRY(const std::string content, co_await content_of_inode(filesystem, inode));
+    if (!left.contains(inode) || left[inode] != content) co_return std::string("a version has other bytes than it had");
+    left.erase(inode);
+  }
+  if (left.empty() || journal_.excuse(may_be_gone, "a file has left the trash for want of space"))
+    co_return std::string();
+  co_return std::string("a version is gone");
+}
+
+Task<Result<std::string>> Undoer::compare(client::Filesystem& filesystem) {
+  Result<void> restored;
+  for (int i = 0; i < kRestoresAtEndMax && restored.ok(); ++i) restored = co_await restore(filesystem, kUndoneTree);
+  if (restored.ok()) co_return std::string("restores never end");
+  if (restored.code() != ErrorCode::NotFound) co_return restored.error();
+  MENDFS_CO_TRY(const protocol::FolderReply sums,
+                co_await filesystem.ask_folder(folder_request(UndoAction::Measure, "/undo")));
+  const Result<protocol::Attributes> tree = co_await find_path(filesystem, kUndoneTree);
+  std::map<std::string, protocol::Attributes> found;
+  if (tree.ok()) {
+    MENDFS_CO_TRY(found, co_await list_tree(filesystem, tree->inode));
+  }
+  const bool was_short = sums.incomplete_until != 0;
+  for (const auto& entry : made_) {
+    const Made& made = entry.second;
+    const auto there = found.extract(entry.first);
+    const bool may_be_gone = was_emptied_ || (was_short && made.content.size() == kUndoneSize);
+    if (there.empty() && journal_.excuse(may_be_gone, "a file has left the trash for want of space")) continue;
+    if (there.empty()) co_return entry.first + " is gone";
+    if (made.inode == 0) continue;
+    MENDFS_CO_TRY(const std::string content, co_await content_of_inode(filesystem, there.mapped().inode));
+    if (there.mapped().inode != made.inode || content != made.content) co_return entry.first + " is not what it was";
+  }
+  if (!found.empty()) co_return found.begin()->first + " was never made";
+  if (sums.amount.files + sums.amount.directories >= sums.quota_files) {
+    const Result<InodeNumber> more = co_await make_path(filesystem, "/undo/more", S_IFDIR);
+    if (more.code() != ErrorCode::OverQuota) co_return std::string("the quota lets one more in");
+  }
+  co_return co_await compare_versions(filesystem, was_emptied_ || was_short);
+}
+
+Task<void> Undoer::check(client::Filesystem& filesystem) {
+  const Result<std::string> wrong = co_await compare(filesystem);
+  if (!wrong.ok() || !wrong->empty()) journal_.fail("the trash: " + (wrong.ok() ? *wrong : wrong.error().message));
+}
+
+Task<void> Undoer::empty_trash(client::Filesystem& filesystem) {
+  was_emptied_ = true;
+  const Result<protocol::FolderReply> emptied =
+      co_await filesystem.ask_folder(folder_request(UndoAction::EmptyTrash, "/"));
+  if (!emptied.ok()) journal_.fail("the trash cannot be emptied: " + emptied.error().message);
+}
+
+Task<void> Undoer::clear(client::Filesystem& filesystem) {
+  const Result<void> removed = co_await remove_path(filesystem, "/undo");
+  if (!removed.ok()) journal_.fail("a folder with a quota cannot be deleted: " + removed.error().message);
+  co_await empty_trash(filesystem);
+}
+
+}  // namespace mendfs::sim

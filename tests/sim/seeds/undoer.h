@@ -1,0 +1,58 @@
+// Gives the filesystem a trash, and has a folder whose quota is just large enough. While the faults last, a user
+// deletes in it and restores. In the end each name must be there once, with its inode and its bytes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "client/filesystem.h"
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/models/journal.h"
+
+namespace mendfs::sim {
+
+class Undoer {
+ public:
+  Undoer(Cluster& cluster, Journal& journal) : cluster_(cluster), journal_(journal) {}
+
+  /// In peace. These fail the run if something is wrong.
+  Task<void> prepare(client::Filesystem& filesystem);
+  /// On a machine of its own, which never dies.
+  void start();
+  void stop() { is_stopping_ = true; }
+  bool is_done() const { return is_done_; }
+  /// Restores all that is deleted, and compares it. Requires: is_done().
+  Task<void> check(client::Filesystem& filesystem);
+  /// Deletes its folder, and empties the trash of everybody.
+  Task<void> clear(client::Filesystem& filesystem);
+  /// As somebody does who needs the space.
+  Task<void> empty_trash(client::Filesystem& filesystem);
+
+  std::uint64_t restored_count() const { return restored_count_; }
+
+ private:
+  struct Made {
+    InodeNumber inode = 0;  // 0: a directory
+    std::string content;
+  };
+  Task<Result<void>> make_all(client::Filesystem& filesystem);
+  Task<void> work(Env& env, client::Options mount);
+  Task<Result<void>> step(client::Filesystem& filesystem, std::uint64_t drawn);
+  Task<Result<void>> restore(client::Filesystem& filesystem, std::string path);
+  Task<Result<std::string>> compare(client::Filesystem& filesystem);
+  Task<Result<std::string>> compare_versions(client::Filesystem& filesystem, bool may_be_gone);
+
+  Cluster& cluster_;
+  Journal& journal_;
+  std::map<std::string, Made> made_;  // by their paths in the tree
+  std::map<InodeNumber, std::string> versions_;
+  bool was_emptied_ = false;
+  bool is_stopping_ = false;
+  bool is_done_ = true;
+  std::uint64_t restored_count_ = 0;
+  Scope scope_;
+};
+
+}  // namespace mendfs::sim

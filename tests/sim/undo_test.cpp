@@ -1,0 +1,343 @@
+// The trash, versions and quotas in a whole cluster.
+#include <fmt/core.h>
+
+#include "tests/sim/cluster/sums_audit.h"
+#include "tests/sim/seeds/undoer.h"
+#include "tests/sim/undo_lab.h"
+
+namespace mendfs::sim::undo_test {
+namespace {
+
+TEST_CASE_METHOD(Lab, "a file is restored long after mounts would have let go of it, and expires later", "[undo]") {
+  keep_for(40s);
+  const InodeNumber inode = file("/lab/f", "bytes");
+  const std::unique_ptr<client::Filesystem> other = mount();
+  remove("/lab/f");
+  world.run_for(20s);
+  CHECK(run(world, find_path(*other, "/lab/f")).code() == ErrorCode::NotFound);
+  CHECK(done(content_of_inode(*other, inode)) == "bytes");
+  CHECK(ask(Action::RestoreTrash, "/lab/f")->amount == Amount{5, 1, 0});
+  CHECK(done(find_path(*other, "/lab/f")).link_count == 1);
+  CHECK(read("/lab/f") == "bytes");
+  remove("/lab");
+  world.run_for(39s);
+  CHECK(trash() == Paths{"/lab", "/lab/f"});
+  CHECK(leftovers({}) == "");
+  CHECK(events().empty());
+}
+
+TEST_CASE_METHOD(Lab, "a tree comes back as it was before the last deletion", "[undo]") {
+  keep_for(1h);
+  folder("/lab/db");
+  file("/lab/db/table", "of the first folder");
+  remove("/lab/db", {0, 30});
+  folder("/lab/db");
+  for (const char* name : {"journal", "table", "new"}) file(std::string("/lab/db/") + name, name);
+  done(rename_path(*files, "/lab/db/new", "/lab/db/table"));
+  remove("/lab/db/journal", {0, 20});
+  for (int i = 0; i < 200; ++i) file(fmt::format("/lab/db/{:0100}", i), "");
+  const Paths before = tree();
+  remove("/lab/db", {0, 30});
+  CHECK(trash().size() == 203);
+  const Result<FolderReply> restored = ask(Action::RestoreTrash, "/lab/db");
+  CHECK(restored->amount == Amount{3, 201, 1});
+  CHECK(restored->left == 3);
+  CHECK(tree() == before);
+  CHECK(read("/lab/db/table") == "new");
+
+  const std::vector<protocol::TrashEntry> versions = ask(Action::ListVersions, "/lab/db/table")->entries;
+  REQUIRE(versions.size() == 2);
+  CHECK(done(content_of_inode(*files, versions[1].inode)) == "of the first folder");
+  CHECK(ask(Action::RestoreVersion, "/lab/db/table").ok());
+  CHECK(read("/lab/db/table") == "table");
+}
+
+TEST_CASE_METHOD(Lab, "processes that delete within moments make one deletion, but for a journal", "[undo]") {
+  keep_for(1h);
+  folder("/lab/t");
+  for (const char* name : {"old", "a", "b"}) file(std::string("/lab/t/") + name, name);
+  remove("/lab/t/old", {0, 1});
+  world.run_for(11s);
+  file("/lab/t/db-journal", "would undo a commit");
+  remove("/lab/t/a", {0, 2});
+  remove("/lab/t/db-journal", {0, 3});
+  remove("/lab/t/b", {kAnn, 4});
+  remove("/lab/t", {0, 5});
+  CHECK(ask(Action::RestoreTrash, "/lab/t")->left == 2);
+  CHECK(tree() == Paths{"/lab", "/lab/t", "/lab/t/a", "/lab/t/b"});
+}
+
+TEST_CASE_METHOD(Lab, "a folder that was made and deleted again does not hide the one before", "[undo]") {
+  keep_for(1h);
+  folder("/lab/t");
+  file("/lab/t/a", "a");
+  remove("/lab/t", {0, 1});
+  folder("/lab/t");
+  SECTION("it was empty") {
+    remove("/lab/t", {0, 2});
+    CHECK(ask(Action::RestoreTrash, "/lab/t")->amount == Amount{1, 1, 1});
+  }
+  SECTION("all is asked for") {
+    file("/lab/t/b", "b");
+    remove("/lab/t", {0, 2});
+    set("/lab", {.quota_files = 3});
+    CHECK(restore_all("/lab/t")->amount == Amount{2, 2, 1});
+  }
+  CHECK(trash().empty());
+}
+
+TEST_CASE_METHOD(Lab, "a restore keeps to the quota that comes back with a folder", "[undo]") {
+  keep_for(1h);
+  folder("/lab/q");
+  set("/lab/q", {.quota_bytes = 5});
+  for (const char* path : {"/lab/q/a", "/lab/q/b"}) {
+    file(path, "12345");
+    remove(path);
+  }
+  remove("/lab/q");
+  SECTION("into nothing") {}
+  SECTION("into a folder without one") { folder("/lab/q"); }
+  CHECK(restore_all("/lab/q").code() == ErrorCode::OverQuota);
+}
+
+TEST_CASE_METHOD(Lab, "nothing is seen of a former folder with the name of a home", "[undo]") {
+  keep_for(1h);
+  folder("/lab/home");
+  give(file("/lab/home/f", "secret"), kAnn);
+  remove("/lab/home");
+  protocol::FolderRequest request = folder_request(Action::ListVersions, "/f");
+  request.user = {kAnn, kAnn, {kAnn}};
+  request.top = folder("/lab/home");
+  CHECK(run(world, files->ask_folder(request)).code() == ErrorCode::NotFound);
+  request.action = Action::ListTrash;
+  CHECK(done(files->ask_folder(request)).entries.empty());
+  CHECK(trash(kAnn) == Paths{"/lab/home/f"});
+}
+
+TEST_CASE_METHOD(Lab, "a drain that the trash is in the way of says so", "[undo]") {
+  keep_for(1h);
+  folder("/lab/three");
+  call("ns.set_redundancy", {rpc::Value("/lab/three"), rpc::Value(3), rpc::Value(2), rpc::Value(0)});
+  file("/lab/three/f", "x");
+  remove("/lab/three");
+  const Result<rpc::Value> refused = run(world, rpc::call(machine.env().network, cluster.meta_address(),
+                                                          "ring.drain_server", {rpc::Value(2)}, world.now() + 20s));
+  REQUIRE_FALSE(refused.ok());
+  CHECK_THAT(refused.error().message, Catch::Contains("mend trash empty"));
+  REQUIRE(ask(Action::EmptyTrash, "/").ok());
+  world.run_for(15s);
+  call("ring.drain_server", {rpc::Value(2)});
+}
+
+struct SmallLab : Lab {
+  SmallLab() : Lab({{0, 1 << 20}, {0, 1 << 20}}) { keep_for(24h); }
+  void delete_sparse(int count, std::size_t data_size) {
+    for (int i = 0; i < count; ++i) {
+      const std::string path = fmt::format("/lab/sparse{}", i);
+      protocol::SetAttributesRequest request;
+      request.inode = file(path, std::string(data_size, 'x'));
+      request.size = 1 << 30;
+      done(files->set_attributes(request));
+      remove(path);
+    }
+  }
+};
+
+TEST_CASE_METHOD(SmallLab, "a small shortage takes one sparse file out of the trash, not all", "[undo]") {
+  delete_sparse(8, 64 << 10);
+  for (int i = 0; events().empty(); ++i) {
+    file(fmt::format("/lab/{}", i), std::string(24 << 10, 'x'));
+    world.run_for(2s);
+  }
+  world.run_for(20s);
+  CHECK_FALSE(trash().contains("/lab/sparse0"));
+  CHECK(trash().size() == 7);
+}
+
+TEST_CASE_METHOD(SmallLab, "many sparse files that free nothing let no write fail", "[undo]") {
+  delete_sparse(40, 0);
+  for (const char* path : {"/lab/a", "/lab/b"}) {
+    file(path, std::string(600 << 10, 'x'));
+    remove(path);
+  }
+}
+
+TEST_CASE_METHOD(SmallLab, "an entry gives way that had another name when space ran short", "[undo]") {
+  protocol::LinkRequest link;
+  link.inode = file("/lab/f", std::string(400 << 10, 'x'));
+  link.parent = folder("/off");
+  link.name = "f";
+  done(files->link(link));
+  set("/off", {.trash = 0});
+  remove("/lab/f");
+  while (done(files->statfs()).free_bytes > 120 << 10) {
+    file(fmt::format("/lab/{}", tree().size()), std::string(48 << 10, 'x'));
+    world.run_for(2s);
+  }
+  REQUIRE(trash() == Paths{"/lab/f"});
+  remove("/off/f");
+  world.run_for(5s);
+  CHECK(trash().empty());
+}
+
+TEST_CASE_METHOD(Lab, "a restore into a folder that is gone or full changes nothing", "[undo]") {
+  keep_for(1h);
+  folder("/lab/d");
+  file("/lab/d/a", "12345");
+  file("/lab/d/b", "12345");
+  remove("/lab/d");
+  CHECK(ask(Action::RestoreTrash, "/lab/d/a").code() == ErrorCode::NotFound);
+  set("/lab", {.quota_bytes = 9});
+  CHECK(ask(Action::RestoreTrash, "/lab/d").code() == ErrorCode::OverQuota);
+  CHECK(ask(Action::RestoreTrash, "/lab/../lab/d").code() == ErrorCode::InvalidArgument);
+  CHECK(tree() == Paths{"/lab"});
+  folder("/lab/d");
+  CHECK(ask(Action::RestoreTrash, "/lab/d/a").ok());
+  CHECK(tree() == Paths{"/lab", "/lab/d", "/lab/d/a"});
+}
+
+TEST_CASE_METHOD(Lab, "users see and restore their own files, and drop nobody else's", "[undo]") {
+  keep_for(1h);
+  folder("/lab/closed", 0700);
+  folder("/lab/read-only", 0755);
+  for (const char* path : {"/lab/hers", "/lab/closed/hers", "/lab/read-only/hers"}) give(file(path, "x"), kAnn);
+  give(file("/lab/his", "x"), kBob);
+  for (const char* path : {"/lab/closed", "/lab/read-only/hers", "/lab/his"}) remove(path, {0, 1});
+  remove("/lab/hers", {kBob, 2});
+  CHECK(trash(kAnn) == Paths{"/lab/hers", "/lab/read-only/hers"});
+  CHECK(trash(kBob) == Paths{"/lab/hers", "/lab/his"});
+  CHECK(ask(Action::RestoreTrash, "/lab/his", kAnn).code() == ErrorCode::NotFound);
+  CHECK(ask(Action::ListVersions, "/lab/closed/hers", kAnn).code() == ErrorCode::NotFound);
+  CHECK(ask(Action::RestoreTrash, "/lab/read-only/hers", kAnn).code() == ErrorCode::AccessDenied);
+  CHECK(ask(Action::RestoreVersion, "/lab/read-only/hers", kAnn).code() == ErrorCode::AccessDenied);
+  CHECK(ask(Action::Set, "/lab", kAnn).code() == ErrorCode::AccessDenied);
+  CHECK(ask(Action::EmptyTrash, "/lab", kBob)->left == 1);
+  CHECK(ask(Action::EmptyTrash, "/lab", kBob).code() == ErrorCode::AccessDenied);
+  CHECK(ask(Action::RestoreTrash, "/lab/hers", kAnn).ok());
+}
+
+TEST_CASE("the oldest files leave the trash before a write fails, also if one disk is smaller", "[undo]") {
+  Lab lab({{0, 1 << 20}, {0, 3 << 20}, {0, 3 << 20}});
+  lab.keep_for(24h);
+  const std::string content(48 << 10, 'x');
+  const std::uint64_t free_at_first = lab.done(lab.files->statfs()).free_bytes;
+  const std::uint64_t count = 2 * free_at_first / content.size();
+  for (std::uint64_t i = 0; i < count; ++i) {
+    lab.file(fmt::format("/lab/{}", i), content);
+    lab.remove(fmt::format("/lab/{}", i));
+  }
+  const Paths kept = lab.trash();
+  CHECK_FALSE(kept.contains("/lab/0"));
+  CHECK(kept.contains(fmt::format("/lab/{}", count - 1)));
+  CHECK(kept.size() > count / 10);
+  CHECK(lab.events().at(0).contains("server"));
+  lab.world.run_for(20s);
+  CHECK(lab.done(lab.files->statfs()).free_bytes > free_at_first * 3 / 4);
+}
+
+TEST_CASE_METHOD(Lab, "a trash that has too many names loses the oldest", "[undo]") {
+  keep_for(1h);
+  cluster.limit_trash(2);
+  cluster.start(cluster.meta());
+  for (const char* path : {"/a", "/b", "/c"}) {
+    file(path, "");
+    remove(path);
+  }
+  world.run_for(1s);
+  CHECK(trash() == Paths{"/b", "/c"});
+  CHECK(rpc::number(events().at(0), "files") == 1);
+}
+
+TEST_CASE_METHOD(Lab, "a restored checkpoint has in its trash only what still has its data", "[undo]") {
+  keep_for(1h);
+  for (const char* path : {"/lab/dropped", "/lab/grown", "/lab/deleted"}) file(path, "old");
+  remove("/lab/dropped");
+  remove("/lab/grown");
+  const std::string name = *call("checkpoint.create").get<std::string>();
+  REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + name).ok());
+  REQUIRE(ask(Action::EmptyTrash, "/lab/dropped").ok());
+  REQUIRE(ask(Action::RestoreTrash, "/lab/grown").ok());
+  remove("/lab/deleted");
+  const client::HandleId handle =
+      done(files->open(done(find_path(*files, "/lab/grown")).inode, {.write = true})).handle;
+  done(files->write(handle, client::prepare_write(0, Buffer::copy_of(bytes_of("newer")), kBlockSizeDefault)));
+  done(files->fsync(handle, false));
+  files->release(handle);
+  world.run_for(10s);
+
+  call("checkpoint.restore", {rpc::Value(name)});
+  REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
+  cluster.start(cluster.meta());
+  REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 200s));
+  files = mount();
+  CHECK(trash() == Paths{"/lab/grown"});
+  CHECK(read("/lab/deleted") == "old");
+  REQUIRE(ask(Action::RestoreTrash, "/lab/grown").ok());
+  CHECK(read("/lab/grown") == "newer");
+}
+
+TEST_CASE_METHOD(Lab, "a mount keeps to a quota with sizes that it has not reported yet", "[undo]") {
+  set("/lab", {.quota_bytes = 1000});
+  const auto add = [&](const std::string& path, std::size_t size) {
+    return run(world, make_path(*files, path, kFile, std::string(size, 'x'), false)).code();
+  };
+  for (const char* path : {"/lab/a", "/lab/b", "/lab/c"}) CHECK(add(path, 300) == ErrorCode::Ok);
+  CHECK(add("/lab/d", 101) == ErrorCode::OverQuota);
+  CHECK(add("/lab/e", 100) == ErrorCode::Ok);
+  remove("/lab/e");
+  remove("/lab/a");
+  CHECK(add("/lab/f", 350) == ErrorCode::Ok);
+  const std::unique_ptr<client::Filesystem> other = mount();
+  CHECK(add("/lab/g", 10) == ErrorCode::Ok);
+  CHECK(done(other->ask_folder(folder_request(Action::Measure, "/lab"))).amount == Amount{960, 5, 0});
+  CHECK(add("/outside", 41) == ErrorCode::Ok);
+  CHECK(run(world, rename_path(*files, "/outside", "/lab/h")).code() == ErrorCode::OverQuota);
+  const protocol::StatFsReply space = done(files->statfs(done(find_path(*files, "/lab")).inode));
+  CHECK(space.total_bytes == 1000);
+  CHECK(space.free_bytes == 40);
+}
+
+TEST_CASE_METHOD(Lab, "what two mounts write beyond a quota is kept, and can be overwritten", "[undo]") {
+  set("/lab", {.quota_bytes = 1000});
+  const std::unique_ptr<client::Filesystem> other = mount();
+  const auto write = [&](client::Filesystem& through, client::HandleId handle, std::size_t size) {
+    const Buffer bytes = Buffer::copy_of(bytes_of(std::string(size, 'x')));
+    return run(world, through.write(handle, client::prepare_write(0, bytes, kBlockSizeDefault))).code();
+  };
+  const client::HandleId a = done(files->open(file("/lab/a", ""), {.write = true})).handle;
+  const client::HandleId b = done(other->open(file("/lab/b", ""), {.write = true})).handle;
+  CHECK(write(*files, a, 800) == ErrorCode::Ok);
+  CHECK(write(*other, b, 800) == ErrorCode::Ok);
+  CHECK(run(world, find_wrong_sums(*files)) != "");
+  done(files->fsync(a, false));
+  done(other->fsync(b, false));
+  CHECK(run(world, find_wrong_sums(*files)) == "");
+  CHECK(ask(Action::Measure, "/lab")->amount.bytes == 1600);
+  CHECK(write(*other, b, 801) == ErrorCode::OverQuota);
+  CHECK(write(*other, b, 800) == ErrorCode::Ok);
+}
+
+TEST_CASE_METHOD(Lab, "the check of the seeds notices what a trash has lost or mixed up", "[undo]") {
+  Journal journal;
+  Undoer undoer(cluster, journal);
+  run(world, undoer.prepare(*files));
+  remove("/undo/tree");
+  run(world, undoer.check(*files));
+  REQUIRE(journal.failure == "");
+  std::string said = "is gone";
+  SECTION("a file") {
+    remove("/undo/tree/deep/b");
+    REQUIRE(ask(Action::EmptyTrash, "/undo/tree").ok());
+  }
+  SECTION("a version") { REQUIRE(ask(Action::EmptyTrash, "/undo/paper").ok()); }
+  SECTION("bytes") {
+    done(rename_path(*files, "/undo/tree/deep/b", "/undo/tree/a"));
+    said = "is not what it was";
+  }
+  run(world, undoer.check(*files));
+  CHECK_THAT(journal.failure, Catch::Contains(said));
+  CHECK(leftovers({}) != "");
+}
+
+}  // namespace
+}  // namespace mendfs::sim::undo_test
