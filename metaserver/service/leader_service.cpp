@@ -108,7 +108,7 @@ struct LeaderService::Parts {
         fs_methods(env.loop, member, names, submitter, feed, incarnation, read_only, lists, cuts, locks, sessions,
                    delegations, truncates, redundancy, clones, mounts),
         folder_methods(env.loop, names, submitter, feed, read_only, delegations, snapshot_answers),
-        name_methods(names, submitter, map, delegations),
+        name_methods(env.loop, names, submitter, map, delegations),
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
         ring_methods(lost, slot_mover, leadership),
         server_methods(names, submitter, read_only, servers, redundancy, follower),
@@ -248,7 +248,9 @@ Task<Result<void>> LeaderService::begin_epoch() {
   incarnation.start = {env_.random.next(), env_.random.next()};
   parts_->submitter.set_epoch(incarnation.epoch);
   parts_->feed.begin(incarnation.epoch, member_.applied());
-  Command::Body body = BeginEpoch{.start = incarnation.start, .level = kLevel};
+  // Only a metaserver that is alone answers before it syncs.
+  const bool is_log_whole = !member_.is_alone() && member_.restored_over() == 0;
+  Command::Body body = BeginEpoch{.start = incarnation.start, .level = kLevel, .is_log_whole = is_log_whole};
   const Result<Outcome> begun = co_await parts_->submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(begun));
   MENDFS_CO_TRY_VOID(parts_->stale.load());

@@ -5,6 +5,7 @@
 #include <catch2/catch.hpp>
 
 #include "protocol/meta/metaservers.h"
+#include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
 
@@ -112,6 +113,23 @@ TEST_CASE("whatever happens to the leader, a mount waits less than 2 s", "[leade
   }
   std::sort(waits.begin(), waits.end());
   CHECK(waits[waits.size() / 2] < 1s);
+}
+
+TEST_CASE("a mount that dies with the leader holds up an append for less than 5 s", "[leaders]") {
+  Scenario scenario(GENERATE(1u, 2u, 3u));
+  SimWorld& world = scenario.world;
+  SimProcess& machine = scenario.cluster.new_client();
+  const auto mount = run(world, mount_patiently(machine.env(), scenario.cluster.mount_options(machine)));
+  const InodeNumber log = *run(world, make_path(*mount, "/log", S_IFREG | 0644, "first"));
+  const client::HandleId handle = run(world, mount->open_found(log, {.write = true}))->handle;
+  scenario.leader().kill();
+  scenario.machine.kill();
+  const Time begun = world.now();
+  client::PreparedWrite more = client::prepare_write(0, Buffer::copy_of(bytes_of(",second")), kBlockSizeDefault);
+  const bool is_written = run(world, mount->write(handle, std::move(more), {.append = true})).ok();
+  REQUIRE(is_written);
+  CHECK(*run(world, content_of_inode(*mount, log)) == "first,second");
+  CHECK(world.now() - begun < 5s);
 }
 
 }  // namespace mendfs::sim::leaders_test

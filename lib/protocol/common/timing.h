@@ -31,7 +31,7 @@ constexpr auto kChangesGather = 20ms;   // changes that nobody waits for are tol
 constexpr auto kForgetLookEvery = 5ms;  // a client whose kernel still has something that has changed asks again
 constexpr auto kForgetAgainAfter = 30ms;    // the kernel is told again: it may just have taken in an old answer
 constexpr auto kKeepAfterChange = 1s;       // since the kernel was first told how a file is that others have changed
-constexpr auto kCacheTrust = 5s;            // a client trusts its cache for so long after it asked for others' changes
+constexpr auto kCacheTrust = 3s;            // a client trusts its cache for so long after it asked for others' changes
 constexpr auto kKernelTrustLess = 100ms;    // and its kernel so much less: it counts from when it takes an answer in
 constexpr auto kDirectoryNameKept = 100ms;  // names of directories are not taken from a kernel: they run out
 

@@ -92,7 +92,7 @@ Body apply_body(Context& context, const BeginEpoch& command) {
   if (loss && counters.level < 17 && command.level >= 17) MENDFS_TRY_VOID(pause_census(context));
   counters.level = std::max(counters.level, command.level);
   store_counters(context.state, counters);
-  MENDFS_TRY_VOID(expect_claims(context.state));
+  if (!command.is_log_whole) MENDFS_TRY_VOID(expect_claims(context.state));
   return reply;
 }
 

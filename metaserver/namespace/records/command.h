@@ -139,11 +139,13 @@ struct BeginEpoch {
   Uuid start;                    // protocol/control/leader.h
   std::uint64_t fence_last = 0;  // the greatest that dataservers know: the next ones are above it
   Level level = kFirstLevel;     // of the leader's program
+  bool is_log_whole = false;     // no entry that was answered can be missing, so no mount has to claim its locks
   template <class V>
   void fields(V& v) {
     v("start", start);
     v("fence_last", fence_last);
     v.since(17, "level", level);
+    v.since(17, "is_log_whole", is_log_whole);
   }
 };
 
