@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "env/future.h"
 #include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
@@ -252,6 +253,12 @@ Task<Result<Outcome>> FsMethods::look(Request request) {
   const SessionId session = request.call.session;
   for (;;) {
     auto reply = read(request);
+    if constexpr (std::is_same_v<Request, ReadDirectoryRequest>) {
+      if (reply.ok() && reply->entries.empty() && !reply->end) {
+        co_await turn_for_long(loop_);
+        continue;
+      }
+    }
     std::vector<InodeNumber> owed;
     if (reply.ok())
       for (const Attributes& attributes : found_in(*reply))

@@ -83,7 +83,8 @@ class FsMethods {
   Result<protocol::Attributes> read(const protocol::GetAttributesRequest& request);
   Result<protocol::OpenRequest::Answer> read(const protocol::OpenRequest& request);
   Result<protocol::ReadLinkReply> read(const protocol::ReadLinkRequest& request);
-  Result<protocol::ReadDirectoryReply> read(const protocol::ReadDirectoryRequest& request);
+  /// After an empty page that is not the last, the request asks for the next one.
+  Result<protocol::ReadDirectoryReply> read(protocol::ReadDirectoryRequest& request);
   Result<protocol::XattrReply> read(const protocol::GetXattrRequest& request);
   Result<protocol::ListXattrReply> read(const protocol::ListXattrRequest& request);
   Result<protocol::StatFsReply> read(const protocol::StatFsRequest& request) { return mounts_.stat_fs(request); }

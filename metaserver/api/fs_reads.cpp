@@ -29,9 +29,11 @@ Result<ReadLinkReply> FsMethods::read(const ReadLinkRequest& request) {
   return ReadLinkReply{std::move(target)};
 }
 
-Result<ReadDirectoryReply> FsMethods::read(const ReadDirectoryRequest& request) {
+Result<ReadDirectoryReply> FsMethods::read(ReadDirectoryRequest& request) {
   const std::uint32_t count = std::clamp(request.count_max, 1U, kDirectoryPageMax);
-  return submitter_.checked(names_.read_directory(request.inode, request.cookie, count));
+  MENDFS_TRY(NamesRead page, submitter_.checked(names_.read_directory(request.inode, request.cookie, count)));
+  if (page.entries.empty()) request.cookie = page.next;
+  return ReadDirectoryReply{std::move(page.entries), page.parent, page.end};
 }
 
 Result<XattrReply> FsMethods::read(const GetXattrRequest& request) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "block/placement.h"
+#include "env/future.h"
 #include "metaserver/health/hosts.h"
 #include "protocol/meta/layout_value.h"
 #include "rpc/arguments.h"
@@ -121,7 +122,12 @@ Task<Result<Value>> NameMethods::list(Parameters parameters) {
   const auto read = [&] {
     return submitter_.checked(names_.read_directory(attributes.inode, cookie, protocol::kDirectoryPageMax));
   };
-  MENDFS_CO_TRY(protocol::ReadDirectoryReply page, read());
+  MENDFS_CO_TRY(NamesRead page, read());
+  while (page.entries.empty() && !page.end) {
+    cookie = page.next;
+    co_await turn_for_long(loop_);
+    MENDFS_CO_TRY(page, read());
+  }
   std::vector<InodeNumber> owed;
   for (const protocol::Dentry& entry : page.entries)
     if (delegations_.is_owed(entry.attributes, {})) owed.push_back(entry.attributes.inode);

@@ -15,8 +15,8 @@ namespace mendfs::metaserver {
 
 class NameMethods {
  public:
-  NameMethods(Namespace& names, Submitter& submitter, ClusterMap& map, Delegations& delegations)
-      : names_(names), submitter_(submitter), map_(map), delegations_(delegations) {}
+  NameMethods(Loop& loop, Namespace& names, Submitter& submitter, ClusterMap& map, Delegations& delegations)
+      : loop_(loop), names_(names), submitter_(submitter), map_(map), delegations_(delegations) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -32,6 +32,7 @@ class NameMethods {
   /// Once its size is known.
   Task<Result<protocol::Attributes>> resolve(Parameters parameters);
 
+  Loop& loop_;
   Namespace& names_;
   Submitter& submitter_;
   ClusterMap& map_;

@@ -90,15 +90,14 @@ Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<Redundancy> be
       const std::optional<Places::Guard> turn = co_await turns_.take(Time::max());
       co_await turn_for_long(loop_);
     }
-    MENDFS_CO_TRY(const protocol::ReadDirectoryReply page,
-                  submitter_.checked(names_.read_directory(folder, cookie, kNamesAtOnce)));
+    MENDFS_CO_TRY(const NamesRead page, submitter_.checked(names_.read_directory(folder, cookie, kNamesAtOnce)));
     for (const protocol::Dentry& entry : page.entries) {
       const protocol::Attributes& found = entry.attributes;
       if (S_ISDIR(found.mode)) MENDFS_CO_TRY_VOID(co_await follow_as_folder(folder, found.inode, before));
       if (S_ISREG(found.mode)) co_await begin_file(folder, found.inode, entry.name);
     }
-    if (page.end || page.entries.empty()) co_return Result<void>();
-    cookie = page.entries.back().cookie;
+    if (page.end) co_return Result<void>();
+    cookie = page.next;
   }
 }
 

@@ -126,7 +126,7 @@ class Namespace {
   /// What an open that does not write finds: StaleHandle also when the name it came by leads elsewhere.
   Result<protocol::OpenRequest::Answer> open(const protocol::OpenRequest& request);
   /// Entries above `cookie` in the order of their cookies; a few more than asked if they share the last one's.
-  Result<protocol::ReadDirectoryReply> read_directory(InodeNumber inode, std::uint64_t cookie, std::uint32_t count_max);
+  Result<NamesRead> read_directory(InodeNumber inode, std::uint64_t cookie, std::uint32_t count_max);
   Result<std::string> read_link(InodeNumber inode);
   Result<std::string> xattr(InodeNumber inode, const std::string& name);
   Result<std::vector<std::string>> xattr_names(InodeNumber inode);
@@ -186,7 +186,7 @@ class Namespace {
   Result<InodeRecord> record(InodeNumber inode);
   /// Until then the sums lack something, and no quota or trash can be set.
   Result<bool> are_names_counted();
-  /// Also of kTrashedFiles and kTrashedSparseFiles.
+  /// Also of kTrashedFiles and the two like it.
   Result<FolderRecord> folder(InodeNumber directory);
   /// As ancestors_of().
   Result<std::vector<Ancestor>> ancestors(InodeNumber inode);
@@ -291,8 +291,7 @@ class Namespace {
   Result<InodeRecord> find(InodeNumber parent, const std::string& name);
   Result<protocol::Attributes> find_snapshots_directory(InodeNumber directory);
   Result<protocol::Attributes> look_up_in_snapshot(InodeNumber parent, const std::string& name);
-  Result<protocol::ReadDirectoryReply> list_in_snapshot(InodeNumber number, std::uint64_t cookie,
-                                                        std::uint32_t count_max);
+  Result<NamesRead> list_in_snapshot(InodeNumber number, std::uint64_t cookie, std::uint32_t count_max);
   /// Of an inode or a number in a snapshot.
   Result<InodeRecord> shown_record(InodeNumber number);
   Result<std::vector<PendingCuts>> queued_files(char queue, InodeNumber after, std::size_t count_max);

@@ -61,20 +61,20 @@ Result<protocol::Attributes> Namespace::attributes(InodeNumber inode) {
   return std::move(record.attributes);
 }
 
-Result<protocol::ReadDirectoryReply> Namespace::read_directory(InodeNumber inode, std::uint64_t cookie,
-                                                               std::uint32_t count_max) {
+Result<NamesRead> Namespace::read_directory(InodeNumber inode, std::uint64_t cookie, std::uint32_t count_max) {
   count_max = std::clamp(count_max, 1u, protocol::kDirectoryPageMax);
   if (protocol::is_in_snapshot(inode)) return list_in_snapshot(inode, cookie, count_max);
   MENDFS_TRY(const InodeRecord directory, load_directory(state_, inode));
   MENDFS_TRY(Dentries dentries, Dentries::open(state_, inode));
   MENDFS_TRY(DirectoryPage page, dentries.page(cookie, count_max));
-  protocol::ReadDirectoryReply reply;
+  NamesRead reply;
   reply.parent = directory.parent;
   reply.end = page.end;
   reply.entries.reserve(page.entries.size());
   for (DirectoryPage::Entry& entry : page.entries) {
     MENDFS_TRY(InodeRecord record, load_named_inode(state_, entry.inode));
     reply.entries.push_back({std::move(entry.name), entry.hash, std::move(record.attributes)});
+    reply.next = entry.hash;
   }
   return reply;
 }

@@ -168,13 +168,12 @@ Result<Attributes> Namespace::look_up_in_snapshot(InodeNumber parent, const std:
   return directory_in(*found, directory);
 }
 
-Result<protocol::ReadDirectoryReply> Namespace::list_in_snapshot(InodeNumber number, std::uint64_t cookie,
-                                                                 std::uint32_t count_max) {
+Result<NamesRead> Namespace::list_in_snapshot(InodeNumber number, std::uint64_t cookie, std::uint32_t count_max) {
   if (!protocol::is_snapshots_directory(number)) {
     MENDFS_TRY(const SnapshotView view, SnapshotView::at(state_, number));
     return view.read_directory(cookie, count_max);
   }
-  protocol::ReadDirectoryReply reply;
+  NamesRead reply;
   reply.parent = owner_of_snapshots(number);
   MENDFS_TRY_VOID(load_directory(state_, reply.parent));
   MENDFS_TRY(const std::vector<SnapshotRecord> all, snapshots_with(reply.parent));
@@ -186,6 +185,7 @@ Result<protocol::ReadDirectoryReply> Namespace::list_in_snapshot(InodeNumber num
     if (reply.entries.size() >= count_max && reply.entries.back().cookie != next->first) return reply;
     MENDFS_TRY(Attributes top, directory_in(*next->second, reply.parent));
     reply.entries.push_back({next->second->name, next->first, std::move(top)});
+    reply.next = next->first;
   }
   reply.end = true;
   return reply;

@@ -26,8 +26,8 @@ Result<std::vector<TreeWalk::Entry>> TreeWalk::next() {
   const Directory at = std::move(left_.back());
   left_.pop_back();
   if (snapshots_ == Snapshots::Walked && at.cookie == 0) MENDFS_TRY_VOID(add_snapshots(at));
-  MENDFS_TRY(protocol::ReadDirectoryReply page, names_.read_directory(at.inode, at.cookie, kPageSize));
-  if (!page.end && !page.entries.empty()) left_.push_back({at.inode, at.path, page.entries.back().cookie});
+  MENDFS_TRY(NamesRead page, names_.read_directory(at.inode, at.cookie, kPageSize));
+  if (!page.end) left_.push_back({at.inode, at.path, page.next});
   std::vector<Entry> entries;
   for (protocol::Dentry& found : page.entries) {
     std::string path = at.path + "/" + found.name;

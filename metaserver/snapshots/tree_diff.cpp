@@ -29,11 +29,11 @@ Result<std::optional<Attributes>> find_in(Namespace& names, InodeNumber director
   return std::optional<Attributes>(std::move(*found));
 }
 
-Result<protocol::ReadDirectoryReply> page_of(Namespace& names, InodeNumber directory, std::uint64_t cookie) {
-  protocol::ReadDirectoryReply nothing;
+Result<NamesRead> page_of(Namespace& names, InodeNumber directory, std::uint64_t cookie) {
+  NamesRead nothing;
   nothing.end = true;
   if (directory == 0) return nothing;
-  Result<protocol::ReadDirectoryReply> page = names.read_directory(directory, cookie, kNamesComparedAtOnce);
+  Result<NamesRead> page = names.read_directory(directory, cookie, kNamesComparedAtOnce);
   if (page.code() == ErrorCode::StaleHandle && !protocol::is_in_snapshot(directory)) return nothing;
   return page;
 }
@@ -102,11 +102,11 @@ Result<bool> TreeDiff::enter(const Pair& pair, std::string path) {
 
 /// As far as both listings have come.
 Result<void> TreeDiff::read_more(Folder& folder) {
-  MENDFS_TRY(protocol::ReadDirectoryReply before, page_of(subject_.names(), folder.before, folder.cookie));
-  MENDFS_TRY(protocol::ReadDirectoryReply after, page_of(subject_.names(), folder.after, folder.cookie));
+  MENDFS_TRY(NamesRead before, page_of(subject_.names(), folder.before, folder.cookie));
+  MENDFS_TRY(NamesRead after, page_of(subject_.names(), folder.after, folder.cookie));
   std::uint64_t until = UINT64_MAX;
-  for (const protocol::ReadDirectoryReply* page : {&before, &after})
-    if (!page->end) until = std::min(until, page->entries.back().cookie);
+  for (const NamesRead* page : {&before, &after})
+    if (!page->end) until = std::min(until, page->next);
   std::map<std::pair<std::uint64_t, std::string>, Pair> pairs;
   for (protocol::Dentry& entry : before.entries) pairs[{entry.cookie, entry.name}].before = std::move(entry.attributes);
   for (protocol::Dentry& entry : after.entries) pairs[{entry.cookie, entry.name}].after = std::move(entry.attributes);

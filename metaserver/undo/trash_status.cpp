@@ -8,8 +8,11 @@ namespace mendfs::metaserver {
 
 Result<rpc::Struct> describe_trash(Namespace& names) {
   MENDFS_TRY(const TrashTotals totals, names.trash_totals());
-  MENDFS_TRY(const FolderRecord dense, names.folder(kTrashedFiles));
-  MENDFS_TRY(const FolderRecord sparse, names.folder(kTrashedSparseFiles));
+  std::uint64_t bytes = 0;
+  for (const InodeNumber place : {kTrashedFiles, kTrashedSparseFiles, kTrashedSnapshotFiles}) {
+    MENDFS_TRY(const FolderRecord trashed, names.folder(place));
+    bytes += std::min(trashed.sums.bytes(), UINT64_MAX - bytes);
+  }
   MENDFS_TRY(const Duration retention, names.retention(kRootInode));
   MENDFS_TRY(const EarlyExpiries early, names.early_expiries());
   MENDFS_TRY(const std::optional<TrashRecord> oldest, names.trash_entry(totals.first_id));
@@ -38,7 +41,7 @@ Result<rpc::Struct> describe_trash(Namespace& names) {
   for (auto& [time, told] : by_time) events.emplace_back(std::move(told));
   rpc::Struct out;
   out["entries"] = totals.count;
-  out["bytes"] = dense.sums.bytes() + std::min(sparse.sums.bytes(), UINT64_MAX - dense.sums.bytes());
+  out["bytes"] = bytes;
   out["root_seconds"] = std::int64_t{std::chrono::duration_cast<std::chrono::seconds>(retention).count()};
   out["oldest_ns"] = oldest ? oldest->time : WallTime{0};
   out["incomplete_until_ns"] = early.incomplete_until;
@@ -49,16 +52,21 @@ Result<rpc::Struct> describe_trash(Namespace& names) {
 Result<Space> without_trash(Namespace& names, Space space) {
   MENDFS_TRY(const FolderRecord dense, names.folder(kTrashedFiles));
   MENDFS_TRY(const FolderRecord sparse, names.folder(kTrashedSparseFiles));
-  if (dense.sums.files + sparse.sums.files == 0) return space;
+  MENDFS_TRY(const FolderRecord shared, names.folder(kTrashedSnapshotFiles));
+  if (dense.sums.files + sparse.sums.files + shared.sums.files == 0) return space;
+  MENDFS_TRY(const SnapshotTotals snapshots, names.snapshot_totals());
   MENDFS_TRY(const FolderRecord root, names.folder(kRootInode));
   MENDFS_TRY(const protocol::Attributes top, names.attributes(kRootInode));
   // What is used has the digests in it, and what is free has not.
   const double stored_per_byte = 1 + static_cast<double>(sizeof(Digest)) / top.layout.block_size;
   const auto stored = [&](const FolderRecord& of) { return static_cast<double>(of.sums.bytes()) * stored_per_byte; };
   const auto used = static_cast<double>(space.used);
-  // Of sparse files, as much as all other files cannot explain.
-  const double unexplained = std::max(0.0, used - stored(dense) - stored(root));
-  const double trash = std::min(used, stored(dense) + std::min(stored(sparse), unexplained));
+  // Of sparse files, as much as all other files cannot explain. What a snapshot may still have is not free.
+  const bool has_snapshots = snapshots.count > 0;
+  const double kept = stored(root) + (has_snapshots ? stored(shared) : 0);
+  const double unsure = stored(sparse) + (has_snapshots ? 0 : stored(shared));
+  const double unexplained = std::max(0.0, used - stored(dense) - kept);
+  const double trash = std::min(used, stored(dense) + std::min(unsure, unexplained));
   space.used -= std::min(space.used, static_cast<std::uint64_t>(trash));
   space.free += static_cast<std::uint64_t>(trash / stored_per_byte);
   return space;

@@ -56,9 +56,11 @@ struct FolderRecord {
   }
 };
 
-/// No inodes: files that only the trash has count in these two. Of the second, the sizes say little about the space.
+/// No inodes: files without a name that the trash has count in these three. Of the second, the sizes say little about
+/// the space. Of the third, a snapshot had the bytes when they were deleted.
 constexpr InodeNumber kTrashedFiles = UINT64_MAX;
 constexpr InodeNumber kTrashedSparseFiles = UINT64_MAX - 1;
+constexpr InodeNumber kTrashedSnapshotFiles = UINT64_MAX - 2;
 
 /// Level 16 had no sums. CountNames goes through all names once, and the sums are those of the names it has passed.
 struct CountedNames {

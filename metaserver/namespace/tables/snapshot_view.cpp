@@ -12,6 +12,8 @@ namespace mendfs::metaserver {
 namespace {
 
 constexpr std::uint64_t kLastHash = UINT64_MAX >> 1;
+/// Others wait while a page is made. So it looks at about so many names, however few of them the snapshot has.
+constexpr std::uint32_t kNamesLookedAtMax = 4096;
 
 Error snapshot_is_gone() { return {ErrorCode::StaleHandle, "the snapshot was deleted"}; }
 
@@ -142,23 +144,27 @@ Result<std::uint64_t> SnapshotView::add_names(std::uint64_t after, std::uint32_t
   return until;
 }
 
-Result<protocol::ReadDirectoryReply> SnapshotView::read_directory(std::uint64_t cookie, std::uint32_t count_max) const {
+Result<NamesRead> SnapshotView::read_directory(std::uint64_t cookie, std::uint32_t count_max) const {
   MENDFS_TRY(const SeenInode own, directory());
-  protocol::ReadDirectoryReply reply;
+  NamesRead reply;
   reply.parent = protocol::kSnapshotsDirectory | place_.origin;
   if (!is_top()) {
     MENDFS_TRY(reply.parent, numbers_.join({place_.slot, place_.depth - 1, own.record.parent}));
   }
   std::vector<DirectoryPage::Entry> names;
-  while (names.size() < count_max && cookie < kLastHash) {
-    MENDFS_TRY(cookie, add_names(cookie, count_max, names));
+  for (std::uint32_t count = count_max, looked_at = 0;
+       names.size() < count_max && cookie < kLastHash && looked_at < kNamesLookedAtMax; count = looked_at) {
+    MENDFS_TRY(cookie, add_names(cookie, count, names));
+    looked_at += count;
   }
   std::ranges::sort(names, {}, [](const DirectoryPage::Entry& entry) { return std::tie(entry.hash, entry.name); });
   for (DirectoryPage::Entry& entry : names) {
     if (reply.entries.size() >= count_max && reply.entries.back().cookie != entry.hash) return reply;
     MENDFS_TRY(SeenInode found, see(entry.inode, place_.depth + 1));
     reply.entries.push_back({std::move(entry.name), entry.hash, std::move(found.record.attributes)});
+    reply.next = entry.hash;
   }
+  reply.next = cookie;
   reply.end = cookie >= kLastHash;
   return reply;
 }

@@ -25,6 +25,11 @@ struct SeenInode {
   bool was_open = false;   // for writing
 };
 
+/// A page of a directory. One of a snapshot may be empty before the end, if many names were made since.
+struct NamesRead : protocol::ReadDirectoryReply {
+  std::uint64_t next = 0;  // the cookie to go on with
+};
+
 class SnapshotView {
  public:
   /// For the snapshot of a number that is no ".snap" itself.
@@ -36,7 +41,7 @@ class SnapshotView {
   Result<SeenInode> inode() const { return see(place_.origin, place_.depth); }
   /// StaleHandle for ".." at SnapshotNumbers::kDepthMax. NotFound for it at depth 0: that is the ".snap" of origin().
   Result<protocol::Attributes> lookup(const std::string& name) const;
-  Result<protocol::ReadDirectoryReply> read_directory(std::uint64_t cookie, std::uint32_t count_max) const;
+  Result<NamesRead> read_directory(std::uint64_t cookie, std::uint32_t count_max) const;
   InodeNumber origin() const { return place_.origin; }
   bool is_top() const { return place_.depth == 0; }
 

@@ -67,11 +67,15 @@ void add_charge(Charges& charges, InodeNumber directory, const Difference& diffe
   if (is_asked) charge.asked.add(difference, sign);
 }
 
+InodeNumber place_in_trash(const InodeRecord& file) {
+  if (file.snapshots.may_have_their_bytes()) return kTrashedSnapshotFiles;
+  const bool is_sparse = protocol::may_have_holes(file.attributes.mode) || file.layering.below != 0;
+  return is_sparse ? kTrashedSparseFiles : kTrashedFiles;
+}
+
 void charge_file(Charges& charges, const InodeRecord& file, int sign, bool is_asked) {
   const std::uint32_t mode = file.attributes.mode;
-  InodeNumber directory = file.parent;
-  if (file.is_orphan() && file.trash_count > 0)
-    directory = protocol::may_have_holes(mode) || file.layering.below != 0 ? kTrashedSparseFiles : kTrashedFiles;
+  const InodeNumber directory = file.is_orphan() && file.trash_count > 0 ? place_in_trash(file) : file.parent;
   const Difference one{file.is_file() ? file.attributes.size : 0, 1, 0, (mode & protocol::kSizeIsOwed) != 0 ? 1 : 0};
   add_charge(charges, directory, one, sign, is_asked);
 }

@@ -49,6 +49,16 @@ Task<Result<InodeNumber>> make_path(client::Filesystem& filesystem, std::string 
   co_return opened.attributes.inode;
 }
 
+Task<Result<void>> overwrite_path(client::Filesystem& filesystem, std::string path, std::string content) {
+  MENDFS_CO_TRY(const protocol::Attributes file, co_await find_path(filesystem, path));
+  client::OpenFlags flags;
+  flags.write = flags.truncate = true;
+  MENDFS_CO_TRY(const client::Opened opened, co_await filesystem.open_found(file.inode, flags));
+  const Result<void> filled = co_await fill_and_close(filesystem, opened.handle, std::move(content), true);
+  filesystem.release(opened.handle);
+  co_return filled;
+}
+
 Task<Result<std::string>> content_of_inode(client::Filesystem& filesystem, InodeNumber inode) {
   MENDFS_CO_TRY(const protocol::Attributes found, co_await filesystem.get_attributes(inode));
   if (S_ISLNK(found.mode)) co_return co_await filesystem.read_link(inode);

@@ -12,6 +12,8 @@ Task<Result<protocol::Attributes>> find_path(client::Filesystem& filesystem, std
 /// A directory, a symlink or a file. `content`: of the last two. A file is closed, and synced if `is_synced`.
 Task<Result<InodeNumber>> make_path(client::Filesystem& filesystem, std::string path, std::uint32_t mode,
                                     std::string content = "", bool is_synced = true);
+/// As `>` of a shell, with a sync.
+Task<Result<void>> overwrite_path(client::Filesystem& filesystem, std::string path, std::string content);
 /// Of a file or a symlink, whether it has a name or not.
 Task<Result<std::string>> content_of_inode(client::Filesystem& filesystem, InodeNumber inode);
 /// All that is below a directory, by its path from there: "/a/b".

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 #include <vector>
@@ -18,9 +19,16 @@ using UndoAction = protocol::FolderRequest::Action;
 
 constexpr const char* kUndoneTree = "/undo/tree";
 constexpr const char* kUndonePaper = "/undo/paper";
+constexpr const char* kUndoneNotes = "/undo/notes";
 constexpr std::uint32_t kUndoneFileMode = S_IFREG | 0644;
 constexpr std::size_t kUndoneSize = 3 * kBlockSizeDefault + 7;
 constexpr int kRestoresAtEndMax = 200;
+
+/// They differ in their bytes and in their sizes.
+std::string notes_number(std::size_t number) {
+  std::string notes(kUndoneSize - 1 - number * 37 % kUndoneSize / 2, static_cast<char>('A' + number % 26));
+  return notes;
+}
 
 }  // namespace
 
@@ -56,10 +64,12 @@ Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
     versions_[inode] = content;
     MENDFS_CO_TRY_VOID(co_await rename_path(filesystem, "/undo/new", kUndonePaper));
   }
+  notes_.push_back(notes_number(0));
+  MENDFS_CO_TRY_VOID(co_await make_path(filesystem, kUndoneNotes, kUndoneFileMode, notes_.back()));
   // It syncs all of the above, too.
   set = folder_request(UndoAction::Set, "/undo");
-  set.settings.quota_bytes = 3 * kUndoneSize;
-  set.settings.quota_files = made_.size() + 1;
+  set.settings.quota_bytes = 4 * kUndoneSize - 1;
+  set.settings.quota_files = made_.size() + 2;
   MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(set));
   co_return Result<void>();
 }
@@ -89,6 +99,12 @@ Task<Result<void>> Undoer::step(client::Filesystem& filesystem, std::uint64_t dr
   if (drawn % 5 == 1) co_return co_await remove_path(filesystem, any);
   if (drawn % 5 == 2) co_return co_await restore(filesystem, kUndoneTree);
   if (drawn % 5 == 3) co_return co_await restore(filesystem, any);
+  if (drawn / 5 % 2 == 0) {
+    notes_.push_back(notes_number(notes_.size()));
+    const Result<void> written = co_await overwrite_path(filesystem, kUndoneNotes, notes_.back());
+    has_failed_notes_ = has_failed_notes_ || !written.ok();
+    co_return written;
+  }
   protocol::FolderRequest request = folder_request(UndoAction::RestoreVersion, kUndonePaper);
   request.version = 1;
   MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(std::move(request)));
@@ -124,6 +140,25 @@ Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesyste
   co_return std::string("a version is gone");
 }
 
+/// The file has the last ones, and its versions have earlier ones, down to the first.
+Task<Result<std::string>> Undoer::compare_notes(client::Filesystem& filesystem, bool may_be_gone) {
+  if (journal_.excuse(has_failed_notes_, "a file has versions of a write that failed")) co_return std::string();
+  MENDFS_CO_TRY(const protocol::Attributes file, co_await find_path(filesystem, kUndoneNotes));
+  MENDFS_CO_TRY(const std::string present, co_await content_of_inode(filesystem, file.inode));
+  if (present != notes_.back()) co_return std::string("a file that was overwritten has other bytes");
+  MENDFS_CO_TRY(const protocol::FolderReply older,
+                co_await filesystem.ask_folder(folder_request(UndoAction::ListVersions, kUndoneNotes)));
+  auto last = notes_.rbegin();
+  for (const protocol::TrashEntry& version : older.entries) {
+    MENDFS_CO_TRY(const std::string content, co_await content_of_inode(filesystem, version.inode));
+    last = std::find(std::next(last), notes_.rend(), content);
+    if (last == notes_.rend()) co_return std::string("a truncate has left a version that the file never was");
+  }
+  if (*last == notes_.front() || journal_.excuse(may_be_gone, "a file has left the trash for want of space"))
+    co_return std::string();
+  co_return std::string("what a file had before its first truncate is gone");
+}
+
 Task<Result<std::string>> Undoer::compare(client::Filesystem& filesystem) {
   Result<void> restored;
   for (int i = 0; i < kRestoresAtEndMax && restored.ok(); ++i) restored = co_await restore(filesystem, kUndoneTree);
@@ -152,6 +187,8 @@ Task<Result<std::string>> Undoer::compare(client::Filesystem& filesystem) {
     const Result<InodeNumber> more = co_await make_path(filesystem, "/undo/more", S_IFDIR);
     if (more.code() != ErrorCode::OverQuota) co_return std::string("the quota lets one more in");
   }
+  MENDFS_CO_TRY(const std::string wrong, co_await compare_notes(filesystem, was_emptied_ || was_short));
+  if (!wrong.empty()) co_return wrong;
   co_return co_await compare_versions(filesystem, was_emptied_ || was_short);
 }
 

@@ -1,11 +1,13 @@
 // Gives the filesystem a trash, and has a folder whose quota is just large enough. While the faults last, a user
-// deletes in it and restores. In the end each name must be there once, with its inode and its bytes.
+// deletes in it, restores, and overwrites a file. In the end each name must be there once, with its inode and its
+// bytes.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "client/filesystem.h"
 #include "tests/sim/cluster/cluster.h"
@@ -43,11 +45,14 @@ class Undoer {
   Task<Result<void>> restore(client::Filesystem& filesystem, std::string path);
   Task<Result<std::string>> compare(client::Filesystem& filesystem);
   Task<Result<std::string>> compare_versions(client::Filesystem& filesystem, bool may_be_gone);
+  Task<Result<std::string>> compare_notes(client::Filesystem& filesystem, bool may_be_gone);
 
   Cluster& cluster_;
   Journal& journal_;
   std::map<std::string, Made> made_;  // by their paths in the tree
   std::map<InodeNumber, std::string> versions_;
+  std::vector<std::string> notes_;  // all that was written into one file, in its order
+  bool has_failed_notes_ = false;
   bool was_emptied_ = false;
   bool is_stopping_ = false;
   bool is_done_ = true;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "metaserver/namespace/tree_walk.h"
+#include "metaserver/undo/trash_status.h"
 #include "tests/unit/metaserver/namespace/folder_fixture.h"
 
 namespace mendfs::metaserver::snapshots_test {
@@ -43,10 +44,9 @@ class SnapshotsFixture : public FolderFixture {
   }
   void add_tree(InodeNumber directory, const std::string& path, Tree& tree) {
     for (std::uint64_t cookie = 0;;) {
-      const Result<protocol::ReadDirectoryReply> page = names->read_directory(directory, cookie, 3);
+      const Result<NamesRead> page = names->read_directory(directory, cookie, 3);
       REQUIRE(page.ok());
       for (const protocol::Dentry& entry : page->entries) {
-        cookie = entry.cookie;
         REQUIRE(*names->lookup(directory, entry.name) == entry.attributes);
         REQUIRE(tree.emplace(path + "/" + entry.name, describe(entry.attributes)).second);
         if (!S_ISDIR(entry.attributes.mode)) continue;
@@ -54,6 +54,7 @@ class SnapshotsFixture : public FolderFixture {
         add_tree(entry.attributes.inode, path + "/" + entry.name, tree);
       }
       if (page->end) return;
+      cookie = page->next;
     }
   }
   Tree tree_of(InodeNumber directory) {
@@ -102,6 +103,39 @@ class SnapshotsFixture : public FolderFixture {
     return directories;
   }
 };
+
+TEST_CASE_METHOD(SnapshotsFixture, "a page of a snapshot does not pass over all newer names at once") {
+  file(kRootInode, "old");
+  take(kRootInode, "s");
+  for (int i = 0; i < 20'000; ++i) file(kRootInode, std::to_string(i));
+  const InodeNumber top = in(kRootInode, "s");
+  int page_count = 0;
+  for (NamesRead page; !page.end; ++page_count) page = *names->read_directory(top, page.next, 1024);
+  CHECK(page_count >= 4);
+  CHECK(tree_of(top).size() == 2);
+  std::vector<std::string> paths;
+  for (TreeWalk walk(*names, TreeWalk::Snapshots::Walked); !walk.is_done();) {
+    const std::vector<TreeWalk::Entry> entries = *walk.next();
+    for (const TreeWalk::Entry& entry : entries)
+      if (entry.name == "old") paths.push_back(entry.path);
+  }
+  CHECK_THAT(paths, Catch::UnorderedEquals(std::vector<std::string>{"/old", "/.snap/s/old"}));
+}
+
+TEST_CASE_METHOD(SnapshotsFixture, "the trash does not count as free where a snapshot has its bytes") {
+  REQUIRE(set(kRootInode, {.trash = kHour}) == ErrorCode::Ok);
+  file_of(kRootInode, "old", 5120);
+  const SnapshotId id = take(kRootInode, "s");
+  file_of(kRootInode, "new", 512);
+  for (const char* name : {"old", "new"}) remove(kRootInode, name);
+  Space space;
+  space.used = 1'000'000;
+  CHECK(without_trash(*names, space)->free == 512);
+  drop(id);
+  CHECK(without_trash(*names, space)->free == 5120 + 512);
+  expire(INT64_MAX);
+  CHECK(sums(kTrashedSnapshotFiles) == Amount{});
+}
 
 TEST_CASE_METHOD(SnapshotsFixture, "a snapshot stays what a walk saw, whatever is done, and leaves nothing behind") {
   std::mt19937 random(GENERATE(1u, 2u, 3u, 4u));
