@@ -265,22 +265,33 @@ Task<Result<void>> Exchange::answer(unsigned status, std::vector<Field> fields, 
     begin(status, std::move(fields), size);
     co_return co_await write(room.slice(0, size));
   }
+  begin_chunks(status, std::move(fields));
+  while (size > 0 && wants_body()) {
+    MENDFS_CO_TRY_VOID(co_await write_chunk(room.slice(0, size)));
+    MENDFS_CO_TRY(size, co_await body.read(room));
+  }
+  co_return co_await end_chunks();
+}
+
+void Exchange::begin_chunks(unsigned status, std::vector<Field> fields) {
   // In HTTP/1.0 the end of the connection is that of the body.
   if (is_http_1_0_)
     keeps_alive_ = false;
   else
     fields.push_back({"Transfer-Encoding", "chunked"});
   make_head(status, std::move(fields));
+  unsent_ = 1;  // at least, until the end
+}
+
+Task<Result<void>> Exchange::write_chunk(Buffer bytes) {
   if (!wants_body()) co_return Result<void>{};
-  unsent_ = 1;  // at least, until the source has ended
-  while (size > 0) {
-    const ByteView bytes = room.view().first(size);
-    Buffer piece = is_http_1_0_ ? Buffer::copy_of(bytes) : as_chunk(bytes);
-    MENDFS_CO_TRY_VOID(co_await send(std::move(piece)));
-    MENDFS_CO_TRY(size, co_await body.read(room));
-  }
+  Buffer piece = is_http_1_0_ ? Buffer::copy_of(bytes.view()) : as_chunk(bytes.view());
+  co_return co_await send(std::move(piece));
+}
+
+Task<Result<void>> Exchange::end_chunks() {
   unsent_ = 0;
-  if (is_http_1_0_) co_return Result<void>{};
+  if (is_http_1_0_ || !wants_body()) co_return Result<void>{};
   co_return co_await send(Buffer::copy_of(bytes_of(kLastChunk)));
 }
 

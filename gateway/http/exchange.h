@@ -64,6 +64,10 @@ class Exchange final : public ByteSource {
   /// The head of an answer whose `size` bytes follow by write(). To HEAD there is no more to say: see wants_body().
   void begin(unsigned status, std::vector<Field> fields, std::uint64_t size);
   Task<Result<void>> write(Buffer bytes);
+  /// The same for an answer of unknown size, which is whole after end_chunks(). No chunk is empty.
+  void begin_chunks(unsigned status, std::vector<Field> fields);
+  Task<Result<void>> write_chunk(Buffer bytes);
+  Task<Result<void>> end_chunks();
   bool has_begun() const { return status_ != 0; }
   /// Of the answer; 0 before it begins.
   unsigned status() const { return status_; }

@@ -9,10 +9,9 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-constexpr Duration kSpaceEvery = std::chrono::seconds(10);
-/// The size of the answer is told at its beginning: spaces for five days, and the document. Spaces fill the rest.
-constexpr std::size_t kSpacesMax = 44u << 10;
-constexpr std::size_t kSlowAnswerSize = 64u << 10;
+/// Amazon's SDK for C++, and so pyarrow, gives up after 3 s with less than a byte a second.
+constexpr Duration kSilentMax = std::chrono::seconds(2);
+constexpr Duration kSpaceEvery = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -20,23 +19,20 @@ Task<Result<Reply>> answer_slowly(Loop& loop, Exchange& exchange, std::string re
   auto done = make_promise<Result<Reply>>(loop);
   Scope scope;
   scope.spawn(gateway::detail::tell(std::move(work), done.first));
-  std::optional<Result<Reply>> result = co_await done.second.until(loop.now() + kSpaceEvery);
+  std::optional<Result<Reply>> result = co_await done.second.until(loop.now() + kSilentMax);
   if (result) co_return std::move(*result);
-  exchange.begin(200, {{"Content-Type", "application/xml"}, {"x-amz-request-id", request_id}}, kSlowAnswerSize);
-  std::size_t sent = 0;
+  exchange.begin_chunks(200, {{"Content-Type", "application/xml"}, {"x-amz-request-id", request_id}});
+  Result<void> sent = co_await exchange.write_chunk(Buffer::copy_of(bytes_of(kXmlDeclaration)));
+  // The work goes on if the client has left. That will ask again, and may find it done.
   while (!result) {
-    const std::string_view filler = sent == 0 ? kXmlDeclaration : " ";
-    if (sent < kSpacesMax) {
-      // A client that has left will ask again, and may find the work done.
-      (void)co_await exchange.write(Buffer::copy_of(bytes_of(filler)));
-      sent += filler.size();
-    }
+    if (sent) sent = co_await exchange.write_chunk(Buffer::copy_of(bytes_of(" ")));
     result = co_await done.second.until(loop.now() + kSpaceEvery);
   }
+  MENDFS_CO_TRY_VOID(sent);
   const Reply reply = result->ok() ? std::move(**result) : error_reply(failure_of(result->error()), request_id);
-  std::string rest = reply.body.substr(kXmlDeclaration.size());
-  rest.resize(kSlowAnswerSize - sent, ' ');
-  MENDFS_CO_TRY_VOID(co_await exchange.write(Buffer::copy_of(bytes_of(rest))));
+  const std::string rest = reply.body.substr(kXmlDeclaration.size());
+  MENDFS_CO_TRY_VOID(co_await exchange.write_chunk(Buffer::copy_of(bytes_of(rest))));
+  MENDFS_CO_TRY_VOID(co_await exchange.end_chunks());
   co_return Reply();
 }
 

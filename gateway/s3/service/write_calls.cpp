@@ -120,19 +120,25 @@ Result<Checksum> checksum_for_upload(const Head& head) {
   return checksum;
 }
 
+Task<Result<Object>> join_parts(Call* call, Key key, Completion completion) {
+  MENDFS_CO_TRY(Upload upload, co_await call->find_upload());
+  co_return co_await call->multipart.complete(std::move(upload), std::move(key), std::move(completion));
+}
+
 Outcome complete_upload(Call* call, Key key, Completion completion) {
-  Result<Upload> upload = co_await call->find_upload();
+  const Result<Object> joined = co_await join_parts(call, key, std::move(completion));
   Record record;
-  if (upload) {
-    MENDFS_CO_TRY(Object object,
-                  co_await call->multipart.complete(std::move(*upload), std::move(key), std::move(completion)));
-    record = std::move(object.record);
+  if (joined) {
+    record = joined->record;
   } else {
-    // The client may have missed the answer to the same request.
+    // The client may have sent the same request before, and that has taken the parts away, perhaps just now.
+    if (joined.code() == ErrorCode::Unavailable) co_return joined.error();
     Result<Object> object = co_await call->objects.open(std::move(key));
     const bool is_done =
         object && !object->record.upload_id.empty() && object->record.upload_id == call->head.parameter("uploadId");
-    if (!is_done) co_return upload.error();
+    if (!is_done) co_return joined.error();
+    // It may have failed at its last step.
+    MENDFS_CO_TRY_VOID(co_await call->tree.in_time(call->tree.filesystem().sync_directory(object->attributes.inode)));
     record = std::move(object->record);
   }
   Document document("CompleteMultipartUploadResult");
