@@ -73,6 +73,10 @@ Task<Result<ReadDirectoryReply>> Filesystem::read_directory(InodeNumber inode, s
   if (cookie == 0) parts_->read_times.record(inode);
   return parts_->names.read_directory(inode, cookie, count_max, form);
 }
+Task<Result<protocol::ChangedNamesRequest::Answer>> Filesystem::changed_names(InodeNumber inode,
+                                                                              protocol::FeedPosition since) {
+  return parts_->names.changed_names(inode, since);
+}
 Task<Result<std::string>> Filesystem::get_xattr(InodeNumber inode, std::string name) {
   return parts_->names.get_xattr(inode, std::move(name));
 }

@@ -29,6 +29,7 @@
 #include "env/network.h"
 #include "env/random.h"
 #include "env/task.h"
+#include "protocol/meta/changed_names.h"
 #include "protocol/meta/folder.h"
 #include "protocol/meta/locks.h"
 #include "protocol/meta/meta.h"
@@ -66,6 +67,8 @@ class Filesystem {
   Task<Result<protocol::ReadDirectoryReply>> read_directory(InodeNumber inode, std::uint64_t cookie,
                                                             std::uint32_t count_max,
                                                             ListForm form = ListForm::NamesWithAttributes);
+  /// Keeps a listing up to date that was begun after `since`, with ListForm::Fresh.
+  Task<Result<protocol::ChangedNamesRequest::Answer>> changed_names(InodeNumber inode, protocol::FeedPosition since);
   Task<Result<std::string>> get_xattr(InodeNumber inode, std::string name);
   Task<Result<std::vector<std::string>>> list_xattrs(InodeNumber inode);
   Task<Result<void>> set_xattr(protocol::SetXattrRequest request);

@@ -124,6 +124,7 @@ void FsMethods::add_to(rpc::MethodTable& methods) {
   add<KnownRenameRequest>(methods, "The same, if the name still leads to this inode.");
   add<ReadLinkRequest>(methods, "A symlink's target.");
   add<ReadDirectoryRequest>(methods, "A page of a directory, with attributes.");
+  add<ChangedNamesRequest>(methods, "The names in a directory that have changed since a log entry.");
   add<OpenRequest>(methods, "Opens an inode; for writing it leaves the session's mark.");
   add<ReportRequest>(methods, "Size and times that a writer has learnt; drops its mark at close.");
   add<RecordReadsRequest>(methods, "When inodes were last read.");

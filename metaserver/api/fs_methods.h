@@ -20,6 +20,7 @@
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
 #include "metaserver/sessions/truncates.h"
+#include "protocol/meta/changed_names.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
 #include "protocol/meta/xattr.h"
@@ -85,6 +86,7 @@ class FsMethods {
   Result<protocol::ReadLinkReply> read(const protocol::ReadLinkRequest& request);
   /// After an empty page that is not the last, the request asks for the next one.
   Result<protocol::ReadDirectoryReply> read(protocol::ReadDirectoryRequest& request);
+  Result<protocol::ChangedNamesRequest::Answer> read(const protocol::ChangedNamesRequest& request);
   Result<protocol::XattrReply> read(const protocol::GetXattrRequest& request);
   Result<protocol::ListXattrReply> read(const protocol::ListXattrRequest& request);
   Result<protocol::StatFsReply> read(const protocol::StatFsRequest& request) { return mounts_.stat_fs(request); }

@@ -36,6 +36,18 @@ Result<ReadDirectoryReply> FsMethods::read(ReadDirectoryRequest& request) {
   return ReadDirectoryReply{std::move(page.entries), page.parent, page.end};
 }
 
+Result<ChangedNamesRequest::Answer> FsMethods::read(const ChangedNamesRequest& request) {
+  // The feed has nothing of the names in a ".snap".
+  ChangedNamesRequest::Answer answer =
+      feed_.changed_names(request.inode, is_in_snapshot(request.inode) ? FeedPosition() : request.since);
+  for (ChangedName& changed : answer.names) {
+    const Result<Attributes> found = submitter_.checked(names_.lookup(request.inode, changed.name));
+    if (!found.ok() && found.code() != ErrorCode::NotFound) return found.error();
+    if (found.ok() && !is_in_snapshot(found->inode)) changed.mode = found->mode;
+  }
+  return answer;
+}
+
 Result<XattrReply> FsMethods::read(const GetXattrRequest& request) {
   if (RedundancyKeeper::is_attribute(request.name)) {
     MENDFS_TRY(std::string words, redundancy_.attribute(request.inode, request.name));

@@ -1,6 +1,8 @@
 #include "metaserver/commit/change_feed.h"
 
 #include <algorithm>
+#include <set>
+#include <string_view>
 #include <utility>
 
 #include "base/assert.h"
@@ -85,6 +87,25 @@ bool ChangeFeed::is_changed_elsewhere(const SessionId& session, InodeNumber inod
     return change.origin != session &&
            std::find(change.inodes.begin(), change.inodes.end(), inode) != change.inodes.end();
   });
+}
+
+protocol::ChangedNamesRequest::Answer ChangeFeed::changed_names(InodeNumber directory,
+                                                                protocol::FeedPosition since) const {
+  protocol::ChangedNamesRequest::Answer answer;
+  answer.up_to = {epoch_, last_};
+  answer.is_known = since.epoch == epoch_ && since.index >= base_ && since.index <= last_;
+  if (!answer.is_known) return answer;
+  std::set<std::string_view> told;
+  for (auto change = after(since.index); change != changes_.cend(); ++change) {
+    if (told.size() >= protocol::kDirectoryPageMax) {
+      answer.up_to.index = change->index - 1;
+      answer.has_more = true;
+      break;
+    }
+    for (const protocol::NameState& name : change->names)
+      if (name.parent == directory && told.insert(name.name).second) answer.names.push_back({name.name, 0});
+  }
+  return answer;
 }
 
 Task<void> ChangeFeed::until_seen(std::uint64_t index, SessionId origin, std::vector<InodeNumber> inodes) {

@@ -12,6 +12,7 @@
 #include "env/loop.h"
 #include "env/task.h"
 #include "metaserver/commit/audience.h"
+#include "protocol/meta/changed_names.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
 
@@ -42,6 +43,8 @@ class ChangeFeed {
   /// Whether other sessions may have changed the inode after `since`.
   bool is_changed_elsewhere(const SessionId& session, InodeNumber inode, std::uint64_t epoch,
                             std::uint64_t since) const;
+  /// About a page of the names that have changed in a directory after `since`, each once. Without their modes.
+  protocol::ChangedNamesRequest::Answer changed_names(InodeNumber directory, protocol::FeedPosition since) const;
 
  private:
   struct Change {

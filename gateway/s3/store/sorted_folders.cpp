@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
+#include <optional>
 #include <utility>
 
 #include "gateway/files/beside_loop.h"
@@ -17,6 +19,30 @@ namespace {
 constexpr std::size_t kSortedBytesMax = 128u << 20;
 constexpr std::size_t kPausesMax = 4096;
 constexpr Duration kPauseMax = std::chrono::minutes(5);
+
+/// Nothing: no listing has it.
+std::optional<std::string> listed_name(const std::string& name, std::uint32_t mode) {
+  if (is_draft_name(name) || name == kUploadsFolder) return std::nullopt;
+  if (S_ISDIR(mode)) return as_key(name) + "/";
+  return S_ISREG(mode) ? std::optional(as_key(name)) : std::nullopt;
+}
+
+/// Whether each of these names is there now.
+using NameChanges = std::map<std::string, bool>;
+
+SortedFolders::Names with_changes(SortedFolders::Names old, const NameChanges& changes) {
+  SortedFolders::Names names;
+  names.reserve(old.size() + changes.size());
+  auto rest = old.begin();
+  for (const auto& [name, is_there] : changes) {
+    const auto place = std::lower_bound(rest, old.end(), name);
+    std::move(rest, place, std::back_inserter(names));
+    rest = place != old.end() && *place == name ? std::next(place) : place;
+    if (is_there) names.push_back(name);
+  }
+  std::move(rest, old.end(), std::back_inserter(names));
+  return names;
+}
 
 }  // namespace
 
@@ -36,38 +62,76 @@ Task<Result<std::shared_ptr<const SortedFolders::Names>>> SortedFolders::names_o
                                                                                   Moment begun) {
   const NameLocks::Name whole(folder.inode, "");
   const NameLocks::Lock turn = co_await reading_.lock(whole);
-  if (const auto found = kept_.find(folder.inode); found != kept_.end()) {
-    Kept& kept = *found->second;
-    const bool is_unchanged = kept.content_change == folder.content_change;
-    if (is_unchanged) kept.as_of = std::max(kept.as_of, begun);
-    if (is_unchanged || (kept.as_of >= begun && kept.names->size() > protocol::kDirectoryPageMax)) {
-      by_use_.splice(by_use_.begin(), by_use_, found->second);
-      co_return kept.names;
-    }
-  }
   Kept kept;
+  if (const auto found = kept_.find(folder.inode); found != kept_.end()) {
+    Kept& old = *found->second;
+    const bool is_unchanged = old.content_change == folder.content_change;
+    if (is_unchanged) old.as_of = std::max(old.as_of, begun);
+    if (is_unchanged || (old.as_of >= begun && old.names->size() > protocol::kDirectoryPageMax)) {
+      by_use_.splice(by_use_.begin(), by_use_, found->second);
+      co_return old.names;
+    }
+    kept = old;
+    forget(folder.inode);
+  }
   kept.inode = folder.inode;
   kept.content_change = folder.content_change;
   kept.as_of = now();
-  MENDFS_CO_TRY(kept.names, co_await read(folder.inode));
+  MENDFS_CO_TRY(const bool has_caught_up, co_await catch_up(&kept));
+  if (!has_caught_up) MENDFS_CO_TRY_VOID(co_await read(&kept));
   keep(kept);
   co_return kept.names;
 }
 
-Task<Result<std::shared_ptr<SortedFolders::Names>>> SortedFolders::read(InodeNumber folder) {
-  auto names = std::make_shared<Names>();
+/// False: it has to be read.
+Task<Result<bool>> SortedFolders::catch_up(Kept* folder) {
+  if (folder->position.epoch == 0) co_return false;
+  NameChanges changes;
+  for (bool has_more = true; has_more;) {
+    MENDFS_CO_TRY(const protocol::ChangedNamesRequest::Answer page,
+                  co_await tree_.in_time(tree_.filesystem().changed_names(folder->inode, folder->position)));
+    // Others may be faster than this.
+    if (!page.is_known || changes.size() > 2 * folder->names->size()) co_return false;
+    for (const protocol::ChangedName& changed : page.names) {
+      const std::string key = as_key(changed.name);
+      changes[key] = changes[key + "/"] = false;
+      if (const std::optional<std::string> name = listed_name(changed.name, changed.mode)) changes[*name] = true;
+    }
+    folder->position = page.up_to;
+    has_more = page.has_more;
+  }
+  // A listing that is under way keeps the names that it has.
+  const bool is_shared = folder->names.use_count() > 1;
+  std::function<std::shared_ptr<Names>()> merge = [old = folder->names, is_shared, all = std::move(changes)] {
+    return std::make_shared<Names>(with_changes(is_shared ? Names(*old) : std::move(*old), all));
+  };
+  folder->names = co_await beside_loop(tree_.loop(), threads_, std::move(merge));
+  co_return true;
+}
+
+Task<Result<void>> SortedFolders::read(Kept* folder) {
+  client::Filesystem& filesystem = tree_.filesystem();
+  const auto names = folder->names = std::make_shared<Names>();
+  folder->position = {};
+  client::ListForm form = client::ListForm::NamesWithAttributes;
   std::uint64_t cookie = 0;
   for (bool has_more = true; has_more;) {
-    MENDFS_CO_TRY(const protocol::ReadDirectoryReply page, co_await tree_.in_time(tree_.filesystem().read_directory(
-                                                               folder, cookie, protocol::kDirectoryPageMax)));
+    MENDFS_CO_TRY(
+        const protocol::ReadDirectoryReply page,
+        co_await tree_.in_time(filesystem.read_directory(folder->inode, cookie, protocol::kDirectoryPageMax, form)));
     has_more = !page.end && !page.entries.empty();
+    if (has_more && form != client::ListForm::Fresh) {
+      // It is large. So it is read from the start, at a position from which it can catch up later.
+      MENDFS_CO_TRY(const protocol::ChangedNamesRequest::Answer none,
+                    co_await tree_.in_time(filesystem.changed_names(folder->inode, folder->position)));
+      folder->position = none.up_to;
+      form = client::ListForm::Fresh;
+      continue;
+    }
     for (const protocol::Dentry& entry : page.entries) {
       cookie = entry.cookie;
-      if (is_draft_name(entry.name) || entry.name == kUploadsFolder) continue;
-      if (S_ISREG(entry.attributes.mode))
-        names->push_back(as_key(entry.name));
-      else if (S_ISDIR(entry.attributes.mode))
-        names->push_back(as_key(entry.name) + "/");
+      if (std::optional<std::string> name = listed_name(entry.name, entry.attributes.mode))
+        names->push_back(std::move(*name));
     }
   }
   std::function<Unit()> sort = [names] {
@@ -79,11 +143,10 @@ Task<Result<std::shared_ptr<SortedFolders::Names>>> SortedFolders::read(InodeNum
     sort();
   else
     (void)co_await beside_loop(tree_.loop(), threads_, std::move(sort));
-  co_return names;
+  co_return Result<void>{};
 }
 
 void SortedFolders::keep(Kept kept) {
-  forget(kept.inode);
   kept.cost = 256;
   for (const std::string& name : *kept.names) kept.cost += sizeof(std::string) + name.size();
   cost_ += kept.cost;

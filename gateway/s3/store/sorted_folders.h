@@ -1,5 +1,6 @@
 // The names in folders, in the order of S3's keys. The metaserver keeps them in the order of a hash, so a folder is
-// read whole, and then kept. Nobody's rights are checked here. Loop thread only.
+// read whole, and then kept. Of a large one, only the names that have changed are asked for later. Nobody's rights are
+// checked here. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -39,13 +40,15 @@ class SortedFolders {
     std::uint64_t content_change = 0;
     Moment as_of = 0;
     std::size_t cost = 0;  // in bytes
-    std::shared_ptr<const Names> names;
+    std::shared_ptr<Names> names;
+    protocol::FeedPosition position;  // of a large folder: the names know of all changes up to there
   };
   struct Pause {
     Moment begun = 0;
     Time end;
   };
-  Task<Result<std::shared_ptr<Names>>> read(InodeNumber folder);
+  Task<Result<void>> read(Kept* folder);
+  Task<Result<bool>> catch_up(Kept* folder);
   void keep(Kept kept);
   void forget(InodeNumber folder);
 

@@ -3,7 +3,8 @@
 
 namespace mendfs::client {
 
-/// With `Names`, their attributes may lack all but inode and type.
-enum class ListForm { Names, NamesWithAttributes };
+/// With `Names`, their attributes may lack all but inode and type. `Fresh` is with attributes, and never from the
+/// cache, which may not have heard of a change that is still under way.
+enum class ListForm { Names, NamesWithAttributes, Fresh };
 
 }  // namespace mendfs::client

@@ -158,7 +158,9 @@ bool Names::may_be_unsynced(InodeNumber parent, const std::string& name) {
 Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::uint64_t cookie, std::uint32_t count_max,
                                                        ListForm form) {
   count_max = std::min(count_max, kDirectoryPageMax);
-  if (std::optional<ReadDirectoryReply> known = cache_.find_page(inode, cookie, count_max, form)) {
+  std::optional<ReadDirectoryReply> known;
+  if (form != ListForm::Fresh) known = cache_.find_page(inode, cookie, count_max, form);
+  if (known) {
     if (form == ListForm::NamesWithAttributes)
       for (Dentry& entry : known->entries) entry.attributes = inodes_.view(entry.attributes, 0);
     co_return std::move(*known);
@@ -172,6 +174,15 @@ Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::u
   cache_.learn_page(inode, cookie, answer->reply, answer->as_of);
   cache_.learn_alone(inode, answer->is_alone, answer->as_of);
   for (Dentry& entry : answer->reply.entries) entry.attributes = inodes_.view(entry.attributes, answer->change.epoch);
+  co_return std::move(answer->reply);
+}
+
+Task<Result<ChangedNamesRequest::Answer>> Names::changed_names(InodeNumber inode, FeedPosition since) {
+  ChangedNamesRequest request;
+  request.inode = inode;
+  request.since = since;
+  auto answer = co_await meta_.call(request, inode);
+  if (!answer) co_return answer.error();
   co_return std::move(answer->reply);
 }
 

@@ -19,6 +19,7 @@
 #include "client/write/syncer.h"
 #include "client/write/writer.h"
 #include "env/task.h"
+#include "protocol/meta/changed_names.h"
 #include "protocol/meta/folder.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
@@ -47,6 +48,7 @@ class Names {
   Task<Result<void>> rename(protocol::RenameRequest request);
   Task<Result<protocol::ReadDirectoryReply>> read_directory(InodeNumber inode, std::uint64_t cookie,
                                                             std::uint32_t count_max, ListForm form);
+  Task<Result<protocol::ChangedNamesRequest::Answer>> changed_names(InodeNumber inode, protocol::FeedPosition since);
   Task<Result<std::string>> read_link(InodeNumber inode);
   Task<Result<std::string>> get_xattr(InodeNumber inode, std::string name);
   Task<Result<std::vector<std::string>>> list_xattrs(InodeNumber inode);

@@ -5,6 +5,7 @@ import hashlib
 import io
 import os
 import random
+import re
 import socket
 import subprocess
 import xml.etree.ElementTree
@@ -134,9 +135,10 @@ class Objects(WithS3):
         self.assertEqual(self.refused(complete, upload, (2, b"unused"), (7, b"end")), "EntityTooSmall")
         self.assertEqual(self.refused(complete, upload, (1, b"other")), "InvalidPart")
         tag = hashlib.md5(hashlib.md5(first).digest() + hashlib.md5(b"end").digest()).hexdigest()
-        for _ in range(2):
-            done = complete(upload, (1, first), (7, b"end"))
-            self.assertEqual(done["ETag"], f'"{tag}-2"')
+        # A client that has lost its connection asks again: while the parts are being copied, or afterwards.
+        with ThreadPoolExecutor(3) as pool:
+            for done in pool.map(lambda _: complete(upload, (1, first), (7, b"end")), range(7)):
+                self.assertEqual(done["ETag"], f'"{tag}-2"')
         self.assertEqual(done["ChecksumCRC32"], crc32(base64.b64decode(crc32(first)) + base64.b64decode(crc32(b"end"))) + "-2")
         self.assertEqual((self.box / "d" / "big").read_bytes(), first + b"end")
         self.assertEqual((self.read("d/big", PartNumber=2), self.head("d/big")["Metadata"]), (b"end", {"k": "v"}))
@@ -268,6 +270,38 @@ class Listings(WithS3):
         rest = self.s3.list_objects_v2(Bucket="box", Prefix="99", ContinuationToken=first["NextContinuationToken"])
         self.assertEqual([one["Key"] for one in rest["Contents"]], ["999"])
         self.assertEqual(self.listed(Prefix="99", StartAfter="997"), ["999", "99new"])
+
+    def test_a_large_folder_is_not_read_again_when_it_changes(self):
+        def pages_read():
+            metrics = self.gateway.ask("GET", "/metrics", port=self.system.metaserver.port)[2]
+            return int(re.search(rb'_count{\w+="fs.readdir"} (\d+)', metrics)[1])
+
+        def listed():
+            return self.listed(Prefix="x", Delimiter="/")
+
+        self.assertEqual(self.mend("set", "/", "--trash", "1h").returncode, 0)
+        for name in ("0", "xa", "xb", "xc"):
+            (self.box / name).touch()
+        for number in range(1, 1030):
+            os.link(self.box / "0", self.box / str(number))
+        self.assertEqual(listed(), ["xa", "xb", "xc"])
+        reads = []
+        for change, expected in (
+                (lambda: self.store("xa-"), "xa xa- xb xc"),
+                (lambda: (self.box / "xb").unlink(), "xa xa- xc"),
+                (lambda: self.mend("trash", "restore", "/ann/box/xb"), "xa xa- xb xc"),
+                (lambda: ((self.box / "xa").rename(self.box / "xz"), (self.box / "xa").mkdir()), "xa- xa/ xb xc xz"),
+                (lambda: ((self.box / "xa").rmdir(), (self.box / "xa").symlink_to("0")), "xa- xb xc xz")):
+            change()
+            before = pages_read()
+            self.assertEqual(listed(), expected.split())
+            reads.append(pages_read() - before)
+        # The gateway may also read it for the sake of its cache, or to look for unfinished uploads.
+        self.assertEqual(min(reads), 0)
+        # A new metaserver knows nothing of this change.
+        (self.box / "xc").rename(self.box / "xd")
+        self.system.metaserver.restart()
+        self.assertEqual(listed(), ["xa-", "xb", "xd", "xz"])
 
     def test_rclone_syncs_once(self):
         source = self.system.directory / "source"

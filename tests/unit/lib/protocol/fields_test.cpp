@@ -9,6 +9,7 @@
 #include "protocol/block/ring_data.h"
 #include "protocol/block/write_data.h"
 #include "protocol/control/control.h"
+#include "protocol/meta/changed_names.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
 #include "protocol/meta/xattr.h"
@@ -164,7 +165,8 @@ TEMPLATE_TEST_CASE("every message survives the trip, and no part of one passes f
                    WriteReply, WriteRequest, DirectWriteReply, DirectWriteRequest, MapReply, MapRequest, ReadReply,
                    ReadRequest, AuditReply, AuditRequest, RepairReply, RepairRequest, SyncReply, SyncRequest,
                    ForwardRequest, FetchReply, FetchRequest, ListReply, ListRequest, HandshakeReply, HandshakeRequest,
-                   AskWriteReply, AskWriteRequest, WriteAnewRequest, RunSummary) {
+                   AskWriteReply, AskWriteRequest, WriteAnewRequest, RunSummary, ChangedNamesRequest,
+                   ChangedNamesRequest::Answer) {
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     const auto value = filled<TestType>(seed);
     const std::string packed = pack(value);

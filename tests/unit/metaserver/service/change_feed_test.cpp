@@ -47,6 +47,20 @@ struct Fixture {
 
 }  // namespace
 
+TEST_CASE("the changed names of one directory come in pages, or are not known", "[change_feed]") {
+  Fixture f;
+  constexpr std::uint64_t kCount = protocol::kDirectoryPageMax + 5;
+  for (std::uint64_t i = 1; i <= kCount; ++i) f.feed.add(10 + i, kOurs, touched(100 + i), false);
+  const auto first = f.feed.changed_names(1, {kEpoch, 11});
+  REQUIRE(first.names.size() == protocol::kDirectoryPageMax);
+  CHECK((first.is_known && first.has_more && first.names.front().name == "name102"));
+  const auto rest = f.feed.changed_names(1, first.up_to);
+  CHECK((rest.is_known && !rest.has_more && rest.names.size() == 4 && rest.up_to.index == 10 + kCount));
+  CHECK(f.feed.changed_names(2, {kEpoch, 10}).names.empty());
+  CHECK_FALSE(f.feed.changed_names(1, {kEpoch, 9}).is_known);
+  CHECK_FALSE(f.feed.changed_names(1, {kEpoch - 1, 11}).is_known);
+}
+
 TEST_CASE("whoever asks hears at once what others have changed since", "[change_feed]") {
   Fixture f;
   f.feed.add(11, kTheirs, touched(100), false);
