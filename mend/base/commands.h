@@ -31,6 +31,7 @@ void add_snapshot(CLI::App& app, Choice& choice);
 void add_simulate(CLI::App& app, Choice& choice);
 void add_meta(CLI::App& app, Choice& choice);
 void add_checkpoint(CLI::App& app, Choice& choice);
+void add_checkpoint_file(CLI::App& group, Choice& choice);  // export, verify
 void add_user(CLI::App& app, Choice& choice);
 
 inline void add_commands(CLI::App& app, Choice& choice) {

@@ -100,8 +100,12 @@ void add_checkpoint(CLI::App& app, Choice& choice) {
                   "checkpoint of them is made first: its name is printed, and restoring it is the way back. Prints "
                   "the paths of files whose data is gone, since they were deleted later.",
                   choice);
-  back.add_option("name", *name, "As \"mend checkpoint list\" shows it")->required();
+  back.add_option(
+          "name", *name,
+          "As \"mend checkpoint list\" shows it, or that of an export in the metaserver's folder \"checkpoints\"")
+      ->required();
   back.callback([name, &choice] { choice.run = [name](Servers& servers) { return restore(&servers, *name); }; });
+  add_checkpoint_file(group, choice);
 }
 
 }  // namespace mendfs::mend

@@ -30,21 +30,6 @@ struct TimeUnit {
 constexpr std::array kTimeUnits{TimeUnit{'w', 604'800, "week"}, TimeUnit{'d', 86'400, "day"},
                                 TimeUnit{'h', 3600, "hour"}, TimeUnit{'m', 60, "minute"}, TimeUnit{'s', 1, "second"}};
 
-/// As XML-RPC carries it, and so as all other commands print it.
-rpc::Value json_number(std::uint64_t number) {
-  return number > INT32_MAX ? rpc::Value(std::to_string(number)) : rpc::Value(number);
-}
-
-std::string user_name(std::uint32_t uid) {
-  static std::map<std::uint32_t, std::string> known{{protocol::Actor::kUnknown, "?"}};
-  const auto [entry, is_new] = known.try_emplace(uid);
-  if (is_new) {
-    const passwd* user = ::getpwuid(uid);
-    entry->second = user != nullptr ? as_one_line(user->pw_name) : std::to_string(uid);
-  }
-  return entry->second;
-}
-
 std::string joined_path(const std::string& path, const std::string& rest) {
   return path == "/" && !rest.empty() ? rest : path + rest;
 }
@@ -68,6 +53,20 @@ std::string no_trash_text(const std::string& path, const FolderReply& reply) {
 }
 
 }  // namespace
+
+rpc::Value json_number(std::uint64_t number) {
+  return number > INT32_MAX ? rpc::Value(std::to_string(number)) : rpc::Value(number);
+}
+
+std::string user_name(std::uint32_t uid) {
+  static std::map<std::uint32_t, std::string> known{{protocol::Actor::kUnknown, "?"}};
+  const auto [entry, is_new] = known.try_emplace(uid);
+  if (is_new) {
+    const passwd* user = ::getpwuid(uid);
+    entry->second = user != nullptr ? as_one_line(user->pw_name) : std::to_string(uid);
+  }
+  return entry->second;
+}
 
 const char* kind_of_mode(std::uint32_t mode) {
   if (S_ISREG(mode)) return "file";

@@ -19,6 +19,8 @@ std::string time_span_text(std::int64_t nanoseconds);
 std::string moment_text(std::int64_t nanoseconds);
 /// "512 B", "1.5 GiB".
 std::string bytes_text(std::uint64_t size);
+/// As this machine calls the user, or else the number.
+std::string user_name(std::uint32_t uid);
 /// "file", "directory", "symlink" or "other".
 const char* kind_of_mode(std::uint32_t mode);
 /// "3 files, 1 folder, 1.5 GiB".
@@ -31,6 +33,8 @@ std::string describe_restore(const std::string& path, const protocol::FolderRepl
 std::string describe_versions(const std::string& path, const protocol::FolderReply& reply);
 
 // For --json.
+/// As XML-RPC carries it, and so as all commands print it.
+rpc::Value json_number(std::uint64_t number);
 rpc::Struct members_of_amount(const protocol::FolderReply& reply);
 rpc::Struct members_of_settings(const protocol::FolderReply& reply);
 rpc::Struct members_of_entry(const protocol::FolderReply& reply, const protocol::TrashEntry& entry);

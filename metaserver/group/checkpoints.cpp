@@ -148,12 +148,17 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
   Mutex::Lock turn = co_await turn_.lock();
   if (!member_.is_alone() && (member_.replica() == nullptr || !member_.standing().leads))
     co_return Error{ErrorCode::Refused, "this metaserver does not lead: ask the one that does (mend meta status)"};
-  Result<void> usable = co_await check_checkpoint(env_, name);
+  Result<ClusterId> usable = co_await check_checkpoint(env_, name);
   if (usable.code() == ErrorCode::NotFound && !member_.is_alone())
     usable = Error{ErrorCode::NotFound,
                    usable.error().message +
                        ". If it lies on another metaserver, let that one lead first: mend meta transfer HOST:PORT"};
   MENDFS_CO_TRY_VOID(usable);
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> own, member_.names().cluster());
+  if (own && own->cluster != *usable)
+    co_return Error{ErrorCode::Refused,
+                    fmt::format("the checkpoint {} is of the filesystem {}, and this is {}: take another one", name,
+                                to_string(*usable), to_string(own->cluster))};
   MENDFS_CO_TRY_VOID(check_alone(name));
   MENDFS_CO_TRY(std::string saved, co_await save_present(name));
   MENDFS_CO_TRY(const std::uint64_t epoch, member_.names().epoch());

@@ -158,6 +158,11 @@ Task<Result<void>> Member::save() {
   co_return done;
 }
 
+Result<std::unique_ptr<KvView>> Member::view_state() {
+  MENDFS_TRY_VOID(names().commit());
+  return state_.kv().view();
+}
+
 Task<Result<void>> Member::copy_state(std::string name, Sharing sharing) {
   while (is_saving_) (void)co_await idle_.next();
   MENDFS_CO_TRY_VOID(co_await save());

@@ -96,6 +96,8 @@ class Member final : private raft::StateMachine {
   LogIndex durable();
   Task<Result<void>> sync(LogIndex index);
 
+  /// The state as of applied(). It must end while somebody listens.
+  Result<std::unique_ptr<KvView>> view_state();
   /// Copies the state into a store of that name, which is as of one entry of the log.
   Task<Result<void>> copy_state(std::string name, Sharing sharing);
   /// A checkpoint has taken the place of the state, and the dataservers may know of later changes: no epoch up to this

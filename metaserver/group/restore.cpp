@@ -11,6 +11,7 @@
 
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
+#include "metaserver/group/import.h"
 #include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
@@ -21,20 +22,25 @@ constexpr const char* kInPlace = "-";
 /// In the file: the group is to be left, and has been.
 constexpr const char* kRecover = "recover";
 constexpr const char* kRecovered = "recovered";
+/// In the file: see refuse_restore().
+constexpr const char* kRefused = "refused";
 constexpr const char* kRestoredName = "state";
-constexpr const char* kCopyName = "next.unfinished";  // of the checkpoint, beside it
+constexpr const char* kCopyName = "next.unfinished";      // of the checkpoint, beside it
+constexpr const char* kImportName = "import.unfinished";  // the store that is made of an export
 constexpr const char* kLogName = "log";
 constexpr const char* kMemberName = "member";
 constexpr std::size_t kRestoreSizeMax = 1u << 20;
 constexpr std::size_t kReadAtOnce = 1000;
 
-Result<void> check_is_there(Disk& disk, const std::string& name) {
+Result<DirectoryEntry> find_checkpoint(Disk& disk, const std::string& name) {
   const Result<std::vector<DirectoryEntry>> checkpoints = disk.list(kCheckpointsName);
-  if (checkpoints.ok() && std::any_of(checkpoints->begin(), checkpoints->end(), [&](const DirectoryEntry& entry) {
-        return entry.is_directory && entry.name == name;
-      }))
-    return {};
-  return Error{ErrorCode::NotFound, fmt::format("there is no checkpoint {}: \"mend checkpoint list\" shows all", name)};
+  if (checkpoints.ok())
+    for (const DirectoryEntry& entry : *checkpoints)
+      if (entry.name == name) return entry;
+  return Error{ErrorCode::NotFound,
+               fmt::format("there is no checkpoint {}: \"mend checkpoint list\" shows all. An export must lie in the "
+                           "folder {} of the metaserver's directory",
+                           name, kCheckpointsName)};
 }
 
 /// Reads all of it: damage is found before anything is replaced.
@@ -54,17 +60,32 @@ Task<Result<void>> read_all(Env& env, Kv* kv) {
 }
 
 Task<Result<std::unique_ptr<Kv>>> open_checkpoint(Env& env, std::string name) {
-  MENDFS_CO_TRY_VOID(check_is_there(env.disk, name));
-  Result<std::unique_ptr<Kv>> kv = env.kv.open(checkpoint_path(name));
+  MENDFS_CO_TRY(const DirectoryEntry entry, find_checkpoint(env.disk, name));
+  Result<std::unique_ptr<Kv>> kv = Error();
+  if (entry.is_directory)
+    kv = env.kv.open(checkpoint_path(name));
+  else
+    kv = co_await import_state(env, checkpoint_path(name), checkpoint_path(kImportName));
   Result<void> usable;
   if (!kv.ok()) usable = kv.error();
-  if (usable.ok()) usable = co_await read_all(env, kv->get());
+  if (usable.ok() && entry.is_directory) usable = co_await read_all(env, kv->get());
   if (usable.ok()) usable = Namespace(**kv).load();
   if (usable.ok()) co_return kv;
   std::string why = fmt::format("the checkpoint {} cannot be used: {}", name, usable.error().message);
   if (const std::string daily = daily_checkpoint(env.disk); !daily.empty() && daily != name)
     why += fmt::format(" (the checkpoint {} shares no file with it)", daily);
   co_return Error{usable.code(), std::move(why)};
+}
+
+Task<Result<ClusterId>> cluster_of_checkpoint(Env& env, std::string name) {
+  MENDFS_CO_TRY(const std::unique_ptr<Kv> kv, co_await open_checkpoint(env, std::move(name)));
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, Namespace(*kv).cluster());
+  co_return cluster ? cluster->cluster : ClusterId();
+}
+
+/// If this fails, the store goes with the next checkpoint that is made, as all that are unfinished.
+void remove_import(Env& env) {
+  if (find_checkpoint(env.disk, kImportName).ok()) (void)env.kv.destroy(checkpoint_path(kImportName));
 }
 
 /// A copy of the checkpoint takes the place of the state. Returns the entry that it is as of.
@@ -129,12 +150,13 @@ std::string text_of(const std::string& name, const Restored& restored) {
 std::string daily_checkpoint(Disk& disk) {
   const Result<std::string> text = read_small_file(disk, kDailyName, kRestoreSizeMax);
   std::string name = text.ok() ? text->substr(0, text->find('\n')) : std::string();
-  return check_is_there(disk, name).ok() ? name : std::string();
+  return find_checkpoint(disk, name).ok() ? name : std::string();
 }
 
-Task<Result<void>> check_checkpoint(Env& env, std::string name) {
-  MENDFS_CO_TRY_VOID(co_await open_checkpoint(env, std::move(name)));
-  co_return Result<void>();
+Task<Result<ClusterId>> check_checkpoint(Env& env, std::string name) {
+  Result<ClusterId> cluster = co_await cluster_of_checkpoint(env, std::move(name));
+  remove_import(env);
+  co_return cluster;
 }
 
 Task<Result<void>> ask_for_restore(Disk& disk, std::string name, Restored present) {
@@ -156,12 +178,19 @@ Task<Result<Restored>> restore_if_asked(Env& env) {
   if (!asked.ok()) co_return asked.error();
   std::string name = std::move(asked->name);
   Restored restored = std::move(asked->restored);
+  if (name == kRefused)
+    co_return Error{
+        ErrorCode::InvalidArgument,
+        fmt::format("the restore in this directory was refused, as another metaserver led the filesystem. If "
+                    "that one is gone for good, write the checkpoint's name into the file {} again",
+                    kRestoreName)};
   restored.leaves_group = name == kRecover;
   restored.is_recovery = restored.leaves_group || name == kRecovered;
   if (restored.leaves_group) MENDFS_CO_TRY_VOID(forget_gone_files(env.disk));
   if (name == kInPlace || restored.is_recovery) co_return restored;
   env.log.warn("the metadata is restored from a checkpoint name={}", name);
   const Result<LogIndex> index = co_await take_state(env, name);
+  remove_import(env);
   if (!index.ok())
     co_return Error{index.code(),
                     fmt::format("{}; the metadata is as it was: write the name of another checkpoint into the file {}, "
@@ -175,6 +204,11 @@ Task<Result<Restored>> restore_if_asked(Env& env) {
 
 Task<Result<void>> note_restored(Disk& disk, Restored restored) {
   co_return co_await replace_file(disk, kRestoreName, text_of(restored.is_recovery ? kRecovered : kInPlace, restored));
+}
+
+Task<Result<void>> refuse_restore(Disk& disk) {
+  MENDFS_CO_TRY(const Wish wish, read_wish(disk));
+  co_return co_await replace_file(disk, kRestoreName, text_of(kRefused, wish.restored));
 }
 
 Task<Result<void>> forget_restore(Disk& disk) {

@@ -1,5 +1,6 @@
 // How a metaserver starts from a checkpoint. Its directory has a file "restore" with the name of one: the next start
 // takes that state, and a new log, in place of what there is. So it also works when the directory is damaged.
+// An export that lies among the checkpoints is restored like them.
 //
 //   20260131-120000 7 d4:2222 d5:2222     name, last epoch and present dataservers; who writes it by hand may leave out
 //                                         all but the name
@@ -10,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "block/types.h"
 #include "env/env.h"
 #include "env/task.h"
 #include "metaserver/log/log.h"
@@ -35,8 +37,9 @@ struct Restored {
   bool leaves_group = false;  // of a recovery: the new group is still to be begun
 };
 
-/// Reads all of it. NotFound: there is no such checkpoint; Corruption: it is damaged.
-Task<Result<void>> check_checkpoint(Env& env, std::string name);
+/// Reads all of it, and says of which filesystem it is. NotFound: there is no such checkpoint; Corruption: it is
+/// damaged.
+Task<Result<ClusterId>> check_checkpoint(Env& env, std::string name);
 /// The next start begins with the checkpoint `name`. `present`: the epoch and the dataservers.
 Task<Result<void>> ask_for_restore(Disk& disk, std::string name, Restored present);
 /// The next start leaves the group, and goes on alone.
@@ -48,5 +51,8 @@ Task<Result<void>> note_restored(Disk& disk, Restored restored);
 /// Of a restore that is under way.
 Result<std::vector<std::string>> named_dataservers(Disk& disk);
 Task<Result<void>> forget_restore(Disk& disk);
+/// Another metaserver leads. No start goes on with this restore until somebody asks for it again: else it would take
+/// over, with old names, the next time that the other one is away.
+Task<Result<void>> refuse_restore(Disk& disk);
 
 }  // namespace mendfs::metaserver

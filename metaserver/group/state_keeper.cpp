@@ -3,7 +3,8 @@
 #include <fmt/format.h>
 
 #include <utility>
-#include <vector>
+
+#include "protocol/control/state_piece.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -14,16 +15,6 @@ constexpr const char* kIncomingName = "state.incoming";
 constexpr std::size_t kIncomingSizeMax = 32u << 20;
 /// A member that has not asked for the next piece for so long has given up.
 constexpr auto kOutgoingKept = std::chrono::minutes(1);
-
-struct Record {
-  std::string key;
-  std::string value;
-  template <class V>
-  void fields(V& v) {
-    v("key", key);
-    v("value", value);
-  }
-};
 
 }  // namespace
 
@@ -67,21 +58,11 @@ Result<raft::Raft::SnapshotPiece> StateKeeper::read_piece(const raft::PieceWante
 }
 
 Result<void> StateKeeper::next_piece(Outgoing& outgoing) {
-  std::vector<Record> records;
-  std::size_t size = 0;
-  const std::string begin = std::exchange(outgoing.next_key, {});
-  MENDFS_TRY_VOID(outgoing.view->scan(begin, {}, [&](std::string_view key, std::string_view value) {
-    if (size >= piece_size_) {
-      outgoing.next_key = key;
-      return false;
-    }
-    size += key.size() + value.size();
-    records.push_back({std::string(key), std::string(value)});
-    return true;
-  }));
+  MENDFS_TRY(const protocol::StatePiece entries,
+             protocol::read_state_piece(*outgoing.view, outgoing.next_key, piece_size_));
   outgoing.last = {.index = outgoing.last.index,
                    .offset = outgoing.end(),
-                   .bytes = pack(records),
+                   .bytes = pack(entries),
                    .is_last = outgoing.next_key.empty()};
   if (outgoing.last.is_last) outgoing.view.reset();
   return {};
@@ -100,10 +81,8 @@ Result<void> StateKeeper::write_piece(raft::Store::Piece piece) {
   if (!incoming_) {
     MENDFS_TRY(incoming_, env_.kv.open(kIncomingName));
   }
-  MENDFS_TRY(std::vector<Record> records, unpack<std::vector<Record>>(piece.bytes));
-  KvBatch batch;
-  for (Record& record : records) batch.put(std::move(record.key), std::move(record.value));
-  MENDFS_TRY_VOID(incoming_->apply(batch));
+  MENDFS_TRY(protocol::StatePiece entries, unpack<protocol::StatePiece>(piece.bytes));
+  MENDFS_TRY_VOID(protocol::write_state_piece(*incoming_, std::move(entries)));
   if (incoming_->unflushed_size() >= kIncomingSizeMax && !flushing_.is_locked()) scope_.spawn(flush_pieces());
   return {};
 }

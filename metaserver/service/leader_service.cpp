@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "metaserver/api/admin_methods.h"
+#include "metaserver/api/export_methods.h"
 #include "metaserver/api/folder_methods.h"
 #include "metaserver/api/fs_methods.h"
 #include "metaserver/api/lock_methods.h"
@@ -112,6 +113,7 @@ struct LeaderService::Parts {
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
         ring_methods(lost, slot_mover, leadership),
         server_methods(names, submitter, read_only, servers, redundancy, follower),
+        export_methods(env, member),
         user_methods(env.loop, names, submitter, feed, read_only),
         lock_methods(env.loop, names, submitter, locks, delegations, paths) {
     methods.measure(env.loop);
@@ -122,6 +124,7 @@ struct LeaderService::Parts {
     health.add_to(methods);
     ring_methods.add_to(methods);
     server_methods.add_to(methods);
+    export_methods.add_to(methods);
     user_methods.add_to(methods);
     lock_methods.add_to(methods);
     paths.add_to(methods);
@@ -173,6 +176,7 @@ struct LeaderService::Parts {
   AdminMethods admin_methods;
   RingMethods ring_methods;
   ServerMethods server_methods;
+  ExportMethods export_methods;
   UserMethods user_methods;
   LockMethods lock_methods;
   rpc::MethodTable methods;
@@ -277,7 +281,7 @@ Task<Result<void>> LeaderService::restore() {
   const std::string what = is_recovery ? "a new group begins" : "a checkpoint is being restored";
   const Answers wanted = is_recovery ? Answers::MoreThanHalf : Answers::All;
   const auto say = [this, what](const std::string& news) { waits_for_ = what + ": " + news; };
-  const Time begun = env_.loop.now();
+  Time unrivalled = env_.loop.now();
   MENDFS_CO_TRY(const std::vector<std::string> dataservers, named_dataservers(env_.disk));
   parts_->read_only.turn_on(what);
   parts_->sessions.keep_orphans(true);
@@ -285,10 +289,15 @@ Task<Result<void>> LeaderService::restore() {
     std::vector<std::string> named = dataservers;
     const Result<void> accepted = co_await parts_->leadership.accept_old_metadata(wanted, std::move(named));
     if (accepted.ok()) break;
-    // The metaserver before this one may have ended a moment ago.
-    const bool may_change = accepted.code() == ErrorCode::Unavailable ||
-                            (accepted.code() == ErrorCode::Refused && env_.loop.now() < begun + timing::kRivalWait);
-    if (!may_change) co_return accepted;
+    if (accepted.code() == ErrorCode::Unavailable) {
+      unrivalled = env_.loop.now();
+    } else if (accepted.code() != ErrorCode::Refused) {
+      co_return accepted;
+    } else if (env_.loop.now() >= unrivalled + timing::kRivalWait) {
+      // Until now, the other one may have ended a moment ago, or a dataserver may have just started.
+      if (!is_recovery) MENDFS_CO_TRY_VOID(co_await refuse_restore(env_.disk));
+      co_return accepted;
+    }
     say(accepted.error().message);
     co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
   }

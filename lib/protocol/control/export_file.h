@@ -1,0 +1,72 @@
+// The file of `mend checkpoint export`: the metadata as of one moment (docs/internals/disk-format.md, "An export"). It
+// is written and read in pieces, so its size costs no memory. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/error.h"
+#include "block/types.h"
+#include "protocol/common/level.h"
+#include "protocol/control/state_piece.h"
+
+namespace mendfs::protocol {
+
+struct ExportHead {
+  Level level = kLevel;  // no record in it is newer
+  ClusterId cluster = {};
+  std::int64_t time = 0;    // nanoseconds since 1970
+  std::uint64_t index = 0;  // of the last change in it
+  std::uint64_t inode_count = 0;
+  template <class V>
+  void fields(V& v) {
+    v("level", level);
+    v("cluster", cluster);
+    v("time", time);
+    v("index", index);
+    v("inode_count", inode_count);
+  }
+};
+
+/// Each call gives the next bytes of the file: begin(), add() for each piece, end().
+class ExportWriter {
+ public:
+  std::string begin(const ExportHead& head);
+  std::string add(const StatePiece& piece);
+  std::string end();
+
+ private:
+  std::string frame(const std::string& body);
+
+  Digest chain_{};
+  Level level_ = kLevel;
+};
+
+struct ExportSummary {
+  ExportHead head;
+  std::uint64_t size = 0;
+  Digest checksum{};  // the last bytes of the file, which depend on all before them
+};
+
+/// Errors say what is wrong with "it", the file: Corruption, or Refused if it is of a newer version. The first one ends
+/// the reading.
+class ExportReader {
+ public:
+  /// The next bytes of the file. Answers the entries that are whole and verified by now.
+  Result<StatePiece> feed(std::string_view bytes);
+  /// There are no more bytes. Until this says yes, entries may be missing.
+  Result<ExportSummary> finish() const;
+
+ private:
+  Result<void> take_body(std::string_view body, StatePiece& entries);
+
+  std::string pending_;
+  std::uint64_t offset_ = 0;  // of `pending_` in the file
+  Digest chain_{};
+  std::optional<ExportHead> head_;
+  bool has_ended_ = false;
+};
+
+}  // namespace mendfs::protocol

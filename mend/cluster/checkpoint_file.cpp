@@ -1,0 +1,119 @@
+// `mend checkpoint export` and `verify`: the metadata in one file.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <memory>
+#include <utility>
+
+#include "base/text.h"
+#include "mend/base/answer.h"
+#include "mend/base/commands.h"
+#include "mend/base/local_file.h"
+#include "mend/files/folder_text.h"
+#include "protocol/control/export_file.h"
+
+namespace mendfs::mend {
+namespace {
+
+struct ExportOptions {
+  std::string file;
+  bool as_json = false;
+};
+
+Outcome tell_of_export(const ExportOptions& options, const char* verb, const protocol::ExportSummary& summary) {
+  const protocol::ExportHead& head = summary.head;
+  const std::string checksum = fmt::format("{:02x}", fmt::join(summary.checksum, ""));
+  if (!options.as_json)
+    return {kExitDone,
+            fmt::format("{} {}: the metadata as of {}, {}, {}\nfilesystem {}\nchecksum {}\n", as_one_line(options.file),
+                        verb, moment_text(head.time), count_of(head.inode_count, "file or folder", "files and folders"),
+                        bytes_text(summary.size), to_string(head.cluster), checksum),
+            ""};
+  const rpc::Struct members{{"file", options.file},
+                            {"is_good", true},
+                            {"cluster", to_string(head.cluster)},
+                            {"level", int{head.level}},
+                            {"time_ns", std::to_string(head.time)},
+                            {"index", json_number(head.index)},
+                            {"inodes", json_number(head.inode_count)},
+                            {"bytes", json_number(summary.size)},
+                            {"checksum", checksum}};
+  return {kExitDone, print(to_json(members)), ""};
+}
+
+Error damaged_on_its_way(const Error& error) {
+  return {ErrorCode::Refused, "what the metaserver has sent cannot be used, and nothing was written: " + error.message};
+}
+
+/// The metaserver has made the checksums, so they also cover the way here.
+Task<Result<protocol::ExportSummary>> fetch_export(Servers* servers, std::string file) {
+  SecretDraft draft;
+  MENDFS_CO_TRY_VOID(draft.begin(file));
+  MENDFS_CO_TRY(const rpc::Value id, co_await servers->ask("checkpoint.export"));
+  protocol::ExportReader reader;
+  std::uint64_t offset = 0;
+  for (bool is_last = false; !is_last;) {
+    std::vector<rpc::Value> parameters{id, rpc::Value(offset)};
+    MENDFS_CO_TRY(rpc::Struct piece, members_of(co_await servers->ask("checkpoint.read", std::move(parameters))));
+    const rpc::Bytes* bytes = piece["bytes"].get<rpc::Bytes>();
+    if (bytes == nullptr || bytes->bytes.empty()) break;
+    if (const auto read = reader.feed(bytes->bytes); !read.ok()) co_return damaged_on_its_way(read.error());
+    MENDFS_CO_TRY_VOID(draft.write(bytes->bytes));
+    offset += bytes->bytes.size();
+    is_last = flag(piece, "is_last");
+  }
+  Result<protocol::ExportSummary> summary = reader.finish();
+  if (!summary.ok()) co_return damaged_on_its_way(summary.error());
+  MENDFS_CO_TRY_VOID(draft.publish());
+  co_return summary;
+}
+
+Task<Outcome> export_metadata(Servers* servers, ExportOptions options) {
+  const Result<protocol::ExportSummary> summary = co_await fetch_export(servers, options.file);
+  if (!summary.ok()) co_return complain(summary.error());
+  co_return tell_of_export(options, "is written", *summary);
+}
+
+Result<protocol::ExportSummary> read_export(const std::string& file) {
+  protocol::ExportReader reader;
+  MENDFS_TRY_VOID(read_local_file(file, [&reader](std::string_view bytes) -> Result<void> {
+    MENDFS_TRY_VOID(reader.feed(bytes));
+    return {};
+  }));
+  return reader.finish();
+}
+
+Outcome verify_export(const ExportOptions& options) {
+  const Result<protocol::ExportSummary> summary = read_export(options.file);
+  if (summary.ok()) return tell_of_export(options, "is good", *summary);
+  std::string why = fmt::format("{}: {}", as_one_line(options.file), summary.error().message);
+  if (summary.code() == ErrorCode::Corruption) why += "; take another copy, or make a new one: mend checkpoint export";
+  const nlohmann::ordered_json json{{"file", options.file}, {"is_good", false}, {"error", why}};
+  return {kExitNotWell, options.as_json ? print(json) : "", why};
+}
+
+}  // namespace
+
+void add_checkpoint_file(CLI::App& group, Choice& choice) {
+  auto options = std::make_shared<ExportOptions>();
+  CLI::App& write = add_command(group, "export",
+                                "Writes the metadata as of this moment into one file with a checksum. A new metaserver "
+                                "can start from it. It holds the users' secrets, so only its owner can read it.",
+                                choice);
+  write.add_option("file", options->file, "On this machine. An older one is replaced once the new one is whole")
+      ->required()
+      ->type_name("FILE");
+  write.add_flag("--json", options->as_json, "Print JSON");
+  write.callback(
+      [options, &choice] { choice.run = [options](Servers& servers) { return export_metadata(&servers, *options); }; });
+  CLI::App& test = add_command(group, "verify",
+                               "Reads all of an exported file, and says whether it is whole and undamaged. It changes "
+                               "nothing, and asks no server.",
+                               choice);
+  test.add_option("file", options->file, "As \"mend checkpoint export\" has written it")->required()->type_name("FILE");
+  test.add_flag("--json", options->as_json, "Print JSON");
+  test.footer("Exit code: 0 it is good; 1 it is damaged, cut off, no export, of a newer version, or cannot be read.");
+  test.callback([options, &choice] { choice.run_alone = [options] { return verify_export(*options); }; });
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,103 @@
+#include "metaserver/api/export_methods.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "env/future.h"
+#include "rpc/arguments.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// Some milliseconds of the loop.
+constexpr std::size_t kExportPieceSize = 128u << 10;
+/// As long as there is a view, the store keeps what is overwritten.
+constexpr auto kExportIdleMax = std::chrono::minutes(1);
+constexpr std::size_t kExportsMax = 8;
+
+}  // namespace
+
+void ExportMethods::add_to(rpc::MethodTable& methods) {
+  methods.add({.name = "checkpoint.export",
+               .signature = "s:",
+               .help =
+                   "checkpoint.export(): fixes the metadata as it is now, for checkpoint.read. The answer is an id, "
+                   "which ends after a minute without a read",
+               .handler = [this](const std::vector<rpc::Value>&) { return begin(); }});
+  methods.add({.name = "checkpoint.read",
+               .signature = "S:ss,S:si",
+               .help =
+                   "checkpoint.read(id, offset): the next bytes of an export's file. Begin with 0, and go on behind "
+                   "them until is_last. Example: checkpoint.read(id, 0) -> {'bytes': b'...', 'is_last': False}",
+               .handler = [this](std::vector<rpc::Value> parameters) { return read(std::move(parameters)); }});
+}
+
+Task<Result<rpc::Value>> ExportMethods::begin() {
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, member_.names().cluster());
+  if (!cluster)
+    co_return Error{ErrorCode::NotFound, "this metaserver has no names yet: its first mount makes the filesystem"};
+  protocol::ExportHead head;
+  head.cluster = cluster->cluster;
+  head.time = env_.loop.wall_now();
+  head.index = member_.applied();
+  MENDFS_CO_TRY(head.inode_count, member_.names().inode_count());
+  Export begun;
+  MENDFS_CO_TRY(begun.view, member_.view_state());
+  begun.bytes = begun.writer.begin(head);
+  // It has no change that a power cut could take back.
+  MENDFS_CO_TRY_VOID(co_await member_.sync(head.index));
+  // Those whose callers were killed must not keep a new one out.
+  const auto last_asked = [](const auto& entry) { return entry.second.asked; };
+  if (exports_.size() >= kExportsMax) exports_.erase(std::ranges::min_element(exports_, std::less<>(), last_asked));
+  const std::string id = to_string(Uuid{env_.random.next(), env_.random.next()});
+  begun.asked = env_.loop.now();
+  exports_.emplace(id, std::move(begun));
+  scope_.spawn(forget_when_idle(id));
+  env_.log.info("the metadata is exported index={}", head.index);
+  co_return rpc::Value(id);
+}
+
+Task<Result<rpc::Value>> ExportMethods::read(std::vector<rpc::Value> parameters) {
+  MENDFS_CO_TRY(const std::string id, rpc::as_text(parameters, 0, "id"));
+  MENDFS_CO_TRY(const std::uint64_t offset, rpc::as_integer(parameters, 1, "offset"));
+  co_await turn_for_long(env_.loop);
+  const auto found = exports_.find(id);
+  if (found == exports_.end())
+    co_return Error{ErrorCode::NotFound,
+                    "the export has ended: another metaserver leads, or it stood still for a minute, or too many run "
+                    "at once. Begin it again"};
+  Export& out = found->second;
+  if (offset < out.offset || offset - out.offset > out.bytes.size())
+    co_return Error{ErrorCode::InvalidArgument, "an export is read in order: go on behind the bytes that you have"};
+  out.asked = env_.loop.now();
+  out.bytes.erase(0, offset - std::exchange(out.offset, offset));
+  if (out.view && out.bytes.size() < kExportPieceSize) {
+    const Result<protocol::StatePiece> piece = protocol::read_state_piece(*out.view, out.next_key, kExportPieceSize);
+    if (!piece.ok()) {
+      exports_.erase(found);
+      co_return piece.error();
+    }
+    out.bytes += out.writer.add(*piece);
+    if (out.next_key.empty()) {
+      out.bytes += out.writer.end();
+      out.view.reset();
+    }
+  }
+  rpc::Bytes bytes{out.bytes.substr(0, 2 * kExportPieceSize)};
+  rpc::Struct answer;
+  answer["is_last"] = !out.view && bytes.bytes.size() == out.bytes.size();
+  answer["bytes"] = std::move(bytes);
+  co_return rpc::Value(std::move(answer));
+}
+
+Task<void> ExportMethods::forget_when_idle(std::string id) {
+  for (auto found = exports_.find(id); found != exports_.end(); found = exports_.find(id)) {
+    const Time end = found->second.asked + kExportIdleMax;
+    if (env_.loop.now() >= end) break;
+    co_await sleep_until(env_.loop, end);
+  }
+  exports_.erase(id);
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,46 @@
+// checkpoint.export: the metadata as of one moment, as the bytes of a file (protocol/control/export_file.h). The caller
+// fetches them piece by piece from a view of the store, while all other work goes on. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "env/env.h"
+#include "env/task.h"
+#include "metaserver/group/member.h"
+#include "protocol/control/export_file.h"
+#include "rpc/method_table.h"
+
+namespace mendfs::metaserver {
+
+class ExportMethods {
+ public:
+  /// Somebody listens to `member` for as long as this lives, so its store stays.
+  ExportMethods(Env& env, Member& member) : env_(env), member_(member) {}
+
+  void add_to(rpc::MethodTable& methods);
+
+ private:
+  struct Export {
+    Time asked{};
+    std::unique_ptr<KvView> view;  // null: all of it has been read
+    std::string next_key;
+    protocol::ExportWriter writer;
+    std::uint64_t offset = 0;  // of `bytes` in the file
+    std::string bytes;         // that the caller may not have yet
+  };
+
+  Task<Result<rpc::Value>> begin();
+  Task<Result<rpc::Value>> read(std::vector<rpc::Value> parameters);
+  Task<void> forget_when_idle(std::string id);
+
+  Env& env_;
+  Member& member_;
+  std::map<std::string, Export> exports_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver

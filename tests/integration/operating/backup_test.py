@@ -1,0 +1,258 @@
+"""docs/operating/backup.md: its commands, taken from the page, and what it says of exports."""
+
+import json
+import os
+import pathlib
+import re
+import resource
+import shutil
+import signal
+import subprocess
+import unittest
+
+import cluster
+from cluster import BIN, Scenario, eventually
+from processes import DEADLINE, LONG_DEADLINE, Server
+
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs" / "operating" / "backup.md"
+# The tests below unpack as many blocks as this says.
+BLOCKS_RUN = {"With restic": 3, "With rsync": 2, "Back up the metadata": 1, "Restore on a new disk": 1, "Checkpoints": 1,
+              "If the metaserver does not start": 1, "Several metaservers": 2}
+EXAMPLE_NAME = "20260131-120000"
+
+
+def blocks_by_heading():
+    parts = re.split(r"^#+ (.*)\n", PAGE.read_text(), flags=re.M)
+    found = {heading: re.findall(r"(?:^    .*\n)+", text, re.M) for heading, text in zip(parts[1::2], parts[2::2])}
+    return {heading: blocks for heading, blocks in found.items() if blocks}
+
+
+def tree_of(folder):
+    def described(path):
+        status = path.lstat()
+        if path.is_symlink():
+            return os.readlink(path)
+        marks = {name: os.getxattr(path, name) for name in os.listxattr(path)}
+        content = (path.read_bytes(), status.st_nlink, status.st_mtime_ns) if path.is_file() else None
+        return status.st_mode, status.st_uid, marks, content
+    return {str(path.relative_to(folder)): described(path) for path in folder.rglob("*")}
+
+
+class WithPage(Scenario):
+    def begin(self, **options):
+        self.system = self.cluster(dataservers=2, **options)
+        self.mnt = self.system.mnt
+        self.backup = self.system.directory / "backup"
+        self.backup.mkdir()
+        self.export = self.backup / "metadata.export"
+        self.places = {"/mnt": self.mnt, "/backup": self.backup, "/etc/mendfs": self.backup,
+                       "/var/lib/mendfs/metastore": self.system.metaserver.store}
+        lab = self.mnt / "lab"
+        lab.mkdir(0o750)
+        (lab / "paper.tex").write_bytes(b"paper" * 1000)
+        os.setxattr(lab / "paper.tex", "user.state", b"draft")
+        os.link(lab / "paper.tex", lab / "same paper")
+        (lab / "latest").symlink_to("paper.tex")
+
+    def environment(self):
+        return {**os.environ, "PATH": f"{BIN}:{os.environ['PATH']}", "RESTIC_CACHE_DIR": str(self.backup / "cache"),
+                "MENDFS_METASERVER": ",".join(str(server.port) for server in self.system.metaservers)}
+
+    def type(self, commands):
+        """With this cluster's places. There is no systemd here, and no user mendfs: the tests start the servers."""
+        places = "|".join(map(re.escape, self.places))
+        commands = re.sub(rf"(?<=[ =])(?:{places})", lambda found: str(self.places[found[0]]), commands)
+        done = subprocess.run(["sh", "-ec", "systemctl() { :; }; chown() { :; }\n" + commands], capture_output=True,
+                              text=True, timeout=LONG_DEADLINE, env=self.environment(), cwd=self.system.directory)
+        self.assertEqual(done.returncode, 0, f"{commands}{done.stdout}{done.stderr}")
+        return done.stdout
+
+    def mend(self, *words, **options):
+        return subprocess.run([BIN / "mend", *map(str, words)], capture_output=True, text=True, timeout=DEADLINE,
+                              env=self.environment(), **options)
+
+    def new_metaserver(self):
+        """In another directory and at another address. It does not run yet."""
+        port, store = self.system.ports.take(), self.system.directory / "elsewhere"
+        self.places["/var/lib/mendfs/metastore"] = store
+        server = Server("new", [BIN / "metaserver", port, "--dir", store], self.system.directory / "new.log",
+                        self.system.directory, port, store)
+        self.addCleanup(server.kill)
+        return server
+
+
+class Page(unittest.TestCase):
+    def test_all_commands_are_run(self):
+        self.assertEqual({heading: len(blocks) for heading, blocks in blocks_by_heading().items()}, BLOCKS_RUN)
+
+
+class Files(WithPage):
+    def go_there_and_back(self, back_up, restore):
+        """What the second backup has said."""
+        (self.mnt / "deleted").write_bytes(b"only in the first backup")
+        self.type(back_up)
+        (self.mnt / "deleted").unlink()
+        (self.mnt / "lab" / "new").write_bytes(b"new")
+        said = self.type(back_up)
+        before = tree_of(self.mnt)
+        shutil.rmtree(self.mnt / "lab")
+        self.type(restore)
+        self.assertEqual(tree_of(self.mnt), before)
+        self.assertEqual(sorted(before), ["lab", "lab/latest", "lab/new", "lab/paper.tex", "lab/same paper"])
+        return said
+
+    def test_restic(self):
+        self.begin()
+        once, back_up, restore = blocks_by_heading()["With restic"]
+        variables = once.splitlines(keepends=True)[0]
+        self.type(once)
+        self.assertRegex(self.go_there_and_back(variables + back_up, variables + restore), r"Files: +1 new, +0 changed")
+
+    def test_rsync(self):
+        self.begin()
+        self.go_there_and_back(*blocks_by_heading()["With rsync"])
+
+
+class Metadata(WithPage):
+    def test_a_new_metaserver_starts_from_an_export_but_not_beside_a_leader(self):
+        self.begin()
+        for number in range(20):  # more than fits into one piece
+            (self.mnt / f"marked {number}").touch()
+            os.setxattr(self.mnt / f"marked {number}", "user.mark", os.urandom(20_000))
+        secret = json.loads(self.mend("user", "add", "ann", "--home", "/", "--json").stdout)["access_key"]
+        before = tree_of(self.mnt)
+        [back_up], [restore] = (blocks_by_heading()[name] for name in ("Back up the metadata", "Restore on a new disk"))
+        self.assertIn("is good", self.type(back_up))
+        self.assertEqual(self.export.stat().st_mode & 0o7777, 0o600)
+        (self.mnt / "later").write_bytes(b"later")
+
+        new = self.new_metaserver()
+        self.type(restore)
+        new.start(wait=False)
+        self.assertEqual(new.wait(), 1)
+        self.assertIn(f"127.0.0.1:{self.system.metaserver.port} leads", new.last_words())
+        (self.mnt / "later").write_bytes(b"the leader goes on")
+        self.system.metaserver.kill()
+        new.start(wait=False)
+        self.assertEqual(new.wait(), 2)
+        self.assertIn("was refused", new.last_words())
+
+        self.system.metaserver.wipe()
+        self.type(restore)
+        new.start()
+        self.system.metaservers[0] = new
+        self.assertEqual(os.listdir(new.store / "checkpoints"), ["metadata.export"])
+        self.assertIn(secret, self.mend("user", "list", "--json").stdout)
+        eventually(lambda: "later" not in os.listdir(self.mnt), "the mount has found the new metaserver")
+        restored = tree_of(self.system.mount().path)
+        self.assertEqual(restored, before)
+        (self.mnt / "new").write_bytes(b"new")
+        self.assertEqual((self.system.mounts[1].path / "new").read_bytes(), b"new")
+
+    def test_an_export_is_of_the_moment_at_which_it_began(self):
+        self.begin()
+        meta = self.system.metaserver.rpc
+        begun = meta.checkpoint.export()
+        (self.mnt / "lab").rename(self.mnt / "moved")
+        content, piece = b"", {"is_last": False}
+        while not piece["is_last"]:
+            piece = meta.checkpoint.read(begun, len(content))
+            content += piece["bytes"].data
+        (self.system.metaserver.store / "checkpoints").mkdir()
+        (self.system.metaserver.store / "checkpoints" / "by-hand").write_bytes(content)
+        self.type("mend checkpoint restore by-hand")
+        self.assertEqual(os.listdir(self.system.mount().path), ["lab"])
+
+    def test_damaged_and_foreign_files_are_refused(self):
+        self.begin()
+        written = json.loads(self.mend("checkpoint", "export", self.export, "--json").stdout)
+        good = self.export.read_bytes()
+        self.assertEqual((written["bytes"], written["inodes"], written["checksum"]), (len(good), 4, good[-32:].hex()))
+        other = self.cluster(dataservers=2).metaserver
+        (other.store / "checkpoints").mkdir()
+        shutil.copy(self.export, other.store / "checkpoints" / "foreign")
+        self.assertIn("is of the filesystem", self.mend("checkpoint", "restore", "foreign", "--metaserver", other.port).stderr)
+        self.assertEqual(os.listdir(other.store / "checkpoints"), ["foreign"])
+
+        self.system.mounts[0].unmount()
+        metaserver = self.system.metaserver
+        metaserver.kill()
+        self.assertEqual(json.loads(self.mend("checkpoint", "verify", self.export, "--json").stdout), written)
+        (metaserver.store / "checkpoints").mkdir()
+        bad = metaserver.store / "checkpoints" / "bad"
+        (metaserver.store / "restore").write_text("bad\n")
+        for content, why in ((good[:200] + bytes([good[200] ^ 1]) + good[201:], "it is damaged"),
+                             (good[:-40], "it is cut off"), (PAGE.read_bytes(), "it is no export")):
+            bad.write_bytes(content)
+            done = self.mend("checkpoint", "verify", bad, "--json")
+            self.assertEqual((done.returncode, json.loads(done.stdout)["is_good"]), (1, False))
+            self.assertIn(why, done.stderr)
+            metaserver.start(wait=False)
+            self.assertEqual(metaserver.wait(), 1)
+            self.assertIn(why, metaserver.last_words(1))
+            self.assertEqual(os.listdir(bad.parent), ["bad"])
+        self.assertEqual(self.mend("checkpoint", "verify", self.backup / "missing").returncode, 1)
+        (metaserver.store / "restore").unlink()
+        metaserver.start()
+        self.assertEqual((self.system.mount().path / "lab" / "paper.tex").read_bytes(), b"paper" * 1000)
+
+    def test_an_export_that_fails_leaves_the_older_file_and_nothing_else(self):
+        def with_little_room():
+            signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+            resource.setrlimit(resource.RLIMIT_FSIZE, (100, 100))
+
+        self.begin()
+        (self.mnt / "exports").mkdir()
+        for folder in (self.backup, self.mnt / "exports"):  # a mount has no files without a name
+            (folder / "file").write_bytes(b"older")
+            done = self.mend("checkpoint", "export", folder / "file", preexec_fn=with_little_room)
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertIn("cannot write", done.stderr)
+            self.assertEqual((os.listdir(folder), (folder / "file").read_bytes()), (["file"], b"older"))
+            self.type(f"mend checkpoint export '{folder}/file'; mend checkpoint verify '{folder}/file'")
+            self.assertEqual((os.listdir(folder), (folder / "file").stat().st_mode & 0o777), (["file"], 0o600))
+        self.assertIn("no ordinary file", self.mend("checkpoint", "export", self.backup).stderr)
+        self.system.metaserver.kill()
+        self.assertEqual(self.mend("checkpoint", "export", self.export).returncode, 2)
+        self.assertEqual(os.listdir(self.backup), ["file"])
+
+
+class PageOnCheckpoints(WithPage):
+    def make_checkpoint(self, command="mend checkpoint create"):
+        self.places[EXAMPLE_NAME] = self.type(command).strip()
+        (self.mnt / "later").touch()
+
+    def test_one_metaserver(self):
+        self.begin()
+        [commands], [by_hand] = (blocks_by_heading()[name] for name in ("Checkpoints", "If the metaserver does not start"))
+        create, restore = commands.splitlines()
+        self.make_checkpoint(create)
+        self.type(restore)
+        eventually(lambda: os.listdir(self.mnt) == ["lab"], "the command has restored it")
+        (self.mnt / "later").touch()
+        self.system.metaserver.kill()
+        self.type(by_hand)
+        self.system.metaserver.start()
+        eventually(lambda: os.listdir(self.mnt) == ["lab"], "the start has restored it")
+
+    def test_several_metaservers(self):
+        self.begin(metaservers=3)
+        alone, together = blocks_by_heading()["Several metaservers"]
+        self.make_checkpoint()
+        leader = self.system.leader()
+        others = [server for server in self.system.metaservers if server is not leader]
+        self.places.update({f"m{number}:1111": f"127.0.0.1:{server.port}" for number, server in enumerate(others, 1)})
+        self.type(alone)
+        for server in others:
+            server.kill()
+            server.wipe()
+            server.command = [str(word) for word in (BIN / "metaserver", server.port, "--join", "--dir", server.store)]
+            server.start(wait=False)
+            eventually(server.rpc.meta.members, "it waits to be added")
+        self.type(together)
+        self.assertEqual(len(leader.rpc.meta.members()["members"]), 3)
+        eventually(lambda: os.listdir(self.mnt) == ["lab"], "it is restored")
+
+
+if __name__ == "__main__":
+    cluster.main()
