@@ -19,9 +19,15 @@ Mount::Mount(Env env, Readiness& readiness, Threads& threads, MountPlan plan, Mo
       threads_(threads),
       plan_(std::move(plan)),
       events_(std::move(events)),
-      filesystem_(env.loop, env.network, env.random, env.log, plan_.client, core_hooks()),
+      filesystem_(env.loop, env.network, env.random, env.log, core_options(), core_hooks()),
       requests_(env.loop, env.log, filesystem_),
       gone_(env.loop) {}
+
+client::Options Mount::core_options() {
+  client::Options options = plan_.client;
+  options.load = &calls_.load();
+  return options;
+}
 
 client::Hooks Mount::core_hooks() {
   client::Hooks hooks;

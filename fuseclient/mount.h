@@ -45,6 +45,7 @@ class Mount {
 
  private:
   static Task<void> live(Mount* self);
+  client::Options core_options();
   client::Hooks core_hooks();
   Invalidator::Token on_last_use(std::function<void()> work);
   Task<Result<void>> begin_session();

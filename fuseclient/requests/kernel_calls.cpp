@@ -62,24 +62,35 @@ bool has_answer(std::uint32_t opcode) {
          opcode != FUSE_NOTIFY_REPLY;
 }
 
+/// The kernel sends the others by itself, as root, whoever has caused them.
+bool has_caller(std::uint32_t opcode) {
+  return opcode != FUSE_INIT && opcode != FUSE_RELEASE && opcode != FUSE_RELEASEDIR;
+}
+
 }  // namespace
 
 void KernelCalls::received(const fuse_in_header& request, Time now) {
   if (request.opcode >= kCallsMax || !has_answer(request.opcode)) return;
   constexpr std::uint32_t kWriteHead = sizeof(fuse_in_header) + sizeof(fuse_write_in);
   const bool has_data = request.opcode == FUSE_WRITE && request.len > kWriteHead;
-  waiting_[request.unique] = {request.opcode, has_data ? request.len - kWriteHead : 0, now};
+  std::optional<client::LoadMeter::Call> load;
+  if (has_caller(request.opcode)) load = load_.begin({.uid = request.uid});
+  waiting_[request.unique] = {request.opcode, has_data ? request.len - kWriteHead : 0, now, load};
 }
 
 void KernelCalls::answered(const fuse_out_header& answer, Time now) {
   if (answer.unique == 0) return;  // news, which other threads send as well
   const auto found = waiting_.find(answer.unique);
   if (found == waiting_.end()) return;
-  const Waiting call = found->second;
+  Waiting call = found->second;
   waiting_.erase(found);
   const bool has_data = call.opcode == FUSE_READ && answer.len > sizeof(fuse_out_header);
-  times_[call.opcode].add(now - call.since, has_data ? answer.len - sizeof(fuse_out_header) : call.data_size);
+  const std::uint64_t read_size = has_data ? answer.len - sizeof(fuse_out_header) : 0;
+  times_[call.opcode].add(now - call.since, read_size + call.data_size);
   if (answer.error != 0) ++errors_[{call.opcode, -answer.error}];
+  if (!call.load) return;
+  load_.advance(*call.load, read_size, answer.error == 0 ? call.data_size : 0);
+  load_.end(*call.load, now - call.since);
 }
 
 CallTable KernelCalls::times() const {

@@ -6,11 +6,13 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <utility>
 
 #include "base/call_times.h"
+#include "client/base/load_meter.h"
 #include "env/loop.h"
 
 namespace mendfs::fuse {
@@ -30,6 +32,8 @@ class KernelCalls {
   std::uint64_t failure_count() const;
   /// Calls without an answer.
   std::size_t waiting_count() const { return waiting_.size(); }
+  /// The same calls by their users.
+  client::LoadMeter& load() { return load_; }
 
  private:
   static constexpr std::size_t kCallsMax = 64;  // more than the kernel knows of a filesystem
@@ -37,7 +41,9 @@ class KernelCalls {
     std::uint32_t opcode = 0;
     std::uint32_t data_size = 0;
     Time since{};
+    std::optional<client::LoadMeter::Call> load;
   };
+  client::LoadMeter load_;
   std::unordered_map<std::uint64_t, Waiting> waiting_;  // by the kernel's number
   std::array<CallTimes, kCallsMax> times_{};            // by opcode
   std::map<std::pair<std::uint32_t, int>, std::uint64_t> errors_;

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "client/session/load_reports.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::client {
@@ -115,6 +116,7 @@ void Filesystem::Parts::start(const protocol::OpenSessionRequest::Answer& sessio
   background.spawn(finder.run());
   background.spawn(run_housekeeping());
   background.spawn(watch_waits());
+  if (options.load != nullptr) background.spawn(keep_reporting_load(loop, meta, *options.load));
   follow(session.ring);
   // The metaserver may have restarted since an earlier attempt began this session, and wait for its claim.
   lock_calls.claim_all();

@@ -6,6 +6,7 @@
 namespace mendfs::mend {
 
 void add_status(CLI::App& group, Choice& choice);
+void add_top(CLI::App& group, Choice& choice);
 void add_events(CLI::App& group, Choice& choice);
 void add_file_commands(CLI::App& group, Choice& choice);  // info, verify, heal
 void add_damaged(CLI::App& group, Choice& choice);
@@ -48,6 +49,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_token(app, choice);
   add_host_commands(app, choice);
   add_status(app, choice);
+  add_top(app, choice);
   add_events(app, choice);
   add_file_commands(app, choice);
   add_damaged(app, choice);

@@ -7,6 +7,7 @@
 #include "metaserver/api/export_methods.h"
 #include "metaserver/api/folder_methods.h"
 #include "metaserver/api/fs_methods.h"
+#include "metaserver/api/load_methods.h"
 #include "metaserver/api/lock_methods.h"
 #include "metaserver/api/name_methods.h"
 #include "metaserver/api/path_finder.h"
@@ -114,6 +115,7 @@ struct LeaderService::Parts {
         ring_methods(lost, slot_mover, leadership),
         server_methods(names, submitter, read_only, servers, redundancy, follower),
         export_methods(env, member),
+        load_methods(env, names, map, sessions),
         user_methods(env.loop, names, submitter, feed, read_only),
         lock_methods(env.loop, names, submitter, locks, delegations, paths) {
     methods.measure(env.loop);
@@ -125,6 +127,7 @@ struct LeaderService::Parts {
     ring_methods.add_to(methods);
     server_methods.add_to(methods);
     export_methods.add_to(methods);
+    load_methods.add_to(methods);
     user_methods.add_to(methods);
     lock_methods.add_to(methods);
     paths.add_to(methods);
@@ -177,6 +180,7 @@ struct LeaderService::Parts {
   RingMethods ring_methods;
   ServerMethods server_methods;
   ExportMethods export_methods;
+  LoadMethods load_methods;
   UserMethods user_methods;
   LockMethods lock_methods;
   rpc::MethodTable methods;

@@ -15,6 +15,8 @@
 
 namespace mendfs::client {
 
+class LoadMeter;
+
 struct Options {
   /// One at least. Of a group, any members: they name the others.
   std::vector<Address> metaservers;
@@ -38,6 +40,8 @@ struct Options {
   bool clones = true;
   /// They verify large reads, and outlive the filesystem. Null: the loop does.
   Threads* verifiers = nullptr;
+  /// What the front end counts there is reported to the metaserver. It outlives the filesystem. Null: no reports.
+  LoadMeter* load = nullptr;
 };
 
 /// What a front end does when the core asks. Called on the loop thread; must not call back into the core at once.
