@@ -19,6 +19,16 @@ std::optional<Error> end_of(const Delivery& delivery, const Retry& retry) {
   return retry.error("not delivered in time", delivery.full_since ? ErrorCode::NoSpace : ErrorCode::Io);
 }
 
+Error other_layers() { return {ErrorCode::Stale, "the file has other layers"}; }
+
+bool lacks_space(ErrorCode code) { return code == ErrorCode::NoSpace || code == ErrorCode::PartlyStored; }
+
+void record_failure(Delivery& delivery, ErrorCode code) {
+  delivery.request.retry = true;
+  if (code != ErrorCode::NoSpace) delivery.may_be_stored = true;
+  if (!lacks_space(code)) delivery.full_since.reset();
+}
+
 }  // namespace
 
 Delivery::Delivery(File written, Outgoing outgoing)
@@ -80,11 +90,10 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
       co_await await_new_session(delivery->file, &retry);
       continue;
     }
-    if (request.id.session != meta_.session()) {
-      // A snapshot may have got the old top meanwhile, and its holders may have no seal yet.
-      if (!request.file.has_same_layers(file.ref())) co_return Error{ErrorCode::Stale, "the file has other layers"};
-      begin_anew(&request);
-    }
+    const bool is_new_session = request.id.session != meta_.session();
+    // A snapshot may have got the old top meanwhile, and its holders may have no seal yet.
+    if (is_new_session && !request.file.has_same_layers(file.ref())) co_return other_layers();
+    if (is_new_session) begin_anew(&request);
     if (servers_.has_ended(range)) co_return co_await find_new_place(delivery);
     const HolderList* holders = servers_.find(range);
     // The primary waits for the other holders. To say which of them is away, the mount has to ping them, too.
@@ -101,11 +110,8 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
     auto answer = co_await servers_.call(holders->primary(), std::move(copy), std::move(data),
                                          retry.deadline(timing::kWriteResendAfter));
     if (answer) co_return std::move(answer->reply);
-    request.retry = true;
     retry.failed(answer.error().message);
-    const bool has_no_space = answer.code() == ErrorCode::NoSpace || answer.code() == ErrorCode::PartlyStored;
-    if (answer.code() != ErrorCode::NoSpace) delivery->may_be_stored = true;
-    if (!has_no_space) delivery->full_since.reset();
+    record_failure(*delivery, answer.code());
     switch (answer.code()) {
       case ErrorCode::Unavailable:
       case ErrorCode::OutcomeUnknown:
@@ -120,12 +126,12 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
         const Result<void> refreshed = co_await inodes_.refresh_uncut(delivery->file);
         if (!refreshed) co_return refreshed.error();
         if (file.writes().move_count() != delivery->move_count) continue;
-        if (!request.file.has_same_layers(file.ref())) co_return Error{ErrorCode::Stale, "the file has other layers"};
+        if (!request.file.has_same_layers(file.ref())) co_return other_layers();
         if (answer.code() == ErrorCode::Stale && file.attributes().cuts == request.file.cuts) break;
         co_return answer.error();
       }
       default:
-        if (!has_no_space) co_return answer.error();
+        if (!lacks_space(answer.code())) co_return answer.error();
         if (is_full(delivery)) co_return Error{ErrorCode::NoSpace, answer.error().message};
     }
     co_await retry.pause();
