@@ -6,6 +6,9 @@
 namespace mendfs::sim {
 namespace {
 
+/// A call whose request or answer is lost ends when TCP's probes give up.
+constexpr Duration kProbesGiveUp = std::chrono::seconds(20);
+
 Error refused(const Address& server) {
   return Error{ErrorCode::Unavailable, to_string(server) + " refuses connections"};
 }
@@ -104,7 +107,7 @@ void SimNetwork::request_sent(std::uint64_t id, const Address& server, HttpReque
   // Into a partition or the dark: over a connection kept from before, whose fate nobody knows, or over none.
   if (!reachable(client, *owner)) {
     if (random_.one_in(2)) answer_later(id, refused(server), std::chrono::seconds(1));
-    return;
+    return answer_later(id, broken(server), kProbesGiveUp);
   }
   if (random_.per_million(faults_.lost_per_million)) {
     answer_later(id, broken(server), delay(*owner, client));
@@ -119,7 +122,7 @@ void SimNetwork::request_sent(std::uint64_t id, const Address& server, HttpReque
 void SimNetwork::request_arrived(std::uint64_t id, ProcessId client, const Address& server, HttpRequest request) {
   const ProcessId owner = owners_.at(server);
   before_delivery(client, owner);
-  if (!reachable(client, owner)) return;
+  if (!reachable(client, owner)) return answer_later(id, broken(server), kProbesGiveUp);
   const Service* service = service_at(server);
   if (service == nullptr) {
     answer_later(id, refused(server), delay(owner, client));
@@ -142,7 +145,7 @@ Task<void> SimNetwork::serve(SimNetwork* network, ConnectionHandler* handler, st
 
 void SimNetwork::reply_sent(std::uint64_t id, ProcessId client, ProcessId server, HttpReply reply) {
   const Address nobody{"the server", 0};
-  if (!reachable(server, client)) return;
+  if (!reachable(server, client)) return answer_later(id, broken(nobody), kProbesGiveUp);
   if (random_.per_million(faults_.lost_per_million)) {
     answer_later(id, broken(nobody), delay(server, client));
     return;
@@ -151,9 +154,9 @@ void SimNetwork::reply_sent(std::uint64_t id, ProcessId client, ProcessId server
   if (reply.status == 200 && reply.body.size() <= kHttpBodySizeMax) result = std::move(reply.body);
   if (reply.status == 503) result = Error{ErrorCode::Unavailable, reply.body};
   scheduler_.add(scheduler_.now() + delay(server, client), nullptr,
-                 [this, id, client, server, result = std::move(result)]() mutable {
+                 [this, id, client, server, nobody, result = std::move(result)]() mutable {
                    before_delivery(server, client);
-                   if (!reachable(server, client)) return;
+                   if (!reachable(server, client)) return answer_later(id, broken(nobody), kProbesGiveUp);
                    if (result.ok()) scheduler_.record(checksum64(bytes_of(*result)));
                    answer_later(id, std::move(result), Duration(0));
                  });

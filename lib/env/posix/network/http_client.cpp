@@ -1,6 +1,8 @@
 #include "env/posix/network/http_client.h"
 
 #include <fmt/core.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -88,7 +90,20 @@ std::vector<Unix::endpoint> local_endpoints_of(const std::vector<Tcp::endpoint>&
   return names;
 }
 
+/// Some calls take minutes. Without probes, a connection that broke unnoticed would keep them waiting to their
+/// deadline. A Unix socket refuses these options, and needs none.
+void probe_when_silent(Socket& socket) {
+  const auto set = [&](int level, int option, int value) {
+    (void)::setsockopt(socket.native_handle(), level, option, &value, sizeof value);
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 10);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 2);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 5);
+}
+
 std::shared_ptr<HttpConnection> start_connection(PosixLoop& loop, Wire wire) {
+  probe_when_silent(wire.socket());
   auto connection = std::make_shared<HttpConnection>(loop, std::move(wire));
   connection->start();
   return connection;
