@@ -24,6 +24,9 @@ constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths takes no more
 /// The daily one is a full copy.
 constexpr Duration kCheckpointWaitMax = std::chrono::seconds(30);
 
+/// The metaserver may wait twice for a dataserver that hangs.
+constexpr Duration kLoadWaitMax = std::chrono::seconds(10);
+
 using Parameters = std::vector<rpc::Value>;
 
 std::uint64_t whole_number(const Json& object, const char* name) {
@@ -150,6 +153,13 @@ Answer make_checkpoint(Backend* backend) {
   co_return json_reply(answer, 201);
 }
 
+Answer tell_load(Backend* backend) {
+  Parameters none;
+  MENDFS_CO_TRY(const Json load,
+                co_await backend->cluster.ask_metaserver("load.status", std::move(none), kLoadWaitMax));
+  co_return json_reply(load);
+}
+
 Answer tell_history(const History* history, double after) {
   const Json answer = {{"samples", history->tell(after)}};
   co_return json_reply(answer);
@@ -256,6 +266,7 @@ void add_dashboard_routes(Routes& routes, Backend& backend, const History& histo
   routes.add("GET", "/api/metadata", [=](Exchange&, Arguments) { return tell_metadata(shared); });
   routes.add("GET", "/api/checkpoints", [=](Exchange&, Arguments) { return tell_checkpoints(shared); });
   routes.add("POST", "/api/checkpoints", [=](Exchange&, Arguments) { return make_checkpoint(shared); });
+  routes.add("GET", "/api/load", [=](Exchange&, Arguments) { return tell_load(shared); });
   routes.add("GET", "/api/history", [=](Exchange& exchange, Arguments) {
     return tell_history(samples, number_in_query(exchange.request(), "after"));
   });

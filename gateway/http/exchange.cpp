@@ -168,6 +168,7 @@ Task<Result<std::size_t>> Exchange::read(Buffer room) {
     keeps_alive_ = false;
     is_broken_ = size.code() != ErrorCode::Interrupted;
   }
+  if (size && watcher_ != nullptr) watcher_->on_received(*size);
   co_return size;
 }
 
@@ -214,6 +215,7 @@ void Exchange::make_head(unsigned status, std::vector<Field> fields) {
   if (!keeps_alive_ || is_http_1_0_) fields.push_back({"Connection", keeps_alive_ ? "keep-alive" : "close"});
   head_ = write_head(status, fields);
   status_ = status;
+  if (watcher_ != nullptr) watcher_->on_sent(0);
 }
 
 void Exchange::begin(unsigned status, std::vector<Field> fields, std::uint64_t size) {
@@ -227,6 +229,7 @@ Task<Result<void>> Exchange::write(Buffer bytes) {
   if (!wants_body()) co_return Result<void>{};
   MENDFS_ASSERT(bytes.size() <= unsent_);
   unsent_ -= bytes.size();
+  if (watcher_ != nullptr) watcher_->on_sent(bytes.size());
   co_return co_await send(std::move(bytes));
 }
 
@@ -285,6 +288,7 @@ void Exchange::begin_chunks(unsigned status, std::vector<Field> fields) {
 
 Task<Result<void>> Exchange::write_chunk(Buffer bytes) {
   if (!wants_body()) co_return Result<void>{};
+  if (watcher_ != nullptr) watcher_->on_sent(bytes.size());
   Buffer piece = is_http_1_0_ ? Buffer::copy_of(bytes.view()) : as_chunk(bytes.view());
   co_return co_await send(std::move(piece));
 }

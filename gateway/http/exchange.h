@@ -42,6 +42,14 @@ struct Refusal {
 
 class Exchange final : public ByteSource {
  public:
+  /// Hears how the bodies pass. The beginning of the answer counts as no bytes sent.
+  class Watcher {
+   public:
+    virtual ~Watcher() = default;
+    virtual void on_received(std::size_t size) = 0;
+    virtual void on_sent(std::size_t size) = 0;
+  };
+
   Exchange(Loop& loop, ByteStream& stream, Received& received);
   ~Exchange() override;
 
@@ -51,6 +59,9 @@ class Exchange final : public ByteSource {
   const Request& request() const { return request_; }
   /// As ByteStream::is_guest().
   bool is_from_guest() { return stream_.is_guest(); }
+
+  /// Null: nobody.
+  void watch(Watcher* watcher) { watcher_ = watcher; }
 
   /// Of the request's body.
   Task<Result<std::size_t>> read(Buffer room) override;
@@ -98,6 +109,7 @@ class Exchange final : public ByteSource {
   Received& received_;
   std::unique_ptr<Syntax> syntax_;  // Beast's headers take seconds to compile
   Request request_;
+  Watcher* watcher_ = nullptr;
   std::uint64_t body_left_ = 0;  // if its size is known
   bool is_http_1_0_ = false;
   bool must_ask_for_body_ = false;  // Expect: 100-continue

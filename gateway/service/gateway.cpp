@@ -52,7 +52,7 @@ Gateway::Gateway(Env env, ByteNetwork& byte_network, Threads& threads, GatewayOp
     : env_(env),
       byte_network_(byte_network),
       options_(std::move(options)),
-      filesystem_(env.loop, env.network, env.random, env.log, options_.client, core_hooks()),
+      filesystem_(env.loop, env.network, env.random, env.log, core_options(), core_hooks()),
       tree_(env.loop, env.random, filesystem_, options_.user),
       uploads_(tree_, threads, draft_mark(options_.client.client_name)),
       files_(tree_, uploads_, threads, options_.folder),
@@ -70,6 +70,12 @@ Gateway::Gateway(Env env, ByteNetwork& byte_network, Threads& threads, GatewayOp
 
 Gateway::~Gateway() = default;
 
+client::Options Gateway::core_options() {
+  client::Options options = options_.client;
+  options.load = &load_;
+  return options;
+}
+
 client::Hooks Gateway::core_hooks() {
   client::Hooks hooks;
   hooks.invalidate = [this](InodeNumber inode) { tree_.forget(inode); };
@@ -81,7 +87,7 @@ client::Hooks Gateway::core_hooks() {
 }
 
 void Gateway::add_site(std::uint16_t port, const std::function<void(Routes&)>& fill) {
-  sites_.push_back({port, std::make_unique<Site>(env_.loop, env_.log, guard_)});
+  sites_.push_back({port, std::make_unique<Site>(env_.loop, env_.log, guard_, load_, options_.user.uid)});
   fill(sites_.back().site->routes());
 }
 
@@ -153,7 +159,7 @@ Task<Result<void>> Gateway::start() {
   }
   // Before the port that says whether the gateway is up.
   if (options_.s3_port != 0) {
-    s3_.emplace(tree_, uploads_, accounts_, backend_.threads, env_.log);
+    s3_.emplace(tree_, uploads_, accounts_, backend_.threads, env_.log, load_);
     MENDFS_CO_TRY_VOID(s3_->start(http_network(), {options_.address.host, options_.s3_port}));
   }
   for (const Port& port : sites_) {

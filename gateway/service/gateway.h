@@ -58,12 +58,14 @@ class Gateway {
   ByteNetwork& http_network() { return options_.tls != nullptr ? *options_.tls : byte_network_; }
   Task<Result<void>> load_accounts();
   Result<void> listen_for_text();
+  client::Options core_options();
   client::Hooks core_hooks();
   Answer tell_metrics();
 
   Env env_;
   ByteNetwork& byte_network_;
   const GatewayOptions options_;
+  client::LoadMeter load_;
   client::Filesystem filesystem_;
   Tree tree_;
   Uploads uploads_;

@@ -1,7 +1,9 @@
 #include "gateway/site/site.h"
 
+#include <optional>
 #include <utility>
 
+#include "gateway/files/metered_request.h"
 #include "gateway/site/replies.h"
 
 namespace mendfs::gateway {
@@ -15,6 +17,15 @@ Task<void> Site::serve(Exchange& exchange) {
     (void)co_await exchange.answer(std::move(*admission.refusal));
     co_return;
   }
+  protocol::LoadUser user;
+  if (admission.caller.account)
+    user.account = admission.caller.account->name;
+  else
+    user.uid = own_uid_;
+  std::optional<MeteredRequest> metered;
+  // The page "Load" asks for these, and is not to show itself.
+  const std::string& path = exchange.request().path;
+  if (path != "/api/load" && path != "/api/status") metered.emplace(loop_, load_, exchange, user);
   co_await routes_.serve(exchange, std::move(admission.caller));
 }
 

@@ -7,10 +7,11 @@ import { el, update } from "./dom.js";
 import { events } from "./events.js";
 import { files } from "./files.js";
 import { lab } from "./lab.js";
+import { load } from "./load.js";
 import { overview } from "./overview.js";
 import { blocks, clients, clocks, metadata, servers } from "./state.js";
 
-const views = { overview, files, servers, blocks, events, charts, clients, metadata, clocks, lab };
+const views = { overview, files, servers, blocks, events, charts, load, clients, metadata, clocks, lab };
 const LOOK_EVERY = 2000;
 
 const main = document.getElementById("main");

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "gateway/files/metered_request.h"
 #include "gateway/http/date.h"
 #include "gateway/s3/service/call.h"
 #include "gateway/s3/store/buckets.h"
@@ -88,11 +89,13 @@ struct Service::Parts {
   Expiry expiry;
 };
 
-Service::Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log)
+Service::Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log,
+                 client::LoadMeter& load)
     : tree_(tree),
       uploads_(uploads),
       accounts_(accounts),
       threads_(threads),
+      load_(load),
       parts_(new Parts{Records(tree), SortedFolders(tree, threads), TrashedKeys(), Expiry(tree, accounts, log)}),
       server_(tree.loop(), log, *this) {}
 
@@ -114,6 +117,8 @@ Task<Result<Reply>> Service::answer(Exchange* exchange, std::string request_id) 
   if (account.code() == ErrorCode::NotFound) co_return fault(kInvalidAccessKeyId, "no user has this access key");
   if (!account) co_return account.error();
   MENDFS_CO_TRY(const Signer signer, verify(head, claim, account->secret_key));
+  const protocol::LoadUser user{.account = account->name};
+  const MeteredRequest metered(tree_.loop(), load_, *exchange, user);
   take_fields_from_query(head);
   MENDFS_CO_TRY(const Operation* operation, operation_of(head));
   MENDFS_CO_TRY_VOID(check_fields(head));

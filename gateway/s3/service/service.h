@@ -14,7 +14,7 @@ namespace mendfs::gateway::s3 {
 class Service final : private HttpHandler {
  public:
   /// `tree` and `uploads`: the gateway's own.
-  Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log);
+  Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log, client::LoadMeter& load);
   ~Service() override;
 
   /// Begins to serve, and to remove uploads that have expired. The network outlives the service.
@@ -31,6 +31,7 @@ class Service final : private HttpHandler {
   Uploads& uploads_;
   Accounts& accounts_;
   Threads& threads_;
+  client::LoadMeter& load_;
   std::unique_ptr<Parts> parts_;
   HttpServer server_;  // last: its connections use all of the above
 };

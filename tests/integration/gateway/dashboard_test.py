@@ -53,6 +53,10 @@ class Dashboard(WithGateway):
         page.wait_for("1 file; copies are missing")
         self.assertEqual(page.run("return [...document.querySelectorAll('.host.bad .disk.bad > :first-child')].map((one) => one.innerText)"),
                          ["dataserver 0"])
+        page.click("nav a", "Load")
+        silent = eventually(lambda: page.run("return document.querySelector('.load tr.bad')?.innerText"), "a row is red")
+        self.assertRegex(silent, r"^dataserver 0 \S+\s+does not answer$")
+        page.click("nav a", "Overview")
         self.system.dataserver(1).kill()
         page.wait_for("1 file cannot be read")
         page.open(address + "#none")
@@ -95,6 +99,7 @@ class Dashboard(WithGateway):
         self.assertEqual((self.mnt / "lab/paper").read_text(), "old")
 
         look_at("servers", "Check all blocks")
+        look_at("load", f"uid {os.geteuid()}")
         look_at("overview", "3 files in 2 folders")
         page.click("button", "Checkpoint")
         made = eventually(self.system.metaserver.rpc.checkpoint.list, "there is a checkpoint")

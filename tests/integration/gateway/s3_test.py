@@ -35,6 +35,15 @@ def crc32(content):
 
 
 class Objects(WithS3):
+    def test_the_load_is_counted_for_the_account(self):
+        self.s3.put_object(Bucket="box", Key="a", Body=bytes(5000))
+        self.s3.get_object(Bucket="box", Key="a", Range="bytes=0-99")["Body"].read()
+
+        def totals():
+            users = self.system.metaserver.rpc.load.status()["users"]
+            return [(row["total"]["read_bytes"], row["total"]["write_bytes"]) for row in users if row.get("account") == "ann"]
+        eventually(lambda: totals() == [(100, 5000)], "both are counted")
+
     def test_an_object_is_a_file(self):
         content = os.urandom(2 * MIB + 1)
         tag = self.store("a/b c+ü", content, ContentType="x/y", ContentEncoding="gzip", Metadata={"k": "v", "mtime": "1"},

@@ -174,6 +174,7 @@ std::vector<Seed> make_seeds() {
                            "/api/kv/a%20key",
                            "/api/events",
                            "/api/locks",
+                           "/api/load",
                            "/api/me",
                            "/api/checkpoints",
                            "/api/metadata",

@@ -60,7 +60,8 @@ struct SmallSite {
   sim::SimThreads threads{process.loop()};
   KnownAccounts accounts{process.loop(), &no_users};
   Guard guard{process.loop(), threads, process.random(), accounts, {}};
-  Site site{process.loop(), process.log(), guard};
+  client::LoadMeter load;
+  Site site{process.loop(), process.log(), guard, load, 0};
 };
 
 const std::string kEcho = "PUT /echo HTTP/1.1\r\nHost: localhost\r\n";
