@@ -76,10 +76,11 @@ Task<Outcome> export_metadata(Servers* servers, ExportOptions options) {
 
 Result<protocol::ExportSummary> read_export(const std::string& file) {
   protocol::ExportReader reader;
-  MENDFS_TRY_VOID(read_local_file(file, [&reader](std::string_view bytes) -> Result<void> {
+  const auto feed = [&reader](std::string_view bytes) -> Result<void> {
     MENDFS_TRY_VOID(reader.feed(bytes));
     return {};
-  }));
+  };
+  MENDFS_TRY_VOID(read_local_file(file, feed));
   return reader.finish();
 }
 

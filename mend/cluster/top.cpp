@@ -49,7 +49,10 @@ Task<Outcome> keep_showing_load(Servers* servers) {
     if (!load.ok() && is_first) co_return complain(load.error());
     const std::optional<Screen> screen = find_screen();
     std::string page = load.ok() ? describe_top(*load, screen) : "No figures: " + load.error().message + "\n";
-    page = screen ? kClearScreen + page : page + "\n";
+    if (screen)
+      page.insert(0, kClearScreen);
+    else
+      page += '\n';
     std::fputs(page.c_str(), stdout);
     if (std::fflush(stdout) != 0) co_return Outcome{};  // nobody reads on
     co_await sleep_until(servers->loop(), begun + kTopEvery);

@@ -118,7 +118,7 @@ Task<Result<Reply>> Service::answer(Exchange* exchange, std::string request_id) 
   if (!account) co_return account.error();
   MENDFS_CO_TRY(const Signer signer, verify(head, claim, account->secret_key));
   const protocol::LoadUser user{.account = account->name};
-  const MeteredRequest metered(tree_.loop(), load_, *exchange, user);
+  MeteredRequest metered(tree_.loop(), load_, *exchange, user);
   take_fields_from_query(head);
   MENDFS_CO_TRY(const Operation* operation, operation_of(head));
   MENDFS_CO_TRY_VOID(check_fields(head));

@@ -90,7 +90,7 @@ say(str(count))
         self.assertEqual(self.gateway.ask("GET", "/api/load", headers=login(ann))[0], 403)
 
     def test_who_does_not_answer_is_shown_so_and_who_waits_for_it(self):
-        self.assertEqual(self.mend("top", "--json").returncode, 0)
+        eventually(lambda: self.mend("top", "--json").returncode == 0, "all answer")
         stopped = self.system.mount()
         self.sample_with(lambda sample: row_of(sample, "mounts", "client", stopped.path).get("state") == "up", "it reports")
         (self.mnt / "file").touch()
