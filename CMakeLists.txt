@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(mendfs VERSION 0.1.0 LANGUAGES CXX)
+project(mendfs VERSION 1.0.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -131,6 +131,8 @@ endfunction()
 add_custom_target(programs)
 
 mendfs_library(base lib/base DEPENDS fmt::fmt)
+set_source_files_properties(lib/base/release.cpp PROPERTIES
+  COMPILE_DEFINITIONS MENDFS_VERSION="${PROJECT_VERSION}" SKIP_PRECOMPILE_HEADERS ON)
 mendfs_library(block lib/block DEPENDS mendfs_base OpenSSL::Crypto PkgConfig::xxhash)
 if(IPSEC_MB_LIBRARY)
   target_compile_definitions(mendfs_block PRIVATE MENDFS_HAS_IPSEC_MB)
@@ -145,7 +147,6 @@ mendfs_library(rpc lib/rpc DEPENDS mendfs_env ${XMLRPC_LIBRARY} ${XMLRPC_UTIL_LI
 mendfs_library(protocol lib/protocol LAYERS common meta block control DEPENDS mendfs_block mendfs_rpc)
 mendfs_library(client lib/client LAYERS base session cache state read write ops DEPENDS mendfs_protocol)
 mendfs_library(cli lib/cli DEPENDS mendfs_env CLI11::CLI11)
-target_compile_definitions(mendfs_cli PRIVATE MENDFS_VERSION="${PROJECT_VERSION}")
 mendfs_library(program lib/program DEPENDS mendfs_cli mendfs_kv mendfs_posix)
 
 mendfs_library(namespace metaserver/namespace LAYERS records tables commands DEPENDS mendfs_protocol)

@@ -125,6 +125,18 @@ else()
   set_tests_properties(fuzz PROPERTIES LABELS fuzz TIMEOUT 3000)
 endif()
 
+# The programs of the next release, in bin/next, for the test of upgrades. They are only linked again.
+add_custom_target(next_programs)
+foreach(program metaserver dataserver fuseclient gateway mend)
+  add_executable(next_${program} next/next_release.cpp)
+  get_target_property(libraries ${program} LINK_LIBRARIES)
+  target_link_libraries(next_${program} PRIVATE $<TARGET_OBJECTS:${program}> ${libraries})
+  set_target_properties(next_${program} PROPERTIES
+    OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/next)
+  add_dependencies(next_${program} ${program})
+  add_dependencies(next_programs next_${program})
+endforeach()
+
 # mendfs_scenarios(folder): each *_test.py below it, with real processes and real mounts, is a test of its own.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 function(mendfs_scenarios folder)

@@ -15,10 +15,10 @@ constexpr std::size_t kFencedMax = 4096;
 
 Error refused(std::string message) { return {ErrorCode::Refused, std::move(message)}; }
 
-Result<void> check_version(std::uint32_t version) {
-  if (version == protocol::kProtocolVersion) return {};
-  return refused(fmt::format("this dataserver speaks version {} of the protocol, the caller version {}",
-                             protocol::kProtocolVersion, version));
+/// Metadata that was restored may have a lower level for a moment.
+Result<void> check_level(std::uint32_t level) {
+  if (level < kPromisedLevel) return check_release("the metaserver", Release(), level_in_use());
+  return check_release("this dataserver", own_release(), std::max<std::uint32_t>(level, level_in_use()));
 }
 
 bool is_kept_for_other(const std::optional<Reservation>& reservation, const ClusterId& cluster, Time now) {
@@ -121,6 +121,7 @@ protocol::NodeIdentity identity_of(const store::Superblock& superblock, const Ow
 protocol::KnownRingReply known_ring(const store::Superblock& superblock) {
   protocol::KnownRingReply known;
   if (!superblock.adopted) return known;
+  known.level = superblock.level;
   known.leader = superblock.leader;
   known.durable_index = superblock.metadata_index;
   known.addresses = superblock.addresses;
@@ -141,7 +142,7 @@ Result<void> check_store(const store::Superblock& superblock, const OwnLine& lin
 
 Result<void> check_reserve(const store::Superblock& superblock, const std::optional<Reservation>& reservation,
                            const protocol::ReserveRequest& request, Time now) {
-  MENDFS_TRY_VOID(check_version(request.protocol_version));
+  MENDFS_TRY_VOID(check_level(request.level));
   if (superblock.adopted && superblock.cluster != request.cluster) return belongs_to_other(superblock);
   if (is_kept_for_other(reservation, request.cluster, now)) return kept_for_other(*reservation, now);
   return {};
@@ -150,7 +151,7 @@ Result<void> check_reserve(const store::Superblock& superblock, const std::optio
 Result<void> check_heartbeat(const store::Superblock& superblock, const OwnLine& line,
                              const std::optional<Reservation>& reservation, const protocol::HeartbeatRequest& request,
                              Time now) {
-  MENDFS_TRY_VOID(check_version(request.protocol_version));
+  MENDFS_TRY_VOID(check_level(request.level));
   MENDFS_TRY_VOID(check_shape(line, request));
   if (!superblock.adopted) {
     if (is_kept_for_other(reservation, request.cluster, now)) return kept_for_other(*reservation, now);

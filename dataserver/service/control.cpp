@@ -96,6 +96,14 @@ void Control::add_methods(rpc::MethodTable& table) {
 template <class Request>
 Task<std::string> Control::answer(std::string packed) {
   Result<Request> request = unpack<Request>(packed);
+  if constexpr (requires { request->cluster; }) {
+    // It may overtake the heartbeat that tells of its level.
+    const Level level = level_of_packed(packed);
+    if (request.ok() && level > level_in_use() && check_cluster(request->cluster).ok()) {
+      const Result<void> entered = co_await enter_level(level);
+      if (!entered.ok()) request = entered.error();
+    }
+  }
   if (!request.ok()) {
     const Result<typename Request::Reply> refusal = request.error();
     co_return protocol::pack_control_reply(refusal);
@@ -160,6 +168,9 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
     parts_.stop(mounted.error());
     co_return mounted;
   }
+  MENDFS_CO_TRY_VOID(co_await enter_level(static_cast<Level>(request.level)));
+  // Another leader may have called meanwhile.
+  if (!is_goodbye) MENDFS_CO_TRY_VOID(check_leader(superblock, request.start));
   unsaved_ |= record_leader(superblock, request);
   heard_ = now;
   // Judged by the term that the store has come with, before it is given a new one.
@@ -203,6 +214,17 @@ void Control::extend_grants(const protocol::HeartbeatRequest& request) {
   if (!until) return;
   granted_until_ = std::max(granted_until_, *until);
   parts_.replica.grant_writes_until(granted_until_);
+}
+
+/// The superblock comes first: an older program stops there, before it takes a newer record for damage.
+Task<Result<void>> Control::enter_level(Level level) {
+  if (level <= level_in_use()) co_return Result<void>();
+  Level& stored = parts_.store.superblock().level;
+  stored = std::max(stored, level);
+  MENDFS_CO_TRY_VOID(co_await save());
+  use_level(level);
+  parts_.env.log.info("the filesystem has a new level level={}", level);
+  co_return Result<void>();
 }
 
 Task<Result<void>> Control::save() {

@@ -73,6 +73,7 @@ class Control {
 
   Task<Result<void>> handle_heartbeat(protocol::HeartbeatRequest request);
   void extend_grants(const protocol::HeartbeatRequest& request);
+  Task<Result<void>> enter_level(Level level);
   Task<Result<void>> save();
   Task<void> save_told();
   Result<void> check_cluster(const ClusterId& cluster) const;

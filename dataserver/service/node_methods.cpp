@@ -60,7 +60,8 @@ rpc::Struct NodeMethods::identity_struct() const {
   const store::Superblock& superblock = store_.superblock();
   rpc::Struct members;
   members["program"] = "dataserver";
-  members["protocol_version"] = protocol::kProtocolVersion;
+  members["protocol_version"] = std::uint32_t{level_in_use()};
+  members["version"] = own_release().version;
   if (const std::optional<Slot> number = index()) members["index"] = *number;
   members["slot_count"] = control_.line().slot_count;
   members["generation"] = to_string(superblock.generation);

@@ -58,6 +58,7 @@ protocol::LeadReply answer_lead(store::Superblock& superblock, const protocol::L
   reply.inode_high = superblock.inode_high;
   reply.term = superblock.term_granted;
   reply.fence = superblock.fence_number;
+  if (superblock.adopted) reply.level = superblock.level;
   return reply;
 }
 

@@ -86,7 +86,8 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
     batch.add(run);
   }
   MENDFS_TRY_VOID(parts.write(batch, use));
-  for (std::size_t i = 0; i < runs.size(); ++i) MENDFS_TRY_VOID(parts.index_run(runs[i].header, batch.position(i)));
+  for (std::size_t i = 0; i < runs.size(); ++i)
+    MENDFS_TRY_VOID(parts.index_run(runs[i].header, batch.position(i), batch.meta_size(i)));
   impl_->housekeeper.on_appended(batch.size());
   return parts.log.end();
 }

@@ -342,7 +342,7 @@ Task<Result<bool>> Compactor::move_run(std::shared_ptr<File> file, FoundRecord r
     batch.add(moved);
     MENDFS_CO_TRY_VOID(parts_.write(batch, room_.use(batch.size())));
     parts_.moved_end = parts_.log.end();
-    MENDFS_CO_TRY_VOID(parts_.index_run(moved.header, batch.position(0)));
+    MENDFS_CO_TRY_VOID(parts_.index_run(moved.header, batch.position(0), batch.meta_size(0)));
   }
 }
 

@@ -33,7 +33,7 @@ Task<Result<Damage>> Damager::damage(InodeNumber inode, BlockRun block, DamageMo
 }
 
 Result<Damage> Damager::overwrite(const StoredRun& run, DamageMode mode, std::uint64_t seed) {
-  const RunOffsets offsets = run_offsets(run.kind, run.record_count, run.block_size(), run.last_size);
+  const RunOffsets offsets = run_offsets(run);
   const std::uint64_t offset =
       offset_of(run.position) + offsets.data_offset + std::uint64_t{run.skip} * run.block_size();
   MENDFS_TRY(const std::shared_ptr<File> file, parts_.log.file(segment_of(run.position)));
@@ -99,7 +99,7 @@ Task<Result<Damage>> Damager::make_stale(ClassKey key, StoredRun run) {
   RecordBatch batch;
   batch.add(older);
   MENDFS_CO_TRY_VOID(parts_.write(batch, SpaceUse::Reserve));
-  StoredRun misplaced = stored_run(older.header, batch.position(0));
+  StoredRun misplaced = stored_run(older.header, batch.position(0), batch.meta_size(0));
   misplaced.version = run.version;
   MENDFS_CO_TRY_VOID(substitute(key, run, &misplaced));
   MENDFS_CO_TRY_VOID(co_await flusher_.flush());

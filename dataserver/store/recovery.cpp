@@ -51,6 +51,7 @@ Uuid StoreRecovery::random_id() {
 Task<Result<void>> StoreRecovery::open_superblock() {
   Result<Superblock> loaded = load_superblock(parts_.env.disk);
   if (loaded) {
+    use_level(loaded->level);
     parts_.superblock = std::move(*loaded);
     const std::string& known = parts_.superblock.boot_id;
     recovery_.rebooted = known.empty() || known != parts_.env.disk.boot_id();
@@ -64,7 +65,7 @@ Task<Result<void>> StoreRecovery::open_superblock() {
                                 name, loaded.error().message)};
   }
   if (loaded.code() != ErrorCode::NotFound) co_return loaded.error();
-  parts_.superblock.level = kLevel;
+  parts_.superblock.level = level_in_use();
   const Result<std::vector<DirectoryEntry>> segments = parts_.env.disk.list(kSegmentDirectory);
   if (segments && !segments->empty()) {
     co_return Error{ErrorCode::Corruption,
@@ -378,7 +379,8 @@ Task<Result<void>> StoreRecovery::finish() {
     }
   }
   const bool is_more_here = note_ranges();
-  const bool is_upgraded = std::exchange(parts_.superblock.level, kLevel) != kLevel;
+  const bool is_upgraded = parts_.superblock.level == kFirstLevel;
+  if (is_upgraded) parts_.superblock.level = oldest_level();
   if (!recovery_.rebooted && !recovery_.index_rebuilt && !is_more_here && !is_upgraded) co_return Result<void>{};
   parts_.superblock.index_damaged = false;
   co_return co_await parts_.save_superblock();

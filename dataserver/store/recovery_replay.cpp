@@ -74,7 +74,7 @@ Task<Result<void>> StoreRecovery::replay_run(SegmentReader* reader, FoundRecord 
     writes.push_back({header->writer, run.range, run.version});
   }
   MENDFS_CO_TRY(const std::vector<StoredRun> already, live_parts(parts_, *header, record.position));
-  if (already.empty()) co_return parts_.index_run(*header, record.position);
+  if (already.empty()) co_return parts_.index_run(*header, record.position, record.prefix.meta_size);
   // The index came back from after its last flush; only the counts are older.
   parts_.segments.add_version(run);
   co_return Result<void>{};
@@ -110,7 +110,8 @@ Result<void> StoreRecovery::replay_cuts(const FoundRecord& record) {
   if (entry.is_said_by(stored)) entry.position = std::max(entry.position, record.position);
   if (!is_news && entry.position == found->position) {
     // As for runs: only the counts are older than the index.
-    if (entry.position == record.position) parts_.segments.add_live_cuts(record.position, record.size);
+    if (entry.position == record.position)
+      parts_.segments.add_live_cuts(record.position, counted_size(stored.inode, entry));
     return {};
   }
   return parts_.index_cuts(stored.inode, std::move(entry), record.position);
@@ -132,7 +133,7 @@ Result<void> StoreRecovery::replay_dead(const FoundRecord& record) {
   MENDFS_TRY(const NumberPage stored, decode_dead(record.prefix, record.head));
   MENDFS_TRY(const DeadEntry* const found, parts_.checked(parts_.cuts->dead().page_of(stored.first())));
   // As for runs: only the counts may be older than the index.
-  parts_.segments.add_live_cuts(record.position, found->position == record.position ? record.size : 0);
+  parts_.segments.add_live_cuts(record.position, found->position == record.position ? counted_size(stored) : 0);
   if (found->position >= record.position) return {};
   // A later record of a page has all that an earlier one had.
   DeadEntry entry{stored, record.position};

@@ -21,6 +21,16 @@ RecordBatch batch_of(const NumberPage& dead) {
 
 }  // namespace
 
+std::uint64_t counted_size(InodeNumber inode, const CutEntry& entry) {
+  const AtLevel fixed(kPromisedLevel);
+  return batch_of(inode, entry).size();
+}
+
+std::uint64_t counted_size(const NumberPage& dead) {
+  const AtLevel fixed(kPromisedLevel);
+  return batch_of(dead).size();
+}
+
 StoreParts::StoreParts(Env& environment, StoreOptions given, std::uint64_t disk_size)
     : env(environment),
       options(std::move(given)),
@@ -126,9 +136,9 @@ void StoreParts::measure_index() {
   space.set_index_size(size);
 }
 
-Result<void> StoreParts::index_run(const RunHeader& header, Position position) {
+Result<void> StoreParts::index_run(const RunHeader& header, Position position, std::size_t meta_size) {
   const ClassKey key = class_of(header.inode, header.blocks);
-  StoredRun run = stored_run(header, position);
+  StoredRun run = stored_run(header, position, meta_size);
   segments.add_version(run);
   MENDFS_TRY(const CutEntry* const cut, checked(cuts->get(header.inode)));
   const std::uint32_t count = count_before(key, run, cut->limit_for(run.cut));
@@ -146,7 +156,7 @@ Result<void> StoreParts::release_old_cuts(InodeNumber inode) {
 }
 
 void StoreParts::release_cuts(InodeNumber inode, const CutEntry& entry) {
-  if (entry.position != 0) segments.remove_live_cuts(entry.position, batch_of(inode, entry).size());
+  if (entry.position != 0) segments.remove_live_cuts(entry.position, counted_size(inode, entry));
 }
 
 Result<void> StoreParts::write_cuts(InodeNumber inode, CutEntry entry) {
@@ -158,7 +168,7 @@ Result<void> StoreParts::write_cuts(InodeNumber inode, CutEntry entry) {
 
 Result<void> StoreParts::index_cuts(InodeNumber inode, CutEntry entry, Position position) {
   MENDFS_TRY_VOID(release_old_cuts(inode));
-  if (entry.position != 0) segments.add_live_cuts(entry.position, batch_of(inode, entry).size());
+  if (entry.position != 0) segments.add_live_cuts(entry.position, counted_size(inode, entry));
   // The end of the log that the key-value store has seen must not go back.
   MENDFS_TRY_VOID(complete_index());
   return checked(cuts->put(inode, std::move(entry), advance_index_end(position)));
@@ -188,8 +198,8 @@ Result<void> StoreParts::write_dead(NumberPage numbers) {
 
 Result<void> StoreParts::index_dead(DeadEntry entry, Position position) {
   MENDFS_TRY(const DeadEntry* const old, checked(cuts->dead().page_of(entry.numbers.first())));
-  if (old->position != 0) segments.remove_live_cuts(old->position, batch_of(old->numbers).size());
-  if (entry.position != 0) segments.add_live_cuts(entry.position, batch_of(entry.numbers).size());
+  if (old->position != 0) segments.remove_live_cuts(old->position, counted_size(old->numbers));
+  if (entry.position != 0) segments.add_live_cuts(entry.position, counted_size(entry.numbers));
   MENDFS_TRY_VOID(complete_index());
   return checked(cuts->put_dead(std::move(entry), advance_index_end(position)));
 }

@@ -28,6 +28,11 @@ namespace mendfs::store {
 
 constexpr const char* kIndexName = "index";
 
+/// What a record counts for in its segment. It is the same at each level: a record may be written at one, and released
+/// at the next.
+std::uint64_t counted_size(InodeNumber inode, const CutEntry& entry);
+std::uint64_t counted_size(const NumberPage& dead);
+
 /// Saved with each index flush: everything before `position` is durable and in the index.
 struct Checkpoint {
   Generation generation;
@@ -69,7 +74,7 @@ struct StoreParts {
   /// Tells `space` what the index takes.
   void measure_index();
   /// Makes a written run current where it prevails and no cut hides it.
-  Result<void> index_run(const RunHeader& header, Position position);
+  Result<void> index_run(const RunHeader& header, Position position, std::size_t meta_size);
   /// Writes what is known of a file's cuts now, in a record of its own.
   Result<void> write_cuts(InodeNumber inode, CutEntry entry);
   /// Replaces a file's cuts, because of the record at `position`.

@@ -83,6 +83,11 @@ void ioctl_on_folder(fuse_req_t request, fuse_ino_t inode, unsigned command, con
   }
   std::uint32_t size = 0;
   std::memcpy(&size, in, sizeof size);
+  if (size == 0) {
+    const std::string framed = pack(protocol::pack_answer(protocol::FolderReply()));
+    fuse_reply_ioctl(request, 0, framed.data(), framed.size());
+    return;
+  }
   const std::string_view bytes(static_cast<const char*>(in), in_size);
   Result<protocol::FolderRequest> asked = unpack<protocol::FolderRequest>(bytes.substr(sizeof size, size));
   if (!asked.ok()) {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/release.h"
 #include "cli/settings_file.h"
 #include "env/addresses.h"
 
@@ -68,7 +69,7 @@ class ConfigReader : public CLI::ConfigTOML {
 
 CommandLine::CommandLine(std::string program, const std::string& description)
     : program_(std::move(program)), app_(description, program_) {
-  app_.set_version_flag("--version", program_ + " " + MENDFS_VERSION, "Print the version and end");
+  app_.set_version_flag("--version", program_ + " " + own_release().version, "Print the version and end");
   app_.set_help_flag("-h,--help", "Print this help and end");
   app_.set_config("--config", "", "Read options from this file: NAME = VALUE, a line each")->type_name("FILE");
   accept_config([](const std::string&) { return std::optional<Options>(); });

@@ -33,6 +33,7 @@ void add_simulate(CLI::App& app, Choice& choice);
 void add_meta(CLI::App& app, Choice& choice);
 void add_checkpoint(CLI::App& app, Choice& choice);
 void add_checkpoint_file(CLI::App& group, Choice& choice);  // export, verify
+void add_upgrade(CLI::App& app, Choice& choice);
 void add_user(CLI::App& app, Choice& choice);
 
 inline void add_commands(CLI::App& app, Choice& choice) {
@@ -71,6 +72,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_server_replace(server, choice);
   add_meta(app, choice);
   add_checkpoint(app, choice);
+  add_upgrade(app, choice);
   add_user(app, choice);
   CLI::App& key = *app.add_subcommand("key", "The key that all hosts of a filesystem share");
   key.require_subcommand(1);

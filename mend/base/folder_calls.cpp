@@ -41,9 +41,8 @@ Result<std::vector<std::filesystem::path>> tops_for(const std::filesystem::path&
   return tops;
 }
 
-Result<FolderReply> ask_at(int folder, const FolderRequest& request) {
+Result<FolderReply> ask_at(int folder, const std::string& packed) {
   const auto message = std::make_unique<protocol::FolderIoctl>();
-  const std::string packed = pack(request);
   if (packed.size() > message->bytes.size()) return Error{ErrorCode::NameTooLong, "the path is too long"};
   message->size = static_cast<std::uint32_t>(packed.copy(message->bytes.data(), packed.size()));
   if (::ioctl(folder, protocol::kFolderIoctl, message.get()) == 0)
@@ -64,7 +63,8 @@ Result<FolderReply> ask_through_mount(const std::string& typed, FolderRequest re
     const int folder = ::open(top.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0) continue;
     request.path = path.lexically_relative(top).string();
-    Result<FolderReply> reply = ask_at(folder, request);
+    if (level_in_use() < newest_level()) (void)ask_at(folder, "");
+    Result<FolderReply> reply = ask_at(folder, pack(request));
     ::close(folder);
     return reply;
   }
@@ -72,6 +72,7 @@ Result<FolderReply> ask_through_mount(const std::string& typed, FolderRequest re
 }
 
 Task<Result<FolderReply>> ask_metaserver(Servers* servers, FolderRequest request) {
+  co_await servers->learn_level();
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(rpc::Bytes{pack(request)});
   const Duration timeout = request.only_reads() ? Servers::kChangeTimeout : protocol::kFolderChangeWaitMax;

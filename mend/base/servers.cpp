@@ -87,6 +87,7 @@ Task<Result<rpc::Value>> Servers::call(Address server, std::string method, std::
 Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vector<rpc::Value> parameters,
                                                   Duration timeout) {
   const protocol::Search search = co_await metaservers_.find_leader(loop_.now() + kAskTimeout);
+  use_level(metaservers_.level());
   std::vector<Address> able{metaservers_.leader()};
   Election election;
   if (search == protocol::Search::NoLeader) {
@@ -117,6 +118,12 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
   const bool may_be_done = answer.code() == ErrorCode::OutcomeUnknown;
   co_return Error{may_be_done ? ErrorCode::OutcomeUnknown : ErrorCode::Unavailable,
                   fmt::format("no metaserver: {} ({})", answer.error().message, source_)};
+}
+
+Task<void> Servers::learn_level() {
+  if (level_in_use() == newest_level()) co_return;
+  (void)co_await metaservers_.find_leader(loop_.now() + kAskTimeout);
+  use_level(metaservers_.level());
 }
 
 Task<Result<rpc::Value>> Servers::ask(std::string method, std::vector<rpc::Value> parameters) {

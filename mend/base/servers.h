@@ -25,6 +25,8 @@ class Servers {
   std::string metaserver() const;
   Loop& loop() { return loop_; }
 
+  /// Before a request is packed. Any call to the metaserver does the same.
+  Task<void> learn_level();
   /// Asks the metaserver that leads what it knows, which takes a moment. Unavailable: nobody answers. Refused: it
   /// answers no, and says why. NotSupported: it is of an older version, which lacks the method.
   Task<Result<rpc::Value>> ask(std::string method, std::vector<rpc::Value> parameters = {});

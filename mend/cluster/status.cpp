@@ -63,6 +63,11 @@ Task<Result<rpc::Struct>> ask_status(Servers* servers) {
   if (Result<rpc::Value> group = co_await servers->ask("meta.status"); group.ok())
     (*status)["group"] = std::move(*group);
   remember_group(part_of(*status, "group"));
+  // Otherwise the verdict is reason enough to restart no host.
+  if (trouble_in(*status).empty()) {
+    if (Result<rpc::Value> upgrade = co_await servers->ask("upgrade.status"); upgrade.ok())
+      (*status)["upgrade"] = std::move(*upgrade);
+  }
   co_return std::move(*status);
 }
 

@@ -10,6 +10,7 @@
 #include "mend/base/answer.h"
 #include "mend/cluster/host_text.h"
 #include "mend/cluster/meta_text.h"
+#include "mend/cluster/upgrade.h"
 #include "mend/files/folder_text.h"
 #include "protocol/common/full_disk.h"
 
@@ -181,6 +182,7 @@ std::string describe(const std::string& metaserver, const rpc::Struct& status) {
     lines += fmt::format("once given up as lost: the placement groups {}\n", fmt::join(ranges, ", "));
   }
   lines += describe_trash_reach(part_of(status, "trash"), number(status, "time_ns"));
+  lines += describe_upgrade_briefly(part_of(status, "upgrade"));
   // Gateways have no mountpoint, and neither has the metaserver, which moves files that follow "mend set".
   for (const rpc::Struct& session : structs(status, "sessions")) {
     const std::string client = text(session, "client");

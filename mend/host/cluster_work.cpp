@@ -83,6 +83,7 @@ Task<Result<void>> call_as_mount(Servers* servers, Request request) {
 
 /// The first session makes the filesystem. Its root folder is root's.
 Task<Result<void>> create_filesystem(Servers* servers, std::vector<Address> dataservers) {
+  co_await servers->learn_level();
   protocol::OpenSessionRequest opening;
   MENDFS_CO_TRY(const SharedSecret random, random_secret(sizeof opening.call.session));
   std::memcpy(static_cast<void*>(&opening.call.session), random.bytes.data(), random.bytes.size());

@@ -1,7 +1,5 @@
 #include "metaserver/api/mount_calls.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -16,6 +14,8 @@ namespace mendfs::metaserver {
 using namespace protocol;
 
 namespace {
+
+constexpr std::size_t kVersionSizeMax = 64;
 
 /// A quota within those that `reply` tells of.
 void limit_by_quota(StatFsReply& reply, const FolderRecord& folder) {
@@ -36,17 +36,17 @@ void limit_by_quota(StatFsReply& reply, const FolderRecord& folder) {
 }  // namespace
 
 Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest request) {
-  if (request.protocol_version != kProtocolVersion)
-    co_return Error{ErrorCode::Refused,
-                    fmt::format("this metaserver speaks protocol version {}, the mount {}: use programs "
-                                "of one version",
-                                kProtocolVersion, request.protocol_version)};
+  if (request.level < kPromisedLevel) request.release = {};
+  if (request.release.version.size() > kVersionSizeMax) co_return Error{ErrorCode::Malformed, "a version is too long"};
+  MENDFS_CO_TRY_VOID(check_release("this client", request.release, names_.level()));
+  if (request.level < names_.level()) co_return Error{ErrorCode::Unavailable, "the filesystem has a higher level"};
   if (request.call.session.is_zero()) co_return Error{ErrorCode::Malformed, "a session has an id that is not zero"};
   if (request.client_name.size() > kPathSizeMax) co_return Error{ErrorCode::Malformed, "a client's name is too long"};
   ClusterCreator::FirstMount first{
       .addresses = std::move(request.addresses), .root_uid = request.root_uid, .root_gid = request.root_gid};
   MENDFS_CO_TRY_VOID(co_await creator_.ensure_cluster(std::move(first)));
-  MENDFS_CO_TRY_VOID(co_await sessions_.open(request.call.session, std::move(request.client_name), request.follows));
+  MENDFS_CO_TRY_VOID(co_await sessions_.open(request.call.session, std::move(request.client_name), request.follows,
+                                             std::move(request.release)));
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, submitter_.checked(names_.cluster()));
   MENDFS_ASSERT(cluster.has_value());
   OpenSessionRequest::Answer answer;
@@ -73,6 +73,8 @@ Result<StatFsReply> MountCalls::stat_fs(const StatFsRequest& request) {
 }
 
 Result<RenewRequest::Answer> MountCalls::renew(const RenewRequest& request) {
+  MENDFS_TRY(const Release release, submitter_.checked(names_.release_of(request.call.session)));
+  if (release.newest < names_.level()) return check_release("this client", release, names_.level()).error();
   RenewRequest::Answer answer;
   const Duration left = sessions_.lease_left(request.call.session);
   MENDFS_TRY(answer.unlinked, sessions_.renew(request.call.session, request.not_open));

@@ -48,8 +48,8 @@ InodeNumber answered_inode(const Command::Body& body) {
 }  // namespace
 
 bool must_be_durable_first(const Command::Body& body) {
-  if (is_one_of<StartEpoch, BeginEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, MoveSlot,
-                FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
+  if (is_one_of<StartEpoch, BeginEpoch, RaiseLevel, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration,
+                DeclareLost, MoveSlot, FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
     return true;
   // Seals, and what becomes of layers.
   if (is_one_of<ThawFile, TidyLayer, EndMerge, TakePlace, protocol::CloneRequest, TakeSnapshot>(body)) return true;
@@ -89,6 +89,14 @@ Task<Result<Outcome>> Submitter::submit_durable(Command::Body body) {
   co_return outcome;
 }
 
+Task<Result<void>> Submitter::raise_level(Level level) {
+  if (level <= member_.names().level()) co_return Result<void>();
+  if (level > newest_level()) co_return too_new("the filesystem", level);
+  Command::Body body = RaiseLevel{level};
+  const Result<Outcome> outcome = co_await submit_durable(std::move(body));
+  co_return refusal_of(outcome);
+}
+
 Task<Result<void>> Submitter::sync(LogIndex index) {
   if (failure()) co_return unavailable();
   const Result<void> synced = co_await member_.sync(index);
@@ -120,8 +128,14 @@ bool Submitter::may_propose() const {
 }
 
 Submitter::Batch Submitter::take_batch() {
+  const AtLevel of_state(member_.names().level());
   Batch batch;
   while (!queue_.empty() && batch.answers.size() < kBatchCountMax) {
+    if (since_of(queue_.front().body) > level_in_use()) {
+      queue_.front().answer.set(Error{ErrorCode::NotSupported, "this works only after `mend upgrade finish`"});
+      queue_.pop_front();
+      continue;
+    }
     Command command{.time = loop_.wall_now(), .epoch = epoch_, .body = std::move(queue_.front().body)};
     std::string entry = encode(command);
     if (entry.size() > kCommandSizeMax) {

@@ -47,6 +47,8 @@ class Submitter final : private Member::Listener {
   Task<Result<Outcome>> submit(Command::Body body);
   /// The same, and it survives a power cut.
   Task<Result<Outcome>> submit_durable(Command::Body body);
+  /// The filesystem has this level at least from now on, for good. Refused: this program does not know it.
+  Task<Result<void>> raise_level(Level level);
   /// Waits until entries up to `index` survive a power cut.
   Task<Result<void>> sync(LogIndex index);
 

@@ -104,6 +104,7 @@ Task<Result<Value>> GroupMethods::members(Parameters) {
   out["leads"] = is_serving_();
   out["leader"] = "";
   out["epoch"] = std::to_string(epoch);
+  out["level"] = std::uint32_t{level_in_use()};
   out["cluster"] = cluster ? to_string(cluster->cluster) : std::string();
   Array members;
   if (const raft::Replica* replica = member_.replica()) {
@@ -222,6 +223,7 @@ Task<Result<Value>> GroupMethods::add_member(Parameters parameters) {
                     fmt::format("the metaserver at {} has a filesystem of its own: start it with --join in an empty "
                                 "directory",
                                 address)};
+  MENDFS_CO_TRY_VOID(check_release("the metaserver at " + address, met.release, level_in_use()));
   // The others will call it by the name that it has given itself.
   MENDFS_CO_TRY(const raft::Introduction again, co_await meet(met.address));
   if (again.id != met.id)

@@ -104,8 +104,9 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
     changed_.notify_all();
   }
   MENDFS_TRY(auto applied, apply_entry(names(), index, entry));
-  // So the state shrinks too, and a restart does not replay the deletions.
-  if (applied && is_one_of<EndCensus>(applied->first.body)) bytes_since_save_ += options_.checkpoint_bytes;
+  use_level(names().level());
+  // So the state shrinks too, and a restart does not replay the deletions. And it finds the new level at once.
+  if (applied && is_one_of<EndCensus, RaiseLevel>(applied->first.body)) bytes_since_save_ += options_.checkpoint_bytes;
   if (applied && listener_ != nullptr)
     listener_->on_applied({entry.term, index}, applied->first, std::move(applied->second));
   return names().commit_if_due();
@@ -207,6 +208,7 @@ Task<Result<void>> Member::install(raft::SnapshotMark mark) {
   while (listener_ != nullptr || is_saving_ || is_copying_) (void)co_await idle_.next();
   is_installing_ = false;
   MENDFS_CO_TRY_VOID(state_.install());
+  use_level(names().level());
   member_count_ = mark.configuration.members.size();
   if (applied() == mark.last.index) co_return Result<void>();
   co_return Error{ErrorCode::Corruption, fmt::format("another metaserver sent the state as of change {} instead of {}",
@@ -221,6 +223,8 @@ Result<raft::Raft::SnapshotPiece> Member::read_piece(const raft::PieceWanted& wa
 
 void Member::receive(raft::Message message) {
   is_called_ = true;
+  // What it says is stored before the entry with the new level is applied.
+  if (store_ && message.to == store_->id()) use_level(message.level);
   if (replica_ && !failure_) replica_->receive(std::move(message));
 }
 

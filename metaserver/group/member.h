@@ -77,6 +77,8 @@ class Member final : private raft::StateMachine {
   Peers& peers() { return peers_; }
 
   Namespace& names() { return state_.names(); }
+  /// Refused: this program is too new for the level of names().
+  Result<void> check_level();
   /// For a new leader: keeps nothing in memory that an earlier one has left there.
   Result<void> renew_names() { return state_.renew(); }
   /// The names as they are if all entries of the log count. For reading, before the next wait. Requires: replica().

@@ -34,6 +34,8 @@ Task<Result<void>> Member::open() {
   raft::MemberStore::World store_world{.disk = env_.disk, .random = env_.random, .log = *log_};
   MENDFS_CO_TRY(store_, co_await raft::MemberStore::open(store_world, options_.place));
   MENDFS_CO_TRY_VOID(state_.open(std::max(store_->base(), log_->first() - 1)));
+  MENDFS_CO_TRY_VOID(check_level());
+  use_level(names().level());
   if (applied() > log_->accepted())
     co_return Error{
         ErrorCode::Corruption,
@@ -45,6 +47,12 @@ Task<Result<void>> Member::open() {
     MENDFS_CO_TRY_VOID(co_await note_restored(env_.disk, restored));
   }
   co_return co_await enter_group();
+}
+
+Result<void> Member::check_level() {
+  // A checkpoint may be of any age: the dataservers know the level.
+  if (names().level() == kFirstLevel || restored_over_ > 0) return {};
+  return check_release("this metaserver", own_release(), names().level());
 }
 
 Task<Result<void>> Member::enter_group() {
@@ -99,6 +107,7 @@ Task<std::optional<raft::Introduction>> Member::ask(std::string address) {
 raft::Introduction Member::introduce() const {
   raft::Introduction self{
       .id = store_->id(), .address = options_.self, .group = store_->group(), .addresses = options_.founders};
+  self.release = own_release();
   if (const auto former = store_->former()) self.former = former->id;
   if (!replica_) return self;
   self.last = replica_->last();

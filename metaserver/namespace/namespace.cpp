@@ -61,7 +61,9 @@ Result<void> Namespace::load() {
   if (version && *version != kStateVersion)
     return Error{ErrorCode::Corruption, "the metadata store was written by another version of the metaserver"};
   MENDFS_TRY(const Counters counters, load_counters(state_));
-  if (counters.level > kLevel) return Error{ErrorCode::Corruption, too_new("the metadata", counters.level).message};
+  if (counters.level > newest_level())
+    return Error{ErrorCode::Corruption, too_new("the metadata", counters.level).message};
+  level_ = counters.level;
   MENDFS_TRY(const std::optional<std::uint64_t> applied, state_.get_record<std::uint64_t>(keys::applied()));
   applied_index_ = applied.value_or(0);
   if (!version) {
@@ -79,8 +81,14 @@ Result<std::optional<Outcome>> Namespace::remembered(const protocol::CallHeader&
 
 Result<Outcome> Namespace::apply(std::uint64_t index, const Command& command) {
   MENDFS_ASSERT(index == applied_index_ + 1);
+  const AtLevel of_state(level_);
   Result<Outcome> outcome = apply_once(index, command);
-  if (outcome.ok()) applied_index_ = index;
+  if (!outcome.ok()) return outcome;
+  applied_index_ = index;
+  if (is_one_of<BeginEpoch, RaiseLevel>(command.body)) {
+    MENDFS_TRY(const Counters counters, load_counters(state_));
+    level_ = counters.level;
+  }
   return outcome;
 }
 

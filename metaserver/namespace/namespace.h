@@ -75,6 +75,7 @@ struct PendingRecovery {
 struct OpenSessionInfo {
   SessionId session;
   std::string client_name;
+  Release release = {};
 };
 
 struct LeftOpenInfo {
@@ -105,6 +106,8 @@ class Namespace {
   Result<void> load();
   /// Of the last command applied, committed or not.
   std::uint64_t applied_index() const { return applied_index_; }
+  /// The filesystem's, as of that command. The next one is applied at this level, however new the program is.
+  Level level() const { return level_; }
 
   /// Requires: index == applied_index() + 1.
   Result<Outcome> apply(std::uint64_t index, const Command& command);
@@ -166,6 +169,8 @@ class Namespace {
   // Sessions.
   Result<std::vector<OpenSessionInfo>> open_sessions();
   Result<bool> is_open(const SessionId& session);
+  /// Refused: the session is not open.
+  Result<Release> release_of(const SessionId& session);
   /// Of lapsed sessions: files without a name that are kept for them.
   Result<std::vector<LeftOpenInfo>> left_open();
   /// Fences above `number`, in order.
@@ -304,6 +309,7 @@ class Namespace {
   std::shared_ptr<const HolderTable> lists_;
   std::optional<std::map<Slot, LeavingRecord>> leaving_;
   std::uint64_t applied_index_ = 0;
+  Level level_ = kFirstLevel;
 };
 
 }  // namespace mendfs::metaserver

@@ -247,12 +247,17 @@ Result<std::vector<OpenSessionInfo>> Namespace::open_sessions() {
     if (!readable) return false;
     if (record->fence == 0) {
       const SessionId id{keys::big_endian_at(key, 1), keys::big_endian_at(key, 9)};
-      sessions.push_back({id, std::move(record->client_name)});
+      sessions.push_back({id, std::move(record->client_name), std::move(record->release)});
     }
     return true;
   }));
   if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a session that cannot be read"};
   return sessions;
+}
+
+Result<Release> Namespace::release_of(const SessionId& session) {
+  MENDFS_TRY(SessionRecord record, load_open_session(state_, session));
+  return std::move(record.release);
 }
 
 Result<bool> Namespace::is_open(const SessionId& session) {

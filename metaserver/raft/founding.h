@@ -23,6 +23,7 @@ struct Introduction {
   EntryId last = {};                        // of its log
   std::vector<Member> members = {};         // as its log has them
   bool hears_leader = false;                // or leads
+  Release release = {};
   template <class V>
   void fields(V& v) {
     v("id", id);
@@ -33,6 +34,7 @@ struct Introduction {
     v.since(17, "last", last);
     v.since(17, "members", members);
     v.since(17, "hears_leader", hears_leader);
+    v.since(17, "release", release);
   }
 };
 

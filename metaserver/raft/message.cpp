@@ -31,7 +31,7 @@ bool are_possible(const AppendRequest& request, Term term) {
 
 std::string encode(const Message& message) {
   Packer packer;
-  packer.put(kLevel);
+  packer.put(level_in_use());
   packer.put(static_cast<std::uint8_t>(message.body.index()));
   packer.put(message.group);
   packer.put(message.from);
@@ -47,12 +47,14 @@ Result<Message> decode_message(std::string_view bytes) {
   std::uint8_t tag = 0;
   Message message;
   if (unpacker.ok()) unpacker.get(level);
-  // Level 16 has a 1 here. Members of two levels would apply one log in two ways.
-  if (!bytes.empty() && level != kLevel)
+  if (level > newest_level()) return too_new("the filesystem", level);
+  // Level 16 has a 1 here. It would apply the log in another way.
+  if (!bytes.empty() && level < kPromisedLevel)
     return Error{ErrorCode::Refused,
                  fmt::format("the other metaserver is of level {} and this one of level {}: install the same version "
                              "of mendfs on all metaservers, and restart them",
-                             std::max(level, kFirstLevel), kLevel)};
+                             kFirstLevel, level_in_use())};
+  message.level = level;
   unpacker.get(tag);
   unpacker.get(message.group);
   unpacker.get(message.from);

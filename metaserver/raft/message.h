@@ -126,10 +126,12 @@ struct Message {
   MemberId to = {};
   Term term = 0;  // of the sender; of a trial and its consent: the one that is tried
   Body body = {};
+  Level level = 0;  // in use at the sender; only a decoded message has it
 };
 
 std::string encode(const Message& message);
-/// Refused: the sender is of another level. Malformed: cut short, or with entries that nobody could have sent.
+/// Refused: the sender uses a level that this program does not. Malformed: cut short, or with entries that nobody could
+/// have sent.
 Result<Message> decode_message(std::string_view bytes);
 
 }  // namespace mendfs::raft

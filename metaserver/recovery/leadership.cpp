@@ -165,6 +165,10 @@ Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cl
     Result<protocol::LeadReply> reply = co_await calls_.call<protocol::LeadRequest>(slot, std::move(copy), wait);
     if (!reply.ok()) co_return std::nullopt;
     answer = std::move(*reply);
+    // This metadata is older than the last upgrade.
+    const Result<void> raised = co_await submitter_.raise_level(answer->level);
+    if (raised.code() == ErrorCode::Refused) submitter_.fail(raised.error());
+    if (!raised.ok()) co_return std::nullopt;
     refused_groups_.insert(answer->refused_groups.begin(), answer->refused_groups.end());
     if (answer->is_obeyed || answer->is_calling || is_refused(member_.group())) break;
     // It was away when its group was given up, and with it all that only that group knew.

@@ -93,6 +93,7 @@ Task<Result<std::set<Slot>>> take_newer_ring(Env& env, Submitter& submitter, Clu
   if (!known) co_return std::set<Slot>();
   RingSurvey survey = co_await survey_ring(env, *known, wanted, std::move(named));
   MENDFS_CO_TRY_VOID(survey.has_enough);
+  for (const RingAnswer& answer : survey.answers) MENDFS_CO_TRY_VOID(co_await submitter.raise_level(answer.ring.level));
   NewerRing& newer = survey.newer;
   if (!newer.is_news) co_return std::move(newer.present);
   env.log.warn("the dataservers know better who holds what ranges={} stores={} dataservers={}", newer.news.lists.size(),

@@ -13,6 +13,7 @@
 #include "metaserver/api/path_finder.h"
 #include "metaserver/api/ring_methods.h"
 #include "metaserver/api/server_methods.h"
+#include "metaserver/api/upgrade_methods.h"
 #include "metaserver/api/user_methods.h"
 #include "metaserver/census/census_keeper.h"
 #include "metaserver/cluster/cut_teller.h"
@@ -116,6 +117,7 @@ struct LeaderService::Parts {
         server_methods(names, submitter, read_only, servers, redundancy, follower),
         export_methods(env, member),
         load_methods(env, names, map, sessions),
+        upgrade_methods(env.loop, member, submitter, read_only, map, heartbeats, health),
         user_methods(env.loop, names, submitter, feed, read_only),
         lock_methods(env.loop, names, submitter, locks, delegations, paths) {
     methods.measure(env.loop);
@@ -128,6 +130,7 @@ struct LeaderService::Parts {
     server_methods.add_to(methods);
     export_methods.add_to(methods);
     load_methods.add_to(methods);
+    upgrade_methods.add_to(methods);
     user_methods.add_to(methods);
     lock_methods.add_to(methods);
     paths.add_to(methods);
@@ -181,6 +184,7 @@ struct LeaderService::Parts {
   ServerMethods server_methods;
   ExportMethods export_methods;
   LoadMethods load_methods;
+  UpgradeMethods upgrade_methods;
   UserMethods user_methods;
   LockMethods lock_methods;
   rpc::MethodTable methods;
@@ -256,9 +260,13 @@ Task<Result<void>> LeaderService::begin_epoch() {
   incarnation.start = {env_.random.next(), env_.random.next()};
   parts_->submitter.set_epoch(incarnation.epoch);
   parts_->feed.begin(incarnation.epoch, member_.applied());
+  MENDFS_CO_TRY_VOID(member_.check_level());
+  // Only a new filesystem and one from before the promise get their level without `mend upgrade finish`.
+  Level level = parts_->names.level();
+  if (level == kFirstLevel) level = last_epoch == 0 ? newest_level() : oldest_level();
   // Only a metaserver that is alone answers before it syncs.
   const bool is_log_whole = !member_.is_alone() && member_.restored_over() == 0;
-  Command::Body body = BeginEpoch{.start = incarnation.start, .level = kLevel, .is_log_whole = is_log_whole};
+  Command::Body body = BeginEpoch{.start = incarnation.start, .level = level, .is_log_whole = is_log_whole};
   const Result<Outcome> begun = co_await parts_->submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(begun));
   MENDFS_CO_TRY_VOID(parts_->stale.load());

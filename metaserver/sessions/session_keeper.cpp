@@ -43,9 +43,10 @@ void SessionKeeper::start() {
   scope_.spawn(run());
 }
 
-Task<Result<void>> SessionKeeper::open(SessionId session, std::string client_name, SessionId follows) {
+Task<Result<void>> SessionKeeper::open(SessionId session, std::string client_name, SessionId follows, Release release) {
   MENDFS_ASSERT(!session.is_zero());  // zero stands for the metaserver itself
-  Command::Body body = OpenSession{.session = session, .client_name = std::move(client_name), .follows = follows};
+  Command::Body body = OpenSession{
+      .session = session, .client_name = std::move(client_name), .follows = follows, .release = std::move(release)};
   const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   leases_.open(session, env_.loop.now());

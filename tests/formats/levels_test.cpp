@@ -87,13 +87,49 @@ TEST_CASE("what a newer version has packed is refused with a sentence", "[levels
   CHECK(decode_command(level_mark(kNextLevel) + encode(Command{})).code() == ErrorCode::Refused);
 }
 
-TEST_CASE("metaservers of different levels refuse each other", "[levels]") {
+TEST_CASE("a metaserver refuses a level that it does not work at", "[levels]") {
   std::string message = raft::encode(raft::Message{});
   REQUIRE(raft::decode_message(message).ok());
   message[0] = GENERATE(char{1}, char{kNextLevel});
   const Result<raft::Message> refused = raft::decode_message(message);
   REQUIRE(refused.code() == ErrorCode::Refused);
-  CHECK_THAT(refused.error().message, Contains("the same version of mendfs on all metaservers"));
+  CHECK_THAT(refused.error().message, Contains(message[0] == 1 ? "the same version" : "install the newer version"));
+}
+
+TEST_CASE("the next release packs what this one can read, until the filesystem has its level", "[levels]") {
+  const Drawing drawing{{{1, 2, 3}}};
+  const std::string of_this = pack(drawing);
+  std::string of_next;
+  {
+    ProgramLevels next{.newest = kNextLevel};
+    const WithLevels levels(next);
+    use_level(kLevel);
+    CHECK(pack(drawing) == of_this);
+    use_level(kNextLevel + 1);
+    CHECK(level_in_use() == kLevel);
+    use_level(kNextLevel);
+    of_next = pack(drawing);
+    CHECK(level_of_packed(of_next) == kNextLevel);
+    CHECK(*unpack<Drawing>(of_next) == drawing);
+    CHECK(*unpack<Drawing>(of_this) == drawing);
+  }
+  CHECK(unpack<Drawing>(of_next).code() == ErrorCode::Refused);
+}
+
+TEST_CASE_METHOD(NamespaceFixture, "a command is applied at the level of the state, whatever the program has heard",
+                 "[levels]") {
+  ProgramLevels next{.newest = kNextLevel, .in_use = kNextLevel};
+  const WithLevels levels(next);
+  const auto level_of_new_inode = [&](const std::string& name) {
+    const InodeNumber inode = file(kRootInode, name);
+    REQUIRE(names->commit().ok());
+    return level_of_packed(**kv->get(keys::inode(inode)));
+  };
+  CHECK(level_of_new_inode("before") <= kLevel);
+  REQUIRE(apply(RaiseLevel{kNextLevel}).code == ErrorCode::Ok);
+  REQUIRE(apply(RaiseLevel{kLevel}).code == ErrorCode::Ok);
+  CHECK(level_of_new_inode("after") == kNextLevel);
+  CHECK(names->lookup(kRootInode, "before").ok());
 }
 
 TEST_CASE("a store of a newer level is refused, and not taken for damaged", "[levels]") {

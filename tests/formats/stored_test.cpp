@@ -58,6 +58,15 @@ class KeptBytes {
     }
   }
 
+  /// A command of a level after the promise must say so, or it would be logged for members that cannot read it.
+  template <class Kind>
+  void check_command(const std::string& name) {
+    check<Kind>(name);
+    INFO(name << " needs kSince");
+    if (!kept_[name].empty())
+      CHECK(metaserver::since_of<Kind>() == std::max(kept_[name].begin()->first, kPromisedLevel));
+  }
+
   /// A struct that was stored once must stay readable.
   void check_that_none_is_left_out() const {
     for (const auto& [name, levels] : kept_) {
@@ -73,7 +82,8 @@ class KeptBytes {
 
 template <std::size_t... kTags>
 void check_commands(KeptBytes& kept, std::index_sequence<kTags...> /*tags*/) {
-  (kept.check<std::variant_alternative_t<kTags, metaserver::Command::Kinds>>(fmt::format("command-{}", kTags)), ...);
+  (kept.check_command<std::variant_alternative_t<kTags, metaserver::Command::Kinds>>(fmt::format("command-{}", kTags)),
+   ...);
 }
 
 void check_metaserver(KeptBytes& kept) {

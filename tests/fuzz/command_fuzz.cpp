@@ -27,7 +27,8 @@ void apply_to_fresh_namespace(const Command& command) {
        {Command{0, 1, StartEpoch{}}, Command{0, 1, cluster}, Command{0, 1, OpenSession{session, ""}}})
     MENDFS_ASSERT(names.apply(++index, before).ok());
   const auto* begun = std::get_if<BeginEpoch>(&command.body);
-  const bool is_too_new = begun != nullptr && begun->level > kLevel;
+  const auto* raised = std::get_if<RaiseLevel>(&command.body);
+  const bool is_too_new = (begun != nullptr && begun->level > kLevel) || (raised != nullptr && raised->level > kLevel);
   MENDFS_ASSERT(names.apply(++index, command).ok() != is_too_new);
   MENDFS_ASSERT(names.commit().ok());
 }

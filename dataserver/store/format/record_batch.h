@@ -24,6 +24,7 @@ class RecordBatch {
   std::vector<ByteView> encode(Position base);
   /// After encode(): of the record that was added as number `index`.
   Position position(std::size_t index) const { return base_ + entries_[index].offset; }
+  std::size_t meta_size(std::size_t index) const { return entries_[index].meta.size(); }
 
  private:
   struct Entry {

@@ -77,7 +77,7 @@ bool head_is_intact(const RecordPrefix& prefix, ByteView head) {
 }
 
 Result<RunHeader> decode_run(const RecordPrefix& prefix, ByteView head) {
-  if (prefix.type != RecordType::Run || prefix.meta_size != kRunMetaSize)
+  if (prefix.type != RecordType::Run || prefix.meta_size < kRunMetaSize)
     return Error{ErrorCode::Corruption, "a record that is no run"};
   MENDFS_TRY(const RunHeader header, decode_meta<RunHeader>(prefix, head));
   if (Result<void> sound = check_run(header, prefix.digest_count); !sound)
@@ -97,9 +97,10 @@ bool digests_are_intact(const RecordPrefix& prefix, std::span<const Digest> dige
   return digests.size() == prefix.digest_count && digests_checksum(digests) == prefix.digests_checksum;
 }
 
-RunOffsets run_offsets(RunKind kind, std::uint32_t block_count, std::uint32_t block_size, std::uint32_t last_size) {
+RunOffsets run_offsets(RunKind kind, std::uint32_t block_count, std::uint32_t block_size, std::uint32_t last_size,
+                       std::size_t meta_size) {
   RecordPrefix prefix;
-  prefix.meta_size = kRunMetaSize;
+  prefix.meta_size = static_cast<std::uint32_t>(meta_size);
   if (kind == RunKind::Data) {
     prefix.digest_count = block_count;
     prefix.data_size = (block_count - 1) * block_size + last_size;

@@ -23,7 +23,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <vector>
 
 #include "base/buffer.h"
@@ -50,7 +49,7 @@ constexpr std::uint32_t kRecordMagic = 0x6365524d;  // "MRec"
 constexpr std::uint8_t kRecordFormat = 1;
 constexpr std::size_t kPrefixSize = 48;
 constexpr std::size_t kRecordAlignment = 8;
-/// Of a packed RunHeader.
+/// Of a packed RunHeader without fields of later levels.
 constexpr std::size_t kRunMetaSize = 105;
 constexpr std::uint32_t kMetaSizeMax = 1u << 20;
 /// Of one run: far above any message, far below a segment's 4 GiB.
@@ -84,8 +83,7 @@ struct CutsMeta : protocol::CutRecord {
     v("inode", inode);
     v("cuts", cuts);
     v("deleted", deleted);
-    // Without it a record has the size that level 16 has counted for it.
-    if (newest || !std::is_same_v<V, Packer>) v.since(17, "newest", newest);
+    since_17_if_set(v, "newest", newest);  // so a record has the size that level 16 has counted for it
     v.tail("moved_to", moved_to);
   }
 };
@@ -166,12 +164,13 @@ Result<NumberPage> decode_dead(const RecordPrefix& prefix, ByteView head);
 /// Whether the digests are those the head was written with. The data they guard needs no checksum of its own.
 bool digests_are_intact(const RecordPrefix& prefix, std::span<const Digest> digests);
 
-/// Where things are within the record of a run, from its header's shape alone.
+/// Where things are within the record of a run, from its header's shape and size alone.
 struct RunOffsets {
   std::size_t digests_offset = 0;
   std::size_t data_offset = 0;
   std::size_t record_size = 0;
 };
-RunOffsets run_offsets(RunKind kind, std::uint32_t block_count, std::uint32_t block_size, std::uint32_t last_size);
+RunOffsets run_offsets(RunKind kind, std::uint32_t block_count, std::uint32_t block_size, std::uint32_t last_size,
+                       std::size_t meta_size = kRunMetaSize);
 
 }  // namespace mendfs::store

@@ -23,7 +23,7 @@ std::size_t PartOffsets::size() const {
 }
 
 PartOffsets part_offsets(const StoredRun& run) {
-  const RunOffsets record = run_offsets(run.kind, run.record_count, run.block_size(), run.last_size);
+  const RunOffsets record = run_offsets(run);
   PartOffsets offsets;
   offsets.head = {0, record.digests_offset};
   offsets.reads.push_back(offsets.head);

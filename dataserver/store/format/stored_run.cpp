@@ -12,7 +12,7 @@ ClassKey class_of(InodeNumber inode, const BlockRun& blocks) {
   return {inode, static_cast<std::uint32_t>(blocks.first % blocks.step)};
 }
 
-StoredRun stored_run(const RunHeader& header, Position position) {
+StoredRun stored_run(const RunHeader& header, Position position, std::size_t meta_size) {
   StoredRun run;
   run.first = unit_of(header.blocks.first, header.blocks.step);
   run.count = header.blocks.count;
@@ -25,6 +25,7 @@ StoredRun stored_run(const RunHeader& header, Position position) {
   run.position = position;
   run.cut = header.cut;
   run.version = header.version;
+  run.meta_growth = static_cast<std::uint32_t>(meta_size - kRunMetaSize);
   return run;
 }
 
@@ -82,9 +83,9 @@ RunChange lay_over(std::span<const StoredRun> overlapped, const StoredRun& run) 
 }
 
 std::uint64_t footprint(const StoredRun& run) {
-  constexpr std::uint64_t kHead = kPrefixSize + kRunMetaSize;
-  if (run.kind != RunKind::Data) return kHead;
-  return kHead + std::uint64_t{run.count} * (run.block_size() + sizeof(Digest));
+  const std::uint64_t head = kPrefixSize + kRunMetaSize + run.meta_growth;
+  if (run.kind != RunKind::Data) return head;
+  return head + std::uint64_t{run.count} * (run.block_size() + sizeof(Digest));
 }
 
 }  // namespace mendfs::store

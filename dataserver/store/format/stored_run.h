@@ -38,6 +38,7 @@ struct StoredRun {
   Position position = 0;           // of the record
   std::uint64_t cut = 0;
   Version version;
+  std::uint32_t meta_growth = 0;  // the bytes that fields of later levels take in the record's header
 
   Unit end() const { return first + count; }
   std::uint32_t block_size() const { return 1u << block_bits; }
@@ -60,13 +61,18 @@ struct StoredRun {
     v("position", position);
     v("cut", cut);
     v("version", version);
+    since_17_if_set(v, "meta_growth", meta_growth);
   }
 };
 
 ClassKey class_of(InodeNumber inode, const BlockRun& blocks);
 /// Requires: blocks.step > 0.
 inline Unit unit_of(BlockIndex block, std::uint32_t step) { return block / step; }
-StoredRun stored_run(const RunHeader& header, Position position);
+/// `meta_size`: of the header in its record. Only who reads the record by this entry needs it.
+StoredRun stored_run(const RunHeader& header, Position position, std::size_t meta_size = kRunMetaSize);
+inline RunOffsets run_offsets(const StoredRun& run) {
+  return run_offsets(run.kind, run.record_count, run.block_size(), run.last_size, kRunMetaSize + run.meta_growth);
+}
 
 /// The blocks of `run`, a run of the class `key`.
 inline BlockRun blocks_of(const ClassKey& key, const StoredRun& run) {

@@ -68,7 +68,7 @@ std::string encode(const Superblock& superblock) {
   return content + packed;
 }
 
-/// Corruption, or too_new().
+/// Corruption, or Refused for its level.
 Result<Superblock> decode(std::string_view content) {
   const Error damaged{ErrorCode::Corruption, "it is damaged"};
   if (content.size() < kMagicSize + kChecksumSize || !content.starts_with(kMagic)) return damaged;
@@ -80,7 +80,7 @@ Result<Superblock> decode(std::string_view content) {
   if (checksum64(bytes_of(content)) != checksum) return damaged;
   Superblock superblock;
   Unpacker unpacker(content);
-  if (unpacker.level() > kLevel) return too_new("this store", unpacker.level());
+  if (unpacker.level() > newest_level()) return too_new("this store", unpacker.level());
   unpacker.get(superblock);
   if (format >= kWithLeader) unpacker.get(superblock.leader);
   if (format >= kWithLeader) unpacker.get(superblock.durable);
@@ -89,7 +89,9 @@ Result<Superblock> decode(std::string_view content) {
   if (format >= kWithLosses)
     for (RangeState& state : superblock.ranges) unpacker.get(state.lost_below);
   if (!unpacker.finished()) return damaged;
-  if (superblock.level > kLevel) return too_new("this store", superblock.level);
+  if (superblock.level > newest_level()) return too_new("this store", superblock.level);
+  if (superblock.adopted && superblock.level != kFirstLevel)
+    MENDFS_TRY_VOID(check_release("this dataserver", own_release(), superblock.level));
   if (format < kWithLists) add_first_lists(superblock);
   return superblock;
 }

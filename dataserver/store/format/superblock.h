@@ -107,7 +107,7 @@ struct Superblock {
   /// Of metaservers: never obeyed again (protocol/control/leader.h).
   std::vector<Uuid> refused_groups;
 
-  /// Of the program that opened the store last. An older one stops here, before it meets a record that it cannot read.
+  /// The filesystem's, as heard. An older program stops here, before it meets a record that it cannot read.
   Level level = kFirstLevel;
 
   /// The state of a range; nullptr when nothing of it is here.
@@ -151,7 +151,8 @@ struct Superblock {
   }
 };
 
-/// NotFound when there is none; Corruption when both files are damaged; Refused when a newer version wrote it.
+/// NotFound when there is none; Corruption when both files are damaged; Refused when this program does not work at
+/// its level.
 Result<Superblock> load_superblock(Disk& disk);
 /// Durable when it ends. One at a time (BlockStore::save_superblock sees to that).
 Task<Result<void>> write_superblock(Disk& disk, Superblock superblock);

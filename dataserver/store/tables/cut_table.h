@@ -5,7 +5,6 @@
 #include <list>
 #include <optional>
 #include <span>
-#include <type_traits>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -44,7 +43,7 @@ struct CutEntry {
     v("cuts", cuts);
     v("deleted", deleted);
     v("position", position);
-    if (newest || !std::is_same_v<V, Packer>) v.since(17, "newest", newest);
+    since_17_if_set(v, "newest", newest);
     v.tail("moved_to", moved_to);
   }
 };

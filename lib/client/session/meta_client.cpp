@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kStartsRemembered = 64;
 /// Clocks of different machines do not run alike.
 constexpr auto kLeaseMargin = std::chrono::seconds(1);
+/// Whoever tries again at once after an error must not hold the loop.
+constexpr auto kShutOutPause = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -44,7 +46,7 @@ Task<Result<protocol::OpenSessionRequest::Answer>> MetaClient::open_session(prot
   std::optional<Error> why;
   for (;;) {
     const std::uint64_t leader_changes = leader_.changes();
-    std::string packed = pack(opening_);
+    std::string packed = pack_opening();
     Reply reply = co_await ask_once(protocol::OpenSessionRequest::kMethod, std::move(packed), deadline);
     if (reply) {
       auto answer = unpack<protocol::OpenSessionRequest::Answer>(reply->body);
@@ -63,6 +65,21 @@ Task<Result<protocol::OpenSessionRequest::Answer>> MetaClient::open_session(prot
   }
 }
 
+std::string MetaClient::pack_opening() {
+  opening_.level = level_in_use();
+  return pack(opening_);
+}
+
+/// The session is not renewed any more, and so it is fenced.
+Error MetaClient::shut_out(Level level) {
+  if (!shut_out_) {
+    shut_out_ = Error{ErrorCode::Io, check_release("this client", own_release(), level).error().message};
+    log_.error("{}, and mount anew", shut_out_->message);
+    session_changed_.notify_all();
+  }
+  return *shut_out_;
+}
+
 Task<void> MetaClient::close_session(Time deadline) {
   protocol::CloseSessionRequest request;
   request.call = {session_, next_sequence_++, 0};
@@ -74,13 +91,20 @@ Task<void> MetaClient::close_session(Time deadline) {
 /// One attempt; a refusal by the metaserver is an error like any other.
 Task<MetaClient::Reply> MetaClient::ask_once(std::string method, std::string packed, Time deadline,
                                              LeaderCalls::Answer answer) {
+  if (shut_out_) {
+    co_await sleep_for(loop_, kShutOutPause);
+    co_return *shut_out_;
+  }
   const Time sent = loop_.now();
   Result<std::string> raw = co_await leader_.post(std::move(method), std::move(packed), deadline, answer);
   if (!raw) co_return raw.error();
   Result<protocol::MetaReply> reply = unpack<protocol::MetaReply>(*raw);
+  const Level level = reply ? reply->level : level_of_packed(*raw);
+  if (level > newest_level()) co_return shut_out(level);
   if (!reply)
     co_return Error{ErrorCode::Malformed,
                     to_string(leader_.metaservers().leader()) + " is no metaserver of this version"};
+  use_level(level);
   if (reply->time != 0) clock_.learn(reply->time, sent, loop_.now());
   learn(*reply);
   // What it speaks of may be lost, and nobody would look again.
@@ -155,7 +179,7 @@ Retry::Blame MetaClient::blame_server() const {
 Task<MetaClient::Reply> MetaClient::ask(std::string method, Encoder encode, std::uint64_t sequence, InodeNumber inode) {
   Retry retry(loop_, &waits_, "metadata", inode, timeout_, blame_server());
   for (;;) {
-    if (session_lapsed_) {
+    if (session_lapsed_ && !shut_out_) {
       auto changed = session_changed_.next();
       retry.failed("the session lapsed, a new one is being opened");
       (void)co_await changed;
@@ -217,7 +241,7 @@ void MetaClient::expect_new_lists() {
 
 Task<void> MetaClient::keep_session() {
   Time asked{};
-  for (;;) {
+  while (!shut_out_) {
     auto wanted = renewal_wanted_.next();
     // That unlinked files are not open is said sooner: their space waits for it.
     const bool is_awaited = !std::all_of(asked_.begin(), asked_.end(), hooks_.is_open);
@@ -274,10 +298,11 @@ Task<void> MetaClient::replace_session() {
   renewed_ = loop_.now();
   for (;;) {
     const std::uint64_t leader_changes = leader_.changes();
-    std::string packed = pack(opening_);
+    std::string packed = pack_opening();
     Reply reply = co_await ask_once(protocol::OpenSessionRequest::kMethod, std::move(packed),
                                     loop_.now() + timing::kMetaCallTimeout);
     if (reply) break;
+    if (shut_out_) co_return;
     retry.failed(reply.error().message);
     // An earlier attempt may have opened it unheard, and it has lapsed and was fenced in its turn.
     if (reply.code() == ErrorCode::Refused) opening_.call = {new_session_id(), 0, 0};

@@ -137,6 +137,8 @@ class MetaClient {
                        LeaderCalls::Answer answer = LeaderCalls::Answer::Soon);
   Task<Reply> change(std::string method, Encoder encode, InodeNumber inode);
   Task<void> finish_change(std::string method, Encoder encode, InodeNumber inode, Promise<Reply> done);
+  std::string pack_opening();
+  Error shut_out(Level level);
   Task<void> keep_session();
   Task<Result<void>> renew();
   Task<void> replace_session();
@@ -154,6 +156,7 @@ class MetaClient {
 
   SessionId session_;
   bool session_lapsed_ = false;
+  std::optional<Error> shut_out_;         // for good: the filesystem has a level that this program does not know
   std::optional<Time> fence_heard_;       // from a dataserver, of this session
   Time renewed_{};                        // the session, or its last renewal that worked, was asked for
   protocol::OpenSessionRequest opening_;  // how the session was opened, to do it again

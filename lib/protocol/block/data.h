@@ -72,11 +72,12 @@ struct HelloReply {
     v("term", term);
   }
 };
-/// Refused when anything differs: another cluster, ring, slot or protocol version. Unavailable: not adopted yet.
+/// Refused when anything differs: another cluster, ring or slot, or a caller that is too old. Unavailable: not adopted
+/// yet.
 struct HelloRequest {
   static constexpr MessageType kType = MessageType::Hello;
   using Reply = HelloReply;
-  std::uint32_t protocol_version = kProtocolVersion;
+  std::uint32_t known_level = newest_level();
   Role role = Role::Client;
   ClusterId cluster;
   RingNumber ring = 0;
@@ -85,7 +86,7 @@ struct HelloRequest {
   SessionId session;   // clients
   template <class V>
   void fields(V& v) {
-    v("protocol_version", protocol_version);
+    v("known_level", known_level);
     v("role", role);
     v("cluster", cluster);
     v("ring", ring);

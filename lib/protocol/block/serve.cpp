@@ -75,6 +75,11 @@ class Connection {
       answer(header, Error{ErrorCode::Corruption, "the bytes of a message were damaged on their way"}, {});
       return {};
     }
+    // What is new in it would not be stored.
+    if (level_of_packed(unpacker.rest()) > level_in_use()) {
+      answer(header, Error{ErrorCode::Unavailable, "this dataserver has not heard of the new level yet"}, {});
+      return {};
+    }
     switch (header.type) {
       case MessageType::Write:
         return start<WriteRequest>(header, unpacker.rest(), std::move(data));
@@ -116,6 +121,8 @@ class Connection {
     Result<HelloReply> accepted = service_.on_hello(hello);
     greeted_ = accepted.ok();
     caller_ = {hello.role, hello.from_slot, hello.session};
+    // A caller that is too old can read why it is refused.
+    const AtLevel readable(accepted.ok() ? level_in_use() : kPromisedLevel);
     Result<std::string> packed = accepted.ok() ? Result<std::string>(pack(*accepted)) : accepted.error();
     answer(header, std::move(packed), {});
     return {};

@@ -7,12 +7,13 @@
 // Packed: little-endian fixed-width integers, bool as one byte, strings and vectors with a 32-bit count before them,
 // std::optional with a byte before it, Digest as its 32 bytes; no names, no padding. The log, the block protocol and
 // the hot XML-RPC methods use it (docs/internals/protocol.md, "Packed values"). Unpacking trusts nothing: a count that
-// cannot fit in what is left, a value outside an enum with a max, or bytes left over are Malformed. Pure; any thread.
+// cannot fit in what is left, a value outside an enum with a max, or bytes left over are Malformed. Loop thread only.
 //
 // A new field says since which level it exists: v.since(17, "label", label). That works anywhere in a struct, also in
 // nested ones and lists. A packed value begins with a mark that names the level of its newest field. Without a mark it
 // is of level 16. Unpacking reads the fields of that level, and leaves the newer ones at their defaults.
-// The number must be above the level of all stores that are to open: raise kLevel first, unless no release has it yet.
+// Packing leaves out what is above the filesystem's level (base/release.h). The number must be above the level of all
+// stores that are to open: raise kLevel first, unless no release has it yet.
 #pragma once
 
 #include <algorithm>
@@ -33,10 +34,15 @@
 
 namespace mendfs {
 
+/// No release has a level above kLevel, but tests make programs that do. There each struct ends with this byte. So they
+/// show that any message and any record can get a field.
+constexpr std::uint8_t kTrialField = 0x7e;
+
 class Packer {
  public:
   /// Fields that are newer than `level` are left out.
-  explicit Packer(Level level = kLevel) : level_(level) {}
+  explicit Packer(Level level = level_in_use()) : level_(level) {}
+  Level level() const { return level_; }
   template <class T>
   void operator()(const char* /*name*/, const T& value) {
     put(value);
@@ -73,6 +79,7 @@ class Packer {
     } else {
       // fields() is written once, for reading and writing; packing only reads.
       const_cast<T&>(value).fields(*this);
+      since(kLevel + 1, "trial", kTrialField);
     }
   }
   void put(const std::string& value) {
@@ -105,7 +112,7 @@ class Packer {
 
 class Unpacker {
  public:
-  explicit Unpacker(std::string_view in) : in_(in), level_(take_level_mark(in_)), ok_(level_ <= kLevel) {}
+  explicit Unpacker(std::string_view in) : in_(in), level_(take_level_mark(in_)), ok_(level_ <= newest_level()) {}
   template <class T>
   void operator()(const char* /*name*/, T& value) {
     get(value);
@@ -118,7 +125,7 @@ class Unpacker {
   void tail(const char* /*name*/, T& value) {
     if (ok_ && !in_.empty()) get(value);
   }
-  /// What the value's mark says. Above kLevel, nothing can be read.
+  /// What the value's mark says. Above newest_level(), nothing can be read.
   Level level() const { return level_; }
   /// Everything fitted and nothing is left.
   bool finished() const { return ok_ && in_.empty(); }
@@ -144,6 +151,9 @@ class Unpacker {
       if (!take(&value, sizeof value)) value = 0;
     } else {
       value.fields(*this);
+      std::uint8_t trial = kTrialField;
+      since(kLevel + 1, "trial", trial);
+      if (trial != kTrialField) ok_ = false;
     }
   }
   void get(std::string& value) {
@@ -208,8 +218,18 @@ class Unpacker {
   bool ok_;
 };
 
+/// Not for new fields. The only field of level 17 in a value: while it has its default, the value keeps its bytes of
+/// level 16.
+template <class V, class T>
+void since_17_if_set(V& v, const char* name, T& value) {
+  if constexpr (std::is_same_v<V, Packer>) {
+    if (v.level() <= 17 && value == T{}) return;
+  }
+  v.since(17, name, value);
+}
+
 template <class T>
-std::string pack(const T& value, Level level = kLevel) {
+std::string pack(const T& value, Level level = level_in_use()) {
   Packer packer(level);
   packer.put(value);
   return packer.take();

@@ -24,12 +24,29 @@ Level take_level_mark(std::string_view& bytes) {
 Error too_new(std::string_view what, Level level) {
   return {ErrorCode::Refused,
           fmt::format("{} is of level {}, and this program knows levels up to {}: install the newer version of mendfs",
-                      what, level, kLevel)};
+                      what, level, newest_level())};
 }
 
 Error unreadable(Level level) {
-  if (level > kLevel) return too_new("a packed value", level);
+  if (level > newest_level()) return too_new("a packed value", level);
   return {ErrorCode::Malformed, "a packed value is cut short, too long or impossible"};
+}
+
+Result<void> check_release(std::string_view who, const Release& release, std::uint32_t level) {
+  if (release.newest < level)
+    return Error{ErrorCode::Refused,
+                 fmt::format("{} runs {}, and the filesystem is at level {}: install the newer version of mendfs", who,
+                             release.newest == 0 ? "a version before 1.0.0"
+                                                 : fmt::format("version {}, which knows levels up to {}",
+                                                               release.version, release.newest),
+                             level)};
+  if (release.oldest > level)
+    return Error{
+        ErrorCode::Refused,
+        fmt::format("{} runs version {}, which needs level {}, and the filesystem is at level {}: upgrade to a "
+                    "version of level {} first, and end that with `mend upgrade finish`",
+                    who, release.version, release.oldest, level, level + 1)};
+  return {};
 }
 
 }  // namespace mendfs

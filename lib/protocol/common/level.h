@@ -1,5 +1,4 @@
-// Levels: the one version number of all that mendfs stores and sends (docs/internals/disk-format.md, "Levels"). Pure;
-// any thread.
+// How a value names its level (base/release.h), and what is said when levels do not fit. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -7,24 +6,21 @@
 #include <string_view>
 
 #include "base/error.h"
+#include "base/release.h"
 
 namespace mendfs {
-
-using Level = std::uint8_t;
-
-/// Of everything that names no level.
-constexpr Level kFirstLevel = 16;
-/// Of this program. It rises with the first release that has a new field, message or meaning.
-constexpr Level kLevel = 17;
 
 /// The bytes before a packed value of a level above the first.
 std::string level_mark(Level level);
 /// Removes the mark from the front of `bytes`, if there is one, and says the level of the rest.
 Level take_level_mark(std::string_view& bytes);
+inline Level level_of_packed(std::string_view bytes) { return take_level_mark(bytes); }
 
-/// Refused, with a sentence that says what to do. `what` has a level above kLevel.
+/// Refused, with a sentence that says what to do. `what` has a level above newest_level().
 Error too_new(std::string_view what, Level level);
 /// Why a value with this level in its mark did not unpack: too_new(), or Malformed.
 Error unreadable(Level level);
+/// Refused, with a sentence that says what to do, if `who` runs a release that does not work at a filesystem's `level`.
+Result<void> check_release(std::string_view who, const Release& release, std::uint32_t level);
 
 }  // namespace mendfs

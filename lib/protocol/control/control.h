@@ -36,7 +36,7 @@ struct ControlReply {
 constexpr Slot kAnySlot = UINT32_MAX;
 
 struct NodeIdentity {
-  std::uint32_t protocol_version = kProtocolVersion;
+  Release release = own_release();
   Slot index = 0;                // of its command line, or kAnySlot
   std::uint32_t slot_count = 0;  // of its command line
   bool blank = false;            // belongs to no cluster yet
@@ -45,7 +45,7 @@ struct NodeIdentity {
   Generation generation;
   template <class V>
   void fields(V& v) {
-    v("protocol_version", protocol_version);
+    v("release", release);
     v("index", index);
     v("slot_count", slot_count);
     v("blank", blank);
@@ -77,11 +77,11 @@ struct ReserveReply {
 struct ReserveRequest {
   static constexpr const char* kMethod = "node.reserve";
   using Reply = ReserveReply;
-  std::uint32_t protocol_version = kProtocolVersion;
+  std::uint32_t level = level_in_use();  // the filesystem's
   ClusterId cluster;
   template <class V>
   void fields(V& v) {
-    v("protocol_version", protocol_version);
+    v("level", level);
     v("cluster", cluster);
   }
 };
@@ -203,7 +203,7 @@ struct LostRange {
 struct HeartbeatRequest {
   static constexpr const char* kMethod = "node.heartbeat";
   using Reply = HeartbeatReply;
-  std::uint32_t protocol_version = kProtocolVersion;
+  std::uint32_t level = level_in_use();  // the filesystem's
   ClusterId cluster;
   RingNumber ring = 0;
   Slot slot = 0;
@@ -230,7 +230,7 @@ struct HeartbeatRequest {
   Location known_location = {};  // of this slot, as the metadata has it: tells a missing disk from an emptied one
   template <class V>
   void fields(V& v) {
-    v("protocol_version", protocol_version);
+    v("level", level);
     v("cluster", cluster);
     v("ring", ring);
     v("slot", slot);

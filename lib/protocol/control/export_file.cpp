@@ -81,7 +81,7 @@ Result<void> ExportReader::take_body(std::string_view body, StatePiece& entries)
   if (!head_) {
     const Result<ExportHead> head = unpack<ExportHead>(body);
     const Level level = head.ok() ? head->level : take_level_mark(body);
-    if (level > kLevel) return too_new("it", level);
+    if (level > newest_level()) return too_new("it", level);
     if (!head.ok()) return damaged_behind(offset_);
     head_ = *head;
     return {};

@@ -15,7 +15,7 @@
 namespace mendfs::protocol {
 
 struct ExportHead {
-  Level level = kLevel;  // no record in it is newer
+  Level level = level_in_use();  // no record in it is newer
   ClusterId cluster = {};
   std::int64_t time = 0;    // nanoseconds since 1970
   std::uint64_t index = 0;  // of the last change in it
@@ -41,7 +41,7 @@ class ExportWriter {
   std::string frame(const std::string& body);
 
   Digest chain_{};
-  Level level_ = kLevel;
+  Level level_ = kPromisedLevel;
 };
 
 struct ExportSummary {

@@ -23,6 +23,7 @@ struct KnownRingReply {
   std::uint64_t confirmed_term = 0;         // of the slot
   std::vector<ConfirmedStore> stores = {};  // of all slots
   bool hears_leader = false;                // one has called lately, or this process is too young to know
+  Level level = 0;                          // the filesystem's
   template <class V>
   void fields(V& v) {
     v("leader", leader);
@@ -35,6 +36,7 @@ struct KnownRingReply {
     v("confirmed_term", confirmed_term);
     v.since(17, "stores", stores);
     v.since(17, "hears_leader", hears_leader);
+    v.since(17, "level", level);
   }
 };
 /// Changes nothing.

@@ -59,6 +59,7 @@ struct LeadReply {
   std::uint64_t term = 0;
   std::uint64_t fence = 0;
   std::vector<Uuid> refused_groups = {};
+  Level level = 0;
   template <class V>
   void fields(V& v) {
     v("is_obeyed", is_obeyed);
@@ -69,6 +70,7 @@ struct LeadReply {
     v("term", term);
     v("fence", fence);
     v.since(17, "refused_groups", refused_groups);
+    v.since(17, "level", level);
   }
 };
 
@@ -78,7 +80,6 @@ struct LeadReply {
 struct LeadRequest {
   static constexpr const char* kMethod = "node.lead";
   using Reply = LeadReply;
-  std::uint32_t protocol_version = kProtocolVersion;
   ClusterId cluster = {};
   Leader caller = {};
   Uuid previous = {};
@@ -88,7 +89,6 @@ struct LeadRequest {
   std::vector<ConfirmedStore> stores = {};  // of all slots; none until the caller leads
   template <class V>
   void fields(V& v) {
-    v("protocol_version", protocol_version);
     v("cluster", cluster);
     v("caller", caller);
     v("previous", previous);

@@ -32,6 +32,7 @@ std::string pack_answer(const Result<FolderReply>& reply) {
 
 Result<FolderReply> unpack_answer(std::string_view packed) {
   MENDFS_TRY(MetaReply answer, unpack<MetaReply>(packed));
+  use_level(answer.level);
   if (answer.code != ErrorCode::Ok) return Error{answer.code, std::move(answer.message)};
   return unpack<FolderReply>(answer.body);
 }

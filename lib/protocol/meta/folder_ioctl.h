@@ -11,7 +11,8 @@
 
 namespace mendfs::protocol {
 
-/// The packed request goes in, and pack_answer() comes out. The number of an ioctl has 14 bits for this size.
+/// The packed request goes in, and pack_answer() comes out. An empty one only asks for the level that the answer names.
+/// The number of an ioctl has 14 bits for this size.
 struct FolderIoctl {
   std::uint32_t size = 0;
   std::array<char, 16'376> bytes{};

@@ -12,9 +12,6 @@
 
 namespace mendfs::protocol {
 
-/// A peer that says another one is refused with a sentence.
-constexpr std::uint32_t kProtocolVersion = kLevel;
-
 /// From the oldest change of a session that is not answered to its newest: those beyond are Malformed.
 constexpr std::uint64_t kChangesUnderWayMax = 1024;
 
@@ -167,6 +164,7 @@ struct MetaReply {
   /// Of all quotas above the files that the request makes, opens for writing, reports, resizes or asks the space for.
   std::vector<Room> rooms;
   std::string body;
+  Level level = level_in_use();  // the filesystem's
   template <class V>
   void fields(V& v) {
     v("code", code);
@@ -184,6 +182,7 @@ struct MetaReply {
     v("touched", touched);
     v("rooms", rooms);
     v("body", body);
+    v("level", level);
   }
 };
 

@@ -5,6 +5,7 @@
 
 #include "rpc/arguments.h"
 #include "rpc/client.h"
+#include "rpc/members.h"
 
 namespace mendfs::protocol {
 namespace {
@@ -122,6 +123,7 @@ void Metaservers::hear(Round& round, const Address& server, const rpc::Struct& a
   if (*epoch == epoch_ && server != leader_ && !round.is_leader_silent) return;
   leader_ = server;
   epoch_ = *epoch;
+  level_ = static_cast<Level>(rpc::number(answer, "level"));
   told_ = members;
   round.outcome = Search::Found;
 }

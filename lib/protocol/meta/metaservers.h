@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/release.h"
 #include "env/future.h"
 #include "env/loop.h"
 #include "env/network.h"
@@ -39,6 +40,8 @@ class Metaservers {
   const Address& leader() const { return leader_; }
   /// Of that one; 0: nobody has looked yet.
   std::uint64_t epoch() const { return epoch_; }
+  /// The filesystem's, as that one has said; 0: it has not.
+  Level level() const { return level_; }
   /// All that are known, the leader first.
   std::vector<Address> all() const;
   /// Somebody says that these are metaservers of the filesystem. They are asked with the others from now on.
@@ -64,6 +67,7 @@ class Metaservers {
   std::vector<Address> told_;  // by the last leader, and add()
   Address leader_;
   std::uint64_t epoch_ = 0;
+  Level level_ = 0;
   std::string cluster_;  // empty: not known
 };
 

@@ -62,20 +62,22 @@ struct OpenSessionRequest {
   CallHeader call;  // a session id of the client's own making: 128 random bits
   SessionId
       follows;  // the client's session that lapsed, if any: changes asked for under it are repeated under this one
-  std::uint32_t protocol_version = kProtocolVersion;
-  std::vector<std::string> addresses;  // of the dataservers, empty: whatever the ring is
-  std::uint32_t root_uid = 0;          // who owns the root directory, if this creates the filesystem
+  std::uint32_t level = level_in_use();  // Unavailable: the filesystem has a higher one, so ask again at that
+  std::vector<std::string> addresses;    // of the dataservers, empty: whatever the ring is
+  std::uint32_t root_uid = 0;            // who owns the root directory, if this creates the filesystem
   std::uint32_t root_gid = 0;
   std::string client_name;  // host, pid and mountpoint, for the status page
+  Release release = own_release();
   template <class V>
   void fields(V& v) {
     v("call", call);
     v("follows", follows);
-    v("protocol_version", protocol_version);
+    v("level", level);
     v("addresses", addresses);
     v("root_uid", root_uid);
     v("root_gid", root_gid);
     v("client_name", client_name);
+    v.since(17, "release", release);
   }
 };
 

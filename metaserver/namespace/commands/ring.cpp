@@ -82,7 +82,7 @@ Body apply_body(Context& context, const StartEpoch&) {
 
 Body apply_body(Context& context, const BeginEpoch& command) {
   // This program would apply the commands that follow in its own, older way.
-  if (command.level > kLevel) return Error{ErrorCode::Corruption, too_new("the log", command.level).message};
+  if (command.level > newest_level()) return Error{ErrorCode::Corruption, too_new("the log", command.level).message};
   MENDFS_TRY(std::string reply, apply_body(context, StartEpoch{}));
   context.state.put_record(keys::start(context.epoch), command.start);
   MENDFS_TRY(Counters counters, load_counters(context.state));
@@ -94,6 +94,14 @@ Body apply_body(Context& context, const BeginEpoch& command) {
   store_counters(context.state, counters);
   if (!command.is_log_whole) MENDFS_TRY_VOID(expect_claims(context.state));
   return reply;
+}
+
+Body apply_body(Context& context, const RaiseLevel& command) {
+  if (command.level > newest_level()) return Error{ErrorCode::Corruption, too_new("the log", command.level).message};
+  MENDFS_TRY(Counters counters, load_counters(context.state));
+  counters.level = std::max(counters.level, command.level);
+  store_counters(context.state, counters);
+  return done();
 }
 
 Body apply_body(Context& context, const AcceptLoss& command) {

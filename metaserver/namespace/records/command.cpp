@@ -41,6 +41,10 @@ const protocol::CallHeader* call_of(const Command& command) {
       command.body);
 }
 
+Level since_of(const Command::Body& body) {
+  return std::visit([]<class Kind>(const Kind&) { return since_of<Kind>(); }, body);
+}
+
 std::string encode(const Command& command) {
   Packer packer;
   packer.put(kCommandVersion);
@@ -60,7 +64,7 @@ Result<Command> decode_command(std::string_view bytes) {
   unpacker.get(tag);
   unpacker.get(command.time);
   unpacker.get(command.epoch);
-  if (unpacker.level() > kLevel) return too_new("a command of the log", unpacker.level());
+  if (unpacker.level() > newest_level()) return too_new("a command of the log", unpacker.level());
   if (!unpacker.ok()) return Error{ErrorCode::Malformed, "a command is cut short"};
   if (version != kCommandVersion || tag >= std::variant_size_v<Command::Kinds>)
     return Error{ErrorCode::Malformed, "a command was written by another version of the metaserver"};

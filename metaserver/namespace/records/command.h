@@ -41,11 +41,13 @@ struct OpenSession {
   SessionId session;
   std::string client_name;
   SessionId follows = {};  // a fenced session of the same client, whose replies this one may ask for
+  Release release = {};
   template <class V>
   void fields(V& v) {
     v("session", session);
     v("client_name", client_name);
     v("follows", follows);
+    v.since(17, "release", release);
   }
 };
 
@@ -138,7 +140,7 @@ struct RecoverSize {
 struct BeginEpoch {
   Uuid start;                    // protocol/control/leader.h
   std::uint64_t fence_last = 0;  // the greatest that dataservers know: the next ones are above it
-  Level level = kFirstLevel;     // of the leader's program
+  Level level = kFirstLevel;     // a filesystem that is new, or of level 16, gets it
   bool is_log_whole = false;     // no entry that was answered can be missing, so no mount has to claim its locks
   template <class V>
   void fields(V& v) {
@@ -146,6 +148,15 @@ struct BeginEpoch {
     v("fence_last", fence_last);
     v.since(17, "level", level);
     v.since(17, "is_log_whole", is_log_whole);
+  }
+};
+
+/// The commands after it are logged and applied at this level. A lower one than the present changes nothing.
+struct RaiseLevel {
+  Level level = kFirstLevel;
+  template <class V>
+  void fields(V& v) {
+    v("level", level);
   }
 };
 
@@ -268,7 +279,7 @@ struct Command {
   WallTime time = 0;
   std::uint64_t epoch = 0;  // of the metaserver that logged it; refused once a later one has begun
 
-  /// An alternative's place is its tag in the log: append, never reorder.
+  /// An alternative's place is its tag in the log: append, never reorder. A new one names its level as kSince.
   using Kinds = std::variant<
       StartEpoch, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration, DeclareLost, OpenSession, CloseSession,
       LapseSession, AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, protocol::MakeRequest,
@@ -281,7 +292,7 @@ struct Command {
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
       SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
       ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule,
-      TrashOrphans, EndCensus>;
+      TrashOrphans, EndCensus, RaiseLevel>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();
@@ -304,6 +315,16 @@ template <class... Commands>
 bool is_one_of(const Command::Body& body) {
   return (std::holds_alternative<Commands>(body) || ...);
 }
+
+template <class Kind>
+constexpr Level since_of() {
+  if constexpr (requires { Kind::kSince; })
+    return Kind::kSince;
+  else
+    return kPromisedLevel;
+}
+/// Below this level the command is not logged: older members could not read it.
+Level since_of(const Command::Body& body);
 
 /// The header of a client's request; nullptr for the metaserver's own commands.
 const protocol::CallHeader* call_of(const Command& command);

@@ -28,7 +28,7 @@ struct Counters {
   std::uint64_t inode_count = 0;
   std::uint64_t session_count = 0;  // open ones
   std::uint64_t fence_last = 0;
-  Level level = kFirstLevel;  // of the newest leader there was: older programs cannot serve this state
+  Level level = kFirstLevel;  // the filesystem's: older programs cannot serve this state
   template <class V>
   void fields(V& v) {
     v("epoch", epoch);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/error.h"
+#include "base/release.h"
 #include "block/types.h"
 #include "env/loop.h"
 
@@ -15,11 +16,13 @@ struct SessionRecord {
   std::string client_name;
   std::uint64_t fence = 0;           // its number once it lapsed, 0 while it is open
   std::uint64_t answered_below = 0;  // replies below are forgotten, and their requests never applied again
+  Release release = {};
   template <class V>
   void fields(V& v) {
     v("client_name", client_name);
     v("fence", fence);
     v("answered_below", answered_below);
+    v.since(17, "release", release);
   }
 };
 

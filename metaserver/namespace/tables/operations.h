@@ -52,6 +52,7 @@ Body apply_body(Context& context, const AcknowledgeCuts& command);
 // ring.cpp
 Body apply_body(Context& context, const StartEpoch& command);
 Body apply_body(Context& context, const BeginEpoch& command);
+Body apply_body(Context& context, const RaiseLevel& command);
 Body apply_body(Context& context, const CreateCluster& command);
 Body apply_body(Context& context, const MakeCluster& command);
 Body apply_body(Context& context, const GrantTerm& command);

@@ -12,9 +12,11 @@ using protocol::MessageType;
 
 namespace {
 
-/// The type is the first byte of a message.
+/// The type is the first byte of a message, behind the mark of its level.
 bool is_of_interest(const Frame& frame) {
-  switch (static_cast<MessageType>(frame.header.front())) {
+  std::string_view header = frame.header;
+  take_level_mark(header);
+  switch (static_cast<MessageType>(header.front())) {
     case MessageType::Write:
     case MessageType::DirectWrite:
     case MessageType::Read:

@@ -31,6 +31,8 @@ FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal
       mean_gap_(std::chrono::milliseconds(random_.between(100, 1'500))),
       has_all_(has_all),
       has_moves_(has_moves),
+      upgrader_(SimRandom(~seed).one_in(4) ? std::make_unique<Upgrader>(cluster, users, journal, seed + 1, has_all)
+                                           : nullptr),
       operator_(cluster) {
   const auto kinds = static_cast<std::uint64_t>(has_all ? Fault::AddServer : Fault::KillClient);
   for (std::uint64_t i = 0; i < kinds; ++i) draw(static_cast<Fault>(i));
@@ -65,9 +67,11 @@ void FaultPlan::begin() {
     if (messages_left_ > 0 && --messages_left_ == 0) std::exchange(waiting_strike_, nullptr)();
   });
   schedule_next();
+  if (upgrader_) upgrader_->begin();
 }
 
 void FaultPlan::stop() {
+  if (upgrader_) upgrader_->stop();
   active_ = false;
   messages_left_ = 0;
   waiting_strike_ = nullptr;
@@ -83,7 +87,7 @@ std::string FaultPlan::describe() const {
   std::string text;
   for (std::size_t i = 0; i < std::size(kNames); ++i)
     if (counts_[i] > 0) text += fmt::format("{}{} x{}", text.empty() ? "" : ", ", kNames[i], counts_[i]);
-  return text.empty() ? "no faults" : text;
+  return (text.empty() ? "no faults" : text) + (upgrader_ ? "; " + upgrader_->describe() : "");
 }
 
 Duration FaultPlan::some_time(Duration most) {
@@ -165,7 +169,7 @@ void FaultPlan::perform(Fault fault) {
 bool FaultPlan::has_settled() {
   if (!operator_.switch_off_left()) return false;
   if (!operator_.is_busy() && !operator_.kept()) operator_.await_followers();
-  return !operator_.is_busy();
+  return !operator_.is_busy() && (!upgrader_ || upgrader_->is_done());
 }
 
 void FaultPlan::at_some_message(std::function<void()> strike) {

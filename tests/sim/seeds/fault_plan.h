@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -22,6 +23,7 @@
 #include "tests/sim/cluster/operator.h"
 #include "tests/sim/cluster/users.h"
 #include "tests/sim/seeds/shape.h"
+#include "tests/sim/seeds/upgrader.h"
 
 namespace mendfs::sim {
 
@@ -145,6 +147,7 @@ class FaultPlan {
   Duration mean_gap_;  // between faults
   const bool has_all_;
   const bool has_moves_;
+  std::unique_ptr<Upgrader> upgrader_;  // in a quarter of the runs
   Operator operator_;
   std::vector<Fault> kinds_;  // that this run may have
   bool enabled_[static_cast<std::size_t>(Fault::kCount)] = {};

@@ -83,7 +83,7 @@ bool Scheduler::step(Time limit) {
   MENDFS_ASSERT(++events_at_now_ < kEventsAtOnceMax);
   now_ = when;
   Event& event = events_[id % kPlacesMax];
-  const SimLoop* owner = event.owner;
+  SimLoop* owner = event.owner;
   if (owner != nullptr && owner->paused()) {
     // The same number keeps the order, and cancel() working.
     event.key.first = now_ + kPausedLookAgain;
@@ -92,7 +92,10 @@ bool Scheduler::step(Time limit) {
   }
   record(static_cast<std::uint64_t>(when.count()) * 64 + (owner != nullptr ? owner->process() + 1 : 0));
   const std::function<void()> work = take(event);
-  work();
+  {
+    const WithLevels levels(owner != nullptr ? owner->levels() : program_levels());
+    work();
+  }
   if (step_hook_) step_hook_(owner);
   return true;
 }

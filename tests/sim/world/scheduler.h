@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/release.h"
 #include "env/loop.h"
 
 namespace mendfs::sim {
@@ -91,6 +92,8 @@ class SimLoop : public Loop {
   /// A paused process is there, but nothing in it runs (SIGSTOP); what was due runs on resuming.
   bool paused() const { return paused_; }
   void set_paused(bool paused) { paused_ = paused; }
+  /// In force while its events run.
+  ProgramLevels& levels() { return levels_; }
   /// The wall clock's distance from true time.
   void set_clock_skew(Duration skew) { clock_skew_ = skew; }
 
@@ -100,6 +103,7 @@ class SimLoop : public Loop {
   bool alive_ = true;
   bool paused_ = false;
   Duration clock_skew_{0};
+  ProgramLevels levels_{.newest = newest_level()};
 };
 
 }  // namespace mendfs::sim

@@ -22,6 +22,8 @@ SimProcess::SimProcess(SimWorld& world, ProcessId id, std::string name, std::uin
 void SimProcess::start(const ProgramBuilder& build) {
   MENDFS_ASSERT(!program_);
   revive();
+  loop_.levels() = {.newest = world_.release_hook() ? world_.release_hook()(*this) : loop_.levels().newest};
+  const WithLevels levels(loop_.levels());
   program_ = build(env_);
 }
 

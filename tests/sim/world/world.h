@@ -99,6 +99,11 @@ class SimWorld {
   SimRandom& random() { return random_; }
   Time now() const { return scheduler_.now(); }
 
+  /// Says the newest level of each program that is started from now on. Without it, a process keeps its own.
+  using ReleaseHook = std::function<Level(const SimProcess&)>;
+  void set_release_hook(ReleaseHook hook) { release_hook_ = std::move(hook); }
+  const ReleaseHook& release_hook() const { return release_hook_; }
+
   /// Runs `work` at that time, with no program on the stack.
   void at(Time when, std::function<void()> work) { scheduler_.add(when, nullptr, std::move(work)); }
   void after(Duration delay, std::function<void()> work) { at(now() + delay, std::move(work)); }
@@ -114,6 +119,7 @@ class SimWorld {
   Scheduler scheduler_;
   SimRandom random_;
   SimNetwork network_;
+  ReleaseHook release_hook_;
   std::vector<std::unique_ptr<SimProcess>> processes_;
 };
 

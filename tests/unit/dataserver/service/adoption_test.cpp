@@ -84,7 +84,8 @@ TEST_CASE("an adopted store refuses every other identity", "[adoption]") {
   SECTION("cluster") { other.cluster.low++; }
   SECTION("ring") { other.ring++; }
   SECTION("slot") { other.slot = 2; }
-  SECTION("protocol version") { other.protocol_version++; }
+  SECTION("a level from before the promise") { other.level = kFirstLevel; }
+  SECTION("a newer level") { other.level = kLevel + 1; }
   const Result<void> checked = check(superblock, other);
   REQUIRE(checked.code() == ErrorCode::Refused);
   CHECK(checked.error().message.size() > 20);
@@ -151,7 +152,7 @@ TEST_CASE("an adopted store is kept for its own cluster only", "[adoption]") {
   request.cluster.high++;
   CHECK(check_reserve(adopted(), std::nullopt, request, kNow).code() == ErrorCode::Refused);
   request.cluster = kCluster;
-  request.protocol_version++;
+  request.level = kLevel + 1;
   CHECK(check_reserve(adopted(), std::nullopt, request, kNow).code() == ErrorCode::Refused);
 }
 

@@ -94,8 +94,9 @@ struct Pair {
     server.reset();
     server_process.kill();
   }
-  void connect(RingNumber ring = 1, Channel::Connect when = Channel::Connect::Always) {
+  void connect(RingNumber ring = 1, Channel::Connect when = Channel::Connect::Always, Role role = Role::Client) {
     HelloRequest hello;
+    hello.role = role;
     hello.ring = ring;
     channel = std::make_unique<Channel>(
         client.loop(), client.env().network, kServer, [hello] { return hello; }, when);
@@ -117,6 +118,25 @@ struct Pair {
 };
 
 }  // namespace
+
+TEST_CASE("a dataserver takes nothing of a level that it has not heard of, and a client does", "[channel]") {
+  constexpr Level kNext = kLevel + 1;
+  ProgramLevels of_test{.newest = kNext};
+  const WithLevels levels(of_test);
+  const Role role = GENERATE(Role::Client, Role::Dataserver);
+  Pair pair;
+  pair.connect(1, Channel::Connect::Always, role);
+  REQUIRE(pair.until_up());
+
+  of_test.in_use = kNext;  // at which the request is packed
+  CHECK(sim::run(pair.world, pair.read(1)).code() == ErrorCode::Unavailable);
+  CHECK(pair.server->service.reads == 0);
+
+  pair.server_process.loop().levels().in_use = kNext;
+  CHECK(sim::run(pair.world, pair.read(1)).ok() == (role == Role::Client));
+  pair.client.loop().levels().in_use = kNext;
+  CHECK(sim::run(pair.world, pair.read(1)).ok());
+}
 
 TEST_CASE("many calls are in flight and answered in any order", "[channel]") {
   Pair pair;

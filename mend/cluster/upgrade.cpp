@@ -1,0 +1,127 @@
+// `mend upgrade`: who runs which version, and the step after which there is no way back.
+#include "mend/cluster/upgrade.h"
+
+#include <fmt/core.h>
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "mend/base/answer.h"
+#include "mend/base/commands.h"
+
+namespace mendfs::mend {
+namespace {
+
+struct UpgradeWish {
+  bool is_forced = false;
+  bool as_json = false;
+};
+
+std::string describe_program(const rpc::Struct& program) {
+  const std::uint64_t oldest = number(program, "oldest_level");
+  const std::uint64_t newest = number(program, "newest_level");
+  std::string levels = oldest == newest ? fmt::format("level {}", newest) : fmt::format("levels {}-{}", oldest, newest);
+  std::string version = text(program, "version");
+  if (newest == 0) {
+    version = flag(program, "answers") ? "before 1.0.0" : "unknown";
+    levels.clear();
+  }
+  return fmt::format("{:<11} {:<14} {:<13} {}{}\n", text(program, "kind"), version, levels, text(program, "name"),
+                     flag(program, "answers") ? "" : ", does not answer");
+}
+
+std::string describe_upgrade(const rpc::Struct& upgrade) {
+  const std::uint64_t level = number(upgrade, "level");
+  const std::uint64_t next = number(upgrade, "next_level");
+  std::string lines = fmt::format("The filesystem is at level {}. ", level);
+  if (next > level)
+    lines += fmt::format("An upgrade to level {} is under way, and each host can still go back.\n", next);
+  else
+    lines += flag(upgrade, "is_under_way") ? "Not all run the same version.\n" : "No upgrade is under way.\n";
+  if (!flag(upgrade, "may_restart"))
+    lines += fmt::format("Restart no host now: {}.\n", text(upgrade, "why_wait"));
+  else if (flag(upgrade, "calls_wait_for_a_restart"))
+    lines += "The next host may be restarted. Calls may wait until it is back.\n";
+  else
+    lines += "The next host may be restarted.\n";
+  if (flag(upgrade, "may_finish")) lines += "All run the new version. `mend upgrade finish` ends the upgrade.\n";
+  lines += "\n";
+  for (const rpc::Struct& program : structs(upgrade, "programs")) lines += describe_program(program);
+  return lines;
+}
+
+Task<Outcome> show_upgrade(Servers* servers, UpgradeWish wish) {
+  const Result<rpc::Struct> upgrade = members_of(co_await servers->ask("upgrade.status"));
+  Outcome outcome;
+  if (!upgrade.ok()) {
+    outcome = complain(upgrade.error());
+    if (wish.as_json) outcome.output = print({{"may_restart", false}, {"error", outcome.complaint}});
+    co_return outcome;
+  }
+  outcome.output = wish.as_json ? print(to_json(*upgrade)) : describe_upgrade(*upgrade);
+  if (flag(*upgrade, "may_restart")) co_return outcome;
+  outcome.exit_code = kExitNotWell;
+  outcome.complaint = "restart no host now: " + text(*upgrade, "why_wait");
+  co_return outcome;
+}
+
+std::string describe_finish(const rpc::Struct& done) {
+  const std::uint64_t level = number(done, "level");
+  std::string lines =
+      level > number(done, "level_before")
+          ? fmt::format("The filesystem is at level {} now. Older versions are refused from now on.\n", level)
+          : fmt::format(
+                "There is nothing to finish: the filesystem is at level {}, and no program knows a newer one.\n",
+                level);
+  for (const rpc::Value& client : list(done, "shut_out"))
+    lines += fmt::format("shut out: {}\n", text({{"name", client}}, "name"));
+  return lines;
+}
+
+Task<Outcome> finish_upgrade(Servers* servers, UpgradeWish wish) {
+  std::vector<rpc::Value> parameters;
+  parameters.emplace_back(wish.is_forced);
+  const Result<rpc::Struct> done = members_of(co_await servers->change("upgrade.finish", std::move(parameters)));
+  Outcome outcome;
+  if (done.ok()) {
+    outcome.output = wish.as_json ? print(to_json(*done)) : describe_finish(*done);
+    co_return outcome;
+  }
+  outcome = complain(done.error());
+  if (done.code() == ErrorCode::OutcomeUnknown) outcome.complaint += "; it may be done: see mend upgrade status";
+  if (wish.as_json) outcome.output = print({{"error", outcome.complaint}});
+  co_return outcome;
+}
+
+}  // namespace
+
+std::string describe_upgrade_briefly(const rpc::Struct& upgrade) {
+  if (!flag(upgrade, "is_under_way")) return "";
+  std::string next = "the next host may be restarted";
+  if (flag(upgrade, "may_finish")) next = "all run the new version: mend upgrade finish";
+  if (!flag(upgrade, "may_restart")) next = "restart no host now: " + text(upgrade, "why_wait");
+  return fmt::format("upgrade      under way; {}\n", next);
+}
+
+void add_upgrade(CLI::App& app, Choice& choice) {
+  auto wish = std::make_shared<UpgradeWish>();
+  CLI::App& group = *app.add_subcommand("upgrade", "A new version, host by host, while the files are in use");
+  group.require_subcommand(1);
+  CLI::App& status = add_command(
+      group, "status", "Shows who runs which version, and says whether the next host may be restarted.", choice);
+  status.add_flag("--json", wish->as_json, "Print JSON");
+  status.footer("Exit code: 0 the next host may be restarted; 1 not yet; 2 no metaserver answers.");
+  status.callback([wish, &choice] { choice.run = [wish](Servers& servers) { return show_upgrade(&servers, *wish); }; });
+  CLI::App& finish = add_command(group, "finish",
+                                 "Lets all programs use the formats of the new version. No host can go back "
+                                 "afterwards. It refuses, and names them, while servers or mounts run the old one.",
+                                 choice);
+  finish.add_flag("--force", wish->is_forced,
+                  "Shut old mounts and gateways out. Old servers are still a reason to refuse");
+  finish.add_flag("--json", wish->as_json, "Print JSON");
+  finish.callback(
+      [wish, &choice] { choice.run = [wish](Servers& servers) { return finish_upgrade(&servers, *wish); }; });
+}
+
+}  // namespace mendfs::mend

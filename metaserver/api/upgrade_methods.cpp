@@ -1,0 +1,176 @@
+#include "metaserver/api/upgrade_methods.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "protocol/common/timing.h"
+#include "rpc/arguments.h"
+#include "rpc/members.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr auto kUpgradeLookEvery = std::chrono::milliseconds(20);
+/// For a new count of the files that cannot be read.
+constexpr std::uint64_t kVerdictWaitSeconds = 5;
+
+/// As fuseclient and gateway name themselves.
+const char* kind_of_client(const std::string& name) {
+  if (name.find(":/") != std::string::npos) return "mount";
+  return name.find(":gateway on ") != std::string::npos ? "gateway" : "client";
+}
+
+rpc::Struct describe_participant(const Participant& one) {
+  return {{"kind", one.kind},
+          {"name", rpc::text_or_bytes(one.name)},
+          {"answers", one.answers},
+          {"version", rpc::text_or_bytes(one.release.version)},
+          {"oldest_level", std::uint32_t{one.release.oldest}},
+          {"newest_level", std::uint32_t{one.release.newest}}};
+}
+
+}  // namespace
+
+void UpgradeMethods::add_to(rpc::MethodTable& methods) {
+  methods.add({.name = "upgrade.status",
+               .signature = "S:",
+               .help = "upgrade.status(): the filesystem's level, the programs with their versions, may_restart (the "
+                       "next host) or why_wait, may_finish or why_not_finish. Example: upgrade.status()['level'] -> 17",
+               .handler = [this](const std::vector<rpc::Value>&) { return status(); },
+               .rights = Rights::Status});
+  methods.add({.name = "upgrade.finish",
+               .signature = "S:,S:b",
+               .help = "upgrade.finish([force]): raises the level once all programs know the next one. There is no way "
+                       "back. With force, older mounts and gateways are shut out. Example: upgrade.finish() -> "
+                       "{'level_before': 17, 'level': 18, 'shut_out': []}",
+               .handler = [this](std::vector<rpc::Value> parameters) { return finish(std::move(parameters)); }});
+}
+
+/// What a dataserver said a moment ago may be of the process before a restart.
+Task<void> UpgradeMethods::until_dataservers_answer(Time asked) {
+  const auto is_awaited = [this, asked] {
+    const RingWatch* watch = map_.watch();
+    const Result<SharedRing> ring = map_.state();
+    if (watch == nullptr || !ring.ok()) return false;
+    for (Slot slot = 0; slot < watch->slot_count(); ++slot) {
+      const SlotView& view = watch->view(slot);
+      if (!(*ring)->cluster.addresses[slot].empty() && view.reachable && view.answered < asked) return true;
+    }
+    return false;
+  };
+  const Time end = asked + timing::kHeartbeatEvery + timing::kHeartbeatTimeout;
+  while (is_awaited() && loop_.now() < end) co_await sleep_for(loop_, kUpgradeLookEvery);
+}
+
+Result<std::vector<Participant>> UpgradeMethods::dataservers(Time asked) {
+  MENDFS_TRY(const SharedRing ring, map_.state());
+  std::vector<Participant> found;
+  for (Slot slot = 0; ring && slot < ring->slots.size(); ++slot) {
+    if (ring->cluster.addresses[slot].empty()) continue;
+    const SlotView& view = map_.watch()->view(slot);
+    Participant& one = found.emplace_back(Participant{.kind = "dataserver", .name = ring->cluster.addresses[slot]});
+    one.answers = view.reachable && view.answered >= asked;
+    one.trouble = view.trouble;
+    if (!view.last) continue;
+    one.release = view.last->identity.release;
+    one.is_ready = view.last->start_id == ring->slots[slot].granted_to;
+  }
+  return found;
+}
+
+Result<std::vector<Participant>> UpgradeMethods::clients() {
+  MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, submitter_.checked(member_.names().open_sessions()));
+  std::vector<Participant> found;
+  found.reserve(sessions.size());
+  for (const OpenSessionInfo& open : sessions)
+    found.push_back({.kind = kind_of_client(open.client_name), .name = open.client_name, .release = open.release});
+  return found;
+}
+
+Task<Result<UpgradeState>> UpgradeMethods::survey() {
+  const Time asked = loop_.now();
+  heartbeats_.look_now();
+  const std::vector<raft::Introduction> met = co_await member_.meet_others();
+  co_await until_dataservers_answer(asked);
+  UpgradeState state;
+  state.level = member_.names().level();
+  for (const raft::Member& member : member_.replica()->configuration().members) {
+    Participant one{.kind = "metaserver", .name = member.address};
+    const auto answer = std::ranges::find(met, member.id, &raft::Introduction::id);
+    one.answers = answer != met.end();
+    if (one.answers) {
+      one.release = answer->release;
+      one.is_ready = answer->hears_leader;
+    }
+    // This one first: it surely answers.
+    state.participants.insert(answer == met.begin() ? state.participants.begin() : state.participants.end(), one);
+  }
+  MENDFS_CO_TRY(const std::vector<Participant> servers, dataservers(asked));
+  state.participants.insert(state.participants.end(), servers.begin(), servers.end());
+  MENDFS_CO_TRY(const std::vector<Participant> others, clients());
+  state.participants.insert(state.participants.end(), others.begin(), others.end());
+  co_return state;
+}
+
+/// The others are no majority without a metaserver, or a write needs all copies.
+Result<bool> UpgradeMethods::do_calls_wait_for_a_restart() {
+  MENDFS_TRY(const SharedRing ring, map_.state());
+  if (member_.replica()->configuration().voter_count() < 3) return true;
+  const auto needs_all = [](const auto& entry) { return entry.second.write_min >= entry.second.copy_count; };
+  return ring && std::ranges::any_of(ring->lists->lists(), needs_all);
+}
+
+Task<Result<rpc::Value>> UpgradeMethods::status() {
+  MENDFS_CO_TRY(const UpgradeState state, co_await survey());
+  MENDFS_CO_TRY(const rpc::Struct verdict, co_await health_.verdict(kVerdictWaitSeconds));
+  std::string why_wait = state.why_to_wait();
+  if (why_wait.empty() && !rpc::flag(verdict, "is_well")) why_wait = rpc::text(verdict, "headline");
+  const bool has_next = state.next_level() > state.level;
+  const Result<void> may_finish = has_next ? state.check_finish(false) : Result<void>();
+  rpc::Array programs;
+  for (const Participant& one : state.participants) programs.emplace_back(describe_participant(one));
+  rpc::Struct out;
+  out["level"] = std::uint32_t{state.level};
+  out["next_level"] = std::uint32_t{state.next_level()};
+  out["is_under_way"] = state.is_under_way();
+  out["may_restart"] = why_wait.empty();
+  out["why_wait"] = rpc::text_or_bytes(why_wait);
+  MENDFS_CO_TRY(out["calls_wait_for_a_restart"], do_calls_wait_for_a_restart());
+  out["may_finish"] = has_next && may_finish.ok();
+  out["why_not_finish"] = rpc::text_or_bytes(may_finish.ok() ? std::string() : may_finish.error().message);
+  out["programs"] = std::move(programs);
+  co_return rpc::Value(std::move(out));
+}
+
+Task<Result<rpc::Value>> UpgradeMethods::finish(std::vector<rpc::Value> parameters) {
+  const bool* force = parameters.empty() ? nullptr : parameters[0].get<bool>();
+  if (!parameters.empty() && force == nullptr) co_return Error{ErrorCode::InvalidArgument, "force is True or False"};
+  MENDFS_CO_TRY_VOID(read_only_.check());
+  MENDFS_CO_TRY(const UpgradeState state, co_await survey());
+  const Level next = state.next_level();
+  if (next > state.level) {
+    MENDFS_CO_TRY_VOID(state.check_finish(force != nullptr && *force));
+    MENDFS_CO_TRY_VOID(co_await submitter_.raise_level(next));
+    heartbeats_.call_all_now();
+    co_await until_dataservers_answer(loop_.now());
+  }
+  const auto is_old = [next](const Participant& one) { return !one.is_server() && one.release.newest < next; };
+  rpc::Array shut_out;
+  for (const Participant& one : state.participants)
+    if (is_old(one)) shut_out.emplace_back(rpc::text_or_bytes(one.name));
+  // They get no new lease. Until the last one is over, they rely on their locks and caches.
+  for (const Time end = loop_.now() + 2 * timing::kSessionLease; loop_.now() < end;) {
+    MENDFS_CO_TRY(const std::vector<Participant> left, clients());
+    if (std::ranges::none_of(left, is_old)) break;
+    co_await sleep_for(loop_, timing::kSessionLookEvery);
+  }
+  rpc::Struct out;
+  out["level_before"] = std::uint32_t{state.level};
+  out["level"] = std::uint32_t{next};
+  out["shut_out"] = std::move(shut_out);
+  co_return rpc::Value(std::move(out));
+}
+
+}  // namespace mendfs::metaserver

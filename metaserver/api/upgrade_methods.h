@@ -1,0 +1,52 @@
+// upgrade.status and upgrade.finish: who runs which version, and the step to the next level. The decisions are those of
+// health/upgrade_state.h. Loop thread only.
+#pragma once
+
+#include <vector>
+
+#include "env/loop.h"
+#include "metaserver/api/health_methods.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/heartbeats.h"
+#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/group/member.h"
+#include "metaserver/health/upgrade_state.h"
+#include "rpc/method_table.h"
+
+namespace mendfs::metaserver {
+
+class UpgradeMethods {
+ public:
+  UpgradeMethods(Loop& loop, Member& member, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map,
+                 Heartbeats& heartbeats, HealthMethods& health)
+      : loop_(loop),
+        member_(member),
+        submitter_(submitter),
+        read_only_(read_only),
+        map_(map),
+        heartbeats_(heartbeats),
+        health_(health) {}
+
+  void add_to(rpc::MethodTable& methods);
+
+ private:
+  Task<Result<rpc::Value>> status();
+  Task<Result<rpc::Value>> finish(std::vector<rpc::Value> parameters);
+
+  Task<Result<UpgradeState>> survey();
+  Task<void> until_dataservers_answer(Time asked);
+  Result<std::vector<Participant>> dataservers(Time asked);
+  Result<std::vector<Participant>> clients();
+  Result<bool> do_calls_wait_for_a_restart();
+
+  Loop& loop_;
+  Member& member_;
+  Submitter& submitter_;
+  const ReadOnlyMode& read_only_;
+  ClusterMap& map_;
+  Heartbeats& heartbeats_;
+  HealthMethods& health_;
+};
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,38 @@
+// How far an upgrade has come, and what may be done next (docs/operating/upgrade.md). Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "base/release.h"
+
+namespace mendfs::metaserver {
+
+/// A server or a client of the filesystem.
+struct Participant {
+  std::string kind = {};  // "metaserver", "dataserver", "mount", "gateway" or "client"
+  std::string name = {};  // the address of a server; what a client calls itself
+  Release release = {};   // as it has told last
+  bool answers = true;
+  bool is_ready = true;  // it has found its place since it was started
+  std::string trouble = {};
+
+  bool is_server() const { return kind == "metaserver" || kind == "dataserver"; }
+};
+
+struct UpgradeState {
+  Level level = kPromisedLevel;  // the filesystem's
+  std::vector<Participant> participants = {};
+
+  /// The one after `level`, if anybody knows that. Otherwise `level`.
+  Level next_level() const;
+  /// There is a next level, or not all run one version.
+  bool is_under_way() const;
+  /// Why no further host should be restarted now: a sentence without its full stop. Empty: the servers are no reason.
+  std::string why_to_wait() const;
+  /// Refused, with the names of those that keep the filesystem from its next level. `is_forced`: clients do not.
+  Result<void> check_finish(bool is_forced) const;
+};
+
+}  // namespace mendfs::metaserver

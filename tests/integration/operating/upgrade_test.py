@@ -1,0 +1,197 @@
+"""This release and the next one (tests/next), host by host, while files are written and checked."""
+
+import errno
+import json
+import os
+import pathlib
+import subprocess
+
+import cluster
+from checked_load import CheckedLoad
+from cluster import BIN, Scenario, eventually
+from processes import DEADLINE, Mount, Server
+
+# With the programs of the last release, these are the new ones.
+OLD, NEW = (pathlib.Path(os.environ["MENDFS_OLD_BIN"]), BIN) if "MENDFS_OLD_BIN" in os.environ else (BIN, BIN / "next")
+LEVEL_MAGIC = b"\xff\xff\xff\xffLv\xfe"
+
+
+def install(process, release):
+    process.command[0] = str(release / os.path.basename(process.command[0]))
+
+
+class Upgrade(Scenario):
+    def setUp(self):
+        self.assertTrue((NEW / "mend").exists(), "the next release is missing: scripts/build next_programs")
+
+    def mend(self, *arguments, release=NEW):
+        metaservers = ",".join(str(server.port) for server in self.system.metaservers)
+        command = [release / "mend", *arguments, "--metaserver", metaservers]
+        return subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=DEADLINE)
+
+    def done(self, *arguments, release=NEW):
+        done = self.mend(*arguments, release=release)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def refused(self, *arguments):
+        done = self.mend(*arguments)
+        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
+        return done.stderr
+
+    def state(self):
+        return json.loads(self.mend("upgrade", "status", "--json").stdout)
+
+    def until_safe(self):
+        eventually(lambda: self.mend("upgrade", "status").returncode == 0, "the next host may be restarted")
+
+    def restart(self, servers, release):
+        for server in servers:
+            self.assertEqual(server.terminate(), 0)
+            install(server, release)
+        for server in servers:
+            server.start(wait=False)
+        self.until_safe()
+
+    def mount(self, name, release):
+        path = self.system.directory / name
+        mount = Mount(name, [*self.system.mount_command(path), "-f"], path.with_suffix(".log"), path.parent, path)
+        install(mount, release)
+        self.system.mounts.append(mount)
+        return mount
+
+    def load_in(self, folder):
+        folder.mkdir()
+        load = CheckedLoad(folder)
+        self.addCleanup(load.kill)
+        return load
+
+    def assert_unharmed(self, load):
+        report = load.stop()
+        self.assertEqual((report.errors, report.wrong), ([], []))
+        print(f"{report.operations} operations, the longest {report.longest:.1f} s")
+
+    def stores_level(self, server, level):
+        """Whether its log or its segments have a value of that level."""
+        def has_mark(path):
+            try:
+                return LEVEL_MAGIC + bytes([level]) in path.read_bytes()
+            except OSError:  # a folder, or gone meanwhile
+                return False
+        return any(has_mark(path) for folder in ("log", "segments") for path in (server.store / folder).glob("*"))
+
+    def test_host_by_host_back_again_forward_and_finished(self):
+        system = self.system = self.cluster(dataservers=3, metaservers=3, start=False)
+        hosts = list(zip(system.metaservers, system.dataservers))
+        for number, server in enumerate(system.dataservers):
+            server.command += ["--host", f"h{number}"]
+        for server in system.servers:
+            install(server, OLD)
+        system.restart_servers()
+        old_mount = self.mount("old", OLD)
+        old_mount.start()
+        self.done("set", "--copies", "3", "--write-min", "2", "/")
+        self.until_safe()
+        level = self.state()["level"]
+        self.assertIn("No upgrade is under way", self.done("upgrade", "status", release=OLD))
+        self.assertIn("nothing to finish", self.done("upgrade", "finish"))
+
+        new_mount = self.mount("new", NEW)
+        new_mount.start()
+        loads = [self.load_in(old_mount.path / "of-old"), self.load_in(new_mount.path / "of-new")]
+
+        def bring_hosts_to(release, some=hosts):
+            for host in some:
+                self.restart(host, release)
+                for load in loads:
+                    load.go_on(10)
+
+        bring_hosts_to(NEW, hosts[:1])
+        self.assertIn("the next host may be restarted", eventually(lambda: self.mend("status").stdout.partition(
+            "\nupgrade ")[2], "mend status tells of the upgrade"))
+        refusal = self.refused("upgrade", "finish", "--force")
+        for number, host in enumerate(hosts):
+            for server in host:
+                self.assertEqual(f":{server.port} runs" in refusal, number > 0, refusal)
+        bring_hosts_to(NEW, hosts[1:])
+        bring_hosts_to(OLD)
+        bring_hosts_to(NEW)
+
+        port = system.ports.take()
+        gateway = Server("gateway", [OLD / "gateway", port, system.metaserver.port], system.directory / "gateway.log",
+                         system.directory, port, None)
+        self.addCleanup(gateway.kill)
+        gateway.start()
+        self.assertEqual({(one["kind"], one["newest_level"] - level) for one in self.state()["programs"]},
+                         {("metaserver", 1), ("dataserver", 1), ("mount", 1), ("mount", 0), ("gateway", 0)})
+        refusal = self.refused("upgrade", "finish")
+        self.assertIn(f"{old_mount.path} runs", refusal)
+        self.assertIn("the gateway", refusal)
+        self.assertNotIn(str(new_mount.path), refusal)
+        self.assertEqual([server.name for server in system.servers if self.stores_level(server, level + 1)], [])
+        gateway.terminate()
+        install(gateway, NEW)
+        gateway.start()
+        self.assert_unharmed(loads.pop(0))
+
+        finished = json.loads(self.done("upgrade", "finish", "--force", "--json"))
+        self.assertEqual((finished["level"], len(finished["shut_out"])), (level + 1, 1))
+        self.assertEqual({one["newest_level"] for one in self.state()["programs"]}, {level + 1})
+        self.assert_errno(errno.EIO, os.mkdir, old_mount.path / "too-late")
+        self.assertIn("install the newer version", old_mount.log.read_text())
+        loads[0].go_on(10)
+        self.assertEqual([server.name for server in system.servers if not self.stores_level(server, level + 1)], [])
+        self.done("du", new_mount.path / "of-old")
+        self.done("du", "/of-old")
+
+        self.assertIn("install the newer version", self.refusal(self.mount_command("late"))[1])
+        for server in hosts[0]:
+            server.kill()
+            install(server, OLD)
+            self.assertIn("install the newer version", self.refusal(server.command)[1])
+        self.assertIn("does not answer", self.refused("upgrade", "status"))
+        for server in hosts[0]:
+            install(server, NEW)
+            server.start(wait=False)
+        self.until_safe()
+        self.assert_unharmed(loads[0])
+
+    def mount_command(self, name, release=OLD):
+        mount = self.mount(name, release)
+        mount.path.mkdir()
+        return mount.command
+
+    def test_a_version_two_levels_away_is_refused_and_changes_nothing(self):
+        system = self.system = self.cluster()
+        (system.mnt / "file").write_text("kept")
+        skipping = {**os.environ, "MENDFS_SKIP_A_RELEASE": "1"}
+        advice = f"upgrade to a version of level {self.state()['level'] + 1} first"
+        self.assertIn(advice, self.refusal(self.mount_command("ahead", NEW), env=skipping)[1])
+        for server in (system.metaserver, system.dataserver(0)):
+            self.assertEqual(server.terminate(), 0)
+            install(server, NEW)
+            self.assertIn(advice, self.refusal(server.command, env=skipping)[1])
+            install(server, OLD)
+            server.start()
+        self.until_safe()
+        self.assertEqual((system.mount().path / "file").read_text(), "kept")
+
+    def test_a_checkpoint_from_before_the_upgrade_gets_the_level_of_the_dataservers(self):
+        system = self.system = self.cluster()
+        (system.mnt / "file").write_text("kept")
+        system.mounts[0].unmount()
+        level = self.state()["level"]
+        name = self.done("checkpoint", "create").split()[0]
+        self.restart(system.servers, NEW)
+        self.assertIn("mend upgrade finish", self.done("upgrade", "status"))
+        self.done("upgrade", "finish")
+        self.done("checkpoint", "restore", name)
+        self.until_safe()
+        self.assertEqual(self.state()["level"], level + 1)
+        mount = self.mount("new", NEW)
+        mount.start()
+        self.assertEqual((mount.path / "file").read_text(), "kept")
+
+
+if __name__ == "__main__":
+    cluster.main()
