@@ -28,7 +28,7 @@ Task<Result<Reply>> answer_slowly(Loop& loop, Exchange& exchange, std::string re
     if (sent) sent = co_await exchange.write_chunk(Buffer::copy_of(bytes_of(" ")));
     result = co_await done.second.until(loop.now() + kSpaceEvery);
   }
-  MENDFS_CO_TRY_VOID(sent);
+  if (!sent) co_return sent.error();
   const Reply reply = result->ok() ? std::move(**result) : error_reply(failure_of(result->error()), request_id);
   const std::string rest = reply.body.substr(kXmlDeclaration.size());
   MENDFS_CO_TRY_VOID(co_await exchange.write_chunk(Buffer::copy_of(bytes_of(rest))));
