@@ -90,7 +90,7 @@ FolderMethods::Answer FolderMethods::act(Subject& subject, FolderRequest request
 }
 
 FolderMethods::Answer FolderMethods::measure(Subject& subject) {
-  const std::optional<protocol::Attributes> found = subject.found();
+  const std::optional<protocol::Attributes>& found = subject.found();
   if (!found) co_return nothing_there();
   FolderReply reply;
   if (S_ISDIR(found->mode)) MENDFS_CO_TRY_VOID(subject.check(*found, protocol::kMayRead | protocol::kMaySearch));

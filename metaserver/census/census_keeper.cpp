@@ -19,7 +19,7 @@ void CensusKeeper::add_to(rpc::MethodTable& methods) {
                .help = "census.status(): running, waits_for, trouble (why the last one did not end), paused_until_ns, "
                        "count (of those that have ended), deleted_since, and of the last one: ended_ns, inodes, dead, "
                        "orphan_files, orphan_bytes, orphans_held. Example: census.status()['dead'] -> 1000",
-               .handler = [this](Parameters) { return status(); },
+               .handler = [this](const Parameters&) { return status(); },
                .rights = Rights::Status});
 }
 

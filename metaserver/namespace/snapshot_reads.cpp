@@ -142,7 +142,7 @@ Result<SeenInode> Namespace::see(InodeNumber number) {
 }
 
 Result<Attributes> Namespace::find_snapshots_directory(InodeNumber directory) {
-  const Error missing{ErrorCode::NotFound, "no such name"};
+  Error missing{ErrorCode::NotFound, "no such name"};
   MENDFS_TRY(const SnapshotTotals totals, snapshot_totals());
   if (totals.newest == 0) return missing;
   MENDFS_TRY(const std::vector<Ancestor> folders, folders_from(state_, directory));
