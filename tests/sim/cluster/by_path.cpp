@@ -45,7 +45,7 @@ Task<Result<InodeNumber>> make_path(client::Filesystem& filesystem, std::string 
   MENDFS_CO_TRY(const client::Opened opened, co_await filesystem.create(std::move(request), flags));
   const Result<void> filled = co_await fill_and_close(filesystem, opened.handle, std::move(content), is_synced);
   filesystem.release(opened.handle);
-  MENDFS_CO_TRY_VOID(filled);
+  if (!filled.ok()) co_return filled.error();
   co_return opened.attributes.inode;
 }
 

@@ -40,7 +40,8 @@ struct LayeredFiles : SmallFiles {
   void write_at(client::Filesystem& mount, client::HandleId handle, std::uint64_t offset, const std::string& bytes) {
     client::PreparedWrite prepared =
         client::prepare_write(offset, Buffer::copy_of(bytes_of(bytes)), client::block_size_of(handle));
-    REQUIRE(run(world, mount.write(handle, std::move(prepared))).ok());
+    const Result<std::uint32_t> written = run(world, mount.write(handle, std::move(prepared)));
+    REQUIRE(written.ok());
   }
   void sync_and_close(client::Filesystem& mount, client::HandleId handle) {
     REQUIRE(run(world, mount.fsync(handle, false)).ok());
@@ -53,7 +54,7 @@ struct LayeredFiles : SmallFiles {
   }
   Result<void> clone_into(const std::string& source, client::HandleId target) {
     const client::HandleId from = open(*filesystem, source, false);
-    const Result<void> cloned = run(world, filesystem->clone(*filesystem->offer(from), target));
+    Result<void> cloned = run(world, filesystem->clone(*filesystem->offer(from), target));
     filesystem->release(from);
     return cloned;
   }
@@ -75,7 +76,7 @@ struct LayeredFiles : SmallFiles {
     protocol::RemoveRequest request;
     request.parent = kRootInode;
     request.name = name;
-    REQUIRE(run(world, filesystem->remove(std::move(request))).ok());
+    REQUIRE(run(world, filesystem->remove(request)).ok());
   }
 
   /// As the metaserver has them now.
@@ -153,7 +154,7 @@ struct LayeredFiles : SmallFiles {
   }
 
   std::string make_checkpoint() {
-    const std::string name = *ask("checkpoint.create", {}).get<std::string>();
+    std::string name = *ask("checkpoint.create", {}).get<std::string>();
     // As a copy of a store is a directory on a real disk.
     REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + name).ok());
     return name;
