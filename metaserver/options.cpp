@@ -66,7 +66,7 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   line.app()
       .add_option("--checkpoints-kept", options.checkpoints_kept, "Keep so many checkpoints (24)")
       ->type_name("N")
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(1, INT32_MAX));
   if (const std::optional<int> exit_code = line.parse(argc, argv)) return exit_code;
   const Result<Address> known_as = own_address(self, options.founders, line.app().get_config_ptr()->count() > 0);
   if (!known_as.ok()) return cli::report("metaserver", known_as.error());

@@ -108,6 +108,8 @@ Task<Result<FolderReply>> ask_folder(Servers* servers, Target target, FolderRequ
   }
   const ErrorCode code = reply.code();
   if (code == ErrorCode::Ok || code == ErrorCode::Unavailable || code == ErrorCode::NotSupported) co_return reply;
+  if (code == ErrorCode::NotPermitted && !target.is_in_mount)
+    co_return Error{code, "a path from the root needs the filesystem's key; without it, name a path in a mount"};
   if (code == ErrorCode::OutcomeUnknown)
     co_return Error{code, reply.error().message + "; some of it may be done: see mend " + lister + " list"};
   co_return about(as_one_line(target.path), Error(ErrorCode::Refused, reply.error().message));

@@ -134,7 +134,7 @@ void add_folder_commands(CLI::App& group, Choice& choice) {
   FolderOptions& listed = add_folder_options(versions, FolderAction::ListVersions, "The file", choice);
   versions.add_option("--restore", listed.version, "Give this version the name. The present file becomes a version")
       ->type_name("N")
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(1, INT32_MAX));
 }
 
 }  // namespace mendfs::mend

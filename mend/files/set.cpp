@@ -123,6 +123,8 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
       fmt::format("{}: copies {}, write-min {}, block size {}: {}\n", options.path, number(*kept, "copies"),
                   number(*kept, "write_min"), size_text(number(*kept, "block_size")), text(*kept, "survives"));
   if (folder) lines += describe_settings(*folder) + describe_retention(*folder, options.settings.trash.has_value());
+  if (options.settings.quota_bytes == 0U) lines += "quota: off for bytes\n";
+  if (options.settings.quota_files == 0U) lines += "quota: off for files and folders\n";
   const std::uint64_t following = number(*kept, "following");
   if (migrates)
     lines +=
@@ -153,10 +155,10 @@ void add_set(CLI::App& group, Choice& choice) {
               "Keep deleted and replaced files for so long, as in 24h or 7d; off; or inherit: as the folder above")
       ->type_name("TIME");
   add_setting(app, "--quota", settings.quota_bytes, &parse_quota,
-              "All files below have at most this size together, as in 100G; or off")
+              "All files below have at most this size together, as in 100G. 0 or off: no quota")
       ->type_name("SIZE");
   add_setting(app, "--quota-files", settings.quota_files, &parse_quota_of_files,
-              "At most so many files and folders are below; or off")
+              "At most so many files and folders are below. 0 or off: no quota")
       ->type_name("N");
   app.add_flag("--json", options->as_json, "Print JSON");
   add_path(app, "path", options->path, "The folder, in a mount, or as /folder from the root of the filesystem", choice)

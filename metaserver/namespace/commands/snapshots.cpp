@@ -36,6 +36,22 @@ Result<InodeRecord> load_snapshot_folder(State& state, InodeNumber inode) {
   return folder;
 }
 
+/// A schedule takes its next snapshot before it deletes its oldest, so it needs one place more than it keeps.
+bool has_room(std::size_t unscheduled_count, const protocol::Schedule& schedule) {
+  return schedule.count() == 0 || unscheduled_count + schedule.count() < kSnapshotsPerFolderMax;
+}
+
+std::size_t count_unscheduled(const std::vector<SnapshotRecord>& snapshots) {
+  return static_cast<std::size_t>(std::ranges::count(snapshots, false, &SnapshotRecord::is_scheduled));
+}
+
+Error no_room_beside(const protocol::Schedule& schedule) {
+  return {
+      ErrorCode::TooManyLinks,
+      fmt::format("a folder has at most {} snapshots, and its schedule needs {} of them: delete some, or keep fewer",
+                  kSnapshotsPerFolderMax, schedule.count() + 1)};
+}
+
 Result<void> check_new_snapshot(State& state, const TakeSnapshot& command, const SnapshotTotals& totals) {
   if (!check_name(command.name).ok() || is_dot_or_dot_dot(command.name))
     return Error{ErrorCode::InvalidArgument, "a snapshot is named like a folder: 1 to 255 bytes, and no '/'"};
@@ -46,6 +62,9 @@ Result<void> check_new_snapshot(State& state, const TakeSnapshot& command, const
     return Error{ErrorCode::Exists, fmt::format("it has a snapshot {} already", as_one_line(command.name))};
   if (own.size() >= kSnapshotsPerFolderMax)
     return Error{ErrorCode::TooManyLinks, fmt::format("a folder has at most {} snapshots: delete some", own.size())};
+  MENDFS_TRY(const auto schedule, state.get_record<protocol::Schedule>(keys::schedule(command.folder)));
+  if (schedule && !command.is_scheduled && !has_room(count_unscheduled(own) + 1, *schedule))
+    return no_room_beside(*schedule);
   if (totals.count >= kSnapshotCountMax)
     return Error{ErrorCode::TooManyLinks,
                  fmt::format("a filesystem has at most {} snapshots: delete some", kSnapshotCountMax)};
@@ -219,6 +238,8 @@ Body apply_body(Context& context, const SetSchedule& command) {
     return Error{ErrorCode::InvalidArgument,
                  fmt::format("a schedule keeps at most {} snapshots in all", protocol::Schedule::kCountMax)};
   MENDFS_TRY_VOID(load_snapshot_folder(context.state, command.folder));
+  MENDFS_TRY(const std::vector<SnapshotRecord> own, own_snapshots(context.state, command.folder));
+  if (!has_room(count_unscheduled(own), command.schedule)) return no_room_beside(command.schedule);
   context.state.put_record(keys::schedule(command.folder), command.schedule);
   return done();
 }

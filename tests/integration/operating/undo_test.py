@@ -185,7 +185,7 @@ class Quotas(WithTrash):
         self.assert_errno(errno.EDQUOT, (self.folder / "b" / "c").write_text, "")
         (self.folder / "a").unlink()
         (self.folder / "b" / "c").touch()
-        self.said("set", "--quota-files", "off", self.folder)
+        self.assertIn("quota: off for files", self.said("set", "--quota-files", "off", self.folder))
         (self.folder / "d").touch()
 
 

@@ -104,6 +104,15 @@ class SnapshotsFixture : public FolderFixture {
   }
 };
 
+TEST_CASE_METHOD(SnapshotsFixture, "snapshots by hand never take the room of a schedule") {
+  for (std::size_t i = 0; i < kSnapshotsPerFolderMax - 3; ++i) take(kRootInode, std::to_string(i));
+  CHECK(apply(SetSchedule{kRootInode, {3, 0, 0}}).code == ErrorCode::TooManyLinks);
+  CHECK(names->schedule(kRootInode)->count() == 0);
+  REQUIRE(apply(SetSchedule{kRootInode, {2, 0, 0}}).code == ErrorCode::Ok);
+  CHECK(try_take(kRootInode, "more") == ErrorCode::TooManyLinks);
+  for (const char* name : {"a", "b", "c"}) CHECK(apply(TakeSnapshot{kRootInode, name, true}).code == ErrorCode::Ok);
+}
+
 TEST_CASE_METHOD(SnapshotsFixture, "a page of a snapshot does not pass over all newer names at once") {
   file(kRootInode, "old");
   take(kRootInode, "s");
