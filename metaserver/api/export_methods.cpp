@@ -34,6 +34,8 @@ void ExportMethods::add_to(rpc::MethodTable& methods) {
 }
 
 Task<Result<rpc::Value>> ExportMethods::begin() {
+  // Outdated names would bear the time of now, and take the place of the export that is needed.
+  MENDFS_CO_TRY_VOID(read_only_.check());
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, member_.names().cluster());
   if (!cluster)
     co_return Error{ErrorCode::NotFound, "this metaserver has no names yet: its first mount makes the filesystem"};

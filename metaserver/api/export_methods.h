@@ -10,6 +10,7 @@
 
 #include "env/env.h"
 #include "env/task.h"
+#include "metaserver/commit/read_only_mode.h"
 #include "metaserver/group/member.h"
 #include "protocol/control/export_file.h"
 #include "rpc/method_table.h"
@@ -19,7 +20,8 @@ namespace mendfs::metaserver {
 class ExportMethods {
  public:
   /// Somebody listens to `member` for as long as this lives, so its store stays.
-  ExportMethods(Env& env, Member& member) : env_(env), member_(member) {}
+  ExportMethods(Env& env, Member& member, const ReadOnlyMode& read_only)
+      : env_(env), member_(member), read_only_(read_only) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -39,6 +41,7 @@ class ExportMethods {
 
   Env& env_;
   Member& member_;
+  const ReadOnlyMode& read_only_;
   std::map<std::string, Export> exports_;
   Scope scope_;  // last: its coroutines use all of the above
 };

@@ -26,6 +26,7 @@
 #include "metaserver/migrate/layer_keeper.h"
 #include "metaserver/placement/holder_keeper.h"
 #include "metaserver/recovery/leadership.h"
+#include "metaserver/recovery/live_leader.h"
 #include "metaserver/recovery/newer_data.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
@@ -115,7 +116,7 @@ struct LeaderService::Parts {
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
         ring_methods(lost, slot_mover, leadership),
         server_methods(names, submitter, read_only, servers, redundancy, follower),
-        export_methods(env, member),
+        export_methods(env, member, read_only),
         load_methods(env, names, map, sessions),
         upgrade_methods(env.loop, member, submitter, read_only, map, heartbeats, health),
         user_methods(env.loop, names, submitter, feed, read_only),
@@ -298,6 +299,11 @@ Task<Result<void>> LeaderService::restore() {
   parts_->read_only.turn_on(what);
   parts_->sessions.keep_orphans(true);
   while (parts_->read_only.is_on()) {
+    if (!is_recovery) {
+      const Result<void> alone = co_await until_no_leader_is_heard(env_, parts_->map, options_.place, dataservers);
+      if (alone.code() == ErrorCode::Refused) MENDFS_CO_TRY_VOID(co_await refuse_restore(env_.disk));
+      MENDFS_CO_TRY_VOID(alone);
+    }
     std::vector<std::string> named = dataservers;
     const Result<void> accepted = co_await parts_->leadership.accept_old_metadata(wanted, std::move(named));
     if (accepted.ok()) break;

@@ -128,8 +128,10 @@ class Metadata(WithPage):
 
         new = self.new_metaserver()
         self.type(restore)
+        self.system.dataserver(1).kill()  # the word of one is enough
         new.start(wait=False)
         self.assertEqual(new.wait(), 1)
+        self.system.dataserver(1).start()
         self.assertIn(f"127.0.0.1:{self.system.metaserver.port} leads", new.last_words())
         (self.mnt / "later").write_bytes(b"the leader goes on")
         self.system.metaserver.kill()
@@ -162,6 +164,23 @@ class Metadata(WithPage):
         (self.system.metaserver.store / "checkpoints" / "by-hand").write_bytes(content)
         self.type("mend checkpoint restore by-hand")
         self.assertEqual(os.listdir(self.system.mount().path), ["lab"])
+
+    def test_outdated_metadata_does_not_replace_an_export(self):
+        self.begin()
+        metaserver = self.system.metaserver
+        metaserver.kill()
+        shutil.copytree(metaserver.store, self.backup / "old")
+        metaserver.start()
+        (self.mnt / "later").write_bytes(b"later")
+        self.type("mend checkpoint export /backup/metadata.export")
+        good = self.export.read_bytes()
+        metaserver.kill()
+        metaserver.wipe()
+        (self.backup / "old").rename(metaserver.store)
+        metaserver.start()
+        eventually(lambda: self.system.status()["read_only"], "it knows that it is outdated")
+        self.assertIn("metadata older than data", self.mend("checkpoint", "export", self.export).stderr)
+        self.assertEqual(self.export.read_bytes(), good)
 
     def test_damaged_and_foreign_files_are_refused(self):
         self.begin()
