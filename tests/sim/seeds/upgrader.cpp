@@ -14,6 +14,14 @@ constexpr Level kNextLevel = kLevel + 1;
 
 bool is_old_and_alive(SimProcess* process) { return process->alive() && process->loop().levels().newest < kNextLevel; }
 
+/// A dataserver that is about to be added is no reason to refuse, and would be refused itself afterwards.
+bool has_old_outsider(Cluster& cluster) {
+  const HolderTable lists = cluster.lists();
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+    if (is_old_and_alive(&cluster.data(slot)) && lists.ranges_of(slot).empty()) return true;
+  return false;
+}
+
 }  // namespace
 
 Upgrader::Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, bool may_kill_users)
@@ -89,6 +97,7 @@ Task<void> Upgrader::finish() {
   const bool is_forced = random_.one_in(2);
   for (;;) {
     co_await sleep_for(env_.loop, 200ms);
+    if (has_old_outsider(cluster_)) continue;
     std::vector<rpc::Value> parameters;
     parameters.emplace_back(is_forced);
     const Result<rpc::Value> answer = co_await metaservers_.call("upgrade.finish", std::move(parameters), 25s);
