@@ -99,6 +99,7 @@ Task<Outcome> finish_upgrade(Servers* servers, UpgradeWish wish) {
 std::string describe_upgrade_briefly(const rpc::Struct& upgrade) {
   if (!flag(upgrade, "is_under_way")) return "";
   std::string next = "the next host may be restarted";
+  if (flag(upgrade, "calls_wait_for_a_restart")) next += ", and calls may wait until it is back";
   if (flag(upgrade, "may_finish")) next = "all run the new version: mend upgrade finish";
   if (!flag(upgrade, "may_restart")) next = "restart no host now: " + text(upgrade, "why_wait");
   return fmt::format("upgrade      under way; {}\n", next);

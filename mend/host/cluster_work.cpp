@@ -77,13 +77,13 @@ Task<Result<void>> call_as_mount(Servers* servers, Request request) {
   MENDFS_CO_TRY(const rpc::Value answer, co_await servers->change(Request::kMethod, std::move(parameters)));
   const auto* packed = answer.get<rpc::Bytes>();
   MENDFS_CO_TRY(const protocol::MetaReply reply, unpack<protocol::MetaReply>(packed != nullptr ? packed->bytes : ""));
+  use_level(reply.level);
   if (reply.code != ErrorCode::Ok) co_return Error(reply.code, reply.message);
   co_return Result<void>();
 }
 
 /// The first session makes the filesystem. Its root folder is root's.
 Task<Result<void>> create_filesystem(Servers* servers, std::vector<Address> dataservers) {
-  co_await servers->learn_level();
   protocol::OpenSessionRequest opening;
   MENDFS_CO_TRY(const SharedSecret random, random_secret(sizeof opening.call.session));
   std::memcpy(static_cast<void*>(&opening.call.session), random.bytes.data(), random.bytes.size());
@@ -91,7 +91,13 @@ Task<Result<void>> create_filesystem(Servers* servers, std::vector<Address> data
   opening.client_name = "mend init";
   protocol::CloseSessionRequest closing;
   closing.call = opening.call;
-  MENDFS_CO_TRY_VOID(co_await call_as_mount(servers, std::move(opening)));
+  Result<void> opened = co_await call_as_mount(servers, opening);
+  // The answer has told the level of the new filesystem.
+  if (!opened.ok() && opening.level < level_in_use()) {
+    opening.level = level_in_use();
+    opened = co_await call_as_mount(servers, std::move(opening));
+  }
+  MENDFS_CO_TRY_VOID(opened);
   co_return co_await call_as_mount(servers, closing);
 }
 

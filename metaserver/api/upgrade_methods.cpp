@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 #include <utility>
 
+#include "metaserver/health/hosts.h"
 #include "protocol/common/timing.h"
 #include "rpc/arguments.h"
 #include "rpc/members.h"
@@ -15,6 +17,15 @@ namespace {
 constexpr auto kUpgradeLookEvery = std::chrono::milliseconds(20);
 /// For a new count of the files that cannot be read.
 constexpr std::uint64_t kVerdictWaitSeconds = 5;
+/// A member that is further behind would keep changes waiting while another one is away.
+constexpr LogIndex kEntriesBehindMax = 1000;
+
+std::size_t most_on_one_host(const std::vector<std::string>& hosts) {
+  std::map<std::string, std::size_t> counts;
+  std::size_t most = 0;
+  for (const std::string& host : hosts) most = std::max(most, ++counts[host]);
+  return most;
+}
 
 /// As fuseclient and gateway name themselves.
 const char* kind_of_client(const std::string& name) {
@@ -91,6 +102,7 @@ Result<std::vector<Participant>> UpgradeMethods::clients() {
 
 Task<Result<UpgradeState>> UpgradeMethods::survey() {
   const Time asked = loop_.now();
+  const LogIndex applied = member_.applied();
   heartbeats_.look_now();
   const std::vector<raft::Introduction> met = co_await member_.meet_others();
   co_await until_dataservers_answer(asked);
@@ -102,7 +114,7 @@ Task<Result<UpgradeState>> UpgradeMethods::survey() {
     one.answers = answer != met.end();
     if (one.answers) {
       one.release = answer->release;
-      one.is_ready = answer->hears_leader;
+      one.is_ready = answer->hears_leader && answer->last.index + kEntriesBehindMax >= applied;
     }
     // This one first: it surely answers.
     state.participants.insert(answer == met.begin() ? state.participants.begin() : state.participants.end(), one);
@@ -114,12 +126,27 @@ Task<Result<UpgradeState>> UpgradeMethods::survey() {
   co_return state;
 }
 
-/// The others are no majority without a metaserver, or a write needs all copies.
+/// Without some host, there is no majority of metaservers, or too few dataservers are left for a leader or a write.
 Result<bool> UpgradeMethods::do_calls_wait_for_a_restart() {
   MENDFS_TRY(const SharedRing ring, map_.state());
-  if (member_.replica()->configuration().voter_count() < 3) return true;
-  const auto needs_all = [](const auto& entry) { return entry.second.write_min >= entry.second.copy_count; };
-  return ring && std::ranges::any_of(ring->lists->lists(), needs_all);
+  std::vector<std::string> voters;
+  for (const raft::Member& member : member_.replica()->configuration().members)
+    if (member.votes) voters.push_back(member.address.substr(0, member.address.rfind(':')));
+  if (2 * most_on_one_host(voters) >= voters.size()) return true;
+  if (!ring) return false;
+  const std::vector<std::string> hosts = host_names(*ring);
+  const auto hosts_of = [&hosts](const auto& slots) {
+    std::vector<std::string> names;
+    names.reserve(slots.size());
+    for (const Slot slot : slots) names.push_back(hosts[slot]);
+    return names;
+  };
+  const std::vector<std::string> holding = hosts_of(ring->holders());
+  if (2 * most_on_one_host(holding) > holding.size()) return true;
+  return std::ranges::any_of(ring->lists->lists(), [&](const auto& entry) {
+    const std::vector<std::string> names = hosts_of(entry.second.slots());
+    return !names.empty() && names.size() - most_on_one_host(names) < entry.second.write_min;
+  });
 }
 
 Task<Result<rpc::Value>> UpgradeMethods::status() {

@@ -43,7 +43,7 @@ std::string UpgradeState::why_to_wait() const {
     if (!one.answers)
       return fmt::format("{} does not answer{}", title_of(one), one.trouble.empty() ? "" : " (" + one.trouble + ")");
     if (const Result<void> fits = check_release(title_of(one), one.release, level); !fits) return fits.error().message;
-    if (!one.is_ready) return title_of(one) + " has only just started";
+    if (!one.is_ready) return title_of(one) + " is still catching up";
   }
   return "";
 }

@@ -82,10 +82,13 @@ Task<Result<void>> ClusterCreator::create(FirstMount mount) {
   if (!candidates.ok()) co_return candidates.error();
   std::vector<protocol::ReserveReply> told;
   told.reserve(candidates->size());
+  Level level = newest_level();
   for (const Candidate& candidate : *candidates) {
     command.slots.push_back({candidate.address, candidate.identity->generation, candidate.told.location});
     told.push_back(candidate.told);
+    level = std::min(level, candidate.identity->release.newest);
   }
+  MENDFS_CO_TRY_VOID(co_await submitter_.raise_level(level));
   command.pool = first_pool(options_, redundancy_, told);
   env_.log.info("a new filesystem is made cluster={} dataservers={}", to_string(command.cluster), command.slots.size());
   Command::Body body = std::move(command);

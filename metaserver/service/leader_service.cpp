@@ -262,9 +262,8 @@ Task<Result<void>> LeaderService::begin_epoch() {
   parts_->submitter.set_epoch(incarnation.epoch);
   parts_->feed.begin(incarnation.epoch, member_.applied());
   MENDFS_CO_TRY_VOID(member_.check_level());
-  // Only a new filesystem and one from before the promise get their level without `mend upgrade finish`.
-  Level level = parts_->names.level();
-  if (level == kFirstLevel) level = last_epoch == 0 ? newest_level() : oldest_level();
+  // A blank directory may stand in for one that is not mounted, and running mounts would believe a higher level.
+  const Level level = parts_->names.level() == kFirstLevel ? oldest_level() : parts_->names.level();
   // Only a metaserver that is alone answers before it syncs.
   const bool is_log_whole = !member_.is_alone() && member_.restored_over() == 0;
   Command::Body body = BeginEpoch{.start = incarnation.start, .level = level, .is_log_whole = is_log_whole};

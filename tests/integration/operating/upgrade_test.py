@@ -176,6 +176,32 @@ class Upgrade(Scenario):
         self.until_safe()
         self.assertEqual((system.mount().path / "file").read_text(), "kept")
 
+    def test_a_new_metaserver_without_its_disk_raises_no_level(self):
+        system = self.system = self.cluster()
+        server, level = system.metaserver, self.state()["level"]
+        server.terminate()
+        install(server, NEW)
+        away = server.store.rename(system.directory / "away")
+        server.start()
+        eventually(lambda: "session lapsed" in system.mounts[0].log.read_text() or
+                   "newer version" in system.mounts[0].log.read_text(), "the mount has called it")
+        server.kill()
+        server.wipe()
+        away.rename(server.store)
+        server.start()
+        (system.mnt / "goes-on").mkdir()
+        self.assertEqual(self.state()["level"], level)
+
+    def test_a_new_filesystem_has_the_newest_level(self):
+        system = self.system = self.cluster(start=False)
+        for server in system.servers:
+            install(server, NEW)
+        system.restart_servers()
+        self.mount("new", NEW).start()
+        state = self.state()
+        self.assertEqual({one["newest_level"] for one in state["programs"]}, {state["level"]})
+        self.assertTrue(state["calls_wait_for_a_restart"])
+
     def test_a_checkpoint_from_before_the_upgrade_gets_the_level_of_the_dataservers(self):
         system = self.system = self.cluster()
         (system.mnt / "file").write_text("kept")

@@ -39,7 +39,7 @@ TEST_CASE_METHOD(Three, "force overrules old clients, but no server", "[upgrade]
 TEST_CASE_METHOD(Three, "the next host waits for a server that is away, starting, or two levels ahead", "[upgrade]") {
   CHECK(state.why_to_wait().empty());
   dataserver.is_ready = false;
-  CHECK_THAT(state.why_to_wait(), Contains("d:2 has only just started"));
+  CHECK_THAT(state.why_to_wait(), Contains("d:2 is still catching up"));
   dataserver.answers = false;
   CHECK_THAT(state.why_to_wait(), Contains("d:2 does not answer"));
   metaserver.release = {18, 19, "1.2.0"};
