@@ -45,7 +45,7 @@ class UnderWay {
   std::shared_ptr<std::size_t> of_mount_;
 };
 
-ContentMark mark_of(const OpenFile& file) { return {file.writes().change_count(), file.attributes().change}; }
+ContentMark content_mark_of(const OpenFile& file) { return {file.writes().change_count(), file.attributes().change}; }
 
 /// Requires: the pieces, all here, contain [offset, offset + size).
 Buffer joined(const std::deque<std::shared_ptr<AheadPiece>>& pieces, std::uint64_t offset, std::uint32_t size) {
@@ -117,7 +117,7 @@ void ReadAhead::forget_old(Handle& handle) const {
 }
 
 bool ReadAhead::counts(const AheadPiece& piece, const OpenFile& file) const {
-  return piece.state != AheadPiece::State::Failed && piece.mark == mark_of(file) &&
+  return piece.state != AheadPiece::State::Failed && piece.mark == content_mark_of(file) &&
          loop_.now() - piece.asked < timing::kReadAheadKeep;
 }
 
@@ -125,7 +125,7 @@ std::shared_ptr<AheadPiece> ReadAhead::fetch_small(File file) {
   if (file->size() == 0 || file->size() > kSmallFileMax || *held_ + file->size() > timing::kReadAheadBytesMax)
     return nullptr;
   auto piece = std::make_shared<AheadPiece>(loop_, held_, 0, file->size());
-  piece->mark = mark_of(*file);
+  piece->mark = content_mark_of(*file);
   scope_.spawn(fetch(std::move(file), piece));
   return piece;
 }
@@ -150,7 +150,7 @@ void ReadAhead::fetch_what_comes_next(Handle& handle, std::uint64_t asked) {
   const std::uint64_t end = std::min(file->size(), (from + window) / kPieceGrain * kPieceGrain);
   if (begin >= end || end < ahead.expected || *held_ + (end - begin) > timing::kReadAheadBytesMax) return;
   auto piece = std::make_shared<AheadPiece>(loop_, held_, begin, end);
-  piece->mark = mark_of(*file);
+  piece->mark = content_mark_of(*file);
   ahead.pieces.push_back(piece);
   scope_.spawn(fetch_in_turn(file, std::move(piece)));
 }

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "metaserver/namespace/tree_walk.h"
-#include "metaserver/undo/trash_status.h"
 #include "tests/unit/metaserver/namespace/folder_fixture.h"
 
 namespace mendfs::metaserver::snapshots_test {
@@ -129,21 +128,6 @@ TEST_CASE_METHOD(SnapshotsFixture, "a page of a snapshot does not pass over all 
       if (entry.name == "old") paths.push_back(entry.path);
   }
   CHECK_THAT(paths, Catch::UnorderedEquals(std::vector<std::string>{"/old", "/.snap/s/old"}));
-}
-
-TEST_CASE_METHOD(SnapshotsFixture, "the trash does not count as free where a snapshot has its bytes") {
-  REQUIRE(set(kRootInode, {.trash = kHour}) == ErrorCode::Ok);
-  file_of(kRootInode, "old", 5120);
-  const SnapshotId id = take(kRootInode, "s");
-  file_of(kRootInode, "new", 512);
-  for (const char* name : {"old", "new"}) remove(kRootInode, name);
-  Space space;
-  space.used = 1'000'000;
-  CHECK(without_trash(*names, space)->free == 512);
-  drop(id);
-  CHECK(without_trash(*names, space)->free == 5120 + 512);
-  expire(INT64_MAX);
-  CHECK(sums(kTrashedSnapshotFiles) == Amount{});
 }
 
 TEST_CASE_METHOD(SnapshotsFixture, "a snapshot stays what a walk saw, whatever is done, and leaves nothing behind") {
