@@ -30,6 +30,17 @@ std::string notes_number(std::size_t number) {
   return notes;
 }
 
+/// The network loses calls from the start, and a mount does not repeat these.
+Task<Result<void>> set_patiently(client::Filesystem& filesystem, protocol::FolderRequest set) {
+  for (;;) {
+    const Result<protocol::FolderReply> done = co_await filesystem.ask_folder(set);
+    if (done.ok()) co_return Result<void>();
+    if (done.code() != ErrorCode::OutcomeUnknown && done.code() != ErrorCode::Unavailable) co_return done.error();
+    // This waits until a metaserver leads.
+    MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(folder_request(UndoAction::Measure, "/")));
+  }
+}
+
 }  // namespace
 
 Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
@@ -57,7 +68,7 @@ Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
 
   protocol::FolderRequest set = folder_request(UndoAction::Set, "/");
   set.settings.trash = Duration(24h).count();
-  MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(set));
+  MENDFS_CO_TRY_VOID(co_await set_patiently(filesystem, set));
   for (const char letter : {'1', '2'}) {
     const std::string content(kUndoneSize, letter);
     MENDFS_CO_TRY(const InodeNumber inode, co_await make_path(filesystem, "/undo/new", kUndoneFileMode, content));
@@ -70,8 +81,7 @@ Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
   set = folder_request(UndoAction::Set, "/undo");
   set.settings.quota_bytes = 4 * kUndoneSize - 1;
   set.settings.quota_files = made_.size() + 2;
-  MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(set));
-  co_return Result<void>();
+  co_return co_await set_patiently(filesystem, set);
 }
 
 Task<void> Undoer::prepare(client::Filesystem& filesystem) {

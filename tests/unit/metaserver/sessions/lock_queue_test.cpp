@@ -11,10 +11,10 @@ using protocol::ByteSpan;
 using protocol::LockKind;
 using protocol::LockType;
 
-constexpr SessionId kSession{1, 1};
+constexpr SessionId kWaitingSession{1, 1};
 
 FileLock lock_of(std::uint64_t owner, LockType type, ByteSpan bytes = {}, LockKind kind = LockKind::Posix) {
-  return {.owner = {kSession, owner, kind}, .type = type, .bytes = bytes, .pid = 0, .since = 0};
+  return {.owner = {kWaitingSession, owner, kind}, .type = type, .bytes = bytes, .pid = 0, .since = 0};
 }
 
 /// Owners that each do one thing at a time, on a few files.
@@ -67,8 +67,8 @@ TEST_CASE("locks are granted in the order in which they were asked for, shared o
   queue.enter(6, lock_of(5, LockType::Shared), 4, Time{});
   CHECK(queue.ready(5, held).empty());
   CHECK(queue.ready(5, {}) == std::vector{first, third});
-  (void)queue.end(kSession, 1, Time{});
-  (void)queue.end(kSession, 3, Time{});
+  (void)queue.end(kWaitingSession, 1, Time{});
+  (void)queue.end(kWaitingSession, 3, Time{});
   CHECK(queue.ready(5, {lock_of(2, LockType::Shared)}).empty());
   CHECK(queue.ready(5, {}) == std::vector{second});
 }
@@ -84,11 +84,11 @@ TEST_CASE("who asks again has kept the place; who was gone for long, or ended th
   CHECK(queue.ready(5, {}) == std::vector{place});
   CHECK(queue.pause(place, Time{10s}));
   CHECK(queue.enter(5, lock_of(2, LockType::Exclusive), 1, Time{20s}) > next);
-  CHECK(queue.end(kSession, 2, Time{20s}) == next);
+  CHECK(queue.end(kWaitingSession, 2, Time{20s}) == next);
   CHECK(queue.has_ended(next));
   CHECK(queue.ready(5, {}).size() == 1);
   // The question may arrive after its end.
-  CHECK_FALSE(queue.end(kSession, 77, Time{20s}));
+  CHECK_FALSE(queue.end(kWaitingSession, 77, Time{20s}));
   CHECK(queue.has_ended(queue.enter(5, lock_of(4, LockType::Exclusive), 77, Time{20s})));
 }
 
@@ -146,7 +146,7 @@ TEST_CASE("a wait is a deadlock if and only if it could never end, for random lo
     const ByteSpan bytes{first, first + random() % 2};
     FileLocks& locks = world.files[inode];
     if (random() % 3 == 0) {
-      release(locks, {kSession, owner, LockKind::Posix}, bytes);
+      release(locks, {kWaitingSession, owner, LockKind::Posix}, bytes);
       world.grant_ready();
       continue;
     }
