@@ -163,7 +163,7 @@ Answer answer_copy(Call& call) {
   if (std::optional<Reply> locked = call.refuse_change(transfer.to, Call::Part::Name)) co_return std::move(*locked);
   MENDFS_CO_TRY(const Workshop workshop, co_await open_workshop(call.tree, transfer.to));
   Result<Reply> reply = co_await copy_through(&call, workshop.copy, std::move(transfer));
-  (void)co_await remove_whole(call.tree, workshop.folder, Condition());
+  (void)co_await remove_whole(call.tree, workshop.folder, Condition(), Tree::Removal::Final);
   co_return reply;
 }
 

@@ -24,6 +24,13 @@ struct Member {
   }
 };
 
+/// A folder is listed once. So a deletion ends, and takes nothing that is written there much later.
+struct Doomed {
+  Member member;
+  std::uint64_t cookie = 0;
+  bool is_listed = false;
+};
+
 Error error_at(const Path& path, const Error& error) { return {error.code, to_string(path) + ": " + error.message}; }
 
 Task<Result<void>> set_mode(Tree* tree, InodeNumber inode, std::uint32_t mode) {
@@ -91,23 +98,27 @@ bool is_shown(const protocol::Dentry& entry) {
   return (S_ISDIR(entry.attributes.mode) || S_ISREG(entry.attributes.mode)) && !is_draft_name(entry.name);
 }
 
-Task<Result<void>> remove_whole(Tree& tree, Path path, Condition condition) {
-  const Result<void> at_once = co_await tree.remove(path, std::move(condition));
+Task<Result<void>> remove_whole(Tree& tree, Path path, Condition condition, Tree::Removal removal) {
+  const Result<void> at_once = co_await tree.remove(path, std::move(condition), removal);
   if (at_once.code() != ErrorCode::NotEmpty) co_return at_once;
   const std::size_t top_size = path.size() - 1;
-  std::vector<Member> left;
-  left.push_back({0, path.back()});
+  std::vector<Doomed> left;
+  left.push_back({{0, path.back()}});
   while (!left.empty()) {
-    left.back().go_there(path, top_size);
-    const Result<void> removed = co_await tree.remove(path, Condition());
+    left.back().member.go_there(path, top_size);
+    const Result<void> removed = co_await tree.remove(path, Condition(), removal);
     if (removed || removed.code() == ErrorCode::NotFound) {
       left.pop_back();
       continue;
     }
     if (removed.code() != ErrorCode::NotEmpty) co_return error_at(path, removed.error());
-    const Result<protocol::ReadDirectoryReply> page = co_await tree.list(path, 0, kMembersPerPage);
+    if (left.back().is_listed)
+      co_return error_at(path, Error(ErrorCode::NotEmpty, "the folder has snapshots, or somebody writes into it"));
+    const Result<protocol::ReadDirectoryReply> page = co_await tree.list(path, left.back().cookie, kMembersPerPage);
     if (!page) co_return error_at(path, page.error());
-    for (const protocol::Dentry& entry : page->entries) left.push_back({path.size() - top_size, entry.name});
+    left.back().is_listed = page->end || page->entries.empty();
+    if (!page->entries.empty()) left.back().cookie = page->entries.back().cookie;
+    for (const protocol::Dentry& entry : page->entries) left.push_back({{path.size() - top_size, entry.name}});
   }
   co_return Result<void>{};
 }
@@ -132,7 +143,7 @@ Task<Result<Workshop>> open_workshop(Tree& tree, Path path) {
   MENDFS_CO_TRY(const protocol::Attributes made, co_await tree.make_directory(path));
   const Result<void> closed = co_await set_mode(&tree, made.inode, made.mode & ~077U);
   if (!closed) {
-    (void)co_await tree.remove(path, Condition());
+    (void)co_await tree.remove(path, Condition(), Tree::Removal::Final);
     co_return closed.error();
   }
   Workshop workshop{path, path};

@@ -12,8 +12,9 @@ constexpr const char* kPropertiesName = "user.mendfs.dav";
 /// Only files and folders are there for WebDAV, and no unfinished uploads.
 bool is_shown(const protocol::Dentry& entry);
 
-/// What was deleted before an error stays deleted.
-Task<Result<void>> remove_whole(Tree& tree, Path path, Condition condition);
+/// What was deleted before an error stays deleted. NotEmpty: a folder has snapshots, or has got new names meanwhile.
+Task<Result<void>> remove_whole(Tree& tree, Path path, Condition condition,
+                                Tree::Removal removal = Tree::Removal::Undoable);
 
 /// As Tree::move(), but it replaces anything. Unless a rename can do that, what is there is deleted first, once all
 /// else is known to be right. Requires: neither path lies in the other.

@@ -21,6 +21,14 @@ constexpr int kOpenAttemptsMax = 3;
 
 Error denied() { return {ErrorCode::AccessDenied, "the user of the gateway may not do that here"}; }
 
+protocol::RemoveRequest final_removal_of_folder(InodeNumber parent, const std::string& name) {
+  protocol::RemoveRequest request;
+  request.parent = parent;
+  request.name = name;
+  request.directory = request.is_final = true;
+  return request;
+}
+
 Error no_folder() { return {ErrorCode::NotDirectory, "what it is to be in is no folder"}; }
 
 /// Uploads have such names while they are under way, and are taken away under them.
@@ -133,10 +141,15 @@ Task<Result<protocol::Attributes>> Tree::make_directory(Path path, Condition con
 Task<Result<void>> Tree::make_directories(Path path, std::string mark) {
   MENDFS_CO_TRY(Reached reached, co_await walk(&path));
   for (std::size_t i = reached.count; i < path.size(); ++i) MENDFS_CO_TRY_VOID(check_new_name({path[i]}));
+  std::vector<protocol::RemoveRequest> undoing;
   for (std::size_t i = reached.count; i < path.size(); ++i) {
     if (!S_ISDIR(reached.last.mode)) co_return no_folder();
     MENDFS_CO_TRY_VOID(co_await check(reached.last, kMayWrite | kMaySearch));
     Result<protocol::Attributes> next = co_await make_directory_in(reached.last.inode, path[i]);
+    if (next) undoing.push_back(final_removal_of_folder(reached.last.inode, path[i]));
+    // They would fill the quota, and S3 does not list them.
+    for (; next.code() == ErrorCode::OverQuota && !undoing.empty(); undoing.pop_back())
+      (void)co_await in_time(filesystem_.remove(undoing.back()));
     if (next && !mark.empty()) {
       protocol::SetXattrRequest request;
       request.inode = next->inode;

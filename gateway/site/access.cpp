@@ -75,7 +75,8 @@ Admission ask_to_log_in(const std::string& sentence) {
 
 /// Not 401 where a client would answer that by sending its secret for all to read.
 Admission ask_for_account(const Request& request) {
-  if (request.is_private()) return ask_to_log_in("This needs an account: its access key as the name, and its secret.");
+  if (request.is_private())
+    return ask_to_log_in("This needs an account: its access key as the name, and its right secret as the password.");
   return turned_down(error_reply(403, "From other machines, accounts need TLS: see --tls-cert of the gateway."));
 }
 

@@ -59,6 +59,7 @@ void take_fields_from_query(Head& head) {
 
 Result<void> check_fields(const Head& head) {
   for (const auto& [name, value] : head.fields) {
+    if (name == "content-range") return fault(kNotImplemented, "an object is replaced as a whole: no Content-Range");
     if (!name.starts_with(kAmazonPrefix) || name.starts_with("x-amz-meta-")) continue;
     const std::string word = name.substr(kAmazonPrefix.size());
     if (!value.empty() && !is_known_field(word) && !is_known_field(word + "=" + lower_case(value)))

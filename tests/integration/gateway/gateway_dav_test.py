@@ -116,6 +116,22 @@ class WebDav(WithGateway):
         self.assertEqual((self.home / "to/c/closed").stat().st_mode & 0o777, 0o600)
         self.assertIn(b">red<", self.ask("PROPFIND", "to/a", Depth="0")[2])
 
+    def test_a_folder_with_a_snapshot_is_emptied_once_and_stays(self):
+        self.assertEqual(self.mend("set", "--trash", "1h", "/").returncode, 0)
+        for folder in ("kept", "other"):
+            self.assertEqual(self.status("MKCOL", folder), 201)
+        for number in range(300):
+            (self.home / f"kept/{number}").touch()
+        self.assertEqual(self.mend("snapshot", "create", "/ann/kept", "monday").returncode, 0)
+        status, _, body = self.ask("DELETE", "kept")
+        self.assertEqual((status, self.names("ann/kept")), (409, []))
+        self.assertIn(b"has snapshots", body)
+        for method in ("MOVE", "COPY"):
+            self.assertEqual(self.status(method, "other", Destination="/dav/kept"), 409)
+        self.assertEqual(self.names("ann"), ["kept", "other"])
+        trash = self.mend("trash", "list", "/ann").stdout
+        self.assertEqual(("kept/299" in trash, ".copy-" in trash), (True, False))
+
     def test_a_lock_is_one_users_and_stops_an_upload_that_began_before(self):
         bob = self.add_user("bob", "--home", "/")
         self.assertEqual(self.status("PUT", "a", "first"), 201)

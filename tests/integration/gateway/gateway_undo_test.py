@@ -149,6 +149,9 @@ class Undo(WithS3):
         self.assertEqual(self.refused(self.store, "large", large), "QuotaExceeded")
         self.store("small", bytes(1000))
         self.assertEqual((self.tree(), self.told("GET", "/api/trash/")["entries"]), (["small"], []))
+        self.set("/ann", "--quota-files", "6")
+        self.assertEqual(self.refused(self.store, "1/2/3/4/5/6/7", b"deep"), "QuotaExceeded")
+        self.assertEqual((self.tree(), self.told("GET", "/api/trash/")["entries"]), (["small"], []))
 
 
 if __name__ == "__main__":

@@ -161,7 +161,7 @@ TEST_CASE("fields that ask for what is not there are refused", "[s3]") {
         "ok");
   for (const std::string field :
        {"x-amz-acl:public-read", "x-amz-server-side-encryption:AES256", "x-amz-object-lock-mode:COMPLIANCE",
-        "x-amz-write-offset-bytes:0", "x-amz-acl:private acl=bucket-owner-full-control"})
+        "x-amz-write-offset-bytes:0", "content-range:bytes 1-1/3", "x-amz-acl:private acl=bucket-owner-full-control"})
     CHECK(code_of(check_fields(head_in("PUT /b/k\n" + field))) == "NotImplemented");
 }
 
