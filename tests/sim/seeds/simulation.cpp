@@ -352,7 +352,8 @@ class Run {
         ++i;
         continue;
       }
-      // Unless its layers were merged meanwhile.
+      // Unless its layers were merged meanwhile. A merge also writes blocks that show, with the bytes that they had.
+      if (!attributes->below.empty()) co_await sleep_for(env.loop, 1s);
       const Result<protocol::Attributes> after = co_await attributes_now(filesystem, files[i].second);
       if (!after.ok() || *after == *attributes) co_return files[i].first + ": " + difference;
     }
