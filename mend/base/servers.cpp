@@ -39,6 +39,10 @@ bool is_declined(const Result<rpc::Value>& answer) {
   return answer.code() == ErrorCode::Refused || answer.code() == ErrorCode::NotSupported;
 }
 
+bool wants_key(const Result<rpc::Value>& answer) {
+  return !answer.ok() && answer.error().message.find("it wants the filesystem's key") != std::string::npos;
+}
+
 /// What the metaservers say while none of them serves.
 struct Election {
   std::optional<Address> winner;
@@ -101,6 +105,11 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
   }
   if (search == protocol::Search::Found) timeout = std::max(timeout, kLeaderTimeout);
   Result<rpc::Value> answer = co_await call(able.front(), method, parameters, timeout);
+  if (election.winner && wants_key(answer))
+    co_return Error{ErrorCode::NotPermitted,
+                    fmt::format("the metaserver at {} leads, and this user lacks the key to ask it from here: ask on "
+                                "its host, or as root or a member of the group mendfs",
+                                to_string(*election.winner))};
   for (std::size_t i = 1; i < able.size() && answer.code() == ErrorCode::Unavailable; ++i) {
     Result<rpc::Value> next = co_await call(able[i], method, parameters, timeout);
     if (!election.winner || next.code() != ErrorCode::Unavailable) answer = std::move(next);

@@ -87,10 +87,11 @@ Task<Outcome> show_why_down(Servers* servers, Error error, bool as_json) {
 
 Task<Outcome> show_status(Servers* servers, bool as_json) {
   auto status = co_await ask_status(servers);
-  if (status.code() == ErrorCode::NotSupported) {
+  if (status.code() == ErrorCode::NotSupported || status.code() == ErrorCode::NotPermitted) {
+    const char* page = status.code() == ErrorCode::NotSupported ? "The metaserver is of an older version\n"
+                                                                : "This user cannot ask the leading metaserver\n";
     const nlohmann::ordered_json json{{"state", "unknown"}, {"error", status.error().message}};
-    co_return Outcome{kExitNoAnswer, as_json ? print(json) : "The metaserver is of an older version\n",
-                      status.error().message};
+    co_return Outcome{kExitNoAnswer, as_json ? print(json) : page, status.error().message};
   }
   if (!status.ok()) co_return co_await show_why_down(servers, status.error(), as_json);
   const std::string trouble = trouble_in(*status);

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -17,6 +18,17 @@ struct UpgradeWish {
   bool is_forced = false;
   bool as_json = false;
 };
+
+constexpr const char* kRenewClients = "mount anew, and restart gateways, where they run the old version";
+
+bool are_only_clients_old(const rpc::Struct& upgrade) {
+  const std::uint64_t next = number(upgrade, "next_level");
+  const auto is_old_server = [next](const rpc::Struct& program) {
+    return text(program, "kind").ends_with("server") && number(program, "newest_level") < next;
+  };
+  return next > number(upgrade, "level") && !flag(upgrade, "may_finish") &&
+         std::ranges::none_of(structs(upgrade, "programs"), is_old_server);
+}
 
 std::string describe_program(const rpc::Struct& program) {
   const std::uint64_t oldest = number(program, "oldest_level");
@@ -45,6 +57,7 @@ std::string describe_upgrade(const rpc::Struct& upgrade) {
     lines += "The next host may be restarted. Calls may wait until it is back.\n";
   else
     lines += "The next host may be restarted.\n";
+  if (are_only_clients_old(upgrade)) lines += fmt::format("Now {}.\n", kRenewClients);
   if (flag(upgrade, "may_finish")) lines += "All run the new version. `mend upgrade finish` ends the upgrade.\n";
   lines += "\n";
   for (const rpc::Struct& program : structs(upgrade, "programs")) lines += describe_program(program);
@@ -100,6 +113,7 @@ std::string describe_upgrade_briefly(const rpc::Struct& upgrade) {
   if (!flag(upgrade, "is_under_way")) return "";
   std::string next = "the next host may be restarted";
   if (flag(upgrade, "calls_wait_for_a_restart")) next += ", and calls may wait until it is back";
+  if (are_only_clients_old(upgrade)) next = kRenewClients;
   if (flag(upgrade, "may_finish")) next = "all run the new version: mend upgrade finish";
   if (!flag(upgrade, "may_restart")) next = "restart no host now: " + text(upgrade, "why_wait");
   return fmt::format("upgrade      under way; {}\n", next);

@@ -10,10 +10,12 @@
 #include "env/future.h"
 #include "env/posix/posix_world.h"
 #include "env/posix/system/place.h"
+#include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "mend/host/cluster_work.h"
 #include "mend/host/this_host.h"
 #include "mend/host/tokens.h"
+#include "protocol/common/level.h"
 
 namespace mendfs::mend {
 namespace {
@@ -160,6 +162,10 @@ Task<Result<std::string>> run_join(Setup* setup) {
   MENDFS_CO_TRY(const Grant grant, co_await fetch_key(&setup->world, std::move(token)));
   const std::unique_ptr<Network> network = setup->world.network_with(grant.key);
   Servers servers(setup->world.loop(), *network, {grant.metaservers, "named by the token"});
+  const Result<rpc::Struct> upgrade = members_of(co_await servers.ask("upgrade.status"));
+  if (upgrade.ok()) {
+    MENDFS_CO_TRY_VOID(check_release("this host", own_release(), static_cast<Level>(number(*upgrade, "level"))));
+  }
   MENDFS_CO_TRY(ClusterView view, co_await look_at_cluster(&servers));
   if (view.filesystem.empty())
     co_return Error(ErrorCode::Refused, "the filesystem is not made yet: on its first host, type mend host add");

@@ -61,7 +61,8 @@ Result<void> UpgradeState::check_finish(bool is_forced) const {
                                   one.release.version.empty() ? "an older version" : one.release.version));
   }
   if (servers.empty() && (clients.empty() || is_forced)) return {};
-  const char* advice = servers.empty() ? "Mount anew, and restart gateways, with the new version. Or shut them out "
+  const char* advice = servers.empty() ? "Mount anew, and restart gateways, with the new version. One that has just "
+                                         "ended counts for 10 s more. Or shut them out "
                                          "with --force: what they have not written yet is lost then"
                                        : "Start these with the new version, or take them out of the filesystem";
   if (!is_forced) servers.insert(servers.end(), clients.begin(), clients.end());

@@ -127,6 +127,7 @@ class Upgrade(Scenario):
         refusal = self.refused("upgrade", "finish")
         self.assertIn(f"{old_mount.path} runs", refusal)
         self.assertIn("the gateway", refusal)
+        self.assertIn("Now mount anew", self.done("upgrade", "status"))
         self.assertNotIn(str(new_mount.path), refusal)
         self.assertEqual([server.name for server in system.servers if self.stores_level(server, level + 1)], [])
         gateway.terminate()
