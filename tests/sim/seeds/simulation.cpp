@@ -275,8 +275,9 @@ class Run {
     for (const InodeNumber inode : inodes) {
       const Result<protocol::Attributes> found = co_await filesystem.get_attributes(inode);
       files.insert(found.ok() ? found->data() : inode);
-      if (!found.ok() || !S_ISREG(found->mode)) continue;
-      rings.insert(ring_index(found->layout.ring));
+      if (!found.ok()) continue;
+      // A folder that is moved while a setting is followed may keep its old one.
+      if (S_ISREG(found->mode) || S_ISDIR(found->mode)) rings.insert(ring_index(found->layout.ring));
       for (const Layer& layer : found->below) others.insert(layer.number);
     }
     note(co_await find_leftovers(env, cluster_, files, others));
