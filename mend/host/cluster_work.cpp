@@ -97,7 +97,7 @@ Task<Result<void>> create_filesystem(Servers* servers, std::vector<Address> data
     opening.level = level_in_use();
     opened = co_await call_as_mount(servers, std::move(opening));
   }
-  MENDFS_CO_TRY_VOID(opened);
+  if (!opened.ok()) co_return opened.error();
   co_return co_await call_as_mount(servers, closing);
 }
 
