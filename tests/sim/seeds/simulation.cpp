@@ -199,7 +199,6 @@ class Run {
   }
 
   Task<void> read_ballast(Env&, client::Filesystem& filesystem) { note(co_await ballast_.check(filesystem)); }
-
   Task<void> read_all(Env& env, client::Filesystem& filesystem) {
     co_await read_files(env, filesystem);
     co_await read_ballast(env, filesystem);
@@ -362,7 +361,6 @@ class Run {
   }
 
   std::string describe() { return users_.describe() + cluster_.describe(); }
-
   std::string summary() const {
     const double seconds = std::chrono::duration<double>(world_.now()).count();
     return fmt::format(
