@@ -149,6 +149,8 @@ Task<bool> NameWorker::look_until_quiet(std::optional<NameHistory::UnderWay> und
   for (;;) {
     begin("looking");
     const std::uint64_t losses = history.losses();
+    // Until the mount hears of the restart, its cache may show what was lost.
+    if (history.has_lost_power()) (void)co_await filesystem_.statfs(kRootInode);
     Result<NameModel> tree = co_await read_tree(history.newest().root());
     if (history.losses() != losses) continue;
     // What was answered after one power cut may be lost in the next.
