@@ -223,8 +223,8 @@ class Run {
     // A read checks no copy of a server that the mount has not reached yet.
     co_await sleep_for(env.loop, 2s);
     co_await read_files(env, filesystem);
-    // Reading has reported what was bad; the mending is to be over by now, and so is a lost call of the metaserver.
-    co_await sleep_for(env.loop, 10s);
+    // Reading has reported what was bad; the mending is to be over by now.
+    co_await sleep_for(env.loop, 5s);
     std::string difference;
     // A move that begins meanwhile adds a holder that has nothing yet.
     for (std::optional<std::uint64_t> compared; compared != cluster_.lists().newest();) {
