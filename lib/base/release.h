@@ -19,7 +19,7 @@ constexpr Level kFirstLevel = 16;
 /// From this one on, each release works beside the one before it. All of them can read it.
 constexpr Level kPromisedLevel = 17;
 /// Of this source code. It rises with the first release that has a new field, message or meaning.
-constexpr Level kLevel = 17;
+constexpr Level kLevel = 18;
 
 struct ProgramLevels {
   /// Tests make the next release of this one by raising it (protocol/common/fields.h, kTrialField).
