@@ -115,7 +115,8 @@ void add_access_options(CLI::App& app, Words& words, Options& options) {
       app.add_option("--tls-key", options.tls_key_file, "The private key of that certificate (PEM)")->type_name("FILE");
   certificate->needs(key);
   key->needs(certificate);
-  app.add_option("--host-name", options.gateway.guard.own_names, "A name by which browsers may call the gateway")
+  app.add_option("--host-name", options.gateway.guard.own_names,
+                 "A name by which clients may call the gateway. For S3, BUCKET.NAME is then that bucket")
       ->allow_extra_args(false);
 }
 

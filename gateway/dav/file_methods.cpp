@@ -70,8 +70,19 @@ Answer move_into_place(Call* call, Path from, Transfer transfer, Condition condi
   co_return Reply{*replaced ? 204u : 201u, {}, ""};
 }
 
+/// A file that is copied over a file is saved as by PUT: who may read and write it stays as it was.
+Task<Result<void>> keep_rights(Tree* tree, Path copy, Path to) {
+  MENDFS_CO_TRY(const protocol::Attributes made, co_await tree->find(std::move(copy)));
+  MENDFS_CO_TRY(const Tree::Place place, co_await tree->find_changeable(std::move(to)));
+  if (!S_ISREG(made.mode) || !place.now || !S_ISREG(place.now->mode)) co_return Result<void>{};
+  const protocol::Attributes old = *place.now;
+  MENDFS_CO_TRY_VOID(co_await tree->check(old, kMayWrite));
+  co_return co_await copy_rights(*tree, old, made.inode);
+}
+
 Answer copy_through(Call* call, Path copy, Transfer transfer) {
   MENDFS_CO_TRY_VOID(co_await copy_whole(call->home, call->path, copy, transfer.with_members));
+  if (transfer.replace == Tree::Replace::Yes) MENDFS_CO_TRY_VOID(co_await keep_rights(&call->tree, copy, transfer.to));
   co_return co_await move_into_place(call, std::move(copy), std::move(transfer), Condition());
 }
 

@@ -69,6 +69,30 @@ std::string draft_mark(const std::string& client_name) {
   return fmt::format("{:08x}", checksum64(bytes_of(client_name)) & 0xffff'ffff);
 }
 
+/// In such an order that the rights of the group never count for another group.
+Task<Result<void>> copy_rights(Tree& tree, protocol::Attributes from, InodeNumber to) {
+  client::Filesystem& filesystem = tree.filesystem();
+  const std::string acl_name(protocol::kAccessAclName);
+  const bool has_acl = (from.mode & protocol::kHasAccessAcl) != 0;
+  if (!has_acl) {
+    const Result<void> inherited = co_await tree.in_time(filesystem.remove_xattr(to, acl_name));
+    if (!inherited && inherited.code() != ErrorCode::NoAttribute) co_return inherited.error();
+  }
+  protocol::SetAttributesRequest owner;
+  owner.inode = to;
+  owner.uid = from.uid;
+  owner.gid = from.gid;
+  owner.mode = from.mode & (has_acl ? 0700U : 0777U);
+  MENDFS_CO_TRY_VOID(co_await tree.in_time(filesystem.set_attributes(owner)));
+  if (!has_acl) co_return Result<void>{};
+  // The rest of the mode follows the ACL.
+  protocol::SetXattrRequest acl;
+  acl.inode = to;
+  acl.name = acl_name;
+  MENDFS_CO_TRY(acl.value, co_await tree.in_time(filesystem.get_xattr(from.inode, acl_name)));
+  co_return co_await tree.in_time(filesystem.set_xattr(std::move(acl)));
+}
+
 Draft::~Draft() {
   if (uploads_ == nullptr) return;
   if (!is_in_place_)
@@ -106,8 +130,8 @@ Task<Result<client::Opened>> Uploads::begin(const Tree::Place* place, std::strin
   request.parent = place->directory.inode;
   request.name = std::move(name);
   // Nobody can read it before it is in place who could not read the file that it replaces.
-  request.mode = place->now ? protocol::with_umask(S_IFREG | (place->now->mode & 0777), 0)
-                            : protocol::with_umask(S_IFREG | 0666, kNewFileUmask);
+  request.mode =
+      place->now ? protocol::with_umask(S_IFREG | 0600, 0) : protocol::with_umask(S_IFREG | 0666, kNewFileUmask);
   request.uid = tree_.user().uid;
   request.gid = tree_.user().gid;
   client::OpenFlags flags;
@@ -172,25 +196,15 @@ Task<Result<void>> Uploads::copy_attributes(protocol::Attributes from, InodeNumb
   client::Filesystem& filesystem = tree_.filesystem();
   MENDFS_CO_TRY(const std::vector<std::string> names, co_await tree_.in_time(filesystem.list_xattrs(from.inode)));
   for (const std::string& name : names) {
-    if (name == protocol::kCapabilityName || name.starts_with(protocol::kS3RecordName)) continue;
+    const bool is_right = name == protocol::kCapabilityName || name == protocol::kAccessAclName;
+    if (is_right || name.starts_with(protocol::kS3RecordName)) continue;
     protocol::SetXattrRequest request;
     request.inode = to;
     request.name = name;
     MENDFS_CO_TRY(request.value, co_await tree_.in_time(filesystem.get_xattr(from.inode, name)));
     MENDFS_CO_TRY_VOID(co_await tree_.in_time(filesystem.set_xattr(std::move(request))));
   }
-  if ((from.mode & protocol::kHasAccessAcl) == 0) {
-    const std::string inherited(protocol::kAccessAclName);
-    const Result<void> removed = co_await tree_.in_time(filesystem.remove_xattr(to, inherited));
-    if (!removed && removed.code() != ErrorCode::NoAttribute) co_return removed.error();
-  }
-  protocol::SetAttributesRequest request;
-  request.inode = to;
-  request.mode = from.mode & 0777;
-  if (tree_.user().is_root()) request.uid = from.uid;
-  if (tree_.user().is_root() || tree_.user().is_in(from.gid)) request.gid = from.gid;
-  MENDFS_CO_TRY_VOID(co_await tree_.in_time(filesystem.set_attributes(std::move(request))));
-  co_return Result<void>{};
+  co_return co_await copy_rights(tree_, std::move(from), to);
 }
 
 Task<Result<void>> Uploads::put_in_place(Draft* draft, const Tree::Place* place, bool is_new,
@@ -235,19 +249,20 @@ Task<Result<Draft>> Uploads::receive_for(Path path, ByteSource& source, Conditio
     Result<client::Opened> opened = co_await begin(&*place, name);
     if (may_repeat && has_lost_folder(opened.code())) continue;
     if (!opened) co_return opened.error();
-    co_return co_await receive_into(std::move(*opened), place->directory.inode, std::move(name), &source);
+    co_return co_await receive_into(std::move(*opened), &*place, std::move(name), &source);
   }
 }
 
 Task<Result<Draft>> Uploads::receive(Tree::Place place, ByteSource& source) {
   std::string name = draft_name();
   MENDFS_CO_TRY(client::Opened opened, co_await begin(&place, name));
-  co_return co_await receive_into(std::move(opened), place.directory.inode, std::move(name), &source);
+  co_return co_await receive_into(std::move(opened), &place, std::move(name), &source);
 }
 
-Task<Result<Draft>> Uploads::receive_into(client::Opened opened, InodeNumber directory, std::string name,
+Task<Result<Draft>> Uploads::receive_into(client::Opened opened, const Tree::Place* place, std::string name,
                                           ByteSource* source) {
-  Draft draft(first_, {opened.handle, opened.attributes.inode, directory, std::move(name)});
+  Draft draft(first_, {opened.handle, opened.attributes.inode, place->directory.inode, std::move(name)});
+  if (place->now) draft.file_.mode = place->now->mode & 0777;
   const Result<void> filled = co_await fill(&opened, source);
   if (filled.code() == ErrorCode::NoSpace)
     co_return Error{ErrorCode::NoSpace, "a disk that is to hold this file is full; delete files, or add a dataserver"};
@@ -306,6 +321,13 @@ Task<Result<Stored>> Uploads::replace(Draft* draft, Path path, Condition conditi
   stored.directory = place.directory.inode;
   stored.is_new = !place.now;
   if (place.now) MENDFS_CO_TRY_VOID(co_await copy_attributes(*place.now, inode));
+  if (!place.now && draft->file_.mode) {
+    // What it was to replace has been deleted meanwhile.
+    protocol::SetAttributesRequest request;
+    request.inode = inode;
+    request.mode = draft->file_.mode;
+    MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().set_attributes(request)));
+  }
   if (place.now && versions == Versions::Counted) {
     MENDFS_CO_TRY(stored.version, co_await count_version(place.now->inode, inode));
   }

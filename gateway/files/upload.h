@@ -30,6 +30,10 @@ bool is_draft_name(std::string_view name);
 std::string mark_in(std::string_view draft_name);
 std::string draft_mark(const std::string& client_name);
 
+/// Gives the file `to` the owner, group, mode and ACL of `from`, whose place it is about to take. As after a write, it
+/// does not run with the owner's privileges. Requires: the tree's user may write to `from`.
+Task<Result<void>> copy_rights(Tree& tree, protocol::Attributes from, InodeNumber to);
+
 struct Stored {
   protocol::Attributes attributes;
   InodeNumber directory = 0;
@@ -59,6 +63,8 @@ class Draft {
     InodeNumber inode;
     InodeNumber directory;
     std::string name;
+    /// Of the file that it was begun to replace. Until it gets its rights, only its own user can read it.
+    std::optional<std::uint32_t> mode = std::nullopt;
   };
   Draft(Uploads& uploads, File file) : uploads_(&uploads), file_(std::move(file)) {}
 
@@ -76,8 +82,9 @@ class Uploads {
   Uploads(Uploads& other, Tree& tree)
       : first_(other.first_), tree_(tree), threads_(other.threads_), mark_(other.mark_), doubtful_(tree.loop()) {}
 
-  /// All that the source has becomes the file at `path`. If that is there already, its mode, ACL and other attributes
-  /// stay. Folders that are missing are made. Ending the task, or any error, leaves everything as it was.
+  /// All that the source has becomes the file at `path`. If that is there already, its owner, group, mode, ACL and
+  /// other attributes stay. Folders that are missing are made. Ending the task, or any error, leaves everything as it
+  /// was.
   Task<Result<Stored>> store(Path path, ByteSource& source, Condition condition);
   /// The first half: the bytes are on all copies afterwards. The draft gets these as new files of the place's directory
   /// do. `place.now`: what it will replace, if that is known.
@@ -108,7 +115,8 @@ class Uploads {
 
   std::string draft_name();
   Task<Result<client::Opened>> begin(const Tree::Place* place, std::string name);
-  Task<Result<Draft>> receive_into(client::Opened opened, InodeNumber directory, std::string name, ByteSource* source);
+  Task<Result<Draft>> receive_into(client::Opened opened, const Tree::Place* place, std::string name,
+                                   ByteSource* source);
   Task<Result<std::uint32_t>> write_alone(client::HandleId handle, client::PreparedWrite bytes);
   Task<Result<void>> fill(const client::Opened* file, ByteSource* source);
   Task<client::PreparedWrite> prepare(std::uint64_t offset, Buffer bytes, std::uint32_t block_size);

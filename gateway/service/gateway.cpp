@@ -159,7 +159,7 @@ Task<Result<void>> Gateway::start() {
   }
   // Before the port that says whether the gateway is up.
   if (options_.s3_port != 0) {
-    s3_.emplace(tree_, uploads_, accounts_, backend_.threads, env_.log, load_);
+    s3_.emplace(tree_, uploads_, accounts_, backend_.threads, env_.log, load_, options_.guard.own_names);
     MENDFS_CO_TRY_VOID(s3_->start(http_network(), {options_.address.host, options_.s3_port}));
   }
   for (const Port& port : sites_) {

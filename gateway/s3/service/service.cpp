@@ -90,12 +90,13 @@ struct Service::Parts {
 };
 
 Service::Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log,
-                 client::LoadMeter& load)
+                 client::LoadMeter& load, std::vector<std::string> own_names)
     : tree_(tree),
       uploads_(uploads),
       accounts_(accounts),
       threads_(threads),
       load_(load),
+      own_names_(std::move(own_names)),
       parts_(new Parts{Records(tree), SortedFolders(tree, threads), TrashedKeys(), Expiry(tree, accounts, log)}),
       server_(tree.loop(), log, *this) {}
 
@@ -111,7 +112,7 @@ Task<Result<Reply>> Service::answer(Exchange* exchange, std::string request_id) 
   // No secret travels, but whoever sees a request can send it again.
   if (!exchange->request().is_private())
     co_return fault(kAccessDenied, "other machines need TLS: start the gateway with --tls-cert");
-  MENDFS_CO_TRY(Head head, head_of(exchange->request()));
+  MENDFS_CO_TRY(Head head, head_of(exchange->request(), own_names_));
   MENDFS_CO_TRY(const Claim claim, claim_of(head, second_of(tree_.loop().wall_now())));
   const Result<Account> account = co_await accounts_.find(claim.access_key);
   if (account.code() == ErrorCode::NotFound) co_return fault(kInvalidAccessKeyId, "no user has this access key");

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "env/threads.h"
 #include "gateway/files/account.h"
@@ -13,8 +14,9 @@ namespace mendfs::gateway::s3 {
 
 class Service final : private HttpHandler {
  public:
-  /// `tree` and `uploads`: the gateway's own.
-  Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log, client::LoadMeter& load);
+  /// `tree` and `uploads`: the gateway's own. `own_names`: as for head_of().
+  Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log, client::LoadMeter& load,
+          std::vector<std::string> own_names);
   ~Service() override;
 
   /// Begins to serve, and to remove uploads that have expired. The network outlives the service.
@@ -32,6 +34,7 @@ class Service final : private HttpHandler {
   Accounts& accounts_;
   Threads& threads_;
   client::LoadMeter& load_;
+  const std::vector<std::string> own_names_;
   std::unique_ptr<Parts> parts_;
   HttpServer server_;  // last: its connections use all of the above
 };

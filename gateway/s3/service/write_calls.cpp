@@ -143,7 +143,7 @@ Outcome complete_upload(Call* call, Key key, Completion completion) {
   }
   Document document("CompleteMultipartUploadResult");
   const Head& head = call->head;
-  document.add("Location", encode_path("/" + head.bucket + "/" + head.key))
+  document.add("Location", encode_path(decode_percent(head.path).value_or("")))
       .add("Bucket", head.bucket)
       .add("Key", head.key);
   document.add("ETag", record.quoted_etag()).add_checksum(record.checksum);

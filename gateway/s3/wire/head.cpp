@@ -26,9 +26,30 @@ bool is_known_field(const std::string& word) {
   return word.find(' ') == std::string::npos && kKnownFields.find(" " + word + " ") != std::string_view::npos;
 }
 
+/// As DNS compares names.
+std::string plain_host(std::string_view name) {
+  if (name.ends_with('.')) name.remove_suffix(1);
+  return lower_case(name);
+}
+
+/// Of names that lie below one another, the longest counts.
+std::optional<std::string> bucket_in_host(const Request& request, const std::vector<std::string>& own_names) {
+  const std::string authority = request.find("Host").value_or("");
+  const std::string host = plain_host(std::string_view(authority).substr(0, authority.find(':')));
+  std::optional<std::string> bucket;
+  for (const std::string& own_name : own_names) {
+    const std::string name = plain_host(own_name);
+    if (host == name) return std::nullopt;
+    if (!host.ends_with("." + name)) continue;
+    const std::size_t size = host.size() - name.size() - 1;
+    if (!bucket || size < bucket->size()) bucket = host.substr(0, size);
+  }
+  return bucket;
+}
+
 }  // namespace
 
-Result<Head> head_of(const Request& request) {
+Result<Head> head_of(const Request& request, const std::vector<std::string>& own_names) {
   const std::optional<std::string> path = decode_percent(request.path);
   std::optional<Fields> query = parse_query(request.query);
   if (!path || !query || !path->starts_with('/'))
@@ -37,7 +58,8 @@ Result<Head> head_of(const Request& request) {
   head.method = request.method;
   head.path = request.path;
   std::string_view rest = std::string_view(*path).substr(1);
-  head.bucket = take_until(rest, '/');
+  const std::optional<std::string> in_host = bucket_in_host(request, own_names);
+  head.bucket = in_host ? std::string_view(*in_host) : take_until(rest, '/');
   head.key = rest;
   if (head.bucket.empty() && !head.key.empty()) return fault(kInvalidUri, "the URL names no bucket");
   head.query = std::move(*query);

@@ -1,10 +1,11 @@
-// What a request to S3 says before its body. The bucket is the first name of the path. Pure; any thread.
+// What a request to S3 says before its body. Pure; any thread.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/error.h"
 #include "gateway/http/message.h"
@@ -23,7 +24,9 @@ struct Head {
   std::optional<std::string> field(std::string_view name) const { return find_in(fields, name); }
   std::optional<std::string> parameter(std::string_view name) const { return find_in(query, name); }
 };
-Result<Head> head_of(const Request& request);
+/// If the Host lies below one of the gateway's `own_names`, and is none of them, what stands before that name is the
+/// bucket. Otherwise the first name of the path is.
+Result<Head> head_of(const Request& request, const std::vector<std::string>& own_names = {});
 
 /// A presigned URL may have fields in its query. Once its signature is verified, they count as fields.
 void take_fields_from_query(Head& head);

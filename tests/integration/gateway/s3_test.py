@@ -15,8 +15,9 @@ import zlib
 from concurrent.futures import ThreadPoolExecutor
 
 import alone
+import acls
 from cluster import eventually
-from gateway import Gateway
+from gateway import Gateway, login
 from s3 import WithS3
 
 MIB = 1 << 20
@@ -232,6 +233,106 @@ class Objects(WithS3):
         stored = secure.put_object(Bucket="box", Key="k", Body=io.BytesIO(content), ChecksumAlgorithm="CRC32")
         self.assertEqual((stored["ChecksumCRC32"], (self.box / "k").read_bytes()), (crc32(content), content))
         self.assertNotIn("ContentEncoding", self.head("k"))
+
+
+class HostNames(WithS3):
+    def test_the_bucket_may_be_in_the_host_name(self):
+        _, port = self.start_s3("named", "--host-name", "files.test", "--host-name", "s3.files.test")
+        for bucket in ("logs", "tmp", "my.photos"):
+            self.s3.create_bucket(Bucket=bucket)
+        self.s3.put_object(Bucket="logs", Key="today", Body=b"a log")
+
+        def ask(method, host, target, body=b""):
+            return self.ask(method, target, body, {"Host": host}, port)[0]
+
+        def get(host, target):
+            return self.gateway.ask("GET", target, None, self.signed("GET", target, b"", {"Host": host}, port), port)[2]
+        self.assertEqual(ask("PUT", f"box.files.test:{port}", "/logs/today", b"a photo"), 200)
+        self.assertEqual(ask("DELETE", "box.files.test", "/tmp"), 204)
+        self.assertEqual(self.names("ann"), ["box", "logs", "my.photos", "tmp"])
+        self.assertEqual(self.read("logs/today"), b"a photo")
+        for host in ("box.files.test", "BOX.Files.Test.", "box.s3.files.test"):
+            self.assertEqual(get(host, "/logs/today"), b"a photo", host)
+        for host in ("files.test", f"s3.files.test:{port}", "box.otherfiles.test", "box.localhost", f"[::1]:{port}"):
+            self.assertEqual(get(host, "/logs/today"), b"a log", host)
+        self.assertIn(b"<Key>logs/today</Key>", get("box.files.test", "/?list-type=2"))
+        self.assertIn(b"<Name>tmp</Name>", get("files.test", "/"))
+        self.assertEqual(ask("PUT", "my.photos.files.test", "/a", b"1"), 200)
+        self.assertEqual(self.names("ann/my.photos"), ["a"])
+        self.assertEqual([ask("PUT", host, "/logs/today") for host in ("none.files.test", ".files.test")], [404, 400])
+        self.assertEqual([ask(method, "new.files.test", "/") for method in ("PUT", "HEAD", "DELETE", "HEAD")],
+                         [200, 200, 204, 404])
+
+
+class Colleagues(WithS3):
+    def setUp(self):
+        super().setUp()
+        self.bob = self.add_user("bob", "--home", "/ann", "--uid", 2345, "--groups", 77)
+        for folder in (self.box.parent, self.box):
+            folder.chmod(0o777)
+        self.bobs = self.client(self.port, self.bob)
+        self.bobs.put_object(Bucket="box", Key="source", Body=b"new")
+
+    def as_bob(self, method, target, body=None, **headers):
+        return self.gateway.ask(method, target, body, {**login(self.bob), **headers})[0]
+
+    def anns_file(self, mode, acl=None):
+        path = self.box / "file"
+        path.unlink(missing_ok=True)
+        path.write_bytes(b"old")
+        os.chown(path, 1234, 55)
+        path.chmod(mode)
+        if acl:
+            os.setxattr(path, acls.ACCESS, acl)
+        return path
+
+    def rights(self, path):
+        found = path.stat()
+        acl = os.getxattr(path, acls.ACCESS) if acls.ACCESS in os.listxattr(path) else None
+        return found.st_uid, found.st_gid, found.st_mode, acl
+
+    def test_a_file_that_a_colleague_saves_keeps_its_readers(self):
+        file = {"Bucket": "box", "Key": "file"}
+
+        def in_parts():
+            upload = {**file, "UploadId": self.bobs.create_multipart_upload(**file)["UploadId"]}
+            tag = self.bobs.upload_part(**upload, PartNumber=1, Body=b"new")["ETag"]
+            self.bobs.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": tag}]})
+        ways = {
+            "PutObject": lambda: self.bobs.put_object(**file, Body=b"new"),
+            "CopyObject": lambda: self.bobs.copy_object(**file, CopySource="box/source"),
+            "in parts": in_parts,
+            "PUT /fs": lambda: self.as_bob("PUT", "/fs/box/file", b"new"),
+            "PUT /dav": lambda: self.as_bob("PUT", "/dav/box/file", b"new"),
+            "COPY": lambda: self.as_bob("COPY", "/dav/box/source", Destination="/dav/box/file"),
+        }
+        for_bob = acls.acl((acls.OWNER, 6), (acls.USER, 6, 2345), (acls.OWNING_GROUP, 4), (acls.MASK, 6), (acls.OTHERS, 0))
+        for way, save in ways.items():
+            for mode, acl in ((0o640, for_bob), (0o642, None)):
+                with self.subTest(way=way, mode=oct(mode)):
+                    path = self.anns_file(mode, acl)
+                    before = self.rights(path)
+                    save()
+                    self.assertEqual((path.read_bytes(), self.rights(path)), (b"new", before))
+        with self.subTest("nobody writes a program that runs as another user"):
+            path = self.anns_file(0o6777)
+            ways["PutObject"]()
+            self.assertEqual(self.rights(path), (1234, 55, 0o100777, None))
+        with self.subTest("nor a file in the name of somebody who has not allowed it"):
+            path = self.anns_file(0o644)
+            self.assertEqual((ways["COPY"](), ways["PUT /dav"](), path.read_bytes()), (403, 403, b"old"))
+
+    def test_an_upload_is_not_for_the_colleagues_group_meanwhile(self):
+        path = self.anns_file(0o642)
+        with socket.create_connection(("127.0.0.1", self.gateway.port), timeout=60) as connection:
+            connection.sendall(f"PUT /fs/box/file HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\n"
+                               f"Authorization: {login(self.bob)['Authorization']}\r\n\r\nne".encode())
+            draft = eventually(lambda: next(self.box.glob(".upload-*"), None), "the upload has begun")
+            self.assertEqual(draft.stat().st_mode, 0o100600)
+            path.unlink()
+            connection.sendall(b"w")
+            self.assertIn(b" 201 ", connection.recv(4096))
+        self.assertEqual(self.rights(path), (2345, 77, 0o100642, None))
 
 
 class Listings(WithS3):
