@@ -229,6 +229,10 @@ protocol::ServedTask<AuditRequest> Reader::audit(AuditRequest request) {
   Served<AuditRequest> served;
   const CopySum sum(request.seed);
   for (std::size_t i = 0; i < answers.size(); ++i) {
+    // Only what is no longer here as it was read is passed over. Any other refusal is a check that was not made.
+    const ErrorCode code = answers[i].code();
+    const bool is_gone = code == ErrorCode::Stale || code == ErrorCode::StaleHandle || code == ErrorCode::Unavailable;
+    if (!answers[i] && !is_gone) co_return answers[i].error();
     protocol::AuditAnswer& file = served.reply.files.emplace_back();
     file.is_known = answers[i].ok();
     if (answers[i]) file.runs = summed_up(*answers[i], block_sizes[i], sum);

@@ -10,6 +10,12 @@
 namespace mendfs::client {
 namespace {
 
+/// In blocks of the smallest size, as all the counts of blocks here: it is their bytes that a server has to read, and
+/// it refuses too many at once.
+std::uint64_t work_of(const AuditQuestion& question, const protocol::FileRef& file) {
+  return question.block_count() * (file.layout.block_size / kBlockSizeMin);
+}
+
 /// So many blocks of a server may always wait, however slow it is, and never more than these.
 constexpr std::uint64_t kWaitingMin = 32u << 10;
 constexpr std::uint64_t kWaitingMax = 256u << 10;
@@ -76,7 +82,7 @@ void Auditor::add(Item item) {
   Lane& lane = lanes_[slot];
   // One message finds out whether it answers again.
   if (lane.is_silent && lane.blocks >= kMessageBlocks) return;
-  const std::uint64_t count = item.question.block_count();
+  const std::uint64_t count = work_of(item.question, item.ref);
   blocks_ += count;
   lane.blocks += count;
   if (lane.blocks >= kWaitingMin) long_lanes_.insert(slot);
@@ -135,7 +141,7 @@ std::vector<Auditor::Item> Auditor::take_message(Lane& lane) {
   std::vector<Item> items;
   std::uint64_t count = 0;
   while (!lane.waiting.empty() && count < kMessageBlocks && items.size() < kMessageItems) {
-    count += lane.waiting.front().question.block_count();
+    count += work_of(lane.waiting.front().question, lane.waiting.front().ref);
     items.push_back(std::move(lane.waiting.front()));
     lane.waiting.pop_front();
   }
@@ -152,7 +158,7 @@ Task<void> Auditor::run(Slot slot) {
     }
     std::vector<Item> items = take_message(lane);
     std::uint64_t count = 0;
-    for (const Item& item : items) count += item.question.block_count();
+    for (const Item& item : items) count += work_of(item.question, item.ref);
     const Time asked = loop_.now();
     const Result<void> answered = co_await ask(slot, std::move(items));
     if (count >= kPaceBlocks)
@@ -172,10 +178,10 @@ Task<void> Auditor::run(Slot slot) {
 std::uint64_t Auditor::drop_waiting(Slot slot, const Error& why) {
   Lane& lane = lanes_[slot];
   std::uint64_t count = 0;
-  for (const Item& item : lane.waiting) count += item.question.block_count();
+  for (const Item& item : lane.waiting) count += work_of(item.question, item.ref);
   lane.waiting.clear();
-  if (count > 0 && !lane.is_silent)
-    log_.warn("copies not checked server={} blocks={} error=\"{}\"", slot, count, why.message);
+  if (!lane.is_silent)
+    log_.warn("copies not checked server={} bytes={} error=\"{}\"", slot, lane.blocks * kBlockSizeMin, why.message);
   return count;
 }
 
@@ -211,7 +217,7 @@ Task<Result<void>> Auditor::ask(Slot slot, std::vector<Item> items) {
     const auto end_part = static_cast<std::uint32_t>(first_part + item.question.given.size());
     const std::span<protocol::AuditRun> own = runs_of(whole, first_part, end_part);
     for (protocol::AuditRun& run : own) run.part -= first_part;
-    // Deleted or cut meanwhile: there is nothing to compare any more.
+    // Deleted, cut or given to other holders meanwhile: there is nothing to compare any more.
     if (whole.is_known) take(item, own);
     first_part = end_part;
   }

@@ -233,6 +233,16 @@ TEST_CASE("cuts decide which writes are taken and what is read", "[replica]") {
   CHECK(sim::run(ring.world, ring.send(std::move(late), bytes, ring.soon())).code() == ErrorCode::StaleHandle);
 }
 
+TEST_CASE("an audit that is refused is not answered like one of a deleted file", "[replica]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  AuditRequest request;
+  request.files.push_back({ring.file(5), {{0, 3, 17}}});
+  request.files[0].file.layout.block_size = kBlockSizeMax;
+  const auto answer = sim::run(ring.world, ring.channel(0).call(request, std::vector<Buffer>(), ring.soon()));
+  CHECK(answer.code() == ErrorCode::Malformed);
+}
+
 TEST_CASE("an audit sums up what a read of the same blocks would give", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
