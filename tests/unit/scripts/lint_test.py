@@ -60,6 +60,10 @@ class Lint(unittest.TestCase):
         self.write("lib/new.cpp", "int   number;\n")
         self.assert_finds("format", "lib/new.cpp: not formatted")
 
+    def test_format_fails_where_git_lists_nothing(self):
+        shutil.rmtree(self.root / ".git")
+        self.assert_finds("format", "none was looked at", stdin=subprocess.DEVNULL)
+
     def test_shell(self):
         self.write("debian/mendfs.postrm", "#!/bin/sh\nrm $1\n")
         self.assert_finds("shell", "debian/mendfs.postrm:2")
