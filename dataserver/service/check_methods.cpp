@@ -33,11 +33,9 @@ Task<std::string> CheckMethods::answer_unmended(std::string packed) {
   const Result<protocol::UnmendedRequest> request = unpack<protocol::UnmendedRequest>(packed);
   if (!request.ok()) co_return protocol::pack_control_reply<protocol::UnmendedReply>(request.error());
   protocol::UnmendedReply reply;
-  reply.last = request->after;
-  for (const replication::DamageEvent& event : replica_.events().after(request->after, SIZE_MAX)) {
-    reply.last = event.number;
-    if (!event.source && event.count > 0) reply.places.push_back({event.inode, event.first});
-  }
+  reply.last = replica_.events().last_number();
+  for (const replication::DamageEvent& event : replica_.events().unmended_after(request->after))
+    reply.places.push_back({event.inode, event.first});
   co_return protocol::pack_control_reply<protocol::UnmendedReply>(std::move(reply));
 }
 

@@ -6,6 +6,7 @@
 #include "block/placement.h"
 #include "dataserver/replication/repair/repairer.h"
 #include "protocol/common/fields.h"
+#include "rpc/arguments.h"
 
 namespace mendfs::dataserver {
 namespace {
@@ -39,7 +40,8 @@ void Scrubber::add_methods(rpc::MethodTable& table) {
              [this](std::vector<rpc::Value>) { return begin(); }});
   table.add({"scrub.status", "S:",
              "The scrub that runs or the last one: running, blocks_checked of about blocks_total, blocks_bad, "
-             "blocks_mended, bytes_read, seconds; passes: how many came to their end since the start.",
+             "blocks_mended, bytes_read, seconds; passes: how many came to their end since the start; "
+             "unchecked: why the last one has not checked all that belongs here, or empty.",
              [this](std::vector<rpc::Value>) { return status(); }});
 }
 
@@ -65,7 +67,8 @@ Task<void> Scrubber::run() {
     const Result<void> done = co_await scrub();
     pass_.is_running = is_reading_ = false;
     ended_ = env_.loop.now();
-    next = ended_ + options_.every;
+    next = ended_ + (done.ok() ? options_.every : std::min(options_.first, options_.every));
+    unchecked_ = done.ok() ? what_is_lacking() : done.error().message;
     if (done.ok()) {
       ++passes_;
       pass_.has_passed = true;
@@ -89,9 +92,11 @@ Task<void> Scrubber::save() {
 Task<Result<void>> Scrubber::scrub() {
   if (!pass_.is_running) pass_ = ScrubRecord{pass_.all_read, pass_.has_passed, true};
   bytes_before_ = pass_.bytes_read;
+  passed_over_.clear();
   if (!store_.superblock().adopted) co_return Result<void>();
   MENDFS_CO_TRY(const store::StoreSpace space, store_.space());
   pass_.blocks_total = space.block_count;
+  bool lacks_a_segment = false;
   for (Time next_save = env_.loop.now();;) {
     if (env_.loop.now() >= next_save) {
       co_await save();
@@ -99,15 +104,39 @@ Task<Result<void>> Scrubber::scrub() {
     }
     MENDFS_CO_TRY(const store::Listed page, co_await store_.list_all(pass_.cursor, kRunsPerPage));
     for (const RunSummary& listed : page.runs) MENDFS_CO_TRY_VOID(co_await scrub_listed(listed.header));
-    if (page.end) co_return Result<void>();
+    lacks_a_segment = lacks_a_segment || page.damaged;
+    if (page.end) break;
     pass_.cursor = page.cursor;
     co_await turn_for_long(env_.loop);
   }
+  if (lacks_a_segment)
+    co_return Error{ErrorCode::NotFound, "a file of its store is missing; restart it, and it fetches those blocks"};
+  co_return check_nothing_passed_over();
+}
+
+/// What was given to others for good is no copy any more. But one that was away may get its blocks back.
+Result<void> Scrubber::check_nothing_passed_over() const {
+  const auto is_held = [this](Range range) { return replica_.node().holds(range); };
+  if (passed_over_.empty() || (pass_.blocks_checked > 0 && std::ranges::none_of(passed_over_, is_held))) return {};
+  return Error{ErrorCode::Unavailable, "it was no replica of blocks that it has, as after an absence"};
+}
+
+/// A pass reads only what is there.
+std::string Scrubber::what_is_lacking() const {
+  if (!store_.superblock().adopted) return "its store is empty, and has no place in the filesystem yet";
+  const replication::Node& node = replica_.node();
+  for (const Range range : node.ranges())
+    if (!node.is_complete(range)) return "it is still catching up";
+  return "";
 }
 
 Task<Result<void>> Scrubber::scrub_listed(RunHeader header) {
   const bool is_empty = header.kind == RunKind::Hole || header.kind == RunKind::Unwritten;
-  if (is_empty || !replica_.node().holds(range_of(header.blocks.first, header.layout))) co_return Result<void>();
+  if (is_empty) co_return Result<void>();
+  if (const Range range = range_of(header.blocks.first, header.layout); !replica_.node().holds(range)) {
+    passed_over_.insert(range);
+    co_return Result<void>();
+  }
   // What was a hole may be longer than a repair.
   for (std::uint32_t begin = 0; begin < header.blocks.count; begin += replication::Repairer::kBlocksMax) {
     RunHeader part = header;
@@ -183,6 +212,7 @@ Task<Result<rpc::Value>> Scrubber::status() const {
   members["bytes_read"] = pass_.bytes_read;
   members["seconds"] = seconds_in((pass_.is_running ? env_.loop.now() : ended_) - begun_);
   members["passes"] = passes_;
+  members["unchecked"] = rpc::text_or_bytes(unchecked_);
   co_return rpc::Value(std::move(members));
 }
 

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "block/run.h"
@@ -31,6 +33,8 @@ class Scrubber {
  private:
   Task<void> run();
   Task<Result<void>> scrub();
+  Result<void> check_nothing_passed_over() const;
+  std::string what_is_lacking() const;
   Task<Result<void>> scrub_listed(RunHeader header);
   Task<void> save();
   Task<Result<void>> scrub_run(RunHeader header);
@@ -51,6 +55,8 @@ class Scrubber {
   Time ended_{};
   std::uint64_t bytes_before_ = 0;  // that the pass had read at `begun_`
   std::uint64_t passes_ = 0;        // that came to their end
+  std::set<Range> passed_over_;     // by this pass: it had their blocks, and was no holder
+  std::string unchecked_;           // why the last pass does not speak for all copies that belong here
   bool is_wanted_ = false;
   Signal wanted_;
   Scope scope_;  // last: its coroutines use all of the above

@@ -20,12 +20,14 @@ namespace {
 constexpr std::uint64_t kBlocksPerPage = 64;
 constexpr std::size_t kLabRequestMax = 8192;
 constexpr std::uint32_t kEventsPerServer = 250;
-constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths takes no more
+constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths and ns.block_paths take no more
 /// The daily one is a full copy.
 constexpr Duration kCheckpointWaitMax = std::chrono::seconds(30);
 
 /// The metaserver may wait twice for a dataserver that hangs.
 constexpr Duration kLoadWaitMax = std::chrono::seconds(10);
+/// It searches for some seconds, perhaps after it has done so for somebody else.
+constexpr Duration kPathsWaitMax = std::chrono::seconds(10);
 
 using Parameters = std::vector<rpc::Value>;
 
@@ -79,6 +81,35 @@ Task<Json> paths_of(Backend* backend, std::set<std::uint64_t> inodes) {
   co_return paths;
 }
 
+/// Adds "path" and "kept_in" to events of dataservers. False if the metaserver does not tell, as that of 1.0.0.
+Task<bool> name_by_blocks(Backend* backend, Json* events) {
+  for (std::size_t begin = 0; begin < events->size(); begin += kPathsAtOnce) {
+    const std::size_t count = std::min(events->size() - begin, kPathsAtOnce);
+    rpc::Array places;
+    for (std::size_t i = begin; i < begin + count; ++i) {
+      rpc::Struct place;
+      for (const char* member : {"inode", "first", "blocks"}) place[member] = whole_number((*events)[i], member);
+      places.emplace_back(std::move(place));
+    }
+    Parameters parameters;
+    parameters.emplace_back(std::move(places));
+    const Result<Json> owners =
+        co_await backend->cluster.ask_metaserver("ns.block_paths", std::move(parameters), kPathsWaitMax);
+    if (!owners || !owners->is_array() || owners->size() != count) co_return false;
+    for (std::size_t i = 0; i < count; ++i) {
+      const std::string path = text_in((*owners)[i], "path");
+      const std::string kept_in = text_in((*owners)[i], "kept_in");
+      if (path.empty()) continue;
+      (*events)[begin + i]["kept_in"] = kept_in;
+      // What is in the trash has no name to look up, but its folder may.
+      std::string looked_up = kept_in == "trash" ? path.substr(0, path.rfind('/') + 1) : path;
+      const std::string seen = co_await visible(&backend->tree, std::move(looked_up));
+      if (!seen.empty()) (*events)[begin + i]["path"] = path;
+    }
+  }
+  co_return true;
+}
+
 /// Of files that have left the trash early. "node": the dataserver that needed their space, if that was why.
 Task<Json> events_of_trash(Cluster* cluster) {
   const Result<Json> status = co_await cluster->ask_metaserver("ring.status");
@@ -98,23 +129,30 @@ Answer tell_events(Backend* backend) {
   std::vector<Task<Result<Json>>> questions;
   for (std::uint32_t slot = 0; slot < servers.size(); ++slot) questions.push_back(events_of_slot(&cluster, slot));
   const std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
-  Json events = co_await events_of_trash(&cluster);
+  Json damage = Json::array();
   Json silent = Json::array();
-  std::set<std::uint64_t> inodes;
   for (std::uint32_t slot = 0; slot < answers.size(); ++slot) {
     if (!answers[slot] && servers[slot].port != 0) silent.push_back(slot);
     if (!answers[slot]) continue;
     for (Json event : *answers[slot]) {
-      const std::uint64_t inode = whole_number(event, "inode");
-      inodes.insert(inode);
-      event["inode"] = std::to_string(inode);  // more digits than JavaScript's numbers have
       event["node"] = node_name(slot);
       if (event.contains("source"))
         event["source"] = node_name(static_cast<std::uint32_t>(whole_number(event, "source")));
-      events.push_back(std::move(event));
+      damage.push_back(std::move(event));
     }
   }
-  const Json paths = co_await paths_of(backend, std::move(inodes));
+  const bool are_named = co_await name_by_blocks(backend, &damage);
+  Json events = co_await events_of_trash(&cluster);
+  Json paths = Json::object();
+  std::set<std::uint64_t> inodes;
+  for (Json& event : damage) {
+    const std::uint64_t inode = whole_number(event, "inode");
+    inodes.insert(inode);
+    event["inode"] = std::to_string(inode);  // more digits than JavaScript's numbers have
+    if (event.contains("path")) paths[std::to_string(inode)] = event["path"];
+    events.push_back(std::move(event));
+  }
+  if (!are_named) paths = co_await paths_of(backend, std::move(inodes));
   const Json answer = {{"events", std::move(events)}, {"paths", paths}, {"silent", std::move(silent)}};
   co_return json_reply(answer);
 }

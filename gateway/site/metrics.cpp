@@ -20,10 +20,12 @@ void write_servers(const Json& status, MetricsText& text) {
   text.begin("mendfs_metaserver_up", "gauge", "Whether the metaserver answers.");
   text.add(text_in(status, "state") != "down");
   text.begin("mendfs_dataserver_up", "gauge", "Whether the dataserver answers.");
-  for (const Json& slot : slots) text.add(text_in(slot, "state") != "down", labels_of(slot));
+  for (const Json& slot : slots)
+    text.add(text_in(slot, "state") != "down" && member_of(slot, "answers") != false, labels_of(slot));
   text.begin("mendfs_gateway_clock_offset_seconds", "gauge",
              "How far the dataserver's clock is ahead of the metaserver's, at least.");
-  for (const Json& slot : slots) text.add(number_of_member(slot, "clock_lead_ms") / 1000, labels_of(slot));
+  for (const Json& slot : slots)
+    if (slot.contains("clock_lead_ms")) text.add(number_of_member(slot, "clock_lead_ms") / 1000, labels_of(slot));
 }
 
 void write_gateway(const GatewayState& gateway, MetricsText& text) {

@@ -16,7 +16,10 @@ function finder(event, status) {
 }
 
 const SUBJECTS = { emptied: "all files", "expired early": "the trash" };
-const fileOf = (event, paths) => SUBJECTS[event.what] ?? paths[event.inode] ?? `file ${event.inode}`;
+function fileOf(event, paths) {
+  const name = SUBJECTS[event.what] ?? (event.kept_in ? event.path : paths[event.inode]) ?? `file ${event.inode}`;
+  return { trash: `${name} in the trash`, past: `an earlier state of ${name}` }[event.kept_in] ?? name;
+}
 
 function line(event, paths, status) {
   if (event.what === "expired early") {

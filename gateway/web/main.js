@@ -52,7 +52,10 @@ async function refresh() {
   const hash = location.hash;
   let content;
   try {
-    status = me?.admin === false ? { state: "ok", slots: [], lab: false } : await get("/api/status");
+    status = me?.admin === false ? { state: "ok", slots: [], lab: false } : await get("/api/status").catch((error) => {
+      status = { ...status, state: "unknown" };  // what it said before may be over
+      throw error;
+    });
     content = await views[name].show({ status, path, refresh, isAdmin: me?.admin !== false });
   } catch (error) {
     content = el("p", { class: "card bad" }, error.message);

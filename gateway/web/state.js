@@ -64,7 +64,9 @@ function server(slot, refresh) {
     el("p", { class: "actions" },
       slot.state === "down" ? isOut(slot) && take(slot, true, refresh)
         : action("Check all blocks", async () => {
-          await post(`/recover/${nodeId(slot)}`);
+          // This route answers 200 for a server that is away, too, and adds a message then.
+          if ((await post(`/recover/${nodeId(slot)}`)).message)
+            throw new Error(sentence(`${name} does not answer, so nothing is checked`));
           return sentence(`${name} reads and checks all its blocks now`);
         }, refresh)));
 }
@@ -152,10 +154,9 @@ export const metadata = {
   title: "Metadata",
   async show({ status }) {
     const { status: group } = await get("/api/metadata");
-    const members = group?.members ?? [{ address: status.metaserver, votes: true, is_self: true }];
     return [
       table("Metaservers", ["Address", "Role", "State"],
-        members.map((one) => member(one, group ?? { leader: status.state === "down" ? "" : status.metaserver }))),
+        group?.members?.map((one) => member(one, group)) ?? [[status.metaserver, "not known", "does not answer"]]),
       status.state === "down" ? el("p", { class: "card bad" }, status.error) : pairs([
         ["Term", count(group?.term ?? status.epoch)],
         ["Changes", count(status.index)],

@@ -166,4 +166,10 @@ Task<Result<protocol::CheckReply>> Servers::check(std::string address, protocol:
   co_return reply;
 }
 
+Task<Result<protocol::KnownCutsReply>> Servers::known_cuts(std::string address, protocol::KnownCutsRequest request) {
+  MENDFS_CO_TRY(Address server, parse_address(address));
+  co_return co_await protocol::call_control<protocol::KnownCutsRequest>(network_, std::move(server), std::move(request),
+                                                                        loop_.now() + kDataserverTimeout);
+}
+
 }  // namespace mendfs::mend

@@ -10,6 +10,7 @@
 #include "env/task.h"
 #include "mend/base/find.h"
 #include "protocol/control/check_blocks.h"
+#include "protocol/control/known_cuts.h"
 #include "protocol/meta/metaservers.h"
 #include "rpc/value.h"
 
@@ -42,6 +43,8 @@ class Servers {
   Task<Result<std::string>> glance_at_target(Address server, std::string target);
   /// Asks a dataserver how its copies are. A reply has a part for each, and tells something of the first.
   Task<Result<protocol::CheckReply>> check(std::string address, protocol::CheckRequest request);
+  /// Asks a dataserver what it has recorded of truncates and deletions.
+  Task<Result<protocol::KnownCutsReply>> known_cuts(std::string address, protocol::KnownCutsRequest request);
 
  private:
   Task<Result<rpc::Value>> call(Address server, std::string method, std::vector<rpc::Value> parameters,

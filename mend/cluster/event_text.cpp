@@ -25,6 +25,14 @@ std::string finder_of_event(const rpc::Struct& event) {
   return client.empty() ? "a read" : "a read of " + client;
 }
 
+std::string file_of_event(const rpc::Struct& event) {
+  const std::string path = text(event, "path");
+  if (path.empty()) return fmt::format("inode {}", number(event, "inode"));
+  const std::string kept_in = text(event, "kept_in");
+  if (kept_in == "past") return "an earlier state of " + path;
+  return kept_in == "trash" ? path + " in the trash" : path;
+}
+
 std::string outcome_of(const rpc::Struct& event) {
   if (!flag(event, "mended")) return "not mended: no other copy could be had";
   return fmt::format("mended from dataserver {} in {:.1f} ms", number(event, "source"), real(event, "seconds") * 1000);
@@ -75,8 +83,7 @@ std::string describe_event(const rpc::Struct& event) {
   if (text(event, "what") == "token")
     return fmt::format("{} {} at {} fetched the key from dataserver {}, with the token {}\n", time_of(event),
                        text(event, "host"), text(event, "peer"), number(event, "server"), text(event, "token"));
-  const std::string path = text(event, "path");
-  const std::string file = path.empty() ? fmt::format("inode {}", number(event, "inode")) : path;
+  const std::string file = file_of_event(event);
   const std::uint64_t count = number(event, "blocks");
   const std::uint64_t first = number(event, "first");
   const std::string blocks =

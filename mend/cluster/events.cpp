@@ -1,5 +1,6 @@
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <map>
@@ -17,7 +18,7 @@ namespace mendfs::mend {
 namespace {
 
 constexpr auto kNewEventsEvery = std::chrono::seconds(1);
-constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths takes no more
+constexpr std::size_t kPathsAtOnce = 1000;  // ns.paths and ns.block_paths take no more
 
 struct EventOptions {
   bool as_json = false;
@@ -39,6 +40,7 @@ class EventReader {
  private:
   Task<Result<rpc::Value>> ask_slot(rpc::Struct slot);
   Task<std::vector<rpc::Struct>> ask_for_token_uses(rpc::Struct slot);
+  Task<bool> name_by_blocks(std::vector<rpc::Struct>* events);
   Task<void> name(std::vector<rpc::Struct>* events, const rpc::Struct* status);
 
   Servers& servers_;
@@ -61,6 +63,8 @@ Task<std::vector<rpc::Struct>> EventReader::ask_for_token_uses(rpc::Struct slot)
   const Result<Address> address = parse_address(text(slot, "address"));
   if (!address.ok()) co_return events;
   const Result<std::string> answer = co_await servers_.glance_at_target(*address, kKeysTarget);
+  const bool is_silent = answer.code() == ErrorCode::Unavailable || answer.code() == ErrorCode::OutcomeUnknown;
+  if (is_silent) silent_.insert(number(slot, "slot"));
   const std::optional<KeyReport> report = KeyReport::parse(answer.ok() ? *answer : "");
   if (!report) co_return events;
   for (const TokenUse& use : report->uses)
@@ -74,12 +78,34 @@ Task<std::vector<rpc::Struct>> EventReader::ask_for_token_uses(rpc::Struct slot)
   co_return events;
 }
 
+/// False if the metaserver does not tell, as that of 1.0.0.
+Task<bool> EventReader::name_by_blocks(std::vector<rpc::Struct>* events) {
+  for (std::size_t begin = 0; begin < events->size(); begin += kPathsAtOnce) {
+    const std::size_t count = std::min(events->size() - begin, kPathsAtOnce);
+    rpc::Array some;
+    for (std::size_t i = 0; i < count; ++i) some.emplace_back((*events)[begin + i]);
+    std::vector<rpc::Value> parameters;
+    parameters.emplace_back(std::move(some));
+    const Result<rpc::Value> answer = co_await servers_.ask("ns.block_paths", std::move(parameters));
+    const rpc::Array* owners = answer.ok() ? answer->get<rpc::Array>() : nullptr;
+    if (owners == nullptr || owners->size() != count) co_return false;
+    for (std::size_t i = 0; i < count; ++i) {
+      const rpc::Struct* owner = (*owners)[i].get<rpc::Struct>();
+      if (owner == nullptr || owner->empty()) continue;
+      for (const char* member : {"path", "kept_in"}) (*events)[begin + i][member] = text(*owner, member);
+    }
+  }
+  co_return true;
+}
+
 Task<void> EventReader::name(std::vector<rpc::Struct>* events, const rpc::Struct* status) {
   EventNames names;
   for (const rpc::Struct& session : structs(*status, "sessions"))
     names.clients[text(session, "session")] = text(session, "client");
   std::set<std::string> inodes;
-  for (const rpc::Struct& event : *events) inodes.insert(std::to_string(number(event, "inode")));
+  const bool are_named = co_await name_by_blocks(events);
+  for (const rpc::Struct& event : *events)
+    if (!are_named && !event.contains("path")) inodes.insert(std::to_string(number(event, "inode")));
   for (auto next = inodes.begin(); next != inodes.end();) {
     rpc::Array some;
     while (next != inodes.end() && some.size() < kPathsAtOnce) some.emplace_back(*next++);

@@ -38,24 +38,18 @@ Task<ServerScrub> ask_slot(Servers* servers, rpc::Struct slot, std::string metho
   co_return state;
 }
 
-Task<std::vector<ServerScrub>> ask_all(Servers* servers, std::vector<rpc::Struct> slots, std::string method) {
-  std::vector<Task<ServerScrub>> questions;
-  for (const rpc::Struct& slot : slots) questions.push_back(ask_slot(servers, slot, method));
-  co_return co_await all_of(servers->loop(), std::move(questions));
-}
-
-bool any_runs(const std::vector<ServerScrub>& states) {
-  for (const ServerScrub& state : states)
-    if (flag(state.scrub, "running")) return true;
-  return false;
+/// Of a pass that has ended.
+std::string why_unchecked(const ServerScrub& state) {
+  return flag(state.scrub, "running") ? "" : text(state.scrub, "unchecked");
 }
 
 std::string describe_scrub(const ServerScrub& state) {
   const std::string who = fmt::format("dataserver {} {:<21} ", number(state.slot, "slot"), text(state.slot, "address"));
   if (state.scrub.empty()) return who + "does not answer: mend status says more\n";
-  if (state.is_cut_short) return who + "did not get to the end: its log says why\n";
+  if (const std::string why = why_unchecked(state); !why.empty()) return who + "not all was checked: " + why + "\n";
   const bool is_running = flag(state.scrub, "running");
   if (!is_running && number(state.scrub, "passes") == 0) return who + "not scrubbed since it was started\n";
+  if (state.is_cut_short) return who + "did not get to the end: its log says why\n";
   const std::string found =
       fmt::format("{} damaged, {} mended", number(state.scrub, "blocks_bad"), number(state.scrub, "blocks_mended"));
   return fmt::format("{}{} {} blocks{}, {}\n", who, is_running ? "scrubbing:" : "scrubbed",
@@ -72,10 +66,12 @@ Outcome report(const std::vector<ServerScrub>& states, bool as_json) {
     const bool is_done = !flag(state.scrub, "running");
     const std::uint64_t bad = number(state.scrub, "blocks_bad");
     if (is_done) left += bad - std::min(bad, number(state.scrub, "blocks_mended"));
-    all_answer = all_answer && !state.scrub.empty() && !state.is_cut_short;
+    const bool is_sound = !state.scrub.empty() && !state.is_cut_short && why_unchecked(state).empty();
+    all_answer = all_answer && is_sound;
     outcome.output += describe_scrub(state);
     nlohmann::ordered_json server{{"slot", number(state.slot, "slot")}, {"address", text(state.slot, "address")}};
     server.update(to_json(state.scrub));
+    server["failed"] = !is_sound;
     json.push_back(std::move(server));
   }
   if (as_json) outcome.output = print(json);
@@ -83,29 +79,45 @@ Outcome report(const std::vector<ServerScrub>& states, bool as_json) {
   if (left > 0)
     outcome.complaint = fmt::format(
         "{} could not be mended: once all servers are up (mend status), scrub again; mend damaged lists the files that "
-        "cannot be read",
+        "cannot be read, and with --trash those in the trash",
         count_of(left, "block", "blocks"));
   else if (!all_answer)
-    outcome.complaint =
-        "not all dataservers answer, or got to the end: start them again (mend status), and scrub again";
+    outcome.complaint = "not all dataservers answer, or have checked all: once all is well (mend status), scrub again";
   return outcome;
+}
+
+Task<ServerScrub> wait_for_end(Servers* servers, ServerScrub begun) {
+  ServerScrub state = begun;
+  while (flag(state.scrub, "running")) {
+    co_await sleep_for(servers->loop(), kLookEvery);
+    state = co_await ask_slot(servers, begun.slot, "scrub.status");
+  }
+  const std::uint64_t passes_before = flag(begun.scrub, "running") ? number(begun.scrub, "passes") : 0;
+  state.is_cut_short = number(state.scrub, "passes") <= passes_before;
+  co_return state;
+}
+
+Task<ServerScrub> scrub_slot(Servers* servers, rpc::Struct slot, ScrubOptions options) {
+  ServerScrub state = co_await ask_slot(servers, slot, "scrub.status");
+  if (!options.only_status && !state.scrub.empty()) {
+    const bool was_running = flag(state.scrub, "running");
+    state = co_await ask_slot(servers, slot, "scrub.start");
+    // That has only hurried a pass which may have read most blocks days ago.
+    if (options.wait && was_running) {
+      state = co_await wait_for_end(servers, std::move(state));
+      if (!state.is_cut_short) state = co_await ask_slot(servers, slot, "scrub.start");
+    }
+  }
+  if (options.wait && !state.is_cut_short) state = co_await wait_for_end(servers, std::move(state));
+  co_return state;
 }
 
 Task<Outcome> scrub(Servers* servers, ScrubOptions options) {
   const Result<rpc::Struct> status = members_of(co_await servers->ask("ring.status"));
   if (!status.ok()) co_return complain(status.error());
-  const std::vector<rpc::Struct> slots = structs(*status, "slots");
-  const std::vector<ServerScrub> begun =
-      co_await ask_all(servers, slots, options.only_status ? "scrub.status" : "scrub.start");
-  std::vector<ServerScrub> states = begun;
-  while (options.wait && any_runs(states)) {
-    co_await sleep_for(servers->loop(), kLookEvery);
-    states = co_await ask_all(servers, slots, "scrub.status");
-  }
-  for (std::size_t i = 0; options.wait && i < states.size(); ++i) {
-    const bool has_ended = number(states[i].scrub, "passes") > number(begun[i].scrub, "passes");
-    states[i].is_cut_short = begun[i].scrub.empty() || (flag(begun[i].scrub, "running") && !has_ended);
-  }
+  std::vector<Task<ServerScrub>> scrubs;
+  for (rpc::Struct& slot : structs(*status, "slots")) scrubs.push_back(scrub_slot(servers, std::move(slot), options));
+  const std::vector<ServerScrub> states = co_await all_of(servers->loop(), std::move(scrubs));
   co_return report(states, options.as_json);
 }
 
@@ -118,7 +130,8 @@ void add_scrub(CLI::App& group, Choice& choice) {
                               "They do so by themselves as often as their --scrub-every says.",
                               choice);
   app.add_flag("--status", options->only_status, "Start nothing: show how far they are");
-  app.add_flag("--wait", options->wait, "Return when all have ended");
+  app.add_flag("--wait", options->wait,
+               "Return when all have ended. Without --status, a scrub that was under way is followed by a whole one");
   app.add_flag("--json", options->as_json, "Print JSON");
   app.callback([options, &choice] { choice.run = [options](Servers& servers) { return scrub(&servers, *options); }; });
 }

@@ -38,10 +38,19 @@ Task<Result<std::optional<rpc::Struct>>> find_slot(Servers* servers, std::uint64
 /// Prints how far it is until the dataserver has left.
 Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
   std::string said;
+  std::string filesystem;
   bool is_up = true;
   for (;;) {
     rpc::Struct status;
     const auto found = co_await find_slot(servers, slot, &status);
+    if (filesystem.empty()) filesystem = text(status, "cluster");
+    // One that has lost its directory does not list the dataserver either.
+    if (found.ok() && (filesystem.empty() || text(status, "cluster") != filesystem))
+      co_return Outcome{
+          kExitNotWell, "",
+          fmt::format("the metaserver no longer knows this filesystem, so dataserver {} may not be empty: "
+                      "keep its disk, and see mend status",
+                      slot)};
     // A metaserver may be away for a while.
     if (found.ok() && !*found) {
       const char* what = is_up ? "is empty and has left: it can be stopped" : "has left, and others have its blocks";
@@ -53,7 +62,8 @@ Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
       is_up = text(**found, "state") != "down";
       const std::string line = describe_leaving(status, **found);
       if (line != said) std::fputs(line.c_str(), stdout);
-      if (std::fflush(stdout) != 0) co_return Outcome{};  // nobody reads on
+      // Also if nobody reads on: after exit code 0, somebody may take the disk away.
+      (void)std::fflush(stdout);
       said = line;
     }
     co_await sleep_for(servers->loop(), kAskAgainAfter);

@@ -1,6 +1,7 @@
 #include "mend/files/copies.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "mend/base/answer.h"
@@ -11,6 +12,16 @@ namespace {
 
 using protocol::BlockState;
 using protocol::CheckedRun;
+
+/// Zero for what is none: dataservers refuse that.
+ClusterId cluster_in(const std::string& hex) {
+  constexpr std::size_t kHalf = 16;
+  ClusterId id;
+  if (hex.size() != 2 * kHalf) return id;
+  (void)std::from_chars(hex.data(), hex.data() + kHalf, id.high, 16);
+  (void)std::from_chars(hex.data() + kHalf, hex.data() + hex.size(), id.low, 16);
+  return id;
+}
 
 bool is_stored(const CheckedRun& run) { return run.state != BlockState::Absent && run.state != BlockState::Unknown; }
 
@@ -58,8 +69,12 @@ Result<LocatedFile> read_located(const std::string& path, const rpc::Value& answ
   const Result<Layout> layout = protocol::read_layout(*members);
   if (!layout.ok() || file.data_number == 0) return nonsense;
   file.layout = *layout;
+  file.cluster = cluster_in(text(*members, "cluster"));
+  const std::vector<rpc::Struct> cuts = structs(*members, "cuts");
+  file.cuts[file.data_number] = cuts.empty() ? 0 : number(cuts.back(), "number");
   for (const rpc::Struct& layer : structs(*members, "layers")) {
     file.below.push_back({number(layer, "data_number"), {}, number(layer, "limit")});
+    if (layer.contains("cut")) file.cuts[file.below.back().number] = number(layer, "cut");
     if (number(layer, "references") > 1)
       file.shared_from = std::min(file.shared_from, static_cast<std::uint32_t>(file.below.size()));
   }
@@ -84,6 +99,11 @@ std::set<Slot> LocatedFile::slots() const {
   std::set<Slot> all;
   for (const std::vector<Slot>& column : holders) all.insert(column.begin(), column.end());
   return all;
+}
+
+bool forbids_reads(const protocol::CutRecord& record, const LocatedFile& file) {
+  const auto cut = file.cuts.find(record.inode);
+  return record.deleted || (cut != file.cuts.end() && record.cuts.number() > cut->second);
 }
 
 const char* to_text(CopyState state) {

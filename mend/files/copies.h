@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "block/placement.h"
+#include "protocol/block/ring_data.h"
 #include "protocol/control/check_blocks.h"
 #include "rpc/value.h"
 
@@ -26,6 +28,9 @@ struct LocatedFile {
   std::uint64_t host_count = 0;            // of the filesystem
   std::vector<Layer> below = {};           // as in protocol::FileRef, without cuts
   std::uint32_t shared_from = UINT32_MAX;  // others lie on this layer, too, and so on all below it
+  ClusterId cluster = {};
+  /// By data number, of the top and the layers: the newest cut. A metaserver of 1.0.0 tells none of layers.
+  std::map<InodeNumber, std::uint64_t> cuts = {};
 
   InodeNumber number_of(std::uint32_t layer) const {
     return layer == 0 || layer > below.size() ? data_number : below[layer - 1].number;
@@ -38,6 +43,9 @@ struct LocatedFile {
 };
 /// Refused: no file, or the answer of a server of another version.
 Result<LocatedFile> read_located(const std::string& path, const rpc::Value& answer);
+
+/// Whether a dataserver that has recorded this refuses to read the file, as Node::admit_cuts() does.
+bool forbids_reads(const protocol::CutRecord& record, const LocatedFile& file);
 
 enum class CopyState { Good, Damaged, Missing, Outdated, Unknown };
 const char* to_text(CopyState state);

@@ -11,22 +11,28 @@
 namespace mendfs::mend {
 namespace {
 
+struct DamagedOptions {
+  bool in_trash = false;
+  bool as_json = false;
+};
+
 const char* explain_harm(const std::string& reason) {
   if (reason == "away") return "no dataserver that answers has all of its blocks";
   return reason == "lost" ? "blocks of it are lost" : "a block of it has no good copy";
 }
 
 /// Prints each page as it comes: there may be millions.
-Task<Outcome> list_damaged(Servers* servers, bool as_json) {
+Task<Outcome> list_damaged(Servers* servers, DamagedOptions options) {
+  const char* method = options.in_trash ? "ns.damaged_trash" : "ns.damaged";
   std::uint64_t count = 0;
   std::string next;
   do {
     std::vector<rpc::Value> parameters;
     if (!next.empty()) parameters.emplace_back(next);
-    const Result<rpc::Struct> page = members_of(co_await servers->change("ns.damaged", std::move(parameters)));
+    const Result<rpc::Struct> page = members_of(co_await servers->change(method, std::move(parameters)));
     if (!page.ok()) co_return complain({page.code(), "the list is not complete: " + page.error().message});
     for (const rpc::Struct& file : structs(*page, "files")) {
-      const std::string line = as_json
+      const std::string line = options.as_json
                                    ? print_line(to_json(file))
                                    : fmt::format("{}: {}\n", text(file, "path"), explain_harm(text(file, "reason")));
       std::fputs(line.c_str(), stdout);
@@ -45,15 +51,16 @@ Task<Outcome> list_damaged(Servers* servers, bool as_json) {
 }  // namespace
 
 void add_damaged(CLI::App& group, Choice& choice) {
-  auto as_json = std::make_shared<bool>(false);
+  auto options = std::make_shared<DamagedOptions>();
   CLI::App& app =
       add_command(group, "damaged",
                   "Lists the files that cannot be read. Damaged blocks are known once a read or a scrub has "
                   "found them. Exit code 1: there are some.",
                   choice);
-  app.add_flag("--json", *as_json, "Print a line of JSON for each");
+  app.add_flag("--trash", options->in_trash, "List those in the trash instead, by the paths that they had");
+  app.add_flag("--json", options->as_json, "Print a line of JSON for each");
   app.callback(
-      [as_json, &choice] { choice.run = [as_json](Servers& servers) { return list_damaged(&servers, *as_json); }; });
+      [options, &choice] { choice.run = [options](Servers& servers) { return list_damaged(&servers, *options); }; });
 }
 
 }  // namespace mendfs::mend

@@ -64,6 +64,27 @@ Task<std::vector<BlockCopies>> check_column(Servers* servers, CheckedFile* check
   co_return found;
 }
 
+/// A check tells of whatever is stored. A read is refused first if the metadata is behind that.
+Task<Unit> ask_whether_it_reads(Servers* servers, CheckedFile* checked, Slot slot) {
+  const LocatedFile& file = checked->file;
+  if (file.size == 0 || checked->silent.contains(slot)) co_return Unit{};
+  protocol::KnownCutsRequest request;
+  request.cluster = file.cluster;
+  for (std::uint32_t layer = 0; layer <= file.below.size(); ++layer) {
+    request.inodes.push_back(file.number_of(layer));
+    if (layer < file.below.size() && request.inodes.size() < protocol::KnownCutsRequest::kCountMax) continue;
+    const Result<protocol::KnownCutsReply> known = co_await servers->known_cuts(file.addresses[slot], request);
+    if (!known.ok()) {
+      checked->silent.emplace(slot, known.error().message);
+      break;
+    }
+    for (const protocol::CutRecord& record : known->records)
+      if (forbids_reads(record, file)) checked->refusing.insert(slot);
+    request.inodes.clear();
+  }
+  co_return Unit{};
+}
+
 Task<Result<LocatedFile>> locate(Servers* servers, std::string path) {
   std::vector<rpc::Value> parameters{rpc::text_or_bytes(path)};
   const auto answer = co_await servers->ask("ns.locate", std::move(parameters));
@@ -103,8 +124,12 @@ Task<Result<CheckedFile>> check_copies(Servers* servers, std::string path) {
     for (const std::vector<BlockCopies>& column : columns)
       checked.blocks.insert(checked.blocks.end(), column.begin(), column.end());
     std::ranges::sort(checked.blocks, {}, [](const BlockCopies& copies) { return copies.blocks.first; });
+    std::vector<Task<Unit>> questions;
+    for (const Slot slot : file.slots()) questions.push_back(ask_whether_it_reads(servers, &checked, slot));
+    co_await all_of(servers->loop(), std::move(questions));
     // Bytes that were moved or cut off meanwhile look like holes.
     MENDFS_CO_TRY(file, co_await locate(servers, path));
+    if (!checked.refusing.empty() && file.cuts != checked.file.cuts) continue;
     if (file.data_number == checked.file.data_number && file.below == checked.file.below &&
         file.size >= checked.file.size && (checked.silent.empty() || file.holders == checked.file.holders))
       co_return checked;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@ struct CheckedFile {
   LocatedFile file;
   std::vector<BlockCopies> blocks;     // by their first block, without holes
   std::map<Slot, std::string> silent;  // dataservers that gave no answer, and why
+  std::set<Slot> refusing = {};        // they know a later state of the file than the metadata, and serve no read of it
 };
 
 /// Has every copy read and verified. A copy that looks wrong is looked at again a moment later: a write that has not

@@ -23,6 +23,11 @@ constexpr const char* kUnknown = "; some copies are on servers that do not answe
 /// The state of the copies as an exit code, and the next step as a complaint.
 Outcome judge_file(const CheckedFile& checked, std::string output) {
   const CopyCounts counts = count_copies(checked);
+  if (!checked.refusing.empty())
+    return {kExitNotWell, std::move(output),
+            fmt::format("{} cannot be read: dataserver {} knows of a truncate, migration or deletion that the metadata "
+                        "lacks. Leave the file as it is, and restore the newest metadata (mend checkpoint list)",
+                        checked.file.path, *checked.refusing.begin())};
   if (counts.blocks_bad > 0)
     return {kExitNotWell, std::move(output),
             fmt::format("{} has {} with no good copy on any server that answers: start every dataserver that is down. "
@@ -60,7 +65,7 @@ Task<Outcome> verify(Servers* servers, FileOptions options) {
   const Result<CheckedFile> checked = co_await check_copies(servers, options.path);
   if (!checked.ok()) co_return complain(checked.error());
   std::string output = describe_wrong(*checked);
-  if (output.empty() && checked->silent.empty())
+  if (output.empty() && checked->silent.empty() && checked->refusing.empty())
     output = fmt::format("{}: all {} copies are good\n", options.path, count_copies(*checked).good);
   co_return judge_file(*checked, options.as_json ? print(to_json(*checked, options.with_blocks)) : std::move(output));
 }

@@ -124,6 +124,7 @@ ordered_json to_json(const CheckedFile& checked, bool with_blocks) {
     ordered_json server{{"slot", slot}, {"address", file.addresses[slot]}, {"host", file.host_of(slot)}};
     for (const auto& [state, count] : by_state) server[to_text(state)] = count;
     if (checked.silent.contains(slot)) server["error"] = checked.silent.at(slot);
+    if (checked.refusing.contains(slot)) server["error"] = "it knows a later state of the file, and refuses reads";
     servers.push_back(std::move(server));
   }
   json["servers"] = std::move(servers);

@@ -12,6 +12,7 @@
 #include "metaserver/health/hosts.h"
 #include "metaserver/placement/drain_plan.h"
 #include "rpc/arguments.h"
+#include "rpc/members.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -22,8 +23,10 @@ constexpr std::size_t kWalksMax = 16;
 // Of one answer.
 constexpr std::size_t kDamagedListedMax = 500;
 constexpr std::size_t kPagesForOneAnswer = 64;
+constexpr std::size_t kPlacesNamedMax = 1000;
 /// Others wait for so many at once.
 constexpr std::size_t kFilesSimulatedAtOnce = 256;
+constexpr std::size_t kTrashExaminedAtOnce = 256;
 
 Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& view, std::string host) {
   const SlotRecord& record = ring.slots[slot];
@@ -61,12 +64,17 @@ rpc::Struct describe_verdict(const Verdict& verdict, const Health& health) {
           {"headline", verdict.headline()},
           {"findings", std::move(findings)},
           {"ranges_sharing_a_host", std::uint64_t{count_sharing_a_host(health)}},
-          {"unreadable_files", health.unreadable_files}};
+          {"unreadable_files", health.unreadable_files},
+          {"unreadable_in_trash", health.unreadable_in_trash}};
 }
 
 const char* reason_of(Harm harm) {
   if (harm == Harm::Away) return "away";
   return harm == Harm::Lost ? "lost" : "damaged";
+}
+
+rpc::Struct describe_harmed(const std::string& path, const protocol::Attributes& file, Harm harm) {
+  return {{"path", rpc::text_or_bytes(path)}, {"inode", file.inode}, {"size", file.size}, {"reason", reason_of(harm)}};
 }
 
 /// Of the files with the same copies and write minimum.
@@ -111,6 +119,19 @@ void HealthMethods::add_to(rpc::MethodTable& methods) {
                    "dataservers), lost or damaged. Go on with 'next' until that is empty. Example: ns.damaged() -> "
                    "{'files': [{'path': '/a', 'inode': '1099511627777', 'size': 12, 'reason': 'lost'}], 'next': ''}",
                .handler = [this](Parameters parameters) { return damaged(std::move(parameters)); }});
+  methods.add({.name = "ns.damaged_trash",
+               .signature = "S:,S:s",
+               .help = "ns.damaged_trash([next]): as ns.damaged, of the files in the trash, each with the path that it "
+                       "had. Example: ns.damaged_trash() -> {'files': [], 'next': ''}",
+               .handler = [this](Parameters parameters) { return damaged_trash(std::move(parameters)); }});
+  methods.add({.name = "ns.block_paths",
+               .signature = "A:A",
+               .help =
+                   "ns.block_paths(events): for each of at most 1000 events of events.list, a file that has its "
+                   "blocks, if one is found within 4 s. kept_in: file, snapshot, trash, or past: the file at that path "
+                   "no longer has them. Example: ns.block_paths([{'inode': '1099511627777', 'first': 3, 'blocks': 1}]) "
+                   "-> [{'path': '/docs/.snap/monday/a.txt', 'kept_in': 'snapshot'}]",
+               .handler = [this](Parameters parameters) { return block_paths(std::move(parameters)); }});
   methods.add({.name = "ns.loss",
                .signature = "S:A,S:As",
                .help =
@@ -162,6 +183,7 @@ Task<Result<rpc::Struct>> HealthMethods::verdict(std::uint64_t seconds) {
   const DamageSurvey::Count count = co_await survey_.count(env_.loop.now() + wait);
   MENDFS_CO_TRY(Health found, gather());
   found.unreadable_files = count.files;
+  found.unreadable_in_trash = count.in_trash;
   found.unchecked = count.unchecked;
   co_return describe_verdict(judge(found), found);
 }
@@ -204,14 +226,62 @@ Task<Result<void>> HealthMethods::list_page(TreeWalk* walk, rpc::Array* listed) 
   for (std::size_t i = 0; i < harms.size(); ++i) {
     if (harms[i] == Harm::None) continue;
     const TreeWalk::Entry& entry = (*entries)[i];
-    rpc::Struct file;
-    file["path"] = rpc::text_or_bytes(entry.path);
-    file["inode"] = entry.attributes.inode;
-    file["size"] = entry.attributes.size;
-    file["reason"] = reason_of(harms[i]);
-    listed->emplace_back(std::move(file));
+    listed->emplace_back(describe_harmed(entry.path, entry.attributes, harms[i]));
   }
   co_return Result<void>();
+}
+
+Task<Result<rpc::Value>> HealthMethods::damaged_trash(Parameters parameters) {
+  std::uint64_t after = 0;
+  bool goes_on = true;
+  if (parameters.empty()) {
+    MENDFS_CO_TRY(goes_on, co_await survey_.look_for_suspects());
+  } else {
+    MENDFS_CO_TRY(after, rpc::as_integer(parameters, 0, "next"));
+  }
+  rpc::Array listed;
+  for (std::size_t i = 0; goes_on && i < kPagesForOneAnswer && listed.size() < kDamagedListedMax; ++i) {
+    co_await turn_for_long(env_.loop);
+    MENDFS_CO_TRY(const std::vector<TrashRecord> entries,
+                  submitter_.checked(names_.trash_after(after, kTrashExaminedAtOnce)));
+    goes_on = !entries.empty();
+    std::vector<protocol::Attributes> files;
+    for (const TrashRecord& entry : entries) {
+      after = entry.id;
+      MENDFS_CO_TRY(files.emplace_back(), submitter_.checked(names_.attributes(entry.inode)));
+    }
+    MENDFS_CO_TRY(const std::vector<Harm> harms, co_await survey_.examine(files));
+    for (std::size_t k = 0; k < harms.size(); ++k)
+      if (harms[k] != Harm::None)
+        listed.emplace_back(describe_harmed(former_path(names_, entries[k]), files[k], harms[k]));
+  }
+  rpc::Struct page;
+  page["files"] = std::move(listed);
+  page["next"] = goes_on ? std::to_string(after) : std::string();
+  co_return rpc::Value(std::move(page));
+}
+
+Task<Result<rpc::Value>> HealthMethods::block_paths(Parameters parameters) {
+  const rpc::Array* events = parameters.size() == 1 ? parameters[0].get<rpc::Array>() : nullptr;
+  if (events == nullptr || events->size() > kPlacesNamedMax)
+    co_return Error{ErrorCode::InvalidArgument, "ns.block_paths takes a list of at most 1000 events"};
+  std::vector<BlockPaths::Place> places;
+  for (const rpc::Value& value : *events) {
+    const rpc::Struct* event = value.get<rpc::Struct>();
+    if (event == nullptr) co_return Error{ErrorCode::InvalidArgument, "an event is a struct: inode, first, blocks"};
+    places.push_back({rpc::number(*event, "inode"), rpc::number(*event, "first"), rpc::number(*event, "blocks")});
+  }
+  const std::vector<std::optional<BlockPaths::Owner>> owners = co_await block_paths_.find(std::move(places));
+  rpc::Array told;
+  for (const std::optional<BlockPaths::Owner>& owner : owners) {
+    rpc::Struct members;
+    if (owner) {
+      members["path"] = rpc::text_or_bytes(owner->path);
+      members["kept_in"] = name_of(owner->kept_in);
+    }
+    told.emplace_back(std::move(members));
+  }
+  co_return rpc::Value(std::move(told));
 }
 
 Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {

@@ -11,6 +11,7 @@
 #include "metaserver/commit/read_only_mode.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/member.h"
+#include "metaserver/health/block_paths.h"
 #include "metaserver/health/damage_survey.h"
 #include "metaserver/health/verdict.h"
 #include "metaserver/namespace/namespace.h"
@@ -32,7 +33,8 @@ class HealthMethods {
         read_only_(read_only),
         map_(map),
         plan_(plan),
-        survey_(env, names, submitter, map) {}
+        survey_(env, names, submitter, map),
+        block_paths_(env, names, submitter, map) {}
 
   void add_to(rpc::MethodTable& methods);
   /// For ring.health. Waits so long at most for a new count of the files that cannot be read.
@@ -44,6 +46,8 @@ class HealthMethods {
   using Parameters = std::vector<rpc::Value>;
 
   Task<Result<rpc::Value>> damaged(Parameters parameters);
+  Task<Result<rpc::Value>> damaged_trash(Parameters parameters);
+  Task<Result<rpc::Value>> block_paths(Parameters parameters);
   Task<Result<rpc::Value>> loss(Parameters parameters);
 
   Result<Health> gather();
@@ -58,6 +62,7 @@ class HealthMethods {
   ClusterMap& map_;
   const PlanOptions plan_;
   DamageSurvey survey_;
+  BlockPaths block_paths_;
   std::map<std::uint64_t, TreeWalk> walks_;  // of ns.damaged, between two pages
   std::uint64_t last_walk_ = 0;
 };

@@ -157,8 +157,10 @@ Task<Result<Value>> NameMethods::locate(Parameters parameters) {
   Array layers;
   for (std::size_t i = 0; i < std::min(attributes.below.size(), references.size()); ++i) {
     const Layer& layer = attributes.below[i];
-    layers.emplace_back(Struct{
-        {"data_number", layer.number}, {"limit", std::min(layer.limit, kFileSizeMax)}, {"references", references[i]}});
+    layers.emplace_back(Struct{{"data_number", layer.number},
+                               {"limit", std::min(layer.limit, kFileSizeMax)},
+                               {"references", references[i]},
+                               {"cut", layer.cuts.number()}});
   }
   out["layers"] = std::move(layers);
   protocol::add_layout(out, layout);

@@ -17,6 +17,8 @@ namespace {
 
 /// Others wait for so many at once.
 constexpr std::size_t kFilesSurveyedAtOnce = 256;
+/// Each verdict looks whether one of them has been restored.
+constexpr std::size_t kTrashedWatchedMax = 256;
 /// After a count, for each file. An open dashboard must not keep a large filesystem walking all the time.
 constexpr auto kRestForEachFile = std::chrono::microseconds(100);
 /// For a dataserver to name its damage, however little time the caller has.
@@ -82,12 +84,22 @@ Task<DamageSurvey::Count> DamageSurvey::count(Time deadline) {
   }
   Count known = last_;
   known.files = std::max(known.files, found_so_far_);
+  known.in_trash = trashed_.count;
   if (ended_ >= wanted) co_return known;
+  known.files = std::max(known.files, last_.files + count_restored());
   if (!looked.ok())
     known.unchecked = looked.error().message;
   else if (news_counted_ != news_)
     known.unchecked = "blocks were found damaged or given up, and their files are being looked for";
   co_return known;
+}
+
+/// Since the last count. The next one may be long in coming.
+std::uint64_t DamageSurvey::count_restored() {
+  return static_cast<std::uint64_t>(std::ranges::count_if(trashed_.some, [this](InodeNumber inode) {
+    const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(inode));
+    return file.ok() && file->link_count > 0;
+  }));
 }
 
 Task<void> DamageSurvey::run_counts() {
@@ -96,7 +108,9 @@ Task<void> DamageSurvey::run_counts() {
     const Result<void> done = co_await count_all();
     last_.files = done.ok() ? found_so_far_ : std::max(last_.files, found_so_far_);
     last_.unchecked = done.ok() ? "" : done.error().message;
+    if (done.ok()) trashed_ = trashed_so_far_;
     found_so_far_ = 0;
+    trashed_so_far_ = Trashed();
     ++ended_;
     counted_.notify_all();
     co_await sleep_for(env_.loop, kRestForEachFile * static_cast<std::int64_t>(files_walked_));
@@ -121,19 +135,37 @@ Task<Result<void>> DamageSurvey::count_all() {
     if (files.empty()) break;
     after = files.back().inode;
     files_walked_ += files.size();
-    // A layer is no file to count, but only it shows all its blocks, and whether their damage is mended.
-    std::erase_if(files, [this](const protocol::Attributes& file) {
-      const Result<bool> has_a_path = submitter_.checked(names_.has_a_path(file));
-      return !protocol::is_layer(file.mode) && !(has_a_path.ok() && *has_a_path);
-    });
     for (const protocol::Attributes& file : files) gone.erase(file.data());
-    MENDFS_CO_TRY(const std::vector<Harm> harms, co_await examine(files));
-    for (std::size_t i = 0; i < files.size(); ++i)
-      found_so_far_ += harms[i] == Harm::None || protocol::is_layer(files[i].mode) ? 0 : 1;
+    MENDFS_CO_TRY_VOID(co_await count_page(std::move(files)));
   }
   for (const InodeNumber number : gone) unmended_.erase(number);
   news_counted_ = news;
-  if (found_so_far_ == 0 && news == news_) losses_rest_until_ = env_.loop.now() + kHarmlessLossesRest;
+  if (found_so_far_ == 0 && trashed_so_far_.count == 0 && news == news_)
+    losses_rest_until_ = env_.loop.now() + kHarmlessLossesRest;
+  co_return Result<void>();
+}
+
+Task<Result<void>> DamageSurvey::count_page(std::vector<protocol::Attributes> files) {
+  std::vector<protocol::Attributes> kept;
+  std::set<InodeNumber> in_trash;
+  for (protocol::Attributes& file : files) {
+    MENDFS_CO_TRY(const bool has_a_path, submitter_.checked(names_.has_a_path(file)));
+    // A layer is no file to count, but only it shows all its blocks, and whether their damage is mended.
+    if (!has_a_path && !protocol::is_layer(file.mode)) {
+      MENDFS_CO_TRY(const InodeRecord record, submitter_.checked(names_.record(file.inode)));
+      if (record.trash_count == 0) continue;
+      in_trash.insert(file.inode);
+    }
+    kept.push_back(std::move(file));
+  }
+  MENDFS_CO_TRY(const std::vector<Harm> harms, co_await examine(kept));
+  for (std::size_t i = 0; i < kept.size(); ++i) {
+    if (harms[i] == Harm::None || protocol::is_layer(kept[i].mode)) continue;
+    if (!in_trash.contains(kept[i].inode))
+      ++found_so_far_;
+    else if (++trashed_so_far_.count <= kTrashedWatchedMax)
+      trashed_so_far_.some.push_back(kept[i].inode);
+  }
   co_return Result<void>();
 }
 

@@ -1,6 +1,6 @@
 // Which files cannot be read. A file is suspect if it has blocks in a range that has no complete holder or was declared
 // lost, or where a dataserver could not mend damage. The holders then say how its blocks are now. So nothing has to be
-// stored, and a file that is deleted or written anew is in order again.
+// stored, and a file that is deleted for good or written anew is in order again.
 //
 // It works only when somebody asks, a page of files at a time. Loop thread only.
 #pragma once
@@ -38,6 +38,7 @@ class DamageSurvey {
 
   struct Count {
     std::uint64_t files = 0;
+    std::uint64_t in_trash = 0;                              // not among `files`
     std::string unchecked = "the first check is under way";  // why there may be more; empty: there are not
   };
   /// Counts anew. If that is not done by the deadline it goes on, and the answer is what is known so far:
@@ -66,6 +67,8 @@ class DamageSurvey {
   Task<Result<bool>> look(Duration patience);
   Task<void> run_counts();
   Task<Result<void>> count_all();
+  Task<Result<void>> count_page(std::vector<protocol::Attributes> files);
+  std::uint64_t count_restored();
   Task<Result<void>> ask_for_unmended(Slot slot, std::string address, Time deadline);
   void forget(const Doubt& mended);
   Harm suspect(const protocol::Attributes& file, std::size_t index, const RingState& ring, std::vector<Doubt>& doubts);
@@ -84,7 +87,14 @@ class DamageSurvey {
   std::uint64_t news_counted_ = 0;        // as of the beginning of the last whole count
   Count last_;
   std::uint64_t found_so_far_ = 0;  // by the count that runs
-  std::uint64_t begun_ = 0;         // counts
+  /// Files that only the trash has, and that cannot be read.
+  struct Trashed {
+    std::uint64_t count = 0;
+    std::vector<InodeNumber> some;
+  };
+  Trashed trashed_;  // as of the last whole count
+  Trashed trashed_so_far_;
+  std::uint64_t begun_ = 0;  // counts
   std::uint64_t ended_ = 0;
   std::uint64_t wanted_ = 0;
   std::uint64_t files_walked_ = 0;  // by the last count

@@ -68,6 +68,9 @@ class Judge {
                         : "`mend damaged` lists them. Bring back the dataservers that are away, also those that were "
                           "drained or replaced meanwhile. If none is, delete the files, and restore them from a "
                           "backup.");
+    if (health_.unreadable_in_trash > 0)
+      add(Note, "files", counted(health_.unreadable_in_trash, "file", "files") + " in the trash cannot be read",
+          "`mend damaged --trash` lists them. Restoring them does not mend them.");
     if (has_no_source)
       add(Bad, "copies", "No dataserver has a complete copy of some blocks",
           "Start the dataservers with the disks that they had. If those are gone, give the blocks up with `mend "

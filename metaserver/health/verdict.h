@@ -52,7 +52,8 @@ struct Health {
   std::optional<std::uint64_t> free_bytes;  // of the leader's disk
   std::uint64_t space_missing = 0;          // for what the dataservers that are being emptied hold
   std::uint64_t unreadable_files = 0;
-  std::string unchecked;  // why there may be more of them; empty: all were counted
+  std::uint64_t unreadable_in_trash = 0;  // not among these
+  std::string unchecked;                  // why there may be more of them; empty: all were counted
 };
 
 struct Finding {

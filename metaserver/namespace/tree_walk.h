@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "metaserver/namespace/namespace.h"
@@ -27,6 +28,9 @@ class TreeWalk {
   enum class Snapshots { PassedOver, Walked };  // each one below the ".snap" of its own folder
   explicit TreeWalk(Namespace& names, Snapshots snapshots = Snapshots::PassedOver)
       : names_(names), snapshots_(snapshots) {}
+  /// Only what is below this directory, which has this path.
+  TreeWalk(Namespace& names, InodeNumber top, std::string path)
+      : names_(names), snapshots_(Snapshots::PassedOver), left_{{top, std::move(path), 0}} {}
 
   bool is_done() const { return left_.empty(); }
   /// Perhaps none: a directory may be empty. StaleHandle: this one is gone, and the walk goes on with the next.

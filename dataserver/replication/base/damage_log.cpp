@@ -7,24 +7,44 @@
 
 namespace mendfs::replication {
 
-bool DamageLog::is_known(const DamageEvent& event) const {
+DamageEvent* DamageLog::find_unmended(const DamageEvent& event) {
   const auto last = std::find_if(events_.rbegin(), events_.rend(), [&](const DamageEvent& known) {
     return known.inode == event.inode && known.first == event.first;
   });
-  return last != events_.rend() && !last->source;
+  return last != events_.rend() && !last->source ? &*last : nullptr;
 }
 
 void DamageLog::add(DamageEvent event) {
   const bool is_mended = event.source.has_value();
-  const bool is_new = !is_known(event);
-  if (!is_mended && !is_new) return;
-  if (is_new) found_ += event.count;
-  if (!is_mended) given_up_ += event.count;
   // Milliseconds since 1970 are more than any number that an earlier store has given.
   const auto since_1970 = static_cast<std::uint64_t>(std::max<WallTime>(event.found, 0) / 1'000'000);
   event.number = last_ = std::max(last_ + 1, since_1970);
+  DamageEvent* const known = find_unmended(event);
+  if (!is_mended && known != nullptr) {
+    known->found_again = event.number;
+    return;
+  }
+  if (known == nullptr) found_ += event.count;
+  if (!is_mended) given_up_ += event.count;
   events_.push_back(std::move(event));
-  if (events_.size() > kCountMax) events_.pop_front();
+  if (events_.size() > kCountMax) make_room();
+}
+
+void DamageLog::make_room() {
+  const auto is_mended = [](const DamageEvent& event) { return event.source.has_value(); };
+  const bool are_most_mended = static_cast<std::size_t>(std::ranges::count_if(events_, is_mended)) > kCountMax / 2;
+  const DamageEvent oldest = *std::ranges::find(events_, are_most_mended, is_mended);
+  // An earlier event of its place would seem to be the last word on that.
+  std::erase_if(events_, [&](const DamageEvent& event) {
+    return event.inode == oldest.inode && event.first == oldest.first && event.number <= oldest.number;
+  });
+}
+
+std::vector<DamageEvent> DamageLog::unmended_after(std::uint64_t number) const {
+  std::vector<DamageEvent> found;
+  for (const DamageEvent& event : events_)
+    if (!event.source && event.count > 0 && std::max(event.number, event.found_again) > number) found.push_back(event);
+  return found;
 }
 
 std::string DamageLog::save() const { return pack(std::vector<DamageEvent>(events_.begin(), events_.end())); }

@@ -35,6 +35,7 @@ struct DamageEvent {
   std::string what;         // "damaged", "missing" or "old"; "emptied": the whole store, and no blocks are named
   /// The dataserver that had the good copy; nothing: none could be had, so it is not mended.
   std::optional<Slot> source;
+  std::uint64_t found_again = 0;  // a number as of events, from when it was last found unmended again; not stored
   template <class V>
   void fields(V& v) {
     v("number", number);
@@ -53,7 +54,8 @@ class DamageLog {
  public:
   static constexpr std::size_t kCountMax = 1000;
 
-  /// Gives the event its number. Damage that is known, and still not mended, is no new event.
+  /// Gives the event its number. Damage that is known, and still not mended, is no new event. Events of what was mended
+  /// make room first, down to half of all: the others are all that is known of files that cannot be read.
   void add(DamageEvent event);
   /// The events as bytes, for the next start, which goes on from them. Bytes of another version are nothing.
   std::string save() const;
@@ -61,7 +63,11 @@ class DamageLog {
   /// The newest of those with a higher number, in their order.
   std::vector<DamageEvent> after(std::uint64_t number, std::size_t count_max) const;
 
-  /// Of the newest event; 0: there is none.
+  /// Those of blocks that were not mended, and were found or found again after this number. The same place can be
+  /// damaged anew after a write, of which there is no event.
+  std::vector<DamageEvent> unmended_after(std::uint64_t number) const;
+
+  /// The highest that was given; 0: there is none.
   std::uint64_t last_number() const { return last_; }
 
   // Blocks since the start.
@@ -69,7 +75,8 @@ class DamageLog {
   std::uint64_t given_up() const { return given_up_; }
 
  private:
-  bool is_known(const DamageEvent& event) const;
+  DamageEvent* find_unmended(const DamageEvent& event);
+  void make_room();
 
   std::deque<DamageEvent> events_;
   std::uint64_t last_ = 0;

@@ -86,7 +86,6 @@ Task<Result<void>> Repairer::fetch_cuts(InodeNumber inode, Range range, BlockRun
 Task<Result<void>> Repairer::repair_chunk(Range range, BlockRun blocks, DamageEvent event, RepairOutcome* outcome) {
   const InodeNumber inode = event.inode;
   const Time begun = node_.env.loop.now();
-  const std::uint64_t repaired_before = outcome->repaired;
   for (Slot holder : node_.other_holders(range)) {
     protocol::FetchRequest request;
     request.lists = node_.list_number(range);
@@ -133,7 +132,6 @@ Task<Result<void>> Repairer::repair_chunk(Range range, BlockRun blocks, DamageEv
       if (miss.state == protocol::BlockState::Bad) outcome->newest_bad = std::max(outcome->newest_bad, miss.version);
     keep_older(*own, std::move(*fetched), answer->reply.misses, &outcome->older);
   }
-  if (outcome->repaired > repaired_before) co_return Result<void>();
   co_return co_await log_unmended(blocks, std::move(event), begun);
 }
 
@@ -163,17 +161,19 @@ Task<Result<void>> Repairer::take_offer(protocol::OfferRequest offer, Buffer dat
   co_return Result<void>();
 }
 
-/// Nobody had anything better: either all is well here, or the damage stays.
+/// Nobody has anything better now: either all is well here, or damage stays, perhaps beside blocks that were mended.
 Task<Result<void>> Repairer::log_unmended(BlockRun blocks, DamageEvent event, Time begun) {
   MENDFS_CO_TRY(const std::vector<store::ReadPiece> own,
                 co_await node_.store.read(event.inode, blocks, store::ReadWhat::VerifiedDigests));
   for (const store::ReadPiece& piece : own) {
-    if (piece.state != store::BlockState::Bad) continue;
-    if (event.count == 0) event.first = piece.blocks.first;
+    if (piece.state != store::BlockState::Bad && piece.state != store::BlockState::Lost) continue;
+    if (event.count == 0) {
+      event.first = piece.blocks.first;
+      event.what = name_of(piece.state);
+    }
     event.count += piece.blocks.count;
   }
   if (event.count == 0) co_return Result<void>();
-  event.what = "damaged";
   event.duration = (node_.env.loop.now() - begun).count();
   events_.add(std::move(event));
   co_return Result<void>();

@@ -163,6 +163,49 @@ class Dashboard(WithGateway):
         page.click("nav a", "Events")
         page.wait_for("The events of dataserver 2 are missing here")
 
+    def test_an_event_names_the_snapshot_that_is_damaged(self):
+        self.put("/fs/data", b"x" * 2000)
+        number = self.system.locate("/data")["data_number"]
+        self.assertEqual(self.mend("snapshot", "create", "/", "monday").returncode, 0)
+        with open(self.mnt / "data", "r+b", buffering=0) as file:
+            file.write(b"y" * 2000)
+            os.fsync(file.fileno())
+        holder = next(server for server in self.system.dataservers
+                      if any(int(block["block"]) == 0 for block in server.rpc.block.list(str(number))))
+        holder.rpc.block.corrupt(str(number), "0", "flip")
+        self.assertEqual(self.mend("scrub", "--wait").returncode, 0)
+        events = self.gateway.json("GET", "/api/events")[1]["events"]
+        self.assertEqual([(event.get("path"), event.get("kept_in")) for event in events], [("/.snap/monday/data", "snapshot")])
+        page = self.browser()
+        page.open(f"http://127.0.0.1:{self.gateway.port}/#events")
+        page.wait_for("/.snap/monday/data")
+
+    def test_no_answer_is_not_shown_as_a_good_one(self):
+        page = self.browser()
+        page.open(f"http://127.0.0.1:{self.gateway.port}/#servers")
+        page.wait_for("Check all blocks")
+        # The page stays as it is, as between two looks.
+        page.run("const realFetch = fetch;"
+                 "window.fetch = (to, ...more) => String(to).includes('/api/status') ? new Promise(() => {}) : realFetch(to, ...more)")
+        self.system.dataserver(0).kill()
+        page.click("button", "Check all blocks")
+        page.wait_for("does not answer, so nothing is checked")
+        metrics = self.gateway.ask("GET", "/metrics")[2].decode()
+        self.assertRegex(metrics, r'mendfs_dataserver_up\{node_id="node1".*\} 0')
+        self.assertNotIn('clock_offset_seconds{node_id="node1"', metrics)
+        self.assertIn('clock_offset_seconds{node_id="node2"', metrics)
+
+        self.system.dataserver(0).start()
+        page.open("about:blank")
+        page.open(f"http://127.0.0.1:{self.gateway.port}/#metadata")
+        eventually(lambda: page.run("return document.title") == "Metadata · mendfs", "all is well")
+        self.gateway.kill()
+        eventually(lambda: page.run("return document.title").startswith("(!)"), "nothing is known")
+        self.gateway.start()
+        self.system.metaserver.kill()
+        eventually(lambda: page.run("return document.querySelector('tbody')?.innerText ?? ''").endswith("does not answer"),
+                   "the table says so")
+
     def test_a_user_has_only_the_files_of_the_home(self):
         ann = self.add_user("ann", "--home", "/ann")
         self.put("/fs/hers", b"x" * 2000, **login(ann))

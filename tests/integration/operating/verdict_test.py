@@ -3,9 +3,12 @@
 import errno
 import json
 import os
+import shutil
 import signal
 import subprocess
+import threading
 import urllib.request
+import xmlrpc.server
 
 import cluster
 from cluster import BIN, Scenario, eventually
@@ -47,8 +50,8 @@ class WithMend(Scenario):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.system.metaserver.port}/metrics", timeout=DEADLINE) as page:
             return page.read().decode().splitlines()
 
-    def damaged(self):
-        code, output, complaint = self.mend("damaged", "--json")
+    def damaged(self, *options):
+        code, output, complaint = self.mend("damaged", "--json", *options)
         files = {file["path"]: file["reason"] for file in map(json.loads, output.splitlines())}
         self.assertEqual(code, 1 if files else 0, complaint)
         return files
@@ -101,6 +104,43 @@ class OneFile(WithMend):
             slow.signal(signal.SIGCONT)
             self.assertEqual(verify.communicate(timeout=DEADLINE)[0], "/file: all 20 copies are good\n")
 
+    def test_a_file_whose_reads_are_refused_is_not_called_good(self):
+        names = ("cut", "deleted", "whole")
+        for name in names:
+            self.write(name, os.urandom(5000))
+        metaserver = self.system.metaserver
+        metaserver.kill()
+        shutil.copytree(metaserver.store, self.system.directory / "old")
+        metaserver.start()
+        os.truncate(self.system.mnt / "cut", 4000)
+        (self.system.mnt / "deleted").unlink()
+        self.assertEqual(self.mend("verify", "/cut")[0], 0)
+        eventually(lambda: all(len(server.rpc.file.list()) == 2 for server in self.system.dataservers), "all have heard")
+        self.system.mounts[0].unmount()
+        metaserver.kill()
+        metaserver.wipe()
+        (self.system.directory / "old").rename(metaserver.store)
+        metaserver.start(wait=False)
+        eventually(lambda: self.mend("verify", "/whole")[0] == 0, "the old metadata is served")
+        for name in names[:2]:
+            code, output, complaint = self.mend("verify", f"/{name}")
+            self.assertEqual((code, output), (1, ""))
+            self.assertIn("that the metadata lacks", complaint)
+
+    def test_a_read_checks_the_other_copies_of_large_blocks(self):
+        for size, block_size in (("64K", 64 << 10), ("1M", MIB)):
+            (self.system.mnt / size).mkdir()
+            self.assertEqual(self.mend("set", "--copies", 3, "--block-size", size, f"/{size}")[0], 0)
+            name = f"{size}/file"
+            self.write(name, os.urandom(MIB) * 48)
+            for number in range(16):
+                self.damage(f"/{name}", number * 3 * MIB // block_size, number % 3)
+            with open(self.system.mount().path / name, "rb", buffering=0) as file:
+                while file.read(4 * MIB):
+                    pass
+            eventually(lambda: sum(int(server.rpc.node.status()["blocks_mended"]) for server in self.system.dataservers)
+                       == (16 if size == "64K" else 32), "all damaged copies are mended")
+
     def test_a_locked_file_is_listed_under_its_present_name(self):
         user = self.user(self.system, f"""
 import fcntl, os
@@ -120,6 +160,13 @@ class Losses(WithMend):
         """How often the dataservers were asked how their blocks are."""
         return sum(int(server.rpc.system.calls().get("node.check", {"count": 0})["count"])
                    for server in self.system.dataservers)
+
+    def wipe_all(self):
+        for server in self.system.dataservers:
+            server.kill()
+        for server in self.system.dataservers:
+            server.wipe()
+        self.system.restart_servers()
 
     def test_a_file_without_a_good_copy_is_listed_until_it_is_deleted_or_written_anew(self):
         self.system = self.cluster(options=["noauto_cache"])
@@ -144,6 +191,76 @@ class Losses(WithMend):
         self.write("rewritten", os.urandom(5000))
         self.assertEqual(self.damaged(), {})
         self.wait_for(0, "All is well")
+
+    def test_damage_is_remembered_while_its_file_is_in_the_trash(self):
+        self.system = self.cluster(dataservers=2)
+        self.assertEqual(self.mend("set", "--trash", "1h", "/")[0], 0)
+        for name in ("file", "whole"):
+            self.write(name, os.urandom(5000))
+        for copy in (0, 1):
+            self.damage("/file", 4, copy)
+        for name in ("file", "whole"):
+            (self.system.mnt / name).unlink()
+        self.assertEqual(self.mend("scrub", "--wait")[0], 1)
+        self.wait_for(0, "All is well")
+        self.assertEqual(self.mend("trash", "restore", "/file")[0], 0)
+        self.assertFalse(self.system.metaserver.rpc.ring.health(0)["verdict"]["is_well"])
+        self.assertEqual(self.verdict(), (1, "1 file cannot be read"))
+        self.assertEqual((self.damaged(), self.damaged("--trash")), ({"/file": "damaged"}, {}))
+        (self.system.mnt / "file").unlink()
+        self.wait_for(0, "All is well")
+        self.assertIn("1 file in the trash cannot be read", self.mend("status")[1])
+        self.assertEqual((self.damaged(), self.damaged("--trash")), ({}, {"/file": "damaged"}))
+        self.assertIn(" /file in the trash: block 4 ", self.mend("events")[1])
+        self.assertEqual(self.mend("trash", "empty", "/file")[0], 0)
+        eventually(lambda: "cannot be read" not in self.mend("status")[1], "it is gone for good")
+
+    def test_a_lost_file_from_the_trash_is_not_well(self):
+        self.system = self.cluster(dataservers=2)
+        self.assertEqual(self.mend("set", "--trash", "1h", "/")[0], 0)
+        self.write("file", os.urandom(5000))
+        (self.system.mnt / "file").unlink()
+        self.wipe_all()
+        eventually(lambda: self.mend("declare-lost", "--yes")[0] == 0, "the blocks are given up")
+        eventually(self.system.is_whole, "the servers go on")
+        self.wait_for(0, "All is well")
+        self.assertEqual(self.mend("trash", "restore", "/file")[0], 0)
+        self.assertEqual(self.verdict(), (1, "1 file cannot be read"))
+
+    def test_a_block_that_was_written_anew_can_be_damaged_again(self):
+        self.system = self.cluster(dataservers=2)
+        self.write("file", os.urandom(5120))
+        for _ in range(2):
+            for copy in (0, 1):
+                self.damage("/file", 4, copy)
+            self.assertEqual(self.mend("scrub", "--wait")[0], 1)
+            self.assertEqual(self.verdict(), (1, "1 file cannot be read"))
+            with open(self.system.mnt / "file", "r+b", buffering=0) as file:
+                file.write(os.urandom(5120))
+                os.fsync(file.fileno())
+            self.wait_for(0, "All is well")
+
+    def test_a_block_without_a_good_copy_is_told_beside_one_that_was_mended(self):
+        self.system = self.cluster(dataservers=2)
+        self.write("file", os.urandom(5120))
+        for block, copy in ((2, 0), (4, 0), (4, 1), (6, 1)):
+            self.damage("/file", block, copy)
+        self.assertEqual(self.mend("scrub", "--wait")[0], 1)
+        self.assertEqual(self.damaged(), {"/file": "damaged"})
+
+    def test_waiting_for_a_scrub_that_never_ran_is_no_success(self):
+        self.system = self.cluster(dataservers=2)
+        self.assertEqual(self.mend("scrub", "--status", "--wait")[0], 1)
+        eventually(lambda: self.mend("scrub", "--wait")[0] == 0, "the new servers are ready, and have scrubbed")
+        self.assertEqual(self.mend("scrub", "--status", "--wait")[0], 0)
+
+    def test_a_scrub_does_not_speak_for_blocks_that_a_server_lacks(self):
+        self.system = self.cluster(dataservers=2)
+        self.write("file", os.urandom(5000))
+        self.wipe_all()
+        eventually(lambda: all(held["no_source"] for held in self.system.status()["lists"]), "nobody has the blocks")
+        code, output, _ = self.mend("scrub", "--wait")
+        self.assertEqual((code, output.count("not all was checked: it is still catching up")), (1, 2), output)
 
     def test_new_damage_is_not_well_before_its_files_are_counted(self):
         self.system = self.cluster(options=["noauto_cache"])
@@ -295,6 +412,112 @@ class Losses(WithMend):
         self.assert_errno(errno.ENOSPC, self.write, "file", b"x" * MIB)
         os.unlink(ballast)
         self.wait_for(0, "All is well")
+
+
+class Events(WithMend):
+    def named(self):
+        """Whom the events blame, by block."""
+        lines = [line.split(" ", 2)[2].split(": block ") for line in self.mend("events")[1].splitlines()]
+        return {int(rest.split()[0]): name for name, rest in lines}
+
+    def test_an_event_names_who_has_the_block(self):
+        self.system = self.cluster(dataservers=2)
+        (self.system.mnt / "lab").mkdir()
+        for name in ("data", "gone", "anew"):
+            self.write(f"lab/{name}", os.urandom(8192))
+        self.assertEqual(self.mend("snapshot", "create", "/lab", "monday")[0], 0)
+        with open(self.system.mnt / "lab/data", "r+b", buffering=0) as file:
+            file.write(os.urandom(4096))
+            os.fsync(file.fileno())
+        (self.system.mnt / "lab/gone").unlink()
+        self.write("lab/anew", b"other bytes")
+        for name, block in (("data", 1), ("data", 12), ("gone", 5), ("anew", 0)):
+            located = self.system.locate(f"/lab/.snap/monday/{name}")
+            number = (located["layers"] or [located])[-1]["data_number"]
+            for server in self.system.dataservers:
+                server.rpc.block.corrupt(str(number), str(block), "flip")
+        self.assertEqual(self.mend("scrub", "--wait")[0], 1)
+        self.assertEqual(self.named(), {1: "/lab/.snap/monday/data", 12: "/lab/data", 5: "/lab/.snap/monday/gone",
+                                        0: "/lab/.snap/monday/anew"})
+        (self.system.mnt / "lab/anew").rename(self.system.mnt / "lab/moved")
+        self.assertEqual(self.mend("snapshot", "delete", "/lab", "monday")[0], 0)
+        eventually(lambda: self.named()[0] == "an earlier state of /lab/moved", "no snapshot has it any more")
+
+
+class ScriptedServer(xmlrpc.server.SimpleXMLRPCServer):
+    """A metaserver and its one dataserver, which answer as the test says."""
+
+    class Handler(xmlrpc.server.SimpleXMLRPCRequestHandler):
+        def do_POST(self):
+            if self.path == "/keys" and self.server.hides_keys:
+                self.close_connection = True
+            else:
+                super().do_POST()
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), self.Handler, logRequests=False)
+        self.port = self.server_address[1]
+        self.hides_keys = False
+        self.slot = {"slot": 0, "address": f"127.0.0.1:{self.port}", "state": "up", "leaving": True}
+        self.status = {"cluster": "1" * 32, "slots": [self.slot]}
+        self.answer("meta.members", {"leads": True, "epoch": 1, "level": 17, "members": []})
+        self.answer("ring.status", self.status)
+
+    def answer(self, method, *answers):
+        """One after the other, and then the last one again."""
+        left = list(answers)
+        self.register_function(lambda *_: left.pop(0) if len(left) > 1 else left[0], method)
+
+
+class ScriptedAnswers(Scenario):
+    def setUp(self):
+        self.server = self.enterContext(ScriptedServer())
+        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        self.addCleanup(self.server.shutdown)
+
+    def mend(self, *arguments, stdout=subprocess.PIPE):
+        done = subprocess.run([BIN / "mend", "--metaserver", str(self.server.port), *arguments], stdout=stdout,
+                              stderr=subprocess.PIPE, text=True, timeout=DEADLINE)
+        return done.returncode, done.stderr
+
+    def test_a_scrub_that_was_under_way_is_followed_by_a_whole_one(self):
+        state = {"running": True, "passes": 0}
+
+        def start():
+            state.update(running=True, is_hurried=True)
+            return dict(state)
+
+        def status():
+            if state.pop("is_hurried", False):
+                # Only the second pass reads the block that was damaged behind the first one.
+                state.update(running=False, blocks_bad=state["passes"], passes=state["passes"] + 1)
+            return dict(state)
+        self.server.register_function(start, "scrub.start")
+        self.server.register_function(status, "scrub.status")
+        code, complaint = self.mend("scrub", "--wait")
+        self.assertEqual(code, 1)
+        self.assertIn("1 block could not be mended", complaint)
+
+    def test_a_drain_is_not_done_because_nobody_reads_its_progress(self):
+        self.server.answer("ring.drain_server", True)
+        stays = {**self.server.status, "slots": [{**self.server.slot, "leaving": False}]}
+        self.server.answer("ring.status", self.server.status, self.server.status, stays)
+        with open("/dev/full", "w") as full:
+            self.assertEqual(self.mend("server", "drain", "0", "--wait", stdout=full),
+                             (1, "mend: dataserver 0 stays after all\n"))
+
+    def test_a_drain_is_not_done_because_the_metaserver_has_lost_its_directory(self):
+        self.server.answer("ring.drain_server", True)
+        self.server.answer("ring.status", self.server.status, self.server.status, {"cluster": "", "slots": []})
+        code, complaint = self.mend("server", "drain", "0", "--wait")
+        self.assertEqual(code, 1)
+        self.assertIn("keep its disk", complaint)
+
+    def test_events_are_not_complete_without_the_uses_of_tokens(self):
+        self.server.answer("events.list", [])
+        self.assertEqual(self.mend("events"), (0, ""))
+        self.server.hides_keys = True
+        self.assertEqual(self.mend("events"), (1, "mend: dataserver 0 does not answer: its events are missing here\n"))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,8 @@
 // A dataserver and its disk: what it tells of it, a disk that is missing or emptied, the scrub over restarts.
 #include "dataserver/service/missing_disk.h"
 #include "dataserver/service/scrub_record.h"
+#include "dataserver/store/tables/segment_log.h"
+#include "rpc/members.h"
 #include "tests/unit/dataserver/service/two_servers.h"
 
 namespace mendfs::dataserver::test {
@@ -119,6 +121,35 @@ TEST_CASE_METHOD(TwoServers, "scrubs come as often as the options say, also afte
   REQUIRE(start(given)->serving());
   CHECK(passes_after(3min) == 0);
   CHECK(passes_after(2min) == 1);
+}
+
+TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[dataserver][scrub]") {
+  DataServerOptions given = options(1);
+  given.store.segment_size = 4096;
+  REQUIRE((start(options(0))->serving() && start(given)->serving()));
+  const auto unchecked = [&] {
+    (void)call_struct(1, "scrub.start");
+    REQUIRE(world.run_until([&] { return !rpc::flag(call_struct(1, "scrub.status"), "running"); }));
+    return rpc::text(call_struct(1, "scrub.status"), "unchecked");
+  };
+  CHECK_THAT(unchecked(), Catch::Contains("no place in the filesystem"));
+  make_all_ready();
+  for (int block = 0; block < 20; ++block) (void)call_struct(block % 2, "block.put", {7, block, kData, 0});
+
+  SECTION("nothing is lacking") { CHECK(unchecked().empty()); }
+  SECTION("a segment is gone") {
+    REQUIRE(process(1).disk().remove_now(store::segment_file_name(2)).ok());
+    CHECK_THAT(unchecked(), Catch::Contains("a file of its store is missing"));
+  }
+  SECTION("it was taken off the lists") {
+    protocol::HeartbeatRequest request = heartbeat(1);
+    request.heard_start = beat(request).value().start_id;
+    request.lists = {{Range{0}, 50, 2, 1, {{0, 0}}}, {Range{1}, 51, 2, 1, {{0, 0}}}};
+    for (std::size_t i = 0; i < request.lists.size(); ++i) request.lists[i].range = heartbeat(1).lists[i].range;
+    REQUIRE(beat(request).ok());
+    CHECK_THAT(unchecked(), Catch::Contains("no replica"));
+    CHECK(number_in(call_struct(1, "scrub.status"), "passes") == 1);
+  }
 }
 
 TEST_CASE_METHOD(TwoServers, "a scrub goes on after a restart where it was", "[dataserver][scrub]") {

@@ -1,0 +1,201 @@
+#include "metaserver/health/block_paths.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "block/placement.h"
+#include "env/future.h"
+#include "metaserver/health/damage_survey.h"
+#include "protocol/control/control_call.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// A larger filesystem keeps some of its names to itself.
+constexpr auto kTreeSearchMax = std::chrono::milliseconds(1500);
+constexpr auto kOtherSearchMax = std::chrono::milliseconds(500);
+/// After each of the three searches.
+constexpr auto kHoldersAskedMax = std::chrono::milliseconds(500);
+/// A dashboard asks again and again.
+constexpr auto kOwnerKnownFor = std::chrono::minutes(1);
+constexpr std::size_t kCandidatesMax = 32;
+/// Others wait for so many at once.
+constexpr std::size_t kRecordsSearchedAtOnce = 128;
+
+using OwnersByNumber = std::map<InodeNumber, std::vector<BlockPaths::Owner>>;
+
+OwnersByNumber nobody_for(const std::set<BlockPaths::Place>& places) {
+  OwnersByNumber candidates;
+  for (const BlockPaths::Place& place : places) candidates[place.number];
+  return candidates;
+}
+
+/// Nothing lies over a top, so whoever has a number as that has all its blocks.
+bool are_all_tops(const OwnersByNumber& candidates) {
+  return std::ranges::all_of(candidates, [](const auto& entry) {
+    return !entry.second.empty() && entry.second.back().file.data() == entry.first;
+  });
+}
+
+bool has_same_bytes(const protocol::Attributes& one, const protocol::Attributes& other) {
+  return one.data() == other.data() && one.below == other.below;
+}
+
+/// The lists that the file belongs on. Most snapshots have it as the one before does.
+std::vector<std::vector<BlockPaths::Owner>*> lists_for(const protocol::Attributes& file, OwnersByNumber& candidates) {
+  std::vector<std::vector<BlockPaths::Owner>*> lists;
+  const auto consider = [&](InodeNumber number) {
+    const auto found = candidates.find(number);
+    if (found == candidates.end()) return;
+    std::vector<BlockPaths::Owner>& list = found->second;
+    const auto is_same = [&](const BlockPaths::Owner& known) {
+      return has_same_bytes(known.file, file) && known.file.size >= file.size;
+    };
+    if (list.size() < kCandidatesMax && std::ranges::none_of(list, is_same)) lists.push_back(&list);
+  };
+  if (!S_ISREG(file.mode)) return lists;
+  consider(file.data());
+  if (file.inode != file.data()) consider(file.inode);
+  for (const Layer& layer : file.below)
+    if (layer.number != file.inode) consider(layer.number);
+  return lists;
+}
+
+}  // namespace
+
+std::string former_path(Namespace& names, const TrashRecord& entry) {
+  const Result<std::string> folder = names.path_of(entry.parent);
+  return folder.ok() ? *folder + "/" + entry.name : entry.name;
+}
+
+const char* name_of(BlockPaths::KeptIn kept_in) {
+  if (kept_in == BlockPaths::KeptIn::File) return "file";
+  if (kept_in == BlockPaths::KeptIn::Snapshot) return "snapshot";
+  return kept_in == BlockPaths::KeptIn::Trash ? "trash" : "past";
+}
+
+Task<std::vector<std::optional<BlockPaths::Owner>>> BlockPaths::find(std::vector<Place> places) {
+  const Mutex::Lock turn = co_await turn_.lock();
+  std::erase_if(known_, [this](const auto& known) { return env_.loop.now() >= known.second.since + kOwnerKnownFor; });
+  std::set<Place> wanted;
+  for (const Place& place : std::set<Place>(places.begin(), places.end())) {
+    const auto known = known_.find(place);
+    if (place.count == 0 || (known != known_.end() && still_holds(known->second))) continue;
+    wanted.insert(place);
+    known_[place] = Known{std::nullopt, env_.loop.now()};
+  }
+  co_await search(std::move(wanted));
+  std::vector<std::optional<Owner>> owners;
+  owners.reserve(places.size());
+  for (const Place& place : places) owners.push_back(known_[place].owner);
+  co_return owners;
+}
+
+bool BlockPaths::still_holds(const Known& known) {
+  if (!known.owner) return true;
+  const Owner& owner = *known.owner;
+  const bool is_in_trash = owner.kept_in == KeptIn::Trash;
+  const Result<protocol::Attributes> now =
+      submitter_.checked(is_in_trash ? names_.attributes(owner.file.inode) : names_.resolve(owner.path));
+  return now.ok() && has_same_bytes(*now, owner.file) && (!is_in_trash || now->link_count == 0);
+}
+
+Task<void> BlockPaths::search(std::set<Place> wanted) {
+  for (const KeptIn kept_in : {KeptIn::File, KeptIn::Snapshot, KeptIn::Trash}) {
+    if (wanted.empty()) break;
+    Candidates candidates = nobody_for(wanted);
+    const Time now = env_.loop.now();
+    if (kept_in == KeptIn::File) co_await search_tree(TreeWalk(names_), kept_in, &candidates, now + kTreeSearchMax);
+    if (kept_in == KeptIn::Snapshot) co_await search_snapshots(&candidates, now + kOtherSearchMax);
+    if (kept_in == KeptIn::Trash) co_await search_trash(&candidates, now + kOtherSearchMax);
+    co_await choose(std::move(candidates), &wanted, env_.loop.now() + kHoldersAskedMax);
+  }
+}
+
+Task<void> BlockPaths::search_tree(TreeWalk walk, KeptIn kept_in, Candidates* candidates, Time end) {
+  while (!walk.is_done() && env_.loop.now() < end && !are_all_tops(*candidates)) {
+    const Result<std::vector<TreeWalk::Entry>> entries = submitter_.checked(walk.next());
+    if (entries.ok())
+      for (const TreeWalk::Entry& entry : *entries)
+        for (std::vector<Owner>* list : lists_for(entry.attributes, *candidates))
+          list->push_back({kept_in, entry.path, entry.attributes});
+    co_await sleep_for(env_.loop, Duration(0));
+  }
+}
+
+/// The oldest first: of those that lie on a layer, it has written least over that.
+Task<void> BlockPaths::search_snapshots(Candidates* candidates, Time end) {
+  for (SnapshotId after = 0; env_.loop.now() < end;) {
+    const Result<std::map<SnapshotId, SnapshotRecord>> next = submitter_.checked(names_.snapshots(after, 1));
+    if (!next.ok() || next->empty()) break;
+    const SnapshotRecord& snapshot = next->begin()->second;
+    after = snapshot.id;
+    const Result<std::string> folder = names_.path_of(snapshot.folder);
+    const Result<protocol::Attributes> top = submitter_.checked(names_.directory_in(snapshot, snapshot.folder));
+    if (!folder.ok() || !top.ok()) continue;
+    TreeWalk walk(names_, top->inode, *folder + "/" + std::string(protocol::kSnapshotsName) + "/" + snapshot.name);
+    co_await search_tree(std::move(walk), KeptIn::Snapshot, candidates, end);
+  }
+}
+
+Task<void> BlockPaths::search_trash(Candidates* candidates, Time end) {
+  for (std::uint64_t after = 0; env_.loop.now() < end && !are_all_tops(*candidates);) {
+    const Result<std::vector<TrashRecord>> entries =
+        submitter_.checked(names_.trash_after(after, kRecordsSearchedAtOnce));
+    if (!entries.ok() || entries->empty()) break;
+    after = entries->back().id;
+    for (const TrashRecord& entry : *entries) {
+      const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(entry.inode));
+      if (!file.ok()) continue;
+      for (std::vector<Owner>* list : lists_for(*file, *candidates))
+        list->push_back({KeptIn::Trash, former_path(names_, entry), *file});
+    }
+    co_await sleep_for(env_.loop, Duration(0));
+  }
+}
+
+Task<void> BlockPaths::choose(Candidates candidates, std::set<Place>* wanted, Time end) {
+  const std::set<Place> places = *wanted;
+  for (const Place& place : places) {
+    for (const Owner& candidate : candidates[place.number]) {
+      const bool has_them = co_await has(candidate.file, place, end);
+      std::optional<Owner>& owner = known_[place].owner;
+      if (has_them) {
+        owner = candidate;
+        wanted->erase(place);
+        break;
+      }
+      if (!owner && candidate.kept_in == KeptIn::File) owner = Owner{KeptIn::Past, candidate.path, candidate.file};
+    }
+  }
+}
+
+Task<bool> BlockPaths::has(protocol::Attributes file, Place place, Time deadline) {
+  if (file.data() == place.number) co_return true;
+  const auto below = std::ranges::find(file.below, place.number, &Layer::number);
+  if (below == file.below.end() || place.first > kFileSizeMax / file.layout.block_size) co_return false;
+  const auto layer = static_cast<std::uint32_t>(below - file.below.begin() + 1);
+  const Result<SharedRing> ring = map_.state();
+  const HolderList* list = ring.ok() && *ring ? (*ring)->lists->find(range_of(place.first, file.layout)) : nullptr;
+  if (list == nullptr || env_.loop.now() >= deadline) co_return true;
+  const std::vector<Slot> holders = readable_holders(*list, *map_.watch());
+  if (holders.empty()) co_return true;
+  const Result<Address> server = parse_address((*ring)->cluster.addresses[holders.front()]);
+  if (!server.ok()) co_return true;
+
+  const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(place.count, protocol::kUnmendedSpan));
+  protocol::CheckRequest request;
+  request.parts.push_back({file.data(), file.layout, {place.first, file.layout.slot_count, count}, false, file.below});
+  const Result<protocol::CheckReply> reply =
+      co_await protocol::call_control<protocol::CheckRequest>(env_.network, *server, std::move(request), deadline);
+  if (!reply.ok() || !protocol::goes_on(*reply, 1)) co_return true;
+  co_return std::ranges::any_of(reply->parts.front().runs, [layer](const protocol::CheckedRun& run) {
+    return run.state == protocol::BlockState::Unknown ||
+           (run.state != protocol::BlockState::Absent && run.layer == layer);
+  });
+}
+
+}  // namespace mendfs::metaserver

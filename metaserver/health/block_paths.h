@@ -1,0 +1,82 @@
+// Who has the blocks that an event is about. A dataserver knows them only by a data number, on which a file, its
+// snapshots, its versions and its clones may all lie, and each of those may have written other bytes over them. So this
+// walks the tree, then the snapshots and the trash, and asks a holder where layers leave a doubt. For people. Loop
+// thread only.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "env/env.h"
+#include "env/mutex.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+#include "metaserver/namespace/tree_walk.h"
+
+namespace mendfs::metaserver {
+
+/// The path that an entry of the trash had.
+std::string former_path(Namespace& names, const TrashRecord& entry);
+
+class BlockPaths {
+ public:
+  BlockPaths(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map)
+      : env_(env), names_(names), submitter_(submitter), map_(map), turn_(env.loop) {}
+
+  /// Blocks that follow each other in a column.
+  struct Place {
+    InodeNumber number = 0;
+    BlockIndex first = 0;
+    std::uint64_t count = 0;
+    auto operator<=>(const Place&) const = default;
+  };
+  enum class KeptIn {
+    File,
+    Snapshot,
+    Trash,
+    Past,  // the file has had them, and nobody was found who still has
+  };
+  struct Owner {
+    KeptIn kept_in = KeptIn::File;
+    std::string path;
+    protocol::Attributes file;
+  };
+  /// One for each place, if any is found within a few seconds. A file goes before a snapshot, and that before the
+  /// trash.
+  Task<std::vector<std::optional<Owner>>> find(std::vector<Place> places);
+
+ private:
+  /// By data number: who lies on it, or has it as its inode number.
+  using Candidates = std::map<InodeNumber, std::vector<Owner>>;
+  struct Known {
+    std::optional<Owner> owner;
+    Time since{};
+  };
+
+  bool still_holds(const Known& known);
+  Task<void> search(std::set<Place> wanted);
+  Task<void> search_tree(TreeWalk walk, KeptIn kept_in, Candidates* candidates, Time end);
+  Task<void> search_snapshots(Candidates* candidates, Time end);
+  Task<void> search_trash(Candidates* candidates, Time end);
+  /// Takes the places that a candidate has out of `wanted`.
+  Task<void> choose(Candidates candidates, std::set<Place>* wanted, Time end);
+  /// True if no holder tells: rather a warning too many.
+  Task<bool> has(protocol::Attributes file, Place place, Time deadline);
+
+  Env& env_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ClusterMap& map_;
+  std::map<Place, Known> known_;
+  Mutex turn_;  // one search at a time
+};
+
+const char* name_of(BlockPaths::KeptIn kept_in);
+
+}  // namespace mendfs::metaserver
