@@ -221,6 +221,7 @@ class Namespace {
   Result<bool> is_settled(InodeNumber copy);
   /// A power cut may have taken write marks. Whether all sessions have set theirs again since this start.
   Result<bool> are_marks_back();
+  Result<bool> has_write_marks();
   /// Above `after`, in their order. SettleCopy ends it.
   Result<std::vector<InodeRecord>> unsettled_copies(InodeNumber after, std::size_t count_max);
   /// Layers above `after` that nobody shares, each with the step that is due.

@@ -127,6 +127,11 @@ Result<void> Namespace::prepare_for_snapshots() {
   return {};
 }
 
+Result<bool> Namespace::has_write_marks() {
+  MENDFS_TRY(const std::set<InodeNumber> marked, state_.marked_files());
+  return !marked.empty();
+}
+
 Result<SeenInode> Namespace::see(InodeNumber number) {
   if (protocol::is_snapshots_directory(number)) return see_snapshots_directory(state_, owner_of_snapshots(number));
   if (protocol::is_in_snapshot(number)) {
@@ -142,15 +147,10 @@ Result<SeenInode> Namespace::see(InodeNumber number) {
 }
 
 Result<Attributes> Namespace::find_snapshots_directory(InodeNumber directory) {
-  Error missing{ErrorCode::NotFound, "no such name"};
-  MENDFS_TRY(const SnapshotTotals totals, snapshot_totals());
-  if (totals.newest == 0) return missing;
-  MENDFS_TRY(const std::vector<Ancestor> folders, folders_from(state_, directory));
-  for (const Ancestor& above : folders) {
-    MENDFS_TRY(const FolderSnapshots folder, load_folder_snapshots(state_, above.inode));
-    if (folder.has_had_any || !folder.carried.empty()) return attributes(protocol::kSnapshotsDirectory | directory);
-  }
-  return missing;
+  MENDFS_TRY(const std::vector<SnapshotRecord> snapshots, snapshots_with(directory));
+  // An empty one would only keep people from using the name.
+  if (snapshots.empty()) return Error{ErrorCode::NotFound, "no such name"};
+  return attributes(protocol::kSnapshotsDirectory | directory);
 }
 
 Result<Attributes> Namespace::look_up_in_snapshot(InodeNumber parent, const std::string& name) {

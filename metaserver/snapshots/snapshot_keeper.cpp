@@ -25,6 +25,9 @@ void SnapshotKeeper::start() {
 }
 
 Task<Result<SnapshotId>> SnapshotKeeper::take(TakeSnapshot command) {
+  // A file that was closed a moment ago may still have its write mark, and would lose its mtime like an open one.
+  MENDFS_CO_TRY(const bool has_marks, submitter_.checked(names_.has_write_marks()));
+  if (has_marks && !command.is_scheduled) co_await sleep_for(env_.loop, 2 * timing::kUnmarkAfter);
   for (const Time deadline = env_.loop.now() + kSnapshotPatience;;) {
     MENDFS_CO_TRY(const bool are_marks_back, submitter_.checked(names_.are_marks_back()));
     if (are_marks_back) break;

@@ -100,10 +100,11 @@ Task<Result<void>> AttributeSetter::set_by_itself(File file, SetAttributesReques
   // The lock lets one truncate of a file through at a time.
   MENDFS_ASSERT(file->metadata.is_locked() && !file->is_being_cut());
   const std::optional<std::uint64_t> size = request.size;
-  if (size && *size < file->size() && file->attributes().size < file->size()) {
-    writer_.expect_cut(file);
+  const bool cuts_unreported = size && *size < file->size() && file->attributes().size < file->size();
+  if (cuts_unreported) writer_.expect_cut(file);
+  // The version that a truncate to nothing may leave needs the time of the last write.
+  if (cuts_unreported || (size == 0U && file->size() > 0 && file->is_to_report()))
     MENDFS_CO_TRY_VOID(co_await reporter_.send_report(file, false, Reporter::Asked::ByNobody));
-  }
   std::optional<Writer::Pause> pause;
   if (size) pause.emplace(file);
   const std::uint64_t cut_before = file->attributes().cuts.number();

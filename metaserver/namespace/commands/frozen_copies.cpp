@@ -89,6 +89,9 @@ Result<InodeRecord> take_frozen_copy(Context& context, InodeRecord& file, const 
   } else {
     MENDFS_TRY(copy.layering.was_appended, is_appended(state, file.inode()));
     context.queues.add(state, keys::kUnsettledTag, copy.inode());
+    // Writers tell the time of a write before or after its bytes arrive, so the file's mtime may be that of other
+    // bytes.
+    if (counters.level >= 18) touch_content(context, copy);
   }
   MENDFS_TRY_VOID(resolve_layers(state, copy));
   store_inode(state, copy);

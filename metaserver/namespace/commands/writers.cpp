@@ -191,6 +191,14 @@ static Result<void> deal_with_strays(Context& context, InodeRecord& record) {
   return {};
 }
 
+/// A writer that was lost may have overwritten bytes in its last second, and backups go by the mtime. One that utimes
+/// has set last stays: `cp -p` has no other way to keep it.
+static Result<bool> may_have_old_mtime(State& state, const InodeRecord& record) {
+  MENDFS_TRY(const Counters counters, load_counters(state));
+  return counters.level >= 18 && record.recovery.value_or(0) != 0 &&
+         record.attributes.mtime_set_at < record.attributes.ctime;
+}
+
 Body apply_body(Context& context, const RecoverSize& command) {
   MENDFS_TRY(InodeRecord record, load_inode(context.state, command.inode));
   if (!record.recovery) return done();
@@ -198,8 +206,9 @@ Body apply_body(Context& context, const RecoverSize& command) {
   if (command.cut != attributes.cuts.number())
     return Error{ErrorCode::Stale, "the file was truncated meanwhile: ask its holders again"};
   if (command.size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
-  if (command.size > attributes.size) {
-    attributes.size = command.size;
+  MENDFS_TRY(const bool is_mtime_unsure, may_have_old_mtime(context.state, record));
+  if (command.size > attributes.size || is_mtime_unsure) {
+    attributes.size = std::max(attributes.size, command.size);
     touch_content(context, record);
   } else {
     raise_change(context, record);  // some of it may have been overwritten

@@ -66,9 +66,9 @@ struct SnapshotRecord {
 /// A directory without one has the defaults.
 struct FolderSnapshots {
   std::vector<SnapshotId> ids;  // its own, until they are released; in their order
-  bool has_had_any = false;
-  SnapshotId moved_at = 0;  // only later snapshots of the directories above it have it there
-  Cover carried;            // these have it where it was before
+  bool has_had_any = false;     // only 1.0.0 reads it
+  SnapshotId moved_at = 0;      // only later snapshots of the directories above it have it there
+  Cover carried;                // these have it where it was before
   template <class V>
   void fields(V& v) {
     v("ids", ids);
@@ -114,7 +114,7 @@ struct SavedInode {
 
 struct SavedBytes {
   InodeNumber holder = 0;  // InSnapshots::is_held
-  SnapshotId open_in = 0;  // the file was open for writing when this one was taken: it has the size of the holder
+  SnapshotId open_in = 0;  // the file was open for writing when this one was taken: size and mtime are the holder's
   template <class V>
   void fields(V& v) {
     v("holder", holder);

@@ -87,6 +87,7 @@ Result<void> SnapshotView::find_bytes(SeenInode& seen, const std::optional<Inode
   protocol::Attributes& kept = holder.attributes;
   // A truncate that makes a file longer leaves its bytes alone.
   if (seen.was_open) shown.size = kept.size;
+  if (seen.was_open && kept.mtime != shown.mtime) shown.mtime = shown.ctime = kept.mtime;
   shown.mode = (shown.mode & ~(protocol::kSizeIsOwed | protocol::kHasStrays)) | (kept.mode & protocol::kMayHaveHoles);
   shown.moved_data = kept.data();
   shown.layout = kept.layout;

@@ -1,5 +1,6 @@
 """One clock for all times, and files that the kernel keeps in memory."""
 
+import contextlib
 import mmap
 import os
 import shutil
@@ -8,6 +9,7 @@ import time
 
 import cluster
 from cluster import Scenario, eventually
+from processes import LONG_DEADLINE
 
 SECOND = 1_000_000_000
 AHEAD = 20
@@ -68,6 +70,19 @@ class OneClock(Scenario):
             self.assertEqual((closed.st_mtime_ns, closed.st_ctime_ns), (written.st_mtime_ns, written.st_ctime_ns))
         time.sleep(0.2)  # what is told of a file after its fsync and its close
         self.assertEqual(closed.st_ctime_ns, path.stat().st_ctime_ns)
+
+    def test_what_a_lost_mount_has_overwritten_gets_a_new_mtime(self):
+        system = self.cluster()
+        seen = system.mount().path / "table"
+        seen.write_bytes(b"first")
+        with contextlib.suppress(OSError):  # of the close
+            with open(system.mnt / "table", "r+b", buffering=0) as table:
+                table.write(b"again")
+                os.fsync(table.fileno())
+                before = seen.stat().st_mtime_ns
+                os.pwrite(table.fileno(), b"later", 0)
+                system.mounts[0].kill()
+        eventually(lambda: seen.stat().st_mtime_ns > before, "backups see it", LONG_DEADLINE)
 
     def test_when_something_was_read_is_known_after_an_unmount_and_elsewhere(self):
         system = self.cluster()

@@ -132,6 +132,43 @@ class Snapshots(WithTrash):
         self.said("versions", self.lab / "image", "--restore", "1")
         self.assertEqual((self.lab / "image").read_bytes(), content)
 
+    def test_a_backup_has_what_was_written_to_an_open_file(self):
+        backup = self.system.directory / "backup"
+        write_synced(self.lab / "table", bytes(4096))
+        with open(self.lab / "table", "r+b", buffering=0) as table:
+            for turn in range(6):
+                row = f"row {turn}".encode()
+                os.pwrite(table.fileno(), row, 0)
+                if turn < 4:
+                    os.fdatasync(table.fileno())
+                self.said("snapshot", "create", self.lab, turn)
+                frozen = self.lab / ".snap" / str(turn)
+                eventually(frozen.exists, "it is shown")
+                subprocess.run(["rsync", "-a", "--modify-window=-1", f"{frozen}/", backup], check=True)
+                self.assertEqual((backup / "table").read_bytes(), (frozen / "table").read_bytes())
+                self.assertTrue(turn >= 4 or (backup / "table").read_bytes().startswith(row))
+
+    def test_a_file_that_was_just_closed_keeps_its_mtime(self):
+        with open(self.lab / "paper.tex", "r+b") as paper:
+            os.utime(paper.fileno(), (1000, 1000))
+        self.said("snapshot", "create", "/lab", "monday")
+        self.assertEqual((self.monday / "paper.tex").stat().st_mtime, 1000)
+
+    def test_a_folder_named_snap_can_be_copied_in(self):
+        home = self.system.directory / "home"
+        (home / ".snap/data").mkdir(parents=True)
+        (home / ".snap/data/settings").write_text("mine")
+        self.said("snapshot", "create", self.mnt, "backup")
+        for name, command in (("cp", 'cp -a "$0" "$1"'), ("rsync", 'rsync -a "$0/" "$1"'),
+                              ("tar", 'mkdir "$1" && tar -C "$0" -c . | tar -C "$1" -x')):
+            subprocess.run(["sh", "-c", command, home, self.mnt / name], check=True)
+            self.assertEqual((self.mnt / name / ".snap/data/settings").read_text(), "mine")
+        self.assertEqual(os.listdir(self.lab / ".snap"), ["backup"])
+        self.said("snapshot", "delete", self.mnt, "backup")
+        (self.lab / ".snap").mkdir()
+        self.said("snapshot", "create", self.mnt, "backup")
+        self.assertEqual((self.mnt / ".snap/backup/cp/.snap/data/settings").read_text(), "mine")
+
     def test_a_schedule_begins_at_once(self):
         self.assertEqual(self.told("snapshot", "schedule", self.lab, "--hourly", 24, "--daily", 7)["daily"], 7)
         self.assertRegex(os.listdir(self.lab / ".snap")[0], r"^@GMT-\d{4}\.\d\d\.\d\d-\d\d\.\d\d\.\d\d$")

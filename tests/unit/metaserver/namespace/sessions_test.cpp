@@ -243,6 +243,22 @@ TEST_CASE_METHOD(NamespaceFixture, "a dead writer's files queue for their sizes"
   CHECK(attributes(inode).size == 100);
 }
 
+TEST_CASE_METHOD(NamespaceFixture, "from level 18 on, the file of a lost writer gets a new mtime", "[namespace]") {
+  const Level level = GENERATE(Level{17}, Level{18});
+  const bool is_set = GENERATE(false, true);
+  REQUIRE(apply(RaiseLevel{level}).code == ErrorCode::Ok);
+  const InodeNumber inode = file(kRootInode, "f");
+  expect_ok(open_for_write(inode), kOtherSession);
+  protocol::SetAttributesRequest times;
+  times.inode = inode;
+  times.mtime = protocol::TimeChange{false, 333};
+  if (is_set) expect_ok(times);
+  const WallTime before = attributes(inode).mtime;
+  apply(LapseSession{kOtherSession});
+  REQUIRE(apply(RecoverSize{inode, 0, 1, 0}).code == ErrorCode::Ok);
+  CHECK(attributes(inode).mtime == (level == 17 || is_set ? before : now));
+}
+
 TEST_CASE_METHOD(NamespaceFixture, "an open is told whether another session may be writing", "[namespace]") {
   const InodeNumber inode = file(kRootInode, "f");
   const auto is_written_elsewhere = [&] {

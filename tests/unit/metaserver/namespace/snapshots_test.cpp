@@ -219,6 +219,19 @@ TEST_CASE_METHOD(SnapshotsFixture, "nothing is saved for a read, a new name, or 
   CHECK(count_keys(keys::kSavedTag) == 1);  // the times of the folder
 }
 
+TEST_CASE_METHOD(SnapshotsFixture, "from level 18 on, an open file has the time of the snapshot as its mtime") {
+  const Level level = GENERATE(Level{17}, Level{18});
+  REQUIRE(apply(RaiseLevel{level}).code == ErrorCode::Ok);
+  const InodeNumber open = file_of(kRootInode, "open", 100);
+  const InodeNumber closed = file_of(kRootInode, "closed", 100);
+  expect_ok(open_for_write(open));
+  const WallTime before = attributes(open).mtime;
+  const WallTime taken = (*names->snapshot(take(kRootInode, "monday")))->time;
+  CHECK(names->resolve("/.snap/monday/open")->mtime == (level == 17 ? before : taken));
+  CHECK(names->resolve("/.snap/monday/closed")->mtime == attributes(closed).mtime);
+  CHECK(attributes(open).mtime == before);
+}
+
 TEST_CASE_METHOD(SnapshotsFixture, "what is no snapshot is refused, and a folder stays while it has one") {
   const InodeNumber lab = directory(kRootInode, "lab");
   const SnapshotId monday = take(lab, "monday");
