@@ -45,6 +45,7 @@ int main(int argc, char** argv) {
   options.key_file = line.key_file();
   auto world = PosixWorld::make(options);
   if (!world.ok()) return say(mend::complain(world.error()));
+  choice.has_key = (*world)->has_key();
   Env env = (*world)->env();
   mend::Servers servers(env.loop, env.network, std::move(*found));
   mend::Outcome outcome;

@@ -96,6 +96,7 @@ MetaClient::Hooks Filesystem::Parts::meta_hooks() {
   };
   from_meta.on_changed = [this](const protocol::MetaReply& reply) {
     inodes.rooms.learn(reply.rooms, reply.epoch);
+    inodes.rooms.learn(reply.touched);
     // What a change of ours touched goes into the cache.
     if (reply.repeated)
       cache.forget_before(reply.index);

@@ -43,6 +43,7 @@ struct Choice {
   std::function<Task<Outcome>(Servers&)> run;
   std::function<Outcome()> run_alone;  // instead: it asks no server
   std::string key_file;                // --key; empty: not given
+  bool has_key = false;                // that one, or the host's
   std::string* path = nullptr;         // what add_path() has found; run() gets it as the metaserver knows it
 };
 

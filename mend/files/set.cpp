@@ -11,6 +11,7 @@
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "mend/base/folder_calls.h"
+#include "mend/base/mounted_path.h"
 #include "mend/files/folder_text.h"
 
 namespace mendfs::mend {
@@ -29,6 +30,7 @@ std::string size_text(std::uint64_t size) {
 
 struct SetOptions {
   std::string path;
+  std::string path_in_mount;  // as it was typed, if that mount is to say who may set a quota or a trash
   cli::Redundancy wanted;
   protocol::FolderSettings settings;
   bool as_json = false;
@@ -69,7 +71,8 @@ Task<Result<std::optional<protocol::FolderReply>>> set_quota_and_trash(Servers* 
   request.action = is_change ? protocol::FolderRequest::Action::Set : protocol::FolderRequest::Action::Measure;
   request.settings = wanted;
   Target target;
-  target.path = options.path;
+  target.is_in_mount = is_change && !options.path_in_mount.empty();
+  target.path = target.is_in_mount ? options.path_in_mount : options.path;
   Result<protocol::FolderReply> reply = co_await ask_folder(servers, std::move(target), std::move(request));
   if (reply.ok()) co_return std::optional(std::move(*reply));
   if (is_change || reply.code() == ErrorCode::Unavailable) co_return reply.error();
@@ -163,8 +166,13 @@ void add_set(CLI::App& group, Choice& choice) {
   app.add_flag("--json", options->as_json, "Print JSON");
   add_path(app, "path", options->path, "The folder, in a mount, or as /folder from the root of the filesystem", choice)
       ->required();
-  app.callback(
-      [options, &choice] { choice.run = [options](Servers& servers) { return set_redundancy(&servers, *options); }; });
+  app.callback([options, &choice] {
+    if (!mount_around(options->path).empty()) options->path_in_mount = options->path;
+    choice.run = [options, &choice](Servers& servers) {
+      if (choice.has_key) options->path_in_mount.clear();
+      return set_redundancy(&servers, *options);
+    };
+  });
 }
 
 }  // namespace mendfs::mend

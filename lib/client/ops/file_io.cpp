@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -16,6 +17,8 @@ namespace {
 
 /// Of a read at the end of a file that becomes longer meanwhile.
 constexpr int kRoundsMax = 4;
+/// Open files can be written while the metaserver is away, by the room that it has told last.
+constexpr auto kRoomWaitMax = std::chrono::milliseconds(500);
 
 Result<void> all_succeeded(const std::vector<Result<void>>& results) {
   for (const Result<void>& result : results)
@@ -100,17 +103,45 @@ Task<Result<void>> FileIo::check_space(std::uint64_t size) {
   co_return Result<void>{};
 }
 
+Task<Result<void>> FileIo::ask_for_room(File file) {
+  Rooms& rooms = inodes_.rooms;
+  protocol::StatFsRequest request;
+  request.at = file->inode;
+  MENDFS_CO_TRY(const auto answer, co_await meta_.call(request, file->inode));
+  rooms.learn(file, answer.rooms, answer.change.epoch);
+  const std::vector<InodeNumber> before = rooms.directories_of(file);
+  if (!answer.rooms.empty() || before.empty()) co_return Result<void>{};
+  // Either it has left its quotas, or it is deleted.
+  MENDFS_CO_TRY_VOID(co_await inodes_.refresh_uncut(file));
+  std::vector<InodeNumber> left;
+  for (const InodeNumber directory : before) {
+    if (file->attributes().link_count > 0) break;
+    request.at = directory;
+    MENDFS_CO_TRY(const auto above, co_await meta_.call(request, file->inode));
+    rooms.learn(above.rooms, above.change.epoch);
+    if (std::ranges::count(above.rooms, directory, &protocol::Room::directory) > 0) left.push_back(directory);
+  }
+  rooms.set_directories(file, std::move(left));
+  co_return Result<void>{};
+}
+
+Task<void> FileIo::ask_for_room_and_tell(File file, Promise<Unit> done) {
+  (void)co_await ask_for_room(std::move(file));
+  done.set(Unit{});
+}
+
 /// `more`: by which the file is to become longer. What the mount knows may be old, so it asks before it refuses.
 Task<Result<void>> FileIo::check_quotas(File file, std::uint64_t more) {
+  if (inodes_.rooms.begin_question(file, more)) {
+    auto [promise, future] = make_promise<Unit>(loop_);
+    background_.spawn(ask_for_room_and_tell(file, promise));
+    (void)co_await future.until(loop_.now() + kRoomWaitMax);
+  }
   if (inodes_.rooms.admit(file, more)) co_return Result<void>{};
   // Some of them may be deleted by now.
   const std::vector<File> others = inodes_.rooms.unreported();
   for (const File& other : others) (void)co_await reporter_.report(other);
-  protocol::StatFsRequest request;
-  request.at = file->inode;
-  const auto answer = co_await meta_.call(request, file->inode);
-  if (!answer) co_return answer.error();
-  inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
+  MENDFS_CO_TRY_VOID(co_await ask_for_room(file));
   if (inodes_.rooms.admit(file, more)) co_return Result<void>{};
   co_return Error{ErrorCode::OverQuota, "the quota of a folder has no room for this; delete files, or have it raised"};
 }
@@ -216,6 +247,18 @@ Task<Result<void>> FileIo::allocate(HandleId id, AllocateMode mode, std::uint64_
   if (handle->has_lost_lock) co_return lost_lock();
   Task<Result<void>> work = grow(file, end);
   co_return co_await background_.run(std::move(work));
+}
+
+/// The metaserver holds a file to its quotas only while it has a name.
+Task<Result<protocol::Attributes>> FileIo::truncate(protocol::SetAttributesRequest request) {
+  const File file = inodes_.find(request.inode);
+  const std::uint64_t size = request.size.value_or(0);
+  if (file != nullptr && size > file->size() && size <= kFileSizeMax && !inodes_.rooms.directories_of(file).empty()) {
+    MENDFS_CO_TRY_VOID(co_await inodes_.catch_up(file));
+    if (inodes_.rooms.is_deleted(file) && size > file->size())
+      MENDFS_CO_TRY_VOID(co_await check_quotas(file, size - file->size()));
+  }
+  co_return co_await setter_.set_attributes(request);
 }
 
 /// Over [offset, end), as far as the file reaches.

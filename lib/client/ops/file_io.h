@@ -19,6 +19,7 @@
 #include "client/write/reporter.h"
 #include "client/write/syncer.h"
 #include "client/write/writer.h"
+#include "env/future.h"
 #include "env/loop.h"
 #include "env/task.h"
 
@@ -49,6 +50,7 @@ class FileIo {
   Task<Result<Buffer>> read(HandleId id, std::uint64_t offset, std::uint32_t size);
   Task<Result<std::uint32_t>> write(HandleId id, PreparedWrite bytes, WriteFlags flags);
   Task<Result<void>> allocate(HandleId id, AllocateMode mode, std::uint64_t offset, std::uint64_t length);
+  Task<Result<protocol::Attributes>> truncate(protocol::SetAttributesRequest request);
   Task<Result<void>> flush(HandleId id);
   Task<Result<void>> fsync(HandleId id, bool data_only);
   /// fsync of all open files.
@@ -58,6 +60,8 @@ class FileIo {
   Task<void> until_kernel_knows_cut(File file, std::uint64_t read_end);
   Task<Result<void>> drop_capability(File file);
   Task<Result<void>> check_space(std::uint64_t size);
+  Task<Result<void>> ask_for_room(File file);
+  Task<void> ask_for_room_and_tell(File file, Promise<Unit> done);
   Task<Result<void>> check_quotas(File file, std::uint64_t more);
   Task<Result<void>> clear_suid(File file);
   Task<Result<std::shared_ptr<const Appends::Turn>>> find_end(File file);

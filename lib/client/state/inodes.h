@@ -21,7 +21,7 @@ namespace mendfs::client {
 
 class Inodes {
  public:
-  Inodes(Loop& loop, MetaClient& meta, MetaCache& cache) : loop_(loop), meta_(meta), cache_(cache) {}
+  Inodes(Loop& loop, MetaClient& meta, MetaCache& cache) : rooms(loop), loop_(loop), meta_(meta), cache_(cache) {}
 
   /// The open file, or null.
   File find(InodeNumber inode) const;

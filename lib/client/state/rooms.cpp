@@ -1,8 +1,20 @@
 #include "client/state/rooms.h"
 
 #include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "protocol/common/timing.h"
 
 namespace mendfs::client {
+namespace {
+
+/// So whoever keeps writing never asks: the answers to its reports tell the room.
+constexpr Duration kRoomGoodFor = Duration(timing::kSizeReportEvery) * 3 / 2;
+/// More is a hole, which takes no time to write.
+constexpr std::uint64_t kUnaskedGrowthMax = std::uint64_t{8} << 20;
+
+}  // namespace
 
 void Rooms::learn(const std::vector<protocol::Room>& rooms, std::uint64_t epoch) {
   for (const protocol::Room& room : rooms) {
@@ -12,47 +24,100 @@ void Rooms::learn(const std::vector<protocol::Room>& rooms, std::uint64_t epoch)
   }
 }
 
+Rooms::Written& Rooms::entry_of(const File& file) {
+  Written& written = files_[file->inode];
+  if (written.file.lock() != file) written = {.file = file, .directories = {}};
+  return written;
+}
+
 void Rooms::learn(const File& file, const std::vector<protocol::Room>& rooms, std::uint64_t epoch) {
   learn(rooms, epoch);
-  if (rooms.empty()) {
-    files_.erase(file->inode);
+  Written& written = entry_of(file);
+  if (rooms.empty() && !written.directories.empty()) {
+    written.good_until = {};
     return;
   }
-  Limited& limited = files_[file->inode];
-  limited = {file, {}};
-  for (const protocol::Room& room : rooms) limited.directories.push_back(room.directory);
-  growing_[file->inode] = file;
+  std::vector<InodeNumber> directories;
+  directories.reserve(rooms.size());
+  for (const protocol::Room& room : rooms) directories.push_back(room.directory);
+  written.is_deleted = false;
+  set_directories(file, std::move(directories));
+}
+
+void Rooms::learn(const protocol::Touched& touched) {
+  for (const protocol::Attributes& inode : touched.inodes) {
+    const auto written = files_.find(inode.inode);
+    if (written == files_.end() || written->second.directories.empty()) continue;
+    written->second.is_deleted = inode.link_count == 0;
+    growing_[inode.inode] = written->second.file;
+  }
+}
+
+void Rooms::set_directories(const File& file, std::vector<InodeNumber> directories) {
+  Written& written = entry_of(file);
+  written.directories = std::move(directories);
+  written.good_until = loop_.now() + kRoomGoodFor;
+  if (!written.directories.empty()) growing_[file->inode] = file;
 }
 
 void Rooms::forget_unused() {
   std::erase_if(files_, [](const auto& entry) { return entry.second.file.expired(); });
-  (void)unreported();
+  (void)growing();
 }
 
-std::vector<File> Rooms::unreported() {
+bool Rooms::begin_question(const File& file, std::uint64_t more) {
+  Written& written = entry_of(file);
+  if (loop_.now() < written.good_until && more <= kUnaskedGrowthMax) return false;
+  written.good_until = loop_.now() + kRoomGoodFor;
+  return true;
+}
+
+std::vector<InodeNumber> Rooms::directories_of(const File& file) const {
+  const auto written = files_.find(file->inode);
+  return written == files_.end() ? std::vector<InodeNumber>() : written->second.directories;
+}
+
+bool Rooms::is_deleted(const File& file) const {
+  const auto written = files_.find(file->inode);
+  return file->attributes().link_count == 0 || (written != files_.end() && written->second.is_deleted);
+}
+
+std::uint64_t Rooms::uncounted(const File& file) const {
+  if (!is_deleted(file)) return file->size() - file->attributes().size;
+  return file->use().handle_count > 0 ? file->size() : 0;
+}
+
+std::vector<File> Rooms::growing() {
   std::vector<File> files;
   std::erase_if(growing_, [&](const auto& entry) {
     File file = entry.second.lock();
-    if (file == nullptr || file->is_gone() || !files_.contains(entry.first)) return true;
-    const bool is_longer = file->size() > file->attributes().size;
+    const auto written = files_.find(entry.first);
+    if (file == nullptr || file->is_gone() || written == files_.end() || written->second.directories.empty())
+      return true;
     // A write that was admitted may not be in its size yet.
-    const bool may_grow = file->use().writer_count > 0;
-    if (is_longer) files.push_back(std::move(file));
-    return !is_longer && !may_grow;
+    if (uncounted(file) == 0) return file->use().writer_count == 0;
+    files.push_back(std::move(file));
+    return false;
   });
+  return files;
+}
+
+std::vector<File> Rooms::unreported() {
+  std::vector<File> files = growing();
+  std::erase_if(files, [](const File& file) { return file->size() == file->attributes().size; });
   return files;
 }
 
 bool Rooms::admit(const File& file, std::uint64_t more) {
   const auto own = files_.find(file->inode);
-  if (more == 0 || own == files_.end()) return true;
+  if (more == 0 || own == files_.end() || own->second.directories.empty()) return true;
   growing_[file->inode] = file;
-  const std::vector<File> others = unreported();
+  const std::vector<File> others = growing();
   for (const InodeNumber directory : own->second.directories) {
     std::uint64_t left = rooms_[directory].bytes;
     for (const File& other : others)
       if (std::ranges::count(files_.at(other->inode).directories, directory) > 0)
-        left -= std::min(left, other->size() - other->attributes().size);
+        left -= std::min(left, uncounted(other));
     if (more > left) return false;
   }
   return true;
