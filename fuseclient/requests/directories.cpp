@@ -10,6 +10,7 @@
 #include "fuseclient/requests/directory_stream.h"
 #include "fuseclient/requests/operations.h"
 #include "fuseclient/requests/requests.h"
+#include "fuseclient/requests/session.h"
 #include "protocol/meta/folder_ioctl.h"
 
 namespace mendfs::fuse {
@@ -70,8 +71,14 @@ protocol::User user_of(fuse_req_t request) {
 }
 
 /// A refusal has a sentence, which no errno carries.
-Task<Result<std::string>> answer_about_folder(Filesystem& fs, protocol::FolderRequest asked) {
-  const Result<protocol::FolderReply> reply = co_await fs.ask_folder(std::move(asked));
+Task<Result<std::string>> answer_about_folder(Session& session, pid_t thread, protocol::FolderRequest asked) {
+  if (!asked.only_reads()) {
+    (void)co_await session.requests().call_of(thread);
+    if (session.is_read_only_for(thread))
+      co_return protocol::pack_answer(
+          Error{ErrorCode::ReadOnly, "this mount is read-only: name the path in another one"});
+  }
+  const Result<protocol::FolderReply> reply = co_await session.requests().filesystem().ask_folder(std::move(asked));
   co_return protocol::pack_answer(reply);
 }
 
@@ -99,7 +106,10 @@ void ioctl_on_folder(fuse_req_t request, fuse_ino_t inode, unsigned command, con
   // Whoever could mount has the key.
   asked->is_admin = asked->user.uid == ::getuid();
   Requests::of(request).start(
-      request, [&asked](Filesystem& fs) { return answer_about_folder(fs, std::move(*asked)); },
+      request,
+      [&](Filesystem&) {
+        return answer_about_folder(Session::of(request), fuse_req_ctx(request)->pid, std::move(*asked));
+      },
       [](fuse_req_t answered, const std::string& answer) {
         const std::string framed = pack(answer);  // its size, and its bytes
         fuse_reply_ioctl(answered, 0, framed.data(), framed.size());

@@ -110,6 +110,8 @@ Task<Result<std::string>> DirectoryStream::list(client::Filesystem* filesystem, 
         keep = {filesystem->may_keep(entry.attributes),
                 filesystem->may_keep_name(inode_, entry.name, entry.attributes.inode)};
       if (!listing.add(entry, keep)) co_return listing.take();
+      if (form != ListForm::Names && S_ISDIR(entry.attributes.mode))
+        Requests::of(request).folder_names().record_entry(entry.attributes.inode, {inode_, entry.name});
       after = entry.cookie;
     }
     if (page_.end || !listing.empty()) co_return listing.take();

@@ -101,6 +101,13 @@ void Invalidator::forget_name(InodeNumber parent, std::string name, bool may_be_
       parent, [this, parent, forget, token = std::move(token)] { names_.call(parent, [forget, token] { forget(); }); });
 }
 
+void Invalidator::drop_name(InodeNumber parent, std::string name, std::function<void()> when_done) {
+  names_.call(parent, [this, node = root_.swapped(parent), name = std::move(name), when_done = std::move(when_done)] {
+    fuse_lowlevel_notify_inval_entry(session_, node, name.c_str(), name.size());
+    when_done();
+  });
+}
+
 void Invalidator::forget_pages(InodeNumber inode, std::function<void()> when_done) {
   pages_.call(inode, [this, inode, when_done = std::move(when_done)] {
     // Offset 0 and length 0: all pages.

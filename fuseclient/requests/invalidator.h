@@ -41,6 +41,8 @@ class Invalidator {
   void finish_forgetting(InodeNumber inode);
   /// Any thread; returns at once. `may_be_on_its_way`: the kernel may still take in an answer with the name.
   void forget_name(InodeNumber parent, std::string name, bool may_be_on_its_way, Token token);
+  /// Takes the name away at once, also from those who work below it. Otherwise as forget_pages().
+  void drop_name(InodeNumber parent, std::string name, std::function<void()> when_done);
   /// Any thread; returns at once. `when_done` is called on a thread of its own.
   void forget_pages(
       InodeNumber inode, std::function<void()> when_done = [] {});

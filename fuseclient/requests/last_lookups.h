@@ -33,19 +33,15 @@ class LastLookups {
     Thread& known = thread_of(thread);
     const Found& last = known.last;
     const bool follows = last.inode == found.inode && (last.parent != found.parent || last.name != found.name);
-    // The second attempt has looked up all names itself. If a file has several, it has to succeed now.
-    // If the source was refused, the target comes right after it, and a second ESTALE would reach the program.
-    const bool follows_refused = known.refused != 0 && last.inode == known.refused && found.parent != known.refused;
-    const bool is_first_attempt = known.refused != found.inode && !follows_refused;
-    const bool is_twice = is_first_attempt ? follows || found.was_kept_under_other_name : follows && found.has_one_name;
+    // The second attempt looks up all names itself, and its ESTALE would reach the program. If a file has several
+    // names, it has to succeed now.
+    const bool is_twice = known.is_refused ? follows && found.has_one_name : follows || found.was_kept_under_other_name;
     known.last = std::move(found);
     return is_twice;
   }
-  /// The thread is answered ESTALE instead.
-  void record_refusal(pid_t thread) {
-    Thread& known = thread_of(thread);
-    known = {.last = {}, .refused = known.last.inode};
-  }
+  /// The rename of the thread gets ESTALE.
+  void record_refusal(pid_t thread) { thread_of(thread) = {.last = {}, .is_refused = true}; }
+  bool is_second_attempt(pid_t thread) { return thread_of(thread).is_refused; }
   /// The thread has found nothing under a name, or changes one: what it has found before is of no rename any more.
   void forget(pid_t thread) {
     threads_.erase(thread);
@@ -57,7 +53,7 @@ class LastLookups {
   static constexpr std::size_t kThreadsMax = 4096;
   struct Thread {
     Found last;
-    InodeNumber refused = 0;
+    bool is_refused = false;
   };
 
   Thread& thread_of(pid_t thread) {

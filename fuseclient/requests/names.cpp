@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 
 #include <chrono>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -24,24 +25,32 @@ auto reply_entry(fuse_ino_t parent, std::string name) {
     const Keep keep = keep_of(Requests::of(request).filesystem(), parent, name, attributes);
     fuse_entry_param entry = to_entry(attributes, keep);
     entry.ino = Session::of(request).root().swapped(entry.ino);  // for NFS the kernel looks up "." and ".."
+    if (S_ISDIR(attributes.mode)) Requests::of(request).folder_names().record_entry(attributes.inode, {parent, name});
     fuse_reply_entry(request, &entry);
   };
 }
 
-/// The kernel does not say what a lookup is for, and other calls must not get ESTALE: mkdir(2) and link(2) pass it on,
-/// and open(2) needs its one second attempt for itself.
-Task<bool> is_renaming(Loop& loop, pid_t thread) {
-  constexpr auto kAskEvery = std::chrono::microseconds(200);
-  for (const Time end = loop.now() + kRunsWithin; loop.now() < end;) {
-    const SystemCall call = system_call_of(thread);
-    if (call != SystemCall::NotYet) co_return call == SystemCall::Rename;
-    co_await sleep_for(loop, kAskEvery);
+/// Whether the kernel has given up its old name of the folder. It cannot while the rename that waits here has locked
+/// the old parent.
+Task<bool> drop_old_name(Session& session, InodeNumber folder, FolderNames::Name old, Duration patience) {
+  constexpr auto kLookEvery = std::chrono::milliseconds(1);
+  Loop& loop = session.requests().loop();
+  FolderNames& folders = session.requests().folder_names();
+  session.invalidator().drop_name(old.parent, old.name, [&loop, &folders, old] {
+    loop.post_from_thread([&folders, old] { folders.forget_name(old); });
+  });
+  for (const Time end = loop.now() + patience; folders.name_of(folder) == old;) {
+    if (loop.now() >= end) co_return false;
+    co_await sleep_for(loop, kLookEvery);
   }
-  co_return false;
+  co_return true;
 }
 
-/// See last_lookups.h.
-Task<Result<Attributes>> look_up_for(Requests& requests, pid_t thread, InodeNumber parent, std::string name) {
+/// See last_lookups.h and folder_names.h.
+Task<Result<Attributes>> look_up_for(Session& session, pid_t thread, InodeNumber parent, std::string name) {
+  constexpr auto kFirstPatience = std::chrono::milliseconds(100);
+  constexpr auto kLastPatience = std::chrono::seconds(2);
+  Requests& requests = session.requests();
   Filesystem& fs = requests.filesystem();
   LastLookups& lookups = requests.last_lookups();
   Result<Attributes> found = co_await fs.lookup(parent, name);
@@ -49,26 +58,49 @@ Task<Result<Attributes>> look_up_for(Requests& requests, pid_t thread, InodeNumb
     lookups.forget(thread);
     co_return found;
   }
-  LastLookups::Found told{parent, name, found->inode, found->link_count == 1 || S_ISDIR(found->mode),
-                          fs.was_kept_under_other_name(parent, name, found->inode)};
-  if (!lookups.is_found_twice(thread, std::move(told))) co_return found;
-  const bool renames = co_await is_renaming(requests.loop(), thread);
+  const InodeNumber inode = found->inode;
+  const FolderNames::Name old = requests.folder_names().name_of(inode).value_or(FolderNames::Name());
+  const bool is_moved = old.parent != 0 && old.parent != parent;
+  // The kernel has no other name of a folder beside this one, and itself refuses a rename between two parents of one.
+  const bool is_safe = is_moved || (old.parent == parent && old.name == name);
+  LastLookups::Found told{parent, name, inode, found->link_count == 1 || S_ISDIR(found->mode),
+                          !is_safe && fs.was_kept_under_other_name(parent, name, inode)};
+  bool is_refused = lookups.is_found_twice(thread, std::move(told));
+  if (!is_refused && !is_moved) co_return found;
+  // The kernel does not say what a lookup is for, and other calls must not get ESTALE: mkdir(2) and link(2) pass it on,
+  // and open(2) needs its one second attempt for itself.
+  const SystemCall call = co_await requests.call_of(thread);
+  const bool renames = call == SystemCall::Rename;
+  if (renames && is_moved) {
+    const bool is_last = lookups.is_second_attempt(thread);
+    const Duration patience = is_last ? Duration(kLastPatience) : Duration(kFirstPatience);
+    const bool is_dropped = co_await drop_old_name(session, inode, old, patience);
+    is_refused = is_refused || (!is_dropped && !is_last);
+  }
   // What was found may be old by now.
-  if (!renames) co_return co_await fs.lookup(parent, std::move(name));
+  if (!renames || !is_refused) co_return co_await fs.lookup(parent, std::move(name));
   lookups.record_refusal(thread);
-  co_return Error{ErrorCode::StaleHandle, "another mount may just have done the same rename"};
+  co_return Error{ErrorCode::StaleHandle, "another mount has just renamed it"};
 }
 
 void lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  Requests& requests = Requests::of(request);
+  Session& session = Session::of(request);
   const pid_t thread = fuse_req_ctx(request)->pid;
-  requests.start(
-      request, [&](Filesystem&) { return look_up_for(requests, thread, parent, name); }, reply_entry(parent, name));
+  session.requests().start(
+      request, [&](Filesystem&) { return look_up_for(session, thread, parent, name); }, reply_entry(parent, name));
 }
 
-// Inodes are known by their number alone: there is nothing to forget.
-void forget(fuse_req_t request, fuse_ino_t, std::uint64_t) { fuse_reply_none(request); }
-void forget_multi(fuse_req_t request, std::size_t, fuse_forget_data*) { fuse_reply_none(request); }
+// Inodes are known by their number alone. Only the names of folders are kept for the kernel.
+void forget(fuse_req_t request, fuse_ino_t inode, std::uint64_t count) {
+  Requests::of(request).folder_names().forget(inode, count);
+  fuse_reply_none(request);
+}
+
+void forget_multi(fuse_req_t request, std::size_t size, fuse_forget_data* all) {
+  for (const fuse_forget_data& one : std::span(all, size))
+    Requests::of(request).folder_names().forget(one.ino, one.nlookup);
+  fuse_reply_none(request);
+}
 
 protocol::MakeRequest make_request(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode) {
   protocol::MakeRequest make;
@@ -155,6 +187,17 @@ void link(fuse_req_t request, fuse_ino_t inode, fuse_ino_t new_parent, const cha
       });
 }
 
+Task<Result<void>> rename_for(Requests& requests, pid_t thread, protocol::RenameRequest request) {
+  const Result<void> renamed = co_await requests.filesystem().rename(request);
+  if (renamed.ok()) {
+    const FolderNames::Name from{request.parent, request.name};
+    const FolderNames::Name to{request.new_parent, request.new_name};
+    requests.folder_names().record_rename(from, to, request.exchange);
+  }
+  if (renamed.code() == ErrorCode::StaleHandle) requests.last_lookups().record_refusal(thread);
+  co_return renamed;
+}
+
 void rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent, const char* new_name,
             unsigned flags) {
   protocol::RenameRequest rename_request;
@@ -168,8 +211,9 @@ void rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t 
     Requests::of(request).refuse(request, known.error());
     return;
   }
-  Requests::of(request).start(
-      request, [rename_request = std::move(rename_request)](Filesystem& fs) { return fs.rename(rename_request); },
+  Requests& requests = Requests::of(request);
+  requests.start(
+      request, [&](Filesystem&) { return rename_for(requests, fuse_req_ctx(request)->pid, std::move(rename_request)); },
       reply_done);
 }
 

@@ -1,5 +1,7 @@
 #include "fuseclient/requests/requests.h"
 
+#include <chrono>
+
 #include "fuseclient/system/process.h"
 #include "protocol/common/timing.h"
 
@@ -35,6 +37,16 @@ Requests::Origin Requests::origin_of(fuse_req_t request, Manner manner) {
   fuse_req_interrupt_func(request, &Requests::on_signal, reinterpret_cast<void*>(origin.id));
   origin.is_signaled = fuse_req_interrupted(request) != 0;
   return origin;
+}
+
+Task<SystemCall> Requests::call_of(pid_t thread) {
+  constexpr auto kAskEvery = std::chrono::microseconds(200);
+  for (const Time end = loop_.now() + kRunsWithin; loop_.now() < end;) {
+    const SystemCall call = system_call_of(thread);
+    if (call != SystemCall::NotYet) co_return call;
+    co_await sleep_for(loop_, kAskEvery);
+  }
+  co_return SystemCall::Other;
 }
 
 protocol::Actor Requests::actor_of(fuse_req_t request) {

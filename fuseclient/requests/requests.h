@@ -20,6 +20,7 @@
 #include "client/filesystem.h"
 #include "env/task.h"
 #include "fuseclient/requests/cuts_under_way.h"
+#include "fuseclient/requests/folder_names.h"
 #include "fuseclient/requests/last_lookups.h"
 #include "fuseclient/requests/second_opens.h"
 #include "fuseclient/system/process.h"
@@ -39,7 +40,10 @@ class Requests {
   client::Filesystem& filesystem() { return filesystem_; }
   Loop& loop() { return loop_; }
   LastLookups& last_lookups() { return last_lookups_; }
+  FolderNames& folder_names() { return folder_names_; }
   CutsUnderWay& cuts() { return cuts_; }
+  /// In which one a thread waits for its answer. It may not have gone to sleep yet.
+  Task<SystemCall> call_of(pid_t thread);
   /// Who asks, for the trash.
   protocol::Actor actor_of(fuse_req_t request);
 
@@ -145,6 +149,7 @@ class Requests {
   std::map<std::uint64_t, Waiting> waiting_;  // in the order of their ids, which is that of their age
   SecondOpens second_opens_;
   LastLookups last_lookups_;
+  FolderNames folder_names_;
   CutsUnderWay cuts_{run_time_of};
   pid_t last_thread_ = 0;  // of which actor_of() has looked the process up
   pid_t last_process_ = 0;

@@ -12,6 +12,7 @@
 
 #include "fuseclient/requests/operations.h"
 #include "fuseclient/system/convert.h"
+#include "fuseclient/system/mountinfo.h"
 
 namespace mendfs::fuse {
 namespace {
@@ -71,6 +72,9 @@ Result<std::unique_ptr<Session>> Session::mount(const std::string& mountpoint, c
     fuse_session_destroy(session->session_);
     return Error{ErrorCode::Io, fmt::format("cannot mount on {}; libfuse has said why just above", mountpoint)};
   }
+  if (const auto mounted = mounted_at(parse_mountinfo(read_text_file("/proc/self/mountinfo")), mountpoint))
+    session->device_ = mounted->device;
+  session->began_read_only_ = options.read_only;
   session->invalidator_ = std::make_unique<Invalidator>(session->session_, parts.root);
   MENDFS_TRY_VOID(session->take_over_device());
   MENDFS_TRY_VOID(session->begin(parts.readiness));

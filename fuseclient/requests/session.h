@@ -69,6 +69,9 @@ class Session {
     wants_parallel_lookups_ = (capable & FUSE_CAP_PARALLEL_DIROPS) != 0;
   }
 
+  /// Whether the ioctl that a thread sleeps in may change nothing.
+  bool is_read_only_for(pid_t thread) const { return is_ioctl_read_only(thread, device_).value_or(began_read_only_); }
+
   /// A file was opened, or let go, with these flags of open(2).
   void opened(InodeNumber inode, int open_flags) {
     if ((open_flags & O_ACCMODE) != O_RDONLY) writing_.opened(inode);
@@ -113,6 +116,8 @@ class Session {
   ReceiveBuffers buffers_;
   std::unique_ptr<ReadWatch> watch_;
   std::unique_ptr<Invalidator> invalidator_;
+  std::string device_;  // as in MountEntry
+  bool began_read_only_ = false;
   bool is_past_cache_coherent_ = false;
   bool wants_parallel_lookups_ = false;  // until INIT is answered
 };

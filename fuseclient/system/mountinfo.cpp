@@ -29,6 +29,8 @@ std::string unescape(std::string_view field) {
   return path;
 }
 
+bool says_read_only(std::string_view options) { return options == "ro" || options.starts_with("ro,"); }
+
 std::optional<MountEntry> parse_line(std::string_view line) {
   MountEntry entry;
   const std::string_view id = next_field(line);
@@ -37,11 +39,14 @@ std::optional<MountEntry> parse_line(std::string_view line) {
   entry.device = next_field(line);
   next_field(line);  // the root within the filesystem
   entry.mountpoint = unescape(next_field(line));
-  // Options and tags of varying number end with a lone "-".
+  entry.is_read_only = says_read_only(next_field(line));
+  // Tags of varying number end with a lone "-".
   while (!line.empty() && next_field(line) != "-") {
   }
   entry.type = next_field(line);
   if (entry.type.empty()) return std::nullopt;
+  next_field(line);  // the source
+  entry.is_read_only = entry.is_read_only || says_read_only(next_field(line));
   return entry;
 }
 
@@ -62,6 +67,17 @@ std::optional<MountEntry> mounted_at(const std::vector<MountEntry>& mounts, std:
     if (entry->mountpoint == mountpoint) return *entry;
   }
   return std::nullopt;
+}
+
+std::optional<bool> is_mounted_read_only(const std::vector<MountEntry>& mounts, std::string_view device,
+                                         std::optional<std::uint64_t> id) {
+  std::optional<bool> are_all;
+  for (const MountEntry& entry : mounts) {
+    if (entry.device != device) continue;
+    if (entry.id == id) return entry.is_read_only;
+    are_all = are_all.value_or(true) && entry.is_read_only;
+  }
+  return are_all;
 }
 
 }  // namespace mendfs::fuse

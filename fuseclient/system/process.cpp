@@ -12,6 +12,8 @@
 #include <cstdio>
 #include <initializer_list>
 
+#include "fuseclient/system/mountinfo.h"
+
 namespace mendfs::fuse {
 namespace {
 
@@ -136,6 +138,26 @@ SystemCall parse_system_call(std::string_view text) {
   if (number == SYS_renameat) return SystemCall::Rename;
 #endif
   return number == SYS_renameat2 ? SystemCall::Rename : SystemCall::Other;
+}
+
+std::optional<std::uint64_t> parse_ioctl_descriptor(std::string_view text) {
+  const std::string start = fmt::format("{} 0x", SYS_ioctl);
+  if (!text.starts_with(start)) return std::nullopt;
+  std::uint64_t descriptor = 0;
+  if (std::from_chars(text.data() + start.size(), text.data() + text.size(), descriptor, 16).ec != std::errc())
+    return std::nullopt;
+  return descriptor & UINT32_MAX;  // as the kernel takes it
+}
+
+std::optional<bool> is_ioctl_read_only(pid_t thread, std::string_view device) {
+  std::optional<std::uint64_t> mount;
+  if (const std::optional<std::uint64_t> descriptor = parse_ioctl_descriptor(read_about(thread, "syscall"))) {
+    const std::string about = read_about(thread, fmt::format("fdinfo/{}", *descriptor).c_str());
+    if (!about.empty()) mount = number_in(about, "mnt_id", 10);
+  }
+  if (const auto seen = is_mounted_read_only(parse_mountinfo(read_about(thread, "mountinfo")), device, mount))
+    return seen;
+  return is_mounted_read_only(parse_mountinfo(read_text_file("/proc/self/mountinfo")), device, mount);
 }
 
 }  // namespace mendfs::fuse

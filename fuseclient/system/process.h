@@ -4,6 +4,7 @@
 #include <sys/types.h>
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -47,6 +48,13 @@ enum class SystemCall {
 SystemCall system_call_of(pid_t thread);
 /// Of what /proc/TID/syscall says. Pure.
 SystemCall parse_system_call(std::string_view text);
+
+/// The descriptor of the ioctl(2) of which /proc/TID/syscall tells. Pure.
+std::optional<std::uint64_t> parse_ioctl_descriptor(std::string_view text);
+/// Whether the thread that sleeps in an ioctl(2) on this device has come by a read-only mount. The kernel passes
+/// ioctls on all the same, and tells of no remount. If /proc hides the descriptor, any mount that the thread may write
+/// to counts; if it hides the thread, any that this process may. Nothing: neither sees a mount of the device.
+std::optional<bool> is_ioctl_read_only(pid_t thread, std::string_view device);
 
 /// The whole of a file of /proc or /etc; empty when it cannot be read.
 std::string read_text_file(const char* path);

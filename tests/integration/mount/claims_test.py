@@ -56,6 +56,24 @@ class Claims(Scenario):
     def test_by_a_rename_to_a_name_of_ones_own(self):
         self.assert_each_is_claimed_once(os.mknod, suffixes=(".here", ".there"))
 
+    def test_a_rename_below_renamed_folders(self):
+        here, there = (mount.path for mount in self.system.mounts)
+        (here / "a/b/c").mkdir(parents=True)
+        os.mknod(here / "a/b/c/job")
+        for old, new in (("a/b/c/job", "a/b/c/task"), ("a/b/c", "a/b/z"), ("a/b", "a/y"), ("a", "x")):
+            os.rename(there / old, there / new)
+        os.rename(here / "x/y/z/task", here / "x/y/z/done")
+        self.assertEqual(os.listdir(there / "x/y/z"), ["done"])
+
+    def test_a_folder_that_was_moved_elsewhere_can_be_moved_on(self):
+        here, there = (mount.path for mount in self.system.mounts)
+        (here / "done").mkdir()
+        (here / "new/job/part").mkdir(parents=True)
+        for mount, old, new in ((there, "new", "cur"), (here, "cur", "done"), (there, "done", "new"),
+                                (here, "new", "cur"), (there, "cur", "new"), (here, "new", "cur")):
+            os.rename(mount / old / "job", mount / new / "job")
+        self.assertEqual(os.listdir(there / "cur/job"), ["part"])
+
     def test_other_calls_find_a_file_that_was_just_renamed(self):
         here, there = (mount.path for mount in self.system.mounts)
         for call in (os.mkdir, os.mknod, lambda path: os.symlink("nowhere", path)):

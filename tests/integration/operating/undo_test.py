@@ -7,6 +7,7 @@ import secrets
 import shutil
 import subprocess
 import unittest
+from time import sleep
 
 import cluster
 from cluster import BIN, Scenario, eventually
@@ -132,6 +133,15 @@ class Trash(WithTrash):
         self.assertEqual(file.read_text(), "1")
         self.assertEqual([version["size"] for version in self.told("versions", file)["versions"]], [3, 2])
 
+    def test_a_version_has_the_time_of_its_last_write(self):
+        write_synced(self.mnt / "notes", b"first")
+        with open(self.mnt / "notes", "r+b", buffering=0) as notes:
+            notes.write(b"later")
+            written = os.fstat(notes.fileno()).st_mtime_ns
+            notes.truncate(0)
+        self.said("versions", self.mnt / "notes", "--restore", "1")
+        self.assertEqual((self.mnt / "notes").stat().st_mtime_ns, written)
+
     def test_nothing_is_kept_where_it_is_off_expired_or_emptied(self):
         for name, time in (("off", "off"), ("short", "1s"), ("long", "inherit")):
             (self.mnt / name).mkdir()
@@ -178,6 +188,40 @@ class Quotas(WithTrash):
         write_synced(self.folder / "second", bytes(3 * MIB))
         self.assertIn("quota", self.refused("trash", "restore", self.folder / "large"))
 
+    def test_a_deleted_file_that_is_open_keeps_to_it(self):
+        self.said("set", "--quota", "4M", self.folder)
+        other = self.system.mount().path / "folder"
+        for deleter in (self.folder, other):
+            with open(self.folder / "scratch", "wb", buffering=0) as scratch:
+                scratch.write(bytes(MIB))
+                (deleter / "scratch").unlink()
+                for _ in range(3):
+                    os.fsync(scratch.fileno())
+                    scratch.write(bytes(MIB))
+                self.assert_errno(errno.EDQUOT, scratch.write, b"more")
+                self.assert_errno(errno.EDQUOT, scratch.truncate, 5 * MIB)
+                self.assert_errno(errno.EDQUOT, os.posix_fallocate, scratch.fileno(), 0, 5 * MIB)
+                self.assert_errno(errno.EDQUOT, write_synced, self.folder / "beside", bytes(MIB))
+        write_synced(self.folder / "afterwards", bytes(4 * MIB))
+
+    def test_an_open_file_that_is_moved_out_leaves_it(self):
+        self.said("set", "--quota", "1M", self.folder)
+        with open(self.folder / "log", "wb", buffering=0) as log:
+            (self.folder / "log").rename(self.mnt / "log")
+            for _ in range(2):
+                self.assertEqual(log.write(bytes(MIB)), MIB)
+
+    def test_an_idle_descriptor_goes_by_the_room_of_now(self):
+        other = self.system.mount().path / "folder"
+        with open(self.folder / "older", "wb", buffering=0) as older:
+            self.said("set", "--quota", "4M", self.folder)
+            self.assert_errno(errno.EDQUOT, os.pwrite, older.fileno(), b"far", 10 << 30)
+            with open(self.folder / "idle", "wb", buffering=0) as idle:
+                write_synced(other / "large", bytes(4 * MIB))
+                sleep(2)  # to be idle
+                for file in (older, idle):
+                    self.assert_errno(errno.EDQUOT, file.write, b"more")
+
     def test_of_files(self):
         self.said("set", "--quota-files", 2, self.folder)
         (self.folder / "a").touch()
@@ -223,6 +267,49 @@ class Users(WithTrash):
         self.assertEqual(((shared / "ann").read_text(), (shared / "ann").stat().st_uid), ("ann\n", ANN))
         self.assertEqual(self.told("trash", "empty", shared, who=ann)["files"], 0)
         self.assertEqual(self.trashed(shared), ["/shared/bob"])
+
+    def test_a_mount_lets_no_user_change_settings_without_a_key_either(self):
+        self.start(mount_options=["allow_other"])
+        self.system.directory.chmod(0o755)
+        self.said("set", "--quota", "1G", self.mnt)
+        for setting in ("--quota", "--quota-files", "--trash"):
+            self.assertIn("administrators", self.refused("set", setting, "off", self.mnt, who=as_user(ANN)))
+        self.assertIn("quota", self.said("set", self.mnt, who=as_user(ANN)))
+
+
+class ReadOnly(WithTrash):
+    def setUp(self):
+        self.start()
+        for text in ("first", "second"):
+            (self.mnt / "new").write_text(text)
+            (self.mnt / "new").rename(self.mnt / "notes")
+        self.said("snapshot", "create", self.mnt, "monday")
+
+    def assert_changes_nothing(self, top):
+        for words in (("versions", top / "notes", "--restore", "1"), ("trash", "restore", top), ("trash", "empty", top),
+                      ("snapshot", "create", top, "tuesday"), ("snapshot", "delete", top, "monday"),
+                      ("snapshot", "schedule", top, "--daily", "1"), ("set", "--trash", "off", top)):
+            self.assertIn("read-only", self.refused(*words))
+        self.assertEqual(self.trashed(top), ["/notes"])
+        self.assertEqual((os.listdir(top / ".snap"), (top / "notes").read_text()), (["monday"], "second"))
+
+    def test_a_read_only_mount_undoes_nothing(self):
+        self.assert_changes_nothing(self.system.mount(["ro"]).path)
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can remount")
+    def test_remounts_and_bind_mounts_count(self):
+        top = self.system.mount().path
+        subprocess.run(["mount", "-i", "-o", "remount,ro", top], check=True)
+        self.assert_changes_nothing(top)
+        subprocess.run(["mount", "-i", "-o", "remount,rw", top], check=True)
+        bound = self.system.directory / "bound"
+        bound.mkdir()
+        subprocess.run(["mount", "-o", "bind,ro", top, bound], check=True)
+        try:
+            self.assert_changes_nothing(bound)
+            self.said("trash", "empty", top)
+        finally:
+            subprocess.run(["umount", bound], check=True)
 
 
 if __name__ == "__main__":

@@ -53,14 +53,16 @@ TEST_CASE("a rename is refused only once if both of its files had other names a 
   CHECK_FALSE(lookups.is_found_twice(kThread, target));
 }
 
-TEST_CASE("a refused folder does not excuse a name in it", "[fuse]") {
+TEST_CASE("a rename is refused only once, however many parts of its path were renamed", "[fuse]") {
   LastLookups lookups;
-  const LastLookups::Found folder{1, "cur", 2, true, true};
-  const LastLookups::Found target{2, "job", 7, true, true};
-  CHECK(lookups.is_found_twice(kThread, folder));
+  const LastLookups::Found outer{1, "outer", 2, true, true};
+  const LastLookups::Found inner{2, "inner", 3, true, true};
+  const LastLookups::Found file{3, "job", 7, true, true};
+  CHECK(lookups.is_found_twice(kThread, outer));
   lookups.record_refusal(kThread);
-  CHECK_FALSE(lookups.is_found_twice(kThread, folder));
-  CHECK(lookups.is_found_twice(kThread, target));
+  for (const LastLookups::Found& part : {outer, inner, file}) CHECK_FALSE(lookups.is_found_twice(kThread, part));
+  lookups.forget(kThread);
+  CHECK(lookups.is_found_twice(kThread, file));
 }
 
 }  // namespace mendfs::fuse

@@ -26,6 +26,19 @@ TEST_CASE("of several mounts on one directory the last is the one seen", "[fuse]
   CHECK_FALSE(mounted_at(mounts, "/mnt").has_value());
 }
 
+TEST_CASE("a mount is read-only by its own options or by those of its filesystem", "[fuse]") {
+  const auto mounts = parse_mountinfo(
+      "50 22 0:40 / /all rw,nosuid shared:7 - fuse.mendfs mendfs rw,user_id=0\n"
+      "51 22 0:40 / /bound ro,nosuid - fuse.mendfs mendfs rw,user_id=0\n"
+      "52 22 0:41 / /remounted rw - fuse.mendfs mendfs ro,user_id=0\n");
+  CHECK(is_mounted_read_only(mounts, "0:40", 50) == false);
+  CHECK(is_mounted_read_only(mounts, "0:40", 51) == true);
+  CHECK(is_mounted_read_only(mounts, "0:40", std::nullopt) == false);
+  CHECK(is_mounted_read_only(mounts, "0:41", std::nullopt) == true);
+  CHECK(is_mounted_read_only(mounts, "0:41", 50) == true);
+  CHECK_FALSE(is_mounted_read_only(mounts, "0:42", 50).has_value());
+}
+
 TEST_CASE("a mountinfo cut short anywhere is read as far as it goes", "[fuse]") {
   for (std::size_t size = 0; size <= kTable.size(); ++size) {
     CHECK(parse_mountinfo(std::string_view(kTable).substr(0, size)).size() <= 4);

@@ -68,6 +68,13 @@ TEST_CASE("a thread is in a rename only if /proc says so", "[fuse]") {
   CHECK(parse_system_call("") == SystemCall::Other);
 }
 
+TEST_CASE("only a thread in an ioctl has the descriptor of one", "[fuse]") {
+  CHECK(parse_ioctl_descriptor(std::to_string(SYS_ioctl) + " 0x1a 0x7f00\n") == 26U);
+  CHECK_FALSE(parse_ioctl_descriptor(std::to_string(SYS_read) + " 0x1a 0x7f00\n"));
+  CHECK_FALSE(parse_ioctl_descriptor("running\n"));
+  CHECK_FALSE(parse_ioctl_descriptor(""));
+}
+
 TEST_CASE("only a thread that could run has a run time", "[fuse]") {
   CHECK(run_time_of(::gettid()));
   CHECK_FALSE(run_time_of(0));
