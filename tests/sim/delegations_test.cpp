@@ -247,6 +247,7 @@ TEST_CASE_METHOD(Delegated, "a late copy of a request that was refused is not gr
         world, rpc::call_packed(network, cluster.meta_address(), request.kMethod, pack(request), world.now() + 9s)));
   };
   protocol::OpenSessionRequest opening;
+  opening.level = kLevel;
   opening.call.session = {7, 7};
   REQUIRE(call(opening)->code == ErrorCode::Ok);
   protocol::LockRequest request;

@@ -121,6 +121,7 @@ class Cluster {
 
   Called<protocol::OpenSessionRequest> mount(SessionId session, std::vector<std::string> addresses) {
     protocol::OpenSessionRequest request;
+    request.level = kLevel;
     request.call.session = session;
     request.addresses = std::move(addresses);
     request.root_uid = 1000;

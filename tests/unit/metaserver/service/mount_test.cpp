@@ -98,6 +98,7 @@ TEST_CASE("two mounts at once make one ring", "[mount]") {
   struct Mount {
     static Task<void> run(Cluster* c, SessionId session, std::vector<std::string>* out) {
       protocol::OpenSessionRequest request;
+      request.level = kLevel;
       request.call.session = session;
       request.addresses = c->addresses();
       std::string packed = pack(request);

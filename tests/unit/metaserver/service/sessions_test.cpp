@@ -116,6 +116,7 @@ TEST_CASE("an unlinked file is kept for a session that lapsed with it open, unti
   CHECK_FALSE(has_deletion(cluster->node(0), open));
 
   protocol::OpenSessionRequest next;
+  next.level = kLevel;
   next.call.session = {3, 3};
   next.follows = kSessionB;
   REQUIRE(cluster->call(next).ok());
@@ -138,6 +139,7 @@ TEST_CASE("a session that lapses before its client has heard of it leaves what i
   REQUIRE(cluster->call(remove_request(kSessionA, 2, "a")).ok());
   cluster->world().run_for(20s);
   protocol::OpenSessionRequest next;
+  next.level = kLevel;
   next.follows = kSessionA;
   for (const SessionId session : {SessionId{3, 1}, SessionId{3, 2}}) {
     next.call.session = session;
