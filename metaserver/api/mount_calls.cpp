@@ -38,12 +38,16 @@ void limit_by_quota(StatFsReply& reply, const FolderRecord& folder) {
 Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest request) {
   if (request.level < kPromisedLevel) request.release = {};
   if (request.release.version.size() > kVersionSizeMax) co_return Error{ErrorCode::Malformed, "a version is too long"};
-  MENDFS_CO_TRY_VOID(check_release("this client", request.release, names_.level()));
+  // A filesystem that is still to be made may get any level that this program knows.
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> made, submitter_.checked(names_.cluster()));
+  const Level level = made ? names_.level() : std::clamp(request.release.oldest, names_.level(), newest_level());
+  MENDFS_CO_TRY_VOID(check_release("this client", request.release, level));
   if (request.call.session.is_zero()) co_return Error{ErrorCode::Malformed, "a session has an id that is not zero"};
   if (request.client_name.size() > kPathSizeMax) co_return Error{ErrorCode::Malformed, "a client's name is too long"};
   ClusterCreator::FirstMount first{
       .addresses = std::move(request.addresses), .root_uid = request.root_uid, .root_gid = request.root_gid};
   MENDFS_CO_TRY_VOID(co_await creator_.ensure_cluster(std::move(first)));
+  MENDFS_CO_TRY_VOID(check_release("this client", request.release, names_.level()));
   if (request.level < names_.level()) co_return Error{ErrorCode::Unavailable, "the filesystem has a higher level"};
   MENDFS_CO_TRY_VOID(co_await sessions_.open(request.call.session, std::move(request.client_name), request.follows,
                                              std::move(request.release)));

@@ -88,6 +88,8 @@ Task<Result<void>> ClusterCreator::create(FirstMount mount) {
     told.push_back(candidate.told);
     level = std::min(level, candidate.identity->release.newest);
   }
+  for (const Candidate& candidate : *candidates)
+    MENDFS_CO_TRY_VOID(check_release("dataserver " + candidate.address, candidate.identity->release, level));
   MENDFS_CO_TRY_VOID(co_await submitter_.raise_level(level));
   command.pool = first_pool(options_, redundancy_, told);
   env_.log.info("a new filesystem is made cluster={} dataservers={}", to_string(command.cluster), command.slots.size());
@@ -124,9 +126,15 @@ Task<Result<std::vector<Candidate>>> ClusterCreator::reserve_all(std::vector<std
 Task<bool> ClusterCreator::reserve_one(Candidate* candidate, ClusterId cluster, Time deadline) {
   protocol::ReserveRequest request;
   request.cluster = cluster;
-  Result<Address> address = parse_address(candidate->address);
+  request.level = newest_level();
+  const Result<Address> address = parse_address(candidate->address);
   Result<protocol::ReserveReply> reply =
-      co_await protocol::call_control<protocol::ReserveRequest>(env_.network, std::move(*address), request, deadline);
+      co_await protocol::call_control<protocol::ReserveRequest>(env_.network, *address, request, deadline);
+  // The level is not chosen yet, and a dataserver of the release before knows only the lower one.
+  if (reply.code() == ErrorCode::Refused && level_in_use() < request.level) {
+    request.level = level_in_use();
+    reply = co_await protocol::call_control<protocol::ReserveRequest>(env_.network, *address, request, deadline);
+  }
   if (reply.ok()) {
     candidate->identity = reply->identity;
     candidate->told = std::move(*reply);

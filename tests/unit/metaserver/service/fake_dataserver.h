@@ -93,6 +93,7 @@ class FakeDataserver : public ConnectionHandler {
   }
 
   Result<protocol::ReserveReply> reserve(const protocol::ReserveRequest& request) {
+    MENDFS_TRY_VOID(check_release("this dataserver", store_->identity.release, request.level));
     if (reserved_for_.is_zero()) reserved_for_ = request.cluster;
     if (reserved_for_ != request.cluster) return Error{ErrorCode::Refused, "kept for another metaserver"};
     return protocol::ReserveReply{store_->identity, start_id_};
