@@ -46,6 +46,7 @@ protocol::LeadReply answer_lead(store::Superblock& superblock, const protocol::L
   const bool may_lead = leader.start.is_zero() || leader.start == request.caller.start || is_follower;
   if (may_lead && !is_refused(superblock, request.caller.group)) {
     if (superblock.adopted) {
+      superblock.metadata_epoch = std::max(superblock.metadata_epoch, leader.epoch);
       leader = request.caller;
       take_stores(superblock.stores, request.stores);
     }
@@ -56,7 +57,8 @@ protocol::LeadReply answer_lead(store::Superblock& superblock, const protocol::L
   reply.leader = leader;
   reply.durable_index = superblock.metadata_index;
   reply.inode_high = superblock.inode_high;
-  reply.term = superblock.term_granted;
+  // Restored metadata must begin above each epoch that mounts may know, also one in which no term was granted.
+  reply.term = std::max(superblock.term_granted, superblock.metadata_epoch << kEpochShift);
   reply.fence = superblock.fence_number;
   if (superblock.adopted) reply.level = superblock.level;
   return reply;

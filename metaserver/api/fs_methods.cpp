@@ -165,6 +165,11 @@ Task<std::string> FsMethods::serve(std::string packed) {
   MetaReply reply;
   reply.code = outcome.code();
   reply.epoch = incarnation_.epoch;
+  // A blank directory may stand in for the real one, and mounts take no answer below an epoch that they have heard.
+  if (outcome.code() == ErrorCode::Refused || outcome.code() == ErrorCode::Unavailable) {
+    const Result<std::optional<ClusterRecord>> cluster = names_.cluster();
+    if (cluster.ok() && !cluster->has_value()) reply.epoch = 1;
+  }
   reply.as_of = names_.applied_index();
   if (outcome.ok()) {
     reply.code = outcome->code;

@@ -117,7 +117,9 @@ void Metaservers::hear(Round& round, const Address& server, const rpc::Struct& a
   const rpc::Value leads_value = member(answer, "leads");
   const bool* leads = leads_value.get<bool>();
   const Result<std::uint64_t> epoch = rpc::as_integer({member(answer, "epoch")}, 0, "epoch");
-  if (leads == nullptr || !*leads || !epoch.ok() || *epoch < epoch_) return ask_new(round, members);
+  // One that has lost its directory leads no filesystem, and its epochs are not ours.
+  const bool is_blank = !cluster_.empty() && cluster != nullptr && cluster->empty();
+  if (is_blank || leads == nullptr || !*leads || !epoch.ok() || *epoch < epoch_) return ask_new(round, members);
   // The known leader under another name, by which it may not be reached for long: an address can be true for its own
   // machine only.
   if (*epoch == epoch_ && server != leader_ && !round.is_leader_silent) return;

@@ -51,6 +51,17 @@ TEST_CASE("a group that is given up is never obeyed again, whatever its epoch", 
   CHECK(check_leader(follower.superblock, kSecond).ok());
 }
 
+TEST_CASE("a leader with a lower epoch hears of the highest one, however often it starts", "[control]") {
+  Follower follower;
+  protocol::LeadRequest request{.caller = {2, kSecond, "m:1111", "here"}, .previous = kFirst};
+  CHECK(answer_lead(follower.superblock, request, follower.calls, kNow).term >> kEpochShift == 5);
+  request.caller = {3, {3, 3}, "m:1111", "here"};
+  request.previous = kSecond;
+  const LeadReply reply = answer_lead(follower.superblock, request, follower.calls, kNow);
+  CHECK(reply.is_obeyed);
+  CHECK(reply.term >> kEpochShift == 5);
+}
+
 TEST_CASE("the next start in the same place is obeyed at once, if it knows the one before", "[control]") {
   Follower follower;
   const LeadReply question = follower.ask(kSecond, {}, "here");

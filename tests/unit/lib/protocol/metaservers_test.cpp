@@ -90,6 +90,17 @@ TEST_CASE("metaservers of another filesystem are not listened to", "[metaservers
   CHECK(f.find(known) != Search::Found);
 }
 
+TEST_CASE("a blank metaserver does not lead a filesystem that exists", "[metaservers]") {
+  World f;
+  f.add("a").group = {{"leads", true}, {"epoch", 9}, {"members", rpc::Array{}}, {"cluster", ""}};
+  Metaservers known = f.know({{"a", 1}, {"b", 1}});
+  known.set_cluster("ours");
+  CHECK(f.find(known) == Search::NoLeader);
+  f.add("b").group["leads"] = true;
+  REQUIRE(f.find(known) == Search::Found);
+  CHECK(known.leader() == Address{"b", 1});
+}
+
 TEST_CASE("whether nobody answers is known soon, and who is elected meanwhile is found", "[metaservers]") {
   World f;
   Metaservers known = f.know({{"a", 1}, {"b", 1}});

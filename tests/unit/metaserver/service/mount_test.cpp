@@ -77,6 +77,14 @@ TEST_CASE("a blank metaserver that meets adopted dataservers makes nothing", "[m
   CHECK(cluster.store(0)->identity.blank);
 }
 
+TEST_CASE("a blank metaserver tells mounts of no later epoch, however often it starts", "[mount]") {
+  Cluster cluster(2);
+  REQUIRE(cluster.start_server().ok());
+  cluster.kill_server();
+  REQUIRE(cluster.start_server().ok());
+  CHECK(cluster.renew(kSessionA).meta.epoch == 1);
+}
+
 TEST_CASE("a second mount is compared with the ring; a third names nothing", "[mount]") {
   const auto cluster = mounted_cluster();
   REQUIRE(cluster);
