@@ -26,6 +26,7 @@ int main(int argc, char** argv) {
   server_options.place = place_of(options.directory);
   server_options.founders = options.founders;
   server_options.joins = options.joins;
+  server_options.filesystem = options.filesystem;
   server_options.copy_count = options.redundancy.copies.value_or(kCopyCountDefault);
   server_options.write_min = options.redundancy.write_min;
   server_options.plan.replace_after = std::chrono::seconds(options.replace_after);

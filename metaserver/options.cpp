@@ -5,6 +5,8 @@
 #include <charconv>
 
 #include "cli/command_line.h"
+#include "cli/known_metaservers.h"
+#include "env/addresses.h"
 #include "metaserver/group/cluster_file.h"
 
 namespace mendfs::metaserver {
@@ -33,6 +35,12 @@ Result<Address> own_address(const std::string& text, const std::vector<std::stri
   return Error{
       ErrorCode::InvalidArgument,
       fmt::format("there is no metaserver {} in the configuration file: it names 0 to {}", text, founders.size() - 1)};
+}
+
+/// A metaserver that only this machine can call, as that of scripts/up, is none of the host's filesystem.
+std::string filesystem_of_host(const Address& self) {
+  const cli::KnownMetaservers known = cli::KnownMetaservers::read();
+  return is_loopback(self.host) && !known.has_one_of({self}) ? "" : known.filesystem;
 }
 
 }  // namespace
@@ -71,6 +79,7 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   const Result<Address> known_as = own_address(self, options.founders, line.app().get_config_ptr()->count() > 0);
   if (!known_as.ok()) return cli::report("metaserver", known_as.error());
   options.known_as = *known_as;
+  options.filesystem = filesystem_of_host(*known_as);
   const Result<Address> address = cli::listening_address(listen, options.known_as);
   if (!address.ok()) return cli::report("metaserver", address.error());
   options.address = *address;

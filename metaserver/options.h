@@ -16,7 +16,8 @@ struct Options {
   Address address;                    // to listen on
   std::vector<std::string> founders;  // all metaservers of its configuration file; none: it has none
   bool joins = false;
-  std::string directory;  // the log and the state, made if missing
+  std::string filesystem;  // that this host belongs to; empty: none
+  std::string directory;   // the log and the state, made if missing
   LogLevel log_level = LogLevel::Info;
   std::string log_file;  // empty: standard error
   std::string key_file;  // empty: not named

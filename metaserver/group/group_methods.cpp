@@ -74,6 +74,7 @@ std::string GroupMethods::who_leads() const {
   const raft::Member* leader = replica->configuration().find(member_.standing().leader);
   if (leader != nullptr) return fmt::format("the metaserver at {} leads", leader->address);
   const raft::Introduction self = member_.introduce();
+  if (!member_.lacked_filesystem().empty()) return why_no_leader();
   if (self.group.is_zero() && !self.addresses.empty()) return "waiting for the others of the configuration file";
   if (self.group.is_zero()) return "waiting to be added to a group of metaservers: mend meta add " + self.address;
   return "no metaserver leads: " + why_no_leader();
@@ -86,6 +87,13 @@ std::string GroupMethods::why_no_leader() const {
         "most directories of the group are empty, or in another place than before (host name, machine or path). Unless "
         "they can be put back, go on with the one that has the most: mend meta recover {}",
         survivor->address);
+  if (const std::string filesystem = member_.lacked_filesystem(); !filesystem.empty())
+    return fmt::format(
+        "the directory of the metaserver at {0} is blank, and its host belongs to the filesystem {1}. It waits until "
+        "a leader adds it (mend meta add {0}). Start the metaservers that have the metadata, and mount their disks. If "
+        "all have lost it, restore an export: see \"Restore on a new disk\" in backup.md. Keep the directories of "
+        "the dataservers: they have the only copy of the files",
+        member_.introduce().address, filesystem);
   if (const std::string place = member_.former_place(); !place.empty())
     return fmt::format("this directory was in another place before ({}): here it votes once a leader has admitted it",
                        place);

@@ -28,6 +28,7 @@ struct MemberOptions {
   std::string self;                   // its address, as the others call it
   std::vector<std::string> founders;  // the addresses in the configuration file, its own among them; none: no file
   bool joins = false;                 // a blank directory waits for a group that adds it
+  std::string filesystem = {};        // that the host belongs to, if any: a blank directory founds no other one
   std::string place;                  // the machine and the directory it runs in
   std::uint64_t log_segment_size = 0;
   std::size_t checkpoint_bytes = 0;  // of un-flushed state, or of log: the state is flushed
@@ -67,6 +68,8 @@ class Member final : private raft::StateMachine {
   /// Null before open() has ended, and while a blank directory waits for its group: `waits_for` says so.
   raft::Replica* replica() { return replica_.get(); }
   const std::string& waits_for() const { return waits_for_; }
+  /// Its directory is blank, though its host belongs to this filesystem. Empty: that is not so.
+  std::string lacked_filesystem() const { return group().is_zero() ? options_.filesystem : ""; }
   /// Zero: none.
   const Uuid& group() const { return store_->group(); }
   raft::Introduction introduce() const;

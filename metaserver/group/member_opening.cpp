@@ -63,10 +63,11 @@ Task<Result<void>> Member::enter_group() {
                     fmt::format("this directory has the metadata of a metaserver that was alone: start it with "
                                 "\"metaserver {}\", and add the others to it with \"mend meta add\"",
                                 options_.self)};
-  const bool is_to_join = store_->is_blank() && (has_founders || options_.joins);
+  const bool may_found = options_.filesystem.empty();
+  const bool is_to_join = store_->is_blank() && (has_founders || options_.joins || !may_found);
   if (store_->group().is_zero() && !is_to_join) MENDFS_CO_TRY_VOID(co_await store_->found_alone(options_.self));
   const bool is_founder = store_->is_blank() && has_founders && options_.founders.front() == options_.self;
-  if (!is_founder) co_return co_await start_replica();
+  if (!is_founder || !may_found) co_return co_await start_replica();
   scope_.spawn(found_group());
   co_return Result<void>();
 }

@@ -86,6 +86,7 @@ Task<Result<void>> MetaServer::Parts::open() {
   MemberOptions member_options{.self = self,
                                .founders = options.founders,
                                .joins = options.joins,
+                               .filesystem = options.filesystem,
                                .place = options.place,
                                .log_segment_size = options.log_segment_size,
                                .checkpoint_bytes = options.checkpoint_bytes};

@@ -34,6 +34,8 @@ struct MetaServerOptions {
   std::vector<std::string> founders = {};
   /// An empty directory waits until a group adds it.
   bool joins = false;
+  /// The ID of the filesystem that this host belongs to, if any: an empty directory founds no other one.
+  std::string filesystem = {};
   std::uint64_t log_segment_size = 16u << 20;
   /// Of un-flushed state, or of log: a checkpoint is due. A restart replays what came after the last one, at some 40 us
   /// a change, so this is about 20,000 changes and a second.
