@@ -117,7 +117,7 @@ Result<bool> RedisStore::has_store(const std::optional<Note>& note, const redis:
     if (!note || (note->is_volatile && note->address == to_string(options_.address))) return false;
     return Error{ErrorCode::Refused,
                  fmt::format("{} does not have the blocks of {}, which were kept at {}: start the Redis that has them. "
-                             "If they are lost, empty that directory, and the dataserver is filled anew",
+                             "If they are lost, move that directory away, and the dataserver is filled anew",
                              redis_->name(), directory_, as_one_line(note->address))};
   }
   // What it has loaded may be an old dump.
@@ -127,7 +127,7 @@ Result<bool> RedisStore::has_store(const std::optional<Note>& note, const redis:
     return Error{
         ErrorCode::Refused,
         fmt::format("{} has restarted and does not sync each write, so --volatile would wipe the blocks of {}: "
-                    "make it sync each write for one start. To give them up, empty that directory",
+                    "make it sync each write for one start",
                     redis_->name(), directory_)};
   env_.log.warn("{} has restarted, and is volatile: the store begins empty", redis_->name());
   return false;
@@ -176,8 +176,7 @@ Result<void> RedisStore::check_still_there() {
   MENDFS_TRY(const redis::Reply about, redis_->call({"GET", keys_.about()}));
   if (!about.text.empty()) return {};
   return Error{ErrorCode::Io,
-               fmt::format("{} has been emptied: empty {} too and start the dataserver, and it is filled "
-                           "anew",
+               fmt::format("{} has been emptied: move {} away and start the dataserver, and it is filled anew",
                            redis_->name(), directory_)};
 }
 

@@ -34,8 +34,10 @@ Error kept_for_other(const Reservation& reservation, Time now) {
 
 Error belongs_to_other(const store::Superblock& superblock) {
   return refused(fmt::format(
-      "this dataserver belongs to another filesystem (cluster {}): use its metaserver, or start it with an empty --dir",
-      to_string(superblock.cluster)));
+      "this dataserver belongs to another filesystem (cluster {}), whose metaserver was at {}. Keep its directory: it "
+      "may have the only copy of the files. Start that metaserver with its old directory, or restore an export: see "
+      "\"Restore on a new disk\" in backup.md",
+      to_string(superblock.cluster), superblock.leader.address));
 }
 
 bool is_own(const OwnLine& line, Slot slot) { return line.index == slot || line.index == protocol::kAnySlot; }

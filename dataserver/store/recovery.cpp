@@ -58,20 +58,17 @@ Task<Result<void>> StoreRecovery::open_superblock() {
     co_return Result<void>{};
   }
   const std::string& name = parts_.options.name;
+  constexpr const char* kMoveAway =
+      "move the directory away and start again: a new one is filled from the other copies. Keep the old one until "
+      "`mend status` says that all is well";
   if (loaded.code() == ErrorCode::Corruption) {
-    co_return Error{ErrorCode::Corruption,
-                    fmt::format("{}: {}; move the directory away and start again: an empty one is filled from the "
-                                "neighbours",
-                                name, loaded.error().message)};
+    co_return Error{ErrorCode::Corruption, fmt::format("{}: {}; {}", name, loaded.error().message, kMoveAway)};
   }
   if (loaded.code() != ErrorCode::NotFound) co_return loaded.error();
   parts_.superblock.level = level_in_use();
   const Result<std::vector<DirectoryEntry>> segments = parts_.env.disk.list(kSegmentDirectory);
   if (segments && !segments->empty()) {
-    co_return Error{ErrorCode::Corruption,
-                    fmt::format("{} has segments but no superblock; move the directory away and start again: an empty "
-                                "one is filled from the neighbours",
-                                name)};
+    co_return Error{ErrorCode::Corruption, fmt::format("{} has segments but no superblock; {}", name, kMoveAway)};
   }
   recovery_.new_store = true;
   parts_.superblock.generation = random_id();

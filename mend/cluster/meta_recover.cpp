@@ -51,11 +51,12 @@ Task<Outcome> recover(Servers* servers, RecoverOptions options) {
   co_await await_start(servers, 0);
   const Result<void> printed = co_await print_gone(servers);
   if (!printed.ok()) co_return complain(printed.error());
-  co_return Outcome{kExitDone,
-                    fmt::format("{} is the only metaserver now. Start each of the others with an empty directory, and "
-                                "type: mend meta add HOST:PORT\n",
-                                address),
-                    ""};
+  co_return Outcome{
+      kExitDone,
+      fmt::format("{} is the only metaserver now. Move the directory of each other one away, start it with --join, and "
+                  "type: mend meta add HOST:PORT\n",
+                  address),
+      ""};
 }
 
 }  // namespace

@@ -35,8 +35,11 @@ Result<void> check_disk(const HostFacts& host, const DiskFacts& disk) {
     return refusal("there is no folder {}: make it, and mount the disk there", shown);
   if (is_set_up(host, disk.folder)) return {};
   if (disk.state == DiskFacts::State::HasStore)
-    return refusal("{} has the store of another dataserver: name another disk, or empty it if nobody needs that store",
-                   shown);
+    return refusal(
+        "{} has the store of another dataserver: name another disk. Keep that store: it may be the only "
+        "copy of some files. If this host was installed anew, see \"A host has lost its system disk\" in "
+        "runbook.md",
+        shown);
   if (disk.state == DiskFacts::State::HasFiles)
     return refusal("{0} has other files, such as {1}: name an empty disk, or an empty folder on it such as {0}/mendfs",
                    shown, as_one_line(disk.example));
@@ -92,8 +95,8 @@ Result<void> check_blank(const HostFacts& host) {
                    as_one_line(host.name));
   if (!host.store.empty())
     return refusal(
-        "this host has servers already, which keep their data in {}: add a dataserver to them with mend server add, or "
-        "move that directory away if nobody needs it",
+        "this host has servers already, which keep their data in {}: add a dataserver to them with mend server add. To "
+        "begin anew, move that directory away and keep it: it may be the only copy",
         host.store);
   if (host.has_servers || host.has_gateway)
     return refusal(

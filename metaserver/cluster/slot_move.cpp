@@ -28,7 +28,7 @@ Result<void> check_move(const SlotMove& move, const RingState& ring, const SlotV
                                                  move.address, move.slot, move.slot, move.address)};
   return Error{ErrorCode::Refused,
                fmt::format("the dataserver at {} has another store than dataserver {} had: start "
-                           "it with that one, or with an empty --dir, to be filled by its neighbours",
+                           "it with that one. If that is lost, keep this directory, and start it with a new --dir",
                            move.address, move.slot)};
 }
 

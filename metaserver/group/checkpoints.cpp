@@ -200,7 +200,7 @@ Result<void> Checkpoints::check_alone(const std::string& name) {
   return Error{
       ErrorCode::Refused,
       fmt::format("a checkpoint is restored by a metaserver that is alone. Type in this order: {}mend checkpoint "
-                  "restore {}. Then stop the others, empty their directories, start them again, and type: {}",
+                  "restore {}. Then stop the others, move their directories away, start them again, and type: {}",
                   removals, name, additions.substr(std::min<std::size_t>(2, additions.size())))};
 }
 

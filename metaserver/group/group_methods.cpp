@@ -227,10 +227,9 @@ Task<Result<Value>> GroupMethods::add_member(Parameters parameters) {
   MENDFS_CO_TRY_VOID(ask_leader([](raft::Raft&) { return Result<void>(); }));
   MENDFS_CO_TRY(const raft::Introduction met, co_await meet(address));
   if (!may_join(met))
-    co_return Error{ErrorCode::Refused,
-                    fmt::format("the metaserver at {} has a filesystem of its own: start it with --join in an empty "
-                                "directory",
-                                address)};
+    co_return Error{ErrorCode::Refused, fmt::format("the metaserver at {} has a filesystem of its own: keep its "
+                                                    "directory, and start it with --join and a new --dir",
+                                                    address)};
   MENDFS_CO_TRY_VOID(check_release("the metaserver at " + address, met.release, level_in_use()));
   // The others will call it by the name that it has given itself.
   MENDFS_CO_TRY(const raft::Introduction again, co_await meet(met.address));

@@ -37,8 +37,8 @@ Task<std::string> GroupNews::news() {
   if (other_leader_.empty()) co_return methods_.who_leads();
   co_return fmt::format(
       "the metaserver at {} leads, and this directory does not belong to its group: it was removed, is a copy, or is "
-      "from before a recovery. This metaserver can be stopped. To use it again, start it with --join in an empty "
-      "directory, and add it with: mend meta add {}",
+      "from before a recovery. This metaserver can be stopped. To use it again, move its directory away, start it with "
+      "--join, and add it with: mend meta add {}",
       other_leader_, member_.introduce().address);
 }
 

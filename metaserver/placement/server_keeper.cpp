@@ -32,8 +32,8 @@ Result<void> check_new_server(const std::string& address, const protocol::NodeId
                     address, found.index));
   if (found.cluster != ring.cluster.cluster)
     return refused(
-        fmt::format("the dataserver at {} belongs to another filesystem (cluster {}): start it with an "
-                    "empty --dir",
+        fmt::format("the dataserver at {} belongs to another filesystem (cluster {}): keep its directory, "
+                    "and start another dataserver with --join and a new --dir",
                     address, to_string(found.cluster)));
   const bool has_left = found.index < ring.slots.size() && ring.cluster.addresses[found.index].empty();
   if (has_left)
@@ -43,7 +43,7 @@ Result<void> check_new_server(const std::string& address, const protocol::NodeId
                     address));
   return refused(
       fmt::format("the dataserver at {} is dataserver {} of this filesystem: say where it is now with \"mend server "
-                  "move {} {}\", or start it with an empty --dir and --join",
+                  "move {} {}\". To add one, start another with --join and a new --dir",
                   address, found.index, found.index, address));
 }
 

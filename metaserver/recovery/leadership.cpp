@@ -23,7 +23,7 @@ Error group_is_refused() {
   return {
       ErrorCode::Refused,
       "the group of this directory was given up with \"mend meta recover\", and the dataservers refuse it for good: "
-      "if a new group serves, start this metaserver with an empty directory, and add it with \"mend meta add\". If "
+      "if a new group serves, move this directory away, start again, and add it with \"mend meta add\". If "
       "none does, keep this directory, start this metaserver alone, and run \"mend meta recover\" again"};
 }
 

@@ -32,7 +32,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Dataserver {{ $labels.slot }} ({{ $labels.address }}) is away
-          description: Its blocks have one copy less, and writes to them may wait. Start it again, also with an empty disk.
+          description: Its blocks have one copy less, and writes to them may wait. Start it again, with a new disk if the old one is dead.
 
       - alert: MendfsCopiesShareHost
         expr: mendfs_metaserver_ranges_sharing_a_host > 0

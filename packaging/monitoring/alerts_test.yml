@@ -76,7 +76,7 @@ tests:
           - exp_labels: { severity: critical, slot: "1", address: "127.0.0.1:3333", job: mendfs }
             exp_annotations:
               summary: Dataserver 1 (127.0.0.1:3333) is away
-              description: Its blocks have one copy less, and writes to them may wait. Start it again, also with an empty disk.
+              description: Its blocks have one copy less, and writes to them may wait. Start it again, with a new disk if the old one is dead.
       - eval_time: 5m
         alertname: MendfsBlocksNotMended
         exp_alerts:
