@@ -229,7 +229,11 @@ Task<Result<ClusterView>> add_this_host(Servers* servers, std::vector<HostDisk> 
   MENDFS_CO_TRY_VOID(co_await until_it_answers(servers, std::move(metaserver), "meta.members"));
   for (const HostDisk& disk : disks)
     MENDFS_CO_TRY_VOID(co_await until_it_answers(servers, disk.address, "node.identity"));
-  StepPlanner plan = [&disks](const ClusterView& now) { return Result<std::vector<Step>>(steps_to_add(now, disks)); };
+  // The first host notes the filesystem last of all, so a command that was interrupted goes on as it began.
+  const bool is_new = cli::KnownMetaservers::read().filesystem.empty();
+  StepPlanner plan = [&disks, is_new](const ClusterView& now) {
+    return Result<std::vector<Step>>(steps_to_add(now, disks, is_new));
+  };
   MENDFS_CO_TRY(ClusterView view, co_await carry_out(servers, std::move(plan)));
   cli::KnownMetaservers known = cli::KnownMetaservers::read();
   if (known.filesystem.empty()) {

@@ -38,11 +38,12 @@ void wait_for_votes(std::vector<Step>& steps, const std::vector<ClusterView::Met
     if (member.answers && !member.votes) steps.push_back(wait_for_vote(member.address));
 }
 
+Step set_trash() { return {StepKind::SetTrash, fmt::format("keep deleted files for {} hours", kProtectedTrashHours)}; }
+
 /// The copies come last, as they say that this was done.
 void protect_root(std::vector<Step>& steps, const ClusterView& view) {
   if (view.copies != kFirstCopies || view.write_min != kFirstCopies) return;
-  if (!view.has_trash)
-    steps.push_back({StepKind::SetTrash, fmt::format("keep deleted files for {} hours", kProtectedTrashHours)});
+  if (!view.has_trash) steps.push_back(set_trash());
   steps.push_back({StepKind::SetCopies,
                    fmt::format("keep {} copies, and write while {} can be made; files are migrated in the background",
                                kProtectedCopies, kProtectedWriteMin)});
@@ -114,7 +115,7 @@ bool ClusterView::has_member_on(const std::string& host) const {
   });
 }
 
-std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks) {
+std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks, bool is_new) {
   std::vector<Address> missing;
   for (const HostDisk& disk : disks)
     if (std::ranges::count(view.dataservers, disk.address, &ClusterView::Dataserver::address) == 0)
@@ -122,8 +123,10 @@ std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDi
   std::vector<Step> steps;
   if (view.filesystem.empty()) {
     steps.push_back({StepKind::Create, "make the filesystem of the dataservers " + to_string(missing), missing});
+    steps.push_back(set_trash());
     return steps;
   }
+  if (is_new && !view.has_trash) steps.push_back(set_trash());
   ClusterView after = view;
   for (const Address& address : missing) {
     steps.push_back(step_for(StepKind::AddDataserver, "add the dataserver {}", address));

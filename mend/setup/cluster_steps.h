@@ -19,6 +19,7 @@ namespace mendfs::mend {
 /// The root folder of a filesystem with three hosts.
 constexpr std::uint32_t kProtectedCopies = 3;
 constexpr std::uint32_t kProtectedWriteMin = 2;
+/// Of every new filesystem.
 constexpr std::uint32_t kProtectedTrashHours = 24;
 
 struct ClusterView {
@@ -71,7 +72,8 @@ struct Step {
   std::vector<std::uint64_t> slots = {};
 };
 
-std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks);
+/// `is_new`: this host makes the filesystem, and has not finished that.
+std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks, bool is_new = false);
 
 /// A machine, which the addresses of its servers may name in several ways.
 struct LeavingHost {

@@ -37,7 +37,7 @@ Kinds kinds_of(const std::vector<Step>& steps) {
 }
 
 TEST_CASE("the third host makes three metaservers and three copies", "[mend]") {
-  CHECK(kinds_of(steps_to_add({}, {{{"h1", 2222}, "/a"}, {{"h1", 2223}, "/b"}})) == Kinds{Create});
+  CHECK(kinds_of(steps_to_add({}, {{{"h1", 2222}, "/a"}, {{"h1", 2223}, "/b"}})) == Kinds{Create, SetTrash});
   CHECK(kinds_of(steps_to_add(cluster_of(2, 1), {{{"h2", 2223}, "/b"}})) == Kinds{AddDataserver});
   ClusterView view = cluster_of(3, 1);
   view.dataservers.pop_back();
@@ -52,6 +52,15 @@ TEST_CASE("the third host makes three metaservers and three copies", "[mend]") {
     CHECK(kinds_of(steps_to_add(view, disks)) == Kinds{AddDataserver});
   }
   CHECK(steps_to_add(cluster_of(5, 3), disks).empty());
+}
+
+TEST_CASE("only a new filesystem gets a trash on one host", "[mend]") {
+  ClusterView view = cluster_of(1, 1);
+  const std::vector<HostDisk> disks{{{"h1", 2222}, "/a"}};
+  CHECK(kinds_of(steps_to_add(view, disks, true)) == Kinds{SetTrash});
+  CHECK(steps_to_add(view, disks, false).empty());
+  view.has_trash = true;
+  CHECK(steps_to_add(view, disks, true).empty());
 }
 
 TEST_CASE("a host's metaserver moves to a spare", "[mend]") {
