@@ -92,10 +92,26 @@ std::string describe_finish(const rpc::Struct& done) {
   return lines;
 }
 
+/// The metaserver answers after 20 s at the latest. It is asked again until all old clients are fenced.
+Task<Result<rpc::Struct>> finish_and_wait(Servers* servers, bool is_forced) {
+  const std::vector<rpc::Value> parameters(1, rpc::Value(is_forced));
+  MENDFS_CO_TRY(rpc::Struct done, members_of(co_await servers->change("upgrade.finish", parameters)));
+  while (done.contains("is_fenced") && !flag(done, "is_fenced")) {
+    const Result<rpc::Struct> again = members_of(co_await servers->change("upgrade.finish", parameters));
+    if (!again.ok())
+      co_return Error(ErrorCode::Refused,
+                      fmt::format("the filesystem is at level {}, but old mounts may not be shut out yet ({}): type "
+                                  "this again",
+                                  number(done, "level"), again.error().message));
+    if (!flag(*again, "is_fenced")) continue;
+    std::swap(done["shut_out"], done["not_fenced"]);
+    done["is_fenced"] = true;
+  }
+  co_return done;
+}
+
 Task<Outcome> finish_upgrade(Servers* servers, UpgradeWish wish) {
-  std::vector<rpc::Value> parameters;
-  parameters.emplace_back(wish.is_forced);
-  const Result<rpc::Struct> done = members_of(co_await servers->change("upgrade.finish", std::move(parameters)));
+  const Result<rpc::Struct> done = co_await finish_and_wait(servers, wish.is_forced);
   Outcome outcome;
   if (done.ok()) {
     outcome.output = wish.as_json ? print(to_json(*done)) : describe_finish(*done);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -33,6 +34,13 @@ const char* kind_of_client(const std::string& name) {
   return name.find(":gateway on ") != std::string::npos ? "gateway" : "client";
 }
 
+std::set<std::string> old_clients(const std::vector<Participant>& participants, Level level) {
+  std::set<std::string> names;
+  for (const Participant& one : participants)
+    if (!one.is_server() && one.release.newest < level) names.insert(one.name);
+  return names;
+}
+
 rpc::Struct describe_participant(const Participant& one) {
   return {{"kind", one.kind},
           {"name", rpc::text_or_bytes(one.name)},
@@ -54,8 +62,9 @@ void UpgradeMethods::add_to(rpc::MethodTable& methods) {
   methods.add({.name = "upgrade.finish",
                .signature = "S:,S:b",
                .help = "upgrade.finish([force]): raises the level once all programs know the next one. There is no way "
-                       "back. With force, older mounts and gateways are shut out. Example: upgrade.finish() -> "
-                       "{'level_before': 17, 'level': 18, 'shut_out': []}",
+                       "back. With force, older mounts and gateways are shut out. After 20 s it answers "
+                       "anyway, and names them as not_fenced: call again until is_fenced. Example: upgrade.finish() -> "
+                       "{'level_before': 17, 'level': 18, 'shut_out': [], 'not_fenced': [], 'is_fenced': True}",
                .handler = [this](std::vector<rpc::Value> parameters) { return finish(std::move(parameters)); }});
 }
 
@@ -183,20 +192,24 @@ Task<Result<rpc::Value>> UpgradeMethods::finish(std::vector<rpc::Value> paramete
     heartbeats_.call_all_now();
     co_await until_dataservers_answer(loop_.now());
   }
-  const auto is_old = [next](const Participant& one) { return !one.is_server() && one.release.newest < next; };
-  rpc::Array shut_out;
-  for (const Participant& one : state.participants)
-    if (is_old(one)) shut_out.emplace_back(rpc::text_or_bytes(one.name));
-  // They get no new lease. Until the last one is over, they rely on their locks and caches.
-  for (const Time end = loop_.now() + 2 * timing::kSessionLease; loop_.now() < end;) {
-    MENDFS_CO_TRY(const std::vector<Participant> left, clients());
-    if (std::ranges::none_of(left, is_old)) break;
-    co_await sleep_for(loop_, timing::kSessionLookEvery);
+  std::set<std::string> old = old_clients(state.participants, next);
+  // They get no new lease. Until the last one is over they rely on their locks and caches, and until its fence holds
+  // they can write.
+  bool is_fenced = false;
+  for (const Time end = loop_.now() + 2 * timing::kSessionLease; !is_fenced && loop_.now() < end;) {
+    MENDFS_CO_TRY(const std::vector<Participant> open, clients());
+    const std::set<std::string> left = old_clients(open, next);
+    old.insert(left.begin(), left.end());
+    MENDFS_CO_TRY(const std::vector<protocol::Fence> fences, submitter_.checked(member_.names().fences_above(0)));
+    is_fenced = left.empty() && (fences.empty() || map_.fence_enforced(fences.back().number));
+    if (!is_fenced) co_await sleep_for(loop_, timing::kSessionLookEvery);
   }
-  rpc::Struct out;
+  rpc::Array names;
+  for (const std::string& name : old) names.emplace_back(rpc::text_or_bytes(name));
+  rpc::Struct out{{"shut_out", rpc::Array()}, {"not_fenced", rpc::Array()}, {"is_fenced", is_fenced}};
   out["level_before"] = std::uint32_t{state.level};
   out["level"] = std::uint32_t{next};
-  out["shut_out"] = std::move(shut_out);
+  out[is_fenced ? "shut_out" : "not_fenced"] = std::move(names);
   co_return rpc::Value(std::move(out));
 }
 

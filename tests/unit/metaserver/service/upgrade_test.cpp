@@ -40,4 +40,43 @@ TEST_CASE("a new filesystem gets the newest level that its leader and its datase
   }
 }
 
+Task<void> finish_by_force(Cluster* cluster, std::optional<rpc::Struct>* answer) {
+  std::vector<rpc::Value> parameters(1, rpc::Value(true));
+  const Result<rpc::Value> done =
+      co_await rpc::call(cluster->world().process("client").env().network, Cluster::meta_address(), "upgrade.finish",
+                         std::move(parameters), cluster->world().now() + 60s);
+  *answer = done.ok() ? *done->get<rpc::Struct>() : rpc::Struct();
+}
+
+TEST_CASE("a forced finish names an old mount as shut out only when its fence holds", "[upgrade]") {
+  Cluster cluster(2);
+  REQUIRE(make_filesystem(cluster, {last_release(), last_release()}, last_release()).ok());
+  for (std::size_t i = 0; i < 2; ++i) cluster.store(i)->identity.release = own_release();
+  std::optional<rpc::Struct> answer;
+  Scope scope;
+  const auto await_answer = [&] {
+    REQUIRE(cluster.world().run_until([&] { return answer.has_value(); }, 60s));
+    return std::exchange(answer, std::nullopt).value_or(rpc::Struct());
+  };
+  scope.spawn(finish_by_force(&cluster, &answer));
+  cluster.world().run_for(5s);
+  SECTION("a dataserver does not hear of it") {
+    cluster.kill_node(1);
+    CHECK(rpc::list(await_answer(), "shut_out") == rpc::Array{"h:1:/mnt"});
+    CHECK(cluster.server().fence_enforced(1));
+  }
+  SECTION("the metaserver stands still, and so the lease is longer") {
+    cluster.meta().loop().set_paused(true);
+    cluster.world().run_for(12s);
+    cluster.meta().loop().set_paused(false);
+    const rpc::Struct early = await_answer();
+    CHECK(rpc::list(early, "shut_out").empty());
+    CHECK(rpc::list(early, "not_fenced") == rpc::Array{"h:1:/mnt"});
+    CHECK_FALSE(rpc::flag(early, "is_fenced"));
+    scope.spawn(finish_by_force(&cluster, &answer));
+    CHECK(rpc::flag(await_answer(), "is_fenced"));
+    CHECK(cluster.node(0).fences.size() == 1);
+  }
+}
+
 }  // namespace mendfs::metaserver::upgrade_test
