@@ -61,7 +61,8 @@ class Installed:
         host.run(["sh", "-c", INSTALL, BIN, PACKAGING])
         self.switch_on()
 
-    def switch_on(self):
+    def switch_on(self, first="true"):
+        """`first` is typed before the servers start."""
         self._first_process = subprocess.Popen(
             [*self._enter_without_processes, "unshare", "--pid", "--fork", "--kill-child", "sh", "-c",
              "mount -t proc proc /proc && echo ready && exec sleep infinity"],
@@ -70,7 +71,7 @@ class Installed:
         self.host.enter = [*self._enter_without_processes[:-1],
                            f"--pid=/proc/{self._first_process.pid}/ns/pid_for_children", "--"]
         self.host.plug_in()
-        for command in self._at_boot:
+        for command in [first, *self._at_boot]:
             self.type(command)
 
     def switch_off(self):

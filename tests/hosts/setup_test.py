@@ -107,7 +107,7 @@ class Setup(InstalledScenario):
         self.refused(h2, f"mend join {revoked}", "was revoked")
 
         h2.type("touch /media/c/superblock.1; echo 10.77.0.2 private >> /etc/hosts")
-        self.refused(h2, f"mend join {token} /media/c", "has the store of another dataserver")
+        self.refused(h2, f"mend join {token} /media/c", "has the store of another dataserver.*Keep that store")
         self.refused(h2, f"mend join {token} {DISKS} --address private", "cannot call this host at private:2222")
         self.refused(h2, f"mend join {token} {DISKS} --address h1", "a host called h1 is a member already")
         before = h2.settings()
@@ -127,6 +127,40 @@ class Setup(InstalledScenario):
         eventually(lambda: ":1389 " in cl.type("cat /proc/net/tcp"), "the gateway listens on port 5001")
         self.refused(cl, f"mend join {token}", "in use: a gateway of mendfs runs")
         self.refused(h2, "mend host remove h9", "no host of this filesystem is called h9: name one of h1, h2")
+
+    def lose_metadata(self, machine):
+        machine.switch_off()
+        machine.switch_on(first="rm -r /var/lib/mendfs/metastore")
+
+    def test_the_first_metaserver_joins_again_with_a_blank_directory(self):
+        h1, h2, h3 = self.machines("h1", "h2", "h3")
+        token = token_in(h1.set_up(f"mend init {DISKS}"))
+        for machine in (h2, h3):
+            machine.set_up(f"mend join {token} /media/a")
+        h3.type(f"mount -t mendfs h1:/ {MNT} && echo kept > {MNT}/file && umount {MNT}")
+        self.lose_metadata(h1)
+        eventually(lambda: "h2:2222" in h1.attempt("mend status").stdout, "h1 tells of the real filesystem")
+        self.until_well(h1)
+        self.assertEqual(self.metaservers(h1), ["h1:1111", "h2:1111", "h3:1111"])
+        self.assertEqual(h1.type(f"mount -t mendfs h1:/ {MNT} && cat {MNT}/file"), "kept\n")
+
+    def test_the_only_metaserver_waits_for_a_restore_with_a_blank_directory(self):
+        [h1] = self.machines("h1")
+        self.assertIn("keep deleted files for 24 hours", h1.set_up(f"mend init {DISKS}"))
+        h1.type(f"mount -t mendfs h1:/ {MNT} && echo kept > {MNT}/file && rm {MNT}/file && umount {MNT}")
+        h1.type("mend checkpoint export /media/c/metadata.export")
+        self.lose_metadata(h1)
+        eventually(lambda: "Restore on a new disk" in h1.attempt("mend status").stderr, "the restore is named")
+        self.assertEqual(h1.attempt("mend status").returncode, 2)
+
+        h1.switch_off()
+        h1.switch_on(first="cd /var/lib/mendfs/metastore; mkdir -p checkpoints; cp /media/c/metadata.export checkpoints; "
+                           "echo metadata.export > restore; chown -R mendfs: .")
+        self.until_well(h1)
+        h1.type(f"mount -t mendfs h1:/ {MNT} && mend trash restore {MNT}/file")
+        self.assertEqual(h1.type(f"cat {MNT}/file"), "kept\n")
+        h1.type(f"mend set --trash off / && mend init {DISKS}")
+        self.assertEqual(int(json.loads(h1.type("mend du --json /"))["trash_seconds"]), 0)
 
     def test_a_dead_host_is_removed(self):
         h1, h2, h3 = self.machines("h1", "h2", "h3")

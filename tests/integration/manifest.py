@@ -13,12 +13,14 @@ def content_of(size, seed=0):
     return b"".join(b"%6d%9d\n" % (seed, line) for line in range(size // 16 + 1))[:size]
 
 
-def manifest_of(root):
+def manifest_of(root, without=None):
     """Path -> what lstat(2), readlink(2), getxattr(2) and read(2) tell. Times of access only where looking here does not
-    change them: those of a mount with noatime, and not of directories and symlinks."""
+    change them: those of a mount with noatime, and not of directories and symlinks. `without`: a folder of the root."""
     root = os.fsencode(root)
     paths = [root]
     for directory, directories, files in os.walk(root):
+        if without and directory == root:
+            directories[:] = [name for name in directories if name != os.fsencode(without)]
         paths += [os.path.join(directory, name) for name in directories + files]
     paths.sort()
     seen = {path: os.lstat(path) for path in paths}

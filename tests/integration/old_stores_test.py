@@ -9,7 +9,8 @@ import tarfile
 
 import cluster
 from cluster import BIN, Scenario, eventually
-from manifest import content_of, manifest_of
+from everything import Histories, plain_manifest_of
+from manifest import content_of
 
 KEPT = pathlib.Path(__file__).resolve().parents[1] / "compat"
 
@@ -61,8 +62,23 @@ class OldStores(Scenario):
         mnt = self.start(system)
         self.await_sizes(system)
         self.assertFalse((system.metaserver.store / "restore").exists())
-        self.assertEqual(differences(kept["files"], manifest_of(mnt)), {})
+        self.assert_as_kept(kept, system)
         self.change(mnt)
+
+    def test_the_restore_of_a_fresh_checkpoint_changes_nothing_at_level_17(self):
+        kept, system = self.unpack(KEPT / "a4535cc5.tar.xz", "stopped")
+        self.start(system)
+        self.await_sizes(system)
+        self.all_up(system)
+        system.mounts[0].unmount()
+        name = system.metaserver.rpc.checkpoint.create()
+        system.metaserver.kill()
+        (system.metaserver.store / "restore").write_text(name + "\n")
+        self.start(system)
+        self.assertFalse((system.metaserver.store / "restore").exists())
+        self.assertEqual(int(system.metaserver.rpc.upgrade.status()["level"]), 17)
+        self.assert_as_kept(kept, system)
+        self.use_histories(kept, system)
 
     def unpack(self, archive, ending):
         kept = json.loads(archive.with_name(archive.name.removesuffix(".tar.xz") + ".json").read_text())
@@ -73,6 +89,19 @@ class OldStores(Scenario):
             (system.directory / ending / server.store.name).rename(server.store)
         return kept, system
 
+    def assert_as_kept(self, kept, system, how=None):
+        self.assertEqual(differences(kept["files"], plain_manifest_of(system.mnt)), {}, how)
+        if "histories" in kept:
+            self.assertEqual(Histories(system, system.mnt).changed_since(kept["histories"]), {}, how)
+
+    def use_histories(self, kept, system):
+        histories = Histories(system, system.mnt)
+        self.assertEqual(histories.use(), [])
+        changed = histories.changed_since(kept["histories"])
+        self.assertLessEqual({"trash", "versions", "clones written/b", "snapshots/.snap/s/a"}, changed.keys())
+        self.assertEqual({key.partition("/")[0].partition(":")[0] for key in changed},
+                         {"trash", "versions", "version kept", "clones written", "snapshots"})
+
     def await_sizes(self, system):
         eventually(lambda: len(system.status()["sessions"]) == 1 and not int(system.status()["sizes_pending"]),
                    "the mounts of then are fenced, and the sizes of what they wrote are recovered", 120)
@@ -81,14 +110,16 @@ class OldStores(Scenario):
         kept, system = self.unpack(archive, ending)
         mnt = self.start(system)
         self.await_sizes(system)
-        self.assertEqual(differences(kept["files"], manifest_of(mnt)), {})
+        self.assert_as_kept(kept, system)
         self.scrub(system)
         self.empty_one(system)
-        self.assertEqual(differences(kept["files"], manifest_of(mnt)), {}, "read from the server that was emptied")
+        self.assert_as_kept(kept, system, "read from the server that was emptied")
         system.dataserver(0).start()
 
         self.change(mnt)
-        changed = manifest_of(mnt)
+        if "histories" in kept:
+            self.use_histories(kept, system)
+        changed = plain_manifest_of(mnt)
         eventually(lambda: sums_by_du(mnt) == sums_by_walk(mnt), "the sums are those of a walk")
         self.assertEqual(differences(kept["files"], changed).keys(), {
             ".", "new", "large", "directory/hard link", "513 bytes", "punched", "overwritten", "many", "many/5", "late",
@@ -96,7 +127,7 @@ class OldStores(Scenario):
         system.mounts[0].unmount()
         for server in system.servers:
             self.assertEqual(server.terminate(), 0, server.name)
-        self.assertEqual(differences(changed, manifest_of(self.start(system))), {})
+        self.assertEqual(differences(changed, plain_manifest_of(self.start(system))), {})
         system.close()
 
     def cluster_at(self, ports):
@@ -108,7 +139,7 @@ class OldStores(Scenario):
     def start(self, system):
         system.restart_servers()
         system.mounts.clear()
-        return system.mount(options=["noatime"]).path
+        return system.mount(options=["noatime", "timeout=60"]).path
 
     def all_up(self, system):
         eventually(lambda: all(slot["state"] == "up" for slot in system.status()["slots"]), "all dataservers are up")

@@ -151,6 +151,23 @@ class Metadata(WithPage):
         (self.mnt / "new").write_bytes(b"new")
         self.assertEqual((self.system.mounts[1].path / "new").read_bytes(), b"new")
 
+    def test_a_mount_goes_on_after_a_restore_although_there_were_elections_since_the_export(self):
+        self.begin(metaservers=3)
+        [back_up], [restore] = (blocks_by_heading()[name] for name in ("Back up the metadata", "Restore on a new disk"))
+        self.type(back_up)
+        for _ in range(4):
+            other = next(server for server in self.system.metaservers if server is not self.system.leader())
+            eventually(lambda: self.mend("meta", "transfer", other.port).returncode == 0, "another one leads")
+            os.utime(self.mnt / "lab")  # the mount hears of the epoch, and no file is made in it
+        for server in self.system.metaservers:
+            server.kill()
+        new = self.new_metaserver()
+        self.type(restore)
+        new.start()
+        user = self.user(self.system, f"os.mkdir({str(self.mnt / 'after')!r})")
+        self.assertEqual(user.wait(), 0)
+        self.assertEqual((self.mnt / "lab" / "paper.tex").read_bytes(), b"paper" * 1000)
+
     def test_an_export_is_of_the_moment_at_which_it_began(self):
         self.begin()
         meta = self.system.metaserver.rpc

@@ -1,4 +1,7 @@
-"""This release and the next one (tests/next), host by host, while files are written and checked."""
+"""This release and the next one (tests/next), host by host, while files are written and checked.
+
+scripts/upgrade-check runs the first test with the last release and this one.
+"""
 
 import errno
 import json
@@ -9,6 +12,8 @@ import subprocess
 import cluster
 from checked_load import CheckedLoad
 from cluster import BIN, Scenario, eventually
+from everything import Histories, change_plain, fill_plain
+from manifest import manifest_of
 from processes import DEADLINE, Mount, Server
 
 # With the programs of the last release, these are the new ones.
@@ -55,10 +60,30 @@ class Upgrade(Scenario):
 
     def mount(self, name, release):
         path = self.system.directory / name
-        mount = Mount(name, [*self.system.mount_command(path), "-f"], path.with_suffix(".log"), path.parent, path)
+        command = [*self.system.mount_command(path, ["noatime"]), "-f"]
+        mount = Mount(name, command, path.with_suffix(".log"), path.parent, path)
         install(mount, release)
         self.system.mounts.append(mount)
         return mount
+
+    def fill(self, mnt):
+        (mnt / "plain").mkdir()
+        fill_plain(mnt / "plain")
+        change_plain(mnt / "plain")
+        Histories(self.system, mnt, OLD).fill()
+
+    def look(self, release):
+        """At all that fill() has made. A new mount has none of it in its caches."""
+        mount = self.mount(f"look{len(self.system.mounts)}", release)
+        mount.start()
+        seen = manifest_of(mount.path / "plain") | Histories(self.system, mount.path, release).look()
+        mount.unmount()
+        return seen
+
+    def assert_as_filled(self, release):
+        now = self.look(release)
+        self.assertEqual({key: (self.filled.get(key), now.get(key)) for key in self.filled.keys() | now.keys()
+                          if self.filled.get(key) != now.get(key)}, {})
 
     def load_in(self, folder):
         folder.mkdir()
@@ -90,7 +115,9 @@ class Upgrade(Scenario):
         system.restart_servers()
         old_mount = self.mount("old", OLD)
         old_mount.start()
-        self.done("set", "--copies", "3", "--write-min", "2", "/")
+        self.done("set", "--copies", "3", "--write-min", "2", "/", release=OLD)
+        self.fill(old_mount.path)
+        self.filled = self.look(OLD)
         self.until_safe()
         level = self.state()["level"]
         self.assertIn("No upgrade is under way", self.done("upgrade", "status", release=OLD))
@@ -105,6 +132,7 @@ class Upgrade(Scenario):
                 self.restart(host, release)
                 for load in loads:
                     load.go_on(10)
+            self.assert_as_filled(release)
 
         bring_hosts_to(NEW, hosts[:1])
         self.assertIn("the next host may be restarted", eventually(lambda: self.mend("status").stdout.partition(
@@ -141,7 +169,8 @@ class Upgrade(Scenario):
         self.assert_errno(errno.EIO, os.mkdir, old_mount.path / "too-late")
         self.assertIn("install the newer version", old_mount.log.read_text())
         loads[0].go_on(10)
-        self.assertEqual([server.name for server in system.servers if not self.stores_level(server, level + 1)], [])
+        if OLD == BIN:  # only the next release of the tests marks all that it stores
+            self.assertEqual([server.name for server in system.servers if not self.stores_level(server, level + 1)], [])
         self.done("du", new_mount.path / "of-old")
         self.done("du", "/of-old")
 
@@ -156,6 +185,10 @@ class Upgrade(Scenario):
             server.start(wait=False)
         self.until_safe()
         self.assert_unharmed(loads[0])
+        self.assert_as_filled(NEW)
+        self.assertEqual(Histories(system, new_mount.path, NEW).use(), [])
+        self.done("scrub", "--wait")
+        self.done("damaged")
 
     def mount_command(self, name, release=OLD):
         mount = self.mount(name, release)

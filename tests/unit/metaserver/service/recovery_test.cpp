@@ -46,15 +46,17 @@ TEST_CASE("checkpoints bound the log, and no request waits for one", "[recovery]
 TEST_CASE("a metaserver that has no space for a checkpoint goes on, and loses nothing", "[recovery]") {
   const auto cluster = small_cluster(1);
   REQUIRE(cluster);
+  cluster->live(kSessionA, 1s);  // a new filesystem is saved at once
   cluster->meta().kv().set_full(true);
-  for (std::uint64_t i = 1; i <= 200; ++i) REQUIRE(cluster->make(kSessionA, i, std::to_string(i)).ok());
+  for (std::uint64_t i = 1; i <= 500; ++i) REQUIRE(cluster->make(kSessionA, i, std::to_string(i)).ok());
   const std::size_t without_space = segment_count(*cluster);
   cluster->meta().kv().set_full(false);
-  for (std::uint64_t i = 201; i <= 300; ++i) REQUIRE(cluster->make(kSessionA, i, std::to_string(i)).ok());
+  for (std::uint64_t i = 501; i <= 600; ++i) REQUIRE(cluster->make(kSessionA, i, std::to_string(i)).ok());
+  cluster->live(kSessionA, 1s);
   CHECK(segment_count(*cluster) < without_space);
   cluster->kill_server();
   REQUIRE(cluster->start_server().ok());
-  for (std::uint64_t i = 1; i <= 300; ++i) REQUIRE(cluster->lookup(kSessionA, std::to_string(i)).ok());
+  for (std::uint64_t i = 1; i <= 600; ++i) REQUIRE(cluster->lookup(kSessionA, std::to_string(i)).ok());
 }
 
 TEST_CASE("kills lose nothing and power cuts leave a prefix, at any moment", "[recovery]") {
