@@ -84,6 +84,19 @@ std::string describe_retention(const protocol::FolderReply& reply, bool is_set) 
   return is_set ? "trash: off. What is in it stays until its time is over, or until mend trash empty.\n" : "";
 }
 
+/// Empty if the trash has the space to keep what it promises.
+Task<std::string> warn_of_crowded_trash(Servers* servers) {
+  const Result<rpc::Value> answer = co_await servers->ask("ring.status");
+  const rpc::Struct* status = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
+  if (status == nullptr) co_return std::string("it is not known whether the trash has space: see mend status");
+  const rpc::Struct& trash = part_of(*status, "trash");
+  if (!trash.contains("gives_way_to")) co_return std::string();
+  co_return fmt::format(
+      "dataserver {} has less than 20 % free, so the trash reaches back less far: all but small files leave it early, "
+      "some within seconds. Make space, or add a dataserver",
+      number(trash, "gives_way_to"));
+}
+
 /// Refuses what the metaserver would, before anything is changed.
 Task<Result<void>> check_quota_and_trash(Servers* servers, SetOptions options) {
   const protocol::FolderSettings& wanted = options.settings;
@@ -117,8 +130,11 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   if (!limits.ok())
     co_return complain({limits.code(), limits.error().message + (migrates ? "; only how files are kept was set" : "")});
   const std::optional<protocol::FolderReply>& folder = *limits;
+  std::string trash_warning;
+  if (folder && folder->trash != 0) trash_warning = co_await warn_of_crowded_trash(servers);
   if (options.as_json) {
     rpc::Struct all = *kept;
+    if (!trash_warning.empty()) all["trash_warning"] = trash_warning;
     if (folder) all.merge(members_of_settings(*folder));
     co_return Outcome{kExitDone, print(to_json(std::move(all))), ""};
   }
@@ -126,6 +142,7 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
       fmt::format("{}: copies {}, write-min {}, block size {}: {}\n", options.path, number(*kept, "copies"),
                   number(*kept, "write_min"), size_text(number(*kept, "block_size")), text(*kept, "survives"));
   if (folder) lines += describe_settings(*folder) + describe_retention(*folder, options.settings.trash.has_value());
+  if (!trash_warning.empty()) lines += "warning: " + trash_warning + "\n";
   if (options.settings.quota_bytes == 0U) lines += "quota: off for bytes\n";
   if (options.settings.quota_files == 0U) lines += "quota: off for files and folders\n";
   const std::uint64_t following = number(*kept, "following");
@@ -155,7 +172,8 @@ void add_set(CLI::App& group, Choice& choice) {
   cli::add_redundancy(app, options->wanted);
   protocol::FolderSettings& settings = options->settings;
   add_setting(app, "--trash", settings.trash, &parse_retention,
-              "Keep deleted and replaced files for so long, as in 24h or 7d; off; or inherit: as the folder above")
+              "Keep deleted and replaced files for so long, as in 24h or 7d, while the disks have 20 % free; off; or "
+              "inherit: as the folder above")
       ->type_name("TIME");
   add_setting(app, "--quota", settings.quota_bytes, &parse_quota,
               "All files below have at most this size together, as in 100G. 0 or off: no quota")

@@ -167,7 +167,8 @@ Result<Struct> AdminMethods::describe_ring() {
     MENDFS_TRY(const FolderRecord root, submitter_.checked(names_.folder(kRootInode)));
     out["sums"] = Struct{{"bytes", root.sums.bytes()}, {"files", root.sums.files}, {"folders", root.sums.directories}};
   }
-  MENDFS_TRY(out["trash"], submitter_.checked(describe_trash(names_)));
+  MENDFS_TRY(const TrashReach reach, submitter_.checked(trash_reach(names_, map_, loop_.wall_now())));
+  MENDFS_TRY(out["trash"], submitter_.checked(describe_trash(names_, reach)));
   out["sizes_pending"] = std::uint64_t{sizes.size()};
   out["cuts_pending"] = std::uint64_t{cuts_.pending_count()};
   out["epoch"] = incarnation_.epoch;

@@ -159,7 +159,7 @@ Result<std::vector<protocol::TrashEntry>> FolderMethods::versions_of(Subject& su
   const std::optional<protocol::Attributes>& found = subject.found();
   if (found && S_ISDIR(found->mode))
     return Error{ErrorCode::IsDirectory, "a folder has no versions: mend trash list shows what was in it"};
-  MENDFS_TRY(const std::vector<Trashed> trashed, trashed_versions(subject));
+  MENDFS_TRY(const std::vector<Trashed> trashed, trashed_versions_and_backups(subject));
   MENDFS_TRY(std::vector<protocol::TrashEntry> in_snapshots, snapshot_versions(subject, top, WhichVersions::Different));
   std::ranges::sort(in_snapshots, std::greater(), &protocol::TrashEntry::id);
   // Each kind keeps its order, even if the clock was set back.

@@ -11,6 +11,7 @@
 #include "metaserver/health/file_loss.h"
 #include "metaserver/health/hosts.h"
 #include "metaserver/placement/drain_plan.h"
+#include "metaserver/undo/trash_status.h"
 #include "rpc/arguments.h"
 #include "rpc/members.h"
 
@@ -162,6 +163,9 @@ Result<Health> HealthMethods::gather() {
   }
   if (!ring) return found;
   found.space_missing = drain_space_missing(*ring);
+  MENDFS_TRY(const TrashReach trash, submitter_.checked(trash_reach(names_, map_, env_.loop.wall_now())));
+  found.is_trash_short = trash.is_short();
+  found.crowded = trash.crowded;
   const RingWatch& watch = *map_.watch();
   const std::vector<std::string> hosts = host_names(*ring);
   for (Slot slot = 0; slot < ring->slots.size(); ++slot)

@@ -63,6 +63,8 @@ std::string write_metrics(const rpc::Struct& status, const CallTable& calls) {
               static_cast<double>(rpc::number(*trash, "entries")));
     text.tell(prefix + "trash_bytes", "gauge", "The sizes of the files that only the trash has.",
               static_cast<double>(rpc::number(*trash, "bytes")));
+    text.tell(prefix + "trash_is_short", "gauge", "Whether the trash reaches back less far than was set.",
+              rpc::flag(*trash, "is_short"));
   }
   text.tell(prefix + "sessions", "gauge", "Mounts and gateways.",
             static_cast<double>(rpc::list(status, "sessions").size()));

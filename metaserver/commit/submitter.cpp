@@ -29,8 +29,8 @@ bool is_of_files_or_sessions(const Command& command) {
          is_one_of<AcknowledgeCuts, DeleteInode, ForgetInode, RecoverSize, OpenSession, CloseSession, EndLocks,
                    UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing,
                    CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion, ThawFile,
-                   SettleCopy, TidyLayer, EndMerge, TakeSnapshot, AdvanceSnapshot, SetSchedule, TrashOrphans,
-                   EndCensus>(command.body);
+                   SettleCopy, TidyLayer, EndMerge, TakeSnapshot, AdvanceSnapshot, SetSchedule, TrashOrphans, EndCensus,
+                   LogRunningTime>(command.body);
 }
 
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.

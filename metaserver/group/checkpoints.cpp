@@ -2,6 +2,7 @@
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -16,6 +17,9 @@ namespace {
 /// The answer to whoever asked leaves first.
 constexpr auto kStartAnewAfter = std::chrono::milliseconds(300);
 constexpr std::time_t kDaySeconds = std::time_t{24} * 60 * 60;
+/// The names of the checkpoints as they were made, one in a line. Names are times, and a clock can be wrong.
+constexpr const char* kOrderName = "checkpoint-order";
+constexpr std::size_t kOrderSizeMax = 1U << 20;
 
 std::string name_at(std::time_t time) { return fmt::format("{:%Y%m%d-%H%M%S}", fmt::gmtime(time)); }
 bool is_unfinished(const std::string& name) { return name.find('.') != std::string::npos; }
@@ -100,6 +104,9 @@ Task<Result<std::string>> Checkpoints::make_in_turn(std::string needed) {
   }
   if (!is_daily) MENDFS_CO_TRY_VOID(co_await member_.copy_state(checkpoint_path(name), Sharing::Files));
   env_.log.info("a checkpoint is made name={} daily={}", name, is_daily);
+  const std::string order = fmt::format("{}\n{}\n", fmt::join(all, "\n"), name);
+  const Result<void> noted = co_await replace_file(env_.disk, kOrderName, order);
+  if (!noted.ok()) env_.log.warn("the order of the checkpoints is not noted: {}", noted.error().message);
   MENDFS_CO_TRY_VOID(remove_old({name, needed, daily_checkpoint(env_.disk)}));
   co_return name;
 }
@@ -119,6 +126,10 @@ Result<std::vector<std::string>> Checkpoints::names() {
   if (!entries.ok()) return entries.error();
   for (const DirectoryEntry& entry : *entries)
     if (entry.is_directory && !is_unfinished(entry.name)) names.push_back(entry.name);
+  // Those that it lacks have come since, and keep the order of their names.
+  const Result<std::string> order = read_small_file(env_.disk, kOrderName, kOrderSizeMax);
+  if (order.ok())
+    std::ranges::stable_sort(names, {}, [&](const std::string& name) { return order->find(name + "\n"); });
   return names;
 }
 
@@ -130,7 +141,6 @@ Result<void> Checkpoints::remove_unfinished() {
   return {};
 }
 
-/// The one just made is among the needed, as it may not be the last one: the clock can be set back.
 Result<void> Checkpoints::remove_old(const std::set<std::string>& needed) {
   MENDFS_TRY(const std::vector<std::string> all, names());
   std::size_t left = all.size();

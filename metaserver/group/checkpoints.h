@@ -32,7 +32,7 @@ class Checkpoints {
   /// Requires: the caller has its turn. `needed`: stays, however old it is.
   Task<Result<std::string>> make_in_turn(std::string needed);
   Task<Result<void>> make_daily(std::string name);
-  /// Sorted: the oldest is the first.
+  /// In the order in which they were made.
   Result<std::vector<std::string>> names();
   Result<void> remove_unfinished();
   Result<void> remove_old(const std::set<std::string>& needed);

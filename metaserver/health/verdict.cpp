@@ -41,6 +41,7 @@ class Judge {
     for (const Health::Dataserver& server : health_.dataservers) judge_writes(server);
     judge_drains();
     judge_copies();
+    judge_trash();
     for (Finding& finding : judge_hosts(health_)) found_.push_back(std::move(finding));
     if (!health_.unchecked.empty())
       add(Busy, "files", "Not all files have been checked",
@@ -199,6 +200,16 @@ class Judge {
         fmt::format("The other disks have filled since it began, and {} MiB are missing. Delete files, add a "
                     "dataserver, or end it with `mend server drain NUMBER --stop`.",
                     health_.space_missing >> 20));
+  }
+
+  void judge_trash() {
+    if (!health_.is_trash_short) return;
+    add(Note, "files", "The trash reaches back less far than was set",
+        health_.crowded ? fmt::format("Dataserver {} has less than 20 % free, so all but small files leave it early, "
+                                      "some within seconds. Make space, or add a dataserver.",
+                                      *health_.crowded)
+                        : "It had too little room, so files have left it early: `mend events` says when. Add a "
+                          "dataserver, or set a shorter time.");
   }
 
   void judge_copies() {

@@ -51,6 +51,8 @@ struct Health {
   std::string read_only;                    // why; empty: it is not
   std::optional<std::uint64_t> free_bytes;  // of the leader's disk
   std::uint64_t space_missing = 0;          // for what the dataservers that are being emptied hold
+  bool is_trash_short = false;              // these two as in TrashReach
+  std::optional<Slot> crowded;
   std::uint64_t unreadable_files = 0;
   std::uint64_t unreadable_in_trash = 0;  // not among these
   std::string unchecked;                  // why there may be more of them; empty: all were counted

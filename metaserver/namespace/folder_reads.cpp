@@ -77,26 +77,28 @@ Result<EarlyExpiries> Namespace::early_expiries() {
 
 Result<std::optional<TrashRecord>> Namespace::trash_entry(std::uint64_t id) { return find_trash(state_, id); }
 
-Result<std::vector<TrashRecord>> Namespace::trash_after(std::uint64_t id, std::size_t count_max) {
+Result<std::vector<TrashRecord>> Namespace::trash_after(std::uint64_t id, std::size_t count_max, std::uint64_t last) {
   MENDFS_TRY(const TrashTotals totals, trash_totals());
   std::vector<TrashRecord> entries;
-  if (totals.count == 0 || id >= totals.last_id) return entries;
+  last = std::min(last, totals.last_id);
+  if (totals.count == 0 || id >= last || last < totals.first_id) return entries;
   const std::string begin = keys::trash(std::max(id + 1, totals.first_id));
-  MENDFS_TRY(auto found, trash_records_in<TrashRecord>(state_, begin, keys::trash(totals.last_id + 1), count_max));
+  MENDFS_TRY(auto found, trash_records_in<TrashRecord>(state_, begin, keys::trash(last + 1), count_max));
   entries.reserve(found.size());
   for (auto& [key, entry] : found) entries.push_back(std::move(entry));
   return entries;
 }
 
-Result<std::vector<std::uint64_t>> Namespace::trash_due(WallTime now, std::size_t count_max) {
+Result<std::vector<std::uint64_t>> Namespace::trash_due(WallTime now, std::size_t count_max, const TrashEnd& after) {
   MENDFS_TRY(const TrashTotals totals, trash_totals());
   std::vector<std::uint64_t> ids;
   if (totals.count == 0 || now < totals.first_end || now < totals.held_until) return ids;
-  MENDFS_TRY_VOID(state_.scan(keys::trash_end(totals.first_end, 0), keys::trash_end(now, UINT64_MAX),
-                              [&](std::string_view key, std::string_view) {
-                                ids.push_back(keys::big_endian_at(key, keys::kTrashEndIdOffset));
-                                return ids.size() < count_max;
-                              }));
+  if (now < after.until) return ids;
+  const std::string begin = std::max(keys::trash_end(totals.first_end, 0), keys::trash_end(after.until, after.id + 1));
+  MENDFS_TRY_VOID(state_.scan(begin, keys::trash_end(now, UINT64_MAX), [&](std::string_view key, std::string_view) {
+    ids.push_back(keys::big_endian_at(key, keys::kTrashEndIdOffset));
+    return ids.size() < count_max;
+  }));
   return ids;
 }
 

@@ -39,6 +39,12 @@ bool changes_servers(const State& state) {
   return false;
 }
 
+void add_changed_trash(const State& state, std::vector<std::uint64_t>& ids) {
+  const State::Changes& changes = state.command_changes();
+  for (auto at = changes.lower_bound(keys::trash(0)); at != changes.end() && at->first[0] == keys::kTrashTag; ++at)
+    ids.push_back(keys::big_endian_at(at->first, 1));
+}
+
 /// All others tell of bytes that are stored already, or take something away, or were checked by the leader.
 Quotas quotas_for(const Command::Body& body) {
   const bool is_asked_for = is_one_of<protocol::MakeRequest, protocol::RenameRequest, protocol::KnownRenameRequest,
@@ -110,6 +116,7 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
       lists_.reset();
       leaving_.reset();
     }
+    if (const auto watcher = trash_watcher_.lock()) add_changed_trash(state_, *watcher);
     outcome.body = std::move(*body);
     outcome.index = index;
     // Who writes a file is nobody's to cache, nor where it counts, nor whether the trash has it.

@@ -91,6 +91,10 @@ struct TrashPlace {
   InodeNumber directory = 0;  // 0 for the files of that name
   bool operator==(const TrashPlace&) const = default;
 };
+struct TrashEnd {
+  WallTime until = 0;
+  std::uint64_t id = 0;
+};
 struct TrashedList {
   TrashPlace place;
   std::string name;
@@ -146,6 +150,10 @@ class Namespace {
   Result<std::uint64_t> epoch();
   /// The start of the metaserver that began this epoch, if this metadata knows it.
   Result<std::optional<Uuid>> start_of(std::uint64_t epoch);
+  /// As far as it is logged.
+  Result<RunningTime> running_time();
+  /// Of all that is made by now.
+  Result<TimeMark> time_mark(Duration ran);
   /// Of the last AcceptLoss; zeros if there was none.
   Result<AcceptedLoss> accepted_loss();
   /// Whether the entry that was logged under this number in this epoch is, or will be, part of the state: if not, a
@@ -205,9 +213,12 @@ class Namespace {
   Result<EarlyExpiries> early_expiries();
   Result<std::optional<TrashRecord>> trash_entry(std::uint64_t id);
   /// The oldest first.
-  Result<std::vector<TrashRecord>> trash_after(std::uint64_t id, std::size_t count_max);
-  /// Entries whose time is over. A directory comes after those in it.
-  Result<std::vector<std::uint64_t>> trash_due(WallTime now, std::size_t count_max);
+  Result<std::vector<TrashRecord>> trash_after(std::uint64_t id, std::size_t count_max,
+                                               std::uint64_t last = UINT64_MAX);
+  /// Entries whose time is over by the wall clock, by their ends. A directory comes after those in it.
+  Result<std::vector<std::uint64_t>> trash_due(WallTime now, std::size_t count_max, const TrashEnd& after = {});
+  /// For as long as `watcher` lives, the ids of the entries that come or go are appended to it.
+  void watch_trash(const std::shared_ptr<std::vector<std::uint64_t>>& watcher) { trash_watcher_ = watcher; }
   /// In the order of their places.
   Result<std::vector<TrashedList>> trashed_from(const TrashPlace& from, std::size_t count_max);
   /// What has had this name, the oldest first.
@@ -306,6 +317,7 @@ class Namespace {
   DirectoryPaths paths_;
   WorkQueues queues_;
   KeptSequences kept_sequences_;
+  std::weak_ptr<std::vector<std::uint64_t>> trash_watcher_;
   // Read when they are asked for, and dropped when they change.
   std::shared_ptr<const HolderTable> lists_;
   std::optional<std::map<Slot, LeavingRecord>> leaving_;

@@ -35,6 +35,22 @@ Result<SeenInode> see_snapshots_directory(State& state, InodeNumber directory) {
   return seen;
 }
 
+/// The directory itself, or the deleted one that was restored as it.
+Result<InodeNumber> origin_in(State& state, SnapshotId id, InodeNumber directory) {
+  MENDFS_TRY(const FolderRecord folder, load_folder(state, directory));
+  if (folder.former.empty()) return directory;
+  MENDFS_TRY(const Cover cover, cover_of_directory(state, directory, id));
+  MENDFS_TRY(const std::vector<SnapshotId> own, snapshots_in(state, cover));
+  if (std::ranges::count(own, id) > 0) return directory;
+  for (const InodeNumber former : folder.former) {
+    MENDFS_TRY(const std::optional<SavedRecord> saved, find_saved(state, keys::inode(former), id));
+    if (!saved) continue;
+    MENDFS_TRY(const std::vector<SnapshotId> ids, snapshots_in(state, saved->cover));
+    if (std::ranges::count(ids, id) > 0) return former;
+  }
+  return directory;
+}
+
 /// Up to `count_max` records whose keys have this tag and a number above `after`, with those numbers.
 template <class Record>
 Result<std::map<std::uint64_t, Record>> numbered_records(State& state, char tag, std::uint64_t after,
@@ -77,7 +93,12 @@ Result<std::vector<SnapshotRecord>> Namespace::snapshots_with(InodeNumber direct
   std::vector<SnapshotRecord> found;
   if (totals.count == 0) return found;
   MENDFS_TRY(const Cover cover, cover_of_directory(state_, directory, totals.newest));
-  MENDFS_TRY(const std::vector<SnapshotId> ids, snapshots_in(state_, cover));
+  MENDFS_TRY(std::vector<SnapshotId> ids, snapshots_in(state_, cover));
+  MENDFS_TRY(const FolderRecord own, load_folder(state_, directory));
+  for (const InodeNumber former : own.former) {
+    MENDFS_TRY(const std::vector<SnapshotId> older, snapshots_with_removed(state_, former));
+    ids.insert(ids.end(), older.begin(), older.end());
+  }
   std::set<std::string> names;
   for (const SnapshotId id : ids) {
     MENDFS_TRY(SnapshotRecord snapshot, load_snapshot(state_, id));
@@ -88,7 +109,8 @@ Result<std::vector<SnapshotRecord>> Namespace::snapshots_with(InodeNumber direct
 
 Result<Attributes> Namespace::directory_in(const SnapshotRecord& snapshot, InodeNumber directory) {
   if (snapshot.state != SnapshotState::Shown) return Error{ErrorCode::NotFound, "the snapshot is still pending"};
-  MENDFS_TRY(const SnapshotView view, SnapshotView::into(state_, snapshot, directory));
+  MENDFS_TRY(const InodeNumber origin, origin_in(state_, snapshot.id, directory));
+  MENDFS_TRY(const SnapshotView view, SnapshotView::into(state_, snapshot, origin));
   MENDFS_TRY(SeenInode seen, view.inode());
   return std::move(seen.record.attributes);
 }

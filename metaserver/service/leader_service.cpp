@@ -20,6 +20,7 @@
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/lost_ranges.h"
 #include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/running_clock.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/restore.h"
 #include "metaserver/migrate/follower.h"
@@ -75,6 +76,7 @@ struct LeaderService::Parts {
         incarnation{.self = options.self, .place = options.place},
         feed(env.loop),
         submitter(env.loop, member, feed, term),
+        clock(env.loop, names, submitter, read_only),
         map(env.loop, names, submitter),
         calls(env, member, incarnation, map),
         stale(env, names, submitter, feed, incarnation, read_only, map),
@@ -93,9 +95,10 @@ struct LeaderService::Parts {
         leadership(env, member, names, submitter, incarnation, read_only, map, calls, stale, heartbeats),
         delegations(env.loop, names, submitter, feed, read_only),
         locks(env.loop, names, submitter, feed, map, delegations),
-        sessions(env, names, submitter, feed, map, calls, heartbeats, space, cuts, locks, options.keep_left_open),
+        sessions(env, names, submitter, feed, map, calls, heartbeats, space, cuts, locks, clock,
+                 options.keep_left_open),
         truncates(env.loop, member, names, submitter, feed, cuts),
-        trash(env, names, submitter, read_only, map, options.plan),
+        trash(env, names, submitter, read_only, clock, map, options.plan),
         census({env, names, submitter, incarnation, read_only, map, calls, options.plan.census}),
         mover(env, names, submitter, incarnation, cuts, sessions),
         follower(env.loop, names, submitter, read_only, map, space, sessions, redundancy, mover),
@@ -104,7 +107,7 @@ struct LeaderService::Parts {
         layers(env, names, submitter, read_only, map, space, sessions, settler, merger),
         clones(env.loop, names, submitter, settler),
         snapshots(env, names, submitter, feed, read_only, map, sessions, delegations, settler),
-        scheduler(env, names, submitter, read_only, snapshots),
+        scheduler(env, names, submitter, read_only, clock, snapshots),
         snapshot_answers(env.loop, names, snapshots, scheduler),
         mounts(names, submitter, heartbeats, lists, creator, space, locks, sessions),
         paths(env.loop, names, submitter),
@@ -143,6 +146,7 @@ struct LeaderService::Parts {
   ReadOnlyMode read_only;
   ChangeFeed feed;
   Submitter submitter;
+  RunningClock clock;
   ClusterMap map;
   SlotCalls calls;
   StaleMetadata stale;
@@ -239,6 +243,7 @@ Task<void> LeaderService::begin() {
     env_.log.info("the metaserver serves address={} epoch={} index={}", options_.self, parts_->incarnation.epoch,
                   member_.applied());
     options_.on_serving();
+    parts_->clock.start();
     parts_->pools.start();
     parts_->trash.start();
     parts_->census.start();

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -22,8 +23,9 @@ class LeftOpen {
   static constexpr auto kKeptFor = std::chrono::hours(24);
 
   struct Files {
-    WallTime since = 0;      // when the session lapsed
-    std::uint64_t size = 0;  // of all of them
+    WallTime since = 0;       // when the session lapsed
+    std::uint64_t fence = 0;  // that it got then
+    std::uint64_t size = 0;   // of all of them
     std::set<InodeNumber> inodes;
   };
 
@@ -43,17 +45,18 @@ class LeftOpen {
                        [&](const auto& entry) { return entry.second.inodes.contains(inode); });
   }
 
-  /// The sessions whose files are kept no longer: those that lapsed before `oldest`, and as many of the next ones that
+  /// The sessions whose files are kept no longer: those whose time is over, and as many of the next ones that
   /// the files of the others use no more than there is free. `free_bytes`: nothing if nobody knows.
-  std::vector<SessionId> to_give_up(WallTime oldest, std::optional<std::uint64_t> free_bytes) const {
-    std::vector<std::pair<WallTime, SessionId>> newest_first;
-    for (const auto& [session, files] : sessions_) newest_first.emplace_back(files.since, session);
+  std::vector<SessionId> to_give_up(const std::function<bool(const Files&)>& is_over,
+                                    std::optional<std::uint64_t> free_bytes) const {
+    std::vector<std::pair<std::uint64_t, SessionId>> newest_first;
+    for (const auto& [session, files] : sessions_) newest_first.emplace_back(files.fence, session);
     std::sort(newest_first.rbegin(), newest_first.rend());
     std::vector<SessionId> given_up;
     std::uint64_t used = 0;
-    for (const auto& [since, session] : newest_first) {
+    for (const auto& [fence, session] : newest_first) {
       used += sessions_.at(session).size;
-      if (since < oldest || (free_bytes && used > *free_bytes)) given_up.push_back(session);
+      if (is_over(sessions_.at(session)) || (free_bytes && used > *free_bytes)) given_up.push_back(session);
     }
     return given_up;
   }

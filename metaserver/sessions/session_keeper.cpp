@@ -31,7 +31,10 @@ Result<void> SessionKeeper::load() {
   MENDFS_TRY(const std::vector<protocol::Fence> fences, submitter_.checked(names_.fences_above(0)));
   if (!fences.empty()) newest_fence_ = fences.back().number;
   MENDFS_TRY(const std::vector<LeftOpenInfo> left_open, submitter_.checked(names_.left_open()));
-  for (const LeftOpenInfo& left : left_open) keep_left_open(left);
+  for (const LeftOpenInfo& left : left_open) {
+    const auto own = std::ranges::find(fences, left.session, &protocol::Fence::session);
+    keep_left_open(left, own == fences.end() ? newest_fence_ : own->number);
+  }
   return {};
 }
 
@@ -115,7 +118,6 @@ Task<void> SessionKeeper::end_lapsed() {
     Command::Body body = FenceSession{.session = session, .left_open = left.inodes};
     const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
     if (!outcome.ok()) co_return;
-    keep_left_open(left);
     if (outcome->code == ErrorCode::Ok) {
       const Result<FenceReply> fence = unpack<FenceReply>(outcome->body);
       if (fence.ok()) newest_fence_ = std::max(newest_fence_, fence->number);
@@ -123,6 +125,7 @@ Task<void> SessionKeeper::end_lapsed() {
       env_.log.warn("a session has lapsed and is fenced session={} fence={} left_open={}", to_string(session),
                     newest_fence_, left.inodes.size());
     }
+    keep_left_open(left, newest_fence_);
     leases_.end(session);
     poll_.end_session(session);
     asked_up_to_.erase(session);
@@ -148,8 +151,9 @@ std::vector<InodeNumber> SessionKeeper::may_have_open(const SessionId& session) 
   return found;
 }
 
-void SessionKeeper::keep_left_open(const LeftOpenInfo& left) {
-  LeftOpen::Files files{.since = left.since, .size = 0, .inodes = {left.inodes.begin(), left.inodes.end()}};
+void SessionKeeper::keep_left_open(const LeftOpenInfo& left, std::uint64_t fence) {
+  LeftOpen::Files files{
+      .since = left.since, .fence = fence, .size = 0, .inodes = {left.inodes.begin(), left.inodes.end()}};
   for (const InodeNumber inode : left.inodes) {
     const Result<protocol::Attributes> attributes = submitter_.checked(names_.attributes(inode));
     if (attributes.ok()) files.size += attributes->size;
@@ -159,12 +163,14 @@ void SessionKeeper::keep_left_open(const LeftOpenInfo& left) {
 
 Task<void> SessionKeeper::give_up_left_open() {
   if (left_open_.empty()) co_return;
-  const auto kept_for = std::chrono::duration_cast<std::chrono::nanoseconds>(left_open_for_).count();
   const Result<std::optional<Space>> space = space_.measure();
   if (!space.ok()) co_return;
   std::optional<std::uint64_t> free_bytes;
   if (*space) free_bytes = (*space)->free;
-  const std::vector<SessionId> sessions = left_open_.to_give_up(env_.loop.wall_now() - kept_for, free_bytes);
+  const auto is_over = [this](const LeftOpen::Files& files) {
+    return clock_.has_passed(left_open_for_, {Series::Fences, files.fence, files.since});
+  };
+  const std::vector<SessionId> sessions = left_open_.to_give_up(is_over, free_bytes);
   for (const SessionId& session : sessions) {
     Command::Body body = FenceSession{.session = session, .left_open = {}};
     const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));

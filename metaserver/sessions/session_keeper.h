@@ -14,6 +14,7 @@
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/slot_calls.h"
 #include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/running_clock.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/space_meter.h"
@@ -29,7 +30,8 @@ class SessionKeeper {
  public:
   /// `keep_left_open`: files without a name are kept so long for a client that has lapsed with them open.
   SessionKeeper(Env& env, Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map, SlotCalls& calls,
-                Heartbeats& heartbeats, SpaceMeter& space, CutTeller& cuts, LockKeeper& locks, Duration keep_left_open)
+                Heartbeats& heartbeats, SpaceMeter& space, CutTeller& cuts, LockKeeper& locks,
+                const RunningClock& clock, Duration keep_left_open)
       : env_(env),
         names_(names),
         submitter_(submitter),
@@ -40,6 +42,7 @@ class SessionKeeper {
         space_(space),
         cuts_(cuts),
         locks_(locks),
+        clock_(clock),
         left_open_for_(keep_left_open) {}
 
   /// Gives every session a full lease, whenever the metaserver before this one has last heard of it.
@@ -72,7 +75,7 @@ class SessionKeeper {
   void notice_standstill();
   Task<void> end_lapsed();
   std::vector<InodeNumber> may_have_open(const SessionId& session);
-  void keep_left_open(const LeftOpenInfo& left);
+  void keep_left_open(const LeftOpenInfo& left, std::uint64_t fence);
   Task<void> give_up_left_open();
   void recover_sizes();
   Task<void> recover_ring(RingNumber number, std::vector<PendingRecovery> pending);
@@ -90,6 +93,7 @@ class SessionKeeper {
   SpaceMeter& space_;
   CutTeller& cuts_;
   LockKeeper& locks_;
+  const RunningClock& clock_;
   Duration left_open_for_;
   Leases leases_;
   OrphanPoll poll_;

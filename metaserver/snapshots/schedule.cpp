@@ -17,6 +17,7 @@ struct Period {
   std::uint32_t count = 0;
   /// 1970 began on a Thursday.
   std::int64_t of(WallTime time) const { return (time / kHourLength + std::int64_t{3} * 24) / (length / kHourLength); }
+  WallTime passed_at(WallTime time) const { return (time % length + 3 * kDayLength) % length; }
 };
 
 std::array<Period, 3> periods_of(const protocol::Schedule& schedule) {
@@ -51,6 +52,16 @@ std::vector<std::size_t> expired_snapshots(const protocol::Schedule& schedule, c
   for (std::size_t i = 0; i + 1 < taken.size(); ++i)
     if (!is_kept[i]) expired.push_back(i);
   return expired;
+}
+
+Duration kept_for(const protocol::Schedule& schedule, const std::vector<WallTime>& taken, std::size_t place) {
+  const WallTime time = taken[place];
+  WallTime longest = 0;
+  for (const Period& period : periods_of(schedule)) {
+    if (place > 0 && period.of(taken[place - 1]) == period.of(time)) continue;
+    longest = std::max(longest, period.count * period.length - period.passed_at(time));
+  }
+  return Duration(longest);
 }
 
 WallTime next_hour(WallTime now) { return now - now % kHourLength + kHourLength; }

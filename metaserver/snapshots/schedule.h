@@ -22,6 +22,10 @@ bool is_snapshot_due(const protocol::Schedule& schedule, const std::vector<WallT
 /// Their places in `taken`.
 std::vector<std::size_t> expired_snapshots(const protocol::Schedule& schedule, const std::vector<WallTime>& taken);
 
+/// For how long the schedule keeps the one at this place, if the clock is right and each period gets its snapshot. It
+/// stays until the filesystem has run for so long. Else a clock that jumps would push snapshots out.
+Duration kept_for(const protocol::Schedule& schedule, const std::vector<WallTime>& taken, std::size_t place);
+
 /// When the next hour begins.
 WallTime next_hour(WallTime now);
 

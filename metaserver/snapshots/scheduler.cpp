@@ -33,6 +33,10 @@ Task<Result<void>> Scheduler::set(SetSchedule command) {
 Task<void> Scheduler::run() {
   while (!submitter_.failure()) {
     const WallTime end = next_hour(env_.loop.wall_now());
+    if (env_.loop.now() >= next_expiry_) {
+      next_expiry_ = Time::max();
+      done_until_ = 0;
+    }
     bool is_done = true;
     if (!read_only_.is_on() && std::exchange(done_until_, end) != end) is_done = co_await follow_all();
     if (!is_done) done_until_ = 0;
@@ -85,8 +89,16 @@ Task<Result<void>> Scheduler::follow(InodeNumber folder) {
   // No snapshot goes for one that cannot be read yet.
   const auto is_pending = [](const SnapshotRecord& snapshot) { return snapshot.state == SnapshotState::Pending; };
   if (std::erase_if(taken, is_pending) > 0) done = Error{ErrorCode::Unavailable, "it waits for a dataserver"};
-  const std::vector<std::size_t> expired = expired_snapshots(schedule, times_of(taken));
-  for (const std::size_t place : expired) MENDFS_CO_TRY_VOID(co_await keeper_.remove(taken[place].id));
+  const std::vector<WallTime> times = times_of(taken);
+  const std::vector<std::size_t> expired = expired_snapshots(schedule, times);
+  for (const std::size_t place : expired) {
+    const Duration left = kept_for(schedule, times, place) - clock_.age(Series::Inodes, taken[place].id);
+    if (left > Duration::zero()) {
+      next_expiry_ = std::min<Time>(next_expiry_, env_.loop.now() + left);
+      continue;
+    }
+    MENDFS_CO_TRY_VOID(co_await keeper_.remove(taken[place].id));
+  }
   co_return done;
 }
 

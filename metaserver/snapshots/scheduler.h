@@ -1,10 +1,11 @@
-// Takes and deletes the snapshots of folders that have a schedule (schedule.h). It is the leader's clock that counts.
-// Loop thread only.
+// Takes and deletes the snapshots of folders that have a schedule (schedule.h). The leader's wall clock says when one
+// is due. One goes only if the running time agrees. Loop thread only.
 #pragma once
 
 #include "env/env.h"
 #include "env/task.h"
 #include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/running_clock.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/snapshots/snapshot_keeper.h"
@@ -13,8 +14,15 @@ namespace mendfs::metaserver {
 
 class Scheduler {
  public:
-  Scheduler(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, SnapshotKeeper& keeper)
-      : env_(env), names_(names), submitter_(submitter), read_only_(read_only), keeper_(keeper), turn_(env.loop) {}
+  Scheduler(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, const RunningClock& clock,
+            SnapshotKeeper& keeper)
+      : env_(env),
+        names_(names),
+        submitter_(submitter),
+        read_only_(read_only),
+        clock_(clock),
+        keeper_(keeper),
+        turn_(env.loop) {}
 
   void start() { scope_.spawn(run()); }
   /// If a snapshot is due then, it is taken before the answer.
@@ -32,10 +40,12 @@ class Scheduler {
   Namespace& names_;
   Submitter& submitter_;
   const ReadOnlyMode& read_only_;
+  const RunningClock& clock_;
   SnapshotKeeper& keeper_;
-  WallTime done_until_ = 0;  // the end of the hour for which all is done
-  Mutex turn_;               // one folder at a time
-  Scope scope_;              // last: its coroutine uses all of the above
+  Time next_expiry_ = Time::max();  // of those that only the running time still keeps
+  WallTime done_until_ = 0;         // the end of the hour for which all is done
+  Mutex turn_;                      // one folder at a time
+  Scope scope_;                     // last: its coroutine uses all of the above
 };
 
 }  // namespace mendfs::metaserver

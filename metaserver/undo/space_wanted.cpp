@@ -13,6 +13,9 @@ constexpr double kPartKeptFree = 0.2;
 constexpr double kFullBelowPart = 0.02;
 /// The dataservers keep so much for each other.
 constexpr double kFullBelowBytes = 16 << 20;
+constexpr double kTooLittlePart = 0.01;
+/// `df` counts the trash as free, so writes do not fail for more than this.
+constexpr double kTooLittleIfFull = 1 << 20;
 
 /// The copies that nobody has been given yet, spread over those who could take them.
 SpaceWanted::Bytes copies_to_come(const RingState& ring, const RingWatch& watch, const DiskUse& use, Time given_up) {
@@ -45,12 +48,18 @@ SpaceWanted::SpaceWanted(const RingState& ring, const RingWatch& watch, Time giv
     if (!view.reachable || !view.last) continue;
     const double free = use.free(slot) + static_cast<double>(view.last->dead_bytes);
     const double lack = use.size(slot) * kPartKeptFree + coming[slot] - free;
-    if (lack > 0) {
-      lacking_[slot] = lack;
-      margins_[slot] = use.size(slot) * kPartKeptFree + coming[slot];
-    }
     if (free < std::max(kFullBelowBytes, use.size(slot) * kFullBelowPart)) full_.insert(slot);
+    if (lack <= 0) continue;
+    lacking_[slot] = lack;
+    margins_[slot] = use.size(slot) * kPartKeptFree + coming[slot];
+    const double little = use.size(slot) * kTooLittlePart;
+    too_little_ =
+        std::min(too_little_, static_cast<std::uint64_t>(is_full(slot) ? std::min(little, kTooLittleIfFull) : little));
   }
+}
+
+bool SpaceWanted::is_any_full() const {
+  return std::ranges::any_of(lacking_, [this](const auto& lack) { return is_full(lack.first); });
 }
 
 void SpaceWanted::expect(Slot slot, double bytes) {

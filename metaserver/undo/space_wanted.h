@@ -26,6 +26,9 @@ class SpaceWanted {
   bool is_full(Slot slot) const { return full_.contains(slot); }
   /// What it is to have free. Requires: it has lacked something.
   double margin(Slot slot) const { return margins_.at(slot); }
+  bool is_any_full() const;
+  /// Files that take no more than this together are too small to help.
+  std::uint64_t too_little() const { return too_little_; }
   /// So much is about to be free.
   void expect(Slot slot, double bytes);
 
@@ -36,6 +39,7 @@ class SpaceWanted {
   Bytes lacking_;
   Bytes margins_;
   std::set<Slot> full_;
+  std::uint64_t too_little_ = UINT64_MAX;
 };
 
 }  // namespace mendfs::metaserver

@@ -223,6 +223,13 @@ Task<Result<void>> TrashEditor::restore_version(Subject& subject, protocol::Tras
       co_return Error{ErrorCode::AccessDenied, "this version belongs to somebody else: copy it from .snap"};
     command.from = version.inode;
     command.name = subject.path().back();
+  } else {
+    MENDFS_CO_TRY(const std::optional<TrashRecord> entry, subject.names().trash_entry(version.id));
+    if (entry && entry->name != subject.path().back()) command.name = subject.path().back();
+    if (!command.name.empty() && subject.names().level() < 18)
+      co_return Error{ErrorCode::NotSupported,
+                      "an editor has left this version with a ~ behind its name. Until `mend upgrade finish`, restore "
+                      "it by that name"};
   }
   command.into = base;
   command.by.uid = subject.user().uid;

@@ -22,22 +22,27 @@ constexpr double kDoubtGrowsBy = 4;
 /// An entry that was passed frees space once its file loses its other name, which need not leave an entry.
 constexpr Duration kPassAgainAfter = std::chrono::seconds(60);
 constexpr Duration kPassAgainAfterIfFull = std::chrono::seconds(2);
-
-/// Nobody has deleted an orphan. On a full disk it would be gone before anybody has heard of it.
-bool may_go_early(const TrashRecord& entry) { return entry.reason != protocol::TrashReason::Orphaned; }
+/// Entries that wait for the running time are passed again and again. The rest in between grows with their number.
+constexpr Duration kRestPerWaitingEntry = std::chrono::milliseconds(1);
+/// A write that waits cannot wait until millions of entries are summed.
+constexpr Duration kSharesAwaitedIfFull = std::chrono::seconds(1);
+/// An owner's turn lasts until they have a hundredth less than the next one. Else two equal ones would take a command
+/// for each file.
+constexpr std::uint64_t kTurnEndsBelowPart = 100;
 
 }  // namespace
 
 Task<void> TrashKeeper::run() {
   using Step = Task<Result<bool>> (TrashKeeper::*)();
-  const std::vector<Step> steps{&TrashKeeper::count_names, &TrashKeeper::make_room, &TrashKeeper::expire,
-                                &TrashKeeper::limit_count};
+  const std::vector<Step> counting{&TrashKeeper::count_names, &TrashKeeper::update_shares};
+  std::vector<Step> steps = counting;
+  steps.insert(steps.end(), {&TrashKeeper::make_room, &TrashKeeper::expire, &TrashKeeper::limit_count});
   bool was_ok = true;
   while (!submitter_.failure()) {
     Result<void> round;
     bool has_more = false;
-    for (const Step step : steps) {
-      if (read_only_.is_on() || map_.watch() == nullptr) break;
+    for (std::size_t i = 0; i < steps.size() && (i < counting.size() || may_drop()); ++i) {
+      const Step step = steps[i];
       const Result<bool> more = submitter_.checked(co_await (this->*step)());
       if (!more.ok()) round = more.error();
       has_more = has_more || (more.ok() && *more);
@@ -51,7 +56,12 @@ Task<void> TrashKeeper::run() {
   }
 }
 
+bool TrashKeeper::may_drop() const { return !read_only_.is_on() && map_.watch() != nullptr; }
+
+Task<Result<bool>> TrashKeeper::update_shares() { co_return shares_.update(env_.loop.now()); }
+
 Task<Result<bool>> TrashKeeper::count_names() {
+  if (read_only_.is_on() || map_.watch() == nullptr) co_return false;
   MENDFS_CO_TRY(const bool are_counted, names_.are_names_counted());
   if (are_counted) co_return false;
   Command::Body body = CountNames{.count_max = kNamesCountedAtOnce};
@@ -67,25 +77,62 @@ Task<Result<void>> TrashKeeper::drop(DropTrash command) {
 }
 
 Task<Result<bool>> TrashKeeper::expire() {
+  if (env_.loop.now() < next_pass_) co_return false;
+  MENDFS_CO_TRY(const std::vector<std::uint64_t> due,
+                names_.trash_due(env_.loop.wall_now(), kDroppedAtOnce, expired_through_));
   DropTrash command;
-  MENDFS_CO_TRY(command.ids, names_.trash_due(env_.loop.wall_now(), kDroppedAtOnce));
-  if (command.ids.empty()) co_return false;
-  MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
-  co_return true;
+  std::map<InodeNumber, std::uint64_t> dropped_from;
+  for (const std::uint64_t id : due) {
+    MENDFS_CO_TRY(const std::optional<TrashRecord> entry, names_.trash_entry(id));
+    if (!entry) co_return Error{ErrorCode::Corruption, "the metadata store lacks an entry of the trash"};
+    expired_through_ = {entry->until, id};
+    const Duration keep(entry->until - std::max<WallTime>(entry->time, 0));
+    bool goes = clock_.has_passed(keep, {Series::TrashEntries, id, entry->time});
+    if (goes && entry->is_directory) {
+      MENDFS_CO_TRY(const FolderRecord folder, names_.folder(entry->inode));
+      goes = folder.trash_count == dropped_from[entry->inode];
+    }
+    if (goes) {
+      command.ids.push_back(id);
+      ++dropped_from[entry->parent];
+    } else {
+      ++waiting_count_;
+    }
+  }
+  const bool has_more = due.size() == kDroppedAtOnce;
+  if (!has_more) {
+    expired_through_ = {};
+    next_pass_ = env_.loop.now() + std::exchange(waiting_count_, 0) * kRestPerWaitingEntry;
+  }
+  if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+  co_return has_more;
 }
 
 Task<Result<bool>> TrashKeeper::limit_count() {
   MENDFS_CO_TRY(const TrashTotals totals, names_.trash_totals());
   if (totals.count <= plan_.trash_count_max) co_return false;
-  const std::uint64_t count = std::min<std::uint64_t>(totals.count - plan_.trash_count_max, kDroppedAtOnce);
-  MENDFS_CO_TRY(const std::vector<TrashRecord> oldest, names_.trash_after(limited_through_, count));
-  if (oldest.empty()) co_return false;
+  shares_.begin(env_.loop.now());
+  if (!shares_.is_current()) co_return true;
+  Turn turn;
+  std::uint64_t most = 0;
+  for (const auto& [uid, share] : shares_.owners()) {
+    const std::optional<std::uint64_t> page = share.next_page(limited_through_[uid], 0);
+    if (!page || share.name_count <= most) continue;
+    most = share.name_count;
+    turn = {.uid = uid, .page = *page, .after = limited_through_[uid]};
+  }
+  if (most == 0) co_return false;
+  MENDFS_CO_TRY(const std::vector<TrashRecord> entries, shares_.entries_in(turn.page, turn.after));
   DropTrash command;
   command.shortage = Shortage();
-  for (const TrashRecord& entry : oldest)
-    if (may_go_early(entry)) command.ids.push_back(entry.id);
+  for (const TrashRecord& entry : entries) {
+    if (totals.count - command.ids.size() <= plan_.trash_count_max) break;
+    turn.after = entry.id;
+    MENDFS_CO_TRY(const InodeRecord file, names_.record(entry.inode));
+    if (may_go_early(entry) && file.attributes.uid == turn.uid) command.ids.push_back(entry.id);
+  }
   if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
-  limited_through_ = oldest.back().id;
+  limited_through_[turn.uid] = turn.after;
   co_return true;
 }
 
@@ -117,11 +164,29 @@ void TrashKeeper::look_again_if_due(const SpaceWanted& wanted) {
   if (std::exchange(has_passed_too_many_, false) || std::ranges::any_of(wanted.lacking(), is_due)) passed_.clear();
 }
 
+/// Of those who have a file that may help, the one who has most.
+std::optional<TrashKeeper::Turn> TrashKeeper::next_turn(const SpaceWanted& wanted, std::uint64_t small_kept) {
+  if (const std::optional<std::uint64_t> grown = shares_.take_grown())
+    for (auto& passed : passed_) passed.second = std::min(passed.second, *grown);
+  std::optional<Turn> turn;
+  for (const auto& [uid, share] : shares_.owners()) {
+    const std::uint64_t weight_min = share.weights.small_below(small_kept);
+    std::uint64_t after = UINT64_MAX;
+    for (const auto& lack : wanted.lacking()) after = std::min(after, passed_[{uid, weight_min, lack.first}]);
+    const std::optional<std::uint64_t> page = share.next_page(after, weight_min);
+    if (!page) continue;
+    const std::uint64_t most = turn ? turn->weights.total() : 0;
+    if (turn && share.weights.total() <= most)
+      turn->rival = std::max(turn->rival, share.weights.total());
+    else
+      turn = Turn{uid, *page, after, share.weights, most};
+  }
+  return turn;
+}
+
 /// If so, that space is expected.
-Result<bool> TrashKeeper::frees_space(const TrashRecord& entry, const RingState& ring, SpaceWanted& wanted,
+Result<bool> TrashKeeper::frees_space(const InodeRecord& file, const RingState& ring, SpaceWanted& wanted,
                                       Freed& freed) {
-  if (entry.is_directory || !may_go_early(entry)) return false;
-  MENDFS_TRY(const InodeRecord file, names_.record(entry.inode));
   if (!file.is_file() || !file.is_orphan()) return false;
   const protocol::Attributes& attributes = file.attributes;
   // Whoever still writes it may fill any of its dataservers.
@@ -130,11 +195,11 @@ Result<bool> TrashKeeper::frees_space(const TrashRecord& entry, const RingState&
   if (std::ranges::none_of(taken, [&](const auto& on) { return wanted.lacking().contains(on.first); })) return false;
   // It may have had a name when its older entries were passed.
   if (file.trash_count > 1) has_passed_too_many_ = true;
-  MENDFS_TRY(const std::vector<std::uint64_t> references, names_.layer_references(entry.inode));
+  MENDFS_TRY(const std::vector<std::uint64_t> references, names_.layer_references(file.inode()));
   // All its bytes are those of others too, which may come next.
   if (file.layering.is_frozen && !references.empty() && references.front() > 1) return true;
   // The snapshot may be deleted soon, so the file goes, but no space is counted on.
-  MENDFS_TRY(const bool is_in_snapshot, names_.shares_bytes(entry.inode));
+  MENDFS_TRY(const bool is_in_snapshot, names_.shares_bytes(file.inode()));
   if (is_in_snapshot) return true;
   const bool is_guess = size_is_unsure(file) || protocol::may_have_holes(attributes.mode) ||
                         std::ranges::any_of(references, [](std::uint64_t count) { return count > 1; });
@@ -150,7 +215,7 @@ Result<bool> TrashKeeper::frees_space(const TrashRecord& entry, const RingState&
   return true;
 }
 
-/// The oldest files go that have bytes where space is wanted. The others stay.
+/// An owner's oldest files go that have bytes where space is wanted, and are not too small to help. The others stay.
 Task<Result<bool>> TrashKeeper::make_room() {
   MENDFS_CO_TRY(const TrashTotals totals, names_.trash_totals());
   if (totals.count == 0) {
@@ -160,28 +225,44 @@ Task<Result<bool>> TrashKeeper::make_room() {
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   SpaceWanted wanted = space_wanted(*ring);
   if (std::exchange(passed_lists_, ring->lists->newest()) != ring->lists->newest()) passed_.clear();
-  std::uint64_t first = UINT64_MAX;
-  for (const auto& lack : wanted.lacking()) first = std::min(first, passed_[lack.first]);
-  MENDFS_CO_TRY(const std::vector<TrashRecord> entries, names_.trash_after(first, kDroppedAtOnce));
-  if (entries.empty()) {
+  if (wanted.lacking().empty()) co_return false;
+  const Time now = env_.loop.now();
+  const bool may_wait = now < shares_.begin(now) + kSharesAwaitedIfFull || !wanted.is_any_full();
+  if (!shares_.is_current() && may_wait) co_return true;
+  const std::uint64_t small_kept = wanted.too_little() / std::max<std::size_t>(shares_.owners().size(), 1);
+  std::optional<Turn> next = next_turn(wanted, small_kept);
+  if (!next) {
     look_again_if_due(wanted);
     co_return false;
   }
+  Turn& turn = *next;
+  MENDFS_CO_TRY(const std::vector<TrashRecord> entries, shares_.entries_in(turn.page, turn.after));
   DropTrash command;
   command.shortage = Shortage{wanted.lacking().begin()->first};
-  Freed freed{env_.loop.now(), {}};
-  std::map<Slot, std::uint64_t> passed = passed_;
+  Freed freed{now, {}};
+  const std::uint64_t weight_min = turn.weights.small_below(small_kept);
+  std::map<Slot, std::uint64_t> passed;
   for (const TrashRecord& entry : entries) {
-    for (const auto& lack : wanted.lacking()) passed[lack.first] = std::max(passed[lack.first], entry.id);
-    MENDFS_CO_TRY(const bool frees, frees_space(entry, *ring, wanted, freed));
-    if (frees) command.ids.push_back(entry.id);
+    if (turn.weights.total() < turn.rival - turn.rival / kTurnEndsBelowPart) break;
+    for (const auto& lack : wanted.lacking()) passed[lack.first] = entry.id;
+    MENDFS_CO_TRY(const InodeRecord file, names_.record(entry.inode));
+    const std::uint64_t weight = weight_in_trash(file);
+    if (!may_go_early(entry) || file.attributes.uid != turn.uid || weight < weight_min) continue;
+    MENDFS_CO_TRY(const bool frees, frees_space(file, *ring, wanted, freed));
+    if (!frees) continue;
+    command.ids.push_back(entry.id);
+    turn.weights.remove(weight, weight);
+    if (turn.weights.small_below(small_kept) != weight_min) break;
   }
   if (!command.ids.empty()) {
     if (freed_.empty()) env_.log.warn("files leave the trash early, since a disk is filling up");
     MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
     freed_.push_back(std::move(freed));
   }
-  passed_ = std::move(passed);
+  for (const auto& [slot, id] : passed) {
+    std::uint64_t& through = passed_[{turn.uid, weight_min, slot}];
+    through = std::max(through, id);
+  }
   passed_at_ = env_.loop.now();
   co_return true;
 }

@@ -1,29 +1,40 @@
 // Ends entries of the trash: when their time is over, when a dataserver needs their space, and when there are too many.
-// It is the leader's clock that counts, and all members apply its commands. Loop thread only.
+// Early, the oldest go of whoever has most in it. The leader decides, and all members apply its commands. Loop thread
+// only.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
+#include <tuple>
 #include <vector>
 
 #include "env/env.h"
 #include "env/task.h"
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/running_clock.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/plan_options.h"
 #include "metaserver/undo/space_wanted.h"
+#include "metaserver/undo/trash_shares.h"
 
 namespace mendfs::metaserver {
 
 class TrashKeeper {
  public:
-  TrashKeeper(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map,
-              const PlanOptions& plan)
-      : env_(env), names_(names), submitter_(submitter), read_only_(read_only), map_(map), plan_(plan) {}
+  TrashKeeper(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only,
+              const RunningClock& clock, ClusterMap& map, const PlanOptions& plan)
+      : env_(env),
+        names_(names),
+        submitter_(submitter),
+        read_only_(read_only),
+        clock_(clock),
+        map_(map),
+        plan_(plan),
+        shares_(names) {}
 
   /// It also has the names of a filesystem of level 16 counted, without which there is no trash.
   void start() { scope_.spawn(run()); }
@@ -36,9 +47,21 @@ class TrashKeeper {
     double doubt = 0;  // with which some of them were guessed; 0: none was
   };
 
+  /// Whose entries are next to go early.
+  struct Turn {
+    std::uint32_t uid = 0;
+    std::uint64_t page = 0;
+    std::uint64_t after = 0;
+    TrashWeights weights = {};
+    std::uint64_t rival = 0;  // the total of whoever comes next
+  };
+
   Task<void> run();
+  /// The one place that says whether entries may go at all.
+  bool may_drop() const;
   // Each does one step, and answers whether there may be more to do.
   Task<Result<bool>> count_names();
+  Task<Result<bool>> update_shares();
   Task<Result<bool>> expire();
   Task<Result<bool>> limit_count();
   Task<Result<bool>> make_room();
@@ -46,26 +69,35 @@ class TrashKeeper {
   void end_doubt();
   void look_again_if_due(const SpaceWanted& wanted);
   SpaceWanted space_wanted(const RingState& ring);
-  Result<bool> frees_space(const TrashRecord& entry, const RingState& ring, SpaceWanted& wanted, Freed& freed);
+  std::optional<Turn> next_turn(const SpaceWanted& wanted, std::uint64_t small_kept);
+  Result<bool> frees_space(const InodeRecord& file, const RingState& ring, SpaceWanted& wanted, Freed& freed);
   Task<Result<void>> drop(DropTrash command);
 
   Env& env_;
   Namespace& names_;
   Submitter& submitter_;
   const ReadOnlyMode& read_only_;
+  const RunningClock& clock_;
   ClusterMap& map_;
   const PlanOptions plan_;
+  // One pass through the entries whose time is over by the wall clock.
+  TrashEnd expired_through_;
+  std::int64_t waiting_count_ = 0;  // they stay, by the running time
+  Time next_pass_{};
+  TrashShares shares_;
   std::deque<Freed> freed_;
   /// What a file with holes or shared layers frees is guessed: all that it could, divided by this. It grows each time
   /// that a shortage outlasts a guess. So a small shortage takes few of them, and many empty ones are soon passed.
   double doubt_ = 1;
-  /// No entry up to this one frees anything on that dataserver, under the lists of holders with this number.
-  std::map<Slot, std::uint64_t> passed_;
+  /// By owner, least weight and dataserver: no such entry up to this one frees anything there, under the lists of
+  /// holders with this number.
+  std::map<std::tuple<std::uint32_t, std::uint64_t, Slot>, std::uint64_t> passed_;
   std::uint64_t passed_lists_ = 0;
   Time passed_at_{};
   bool has_passed_too_many_ = false;
-  std::uint64_t limited_through_ = 0;  // no entry up to this one can go because there are too many
-  Scope scope_;                        // last: its coroutine uses all of the above
+  /// No entry of that owner up to this one can go because there are too many.
+  std::map<std::uint32_t, std::uint64_t> limited_through_;
+  Scope scope_;  // last: its coroutine uses all of the above
 };
 
 }  // namespace mendfs::metaserver

@@ -60,6 +60,22 @@ Result<std::vector<InodeNumber>> folders_on_path(Subject& subject, std::size_t d
   return folders;
 }
 
+/// The files that have had the subject's path with this behind it, the newest first.
+Result<std::vector<Trashed>> trashed_with_ending(Subject& subject, const char* ending) {
+  const std::vector<std::string>& path = subject.path();
+  std::vector<Trashed> found;
+  if (path.empty()) return found;
+  MENDFS_TRY(const std::vector<InodeNumber> folders, folders_on_path(subject, path.size() - 1));
+  for (const InodeNumber folder : folders) {
+    MENDFS_TRY(const Subject::Folder* const parent, subject.folder(folder));
+    if (!subject.covers(*parent, path.back())) continue;
+    MENDFS_TRY(const TrashedName named, subject.names().trashed_files(folder, path.back() + ending));
+    for (const std::uint64_t id : named.ids) MENDFS_TRY_VOID(add_trashed(subject, parent, id, "", found));
+  }
+  std::ranges::sort(found, std::greater(), [](const Trashed& one) { return one.entry.id; });
+  return found;
+}
+
 }  // namespace
 
 Result<void> TrashSearch::begin_at(const std::string& cursor) {
@@ -97,17 +113,14 @@ Result<std::vector<Trashed>> TrashSearch::next() {
   return found;
 }
 
-Result<std::vector<Trashed>> trashed_versions(Subject& subject) {
-  const std::vector<std::string>& path = subject.path();
-  std::vector<Trashed> found;
-  if (path.empty()) return found;
-  MENDFS_TRY(const std::vector<InodeNumber> folders, folders_on_path(subject, path.size() - 1));
-  for (const InodeNumber folder : folders) {
-    MENDFS_TRY(const Subject::Folder* const parent, subject.folder(folder));
-    if (!subject.covers(*parent, path.back())) continue;
-    MENDFS_TRY(const TrashedName named, subject.names().trashed_files(folder, path.back()));
-    for (const std::uint64_t id : named.ids) MENDFS_TRY_VOID(add_trashed(subject, parent, id, "", found));
-  }
+Result<std::vector<Trashed>> trashed_versions(Subject& subject) { return trashed_with_ending(subject, ""); }
+
+Result<std::vector<Trashed>> trashed_versions_and_backups(Subject& subject) {
+  MENDFS_TRY(std::vector<Trashed> found, trashed_versions(subject));
+  MENDFS_TRY(std::vector<Trashed> backups, trashed_with_ending(subject, "~"));
+  // At a gateway, which names no process, it is another object.
+  for (Trashed& one : backups)
+    if (S_ISREG(one.inode.mode) && one.entry.by.process != 0) found.push_back(std::move(one));
   std::ranges::sort(found, std::greater(), [](const Trashed& one) { return one.entry.id; });
   return found;
 }

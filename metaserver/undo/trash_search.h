@@ -39,6 +39,8 @@ class TrashSearch {
 
 /// The files that have had the subject's path, the newest first.
 Result<std::vector<Trashed>> trashed_versions(Subject& subject);
+/// The same with the backups of editors: vim and Emacs rename a file to NAME~ before they write it anew.
+Result<std::vector<Trashed>> trashed_versions_and_backups(Subject& subject);
 
 /// Whether a folder has or has had the subject's path.
 Result<bool> may_be_folder(Subject& subject);

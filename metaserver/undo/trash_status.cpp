@@ -4,9 +4,33 @@
 #include <map>
 #include <utility>
 
-namespace mendfs::metaserver {
+#include "metaserver/undo/space_wanted.h"
 
-Result<rpc::Struct> describe_trash(Namespace& names) {
+namespace mendfs::metaserver {
+namespace {
+
+constexpr Duration kUsualRetention = std::chrono::hours(24);
+
+}  // namespace
+
+Result<TrashReach> trash_reach(Namespace& names, ClusterMap& map, WallTime now) {
+  TrashReach reach;
+  MENDFS_TRY(const SharedRing ring, map.state());
+  if (!ring || map.watch() == nullptr) return reach;
+  const SpaceWanted wanted(*ring, *map.watch(), Time::min());
+  if (!wanted.lacking().empty()) reach.crowded = wanted.lacking().begin()->first;
+  MENDFS_TRY(const TrashTotals totals, names.trash_totals());
+  MENDFS_TRY(const Duration retention, names.retention(kRootInode));
+  reach.is_in_use = retention.count() > 0 || totals.count > 0;
+  MENDFS_TRY(const EarlyExpiries early, names.early_expiries());
+  // Level 17 does not note for how long they were to stay.
+  const Duration guessed = retention.count() > 0 ? retention : kUsualRetention;
+  reach.has_gaps = early.missed_until != 0 ? early.missed_until > now
+                                           : !early.events.empty() && early.incomplete_until > now - guessed.count();
+  return reach;
+}
+
+Result<rpc::Struct> describe_trash(Namespace& names, const TrashReach& reach) {
   MENDFS_TRY(const TrashTotals totals, names.trash_totals());
   std::uint64_t bytes = 0;
   for (const InodeNumber place : {kTrashedFiles, kTrashedSparseFiles, kTrashedSnapshotFiles}) {
@@ -45,6 +69,8 @@ Result<rpc::Struct> describe_trash(Namespace& names) {
   out["root_seconds"] = std::int64_t{std::chrono::duration_cast<std::chrono::seconds>(retention).count()};
   out["oldest_ns"] = oldest ? oldest->time : WallTime{0};
   out["incomplete_until_ns"] = early.incomplete_until;
+  out["is_short"] = reach.is_short();
+  if (reach.crowded) out["gives_way_to"] = *reach.crowded;
   out["events"] = std::move(events);
   return out;
 }

@@ -2,15 +2,27 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
+#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/disk_use.h"
 #include "metaserver/namespace/namespace.h"
 #include "rpc/value.h"
 
 namespace mendfs::metaserver {
 
+/// Whether the trash reaches back less far than was set.
+struct TrashReach {
+  std::optional<Slot> crowded;  // a dataserver for which it gives way now, if there is a trash
+  bool is_in_use = false;
+  bool has_gaps = false;  // entries have gone early that it would still have
+
+  bool is_short() const { return has_gaps || (is_in_use && crowded); }
+};
+Result<TrashReach> trash_reach(Namespace& names, ClusterMap& map, WallTime now);
+
 /// The member "trash" of ring.status.
-Result<rpc::Struct> describe_trash(Namespace& names);
+Result<rpc::Struct> describe_trash(Namespace& names, const TrashReach& reach);
 
 /// With the trash counted as free.
 Result<Space> without_trash(Namespace& names, Space space);

@@ -72,6 +72,14 @@ groups:
           summary: The disk of {{ $labels.instance }} is nearly full
           description: When it is full, writes to its blocks get ENOSPC. Delete files, or add a dataserver.
 
+      - alert: MendfsTrashShort
+        expr: mendfs_metaserver_trash_is_short == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The trash reaches back less far than was set
+          description: Deleted files leave it early while a disk has less than 20 % free. Make space, or add a dataserver.
+
       - alert: MendfsReadOnly
         expr: max(mendfs_metaserver_is_leader) == 0
         for: 5m

@@ -22,7 +22,18 @@ tests:
         values: "0 0 7 7 7 7 0"
       - series: mendfs_metaserver_ranges_sharing_a_host
         values: "3+0x70"
+      - series: mendfs_metaserver_trash_is_short
+        values: "0 1 1 1 1 1 1 0"
     alert_rule_test:
+      - eval_time: 5m
+        alertname: MendfsTrashShort
+      - eval_time: 6m
+        alertname: MendfsTrashShort
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The trash reaches back less far than was set
+              description: Deleted files leave it early while a disk has less than 20 % free. Make space, or add a dataserver.
       - eval_time: 30m
         alertname: MendfsCopiesShareHost
       - eval_time: 61m

@@ -109,6 +109,7 @@ void check_metaserver(KeptBytes& kept) {
   kept.check<ReplyRecord>("ReplyRecord");
   kept.check<RingRecord>("RingRecord");
   kept.check<RingUse>("RingUse");
+  kept.check<RunningTime>("RunningTime");
   kept.check<SessionRecord>("SessionRecord");
   kept.check<SlotRecord>("SlotRecord");
   kept.check<SnapshotRecord>("SnapshotRecord");

@@ -322,9 +322,11 @@ TEST_CASE_METHOD(FrozenFiles, "a schedule goes on by the hour, also under anothe
     cluster.start_all();
     world.run_for(40s);
   }
-  REQUIRE(listed().size() == 3);
+  // Only the clock says that the first one is two hours old.
+  REQUIRE(listed().size() == 4);
   CHECK(listed()[0].name == "monday");
-  CHECK(listed()[1].name > first);
+  CHECK(listed()[1].name == first);
+  CHECK(listed()[3].name > listed()[2].name);
 }
 
 TEST_CASE_METHOD(FrozenFiles, "the check of snapshots in the seeds can fail", "[snapshots]") {

@@ -235,6 +235,144 @@ TEST_CASE("the oldest files leave the trash before a write fails, also if one di
   CHECK(lab.done(lab.files->statfs()).free_bytes > free_at_first * 3 / 4);
 }
 
+TEST_CASE("one user's churn pushes out neither another's files nor small ones", "[undo]") {
+  Lab lab({{0, 1 << 20}, {0, 1 << 20}}, 1, GENERATE(kPromisedLevel, kLevel));
+  lab.keep_for(24h);
+  const auto delete_as = [&](std::uint32_t uid, const std::string& path, std::size_t size) {
+    lab.give(lab.file(path, std::string(size, 'x')), uid);
+    lab.remove(path);
+  };
+  // She has had most, but no longer has it.
+  delete_as(kAnn, "/lab/paper", 40 << 10);
+  for (int i = 0; i < 14; ++i) delete_as(kAnn, fmt::format("/ann{}", i), 64 << 10);
+  for (const std::string& path : lab.trash()) REQUIRE(lab.ask(Action::EmptyTrash, path).ok());
+  delete_as(kAnn, "/lab/thesis", 40 << 10);
+  delete_as(kBob, "/lab/note", 7);
+  for (int i = 0; i < 20; ++i) delete_as(kBob, fmt::format("/lab/{}", i), 64 << 10);
+  const Paths kept = lab.trash();
+  CHECK_FALSE(kept.contains("/lab/0"));
+  for (const char* path : {"/lab/thesis", "/lab/note", "/lab/19"}) CHECK(kept.contains(path));
+}
+
+TEST_CASE("on a crowded disk small files stay until they are many, and the status says so", "[undo]") {
+  Lab lab({{0, 1 << 20}, {0, 1 << 20}}, 1, GENERATE(kPromisedLevel, kLevel));
+  const auto advice = [&] {
+    const rpc::Value status = lab.call("ring.health");
+    std::string found;
+    for (const rpc::Struct& one :
+         rpc::structs(*status.get<rpc::Struct>()->at("verdict").get<rpc::Struct>(), "findings"))
+      if (rpc::text(one, "title") == "The trash reaches back less far than was set") found = rpc::text(one, "advice");
+    return found;
+  };
+  lab.keep_for(50s);
+  lab.set("/lab", {.trash = 0});
+  CHECK(advice().empty());
+  for (int i = 0; advice().empty(); ++i) {
+    lab.file(fmt::format("/lab/{}", i), std::string(i == 0 ? 600 << 10 : 48 << 10, 'x'));
+    lab.world.run_for(2s);
+  }
+  CHECK_THAT(advice(), Catch::Contains("less than 20 % free"));
+  lab.file("/lab/more", std::string(40 << 10, 'x'));
+  for (std::size_t i = 0; i < 16; ++i) {
+    lab.file(fmt::format("/{}", i), std::string(1000, 'x'));
+    lab.remove(fmt::format("/{}", i));
+    lab.world.run_for(500ms);
+    if (i == 4) CHECK(lab.trash().size() == 5);
+  }
+  CHECK_FALSE(lab.trash().contains("/0"));
+  CHECK(lab.trash().contains("/15"));
+  lab.remove("/lab");
+  lab.world.run_for(20s);
+  CHECK_THAT(advice(), Catch::Contains("files have left it early"));
+  lab.world.run_for(30s);
+  CHECK(advice().empty());
+}
+
+TEST_CASE_METHOD(Lab, "of too many names in the trash, those go of whoever has most", "[undo]") {
+  keep_for(1h);
+  cluster.limit_trash(3);
+  cluster.start(cluster.meta());
+  for (const std::string path : {"/hers", "/a", "/b", "/c"}) {
+    give(file(path, ""), path == "/hers" ? kAnn : kBob);
+    remove(path);
+  }
+  world.run_for(1s);
+  CHECK(trash() == Paths{"/hers", "/b", "/c"});
+}
+
+TEST_CASE_METHOD(Lab, "what is restored gets the copies of its folder", "[undo]") {
+  const auto set_copies = [&](const char* path, int count) {
+    call("ns.set_redundancy", {rpc::Value(path), rpc::Value(count), rpc::Value(count), rpc::Value(0)});
+    world.run_for(5s);
+  };
+  keep_for(1h);
+  folder("/lab/tree");
+  folder("/lab/scratch");
+  set_copies("/lab/scratch", 1);
+  for (const char* path : {"/lab/f", "/lab/tree/f", "/lab/scratch/f", "/lab/paper", "/lab/new"}) file(path, path);
+  done(rename_path(*files, "/lab/new", "/lab/paper"));
+  for (const char* path : {"/lab/f", "/lab/tree", "/lab/scratch"}) remove(path);
+  set_copies("/lab", 3);
+  const auto copies_after = [&](Action action, const char* restored, const char* path) {
+    REQUIRE(ask(action, restored).ok());
+    world.run_for(8s);
+    CHECK(read(path) == path);
+    return done(find_path(*files, path)).layout.copy_count;
+  };
+  CHECK(copies_after(Action::RestoreTrash, "/lab/f", "/lab/f") == 3);
+  CHECK(copies_after(Action::RestoreVersion, "/lab/paper", "/lab/paper") == 3);
+  CHECK(copies_after(Action::RestoreTrash, "/lab/tree", "/lab/tree/f") == 3);
+  CHECK(copies_after(Action::RestoreTrash, "/lab/scratch", "/lab/scratch/f") == 1);
+}
+
+TEST_CASE_METHOD(Lab, "a restored folder shows its snapshots again", "[undo]") {
+  const auto snapshot = [&](Action action, const char* name) {
+    protocol::FolderRequest request = folder_request(action, "/lab");
+    request.snapshot = name;
+    done(files->ask_folder(request));
+  };
+  keep_for(1h);
+  snapshot(Action::CreateSnapshot, "before");
+  folder("/lab/t");
+  folder("/lab/t/deep");
+  file("/lab/t/deep/f", "first");
+  const bool is_merged = GENERATE(false, true);
+  for (const char* name : {"monday", "tuesday"}) {
+    snapshot(Action::CreateSnapshot, name);
+    done(overwrite_path(*files, "/lab/t/deep/f", name));
+    remove("/lab/t");
+    if (is_merged) folder("/lab/t");
+    REQUIRE(ask(Action::RestoreTrash, "/lab/t").ok());
+  }
+  snapshot(Action::CreateSnapshot, "after");
+  CHECK(read("/lab/t/.snap/monday/deep/f") == "first");
+  CHECK(read("/lab/t/deep/.snap/tuesday/f") == "monday");
+  CHECK(read("/lab/t/deep/.snap/after/f") == "tuesday");
+  CHECK(ask(Action::ListSnapshots, "/lab/t")->snapshots.size() == 3);
+  snapshot(Action::DeleteSnapshot, "monday");
+  CHECK(ask(Action::ListSnapshots, "/lab/t")->snapshots.size() == 2);
+}
+
+TEST_CASE("an editor that saves as vim does leaves versions", "[undo]") {
+  const Level level = GENERATE(kPromisedLevel, kLevel);
+  Lab lab({{}, {}}, 1, level);
+  lab.keep_for(1h);
+  lab.file("/lab/f", "one");
+  for (const char* text : {"two", "three"}) {
+    lab.done(rename_path(*lab.files, "/lab/f", "/lab/f~"));
+    lab.file("/lab/f", text);
+    lab.remove("/lab/f~", {0, 77});
+  }
+  lab.file("/lab/f~", "an object of a gateway");
+  lab.remove("/lab/f~");
+  const std::vector<protocol::TrashEntry> versions = lab.ask(Action::ListVersions, "/lab/f")->entries;
+  REQUIRE(versions.size() == 2);
+  CHECK(lab.done(content_of_inode(*lab.files, versions[1].inode)) == "one");
+  CHECK(lab.ask(Action::RestoreVersion, "/lab/f").ok() == (level >= 18));
+  CHECK(lab.read("/lab/f") == (level >= 18 ? "two" : "three"));
+  CHECK(lab.tree() == Paths{"/lab", "/lab/f"});
+}
+
 TEST_CASE_METHOD(Lab, "a trash that has too many names loses the oldest", "[undo]") {
   keep_for(1h);
   cluster.limit_trash(2);

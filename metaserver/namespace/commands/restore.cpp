@@ -1,6 +1,7 @@
 // Names that come back from the trash.
 #include "metaserver/namespace/commands/restore.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "metaserver/namespace/tables/parents.h"
 #include "metaserver/namespace/tables/ring_use.h"
 #include "metaserver/namespace/tables/rings.h"
+#include "metaserver/namespace/tables/saved.h"
 #include "metaserver/namespace/tables/trash.h"
 #include "metaserver/namespace/tables/xattrs.h"
 
@@ -57,11 +59,14 @@ Result<void> give_name(Context& context, InodeRecord& record, InodeRecord& paren
   store_inode(context.state, parent);
   MENDFS_TRY(Dentries dentries, Dentries::open(context.state, parent.inode()));
   dentries.set(name, record.inode());
-  return {};
+  if (!record.is_file() || level_in_use() < 18) return {};
+  // The folder may have been set anew while the file was away.
+  MENDFS_TRY(const bool is_alike, are_set_alike(context.state, record.attributes.layout, parent.attributes.layout));
+  return is_alike ? Result<void>() : begin_following(context, parent.inode(), std::nullopt);
 }
 
 /// An empty one with the same attributes, and without a name yet.
-Result<InodeRecord> copy_directory(State& state, const InodeRecord& old) {
+Result<InodeRecord> copy_directory(State& state, const InodeRecord& old, const Layout& layout) {
   InodeRecord copy = old;
   copy.trash_count = 0;
   copy.attributes.link_count = 2;
@@ -69,7 +74,7 @@ Result<InodeRecord> copy_directory(State& state, const InodeRecord& old) {
   MENDFS_TRY(copy.attributes.inode, next_inode_number(counters));
   ++counters.inode_count;
   store_counters(state, counters);
-  MENDFS_TRY(copy.attributes.layout, layout_for_new(state, old.attributes.layout));
+  MENDFS_TRY(copy.attributes.layout, layout_for_new(state, layout));
   MENDFS_TRY_VOID(enter_ring(state, copy));
 
   std::vector<std::pair<std::string, std::string>> xattrs;
@@ -84,10 +89,17 @@ Result<InodeRecord> copy_directory(State& state, const InodeRecord& old) {
   return copy;
 }
 
+/// Also the way to the snapshots that have the deleted one.
 Result<void> bring_settings(State& state, InodeNumber directory, InodeNumber deleted) {
   MENDFS_TRY(const FolderRecord settings, load_folder(state, deleted));
   MENDFS_TRY(FolderRecord folder, load_folder(state, directory));
   take_settings(folder, settings);
+  std::vector<InodeNumber> formers = settings.former;
+  formers.push_back(deleted);
+  for (const InodeNumber former : formers) {
+    MENDFS_TRY(const std::optional<SavedRecord> saved, find_saved(state, keys::inode(former), 0));
+    if (saved && std::ranges::count(folder.former, former) == 0) folder.former.push_back(former);
+  }
   store_folder(state, directory, folder);
   return {};
 }
@@ -117,7 +129,7 @@ Result<RestoreReply::Item> restore_entry(Context& context, TrashRecord entry, In
       if (merges && !was_restored) MENDFS_TRY_VOID(bring_settings(state, *taken, entry.inode));
       if (merges) return RestoreReply::Item{*taken, ""};
     }
-    MENDFS_TRY(record, copy_directory(state, old));
+    MENDFS_TRY(record, copy_directory(state, old, (entry.is_set_as_parent ? parent : old).attributes.layout));
     MENDFS_TRY_VOID(bring_settings(state, record.inode(), entry.inode));
   } else {
     MENDFS_TRY(record, take_from_trash(state, entry));
@@ -173,7 +185,8 @@ Body apply_body(Context& context, const RestoreVersion& command) {
     MENDFS_TRY(entry, find_trash(state, command.id));
     if (!entry || entry->is_directory) return Error{ErrorCode::NotFound, "this version has just left the trash"};
   }
-  const std::string& name = entry ? entry->name : command.name;
+  const bool keeps_name = command.name.empty() || level_in_use() < 18;
+  const std::string& name = entry && keeps_name ? entry->name : command.name;
   MENDFS_TRY(InodeRecord parent, load_target(state, command.into));
   MENDFS_TRY(const Dentries dentries, Dentries::open(state, command.into));
   MENDFS_TRY(const std::optional<InodeNumber> taken, dentries.find(name));

@@ -19,6 +19,7 @@
 #include "metaserver/namespace/records/data_commands.h"
 #include "metaserver/namespace/records/folder_commands.h"
 #include "metaserver/namespace/records/layer_commands.h"
+#include "metaserver/namespace/records/running_time.h"
 #include "metaserver/namespace/records/server_commands.h"
 #include "metaserver/namespace/records/snapshot_commands.h"
 #include "metaserver/namespace/records/user_commands.h"
@@ -292,7 +293,7 @@ struct Command {
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
       SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
       ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule,
-      TrashOrphans, EndCensus, RaiseLevel>;
+      TrashOrphans, EndCensus, RaiseLevel, LogRunningTime>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();

@@ -89,7 +89,7 @@ struct RestoreVersion {
   std::string client = {};
   // In place of the entry: a file of a snapshot, of which a clone gets this name.
   InodeNumber from = 0;
-  std::string name = {};
+  std::string name = {};  // since level 18 an entry gets it too, unless it is empty
   template <class V>
   void fields(V& v) {
     v("id", id);

@@ -43,6 +43,8 @@ struct FolderRecord {
   std::uint64_t trash_count = 0;
   WallTime trash_until = 0;    // none of them is kept for longer
   std::uint64_t trash_id = 0;  // its own entry, once it is deleted
+  /// Deleted directories that were restored as this one. Older snapshots know it by their numbers.
+  std::vector<InodeNumber> former = {};
   template <class V>
   void fields(V& v) {
     v("parent", parent);
@@ -53,6 +55,7 @@ struct FolderRecord {
     v("trash_count", trash_count);
     v("trash_until", trash_until);
     v("trash_id", trash_id);
+    v.since(18, "former", former);
   }
 };
 
@@ -88,6 +91,7 @@ struct TrashRecord {
   protocol::TrashReason reason = protocol::TrashReason::Deleted;
   protocol::Actor by;
   std::string client;
+  bool is_set_as_parent = false;  // a directory that had the copies and the block size of its parent
   template <class V>
   void fields(V& v) {
     v("id", id);
@@ -101,6 +105,7 @@ struct TrashRecord {
     v("reason", reason);
     v("by", by);
     v("client", client);
+    v.since(18, "is_set_as_parent", is_set_as_parent);
   }
 };
 
@@ -156,10 +161,12 @@ struct EarlyExpiries {
   };
   std::vector<Event> events;
   WallTime incomplete_until = 0;  // when the newest entry that has ever gone so was made
+  WallTime missed_until = 0;      // the last of them would have stayed so long; 0: not known
   template <class V>
   void fields(V& v) {
     v("events", events);
     v("incomplete_until", incomplete_until);
+    v.since(18, "missed_until", missed_until);
   }
 };
 

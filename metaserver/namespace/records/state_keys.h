@@ -15,6 +15,7 @@
 //   m people                                      the edition of the users: where in the log they changed last
 //   m summed                                      CountedNames
 //   m trash                                       TrashTotals
+//   m ran                                         RunningTime
 //   m early                                       EarlyExpiries
 //   m paused                                      until when no layers are merged
 //   m snapshots                                   SnapshotTotals
@@ -279,6 +280,8 @@ constexpr std::size_t kLockMarkInodeOffset = 17;
 
 inline std::string census() { return "mcensus"; }
 inline std::string last_given(InodeNumber number) { return of_number(kLastGivenTag, number); }
+
+inline std::string running_time() { return "mran"; }
 
 inline std::string users_edition() { return "mpeople"; }
 inline std::string user(std::string_view name) { return std::string(1, kUserTag).append(name); }

@@ -111,6 +111,8 @@ Body apply_body(Context& context, const RestoreVersion& command);
 // census.cpp
 Body apply_body(Context& context, const TrashOrphans& command);
 Body apply_body(Context& context, const EndCensus& command);
+// logged_time.cpp
+Body apply_body(Context& context, const LogRunningTime& command);
 // users.cpp
 Body apply_body(Context& context, const ChangeUser& command);
 // version_map.cpp

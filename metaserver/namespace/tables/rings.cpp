@@ -59,19 +59,25 @@ Result<void> check_holders(const SetHolders::Change& change, const HolderTable& 
   return {};
 }
 
-Result<void> begin_following(Context& context, InodeNumber folder, const RingRecord& before) {
+}  // namespace
+
+Result<void> begin_following(Context& context, InodeNumber folder, std::optional<Redundancy> before) {
   const std::string key = keys::following(folder);
   MENDFS_TRY(std::optional<FollowingRecord> record, context.state.get_record<FollowingRecord>(key));
   if (!record) record.emplace();
   record->since = context.index;
-  const Redundancy was = before.setting();
-  if (std::find(record->before.begin(), record->before.end(), was) == record->before.end())
-    record->before.push_back(was);
+  if (before && std::ranges::count(record->before, *before) == 0) record->before.push_back(*before);
   context.state.put_record(key, *record);
   return {};
 }
 
-}  // namespace
+Result<bool> are_set_alike(State& state, const Layout& one, const Layout& other) {
+  if (one.block_size != other.block_size) return false;
+  if (one.ring == other.ring) return true;
+  MENDFS_TRY(const std::optional<RingRecord> first, load_ring(state, ring_index(one.ring)));
+  MENDFS_TRY(const std::optional<RingRecord> second, load_ring(state, ring_index(other.ring)));
+  return first && second && first->copy_count == second->copy_count && first->write_min == second->write_min;
+}
 
 Layout layout_of(const RingRecord& ring) {
   return {.ring = ring.number,
@@ -299,7 +305,8 @@ Body apply_body(Context& context, const SetRedundancy& command) {
   if (known != rings.end()) wanted = *known;
   if (known == rings.end()) MENDFS_TRY_VOID(add_ring(context.state, wanted));
   MENDFS_TRY_VOID(keep_first_ring(context.state));
-  MENDFS_TRY_VOID(begin_following(context, command.directory, rings.at(ring_index(directory.attributes.layout.ring))));
+  MENDFS_TRY_VOID(
+      begin_following(context, command.directory, rings.at(ring_index(directory.attributes.layout.ring)).setting()));
   MENDFS_TRY_VOID(change_layout(context.state, directory, layout_of(wanted)));
   touch(context, directory);
   store_inode(context.state, directory);

@@ -6,6 +6,7 @@
 #include "block/holders.h"
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/state.h"
+#include "metaserver/namespace/tables/context.h"
 
 namespace mendfs::metaserver {
 
@@ -21,6 +22,10 @@ Result<HolderTable> load_lists(State& state);
 Layout layout_of(const RingRecord& ring);
 /// Of a directory that is made in one with this layout: its ring's, or that of the one that has taken its place.
 Result<Layout> layout_for_new(State& state, const Layout& layout);
+/// Whether both have the same block size, copies and write minimum.
+Result<bool> are_set_alike(State& state, const Layout& one, const Layout& other);
+/// The files in the folder are migrated to its setting, and the folders in it that are set as `before`.
+Result<void> begin_following(Context& context, InodeNumber folder, std::optional<Redundancy> before);
 
 /// Until this was called, the first ring is what the cluster and its root directory say. Before these change.
 Result<void> keep_first_ring(State& state);

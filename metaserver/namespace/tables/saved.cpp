@@ -132,6 +132,22 @@ Result<std::optional<SavedRecord>> find_saved(State& state, const std::string& k
   return std::optional<SavedRecord>(std::move(saved));
 }
 
+Result<std::vector<SnapshotId>> snapshots_with_removed(State& state, InodeNumber directory) {
+  const std::string key = keys::inode(directory);
+  std::vector<std::string> found;
+  MENDFS_TRY_VOID(
+      state.scan(keys::saved(key, 0), keys::saved(key, UINT64_MAX), [&](std::string_view, std::string_view value) {
+        found.emplace_back(value);
+        return true;
+      }));
+  Cover cover;
+  for (const std::string& value : found) {
+    MENDFS_TRY(const SavedRecord saved, unpack_saved<SavedRecord>(value));
+    cover.insert(cover.end(), saved.cover.begin(), saved.cover.end());
+  }
+  return snapshots_in(state, cover);
+}
+
 Result<std::vector<NamedValue>> all_xattrs(State& state, const InodeRecord& record) {
   std::vector<NamedValue> xattrs;
   if (record.xattr_count == 0) return xattrs;

@@ -19,6 +19,8 @@ Result<void> save_for_snapshots(State& state);
 Result<bool> file_saved(State& state, const std::string& saved_key, const SavedRecord& record);
 /// The first one that was saved of `key` from this snapshot on. Nothing: it has not changed since.
 Result<std::optional<SavedRecord>> find_saved(State& state, const std::string& key, SnapshotId snapshot);
+/// The snapshots that have a directory which was removed.
+Result<std::vector<SnapshotId>> snapshots_with_removed(State& state, InodeNumber directory);
 
 /// Of a saved record, or of its value.
 template <class Record>

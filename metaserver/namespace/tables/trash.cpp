@@ -10,6 +10,7 @@
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/parents.h"
+#include "metaserver/namespace/tables/rings.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -76,10 +77,11 @@ Result<std::optional<TrashRecord>> drop_entry(Context& context, std::uint64_t id
 }
 
 Result<void> record_early_expiry(Context& context, const Shortage& shortage, const protocol::Amount& dropped,
-                                 WallTime newest) {
+                                 WallTime newest, WallTime last_end) {
   MENDFS_TRY(std::optional<EarlyExpiries> known, context.state.get_record<EarlyExpiries>(keys::early_expiries()));
   EarlyExpiries all = std::move(known).value_or(EarlyExpiries());
   all.incomplete_until = std::max(all.incomplete_until, newest);
+  all.missed_until = std::max(all.missed_until, last_end);
   if (all.events.empty() || context.time >= time_after(all.events.back().time, kEarlyExpiryLasts))
     all.events.push_back({context.time, shortage, {}});
   if (all.events.size() > kEarlyExpiriesKept) all.events.erase(all.events.begin());
@@ -137,6 +139,8 @@ Result<void> put_in_trash(Context& context, TrashRecord entry, Duration keep) {
     if (own.trash_count > 0) entry.until = std::max(entry.until, own.trash_until);
     own.trash_id = entry.id;
     store_folder(state, entry.inode, own);
+    MENDFS_TRY(const InodeRecord above, load_named_inode(state, entry.parent));
+    MENDFS_TRY(entry.is_set_as_parent, are_set_alike(state, record.attributes.layout, above.attributes.layout));
   }
   MENDFS_TRY(FolderRecord parent, load_folder(state, entry.parent));
   parent.trash_until = ++parent.trash_count == 1 ? entry.until : std::max(parent.trash_until, entry.until);
@@ -193,11 +197,14 @@ Result<void> hold_trash(Context& context) {
 Body apply_body(Context& context, const DropTrash& command) {
   protocol::Amount dropped;
   std::optional<WallTime> newest;
+  WallTime last_end = 0;
   for (const std::uint64_t id : command.ids) {
     MENDFS_TRY(const std::optional<TrashRecord> entry, drop_entry(context, id, dropped));
     if (entry) newest = std::max(newest.value_or(entry->time), entry->time);
+    if (entry) last_end = std::max(last_end, entry->until);
   }
-  if (command.shortage && newest) MENDFS_TRY_VOID(record_early_expiry(context, *command.shortage, dropped, *newest));
+  if (command.shortage && newest)
+    MENDFS_TRY_VOID(record_early_expiry(context, *command.shortage, dropped, *newest, last_end));
   return pack(dropped);
 }
 

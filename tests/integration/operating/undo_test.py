@@ -247,6 +247,21 @@ class Space(WithTrash):
         self.assertIn("space was short", self.said("status"))
         self.assertIn("trash", self.said("events"))
 
+    def test_set_and_status_tell_of_a_trash_without_space(self):
+        self.start("--max-size", "64M")
+        self.assertNotIn("trash_warning", self.told("set", "--trash", "7d", self.mnt))
+        self.assertNotIn("reaches back less far", self.said("status"))
+        for number in range(20):
+            write_synced(self.mnt / f"small{number}", os.urandom(4096))
+        write_synced(self.mnt / "large", os.urandom(shutil.disk_usage(self.mnt).total * 84 // 100))
+        eventually(lambda: "The trash reaches back less far" in self.said("status"), "the status tells")
+        self.assertIn("less than 20 % free", self.said("set", "--trash", "7d", self.mnt))
+        for number in range(20):
+            (self.mnt / f"small{number}").unlink()
+        (self.mnt / "large").unlink()
+        eventually(lambda: "/large" not in self.trashed("/"), "the large file gives way")
+        self.assertEqual(len(self.trashed("/")), 20)
+
 
 @unittest.skipUnless(os.geteuid() == 0, "only root can be other users")
 class Users(WithTrash):

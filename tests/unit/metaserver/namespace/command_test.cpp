@@ -91,7 +91,8 @@ std::vector<Command> one_of_each() {
       SetSchedule{5, {6, 7, 8}},
       TrashOrphans{{{{5, {}}, {}, 6}}, 7},
       EndCensus{{5, 6, 7, 8, {9, 10, true}}},
-      RaiseLevel{17}};
+      RaiseLevel{17},
+      LogRunningTime{5}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {

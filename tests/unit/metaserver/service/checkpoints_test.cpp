@@ -103,6 +103,20 @@ TEST_CASE("the daily checkpoint stays until there is a newer one", "[checkpoints
   CHECK(names(cluster) == std::vector<std::string>{second, last});
 }
 
+TEST_CASE("checkpoints go in the order in which they were made, whatever the clock said", "[checkpoints]") {
+  Cluster cluster;
+  cluster.start_nodes();
+  cluster.options().checkpoints_kept = 3;
+  REQUIRE(cluster.start_server().ok());
+  REQUIRE(cluster.mount(kSessionA, cluster.addresses()).ok());
+  std::vector<std::string> made;
+  for (const Duration skew : {9000h, 9001h, 0h, 1h, -9000h, -8999h}) {
+    cluster.meta().loop().set_clock_skew(skew);
+    made.push_back(create(cluster));
+  }
+  CHECK(names(cluster) == std::vector<std::string>(made.end() - 3, made.end()));
+}
+
 TEST_CASE("names in the list of gone files cannot command a terminal", "[checkpoints]") {
   sim::SimWorld world;
   Disk& disk = world.process("meta").disk();

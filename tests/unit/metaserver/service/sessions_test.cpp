@@ -167,6 +167,9 @@ TEST_CASE("an unlinked file is not kept longer than a day, nor in space that is 
       cluster->world().run_for(2s);
     };
     live(20s);
+    // A wrong clock changes nothing.
+    cluster->meta().loop().set_clock_skew(365 * 24h);
+    live(3s);
     CHECK_FALSE(has_deletion(cluster->node(0), inode));
     if (is_full)
       for (std::size_t i = 0; i < 3; ++i) cluster->node(i).free_bytes = 100;

@@ -34,6 +34,17 @@ TEST_CASE("a schedule keeps the first snapshot of each of the last hours, days a
                                                     "@GMT-2026.03.19-03.00.00", "@GMT-2026.03.19-04.00.00"});
 }
 
+TEST_CASE("with a right clock, a snapshot has stayed as long as it must when it expires") {
+  const protocol::Schedule schedule{3, 2, 1};
+  std::vector<WallTime> taken;
+  for (WallTime now = kMonday + 90 * kMinute; now < kMonday + 400 * kHour; now += 10 * kMinute) {
+    if (is_snapshot_due(schedule, taken, now)) taken.push_back(now);
+    const std::vector<std::size_t> expired = expired_snapshots(schedule, taken);
+    for (const std::size_t place : expired) REQUIRE(kept_for(schedule, taken, place).count() == now - taken[place]);
+    for (std::size_t i = expired.size(); i > 0; --i) taken.erase(taken.begin() + static_cast<long>(expired[i - 1]));
+  }
+}
+
 TEST_CASE("neither a long pause nor a clock that is set back empties a schedule") {
   std::vector<WallTime> taken;
   follow({3, 0, 0}, kMonday, kMonday + 3 * kHour, taken);
