@@ -33,6 +33,7 @@ void add_simulate(CLI::App& app, Choice& choice);
 void add_meta(CLI::App& app, Choice& choice);
 void add_checkpoint(CLI::App& app, Choice& choice);
 void add_checkpoint_file(CLI::App& group, Choice& choice);  // export, verify
+void add_checkpoint_accept(CLI::App& group, Choice& choice);
 void add_upgrade(CLI::App& app, Choice& choice);
 void add_user(CLI::App& app, Choice& choice);
 

@@ -77,7 +77,7 @@ void add_census(CLI::App& group, Choice& choice) {
                               choice);
   CLI::Option* status = app.add_flag("--status", wish->only_status, "Start nothing: show the last one");
   app.add_flag("--wait", wish->wait, "Return when it has ended");
-  app.add_flag("--force", wish->is_forced, "Also within a week after a checkpoint was restored")->excludes(status);
+  app.add_flag("--force", wish->is_forced, "Also before a restore is accepted")->excludes(status);
   app.add_flag("--json", wish->as_json, "Print JSON");
   app.callback([wish, &choice] { choice.run = [wish](Servers& servers) { return take_census(&servers, *wish); }; });
 }

@@ -105,6 +105,7 @@ void add_checkpoint(CLI::App& app, Choice& choice) {
           "As \"mend checkpoint list\" shows it, or that of an export in the metaserver's folder \"checkpoints\"")
       ->required();
   back.callback([name, &choice] { choice.run = [name](Servers& servers) { return restore(&servers, *name); }; });
+  add_checkpoint_accept(group, choice);
   add_checkpoint_file(group, choice);
 }
 

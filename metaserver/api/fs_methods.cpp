@@ -232,8 +232,11 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     if (!found.ok() || !is_change(request)) co_return co_await tell(std::move(request), found);
     const InodeNumber inode = request.inode;
     if (is_in_snapshot(inode)) co_return in_a_snapshot();
+    MENDFS_CO_TRY_VOID(read_only_.check());
+    MENDFS_CO_TRY(const bool was_held, co_await held_.freeze(inode));
     MENDFS_CO_TRY(const bool is_shared, submitter_.checked(names_.shares_bytes(inode)));
-    if (is_shared || !found->attributes.below.empty()) MENDFS_CO_TRY_VOID(co_await thaw_if_frozen(inode, is_shared));
+    if (was_held || is_shared || !found->attributes.below.empty())
+      MENDFS_CO_TRY_VOID(co_await thaw_if_frozen(inode, is_shared));
     const Result<Outcome> opened = co_await change(std::move(request));
     // From now on it stays where it is.
     MENDFS_CO_TRY_VOID(co_await cuts_.until_moved(inode));
@@ -327,8 +330,10 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
   if (known) {
     outcome = std::move(*known);
   } else if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
+    if (request.size) MENDFS_CO_TRY_VOID(co_await held_.freeze(request.inode));
     outcome = co_await truncates_.submit(request, &may_be_cut);
   } else if constexpr (std::is_same_v<Request, CloneRequest>) {
+    MENDFS_CO_TRY_VOID(co_await held_.check(request.source));
     outcome = co_await clones_.submit(request);
   } else {
     Command::Body body = request;
@@ -358,7 +363,6 @@ bool FsMethods::is_snapshots_name(InodeNumber parent, const std::string& name) {
 Task<Result<void>> FsMethods::thaw_if_frozen(InodeNumber inode, bool is_shared) {
   MENDFS_CO_TRY(const InodeRecord file, submitter_.checked(names_.record(inode)));
   if (!file.layering.is_frozen && !is_shared) co_return Result<void>();
-  MENDFS_CO_TRY_VOID(read_only_.check());
   Command::Body body = ThawFile{inode};
   const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
   co_return refusal_of(thawed);

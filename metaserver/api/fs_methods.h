@@ -16,6 +16,7 @@
 #include "metaserver/migrate/clone_gate.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
+#include "metaserver/recovery/held_bytes.h"
 #include "metaserver/sessions/delegations.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
@@ -30,7 +31,7 @@ namespace mendfs::metaserver {
 
 class FsMethods {
  public:
-  FsMethods(Loop& loop, Member& member, Namespace& names, Submitter& submitter, ChangeFeed& feed,
+  FsMethods(Loop& loop, Member& member, Namespace& names, Submitter& submitter, HeldBytes& held, ChangeFeed& feed,
             const Incarnation& incarnation, const ReadOnlyMode& read_only, ListPublisher& lists, CutTeller& cuts,
             LockKeeper& locks, SessionKeeper& sessions, Delegations& delegations, Truncates& truncates,
             RedundancyKeeper& redundancy, CloneGate& clones, MountCalls& mounts)
@@ -38,6 +39,7 @@ class FsMethods {
         member_(member),
         names_(names),
         submitter_(submitter),
+        held_(held),
         feed_(feed),
         incarnation_(incarnation),
         read_only_(read_only),
@@ -97,6 +99,7 @@ class FsMethods {
   Member& member_;
   Namespace& names_;
   Submitter& submitter_;
+  HeldBytes& held_;
   ChangeFeed& feed_;
   const Incarnation& incarnation_;
   const ReadOnlyMode& read_only_;

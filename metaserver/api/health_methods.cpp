@@ -156,6 +156,7 @@ Result<Health> HealthMethods::gather() {
   MENDFS_TRY(const SharedRing ring, map_.state());
   Health found;
   found.read_only = read_only_.reason();
+  if (gate_.is_closed()) found.restore_hours_left = std::chrono::ceil<std::chrono::hours>(gate_.time_left()).count();
   if (const Result<DiskSpace> space = env_.disk.space(); space.ok()) found.free_bytes = space->free_bytes;
   for (const raft::MemberStatus& member : member_.replica()->status().members) {
     const bool answers = member.is_self || (member.silent_for && *member.silent_for < kMemberSilentAfter);

@@ -9,6 +9,7 @@
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/commit/incarnation.h"
 #include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/member.h"
 #include "metaserver/health/block_paths.h"
@@ -23,12 +24,13 @@ namespace mendfs::metaserver {
 
 class HealthMethods {
  public:
-  HealthMethods(Env& env, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
-                const ReadOnlyMode& read_only, ClusterMap& map, const PlanOptions& plan)
+  HealthMethods(Env& env, Member& member, Namespace& names, Submitter& submitter, const RestoreGate& gate,
+                const Incarnation& incarnation, const ReadOnlyMode& read_only, ClusterMap& map, const PlanOptions& plan)
       : env_(env),
         member_(member),
         names_(names),
         submitter_(submitter),
+        gate_(gate),
         incarnation_(incarnation),
         read_only_(read_only),
         map_(map),
@@ -57,6 +59,7 @@ class HealthMethods {
   Member& member_;
   Namespace& names_;
   Submitter& submitter_;
+  const RestoreGate& gate_;
   const Incarnation& incarnation_;
   const ReadOnlyMode& read_only_;
   ClusterMap& map_;

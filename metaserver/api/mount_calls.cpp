@@ -65,7 +65,11 @@ Result<StatFsReply> MountCalls::stat_fs(const StatFsRequest& request) {
   MENDFS_TRY(reply.inode_count, submitter_.checked(names_.inode_count()));
   MENDFS_TRY(const std::optional<Space> space, space_.measure());
   if (space) {
-    MENDFS_TRY(const Space shown, submitter_.checked(without_trash(names_, *space)));
+    // After a restore the trash may not give its space back.
+    Space shown = *space;
+    if (!gate_.is_closed()) {
+      MENDFS_TRY(shown, submitter_.checked(without_trash(names_, *space)));
+    }
     reply.free_bytes = shown.free;
     reply.total_bytes = shown.used + shown.free;
   }

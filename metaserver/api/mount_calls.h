@@ -4,6 +4,7 @@
 #include "env/task.h"
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/list_publisher.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/cluster_creator.h"
@@ -17,10 +18,12 @@ namespace mendfs::metaserver {
 
 class MountCalls {
  public:
-  MountCalls(Namespace& names, Submitter& submitter, Heartbeats& heartbeats, ListPublisher& lists,
-             ClusterCreator& creator, SpaceMeter& space, LockKeeper& locks, SessionKeeper& sessions)
+  MountCalls(Namespace& names, Submitter& submitter, const RestoreGate& gate, Heartbeats& heartbeats,
+             ListPublisher& lists, ClusterCreator& creator, SpaceMeter& space, LockKeeper& locks,
+             SessionKeeper& sessions)
       : names_(names),
         submitter_(submitter),
+        gate_(gate),
         heartbeats_(heartbeats),
         lists_(lists),
         creator_(creator),
@@ -38,6 +41,7 @@ class MountCalls {
  private:
   Namespace& names_;
   Submitter& submitter_;
+  const RestoreGate& gate_;
   Heartbeats& heartbeats_;
   ListPublisher& lists_;
   ClusterCreator& creator_;

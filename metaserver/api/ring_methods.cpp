@@ -36,9 +36,9 @@ void RingMethods::add_to(rpc::MethodTable& methods) {
       "there, with its store or an empty one. Example: ring.move_server(2, 'd7:2222') -> True",
       &RingMethods::move_server);
   add(methods, "ring.accept_old_metadata", "b:",
-      "ring.accept_old_metadata(): after the metaserver's directory was restored from a backup: go on with what there "
-      "is; "
-      "changes made since the backup are lost. Example: ring.accept_old_metadata() -> True",
+      "ring.accept_old_metadata(): after the metaserver's directory was restored from a backup, if not all dataservers "
+      "can answer: go on with what half of them know. Changes of names since the backup are lost. Example: "
+      "ring.accept_old_metadata() -> True",
       &RingMethods::accept_old_metadata);
 }
 
@@ -69,7 +69,7 @@ Task<Result<Value>> RingMethods::move_server(Parameters parameters) {
 }
 
 Task<Result<Value>> RingMethods::accept_old_metadata(Parameters) {
-  MENDFS_CO_TRY_VOID(co_await leadership_.accept_old_metadata());
+  MENDFS_CO_TRY_VOID(co_await restorer_.accept_old_metadata());
   co_return Value(true);
 }
 

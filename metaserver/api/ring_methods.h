@@ -7,15 +7,15 @@
 #include "env/task.h"
 #include "metaserver/cluster/lost_ranges.h"
 #include "metaserver/cluster/slot_mover.h"
-#include "metaserver/recovery/leadership.h"
+#include "metaserver/recovery/restorer.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::metaserver {
 
 class RingMethods {
  public:
-  RingMethods(LostRanges& lost, SlotMover& slot_mover, Leadership& leadership)
-      : lost_(lost), slot_mover_(slot_mover), leadership_(leadership) {}
+  RingMethods(LostRanges& lost, SlotMover& slot_mover, Restorer& restorer)
+      : lost_(lost), slot_mover_(slot_mover), restorer_(restorer) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -31,7 +31,7 @@ class RingMethods {
 
   LostRanges& lost_;
   SlotMover& slot_mover_;
-  Leadership& leadership_;
+  Restorer& restorer_;
 };
 
 }  // namespace mendfs::metaserver

@@ -13,6 +13,7 @@
 #include "metaserver/cluster/slot_calls.h"
 #include "metaserver/commit/incarnation.h"
 #include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/number_walk.h"
 
@@ -24,6 +25,7 @@ class Census {
     Env& env;
     Namespace& names;
     Submitter& submitter;
+    const RestoreGate& gate;
     const Incarnation& incarnation;
     const ReadOnlyMode& read_only;
     ClusterMap& map;

@@ -10,9 +10,10 @@ namespace mendfs::metaserver {
 void CensusKeeper::add_to(rpc::MethodTable& methods) {
   methods.add({.name = "census.start",
                .signature = "S:,S:b",
-               .help = "census.start([force]): begins a census, after which the dataservers forget deleted files, and "
-                       "data that no file has is in the trash. For a week after a restore it needs `force`. Answers as "
-                       "census.status(). Example: census.start()['running'] -> True",
+               .help =
+                   "census.start([force]): begins a census, after which the dataservers forget deleted files, and "
+                   "data that no file has is in the trash. Until a restore is accepted it needs `force`. Answers as "
+                   "census.status(). Example: census.start()['running'] -> True",
                .handler = [this](Parameters parameters) { return ask(std::move(parameters)); }});
   methods.add({.name = "census.status",
                .signature = "S:",
@@ -45,12 +46,6 @@ Task<void> CensusKeeper::run() {
   }
 }
 
-WallTime CensusKeeper::paused_until(const CensusRecord& record) const {
-  const WallTime pause = parts_.options.pause.count();
-  const WallTime until = std::min(record.restored_at, INT64_MAX - pause) + pause;
-  return record.restored_at != 0 && parts_.env.loop.wall_now() < until ? until : 0;
-}
-
 Result<bool> CensusKeeper::is_due() {
   if (parts_.read_only.is_on() || parts_.map.watch() == nullptr) return false;
   MENDFS_TRY(const CensusRecord record, parts_.names.census());
@@ -61,7 +56,7 @@ Result<bool> CensusKeeper::is_due() {
   MENDFS_TRY(facts.inodes, parts_.names.inode_count());
   facts.is_new_epoch = parts_.incarnation.epoch > std::max<std::uint64_t>(record.last.epoch, 1);
   facts.since_last = parts_.env.loop.now() - last_at_;
-  if (paused_until(record) != 0 || !is_census_due(facts, parts_.options)) return false;
+  if (parts_.gate.is_closed() || !is_census_due(facts, parts_.options)) return false;
   if (!trouble_.empty() && facts.since_last < parts_.options.every_if_many) return false;
   return Census(parts_).check_ready().ok();
 }
@@ -74,11 +69,11 @@ Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
   MENDFS_CO_TRY_VOID(parts_.read_only.check());
   MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
   if (!ring) co_return Error{ErrorCode::NotFound, "there is no filesystem yet: the first mount makes it"};
-  MENDFS_CO_TRY(const CensusRecord record, parts_.submitter.checked(parts_.names.census()));
-  if (!is_forced && paused_until(record) != 0)
+  if (!is_forced && parts_.gate.is_closed())
     co_return Error{ErrorCode::Busy,
                     "the metadata was restored less than a week ago. A census puts the data of all newer files into "
-                    "the trash, where it is freed in time. If the restore was the right one: mend census --force"};
+                    "the trash. If the restore was the right one: mend checkpoint accept. To look at that data "
+                    "first: mend census --force"};
   is_asked_ = true;
   asked_.notify_all();
   co_return co_await status();
@@ -91,7 +86,7 @@ Task<Result<rpc::Value>> CensusKeeper::status() {
   out["running"] = is_asked_ || running_.has_value();
   out["waits_for"] = running_ ? running_->waits_for() : std::string();
   out["trouble"] = is_asked_ ? std::string() : trouble_;
-  out["paused_until_ns"] = paused_until(record);
+  out["paused_until_ns"] = parts_.gate.is_closed() ? parts_.env.loop.wall_now() + parts_.gate.time_left().count() : 0;
   out["count"] = record.count;
   out["deleted_since"] = std::max<std::int64_t>(given_up - record.last.given_up, 0);
   out["ended_ns"] = record.ended_at;

@@ -24,8 +24,6 @@ class CensusKeeper {
   using Parameters = std::vector<rpc::Value>;
   Task<void> run();
   Result<bool> is_due();
-  /// 0: it is not paused.
-  WallTime paused_until(const CensusRecord& record) const;
   Task<Result<rpc::Value>> ask(Parameters parameters);
   Task<Result<rpc::Value>> status();
 

@@ -55,6 +55,11 @@ Result<std::vector<PendingCuts>> CutTeller::queued(Kind kind, InodeNumber after,
 }
 
 bool CutTeller::add(const PendingCuts& file) {
+  // A deleted snapshot stays hidden, and keeps its bytes, until the dataservers have heard of that.
+  if (file.record.deleted && gate_.holds(file.inode)) {
+    const Result<std::optional<SnapshotRecord>> snapshot = submitter_.checked(names_.snapshot(file.inode));
+    if (!snapshot.ok() || (*snapshot && (*snapshot)->state == SnapshotState::Hidden)) return false;
+  }
   const bool is_news = board_.add(
       {.inode = file.inode, .ring = ring_index(file.layout.ring), .record = file.record, .before = file.before});
   if (is_news) work_.notify_all();

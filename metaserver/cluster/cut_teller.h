@@ -12,6 +12,7 @@
 #include "metaserver/cluster/cut_board.h"
 #include "metaserver/cluster/slot_calls.h"
 #include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/member.h"
 #include "metaserver/namespace/namespace.h"
@@ -20,12 +21,13 @@ namespace mendfs::metaserver {
 
 class CutTeller {
  public:
-  CutTeller(Loop& loop, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
-            ClusterMap& map, SlotCalls& calls)
+  CutTeller(Loop& loop, Member& member, Namespace& names, Submitter& submitter, const RestoreGate& gate,
+            const Incarnation& incarnation, ClusterMap& map, SlotCalls& calls)
       : loop_(loop),
         member_(member),
         names_(names),
         submitter_(submitter),
+        gate_(gate),
         incarnation_(incarnation),
         map_(map),
         calls_(calls),
@@ -66,6 +68,7 @@ class CutTeller {
   Member& member_;
   Namespace& names_;
   Submitter& submitter_;
+  const RestoreGate& gate_;
   const Incarnation& incarnation_;
   ClusterMap& map_;
   SlotCalls& calls_;

@@ -31,9 +31,8 @@ void StaleMetadata::compare_with_told(Slot slot, LogIndex told) {
   if (read_only_.is_on() || !is_behind(told)) return;
   read_only_.turn_on(fmt::format(
       "metadata older than data: dataserver {} was told of change {}, this metaserver knows {}; its directory is an "
-      "old backup. "
-      "Restore a newer one, or go on with what there is: ring.accept_old_metadata",
-      slot, told, incarnation_.recovered));
+      "old backup. {}",
+      slot, told, incarnation_.recovered, kOldMetadataAdvice));
   env_.log.error("{}", read_only_.reason());
 }
 
@@ -56,16 +55,16 @@ Task<Result<void>> StaleMetadata::begin_after_loss(Poll poll) {
   const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   feed_.begin(incarnation_.epoch, names_.applied_index());
-  MENDFS_CO_TRY_VOID(co_await accept_loss(told));
+  MENDFS_CO_TRY_VOID(co_await log_loss(told, false));
   MENDFS_ASSERT(!is_behind(told));  // or the next heartbeat would stop all changes again
   read_only_.turn_off();
   env_.log.warn("old metadata is accepted: changes since the backup are lost epoch={}", incarnation_.epoch);
   co_return Result<void>();
 }
 
-Task<Result<void>> StaleMetadata::accept_loss(LogIndex told) {
+Task<Result<void>> StaleMetadata::log_loss(LogIndex told, bool is_late) {
   accepted_loss_ = std::max(accepted_loss_, told);
-  Command::Body body = AcceptLoss{.told = accepted_loss_};
+  Command::Body body = AcceptLoss{.told = accepted_loss_, .is_late = is_late};
   const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
   co_return refusal_of(outcome);
 }

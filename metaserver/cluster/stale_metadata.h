@@ -16,6 +16,11 @@
 
 namespace mendfs::metaserver {
 
+/// The end of a message that says that the metadata is older than the data.
+constexpr const char* kOldMetadataAdvice =
+    "Start it with a newer directory if there is one. Else restore this one: stop the metaserver, write - into the "
+    "file restore in its directory, and start it. Only if not all dataservers can answer: ring.accept_old_metadata";
+
 class StaleMetadata {
  public:
   StaleMetadata(Env& env, Namespace& names, Submitter& submitter, ChangeFeed& feed, Incarnation& incarnation,
@@ -37,9 +42,11 @@ class StaleMetadata {
   /// Goes on with it, in a new epoch: new inodes get numbers that no file had. `poll`: of all dataservers.
   Task<Result<void>> begin_after_loss(Poll poll);
   /// What was told of changes up to this one, and is missing here, is given up.
-  Task<Result<void>> accept_loss(LogIndex told);
+  Task<Result<void>> accept_loss(LogIndex told) { return log_loss(told, true); }
 
  private:
+  Task<Result<void>> log_loss(LogIndex told, bool is_late);
+
   Env& env_;
   Namespace& names_;
   Submitter& submitter_;

@@ -48,8 +48,9 @@ InodeNumber answered_inode(const Command::Body& body) {
 }  // namespace
 
 bool must_be_durable_first(const Command::Body& body) {
-  if (is_one_of<StartEpoch, BeginEpoch, RaiseLevel, CreateCluster, GrantTerm, ConfirmTerm, ConfirmGeneration,
-                DeclareLost, MoveSlot, FenceSession, DeleteInode, MoveData, protocol::AbandonRequest>(body))
+  if (is_one_of<StartEpoch, BeginEpoch, RaiseLevel, AcceptRestore, CreateCluster, GrantTerm, ConfirmTerm,
+                ConfirmGeneration, DeclareLost, MoveSlot, FenceSession, DeleteInode, MoveData,
+                protocol::AbandonRequest>(body))
     return true;
   // Seals, and what becomes of layers.
   if (is_one_of<ThawFile, TidyLayer, EndMerge, TakePlace, protocol::CloneRequest, TakeSnapshot>(body)) return true;

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "metaserver/group/gone_files.h"
-#include "metaserver/group/restore.h"
+#include "metaserver/group/way_back.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
@@ -107,7 +107,11 @@ Task<Result<std::string>> Checkpoints::make_in_turn(std::string needed) {
   const std::string order = fmt::format("{}\n{}\n", fmt::join(all, "\n"), name);
   const Result<void> noted = co_await replace_file(env_.disk, kOrderName, order);
   if (!noted.ok()) env_.log.warn("the order of the checkpoints is not noted: {}", noted.error().message);
-  MENDFS_CO_TRY_VOID(remove_old({name, needed, daily_checkpoint(env_.disk)}));
+  MENDFS_CO_TRY(const bool is_accepted, is_restore_accepted());
+  if (is_accepted) MENDFS_CO_TRY_VOID(forget_saved_checkpoints(env_.disk));
+  std::set<std::string> staying{name, needed, daily_checkpoint(env_.disk)};
+  for (std::string& saved : saved_checkpoints(env_.disk)) staying.insert(std::move(saved));
+  MENDFS_CO_TRY_VOID(remove_old(staying));
   co_return name;
 }
 
@@ -158,17 +162,18 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
   Mutex::Lock turn = co_await turn_.lock();
   if (!member_.is_alone() && (member_.replica() == nullptr || !member_.standing().leads))
     co_return Error{ErrorCode::Refused, "this metaserver does not lead: ask the one that does (mend meta status)"};
-  Result<ClusterId> usable = co_await check_checkpoint(env_, name);
+  Result<CheckpointFacts> usable = co_await check_checkpoint(env_, name);
   if (usable.code() == ErrorCode::NotFound && !member_.is_alone())
     usable = Error{ErrorCode::NotFound,
                    usable.error().message +
                        ". If it lies on another metaserver, let that one lead first: mend meta transfer HOST:PORT"};
   MENDFS_CO_TRY_VOID(usable);
   MENDFS_CO_TRY(const std::optional<ClusterRecord> own, member_.names().cluster());
-  if (own && own->cluster != *usable)
+  if (own && own->cluster != usable->cluster)
     co_return Error{ErrorCode::Refused,
                     fmt::format("the checkpoint {} is of the filesystem {}, and this is {}: take another one", name,
-                                to_string(*usable), to_string(own->cluster))};
+                                to_string(usable->cluster), to_string(own->cluster))};
+  if (own) MENDFS_CO_TRY_VOID(check_not_given_up(name, *usable));
   MENDFS_CO_TRY_VOID(check_alone(name));
   MENDFS_CO_TRY(std::string saved, co_await save_present(name));
   MENDFS_CO_TRY(const std::uint64_t epoch, member_.names().epoch());
@@ -190,11 +195,33 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
 Task<Result<std::string>> Checkpoints::save_present(std::string wanted) {
   if (member_.restored_over() > 0) co_return std::string();
   Result<std::string> made = co_await make_in_turn(wanted);
-  if (made.ok()) co_return made;
+  if (made.ok()) {
+    MENDFS_CO_TRY_VOID(co_await add_saved_checkpoint(env_.disk, *made));
+    co_return made;
+  }
   if (made.code() == ErrorCode::NotFound) co_return std::string();
   co_return Error{made.code(), fmt::format("the present metadata cannot be saved first ({}). To lose it, stop the "
                                            "metaserver, write {} into the file {} in its directory, and start it",
                                            made.error().message, wanted, kRestoreName)};
+}
+
+/// Also if there was none.
+Result<bool> Checkpoints::is_restore_accepted() {
+  MENDFS_TRY(const RestoreRecord last, member_.names().last_restore());
+  return member_.restored_over() == 0 && last.epoch <= accepted_here(env_.disk);
+}
+
+/// Once a restore is accepted, bytes are overwritten that the checkpoints which it has undone take for frozen.
+Result<void> Checkpoints::check_not_given_up(const std::string& name, const CheckpointFacts& facts) {
+  MENDFS_TRY(const bool is_accepted, is_restore_accepted());
+  MENDFS_TRY(const AcceptedLoss loss, member_.names().accepted_loss());
+  if (!is_accepted || facts.epoch >= loss.epoch) return {};
+  MENDFS_TRY(const bool is_kept, member_.names().has_kept(facts.index, facts.epoch));
+  if (is_kept) return {};
+  return Error{ErrorCode::Refused,
+               fmt::format("a restore has undone changes that the checkpoint {} has, and was accepted. Its clones and "
+                           "snapshots may have other bytes by now. Take an older or a newer checkpoint",
+                           name)};
 }
 
 /// The others would go on with what they have. So they leave first, and come back as new members.

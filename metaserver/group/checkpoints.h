@@ -1,6 +1,6 @@
 // Copies of the metadata, each as of one moment: one now and then, and the "checkpoint.*" methods for people. Every
 // member has its own. Most share their files with the state, and so its damage. One a day shares nothing, and stays
-// until there is a newer one of its kind. Loop thread only.
+// until there is a newer one of its kind. The one from before a restore stays until that is accepted. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -12,6 +12,7 @@
 #include "env/future.h"
 #include "env/mutex.h"
 #include "metaserver/group/member.h"
+#include "metaserver/group/restore.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::metaserver {
@@ -42,6 +43,8 @@ class Checkpoints {
   Task<Result<rpc::Value>> restore(Parameters parameters);
   Task<Result<std::string>> save_present(std::string wanted);
   Task<Result<rpc::Value>> gone(Parameters parameters);
+  Result<bool> is_restore_accepted();
+  Result<void> check_not_given_up(const std::string& name, const CheckpointFacts& facts);
   Result<void> check_alone(const std::string& name);
   Task<void> start_anew(std::string name, Mutex::Lock turn);
 

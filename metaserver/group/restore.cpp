@@ -22,6 +22,8 @@ constexpr const char* kInPlace = "-";
 /// In the file: the group is to be left, and has been.
 constexpr const char* kRecover = "recover";
 constexpr const char* kRecovered = "recovered";
+/// In the file: see note_accepting().
+constexpr const char* kAccepted = "accepted";
 /// In the file: see refuse_restore().
 constexpr const char* kRefused = "refused";
 constexpr const char* kRestoredName = "state";
@@ -77,10 +79,16 @@ Task<Result<std::unique_ptr<Kv>>> open_checkpoint(Env& env, std::string name) {
   co_return Error{usable.code(), std::move(why)};
 }
 
-Task<Result<ClusterId>> cluster_of_checkpoint(Env& env, std::string name) {
+Task<Result<CheckpointFacts>> facts_of_checkpoint(Env& env, std::string name) {
   MENDFS_CO_TRY(const std::unique_ptr<Kv> kv, co_await open_checkpoint(env, std::move(name)));
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, Namespace(*kv).cluster());
-  co_return cluster ? cluster->cluster : ClusterId();
+  Namespace names(*kv);
+  MENDFS_CO_TRY_VOID(names.load());
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, names.cluster());
+  CheckpointFacts facts;
+  if (cluster) facts.cluster = cluster->cluster;
+  MENDFS_CO_TRY(facts.epoch, names.epoch());
+  facts.index = names.applied_index();
+  co_return facts;
 }
 
 /// If this fails, the store goes with the next checkpoint that is made, as all that are unfinished.
@@ -153,10 +161,10 @@ std::string daily_checkpoint(Disk& disk) {
   return find_checkpoint(disk, name).ok() ? name : std::string();
 }
 
-Task<Result<ClusterId>> check_checkpoint(Env& env, std::string name) {
-  Result<ClusterId> cluster = co_await cluster_of_checkpoint(env, std::move(name));
+Task<Result<CheckpointFacts>> check_checkpoint(Env& env, std::string name) {
+  Result<CheckpointFacts> facts = co_await facts_of_checkpoint(env, std::move(name));
   remove_import(env);
-  co_return cluster;
+  co_return facts;
 }
 
 Task<Result<void>> ask_for_restore(Disk& disk, std::string name, Restored present) {
@@ -165,6 +173,16 @@ Task<Result<void>> ask_for_restore(Disk& disk, std::string name, Restored presen
 
 Task<Result<void>> ask_for_recovery(Disk& disk, Restored present) {
   co_return co_await replace_file(disk, kRestoreName, text_of(kRecover, present));
+}
+
+Task<Result<void>> note_accepting(Disk& disk) {
+  MENDFS_CO_TRY_VOID(forget_gone_files(disk));
+  co_return co_await replace_file(disk, kRestoreName, fmt::format("{}\n", kAccepted));
+}
+
+bool is_accepting(Disk& disk) {
+  const Result<Wish> wish = read_wish(disk);
+  return wish.ok() && wish->name == kAccepted;
 }
 
 Result<std::vector<std::string>> named_dataservers(Disk& disk) {
@@ -187,7 +205,7 @@ Task<Result<Restored>> restore_if_asked(Env& env) {
   restored.leaves_group = name == kRecover;
   restored.is_recovery = restored.leaves_group || name == kRecovered;
   if (restored.leaves_group) MENDFS_CO_TRY_VOID(forget_gone_files(env.disk));
-  if (name == kInPlace || restored.is_recovery) co_return restored;
+  if (name == kInPlace || name == kAccepted || restored.is_recovery) co_return restored;
   env.log.warn("the metadata is restored from a checkpoint name={}", name);
   const Result<LogIndex> index = co_await take_state(env, name);
   remove_import(env);

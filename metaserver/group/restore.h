@@ -4,6 +4,7 @@
 //
 //   20260131-120000 7 d4:2222 d5:2222     name, last epoch and present dataservers; who writes it by hand may leave out
 //                                         all but the name
+//   accepted                              no checkpoint: ring.accept_old_metadata has not come to its end
 //   recover 7 d4:2222                     no checkpoint: it goes on alone with what it has (group_recovery.h)
 #pragma once
 
@@ -37,13 +38,21 @@ struct Restored {
   bool leaves_group = false;  // of a recovery: the new group is still to be begun
 };
 
-/// Reads all of it, and says of which filesystem it is. NotFound: there is no such checkpoint; Corruption: it is
+struct CheckpointFacts {
+  ClusterId cluster;
+  std::uint64_t epoch = 0;
+  LogIndex index = 0;
+};
+/// Reads all of it. NotFound: there is no such checkpoint; Corruption: it is
 /// damaged.
-Task<Result<ClusterId>> check_checkpoint(Env& env, std::string name);
+Task<Result<CheckpointFacts>> check_checkpoint(Env& env, std::string name);
 /// The next start begins with the checkpoint `name`. `present`: the epoch and the dataservers.
 Task<Result<void>> ask_for_restore(Disk& disk, std::string name, Restored present);
 /// The next start leaves the group, and goes on alone.
 Task<Result<void>> ask_for_recovery(Disk& disk, Restored present);
+/// Until forget_restore(), each start compares its metadata with the data of half of the dataservers at least.
+Task<Result<void>> note_accepting(Disk& disk);
+bool is_accepting(Disk& disk);
 /// Before log and state are opened. Errors as of check_checkpoint(), and then nothing has happened.
 Task<Result<Restored>> restore_if_asked(Env& env);
 /// The new log has begun. Until forget_restore(), each start knows that the dataservers may not obey yet.

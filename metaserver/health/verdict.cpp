@@ -39,6 +39,7 @@ class Judge {
     for (const Health::Dataserver& server : health_.dataservers) judge_presence(server);
     for (const Health::Dataserver& server : health_.dataservers) judge_disk(server);
     for (const Health::Dataserver& server : health_.dataservers) judge_writes(server);
+    judge_restore();
     judge_drains();
     judge_copies();
     judge_trash();
@@ -192,6 +193,19 @@ class Judge {
         fmt::format("They have waited for {} s. {}", server.blocked_ms / 1000,
                     answers(server.blocked_on) ? "Look at its disk, and at the network between the two."
                                                : "They go on when it is back."));
+  }
+
+  void judge_restore() {
+    if (!health_.restore_hours_left) return;
+    const auto hours = static_cast<std::uint64_t>(std::max<std::int64_t>(*health_.restore_hours_left, 1));
+    const bool is_short = std::ranges::any_of(health_.dataservers, [](const Health::Dataserver& server) {
+      return server.answers && server.free_bytes < server.total_bytes / 5;
+    });
+    add(Note, "files", "The way back from a restore is open",
+        fmt::format("For {} more, nothing is freed that was stored before the restore. {}If it was the right one, "
+                    "`mend checkpoint accept` ends that.",
+                    hours > 48 ? counted((hours + 12) / 24, "day", "days") : counted(hours, "hour", "hours"),
+                    is_short ? "A disk runs short, and deleting older files does not help. " : ""));
   }
 
   void judge_drains() {

@@ -53,6 +53,8 @@ struct Health {
   std::uint64_t space_missing = 0;          // for what the dataservers that are being emptied hold
   bool is_trash_short = false;              // these two as in TrashReach
   std::optional<Slot> crowded;
+  /// The way back from a restore is open, and holds space.
+  std::optional<std::int64_t> restore_hours_left;
   std::uint64_t unreadable_files = 0;
   std::uint64_t unreadable_in_trash = 0;  // not among these
   std::string unchecked;                  // why there may be more of them; empty: all were counted

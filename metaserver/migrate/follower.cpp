@@ -194,10 +194,23 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
     MENDFS_CO_TRY(chosen, choose_ring(used));
   }
   if (!chosen) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
+  MENDFS_CO_TRY_VOID(co_await held_.freeze(inode));
+  MENDFS_CO_TRY_VOID(co_await leave_bytes_to_snapshots(inode));
   MENDFS_CO_TRY_VOID(co_await mover_.move(inode, *chosen));
   ++folders_[folder].moved_count;
   if (file.link_count > 1) folders_[folder].linked.insert(inode);
   co_return Result<void>();
+}
+
+/// Dataservers record a move under the file's top. A checkpoint may not know an empty one, and then its snapshots could
+/// not follow the bytes.
+Task<Result<void>> Follower::leave_bytes_to_snapshots(InodeNumber inode) {
+  MENDFS_CO_TRY(const InodeRecord file, submitter_.checked(names_.record(inode)));
+  MENDFS_CO_TRY(const bool is_shared, submitter_.checked(names_.shares_bytes(inode)));
+  if (!file.layering.is_frozen || !is_shared) co_return Result<void>();
+  Command::Body body = ThawFile{inode};
+  const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
+  co_return refusal_of(thawed);
 }
 
 /// Whoever opens a file for writing that was just moved waits until every dataserver has heard of it. And nobody may

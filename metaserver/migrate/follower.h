@@ -21,17 +21,19 @@
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/placement/space_meter.h"
+#include "metaserver/recovery/held_bytes.h"
 #include "metaserver/sessions/session_keeper.h"
 
 namespace mendfs::metaserver {
 
 class Follower {
  public:
-  Follower(Loop& loop, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map,
-           SpaceMeter& space, SessionKeeper& sessions, RedundancyKeeper& redundancy, FileMover& mover)
+  Follower(Loop& loop, Namespace& names, Submitter& submitter, HeldBytes& held, const ReadOnlyMode& read_only,
+           ClusterMap& map, SpaceMeter& space, SessionKeeper& sessions, RedundancyKeeper& redundancy, FileMover& mover)
       : loop_(loop),
         names_(names),
         submitter_(submitter),
+        held_(held),
         read_only_(read_only),
         map_(map),
         space_(space),
@@ -86,11 +88,13 @@ class Follower {
                       Duration taken);
   Task<void> until_files_are_tried(InodeNumber folder);
   Task<Result<void>> move(InodeNumber folder, InodeNumber inode);
+  Task<Result<void>> leave_bytes_to_snapshots(InodeNumber inode);
   Task<Result<void>> until_safe();
 
   Loop& loop_;
   Namespace& names_;
   Submitter& submitter_;
+  HeldBytes& held_;
   const ReadOnlyMode& read_only_;
   ClusterMap& map_;
   SpaceMeter& space_;

@@ -44,7 +44,7 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
   std::vector<Task<Result<Outcome>>> commands;
   for (const TidyLayer& next : page) {
     const bool changes_a_file = next.step == LayerStep::Collapse || next.step == LayerStep::Merge;
-    if (next.step == LayerStep::Wait || (changes_a_file && !may_merge)) continue;
+    if (next.step == LayerStep::Wait || (changes_a_file && !may_merge) || gate_.holds_step(next)) continue;
     if (next.step != LayerStep::Merge) {
       commands.push_back(submitter_.submit(next));
       continue;

@@ -9,6 +9,7 @@
 #include "env/future.h"
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/migrate/file_mover.h"
 #include "metaserver/migrate/layer_settler.h"
@@ -21,11 +22,12 @@ namespace mendfs::metaserver {
 class LayerKeeper {
  public:
   /// Nobody else uses `mover`.
-  LayerKeeper(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map,
-              SpaceMeter& space, SessionKeeper& sessions, LayerSettler& settler, FileMover& mover)
+  LayerKeeper(Env& env, Namespace& names, Submitter& submitter, const RestoreGate& gate, const ReadOnlyMode& read_only,
+              ClusterMap& map, SpaceMeter& space, SessionKeeper& sessions, LayerSettler& settler, FileMover& mover)
       : env_(env),
         names_(names),
         submitter_(submitter),
+        gate_(gate),
         read_only_(read_only),
         map_(map),
         space_(space),
@@ -54,6 +56,7 @@ class LayerKeeper {
   Env& env_;
   Namespace& names_;
   Submitter& submitter_;
+  const RestoreGate& gate_;
   const ReadOnlyMode& read_only_;
   ClusterMap& map_;
   SpaceMeter& space_;

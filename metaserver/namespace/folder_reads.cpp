@@ -92,7 +92,7 @@ Result<std::vector<TrashRecord>> Namespace::trash_after(std::uint64_t id, std::s
 Result<std::vector<std::uint64_t>> Namespace::trash_due(WallTime now, std::size_t count_max, const TrashEnd& after) {
   MENDFS_TRY(const TrashTotals totals, trash_totals());
   std::vector<std::uint64_t> ids;
-  if (totals.count == 0 || now < totals.first_end || now < totals.held_until) return ids;
+  if (totals.count == 0 || now < totals.first_end) return ids;
   if (now < after.until) return ids;
   const std::string begin = std::max(keys::trash_end(totals.first_end, 0), keys::trash_end(after.until, after.id + 1));
   MENDFS_TRY_VOID(state_.scan(begin, keys::trash_end(now, UINT64_MAX), [&](std::string_view key, std::string_view) {

@@ -121,7 +121,7 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
     outcome.index = index;
     // Who writes a file is nobody's to cache, nor where it counts, nor whether the trash has it.
     if (!is_one_of<protocol::UnmarkRequest, CountNames, DropTrash>(command.body)) {
-      MENDFS_TRY(outcome.touched, touched_by_command(state_));
+      MENDFS_TRY(outcome.touched, touched_by_command(state_, !is_one_of<TakePlace>(command.body)));
     }
   } else {
     outcome = outcome_of(body.error());

@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -156,6 +157,8 @@ class Namespace {
   Result<TimeMark> time_mark(Duration ran);
   /// Of the last AcceptLoss; zeros if there was none.
   Result<AcceptedLoss> accepted_loss();
+  /// Zeros if there was none, or if it is accepted.
+  Result<RestoreRecord> last_restore();
   /// Whether the entry that was logged under this number in this epoch is, or will be, part of the state: if not, a
   /// power cut took it, and another one may have its number.
   Result<bool> has_kept(std::uint64_t index, std::uint64_t epoch);
@@ -268,6 +271,8 @@ class Namespace {
   Result<CensusRecord> census();
   /// Rises by about one for each number that is no longer in use.
   Result<std::int64_t> numbers_given_up();
+  /// The last number that this metadata has given out in each epoch.
+  Result<std::set<InodeNumber>> last_given();
   /// Commits, and answers the store as it is then.
   Result<std::unique_ptr<KvView>> view();
 

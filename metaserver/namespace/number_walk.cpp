@@ -24,6 +24,17 @@ Result<std::int64_t> Namespace::numbers_given_up() {
   return static_cast<std::int64_t>(record.numbers_before + counters.inodes_made - counters.inode_count);
 }
 
+Result<std::set<InodeNumber>> Namespace::last_given() {
+  MENDFS_TRY(const InodeNumber high, inode_high());
+  std::set<InodeNumber> numbers{high};
+  const std::string prefix(1, keys::kLastGivenTag);
+  MENDFS_TRY_VOID(state_.scan(prefix, keys::after_prefix(prefix), [&](std::string_view key, std::string_view) {
+    numbers.insert(keys::big_endian_at(key, 1));
+    return true;
+  }));
+  return numbers;
+}
+
 Result<std::unique_ptr<KvView>> Namespace::view() {
   MENDFS_TRY_VOID(commit());
   return state_.view();
@@ -56,12 +67,7 @@ Result<NumberWalk> NumberWalk::begin(Namespace& names) {
   MENDFS_TRY(const InodeNumber high, names.inode_high());
   MENDFS_TRY(const std::uint64_t epoch, names.epoch());
   numbers.end = std::max(high, epoch << kEpochShift) + 1;
-  numbers.last_given.insert(high);
-  const std::string prefix(1, keys::kLastGivenTag);
-  MENDFS_TRY_VOID(walk.view_->scan(prefix, keys::after_prefix(prefix), [&](std::string_view key, std::string_view) {
-    numbers.last_given.insert(keys::big_endian_at(key, 1));
-    return true;
-  }));
+  MENDFS_TRY(numbers.last_given, names.last_given());
   return walk;
 }
 

@@ -149,6 +149,16 @@ Result<AcceptedLoss> Namespace::accepted_loss() {
   return accepted.value_or(AcceptedLoss());
 }
 
+Result<RestoreRecord> Namespace::last_restore() {
+  MENDFS_TRY(const std::optional<RestoreRecord> logged, state_.get_record<RestoreRecord>(keys::last_restore()));
+  if (logged) return *logged;
+  // Below level 18 it has no record of its own.
+  MENDFS_TRY(const AcceptedLoss loss, accepted_loss());
+  if (loss.epoch == 0) return RestoreRecord();
+  MENDFS_TRY(const CensusRecord record, census());
+  return RestoreRecord{loss.epoch, record.restored_at};
+}
+
 Result<bool> Namespace::has_kept(std::uint64_t index, std::uint64_t epoch) {
   MENDFS_TRY(const std::uint64_t current, this->epoch());
   if (epoch >= current) return epoch == current;
@@ -183,9 +193,14 @@ Result<std::vector<protocol::Attributes>> Namespace::inodes(InodeNumber after, s
   if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds an inode that cannot be read"};
   std::vector<protocol::Attributes> found;
   found.reserve(records.size());
+  // Others wait for so many at once.
+  constexpr std::size_t kLayersMax = 16384;
+  std::size_t layers = 0;
   for (InodeRecord& record : records) {
     MENDFS_TRY_VOID(resolve_layers(state_, record));
+    layers += record.attributes.below.size();
     found.push_back(std::move(record.attributes));
+    if (layers >= kLayersMax) break;
   }
   return found;
 }

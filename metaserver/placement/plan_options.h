@@ -16,8 +16,6 @@ struct CensusOptions {
   Duration every_if_many = std::chrono::minutes(10);
   Duration every = std::chrono::hours(24);
   Duration after_start = std::chrono::minutes(1);
-  /// None begins by itself for so long after a restore.
-  Duration pause = std::chrono::hours(7 * 24);
   /// So long the trash keeps orphans. More than these amounts may be too much to let them expire.
   Duration keep = std::chrono::hours(7 * 24);
   std::uint64_t usual_files = 1000;
@@ -50,6 +48,8 @@ struct PlanOptions {
   Duration end_after = std::chrono::seconds(10);
   /// With more entries in the trash, the oldest go.
   std::uint64_t trash_count_max = 10'000'000;
+  /// So long the way back from a restore stays open.
+  Duration hold_after_restore = std::chrono::hours(7 * 24);
   CensusOptions census = {};
 };
 

@@ -44,9 +44,8 @@ Task<Result<void>> Leadership::take(std::function<void(std::string)> waiting) {
     if (standing == Standing::OldBackup) {
       read_only_.turn_on(fmt::format(
           "metadata older than data: the dataservers were led by the metaserver at {} last, of which this one does not "
-          "know all; its directory is a copy or an old backup. Restore a newer one, or go on with what there is: "
-          "ring.accept_old_metadata",
-          polled->other_leader()->address));
+          "know all; its directory is a copy or an old backup. {}",
+          polled->other_leader()->address, kOldMetadataAdvice));
       env_.log.error("{}", read_only_.reason());
       co_return Result<void>();
     }

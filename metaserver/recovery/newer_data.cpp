@@ -20,26 +20,26 @@ namespace {
 
 /// A page of the tree may come on top.
 constexpr std::size_t kFilesAtOnce = protocol::KnownCutsRequest::kCountMax / 2;
-
-/// The limit of a layer is a size that the file has had, and each truncate since has lowered it.
-std::uint64_t least_size(const protocol::FileRef& file) {
-  for (const Layer& layer : file.below)
-    if (layer.limit != kEndless) return layer.limit;
-  return 0;
-}
+/// Of all files that are compared together. Others wait for so many at once.
+constexpr std::size_t kLayersComparedAtOnce = 4096;
 
 }  // namespace
 
 Task<Result<void>> NewerData::take() {
   if (map_.watch() == nullptr) co_return Result<void>();  // there is no data yet
+  MENDFS_CO_TRY(last_given_, submitter_.checked(names_.last_given()));
+  MENDFS_CO_TRY_VOID(co_await read_untold());
   MENDFS_CO_TRY_VOID(co_await drop_deleted_snapshots());
   TreeWalk walk(names_);
   Files files;
   std::uint64_t compared = 0;
   while (!walk.is_done()) {
     MENDFS_CO_TRY(std::vector<TreeWalk::Entry> found, submitter_.checked(walk.next()));
-    for (TreeWalk::Entry& entry : found)
-      if (S_ISREG(entry.attributes.mode)) files.push_back(known_file(std::move(entry)));
+    for (TreeWalk::Entry& entry : found) {
+      if (!S_ISREG(entry.attributes.mode)) continue;
+      MENDFS_CO_TRY(KnownFile file, known_file(std::move(entry)));
+      files.push_back(std::move(file));
+    }
     if (files.size() < kFilesAtOnce && !walk.is_done()) {
       co_await sleep_for(env_.loop, Duration(0));
       continue;
@@ -54,10 +54,28 @@ Task<Result<void>> NewerData::take() {
   co_return co_await submitter_.sync(member_.applied());
 }
 
-NewerData::KnownFile NewerData::known_file(TreeWalk::Entry entry) {
+Result<NewerData::KnownFile> NewerData::known_file(TreeWalk::Entry entry) {
   KnownFile file;
   file.entry = std::move(entry);
+  if (file.entry.attributes.below.empty()) return file;
+  MENDFS_TRY(const InodeRecord record, submitter_.checked(names_.record(file.entry.attributes.inode)));
+  file.had_empty_top = record.layering.is_frozen;
   return file;
+}
+
+/// The dataservers hear of these while they are asked, so their answers may have them or not.
+Task<Result<void>> NewerData::read_untold() {
+  for (const auto queue : {&Namespace::unacknowledged_cuts, &Namespace::deletions}) {
+    for (InodeNumber after = 0;;) {
+      MENDFS_CO_TRY(const std::vector<PendingCuts> page, submitter_.checked((names_.*queue)(after, kFilesAtOnce)));
+      if (page.empty()) break;
+      after = page.back().inode;
+      for (const PendingCuts& file : page)
+        if (!file.record.deleted || file.record.moved_to.number != 0) add_known(untold_, file.record);
+      co_await turn_for_long(env_.loop);
+    }
+  }
+  co_return Result<void>();
 }
 
 /// Their files may have been overwritten since. They are released at once, so that nothing is kept for them.
@@ -73,7 +91,7 @@ Task<Result<void>> NewerData::drop_deleted_snapshots() {
     MENDFS_CO_TRY_VOID(co_await ask_for_records(std::move(ids), &known));
     std::vector<Command::Body> changes;
     for (const auto& [id, snapshot] : page) {
-      if (!snapshot.is_deleted() && !known.at(id).deleted) continue;
+      if (!known.at(id).deleted) continue;
       if (!snapshot.is_deleted()) env_.log.warn("a snapshot was deleted after the checkpoint name={}", snapshot.name);
       // Those that it is past are refused.
       for (const AdvanceSnapshot::Step step : {AdvanceSnapshot::Step::Hide, AdvanceSnapshot::Step::Release})
@@ -93,7 +111,10 @@ Task<Result<void>> NewerData::compare_trash() {
     for (const TrashRecord& trashed : entries) {
       TreeWalk::Entry entry;
       MENDFS_CO_TRY(entry.attributes, submitter_.checked(names_.attributes(trashed.inode)));
-      if (S_ISREG(entry.attributes.mode)) files.emplace_back(known_file(std::move(entry))).trash_id = trashed.id;
+      if (!S_ISREG(entry.attributes.mode)) continue;
+      MENDFS_CO_TRY(KnownFile file, known_file(std::move(entry)));
+      file.trash_id = trashed.id;
+      files.push_back(std::move(file));
     }
     MENDFS_CO_TRY_VOID(co_await compare(std::move(files)));
   }
@@ -109,14 +130,29 @@ Task<Result<void>> NewerData::compare_nameless() {
     for (protocol::Attributes& attributes : page) {
       if (attributes.link_count > 0 || !S_ISREG(attributes.mode) || protocol::is_layer(attributes.mode)) continue;
       MENDFS_CO_TRY(const InodeRecord record, submitter_.checked(names_.record(attributes.inode)));
-      if (record.trash_count == 0) files.emplace_back().entry.attributes = std::move(attributes);
+      if (record.trash_count > 0) continue;
+      KnownFile& file = files.emplace_back();
+      file.entry.attributes = std::move(attributes);
+      file.had_empty_top = record.layering.is_frozen;
     }
-    if (!files.empty()) MENDFS_CO_TRY_VOID(co_await compare(std::move(files)));
+    MENDFS_CO_TRY_VOID(co_await compare(std::move(files)));
     co_await turn_for_long(env_.loop);
   }
 }
 
 Task<Result<void>> NewerData::compare(Files files) {
+  for (auto next = files.begin(); next != files.end();) {
+    Files some;
+    for (std::size_t layers = 0; next != files.end() && layers < kLayersComparedAtOnce; ++next) {
+      layers += next->entry.attributes.below.size();
+      some.push_back(std::move(*next));
+    }
+    MENDFS_CO_TRY_VOID(co_await compare_together(std::move(some)));
+  }
+  co_return Result<void>();
+}
+
+Task<Result<void>> NewerData::compare_together(Files files) {
   MENDFS_CO_TRY_VOID(co_await find_bytes(&files));
   MENDFS_CO_TRY_VOID(co_await find_former_bytes(&files));
   // First: the number that a deleted file had may be a layer of another one by now.
@@ -135,12 +171,16 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
   while (!open.empty()) {
     std::set<InodeNumber> missing;
     std::erase_if(open, [&](KnownFile* file) {
-      std::optional<NewestLayers> found = find_newest_layers(file->entry.attributes, known, missing);
+      std::optional<NewestLayers> found = find_newest_layers(file->entry.attributes, known, last_given_, missing);
       if (!found) return false;
       file->now = std::move(*found);
       // A census has dropped the record that says so. Its old bytes may have become a part of another file.
       const protocol::Attributes& old = file->entry.attributes;
       if (dead_.contains(old.inode)) file->now = {{old.inode, old.layout, {}}, true};
+      // Whoever stores a byte of a top records it first.
+      const std::optional<protocol::FileRef>& told = known.at(old.inode).newest;
+      file->may_be_written = !file->had_empty_top || !absent_.empty() || (told && told->inode >= old.data()) ||
+                             has_other_layers(old, file->now.file) || file->now.file.cuts.number() > old.cuts.number();
       // A ring ends when no file is left in it.
       file->now.is_deleted |= ring->lists->has_ended(range_at(0, file->now.file.layout.ring));
       return true;
@@ -180,6 +220,7 @@ Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, Kno
     for (; next != numbers.end() && request.inodes.size() < protocol::KnownCutsRequest::kCountMax; ++next) {
       request.inodes.push_back(*next);
       known->try_emplace(*next);
+      if (const auto own = untold_.find(*next); own != untold_.end()) add_known(*known, own->second);
     }
     MENDFS_CO_TRY(const std::vector<protocol::KnownCutsReply> replies, co_await ask_all(std::move(request)));
     for (const protocol::KnownCutsReply& reply : replies) {
@@ -219,7 +260,8 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
   for (const KnownFile& file : *files) {
     const protocol::Attributes& old = file.entry.attributes;
     const protocol::FileRef& now = file.now.file;
-    if (!file.former && !file.is_moved() && !file.is_frozen() && old.below.empty() && now.below.empty()) continue;
+    const bool is_thawed = file.had_empty_top && file.may_be_written;
+    if (!file.former && !is_thawed && !has_other_layers(old, now)) continue;
     TakePlace change{.inode = old.inode, .place = {now.inode, now.layout}, .below = now.below};
     if (file.now.is_deleted) {
       change.place.layout = old.layout;
@@ -240,6 +282,14 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
 
 /// The data ends where it ends on any of the dataservers. Beyond that, there may be a hole that was not cut off.
 Task<Result<void>> NewerData::take_sizes(Files files) {
+  std::erase_if(files, [](const KnownFile& file) { return !file.may_be_written; });
+  if (files.empty()) co_return Result<void>();
+  // What a dead writer has left behind a gap is no part of the file. Gaps are found for the first files of a request.
+  const auto has_strays = [](const KnownFile& file) {
+    const protocol::Attributes& old = file.entry.attributes;
+    return (old.mode & protocol::kHasStrays) != 0 && !file.is_moved() && file.now.least_size == old.size;
+  };
+  std::stable_partition(files.begin(), files.end(), has_strays);
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   protocol::ExtentsRequest request{.cluster = ring->cluster.cluster, .files = {}};
   for (const KnownFile& file : files) {
@@ -249,6 +299,7 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
     if (!file.is_frozen()) asked.cuts = file.now.file.cuts;
     if (!taken.ok()) asked.below.clear();
     asked.owner = 0;
+    if (has_strays(file)) request.known_sizes.push_back(file.now.least_size);
   }
   MENDFS_CO_TRY(const std::vector<protocol::ExtentsReply> replies, co_await ask_all(std::move(request)));
   std::vector<Command::Body> changes;
@@ -258,9 +309,13 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
     CutList cuts;
     for (const Cut& cut : now.cuts.cuts())
       if (cut.size != kEndless) cuts.add(cut);
-    const std::uint64_t kept = files[i].now.merged_size.value_or(std::min(old.size, cuts.limit_for(old.cuts.number())));
-    std::uint64_t size = std::max(kept, least_size(now));
-    for (const protocol::ExtentsReply& reply : replies) size = std::max(size, reply.sizes.at(i));
+    std::uint64_t end = 0;
+    std::uint64_t gap = UINT64_MAX;
+    for (const protocol::ExtentsReply& reply : replies) {
+      end = std::max(end, reply.sizes.at(i));
+      if (i < reply.gaps.size()) gap = std::min(gap, reply.gaps[i]);
+    }
+    const std::uint64_t size = std::max(files[i].now.least_size, std::min(end, gap));
     // Mounts take a lower number for an older state.
     if (cuts.number() < old.cuts.number()) cuts.add({old.cuts.number(), size});
     MENDFS_ASSERT(cuts.number() >= old.cuts.number());

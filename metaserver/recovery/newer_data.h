@@ -47,17 +47,21 @@ class NewerData {
     TreeWalk::Entry entry;
     std::uint64_t trash_id = 0;  // if it was found in the trash. Of files without a name only the attributes are known
     NewestLayers now;
+    bool had_empty_top = false;               // as the metadata says
+    bool may_be_written = true;               // else its top is still empty
     std::optional<protocol::FileRef> former;  // the bytes that it had, if it has others now and a snapshot has those
     bool is_moved() const { return now.file.inode != entry.attributes.data(); }
     /// Its top has become a layer, and nothing was written since.
     bool is_frozen() const { return now.file.cuts.is_sealed(); }
   };
   using Files = std::vector<KnownFile>;
-  static KnownFile known_file(TreeWalk::Entry entry);
+  Result<KnownFile> known_file(TreeWalk::Entry entry);
+  Task<Result<void>> read_untold();
   Task<Result<void>> drop_deleted_snapshots();
   Task<Result<void>> compare_trash();
   Task<Result<void>> compare_nameless();
   Task<Result<void>> compare(Files files);
+  Task<Result<void>> compare_together(Files files);
   /// Where their bytes are, and how they were cut.
   Task<Result<void>> find_bytes(Files* files);
   Task<Result<void>> find_former_bytes(Files* files);
@@ -80,6 +84,8 @@ class NewerData {
   SlotCalls& calls_;
   std::function<void(std::string)> say_;
   std::set<Slot> absent_;
+  std::set<InodeNumber> last_given_;
+  KnownRecords untold_;         // cuts and moves that this metadata has, and the dataservers may lack
   std::set<InodeNumber> dead_;  // of the numbers that find_bytes() has asked for
   std::uint64_t deleted_ = 0;   // names
   std::uint64_t changed_ = 0;

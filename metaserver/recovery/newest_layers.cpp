@@ -1,6 +1,7 @@
 #include "metaserver/recovery/newest_layers.h"
 
 #include <algorithm>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -8,20 +9,114 @@ namespace mendfs::metaserver {
 
 namespace {
 
-/// `told`: the file's layers before its top was merged away. `top`: the one of them that is the first now.
-std::uint64_t size_after_merge(const protocol::Attributes& old, const std::vector<Layer>& told, const Layer& top,
-                               const KnownRecords& known) {
-  CutList own = told.front().cuts;
-  own.merge(known.at(told.front().number).cuts);
-  const std::uint64_t kept = std::min(old.size, own.limit_for(old.cuts.number()));
-  const std::vector<Cut>& cuts = top.cuts.cuts();
+/// The top first.
+using Stack = std::vector<Layer>;
+
+Stack stack_of(const protocol::FileRef& file) {
+  Stack stack{{file.inode, file.cuts, kEndless}};
+  stack.insert(stack.end(), file.below.begin(), file.below.end());
+  return stack;
+}
+
+bool was_given(const std::set<InodeNumber>& last_given, InodeNumber number) {
+  const auto last = last_given.lower_bound(number);
+  return last != last_given.end() && *last >> kEpochShift == number >> kEpochShift;
+}
+
+bool is_asked_for(InodeNumber number, const KnownRecords& known, std::set<InodeNumber>& missing) {
+  if (known.contains(number)) return true;
+  missing.insert(number);
+  return false;
+}
+
+/// For each layer, the place of the one that has its bytes by now. A merge goes down or up, and joins neighbours.
+std::vector<std::size_t> merged_into(const Stack& stack, const KnownRecords& known) {
+  std::unordered_map<InodeNumber, std::size_t> places;
+  for (std::size_t i = 0; i < stack.size(); ++i) places[stack[i].number] = i;
+  std::vector<std::size_t> into(stack.size(), SIZE_MAX);
+  for (std::size_t first = 0; first < stack.size(); ++first) {
+    std::vector<std::size_t> way;
+    std::size_t at = first;
+    while (into[at] == SIZE_MAX) {
+      way.push_back(at);
+      into[at] = at;
+      const auto next = places.find(known.at(stack[at].number).moved_to.number);
+      if (next != places.end()) at = next->second;
+    }
+    const std::size_t end = into[at];
+    for (const std::size_t passed : way) into[passed] = end;
+  }
+  return into;
+}
+
+/// The last one that is no seal.
+std::optional<Cut> last_truncate(const CutList& list) {
+  const std::vector<Cut>& cuts = list.cuts();
   const auto last = std::find_if(cuts.rbegin(), cuts.rend(), [](const Cut& cut) { return cut.size != kEndless; });
-  if (last == cuts.rend() || last->number <= std::ranges::find(told, top.number, &Layer::number)->cuts.number())
-    return kept;
-  // A merge cuts at a limit. Once the file has the number as its top, each cut is at its size.
-  const bool is_limit = std::ranges::count(told, last->size, &Layer::limit) > 0 ||
-                        std::ranges::count(old.below, last->size, &Layer::limit) > 0;
-  return top.cuts.is_sealed() && is_limit ? kept : last->size;
+  return last == cuts.rend() ? std::nullopt : std::optional(*last);
+}
+
+/// A file has had the size of its last truncate, and has only grown since. `before`: the layers from which `now` was
+/// found.
+std::uint64_t least_size_of(const protocol::Attributes& old, const Stack& before, const protocol::FileRef& now,
+                            const KnownRecords& known) {
+  std::uint64_t size = old.size;
+  CutList own = before.front().cuts;
+  own.merge(known.at(before.front().number).cuts);
+  if (const std::optional<Cut> cut = last_truncate(own)) {
+    if (cut->number > old.cuts.number()) size = cut->size;
+    // A migration repeats the last cut, at the size of then.
+    if (cut->number == old.cuts.number() && now.inode != old.data()) size = std::max(size, cut->size);
+  }
+  const auto top = std::ranges::find(before, now.inode, &Layer::number);
+  const std::optional<Cut> merged = last_truncate(now.cuts);
+  if (top != before.begin() && merged && merged->number > top->cuts.number()) {
+    // A merge cuts at a limit. Once the file has the number as its top, each cut is at its size.
+    const bool is_limit = std::ranges::count(before, merged->size, &Layer::limit) > 0 ||
+                          std::ranges::count(old.below, merged->size, &Layer::limit) > 0;
+    size = now.cuts.is_sealed() && is_limit ? std::max(size, merged->size) : merged->size;
+  }
+  // A clone has the size of its limit.
+  if (now.inode != old.data() && !now.below.empty() && now.below.front().limit != kEndless)
+    size = std::max(size, now.below.front().limit);
+  return size;
+}
+
+/// What has become of the layers that the file had at one moment.
+std::optional<NewestLayers> follow_layers(const protocol::Attributes& old, const protocol::FileRef& start,
+                                          const KnownRecords& known, std::set<InodeNumber>& missing) {
+  Layout layout = start.layout;
+  Stack before = stack_of(start);
+  std::vector<std::size_t> into;
+  for (std::set<InodeNumber> passed;;) {
+    const auto lacking = [&](const Layer& layer) { return !is_asked_for(layer.number, known, missing); };
+    if (std::ranges::count_if(before, lacking) > 0) return std::nullopt;
+    into = merged_into(before, known);
+    const DataPlace& copied_to = known.at(before[into.front()].number).moved_to;
+    if (copied_to.number == 0 || !passed.insert(copied_to.number).second) break;
+    layout = copied_to.layout;
+    before = {{copied_to.number, {}, kEndless}};
+  }
+
+  Stack now;
+  std::uint64_t limit = kEndless;
+  for (std::size_t i = 0; i < before.size() && limit > 0;) {
+    const std::size_t place = into[i];
+    const Layer& layer = before[place];
+    const protocol::CutRecord& record = known.at(layer.number);
+    if (record.deleted) return NewestLayers{{layer.number, layout, {}}, true};
+    now.push_back({layer.number, layer.cuts, limit});
+    now.back().cuts.merge(record.cuts);
+    // Each cut since has lowered the limit of the next layer, and so have the limits of those that were merged.
+    limit = record.cuts.limit_for(layer.cuts.number());
+    while (++i < before.size()) {
+      limit = std::min(limit, before[i].limit);
+      if (into[i] != place) break;
+    }
+  }
+  NewestLayers found{{now.front().number, layout, now.front().cuts, 0, {now.begin() + 1, now.end()}}};
+  found.least_size = least_size_of(old, before, found.file, known);
+  return found;
 }
 
 }  // namespace
@@ -35,56 +130,28 @@ void add_known(KnownRecords& known, const protocol::CutRecord& record) {
 }
 
 std::optional<NewestLayers> find_newest_layers(const protocol::Attributes& old, const KnownRecords& known,
+                                               const std::set<InodeNumber>& last_given,
                                                std::set<InodeNumber>& missing) {
-  bool is_known = true;
-  const auto require = [&](InodeNumber number) {
-    if (known.contains(number)) return;
-    missing.insert(number);
-    is_known = false;
-  };
-  require(old.inode);
-  protocol::FileRef start = protocol::ref_of(old);
-  if (is_known) {
-    const std::optional<protocol::FileRef>& told = known.at(old.inode).newest;
-    if (told && told->inode >= start.inode) start = *told;
-    if (start.inode == old.data()) start.cuts.merge(old.cuts);
-  }
-  Layout layout = start.layout;
-  std::vector<Layer> before{{start.inode, start.cuts, kEndless}};
-  before.insert(before.end(), start.below.begin(), start.below.end());
-  for (const Layer& layer : before) require(layer.number);
-  if (!is_known) return std::nullopt;
-
-  std::vector<Layer> now;
-  std::uint64_t limit = kEndless;
-  for (std::size_t i = 0; i < before.size() && limit > 0;) {
-    const protocol::CutRecord& record = known.at(before[i].number);
-    const auto after = before.begin() + static_cast<std::ptrdiff_t>(i) + 1;
-    const auto merged_into = std::ranges::find(after, before.end(), record.moved_to.number, &Layer::number);
-    if (merged_into != before.end()) {
-      i = static_cast<std::size_t>(merged_into - before.begin());
-    } else if (record.moved_to.number != 0 && now.empty()) {
-      // All its bytes were copied to one number.
-      layout = record.moved_to.layout;
-      before = {{record.moved_to.number, {}, kEndless}};
-      i = 0;
-      require(record.moved_to.number);
-      if (!is_known) return std::nullopt;
-    } else if (record.deleted) {
-      return NewestLayers{{before[i].number, layout, {}}, true};
-    } else {
-      now.push_back({before[i].number, before[i].cuts, limit});
-      now.back().cuts.merge(record.cuts);
-      // Each cut since has lowered the limit of the next layer.
-      limit = record.cuts.limit_for(before[i].cuts.number());
-      if (++i < before.size()) limit = std::min(limit, before[i].limit);
+  const bool knows_inode = is_asked_for(old.inode, known, missing);
+  if (!is_asked_for(old.data(), known, missing) || !knows_inode) return std::nullopt;
+  // Dataservers keep what they heard when the top was new. For a top that the metadata knows, that is the older news.
+  const std::optional<protocol::FileRef>& told = known.at(old.inode).newest;
+  if (told && told->inode > old.data()) {
+    // A merge gives a file a lower number back, so a higher one need not be newer.
+    const protocol::CutRecord& top = known.at(old.data());
+    if (top.deleted || top.cuts.number() > old.cuts.number() || !was_given(last_given, told->inode)) {
+      std::optional<NewestLayers> found = follow_layers(old, *told, known, missing);
+      if (!found || found->file.inode != old.data()) return found;
     }
   }
-  const Layer& top = now.front();
-  NewestLayers found{{top.number, layout, top.cuts, 0, {now.begin() + 1, now.end()}}, false};
-  if (top.number != before.front().number && top.number != old.data())
-    found.merged_size = size_after_merge(old, before, top, known);
-  return found;
+  return follow_layers(old, protocol::ref_of(old), known, missing);
+}
+
+bool has_other_layers(const protocol::Attributes& old, const protocol::FileRef& now) {
+  const auto is_same = [](const Layer& a, const Layer& b) {
+    return a.number == b.number && a.limit == b.limit && a.cuts.number() == b.cuts.number();
+  };
+  return now.inode != old.data() || now.cuts.is_sealed() || !std::ranges::equal(old.below, now.below, is_same);
 }
 
 }  // namespace mendfs::metaserver

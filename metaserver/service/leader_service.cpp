@@ -7,6 +7,7 @@
 #include "metaserver/api/export_methods.h"
 #include "metaserver/api/folder_methods.h"
 #include "metaserver/api/fs_methods.h"
+#include "metaserver/api/gate_methods.h"
 #include "metaserver/api/load_methods.h"
 #include "metaserver/api/lock_methods.h"
 #include "metaserver/api/name_methods.h"
@@ -22,13 +23,11 @@
 #include "metaserver/commit/change_feed.h"
 #include "metaserver/commit/running_clock.h"
 #include "metaserver/commit/submitter.h"
-#include "metaserver/group/restore.h"
 #include "metaserver/migrate/follower.h"
 #include "metaserver/migrate/layer_keeper.h"
 #include "metaserver/placement/holder_keeper.h"
 #include "metaserver/recovery/leadership.h"
-#include "metaserver/recovery/live_leader.h"
-#include "metaserver/recovery/newer_data.h"
+#include "metaserver/recovery/restorer.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
 #include "metaserver/snapshots/snapshot_answers.h"
@@ -37,37 +36,6 @@
 #include "protocol/control/control.h"
 
 namespace mendfs::metaserver {
-namespace {
-
-/// Until each dataserver has told its room, or has had its time to do so.
-Task<Result<void>> until_all_are_called(Env* env, ClusterMap* map) {
-  const Time end = env->loop.now() + timing::kHeartbeatTimeout;
-  MENDFS_CO_TRY(const SharedRing ring, map->state());
-  for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
-    if (ring->cluster.addresses[slot].empty()) continue;
-    while (!map->watch()->view(slot).was_called() && env->loop.now() < end) {
-      auto changed = map->changed().next();
-      (void)co_await changed.until(end);
-    }
-  }
-  co_return Result<void>();
-}
-
-/// All rings of a restored pool may have ended since the checkpoint. No file can be made until it has new ones.
-Task<Result<void>> replace_ended_pools(Env* env, Namespace* names, ClusterMap* map, PoolKeeper* pools,
-                                       Mutex* copies_mutex) {
-  const Mutex::Lock lock = co_await copies_mutex->lock();
-  MENDFS_CO_TRY(const PoolState state, PoolState::read(*names));
-  for (const auto& ring : state.rings) {
-    const bool is_named = !ring.use || ring.use->directories > 0;
-    if (!ring.record.has_ended || !is_named || state.pool_of(ring.record.setting()) != nullptr) continue;
-    MENDFS_CO_TRY_VOID(co_await until_all_are_called(env, map));
-    MENDFS_CO_TRY_VOID(co_await pools->ensure_pool(ring.record.setting()));
-  }
-  co_return Result<void>();
-}
-
-}  // namespace
 
 /// In the order in which each uses those before it.
 struct LeaderService::Parts {
@@ -77,6 +45,7 @@ struct LeaderService::Parts {
         feed(env.loop),
         submitter(env.loop, member, feed, term),
         clock(env.loop, names, submitter, read_only),
+        gate(env, names, submitter, read_only, clock, options.plan.hold_after_restore),
         map(env.loop, names, submitter),
         calls(env, member, incarnation, map),
         stale(env, names, submitter, feed, incarnation, read_only, map),
@@ -84,7 +53,7 @@ struct LeaderService::Parts {
         lists(env.loop, map),
         lost(env, submitter, map, heartbeats),
         slot_mover(env, names, submitter, map, heartbeats),
-        cuts(env.loop, member, names, submitter, incarnation, map, calls),
+        cuts(env.loop, member, names, submitter, gate, incarnation, map, calls),
         space(map),
         creator(env, names, submitter, map, heartbeats, options.redundancy, options.plan),
         holders(env, submitter, read_only, map, heartbeats),
@@ -93,31 +62,34 @@ struct LeaderService::Parts {
         servers(env, names, submitter, map, heartbeats, pools, copies_mutex, options.plan),
         redundancy(names, submitter, feed, map, pools, copies_mutex),
         leadership(env, member, names, submitter, incarnation, read_only, map, calls, stale, heartbeats),
+        restorer({env, member, submitter, read_only, map, calls, leadership, pools, copies_mutex}),
+        held(env.loop, names, submitter, gate, map, calls),
         delegations(env.loop, names, submitter, feed, read_only),
         locks(env.loop, names, submitter, feed, map, delegations),
-        sessions(env, names, submitter, feed, map, calls, heartbeats, space, cuts, locks, clock,
+        sessions(env, names, submitter, gate, feed, map, calls, heartbeats, space, cuts, locks, clock,
                  options.keep_left_open),
         truncates(env.loop, member, names, submitter, feed, cuts),
-        trash(env, names, submitter, read_only, clock, map, options.plan),
-        census({env, names, submitter, incarnation, read_only, map, calls, options.plan.census}),
+        trash(env, names, submitter, gate, read_only, clock, map, options.plan),
+        census({env, names, submitter, gate, incarnation, read_only, map, calls, options.plan.census}),
         mover(env, names, submitter, incarnation, cuts, sessions),
-        follower(env.loop, names, submitter, read_only, map, space, sessions, redundancy, mover),
+        follower(env.loop, names, submitter, held, read_only, map, space, sessions, redundancy, mover),
         settler(env.loop, names, submitter, incarnation, map, calls),
         merger(env, names, submitter, incarnation, cuts, sessions),
-        layers(env, names, submitter, read_only, map, space, sessions, settler, merger),
+        layers(env, names, submitter, gate, read_only, map, space, sessions, settler, merger),
         clones(env.loop, names, submitter, settler),
         snapshots(env, names, submitter, feed, read_only, map, sessions, delegations, settler),
         scheduler(env, names, submitter, read_only, clock, snapshots),
         snapshot_answers(env.loop, names, snapshots, scheduler),
-        mounts(names, submitter, heartbeats, lists, creator, space, locks, sessions),
+        mounts(names, submitter, gate, heartbeats, lists, creator, space, locks, sessions),
         paths(env.loop, names, submitter),
-        health(env, member, names, submitter, incarnation, read_only, map, options.plan),
-        fs_methods(env.loop, member, names, submitter, feed, incarnation, read_only, lists, cuts, locks, sessions,
+        health(env, member, names, submitter, gate, incarnation, read_only, map, options.plan),
+        fs_methods(env.loop, member, names, submitter, held, feed, incarnation, read_only, lists, cuts, locks, sessions,
                    delegations, truncates, redundancy, clones, mounts),
         folder_methods(env.loop, names, submitter, feed, read_only, delegations, snapshot_answers),
         name_methods(env.loop, names, submitter, map, delegations),
         admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
-        ring_methods(lost, slot_mover, leadership),
+        ring_methods(lost, slot_mover, restorer),
+        gate_methods(env, names, gate),
         server_methods(names, submitter, read_only, servers, redundancy, follower),
         export_methods(env, member, read_only),
         load_methods(env, names, map, sessions),
@@ -131,6 +103,7 @@ struct LeaderService::Parts {
     admin_methods.add_to(methods);
     health.add_to(methods);
     ring_methods.add_to(methods);
+    gate_methods.add_to(methods);
     server_methods.add_to(methods);
     export_methods.add_to(methods);
     load_methods.add_to(methods);
@@ -147,6 +120,7 @@ struct LeaderService::Parts {
   ChangeFeed feed;
   Submitter submitter;
   RunningClock clock;
+  RestoreGate gate;
   ClusterMap map;
   SlotCalls calls;
   StaleMetadata stale;
@@ -163,6 +137,8 @@ struct LeaderService::Parts {
   ServerKeeper servers;
   RedundancyKeeper redundancy;
   Leadership leadership;
+  Restorer restorer;
+  HeldBytes held;
   Delegations delegations;
   LockKeeper locks;
   SessionKeeper sessions;
@@ -186,6 +162,7 @@ struct LeaderService::Parts {
   NameMethods name_methods;
   AdminMethods admin_methods;
   RingMethods ring_methods;
+  GateMethods gate_methods;
   ServerMethods server_methods;
   ExportMethods export_methods;
   LoadMethods load_methods;
@@ -244,6 +221,7 @@ Task<void> LeaderService::begin() {
                   member_.applied());
     options_.on_serving();
     parts_->clock.start();
+    parts_->gate.start();
     parts_->pools.start();
     parts_->trash.start();
     parts_->census.start();
@@ -288,50 +266,9 @@ Task<Result<void>> LeaderService::begin_epoch() {
     parts_->holders.start(options_.plan);
     return {};
   });
-  if (member_.restored_over() > 0) co_return co_await restore();
-  co_return co_await parts_->leadership.take([this](std::string reason) { waits_for_ = std::move(reason); });
-}
-
-/// Whoever restores a checkpoint, or recovers a group, wants to go on with it: that needs no second word.
-Task<Result<void>> LeaderService::restore() {
-  const bool is_recovery = member_.is_recovering();
-  const std::string what = is_recovery ? "a new group begins" : "a checkpoint is being restored";
-  const Answers wanted = is_recovery ? Answers::MoreThanHalf : Answers::All;
-  const auto say = [this, what](const std::string& news) { waits_for_ = what + ": " + news; };
-  Time unrivalled = env_.loop.now();
-  MENDFS_CO_TRY(const std::vector<std::string> dataservers, named_dataservers(env_.disk));
-  parts_->read_only.turn_on(what);
-  parts_->sessions.keep_orphans(true);
-  while (parts_->read_only.is_on()) {
-    if (!is_recovery) {
-      const Result<void> alone = co_await until_no_leader_is_heard(env_, parts_->map, options_.place, dataservers);
-      if (alone.code() == ErrorCode::Refused) MENDFS_CO_TRY_VOID(co_await refuse_restore(env_.disk));
-      MENDFS_CO_TRY_VOID(alone);
-    }
-    std::vector<std::string> named = dataservers;
-    const Result<void> accepted = co_await parts_->leadership.accept_old_metadata(wanted, std::move(named));
-    if (accepted.ok()) break;
-    if (accepted.code() == ErrorCode::Unavailable) {
-      unrivalled = env_.loop.now();
-    } else if (accepted.code() != ErrorCode::Refused) {
-      co_return accepted;
-    } else if (env_.loop.now() >= unrivalled + timing::kRivalWait) {
-      // Until now, the other one may have ended a moment ago, or a dataserver may have just started.
-      if (!is_recovery) MENDFS_CO_TRY_VOID(co_await refuse_restore(env_.disk));
-      co_return accepted;
-    }
-    say(accepted.error().message);
-    co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
-  }
-  NewerData newer_data(env_, member_, parts_->names, parts_->submitter, parts_->map, parts_->calls, say,
-                       parts_->leadership.absent());
-  MENDFS_CO_TRY_VOID(co_await newer_data.take());
-  parts_->sessions.keep_orphans(false);
-  const Result<void> replaced =
-      co_await replace_ended_pools(&env_, &parts_->names, &parts_->map, &parts_->pools, &parts_->copies_mutex);
-  // All that is there can be served, and the PoolKeeper tries again.
-  if (!replaced.ok()) env_.log.warn("the rings for new files are made later error=\"{}\"", replaced.error().message);
-  co_return co_await member_.end_restore();
+  Restorer::Waiting waiting = [this](std::string reason) { waits_for_ = std::move(reason); };
+  if (member_.restored_over() > 0) co_return co_await parts_->restorer.restore(options_.place, std::move(waiting));
+  co_return co_await parts_->leadership.take(std::move(waiting));
 }
 
 Task<std::string> LeaderService::submit(std::string packed) {

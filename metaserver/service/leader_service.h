@@ -64,7 +64,6 @@ class LeaderService {
 
   Task<void> begin();
   Task<Result<void>> begin_epoch();
-  Task<Result<void>> restore();
   Task<std::string> submit(std::string packed);
   static Task<void> run(const rpc::MethodTable* methods, rpc::Call call, Promise<Result<std::string>> answer);
 

@@ -76,6 +76,7 @@ Result<std::vector<InodeNumber>> SessionKeeper::renew(const SessionId& session,
     return Error{ErrorCode::Refused, "this session has ended: it did not renew in time, or was closed"};
   poll_.answer(session, not_open);
   InodeNumber& after = asked_up_to_[session];
+  after = std::max(after, gate_.last_held());
   MENDFS_TRY(const std::vector<InodeNumber> orphans, submitter_.checked(names_.orphans(after, kOrphansPerRenewal)));
   after = orphans.size() < kOrphansPerRenewal ? 0 : orphans.back();
   return poll_.ask(session, orphans);
@@ -269,7 +270,8 @@ Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
 
 Task<void> SessionKeeper::delete_orphans() {
   // A lapsed session may have one open until its fence holds.
-  if (are_orphans_kept_ || !map_.fence_enforced(newest_fence_)) co_return;
+  if (!map_.fence_enforced(newest_fence_)) co_return;
+  deleted_up_to_ = std::max(deleted_up_to_, gate_.last_held());
   const Result<std::vector<InodeNumber>> orphans =
       submitter_.checked(names_.orphans(deleted_up_to_, kOrphansPerRenewal));
   if (!orphans.ok()) co_return;
@@ -278,7 +280,7 @@ Task<void> SessionKeeper::delete_orphans() {
   std::vector<InodeNumber> free;
   std::vector<Task<Result<Outcome>>> commands;
   for (const InodeNumber inode : *orphans) {
-    if (!poll_.all_let_go(sessions, inode) || left_open_.has(inode)) continue;
+    if (!poll_.all_let_go(sessions, inode) || left_open_.has(inode) || gate_.holds_inode(inode)) continue;
     free.push_back(inode);
     commands.push_back(submitter_.submit(DeleteInode{.inode = inode}));
   }

@@ -14,6 +14,7 @@
 #include "metaserver/cluster/heartbeats.h"
 #include "metaserver/cluster/slot_calls.h"
 #include "metaserver/commit/change_feed.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/running_clock.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
@@ -29,12 +30,13 @@ namespace mendfs::metaserver {
 class SessionKeeper {
  public:
   /// `keep_left_open`: files without a name are kept so long for a client that has lapsed with them open.
-  SessionKeeper(Env& env, Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map, SlotCalls& calls,
-                Heartbeats& heartbeats, SpaceMeter& space, CutTeller& cuts, LockKeeper& locks,
-                const RunningClock& clock, Duration keep_left_open)
+  SessionKeeper(Env& env, Namespace& names, Submitter& submitter, const RestoreGate& gate, ChangeFeed& feed,
+                ClusterMap& map, SlotCalls& calls, Heartbeats& heartbeats, SpaceMeter& space, CutTeller& cuts,
+                LockKeeper& locks, const RunningClock& clock, Duration keep_left_open)
       : env_(env),
         names_(names),
         submitter_(submitter),
+        gate_(gate),
         feed_(feed),
         map_(map),
         calls_(calls),
@@ -58,8 +60,6 @@ class SessionKeeper {
   Result<std::vector<InodeNumber>> renew(const SessionId& session, const std::vector<InodeNumber>& not_open);
   /// A file without a name was deleted: nobody need be asked for it any more.
   void forget_orphan(InodeNumber inode) { poll_.forget_inode(inode); }
-  /// While a checkpoint is restored: the bytes of an orphan may be a layer of another file by now.
-  void keep_orphans(bool are_kept) { are_orphans_kept_ = are_kept; }
   /// The session has said that it will never open this file again.
   bool has_let_go(const SessionId& session, InodeNumber inode) const { return poll_.has_let_go(session, inode); }
 
@@ -86,6 +86,7 @@ class SessionKeeper {
   Env& env_;
   Namespace& names_;
   Submitter& submitter_;
+  const RestoreGate& gate_;
   ChangeFeed& feed_;
   ClusterMap& map_;
   SlotCalls& calls_;
@@ -102,7 +103,6 @@ class SessionKeeper {
   Time awake_at_{};  // when this process was last seen to run
   std::uint64_t newest_fence_ = 0;
   std::map<SessionId, InodeNumber> asked_up_to_;  // where each session's questions go on
-  bool are_orphans_kept_ = false;
   InodeNumber deleted_up_to_ = 0;
   InodeNumber recovered_up_to_ = 0;
   std::set<RingNumber> recovering_;  // their holders are being asked for sizes

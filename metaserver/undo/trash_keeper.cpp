@@ -87,7 +87,7 @@ Task<Result<bool>> TrashKeeper::expire() {
     if (!entry) co_return Error{ErrorCode::Corruption, "the metadata store lacks an entry of the trash"};
     expired_through_ = {entry->until, id};
     const Duration keep(entry->until - std::max<WallTime>(entry->time, 0));
-    bool goes = clock_.has_passed(keep, {Series::TrashEntries, id, entry->time});
+    bool goes = clock_.has_passed(keep, {Series::TrashEntries, id, entry->time}) && !gate_.holds_inode(entry->inode);
     if (goes && entry->is_directory) {
       MENDFS_CO_TRY(const FolderRecord folder, names_.folder(entry->inode));
       goes = folder.trash_count == dropped_from[entry->inode];
@@ -129,7 +129,8 @@ Task<Result<bool>> TrashKeeper::limit_count() {
     if (totals.count - command.ids.size() <= plan_.trash_count_max) break;
     turn.after = entry.id;
     MENDFS_CO_TRY(const InodeRecord file, names_.record(entry.inode));
-    if (may_go_early(entry) && file.attributes.uid == turn.uid) command.ids.push_back(entry.id);
+    if (may_go_early(entry) && file.attributes.uid == turn.uid && !gate_.holds_inode(entry.inode))
+      command.ids.push_back(entry.id);
   }
   if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
   limited_through_[turn.uid] = turn.after;
@@ -248,6 +249,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
     MENDFS_CO_TRY(const InodeRecord file, names_.record(entry.inode));
     const std::uint64_t weight = weight_in_trash(file);
     if (!may_go_early(entry) || file.attributes.uid != turn.uid || weight < weight_min) continue;
+    if (gate_.holds_inode(entry.inode)) continue;
     MENDFS_CO_TRY(const bool frees, frees_space(file, *ring, wanted, freed));
     if (!frees) continue;
     command.ids.push_back(entry.id);

@@ -14,6 +14,7 @@
 #include "env/task.h"
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/commit/read_only_mode.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/running_clock.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/namespace.h"
@@ -25,11 +26,12 @@ namespace mendfs::metaserver {
 
 class TrashKeeper {
  public:
-  TrashKeeper(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only,
+  TrashKeeper(Env& env, Namespace& names, Submitter& submitter, const RestoreGate& gate, const ReadOnlyMode& read_only,
               const RunningClock& clock, ClusterMap& map, const PlanOptions& plan)
       : env_(env),
         names_(names),
         submitter_(submitter),
+        gate_(gate),
         read_only_(read_only),
         clock_(clock),
         map_(map),
@@ -76,6 +78,7 @@ class TrashKeeper {
   Env& env_;
   Namespace& names_;
   Submitter& submitter_;
+  const RestoreGate& gate_;
   const ReadOnlyMode& read_only_;
   const RunningClock& clock_;
   ClusterMap& map_;

@@ -107,6 +107,7 @@ void check_metaserver(KeptBytes& kept) {
   kept.check<LockedFile>("LockedFile");
   kept.check<PoolRecord>("PoolRecord");
   kept.check<ReplyRecord>("ReplyRecord");
+  kept.check<RestoreRecord>("RestoreRecord");
   kept.check<RingRecord>("RingRecord");
   kept.check<RingUse>("RingUse");
   kept.check<RunningTime>("RunningTime");

@@ -173,7 +173,6 @@ TEST_CASE_METHOD(CountedFiles, "2: a census waits for all holders, and spares wh
 
 TEST_CASE_METHOD(CountedFiles, "3: the way back from the wrong checkpoint stays open", "[census]") {
   cluster.census_options() = frequent_censuses();
-  cluster.census_options().pause = 1h;
   const std::string wrong = make_checkpoint();
   put("later", "bytes");
   put("empty", "");

@@ -58,18 +58,23 @@ Result<InodeRecord> make_layer(Context& context, const DataPlace& place, CutList
 }
 
 Result<void> lie_on(Context& context, InodeRecord& record, InodeNumber layer, std::uint64_t limit) {
-  MENDFS_TRY(InodeRecord lower, load_named_inode(context.state, layer));
+  MENDFS_TRY_VOID(refer_to(context, record, layer, limit));
+  return resolve_layers(context.state, record);
+}
+
+Result<void> refer_to(Context& context, InodeRecord& record, InodeNumber layer, std::uint64_t limit) {
+  MENDFS_TRY(InodeRecord lower, load_inode_alone(context.state, layer));
   ++lower.layering.references;
   lower.layering.referrers ^= record.inode();
   store_inode(context.state, lower);
   record.layering.below = layer;
   record.layering.limit = limit;
-  return resolve_layers(context.state, record);
+  return {};
 }
 
 Result<void> leave_layer(Context& context, InodeRecord& record) {
   if (record.layering.below == 0) return {};
-  MENDFS_TRY(InodeRecord lower, load_named_inode(context.state, std::exchange(record.layering.below, 0)));
+  MENDFS_TRY(InodeRecord lower, load_inode_alone(context.state, std::exchange(record.layering.below, 0)));
   if (lower.layering.references == 0) return Error{ErrorCode::Corruption, "the metadata store has not counted a file"};
   --lower.layering.references;
   lower.layering.referrers ^= record.inode();
@@ -116,7 +121,7 @@ Result<void> freeze(Context& context, InodeRecord& file) {
 }
 
 Result<void> seal(Context& context, InodeNumber layer) {
-  MENDFS_TRY(InodeRecord record, load_named_inode(context.state, layer));
+  MENDFS_TRY(InodeRecord record, load_inode_alone(context.state, layer));
   CutList& cuts = record.attributes.cuts;
   if (cuts.is_sealed()) return {};
   cuts.add({cuts.number() + 1, kEndless});

@@ -19,6 +19,8 @@ Result<InodeNumber> draw_number(State& state);
 Result<InodeRecord> make_layer(Context& context, const DataPlace& place, CutList cuts);
 /// Requires: the record lies on none.
 Result<void> lie_on(Context& context, InodeRecord& record, InodeNumber layer, std::uint64_t limit);
+/// The same, and Attributes::below stays as it is.
+Result<void> refer_to(Context& context, InodeRecord& record, InodeNumber layer, std::uint64_t limit);
 /// It gives its reference back at once, if it has one.
 Result<void> leave_layer(Context& context, InodeRecord& record);
 /// `to` lies where `from` did, and `from` nowhere. Requires: `to` lies on none.
@@ -45,8 +47,7 @@ void begin_deletion(Context& context, InodeRecord& record);
 
 /// For TidyLayer (merges.cpp).
 Result<LayerStep> next_step(State& state, const InodeRecord& layer, WallTime now);
-/// This metadata is old. Files that it does not know may lie on its layers, and a newer checkpoint may be restored
-/// next.
+/// Below level 18, for the metaservers of 1.0.0: they have no RestoreGate.
 void pause_merges(Context& context);
 
 }  // namespace mendfs::metaserver

@@ -17,9 +17,8 @@ namespace {
 /// A checkpoint that was made while a file was being copied knows the copy as a file without a name. These bytes are
 /// the file's now, so no dataserver may hear that they are gone.
 Result<void> forget_copy(Context& context, InodeNumber number) {
-  const Result<InodeRecord> found = load_inode(context.state, number);
-  if (found.code() == ErrorCode::StaleHandle) return {};
-  if (!found.ok()) return found.error();
+  MENDFS_TRY(const std::optional<InodeRecord> found, context.state.get_record<InodeRecord>(keys::inode(number)));
+  if (!found || found->deleting) return {};
   const bool is_copy = found->is_orphan() && found->trash_count == 0 && !found->snapshots.may_have_their_bytes() &&
                        !found->is_layer() && found->attributes.data() == number &&
                        (found->attributes.mode & kPermissionBits) == 0;
@@ -46,10 +45,10 @@ Result<InodeNumber> take_layer(Context& context, const Layer& told, const Layout
   State& state = context.state;
   MENDFS_TRY(const std::optional<InodeNumber> known, state.get_record<InodeNumber>(keys::layer_of(told.number)));
   MENDFS_TRY(InodeRecord layer,
-             known ? load_named_inode(state, *known) : make_layer(context, {told.number, layout}, told.cuts));
+             known ? load_inode_alone(state, *known) : make_layer(context, {told.number, layout}, told.cuts));
   layer.attributes.cuts.merge(told.cuts);
   MENDFS_TRY_VOID(leave_layer(context, layer));
-  if (lower != 0) MENDFS_TRY_VOID(lie_on(context, layer, lower, limit));
+  if (lower != 0) MENDFS_TRY_VOID(refer_to(context, layer, lower, limit));
   store_inode(state, layer);
   MENDFS_TRY_VOID(seal(context, layer.inode()));
   return layer.inode();

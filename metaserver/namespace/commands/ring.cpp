@@ -106,9 +106,20 @@ Body apply_body(Context& context, const RaiseLevel& command) {
 
 Body apply_body(Context& context, const AcceptLoss& command) {
   context.state.put_record(keys::accepted_loss(), AcceptedLoss{command.told, context.epoch});
-  MENDFS_TRY_VOID(hold_trash(context));
+  if (command.is_late) return done();
   MENDFS_TRY_VOID(pause_census(context));
-  pause_merges(context);
+  if (level_in_use() >= 18) {
+    context.state.put_record(keys::last_restore(), RestoreRecord{context.epoch, context.time});
+  } else {
+    MENDFS_TRY_VOID(hold_trash(context));
+    pause_merges(context);
+  }
+  return done();
+}
+
+Body apply_body(Context& context, const AcceptRestore&) {
+  context.state.put_record(keys::last_restore(), RestoreRecord());
+  context.state.remove(keys::merges_paused());
   return done();
 }
 

@@ -236,10 +236,28 @@ struct SetAttributes : protocol::SetAttributesRequest {
 /// are not believed to know better.
 struct AcceptLoss {
   std::uint64_t told = 0;
+  bool is_late = false;  // it only adds what a dataserver was told that was away then
   template <class V>
   void fields(V& v) {
     v("told", told);
+    v.since(18, "is_late", is_late);
   }
+};
+/// When old metadata was last accepted.
+struct RestoreRecord {
+  std::uint64_t epoch = 0;
+  WallTime time = 0;
+  template <class V>
+  void fields(V& v) {
+    v("epoch", epoch);
+    v("time", time);
+  }
+};
+/// Nobody is going back to the metadata from before the last restore: what only that needs may be freed.
+struct AcceptRestore {
+  static constexpr Level kSince = 18;
+  template <class V>
+  void fields(V&) {}
 };
 
 /// From here on: what dataservers know better than this metadata, which is older than their data
@@ -293,7 +311,7 @@ struct Command {
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
       SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
       ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule,
-      TrashOrphans, EndCensus, RaiseLevel, LogRunningTime>;
+      TrashOrphans, EndCensus, RaiseLevel, LogRunningTime, AcceptRestore>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();

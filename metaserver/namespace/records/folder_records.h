@@ -125,7 +125,7 @@ struct TrashTotals {
   std::uint64_t last_id = 0;
   std::uint64_t first_id = 0;  // these two, if there is any entry
   WallTime first_end = 0;
-  WallTime held_until = 0;  // nothing expires by its time before
+  WallTime held_until = 0;  // for the metaservers of 1.0.0: they let nothing expire by its time before
   template <class V>
   void fields(V& v) {
     v("count", count);

@@ -224,6 +224,7 @@ constexpr std::size_t kOtherNameOffset = 17;
 
 inline std::string layer_of(InodeNumber data) { return of_number(kLayerTag, data); }
 inline std::string merges_paused() { return "mpaused"; }
+inline std::string last_restore() { return "mrestore"; }
 
 inline std::string trash_totals() { return "mtrash"; }
 inline std::string early_expiries() { return "mearly"; }

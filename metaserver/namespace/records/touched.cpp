@@ -7,7 +7,7 @@ namespace mendfs::metaserver {
 namespace {
 
 Result<void> add_inode(State& state, protocol::Touched& touched, const std::string& key,
-                       const std::optional<std::string>& value) {
+                       const std::optional<std::string>& value, bool with_layers) {
   if (!value) {
     touched.gone.push_back(keys::big_endian_at(key, 1));
     return {};
@@ -16,7 +16,7 @@ Result<void> add_inode(State& state, protocol::Touched& touched, const std::stri
   if (record.deleting) {
     touched.gone.push_back(record.inode());
   } else {
-    MENDFS_TRY_VOID(resolve_layers(state, record));
+    if (with_layers) MENDFS_TRY_VOID(resolve_layers(state, record));
     touched.inodes.push_back(std::move(record.attributes));
   }
   return {};
@@ -36,10 +36,10 @@ Result<void> add_name(protocol::Touched& touched, const std::string& key, const 
 
 }  // namespace
 
-Result<protocol::Touched> touched_by_command(State& state) {
+Result<protocol::Touched> touched_by_command(State& state, bool with_layers) {
   protocol::Touched touched;
   for (const auto& [key, value] : state.command_changes()) {
-    if (key.front() == keys::kInodeTag) MENDFS_TRY_VOID(add_inode(state, touched, key, value));
+    if (key.front() == keys::kInodeTag) MENDFS_TRY_VOID(add_inode(state, touched, key, value, with_layers));
     if (key.front() == keys::kDentryTag) MENDFS_TRY_VOID(add_name(touched, key, value));
     if (key.front() == keys::kSnapshotSlotTag) touched.inodes.emplace_back().inode = protocol::kAllSnapshots;
   }

@@ -8,6 +8,7 @@
 namespace mendfs::metaserver {
 
 /// Of the command that is being applied.
-Result<protocol::Touched> touched_by_command(State& state);
+/// `with_layers`: with Attributes::below, which costs a read for each layer of each inode.
+Result<protocol::Touched> touched_by_command(State& state, bool with_layers);
 
 }  // namespace mendfs::metaserver

@@ -20,7 +20,6 @@ Result<std::optional<InodeRecord>> find_inode(State& state, InodeNumber inode) {
   MENDFS_TRY(std::optional<InodeRecord> record, state.get_record<InodeRecord>(keys::inode(inode)));
   if (record && record->inode() != inode)
     return Error{ErrorCode::Corruption, "the metadata store holds an inode under another one's number"};
-  if (record) MENDFS_TRY_VOID(resolve_layers(state, *record));
   return record;
 }
 
@@ -29,6 +28,7 @@ Result<std::optional<InodeRecord>> find_inode(State& state, InodeNumber inode) {
 Result<InodeRecord> load_inode(State& state, InodeNumber inode) {
   MENDFS_TRY(std::optional<InodeRecord> record, find_inode(state, inode));
   if (!record || record->deleting) return Error{ErrorCode::StaleHandle, "the inode is gone"};
+  MENDFS_TRY_VOID(resolve_layers(state, *record));
   return std::move(*record);
 }
 
@@ -39,6 +39,12 @@ Result<InodeRecord> load_changeable_inode(State& state, InodeNumber inode) {
 }
 
 Result<InodeRecord> load_named_inode(State& state, InodeNumber inode) {
+  MENDFS_TRY(InodeRecord record, load_inode_alone(state, inode));
+  MENDFS_TRY_VOID(resolve_layers(state, record));
+  return record;
+}
+
+Result<InodeRecord> load_inode_alone(State& state, InodeNumber inode) {
   MENDFS_TRY(std::optional<InodeRecord> record, find_inode(state, inode));
   if (!record) return Error{ErrorCode::Corruption, "the metadata store lacks an inode that it names"};
   return std::move(*record);

@@ -20,6 +20,8 @@ Result<InodeRecord> load_inode(State& state, InodeNumber inode);
 Result<InodeRecord> load_changeable_inode(State& state, InodeNumber inode);
 /// An inode that another record of the state names, perhaps one whose blocks are going: Corruption when it is missing.
 Result<InodeRecord> load_named_inode(State& state, InodeNumber inode);
+/// The same without Attributes::below, which costs a read for each layer.
+Result<InodeRecord> load_inode_alone(State& state, InodeNumber inode);
 /// As load_inode; NotDirectory for anything else. May have lost its name.
 Result<InodeRecord> load_directory(State& state, InodeNumber inode);
 void store_inode(State& state, const InodeRecord& record);

@@ -34,7 +34,7 @@ Result<InodeRecord> take_from_trash(State& state, const TrashRecord& entry);
 /// Stores an inode that has lost a name or an entry. If that was the last, it queues up as an orphan.
 void store_or_orphan(Context& context, const InodeRecord& record);
 
-/// This metadata is old: what it has in the trash may have been restored since, and be in use.
+/// Below level 18, for the metaservers of 1.0.0: they have no RestoreGate.
 Result<void> hold_trash(Context& context);
 
 }  // namespace mendfs::metaserver

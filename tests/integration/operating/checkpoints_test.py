@@ -76,6 +76,24 @@ class Checkpoints(Restoring):
         self.assertEqual((path / "later").read_bytes(), b"later")
         self.assertEqual((path / "moved" / "kept").read_bytes(), b"kept" * 1000)
 
+    def test_status_tells_of_the_way_back_until_the_restore_is_accepted(self):
+        system, wrong = self.filled()
+        system.mounts[0].unmount()
+        self.assertIn("no restore waits", " ".join(self.mend(system, "accept", "--yes")))
+        done = self.run_mend(system, "checkpoint", "restore", wrong)
+        [saved] = re.findall(r"mend checkpoint restore ([\d-]+)", done.stdout)
+        eventually(lambda: self.run_mend(system, "status").returncode == 0, "all is well")
+        for flag in ("--dry-run", "--yes"):
+            self.assertIn("mend checkpoint accept", self.run_mend(system, "status").stdout)
+            said = self.run_mend(system, "checkpoint", "accept", flag).stdout
+            self.assertIn(f"Only the checkpoint {saved} has 1 file", said)
+            self.assertIn("\n  /later\n", said)
+        self.assertNotIn("mend checkpoint accept", self.run_mend(system, "status").stdout)
+        refused = self.run_mend(system, "checkpoint", "restore", saved)
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertIn("was accepted", refused.stderr)
+        self.check_restored(system)
+
     def test_files_that_have_changed_since_fit_their_data(self):
         system = self.cluster()
         mnt = system.mnt

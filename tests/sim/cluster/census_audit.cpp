@@ -46,7 +46,6 @@ metaserver::CensusOptions frequent_censuses() {
   options.many = 1;
   options.look_every = options.after_start = 1s;
   options.every = options.every_if_many = 3s;
-  options.pause = 0s;
   return options;
 }
 

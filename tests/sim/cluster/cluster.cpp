@@ -129,6 +129,7 @@ metaserver::MetaServerOptions Cluster::meta_options(std::size_t member) const {
   options.copy_count = redundancy_.copy_count;
   options.write_min = redundancy_.write_min;
   options.plan.trash_count_max = trash_count_max_;
+  options.plan.hold_after_restore = hold_after_restore_;
   options.plan.census = census_;
   options.plan.replace_after = redundancy_.replace_after;
   if (const std::uint64_t size = seats_.front().disk_size; size < Seat::kLargeDisk) {

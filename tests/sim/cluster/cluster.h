@@ -100,6 +100,7 @@ class Cluster {
 
   /// From the next start of a metaserver on.
   void limit_trash(std::uint64_t count) { trash_count_max_ = count; }
+  void hold_after_restore(Duration duration) { hold_after_restore_ = duration; }
   metaserver::CensusOptions& census_options() { return census_; }
 
   /// The newest lists of holders that any dataserver knows.
@@ -147,6 +148,7 @@ class Cluster {
   std::set<Slot> retired_;
   std::set<std::string> fenced_;
   std::uint64_t trash_count_max_ = metaserver::PlanOptions().trash_count_max;
+  Duration hold_after_restore_ = metaserver::PlanOptions().hold_after_restore;
   metaserver::CensusOptions census_;
   std::uint32_t client_count_ = 0;
   Time started_at_{0};  // the last server that was, or was retired

@@ -37,6 +37,15 @@ struct WellCluster {
   }
 };
 
+TEST_CASE_METHOD(WellCluster, "the way back from a restore is a note, which tells of a disk that runs short",
+                 "[verdict]") {
+  health.restore_hours_left = 7 * 24;
+  REQUIRE(judge(health).is_well());
+  CHECK_THAT(judge(health).findings.at(0).advice, Contains("For 7 days more") && !Contains("runs short"));
+  server(2).free_bytes = server(2).total_bytes / 7;
+  CHECK_THAT(judge(health).findings.at(0).advice, Contains("runs short") && Contains("mend checkpoint accept"));
+}
+
 TEST_CASE_METHOD(WellCluster, "all is well after a drain, and before the first mount", "[verdict]") {
   CHECK(judge(health).findings.empty());
   CHECK(judge(health).headline() == "All is well");

@@ -1,0 +1,78 @@
+#include "metaserver/api/gate_methods.h"
+
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "metaserver/group/way_back.h"
+#include "rpc/arguments.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// Whoever asks waits for not much longer.
+constexpr auto kWayBackComparedFor = std::chrono::seconds(3);
+
+rpc::Array paths_as_values(const std::vector<std::string>& paths) {
+  rpc::Array values;
+  values.reserve(paths.size());
+  for (const std::string& path : paths) values.emplace_back(rpc::Struct{{"path", rpc::text_or_bytes(path)}});
+  return values;
+}
+
+rpc::Struct describe_saved(const std::string& name, const Result<OnlyInCheckpoint>& only) {
+  rpc::Struct out;
+  out["name"] = rpc::text_or_bytes(name);
+  if (!only.ok()) {
+    out["trouble"] = rpc::text_or_bytes(only.error().message);
+    return out;
+  }
+  out["file_count"] = only->file_count;
+  out["bytes"] = only->bytes;
+  out["files"] = paths_as_values(only->files);
+  out["snapshot_count"] = only->snapshot_count;
+  out["snapshots"] = paths_as_values(only->snapshots);
+  out["is_all"] = only->is_all;
+  return out;
+}
+
+}  // namespace
+
+void GateMethods::add_to(rpc::MethodTable& methods) {
+  methods.add({.name = "checkpoint.held",
+               .signature = "S:",
+               .help = "checkpoint.held(): whether the way back from the last restore is open (is_held, seconds_left), "
+                       "and for each checkpoint that this metaserver saved before it, what only that one has: name, "
+                       "file_count, bytes, snapshot_count, the first files and snapshots, is_all. Example: "
+                       "checkpoint.held()['saved'][0]['file_count'] -> 12",
+               .handler = [this](const std::vector<rpc::Value>&) { return held(); }});
+  methods.add({.name = "checkpoint.accept",
+               .signature = "b:",
+               .help = "checkpoint.accept(): gives up the way back from the last restore, and frees what was held for "
+                       "it. False: nothing was held. Example: checkpoint.accept() -> True",
+               .handler = [this](const std::vector<rpc::Value>&) { return accept(); }});
+}
+
+Task<Result<rpc::Value>> GateMethods::held() {
+  rpc::Struct out;
+  out["is_held"] = gate_.is_closed();
+  out["seconds_left"] = std::int64_t{std::chrono::ceil<std::chrono::seconds>(gate_.time_left()).count()};
+  rpc::Array saved;
+  const Time deadline = env_.loop.now() + kWayBackComparedFor;
+  const std::vector<std::string> names = gate_.is_closed() ? saved_checkpoints(env_.disk) : std::vector<std::string>();
+  for (const std::string& name : names) {
+    const Result<OnlyInCheckpoint> only = co_await find_only_in_checkpoint(env_, names_, name, deadline);
+    saved.emplace_back(describe_saved(name, only));
+  }
+  out["saved"] = std::move(saved);
+  co_return rpc::Value(std::move(out));
+}
+
+Task<Result<rpc::Value>> GateMethods::accept() {
+  const bool was_held = gate_.is_closed();
+  MENDFS_CO_TRY_VOID(co_await gate_.open());
+  co_return rpc::Value(was_held);
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,92 @@
+#include "metaserver/group/way_back.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <sys/stat.h>
+
+#include <cstdlib>
+#include <iterator>
+#include <memory>
+#include <sstream>
+#include <utility>
+
+#include "env/future.h"
+#include "metaserver/group/restore.h"
+#include "metaserver/namespace/tree_walk.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+constexpr const char* kWayBackName = "way-back";
+constexpr const char* kAcceptedHereName = "restore-accepted";
+constexpr std::size_t kWayBackSizeMax = 1U << 20;
+
+Result<void> count_lacking_snapshots(Namespace& saved, Namespace& present, OnlyInCheckpoint& only) {
+  MENDFS_TRY(const auto snapshots, saved.snapshots(0, SIZE_MAX));
+  for (const auto& [id, snapshot] : snapshots) {
+    MENDFS_TRY(const std::optional<SnapshotRecord> own, present.snapshot(id));
+    if (snapshot.is_deleted() || (own && !own->is_deleted())) continue;
+    if (++only.snapshot_count > OnlyInCheckpoint::kNamedMax) continue;
+    MENDFS_TRY(const std::string folder, saved.path_of(snapshot.folder));
+    only.snapshots.push_back(fmt::format("{}/{}/{}", folder, protocol::kSnapshotsName, snapshot.name));
+  }
+  return {};
+}
+
+Result<void> count_lacking_file(const TreeWalk::Entry& entry, Namespace& present, OnlyInCheckpoint& only) {
+  if (!S_ISREG(entry.attributes.mode)) return {};
+  const Result<InodeRecord> own = present.record(entry.attributes.inode);
+  if (!own.ok() && own.code() != ErrorCode::StaleHandle) return own.error();
+  if (own.ok() && (!own->is_orphan() || own->trash_count > 0)) return {};
+  only.bytes += std::min(entry.attributes.size, UINT64_MAX - only.bytes);
+  if (++only.file_count <= OnlyInCheckpoint::kNamedMax) only.files.push_back(entry.path);
+  return {};
+}
+
+}  // namespace
+
+std::vector<std::string> saved_checkpoints(Disk& disk) {
+  const Result<std::string> text = read_small_file(disk, kWayBackName, kWayBackSizeMax);
+  std::istringstream words(text.ok() ? *text : std::string());
+  return {std::istream_iterator<std::string>(words), std::istream_iterator<std::string>()};
+}
+
+Task<Result<void>> add_saved_checkpoint(Disk& disk, std::string name) {
+  std::vector<std::string> names = saved_checkpoints(disk);
+  names.push_back(std::move(name));
+  co_return co_await replace_file(disk, kWayBackName, fmt::format("{}\n", fmt::join(names, "\n")));
+}
+
+Result<void> forget_saved_checkpoints(Disk& disk) {
+  if (saved_checkpoints(disk).empty()) return {};
+  return disk.remove_now(kWayBackName);
+}
+
+std::uint64_t accepted_here(Disk& disk) {
+  const Result<std::string> text = read_small_file(disk, kAcceptedHereName, kWayBackSizeMax);
+  return text.ok() ? std::strtoull(text->c_str(), nullptr, 10) : 0;
+}
+
+Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch) {
+  co_return co_await replace_file(disk, kAcceptedHereName, fmt::format("{}\n", epoch));
+}
+
+Task<Result<OnlyInCheckpoint>> find_only_in_checkpoint(Env& env, Namespace& present, std::string name, Time deadline) {
+  // To open one that is not there would make it.
+  MENDFS_CO_TRY_VOID(env.disk.list(checkpoint_path(name)));
+  MENDFS_CO_TRY(const std::unique_ptr<Kv> kv, env.kv.open(checkpoint_path(name)));
+  Namespace saved(*kv);
+  MENDFS_CO_TRY_VOID(saved.load());
+  OnlyInCheckpoint only;
+  MENDFS_CO_TRY_VOID(count_lacking_snapshots(saved, present, only));
+  TreeWalk walk(saved);
+  while (!walk.is_done() && env.loop.now() < deadline) {
+    MENDFS_CO_TRY(const std::vector<TreeWalk::Entry> entries, walk.next());
+    for (const TreeWalk::Entry& entry : entries) MENDFS_CO_TRY_VOID(count_lacking_file(entry, present, only));
+    co_await turn_for_long(env.loop);
+  }
+  only.is_all = walk.is_done();
+  co_return only;
+}
+
+}  // namespace mendfs::metaserver

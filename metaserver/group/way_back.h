@@ -1,0 +1,35 @@
+// What a metaserver keeps in its directory about the way back from a restore (commit/restore_gate.h). Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "env/env.h"
+#include "env/task.h"
+#include "metaserver/namespace/namespace.h"
+
+namespace mendfs::metaserver {
+
+/// The checkpoints that were made before a restore, the oldest first. They stay until it is accepted.
+std::vector<std::string> saved_checkpoints(Disk& disk);
+Task<Result<void>> add_saved_checkpoint(Disk& disk, std::string name);
+Result<void> forget_saved_checkpoints(Disk& disk);
+
+/// Below level 18 no command says that the restore of an epoch is accepted, so only this metaserver knows. 0: none.
+std::uint64_t accepted_here(Disk& disk);
+Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch);
+
+/// What a checkpoint has, and the present metadata has neither under a name nor in its trash.
+struct OnlyInCheckpoint {
+  static constexpr std::size_t kNamedMax = 20;
+  std::uint64_t file_count = 0;
+  std::uint64_t bytes = 0;
+  std::vector<std::string> files;  // the first paths
+  std::uint64_t snapshot_count = 0;
+  std::vector<std::string> snapshots;  // the first paths
+  bool is_all = false;                 // else the time was over, and there may be more
+};
+Task<Result<OnlyInCheckpoint>> find_only_in_checkpoint(Env& env, Namespace& present, std::string name, Time deadline);
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,411 @@
+// A restore of up-to-date metadata changes nothing, and neither does the way back from a wrong one
+// (docs/decisions/0037-restore-gate.md). MENDFS_SEEDS=500 runs more histories, and MENDFS_SEED=7 that one alone.
+#include <fmt/core.h>
+
+#include <catch2/catch.hpp>
+#include <cstdlib>
+#include <string>
+
+#include "protocol/common/timing.h"
+#include "rpc/members.h"
+#include "tests/sim/cluster/census_audit.h"
+#include "tests/sim/cluster/histories.h"
+#include "tests/sim/undo_lab.h"
+
+namespace mendfs::sim::way_back_test {
+
+std::vector<std::uint64_t> seeds() {
+  if (const char* only = std::getenv("MENDFS_SEED")) return {std::strtoull(only, nullptr, 10)};
+  const char* count = std::getenv("MENDFS_SEEDS");
+  std::vector<std::uint64_t> all(count == nullptr ? 40 : std::strtoull(count, nullptr, 10));
+  for (std::size_t i = 0; i < all.size(); ++i) all[i] = i + 1;
+  return all;
+}
+
+/// Such as "700A 20. 3B", where a dot is a zero.
+std::string in_short(const std::string& bytes) {
+  std::string text;
+  for (std::size_t at = 0; at < bytes.size();) {
+    const bool is_base = bytes[at] >= 'a';
+    std::size_t end = at;
+    while (end < bytes.size() && (is_base ? bytes[end] >= 'a' : bytes[end] == bytes[at])) ++end;
+    text += fmt::format("{}{} ", end - at, bytes[at] == '\0' ? '.' : bytes[at]);
+    at = end;
+  }
+  return text;
+}
+
+std::string without_last_zeros(std::string bytes) {
+  bytes.resize(bytes.find_last_not_of('\0') + 1);
+  return bytes;
+}
+
+/// Empty: none.
+std::string difference(const Picture& expected, const Picture& found) {
+  std::string lines;
+  for (const auto& [path, file] : expected) {
+    const auto other = found.find(path);
+    if (other == found.end())
+      lines += path + " is gone\n";
+    else if (other->second.bytes != file.bytes)
+      lines += fmt::format("{} had {}and has {}\n", path, in_short(file.bytes), in_short(other->second.bytes));
+    else if (other->second.borders != file.borders)
+      lines += path + " has other holes\n";
+    else if (other->second.mtime != file.mtime)
+      lines += path + " has another mtime\n";
+  }
+  for (const auto& entry : found)
+    if (!expected.contains(entry.first)) lines += entry.first + " has come\n";
+  return lines;
+}
+
+const SeenFile* with_inode(const Picture& picture, InodeNumber inode) {
+  for (const auto& [path, file] : picture)
+    if (file.inode == inode && !path.starts_with("/.snap/")) return &file;
+  return nullptr;
+}
+
+struct Restores : Histories {
+  void live_for(SimRandom& random, std::uint64_t steps) {
+    for (std::uint64_t i = 0; i < steps; ++i) {
+      if (random.one_in(30)) migrate_all(is_large = !is_large);
+      live(random);
+    }
+  }
+  /// Answers the checkpoint from before.
+  std::string go_to(const std::string& checkpoint) {
+    story += "RESTORE; ";
+    run(world, filesystem->unmount(world.now() + 5s));
+    std::string saved = *ask("checkpoint.restore", {rpc::Value(checkpoint)}).get<std::string>();
+    REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + saved).ok());
+    REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
+    restart();
+    return saved;
+  }
+  void restart() {
+    cluster.start(cluster.meta());
+    REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 200s));
+    filesystem = mount(cluster.new_client());
+  }
+  bool accept() { return *ask("checkpoint.accept", {}).get<bool>(); }
+  rpc::Struct held() { return *ask("checkpoint.held", {}).get<rpc::Struct>(); }
+  void put(const std::string& name, const std::string& bytes) {
+    REQUIRE(run(world, make_path(*filesystem, "/" + name, S_IFREG | 0644, bytes)).ok());
+  }
+  void overwrite(const std::string& name, const std::string& bytes) {
+    REQUIRE(run(world, overwrite_path(*filesystem, "/" + name, bytes)).ok());
+  }
+  Result<rpc::Value> attempt_call(const std::string& method, std::vector<rpc::Value> parameters = {}) {
+    return run(world, rpc::call(cluster.new_client().env().network, cluster.meta_address(), method,
+                                std::move(parameters), world.now() + 20s));
+  }
+  /// As a directory from a backup: nobody asks for a restore.
+  void start_with_old_directory(const std::string& checkpoint) {
+    run(world, filesystem->unmount(world.now() + 5s));
+    ask("checkpoint.restore", {rpc::Value(checkpoint)});
+    REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.data(slot).kill();
+    cluster.start(cluster.meta());
+    world.run_for(2s);
+    cluster.meta().kill();
+    REQUIRE(cluster.meta().disk().remove_now("restore").ok());
+  }
+
+  bool is_large = false;
+};
+
+TEST_CASE("the restore of up-to-date metadata changes nothing, after any history", "[way_back]") {
+  for (const std::uint64_t seed : seeds()) {
+    SimRandom random(seed);
+    Restores files;
+    if (random.one_in(2)) files.keep_trash(24h);
+    for (int round = 0; round < 2; ++round) {
+      files.live_for(random, random.between(5, 25));
+      // A file that the checkpoint has as open gets a new mtime once its mount is gone.
+      files.world.run_for(2 * timing::kUnmarkAfter);
+      const Picture before = files.picture();
+      files.go_to(files.make_checkpoint());
+      INFO("seed " << seed << ": " << files.story);
+      REQUIRE(difference(before, files.picture()) == "");
+      if (random.one_in(2)) {
+        files.story += "ACCEPT; ";
+        REQUIRE(files.accept());
+      }
+      files.world.run_for(20s);
+      REQUIRE(difference(before, files.picture()) == "");
+    }
+  }
+}
+
+/// Its snapshots are as they were, and its files have their newest bytes. Dataservers do not hear that a truncate has
+/// made a file longer.
+void check_old_checkpoint(const Picture& then, const Picture& newest, const Picture& found) {
+  for (const auto& [path, file] : then) {
+    INFO(path);
+    const bool is_frozen = path.starts_with("/.snap/");
+    const SeenFile* expected = is_frozen ? (newest.contains(path) ? &file : nullptr) : with_inode(newest, file.inode);
+    if (expected == nullptr) continue;
+    REQUIRE(found.contains(path));
+    const std::string& bytes = found.at(path).bytes;
+    REQUIRE(in_short(without_last_zeros(bytes)) == in_short(without_last_zeros(expected->bytes)));
+    REQUIRE((without_last_zeros(bytes) == without_last_zeros(expected->bytes)));
+    if (is_frozen) REQUIRE(bytes.size() == expected->bytes.size());
+    REQUIRE(bytes.size() <= expected->bytes.size());
+  }
+}
+
+TEST_CASE("the way back from an old checkpoint changes nothing, after any history", "[way_back]") {
+  for (const std::uint64_t seed : seeds()) {
+    SimRandom random(seed);
+    Restores files;
+    if (random.one_in(2)) files.keep_trash(24h);
+    files.live_for(random, random.between(5, 20));
+    const Picture then = files.picture();
+    const std::string wrong = files.make_checkpoint();
+    files.story += "CHECKPOINT; ";
+    files.live_for(random, random.between(3, 20));
+    Picture expected = files.picture();
+    const std::string saved = files.go_to(wrong);
+    const Picture restored = files.picture();
+    {
+      INFO("seed " << seed << ": " << files.story);
+      check_old_checkpoint(then, expected, restored);
+    }
+    // People work on, and what they write stays. What they delete comes back.
+    std::map<InodeNumber, std::string> written;
+    for (std::uint64_t steps = random.below(10); steps > 0; --steps) {
+      files.live(random);
+      for (const auto& [path, file] : restored) {
+        if (path.starts_with("/.snap/")) continue;
+        const SeenFile now = files.look_at(file.inode);
+        if (now.mtime != file.mtime) written[file.inode] = now.bytes;
+      }
+    }
+    files.world.run_for(30s);
+    files.go_to(saved);
+    INFO("seed " << seed << ": " << files.story);
+    const Picture found = files.picture();
+    for (auto& [path, file] : expected) {
+      if (path.starts_with("/.snap/") || !written.contains(file.inode) || !found.contains(path)) continue;
+      INFO(path);
+      file = found.at(path);
+      REQUIRE(in_short(without_last_zeros(file.bytes)) == in_short(without_last_zeros(written.at(file.inode))));
+    }
+    REQUIRE(difference(expected, found) == "");
+    REQUIRE(files.accept());
+    files.world.run_for(30s);
+    REQUIRE(run(files.world, take_census(files.cluster.new_client().env(), files.cluster)) == "");
+    Picture later = files.picture();
+    std::erase_if(later, [](const auto& entry) { return entry.first.find("/lost+found/") != std::string::npos; });
+    REQUIRE(difference(expected, later) == "");
+  }
+}
+
+TEST_CASE("a picture that differs is found to differ", "[way_back]") {
+  const Picture one{{"/a", {1, "AA", {0, 2}, 5}}};
+  CHECK(difference(one, one).empty());
+  CHECK(difference(one, {}) == "/a is gone\n");
+  CHECK(difference({}, one) == "/a has come\n");
+  CHECK(difference(one, {{"/a", {1, "AB", {0, 2}, 5}}}) == "/a had 2A and has 1A 1B \n");
+  CHECK(difference(one, {{"/a", {1, "AA", {2}, 5}}}) == "/a has other holes\n");
+  CHECK(difference(one, {{"/a", {1, "AA", {0, 2}, 6}}}) == "/a has another mtime\n");
+}
+
+TEST_CASE_METHOD(Restores, "a restore keeps a clone that was overwritten", "[way_back]") {
+  clone("base", "b");
+  std::string expected = "new";
+  SECTION("beside its source") { overwrite("b", "new"); }
+  SECTION("whose source is deleted") {
+    overwrite("b", "new");
+    remove("base");
+  }
+  SECTION("in part") {
+    truncate("b", 100);
+    expected = base.substr(0, 100);
+  }
+  world.run_for(20s);
+  const bool has_source = find("/base").ok();
+  go_to(make_checkpoint());
+  CHECK(accept());
+  world.run_for(20s);
+  CHECK(content("b") == expected);
+  if (has_source) CHECK(content("base") == base);
+}
+
+TEST_CASE_METHOD(Restores, "a write between two restores changes no snapshot", "[way_back]") {
+  const std::string wrong = make_checkpoint();
+  REQUIRE(take("tuesday"));
+  const std::string saved = go_to(wrong);
+  change("base", 10, "between");
+  go_to(saved);
+  CHECK(frozen("tuesday/base") == base);
+  CHECK(content("base") == with(base, 10, "between"));
+}
+
+TEST_CASE_METHOD(Restores, "a mount that writes on through a restore changes no snapshot", "[way_back]") {
+  const auto writer = mount(cluster.new_client());
+  const client::HandleId handle = open(*writer, "base", true);
+  const std::string wrong = make_checkpoint();
+  REQUIRE(take("tuesday"));
+  const std::string saved = go_to(wrong);
+  write_at(*writer, handle, 0, "one");
+  REQUIRE(run(world, writer->fsync(handle, false)).ok());
+  world.run_for(15s);
+  write_at(*writer, handle, 1000, "two");
+  sync_and_close(*writer, handle);
+  world.run_for(2s);
+  const std::string expected = with(with(base, 0, "one"), 1000, "two");
+  CHECK(content("base") == expected);
+  go_to(saved);
+  CHECK(frozen("tuesday/base") == base);
+  CHECK(content("base") == expected);
+}
+
+TEST_CASE_METHOD(Restores, "a snapshot follows the bytes of a clone's source that was migrated", "[way_back]") {
+  REQUIRE(take("monday"));
+  const std::string checkpoint = make_checkpoint();
+  clone("base", "copy");
+  migrate();
+  remove("copy");
+  change("base", 0, "new");
+  world.run_for(30s);
+  go_to(checkpoint);
+  CHECK(frozen("monday/base") == base);
+  CHECK(content("base") == with(base, 0, "new"));
+}
+
+TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and nothing else", "[way_back]") {
+  cluster.hold_after_restore(300s);
+  keep_trash(60s);
+  put("trashed", base);
+  const InodeNumber trashed = attributes("trashed").data();
+  remove("trashed");
+  REQUIRE(take("monday"));
+  const InodeNumber old = attributes("base").data();
+  const std::string wrong = make_checkpoint();
+  put("later", "bytes");
+  const InodeNumber later = attributes("later").data();
+  CHECK_FALSE(accept());
+  const std::string saved = go_to(wrong);
+
+  put("since", base);
+  const InodeNumber since = attributes("since").data();
+  remove("since");
+  remove("base");
+  ask_folder(folder_request(Action::EmptyTrash, "/base"));
+  drop("monday");
+  world.run_for(120s);
+  CHECK(stored() == std::set<InodeNumber>{old, trashed, later});
+  CHECK_FALSE(stored().contains(since));
+  CHECK(trash_entries().size() == 1);
+  const rpc::Struct only = rpc::structs(held(), "saved").at(0);
+  CHECK(rpc::text(only, "name") == saved);
+  CHECK(rpc::number(only, "file_count") == 2);
+  CHECK(rpc::text(rpc::structs(only, "snapshots").at(0), "path") == "/.snap/monday");
+
+  SECTION("for the way back") {
+    for (int i = 0; i < 30; ++i) make_checkpoint();
+    go_to(saved);
+    CHECK(content("base") == base);
+    CHECK(frozen("monday/base") == base);
+    CHECK(content("later") == "bytes");
+  }
+  SECTION("until it is accepted") {
+    CHECK(accept());
+    restart();
+    CHECK_FALSE(rpc::flag(held(), "is_held"));
+    CHECK(world.run_until([&] { return stored() == std::set<InodeNumber>{later}; }, 60s));
+    CHECK(attempt_call("checkpoint.restore", {rpc::Value(saved)}).code() == ErrorCode::Refused);
+  }
+  SECTION("until its time is over") {
+    world.run_for(150s);
+    CHECK(rpc::flag(held(), "is_held"));
+    CHECK(world.run_until([&] { return stored() == std::set<InodeNumber>{later}; }, 200s));
+  }
+}
+
+TEST_CASE("on disks that are 85 % full, a wrong checkpoint frees nothing of its trash", "[way_back]") {
+  undo_test::Lab lab(std::vector<Cluster::Seat>(3, {.disk_size = 2U << 20}));
+  const auto restore = [&](const std::string& name) {
+    std::string saved = *lab.call("checkpoint.restore", {rpc::Value(name)}).get<std::string>();
+    REQUIRE(lab.cluster.meta().disk().make_directory("checkpoints/" + saved).ok());
+    REQUIRE(lab.world.run_until([&] { return !lab.cluster.meta_host()->ended().empty(); }, 60s));
+    lab.cluster.start(lab.cluster.meta());
+    REQUIRE(lab.world.run_until([&] { return lab.cluster.meta_host()->serving(); }, 200s));
+    lab.files = lab.mount();
+    return saved;
+  };
+  const auto free_percent = [&] {
+    lab.world.run_for(2s);
+    const protocol::StatFsReply space = lab.done(lab.files->statfs());
+    return space.free_bytes * 100 / space.total_bytes;
+  };
+  lab.keep_for(24h);
+  const std::string thesis(512U << 10, 't');
+  lab.file("/lab/thesis", thesis);
+  lab.remove("/lab/thesis");
+  const std::string wrong = *lab.call("checkpoint.create").get<std::string>();
+  REQUIRE(lab.cluster.meta().disk().make_directory("checkpoints/" + wrong).ok());
+  REQUIRE(lab.ask(undo_test::Action::RestoreTrash, "/lab/thesis").ok());
+  for (int i = 0; free_percent() > 15; ++i) lab.file("/lab/" + std::to_string(i), std::string(96U << 10, 'f'));
+
+  const std::string saved = restore(wrong);
+  lab.world.run_for(30s);
+  CHECK(lab.trash() == undo_test::Paths{"/lab/thesis"});
+  CHECK(free_percent() <= 15);
+  restore(saved);
+  CHECK((lab.read("/lab/thesis") == thesis));
+}
+
+TEST_CASE_METHOD(Restores, "a restore logs nothing for layers that have not changed", "[way_back]") {
+  constexpr std::uint64_t kLayers = 40;
+  std::string expected = base;
+  for (std::uint64_t i = 0; i < kLayers; ++i) {
+    REQUIRE(take(std::to_string(i)));
+    change("base", i, "x");
+    expected[i] = 'x';
+  }
+  world.run_for(10s);
+  const auto index = [&] { return rpc::number(*ask("ring.status", {}).get<rpc::Struct>(), "index"); };
+  const std::uint64_t before = index();
+  go_to(make_checkpoint());
+  CHECK(index() < before + kLayers);
+  CHECK(content("base") == expected);
+}
+
+TEST_CASE_METHOD(Restores, "old metadata that is accepted learns the layers of its files", "[way_back]") {
+  clone("base", "clone");
+  REQUIRE(take("monday"));
+  const std::string checkpoint = make_checkpoint();
+  change("clone", 0, "in the clone");
+  change("base", 0, "after the snapshot");
+  world.run_for(10s);
+  start_with_old_directory(checkpoint);
+  for (Slot slot = 0; slot < 2; ++slot) cluster.start(cluster.data(slot));
+  cluster.start(cluster.meta());
+  REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 60s));
+  const std::string reason = rpc::text(*ask("ring.status", {}).get<rpc::Struct>(), "read_only");
+  CHECK(reason.find("file restore") < reason.find("ring.accept_old_metadata"));
+  ask("ring.accept_old_metadata", {});
+  cluster.start(cluster.data(2));
+  filesystem = mount(cluster.new_client());
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
+  clone("clone", "copy");
+  CHECK(content("copy") == with(base, 0, "in the clone"));
+  CHECK(content("base") == with(base, 0, "after the snapshot"));
+  CHECK(frozen("monday/base") == base);
+  CHECK(rpc::flag(held(), "is_held"));
+}
+
+TEST_CASE_METHOD(Restores, "a file of which the dataservers know more is neither cloned nor written", "[way_back]") {
+  go_to(make_checkpoint());
+  const protocol::Attributes file = attributes("base");
+  // As a dataserver that was away during the restore would bring it.
+  protocol::CutRecord seal{file.data(), {}};
+  seal.cuts.add({file.cuts.number() + 1, kEndless});
+  REQUIRE(cluster.store(1)->add_cuts(seal).ok());
+  CHECK(clone_into("base", make("copy")).code() == ErrorCode::Io);
+  CHECK(run(world, truncating("base", 10)).code() == ErrorCode::Io);
+}
+
+}  // namespace mendfs::sim::way_back_test
