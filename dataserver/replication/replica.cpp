@@ -20,7 +20,11 @@ class Replica::Impl {
  public:
   Impl(Env& env, store::BlockStore& store, std::function<void(Error)> stop)
       : node(env, store, std::move(stop)),
-        repairer(node),
+        repairer(node,
+                 [this](Range range, const Run& run, Slot source) {
+                   if (const std::shared_ptr<Primary> primary = primaries.find(range))
+                     primary->pass_on_repaired(run, source);
+                 }),
         reader(node, licence),
         primaries(node, window, repairer, licence),
         direct_writes(node, window, licence, primaries) {

@@ -78,17 +78,24 @@ const Uuid& BlockStore::boot() const { return impl_->parts.superblock.boot; }
 Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
   StoreParts& parts = impl_->parts;
   MENDFS_TRY_VOID(parts.usable());
-  RecordBatch batch;
   for (const Run& run : runs) {
     MENDFS_TRY_VOID(check_run(run.header, run.digests.size()));
     if (run.data.size() != run.header.data_size() || run.data.size() > kRunDataSizeMax)
       return Error{ErrorCode::Malformed, "a run's data is not as long as its blocks"};
-    batch.add(run);
   }
-  MENDFS_TRY_VOID(parts.write(batch, use));
-  for (std::size_t i = 0; i < runs.size(); ++i)
-    MENDFS_TRY_VOID(parts.index_run(runs[i].header, batch.position(i), batch.meta_size(i)));
-  impl_->housekeeper.on_appended(batch.size());
+  // One write lies in one segment, and on a full disk the reserve has no room to compact one that is too large.
+  const std::uint64_t size_max = use == SpaceUse::Copies ? parts.sizes.segment : UINT64_MAX;
+  do {
+    RecordBatch batch;
+    std::size_t count = 0;
+    while (count < runs.size() && (count == 0 || batch.size() + runs[count].data.size() <= size_max))
+      batch.add(runs[count++]);
+    MENDFS_TRY_VOID(parts.write(batch, use));
+    for (std::size_t i = 0; i < count; ++i)
+      MENDFS_TRY_VOID(parts.index_run(runs[i].header, batch.position(i), batch.meta_size(i)));
+    impl_->housekeeper.on_appended(batch.size());
+    runs = runs.subspan(count);
+  } while (!runs.empty());
   return parts.log.end();
 }
 

@@ -199,6 +199,7 @@ class BlockStore {
   /// Stores the runs (checked: block/run.h, sizes; digests are the caller's promise) in one write. Each becomes current
   /// where nothing newer (cut, version) is; an equal one replaces what is there (that is how a repair heals), except
   /// that Lost never replaces Data. Returns the position to be durable past. NoSpace names the server; Malformed; Io.
+  /// Copies that are more than a segment take several writes, so the first of them may be stored despite an error.
   Result<Position> append(std::span<const Run> runs, SpaceUse use);
   /// Records cuts and deletions of files; nothing is written when all is known already. The space comes back later.
   Result<Position> add_cuts(std::span<const protocol::CutRecord> records);

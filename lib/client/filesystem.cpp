@@ -160,6 +160,16 @@ Task<Result<DataMap>> Filesystem::map_top(HandleId handle, std::uint64_t offset)
   co_return co_await parts_->holes.map_top(std::move(found), offset);
 }
 
+Task<Result<DataMap>> Filesystem::map_stored(HandleId handle, std::uint64_t offset) {
+  MENDFS_CO_TRY(std::shared_ptr<Handle> found, parts_->handles.find(handle));
+  co_return co_await parts_->holes.map_stored(std::move(found), offset);
+}
+
+Task<Result<Buffer>> Filesystem::read_stored(HandleId handle, std::uint64_t offset, std::uint32_t size) {
+  MENDFS_CO_TRY(const std::shared_ptr<Handle> found, parts_->handles.find(handle));
+  co_return co_await parts_->reader.read(found->file, offset, size);
+}
+
 Task<Result<LockOutcome>> Filesystem::lock(LockWish wish) {
   if (is_in_snapshot(wish.inode)) return at_once(LockOutcome::Granted);
   return parts_->lock_protocol.lock(std::move(wish));

@@ -118,6 +118,10 @@ class Filesystem {
   Task<Result<void>> clone(Uuid offer, HandleId target);
   /// Where the top of a file has blocks of its own, from `offset` on: also those that it has made holes.
   Task<Result<DataMap>> map_top(HandleId handle, std::uint64_t offset);
+  // What the dataservers have of a file, also beyond its end. Unavailable: not all of them tell now.
+  Task<Result<DataMap>> map_stored(HandleId handle, std::uint64_t offset);
+  /// Requires: size > 0.
+  Task<Result<Buffer>> read_stored(HandleId handle, std::uint64_t offset, std::uint32_t size);
 
   // Locks of fcntl(2) and flock(2), between all mounts. Who gives up waiting has what they had before. When a process
   // has lost a lock, the handle through which it was taken answers Io. In a snapshot nothing needs to be

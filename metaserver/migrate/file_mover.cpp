@@ -28,6 +28,12 @@ bool is_only_zeros(ByteView bytes) {
   return std::all_of(bytes.begin(), bytes.end(), [](std::byte byte) { return byte == std::byte{0}; });
 }
 
+std::size_t size_without_last_zeros(ByteView bytes) {
+  std::size_t size = bytes.size();
+  while (size > 0 && bytes[size - 1] == std::byte{0}) --size;
+  return size;
+}
+
 /// Closes a file at its end.
 class OpenHandle {
  public:
@@ -175,7 +181,7 @@ Task<Result<void>> FileMover::merge_stretch(HandleId from, HandleId to, std::uin
   co_return Result<void>();
 }
 
-/// Durable afterwards, and as long as the file.
+/// Durable afterwards, and as long as the file with its strays.
 Task<Result<void>> FileMover::copy(InodeNumber from, HandleId to) {
   OpenFlags reading;
   reading.noatime = true;
@@ -183,6 +189,8 @@ Task<Result<void>> FileMover::copy(InodeNumber from, HandleId to) {
   const OpenHandle handle(*filesystem_, opened.handle);
   const Zeros zeros = protocol::may_have_holes(opened.attributes.mode) ? Zeros::AreHoles : Zeros::AreData;
   MENDFS_CO_TRY_VOID(co_await copy_data(opened.handle, to, zeros));
+  if ((opened.attributes.mode & protocol::kHasStrays) != 0)
+    MENDFS_CO_TRY_VOID(co_await copy_strays(opened.handle, to, opened.attributes.size));
   MENDFS_CO_TRY_VOID(co_await filesystem_->flush(to));
   co_return co_await filesystem_->fsync(to, true);
 }
@@ -208,6 +216,32 @@ Task<Result<void>> FileMover::copy_data(HandleId from, HandleId to, Zeros zeros)
       MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));
     }
   }
+}
+
+/// Their writer may only be cut off. It was told that they are stored, so it comes back with nothing but the size.
+Task<Result<void>> FileMover::copy_strays(HandleId from, HandleId to, std::uint64_t end_of_file) {
+  for (std::uint64_t at = end_of_file; at < kFileSizeMax;) {
+    MENDFS_CO_TRY(const client::DataMap map, co_await filesystem_->map_stored(from, at));
+    const std::uint64_t until = std::min(map.until, kFileSizeMax);
+    for (at = map.data.first_in(at); at < until; at = map.data.first_in(at)) {
+      const std::uint64_t end = std::min(map.data.first_not_in(at), until);
+      const auto size = static_cast<std::uint32_t>(std::min(kMovedPieceSize, end - at));
+      const std::uint64_t offset = std::exchange(at, at + size);
+      MENDFS_CO_TRY(Buffer bytes, co_await filesystem_->read_stored(from, offset, size));
+      co_await turn_for_long(env_.loop);
+      // A map is coarse, and a restore takes the end of the data for the size.
+      bytes = bytes.slice(0, size_without_last_zeros(bytes.view()));
+      if (bytes.empty()) continue;
+      // Before that level MoveData refuses such a copy, or cuts it off.
+      if (names_.level() < 18)
+        co_return Error{ErrorCode::Busy,
+                        "a mount that was cut off has written beyond its end; it follows after mend upgrade finish"};
+      client::PreparedWrite piece = client::prepare_write(offset, std::move(bytes), client::block_size_of(to));
+      MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));
+    }
+    at = until;
+  }
+  co_return Result<void>();
 }
 
 }  // namespace mendfs::metaserver

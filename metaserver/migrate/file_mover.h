@@ -47,6 +47,7 @@ class FileMover {
   Task<Result<void>> merge_stretch(client::HandleId from, client::HandleId to, std::uint64_t begin, std::uint64_t end);
   enum class Zeros { AreData, AreHoles };
   Task<Result<void>> copy_data(client::HandleId from, client::HandleId to, Zeros zeros);
+  Task<Result<void>> copy_strays(client::HandleId from, client::HandleId to, std::uint64_t end_of_file);
 
   Env& env_;
   Namespace& names_;

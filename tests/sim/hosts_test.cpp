@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "block/placement.h"
+#include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/operator.h"
 #include "tests/sim/seeds/ballast.h"
@@ -124,6 +125,20 @@ TEST_CASE("writes that fail while the disks should have room are found", "[hosts
   hosts.cluster.data(1).disk().set_capacity(kSmall / 2);
   CHECK_THAT(hosts.fill(85), Contains("writes fail although"));
   CHECK(watch.has_seen_full_disk());
+}
+
+TEST_CASE("a disk that was rebuilt when nearly full gives back the space of deleted files", "[hosts]") {
+  Hosts hosts({{0, 2 * kSmall}, {1, kSmall}});
+  REQUIRE(hosts.fill(85).empty());
+  hosts.cluster.data(1).kill();
+  hosts.cluster.data(1).wipe();
+  hosts.cluster.start_all();
+  REQUIRE(hosts.world.run_until([&] { return hosts.cluster.healthy(); }, 120s));
+  // Few enough that most of each segment stays in use.
+  for (int i = 0; i < 80; i += 4)
+    REQUIRE(run(hosts.world, remove_path(*hosts.filesystem, "/ballast-" + std::to_string(i))).ok());
+  hosts.world.run_for(20s);
+  CHECK(hosts.fill(85) == "");
 }
 
 TEST_CASE("a drain whose space is taken says so, and ends when there is space again", "[hosts]") {

@@ -1,7 +1,7 @@
-// A dataserver dies while a file follows "mend set".
+// A dataserver dies, or a writer is cut off, while a file follows "mend set".
 #include <catch2/catch.hpp>
 
-#include "tests/sim/cluster/small_files.h"
+#include "tests/sim/cluster/frozen_files.h"
 
 namespace mendfs::sim {
 
@@ -37,6 +37,28 @@ TEST_CASE("a file that was just moved is opened for writing while a dataserver i
   files.write((*opened)->handle, 'a');
   REQUIRE(run(world, files.filesystem->flush((*opened)->handle)).ok());
   CHECK(files.read(*reader, "file") == std::string(SmallFiles::kSize, 'a'));
+}
+
+TEST_CASE_METHOD(FrozenFiles, "a move takes along what a writer that is cut off has stored beyond the end", "[moves]") {
+  SECTION("of a plain file") {}
+  SECTION("of a file that was cut") {
+    base.resize(kSize - 100);
+    truncate("base", base.size());
+  }
+  SECTION("of a file with layers") { clone("base", "clone"); }
+  SimProcess& machine = cluster.new_client();
+  const auto writer = mount(machine);
+  const client::HandleId handle = open(*writer, "base", true);
+  world.network().block_both_ways(machine.id(), cluster.meta().id());
+  write_at(*writer, handle, kSize + 3 * kBlock + 5, "near");
+  write_at(*writer, handle, 300'000, "far");
+  world.run_for(40s);
+  migrate();
+  REQUIRE(content("base") == base);
+  world.network().heal_all();
+  sync_and_close(*writer, handle);
+  const bool is_whole = content("base") == with(with(base, kSize + 3 * kBlock + 5, "near"), 300'000, "far");
+  CHECK(is_whole);
 }
 
 }  // namespace mendfs::sim

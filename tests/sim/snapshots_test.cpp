@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/cluster/copy_audit.h"
 #include "tests/sim/cluster/frozen_files.h"
 #include "tests/sim/seeds/snapshotter.h"
 
@@ -98,6 +99,44 @@ TEST_CASE_METHOD(FrozenFiles, "6: a write that one holder has does not come into
     cluster.start_all();
     REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
   }
+}
+
+TEST_CASE_METHOD(FrozenFiles, "6: nor does one that a repair has brought to the primary", "[snapshots]") {
+  migrate();
+  const std::string block(2 * kBlock, 'D');
+  SimProcess& machine = cluster.new_client();
+  auto writer = mount(machine);
+  const client::HandleId handle = open(*writer, "base", true);
+  for (int i = 0; i < 3; ++i) {
+    write_at(*writer, handle, 0, base.substr(0, block.size()));
+    REQUIRE(run(world, writer->fsync(handle, true)).ok());
+  }
+  const std::vector<Slot> three = holders("base", 0);
+  for (const Slot slot : {three.at(0), three.at(2)})
+    world.network().block_both_ways(machine.id(), cluster.data(slot).id());
+  write_at(*writer, handle, 0, block);
+  world.run_for(20ms);
+  writer.reset();
+  // So this read has the primary repaired, and leaves the third copy alone.
+  SimProcess& other = cluster.new_client();
+  world.network().block_both_ways(other.id(), cluster.data(three[2]).id());
+  const auto reader = mount(other);
+  (void)read_all(*reader, open(*reader, "base", false));
+  const auto version_on = [&](Slot slot) {
+    const protocol::Attributes file = attributes("base");
+    return cluster.store(slot)->find(file.data(), {0, file.layout.slot_count, 1})->front().version;
+  };
+  for (int i = 0; i < 20 && version_on(three[0]) != version_on(three[1]); ++i) world.run_for(100ms);
+  REQUIRE(version_on(three[0]) == version_on(three[1]));
+
+  if (!take("monday")) REQUIRE(is_shown_soon("monday"));
+  Journal journal;
+  CopyAudit copies(other.env(), cluster, journal);
+  world.network().heal_all();
+  const Result<client::Opened> kept = run(world, filesystem->open_found(number_of("monday/base"), {}));
+  REQUIRE(kept.ok());
+  CHECK(run(world, copies.compare(kept->attributes)) == "");
+  CHECK(frozen("monday/base") == with(base, 0, block));
 }
 
 TEST_CASE_METHOD(FrozenFiles, "7: only open files wait for a dataserver, and a power cut takes nothing",
@@ -361,6 +400,18 @@ TEST_CASE_METHOD(FrozenFiles, "the check of snapshots in the seeds can fail", "[
   run(world, snapshotter.take(*filesystem));
   run(world, snapshotter.check(*filesystem));
   CHECK_THAT(journal.failure, Catch::StartsWith(expected));
+}
+
+TEST_CASE_METHOD(FrozenFiles, "the seeds wait for a pending snapshot as long as a lost call takes", "[snapshots]") {
+  Journal journal;
+  Snapshotter snapshotter(cluster, journal);
+  (void)open(*filesystem, "base", true);
+  cluster.data(0).loop().set_paused(true);
+  run(world, snapshotter.take(*filesystem));
+  const bool is_back = GENERATE(false, true);
+  if (is_back) world.after(3s, [this] { cluster.data(0).loop().set_paused(false); });
+  run(world, snapshotter.clear(cluster.new_client().loop(), *filesystem));
+  CHECK(journal.failure == (is_back ? "" : "a snapshot is pending although all is well"));
 }
 
 }  // namespace mendfs::sim

@@ -477,5 +477,26 @@ TEST_CASE_METHOD(Lab, "the check of the seeds notices what a trash has lost or m
   CHECK(leftovers({}) != "");
 }
 
+TEST_CASE_METHOD(Lab, "the check of the seeds knows a version from a snapshot by its bytes", "[undo]") {
+  Journal journal;
+  Undoer undoer(cluster, journal);
+  run(world, undoer.prepare(*files));
+  protocol::FolderRequest snapshot = folder_request(Action::CreateSnapshot, "/");
+  snapshot.snapshot = "monday";
+  protocol::FolderRequest restore = folder_request(Action::RestoreVersion, "/undo/paper");
+  restore.version = 1;
+  done(files->ask_folder(snapshot));
+  done(files->ask_folder(restore));
+  run(world, undoer.empty_trash(*files));
+  done(files->ask_folder(restore));
+  snapshot.action = Action::DeleteSnapshot;
+  done(files->ask_folder(snapshot));
+  const bool is_changed = GENERATE(false, true);
+  if (is_changed) done(overwrite_path(*files, "/undo/paper", "other bytes"));
+  run(world, undoer.check(*files));
+  CHECK(journal.failure == (is_changed ? "the trash: a version has other bytes than it had" : ""));
+  CHECK(journal.excused.contains("a version was restored from a snapshot") != is_changed);
+}
+
 }  // namespace
 }  // namespace mendfs::sim::undo_test

@@ -97,6 +97,11 @@ Task<Result<void>> Primary::settle() {
   co_return gate_.check_not_closed();
 }
 
+/// It may be a direct write that has reached only some holders. Once it is here, no pull finds it lacking any more.
+void Primary::pass_on_repaired(const Run& run, Slot source) {
+  if (node_.is_complete(range_) && run.header.version > node_.store.watermark(range_)) replicas_.pass_on(run, source);
+}
+
 Task<WriteOutcome> Primary::join(std::shared_ptr<WriteOperation> operation, bool durable) {
   WriteOutcome outcome = co_await pending_.wait_for(operation);
   if (!outcome || !durable || operation->is_durable) co_return outcome;

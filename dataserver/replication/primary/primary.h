@@ -44,6 +44,8 @@ class Primary {
   Task<WriteOutcome> write(protocol::WriteRequest request, Buffer data);
   /// See protocol::SettleRingRequest. Requires: whoever awaits it keeps this object.
   Task<Result<void>> settle();
+  /// A repair has brought this run from `source`. Unless it is committed, the other holders are sent it too.
+  void pass_on_repaired(const Run& run, Slot source);
   PromisedWrites& promised_writes() { return promised_; }
   Rollback& rollback() { return rollback_; }
 

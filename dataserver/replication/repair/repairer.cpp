@@ -119,7 +119,7 @@ Task<Result<void>> Repairer::repair_chunk(Range range, BlockRun blocks, DamageEv
       co_return own.error();
     }
     DamageEvent mended = event;
-    Result<void> installed = install(range, *own, *fetched, mended);
+    Result<void> installed = install(range, *own, *fetched, holder, mended);
     if (!installed) co_return installed.error();
     outcome->repaired += mended.count;
     if (mended.count > 0) {
@@ -154,7 +154,7 @@ Task<Result<void>> Repairer::take_offer(protocol::OfferRequest offer, Buffer dat
     event.finder.how = "scrub";
     event.found = node_.env.loop.wall_now();
     event.source = source;
-    MENDFS_CO_TRY_VOID(install(offer.range, own, {run}, event));
+    MENDFS_CO_TRY_VOID(install(offer.range, own, {run}, source, event));
     if (event.count > 0) events_.add(std::move(event));
   }
   MENDFS_CO_TRY_VOID(co_await node_.sync(UINT64_MAX));
@@ -196,7 +196,7 @@ void Repairer::keep_older(const std::vector<store::ReadPiece>& own, std::vector<
 }
 
 Result<void> Repairer::install(Range range, const std::vector<store::ReadPiece>& own, const std::vector<Run>& fetched,
-                               DamageEvent& event) {
+                               Slot source, DamageEvent& event) {
   // What is above the newest version seen here was never forwarded yet: it is on its way, and no fault.
   const Version newest_before = node_.store.newest(range);
   std::vector<Run> better;
@@ -224,6 +224,7 @@ Result<void> Repairer::install(Range range, const std::vector<store::ReadPiece>&
     node_.stop_if_store_failed(stored.error());
     return stored.error();
   }
+  for (const Run& run : better) on_installed_(range, run, source);
   node_.blocks_mended += event.count;
   if (event.count > 0) node_.env.log.info("mended blocks={} inode={} first={}", event.count, event.inode, event.first);
   return {};

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "base/error.h"
@@ -27,7 +29,10 @@ struct RepairOutcome {
 
 class Repairer {
  public:
-  explicit Repairer(Node& node) : node_(node), blocks_(node.env.loop) {}
+  /// Is told of each run that a repair has stored here, and of the server that gave it.
+  using OnInstalled = std::function<void(Range range, const Run& run, Slot source)>;
+  Repairer(Node& node, OnInstalled on_installed)
+      : node_(node), blocks_(node.env.loop), on_installed_(std::move(on_installed)) {}
 
   /// Looks at the blocks here and at the other holders. Repairs of the same blocks go one after the other, so what is
   /// reported twice is mended and counted once. Requires: the blocks were checked, and count <= kBlocksMax.
@@ -47,7 +52,7 @@ class Repairer {
   Task<Result<void>> repair_chunk(Range range, BlockRun blocks, DamageEvent event, RepairOutcome* outcome);
   /// Adds what was mended to `event`.
   Result<void> install(Range range, const std::vector<store::ReadPiece>& own, const std::vector<Run>& fetched,
-                       DamageEvent& event);
+                       Slot source, DamageEvent& event);
   Task<Result<void>> log_unmended(BlockRun blocks, DamageEvent event, Time begun);
   static void keep_older(const std::vector<store::ReadPiece>& own, std::vector<Run> fetched,
                          const std::vector<protocol::FetchMiss>& misses, std::vector<Run>* older);
@@ -55,6 +60,7 @@ class Repairer {
   Node& node_;
   BlockMutex blocks_;
   DamageLog events_;
+  OnInstalled on_installed_;
 };
 
 }  // namespace mendfs::replication

@@ -55,10 +55,19 @@ Task<std::vector<std::optional<protocol::MapReply>>> Holes::ask_all(protocol::Ma
 }
 
 Task<Result<DataMap>> Holes::map_top(std::shared_ptr<Handle> handle, std::uint64_t offset) {
-  const Layout layout = handle->file->layout();
-  const BlockIndex first = hole_unit_before(offset) / layout.block_size;
-  protocol::MapRequest request{handle->file->ref(), first, true};
+  protocol::MapRequest request{handle->file->ref(), hole_unit_before(offset) / handle->file->layout().block_size, true};
   request.file.below.clear();
+  co_return co_await map_surely(std::move(request));
+}
+
+Task<Result<DataMap>> Holes::map_stored(std::shared_ptr<Handle> handle, std::uint64_t offset) {
+  protocol::MapRequest request{handle->file->ref(), hole_unit_before(offset) / handle->file->layout().block_size};
+  co_return co_await map_surely(std::move(request));
+}
+
+Task<Result<DataMap>> Holes::map_surely(protocol::MapRequest request) {
+  const Layout layout = request.file.layout;
+  const BlockIndex first = request.first;
   std::vector<std::optional<protocol::MapReply>> replies = co_await ask_all(std::move(request));
   std::vector<protocol::MapReply> answers;
   for (std::optional<protocol::MapReply>& reply : replies)

@@ -30,6 +30,7 @@ class Holes {
   Task<std::uint64_t> used_size(protocol::Attributes attributes);
   Task<Result<std::optional<std::uint64_t>>> seek(std::shared_ptr<Handle> handle, std::uint64_t offset, SeekTo what);
   Task<Result<DataMap>> map_top(std::shared_ptr<Handle> handle, std::uint64_t offset);
+  Task<Result<DataMap>> map_stored(std::shared_ptr<Handle> handle, std::uint64_t offset);
 
  private:
   struct Used {
@@ -39,6 +40,7 @@ class Holes {
 
   ContentMark content_of(const protocol::Attributes& attributes) const;
   Task<DataMap> map(InodeNumber inode, protocol::FileRef file, std::uint64_t offset);
+  Task<Result<DataMap>> map_surely(protocol::MapRequest request);
   /// Each holder of the file. Nothing of one that is silent.
   Task<std::vector<std::optional<protocol::MapReply>>> ask_all(protocol::MapRequest request);
   Task<std::optional<protocol::MapReply>> ask(Slot slot, protocol::MapRequest request);

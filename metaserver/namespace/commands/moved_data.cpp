@@ -1,4 +1,5 @@
 // Files whose bytes are moved to another data number, because their folder's settings have changed.
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -60,8 +61,10 @@ Body apply_body(Context& context, const MoveData& command) {
   MENDFS_TRY(const bool is_file_at_rest, is_at_rest(context.state, file));
   if (!is_file_at_rest || file.attributes.change != command.change) return changed();
   // A hole at the end makes no copy longer.
-  const bool is_as_long =
-      copy.attributes.size == file.attributes.size || protocol::may_have_holes(file.attributes.mode);
+  bool is_as_long = copy.attributes.size == file.attributes.size || protocol::may_have_holes(file.attributes.mode);
+  // Strays make it longer. No leader proposes such a copy below level 18.
+  const std::uint64_t stored_end = std::max(copy.attributes.size, file.attributes.size);
+  if ((file.attributes.mode & protocol::kHasStrays) != 0 && copy.attributes.size == stored_end) is_as_long = true;
   if (!copy.is_file() || !copy.is_orphan() || copy.attributes.cuts.number() != 0 || !is_as_long)
     return Error{ErrorCode::InvalidArgument, "this is no whole copy"};
   std::optional<InodeRecord> note;
@@ -79,7 +82,7 @@ Body apply_body(Context& context, const MoveData& command) {
   // Mounts see by this number whether a file was cut, and so does a restore: it does not fall. No byte of the copy lies
   // beyond this cut.
   if (cut > 0) {
-    file.attributes.cuts.add({cut, file.attributes.size});
+    file.attributes.cuts.add({cut, stored_end});
     context.queues.add(context.state, keys::kCutTag, command.inode);
   }
   file.attributes.moved_data = copy.moved_to.number;

@@ -40,7 +40,12 @@ Task<std::string> CopyAudit::compare(protocol::Attributes attributes) {
       }
       for (const auto& [block, one] : *first) {
         const Copy& other = copies.at(block);
-        if (one == other || ++count > kDifferencesNamed) continue;
+        if (one == other) continue;
+        // No read comes by there, so the repair is the scrub's (docs/operating/fault-model.md, "Damaged data").
+        const bool is_unread = block * layout.block_size >= attributes.size && one.version == other.version &&
+                               (one.state == protocol::BlockState::Bad || other.state == protocol::BlockState::Bad);
+        if (journal_.excuse(is_unread, "a damaged copy lies beyond the end of its file")) continue;
+        if (++count > kDifferencesNamed) continue;
         differences += fmt::format("block {}: {} on data{}, {} on data{}{}; ", block, describe(one), list->primary(),
                                    describe(other), slot, one.version == other.version ? ", digests differ" : "");
       }

@@ -10,12 +10,13 @@
 #include "protocol/block/channel.h"
 #include "protocol/meta/meta.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/models/journal.h"
 
 namespace mendfs::sim {
 
 class CopyAudit {
  public:
-  CopyAudit(Env& env, Cluster& cluster) : env_(env), cluster_(cluster) {}
+  CopyAudit(Env& env, Cluster& cluster, Journal& journal) : env_(env), cluster_(cluster), journal_(journal) {}
 
   /// What differs; empty: the copies are the same.
   Task<std::string> compare(protocol::Attributes attributes);
@@ -36,6 +37,7 @@ class CopyAudit {
 
   Env& env_;
   Cluster& cluster_;
+  Journal& journal_;
   std::map<Slot, std::unique_ptr<protocol::Channel>> channels_;
 };
 

@@ -236,7 +236,7 @@ class Run {
     }
     if (!difference.empty()) journal_.fail("the copies differ: " + difference);
     if (snapshotter_) co_await snapshotter_->check(filesystem);
-    if (snapshotter_) co_await snapshotter_->clear(filesystem);
+    if (snapshotter_) co_await snapshotter_->clear(env.loop, filesystem);
     const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
     note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
     if (undoer_) co_await undoer_->check(filesystem);
@@ -339,7 +339,7 @@ class Run {
 
   /// The first difference between two copies of a block of any file; empty: none.
   static Task<std::string> compare_copies(Env& env, Run* self, client::Filesystem* filesystem) {
-    CopyAudit copies(env, self->cluster_);
+    CopyAudit copies(env, self->cluster_, self->journal_);
     std::vector<std::pair<std::string, InodeNumber>> files;
     for (const auto& file : self->journal_.files)
       if (file->inode != 0 && !file->unlinked) files.emplace_back(file->name, file->inode);

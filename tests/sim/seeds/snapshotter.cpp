@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "protocol/common/timing.h"
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
 
@@ -152,11 +153,19 @@ Task<Result<void>> Snapshotter::delete_others(client::Filesystem& filesystem) {
   co_return Result<void>();
 }
 
-Task<void> Snapshotter::clear(client::Filesystem& filesystem) {
-  const Result<protocol::FolderReply> all =
-      co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
-  if (all.ok() && std::ranges::any_of(all->snapshots, &protocol::SnapshotInfo::is_pending))
-    journal_.fail("a snapshot is pending although all is well");
+Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
+  // The last fault may have taken a call of the metaserver, which is repeated only when its time is over.
+  const Time deadline = loop.now() + timing::kControlTimeout;
+  for (;;) {
+    const Result<protocol::FolderReply> all =
+        co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
+    if (all.ok() && std::ranges::none_of(all->snapshots, &protocol::SnapshotInfo::is_pending)) break;
+    if (!journal_.excuse(loop.now() < deadline, "a snapshot is pending for one more second, behind a lost call")) {
+      journal_.fail(all.ok() ? "a snapshot is pending although all is well" : all.error().message);
+      break;
+    }
+    co_await sleep_for(loop, 1s);
+  }
   kept_.clear();
   const Result<void> deleted = co_await delete_others(filesystem);
   if (!deleted.ok()) journal_.fail("a snapshot cannot be deleted: " + deleted.error().message);

@@ -32,7 +32,7 @@ class Snapshotter {
   /// Reads all that it has kept.
   Task<void> check(client::Filesystem& filesystem);
   /// Deletes all. Requires: is_done().
-  Task<void> clear(client::Filesystem& filesystem);
+  Task<void> clear(Loop& loop, client::Filesystem& filesystem);
 
   std::uint64_t read_count() const { return read_count_; }
 

@@ -142,8 +142,13 @@ Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesyste
   std::map<InodeNumber, std::string> left = versions_;
   for (const InodeNumber inode : inodes) {
     MENDFS_CO_TRY(const std::string content, co_await content_of_inode(filesystem, inode));
-    if (!left.contains(inode) || left[inode] != content) co_return std::string("a version has other bytes than it had");
-    left.erase(inode);
+    const auto had = std::ranges::find_if(versions_, [&](const auto& version) { return version.second == content; });
+    if (had == versions_.end() || (had->first != inode && versions_.contains(inode)))
+      co_return std::string("a version has other bytes than it had");
+    // Where the trash has lost the newest version, one in a snapshot is number 1, and its restore makes a clone.
+    if (left.erase(inode) == 0 &&
+        !journal_.excuse(may_be_gone && !versions_.contains(inode), "a version was restored from a snapshot"))
+      co_return std::string("a version is there twice, or is another file than it was");
   }
   if (left.empty() || journal_.excuse(may_be_gone, "a file has left the trash for want of space"))
     co_return std::string();

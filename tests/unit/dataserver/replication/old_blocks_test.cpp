@@ -60,7 +60,7 @@ TEST_CASE("a damaged block whose write arrives just after the other holder was a
   const Version version = newer->runs.at(0).header.version = versions.give();
   REQUIRE(node.store.append(newer->runs, store::SpaceUse::Normal).ok());
   REQUIRE(sim::run(ring.world, node.store.damage(5, {0, 3, 1}, store::DamageMode::Flip, 1)).ok());
-  replication::Repairer repairer(node);
+  replication::Repairer repairer(node, [](Range, const Run&, Slot) {});
   replication::OldBlocks old_blocks(node, Range{0}, repairer, versions);
   ring.world.network().clog(ring.process(1).id(), ring.process(0).id(), 200ms);
   std::optional<Result<replication::OldBlock>> old;
