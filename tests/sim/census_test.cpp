@@ -45,6 +45,7 @@ struct CountedFiles : LayeredFiles {
     const std::string checkpoint = make_checkpoint();
     const InodeNumber number = put("later", bytes);
     restore(checkpoint);
+    ask("checkpoint.accept", {});
     return number;
   }
 

@@ -317,6 +317,13 @@ TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and n
     CHECK(world.run_until([&] { return stored() == std::set<InodeNumber>{later}; }, 60s));
     CHECK(attempt_call("checkpoint.restore", {rpc::Value(saved)}).code() == ErrorCode::Refused);
   }
+  SECTION("whatever the clock says") {
+    cluster.meta().loop().set_clock_skew(365 * 24h);
+    restart();
+    world.run_for(30s);
+    CHECK(rpc::flag(held(), "is_held"));
+    CHECK(stored() == std::set<InodeNumber>{old, trashed, later});
+  }
   SECTION("until its time is over") {
     world.run_for(150s);
     CHECK(rpc::flag(held(), "is_held"));

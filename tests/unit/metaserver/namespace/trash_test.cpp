@@ -181,15 +181,13 @@ TEST_CASE_METHOD(WithTrash, "a version that does not fit the quota stays where i
   CHECK(trash().size() == 1);
 }
 
-TEST_CASE_METHOD(WithTrash, "no clock ends an entry but by a command, and none soon after a restore", "[trash]") {
+TEST_CASE_METHOD(WithTrash, "no clock ends an entry but by a command", "[trash]") {
   file(lab, "f");
   remove(lab, "f");
   now += 2 * kHour;
   file(lab, "g");
   CHECK(trash().size() == 1);
-  apply(AcceptLoss{1});
-  CHECK(names->trash_due(now + 23 * kHour, 9)->empty());
-  CHECK(names->trash_due(now + 24 * kHour, 9)->size() == 1);
+  CHECK(names->trash_due(now, 9)->size() == 1);
 }
 
 TEST_CASE_METHOD(WithTrash, "a file whose data is gone does not go into the trash", "[trash]") {
