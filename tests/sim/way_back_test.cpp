@@ -40,7 +40,7 @@ std::string without_last_zeros(std::string bytes) {
   return bytes;
 }
 
-/// Empty: none.
+/// Empty: none. A file that was merged after the checkpoint gets a new mtime (docs/operating/backup.md).
 std::string difference(const Picture& expected, const Picture& found) {
   std::string lines;
   for (const auto& [path, file] : expected) {
@@ -51,7 +51,7 @@ std::string difference(const Picture& expected, const Picture& found) {
       lines += fmt::format("{} had {}and has {}\n", path, in_short(file.bytes), in_short(other->second.bytes));
     else if (other->second.borders != file.borders)
       lines += path + " has other holes\n";
-    else if (other->second.mtime != file.mtime)
+    else if (other->second.mtime != file.mtime && other->second.top == file.top)
       lines += path + " has another mtime\n";
   }
   for (const auto& entry : found)
@@ -387,6 +387,7 @@ TEST_CASE_METHOD(Restores, "old metadata that is accepted learns the layers of i
   change("clone", 0, "in the clone");
   change("base", 0, "after the snapshot");
   world.run_for(10s);
+  restart();
   start_with_old_directory(checkpoint);
   for (Slot slot = 0; slot < 2; ++slot) cluster.start(cluster.data(slot));
   cluster.start(cluster.meta());

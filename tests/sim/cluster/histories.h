@@ -19,6 +19,7 @@ struct SeenFile {
   std::string bytes;
   std::vector<std::uint64_t> borders;  // between data and holes
   WallTime mtime = 0;
+  InodeNumber top = 0;
 };
 /// By path. Those of snapshots begin with "/.snap/", and those of the trash with "trash ".
 using Picture = std::map<std::string, SeenFile>;
@@ -45,7 +46,8 @@ struct Histories : FrozenFiles {
     const Result<client::Opened> opened = run(world, filesystem->open_found(inode, client::OpenFlags()));
     INFO("inode " << inode);
     REQUIRE(opened.ok());
-    SeenFile seen{inode, read_all(*filesystem, opened->handle), {}, opened->attributes.mtime};
+    SeenFile seen{
+        inode, read_all(*filesystem, opened->handle), {}, opened->attributes.mtime, opened->attributes.data()};
     for (std::uint64_t at = 0; at < seen.bytes.size();) {
       const auto what = seen.borders.size() % 2 == 0 ? client::SeekTo::Data : client::SeekTo::Hole;
       const Result<std::optional<std::uint64_t>> next = run(world, filesystem->seek(opened->handle, at, what));
