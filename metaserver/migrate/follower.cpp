@@ -202,12 +202,14 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   co_return Result<void>();
 }
 
-/// Dataservers record a move under the file's top. A checkpoint may not know an empty one, and then its snapshots could
-/// not follow the bytes.
+/// Dataservers record a move under the file's top. A checkpoint may not know an empty one that is newer than a
+/// snapshot, and then its snapshots could not follow the bytes.
 Task<Result<void>> Follower::leave_bytes_to_snapshots(InodeNumber inode) {
   MENDFS_CO_TRY(const InodeRecord file, submitter_.checked(names_.record(inode)));
   MENDFS_CO_TRY(const bool is_shared, submitter_.checked(names_.shares_bytes(inode)));
   if (!file.layering.is_frozen || !is_shared) co_return Result<void>();
+  MENDFS_CO_TRY(const auto oldest, submitter_.checked(names_.snapshots(0, 1)));
+  if (oldest.empty() || oldest.begin()->first > file.attributes.data()) co_return Result<void>();
   Command::Body body = ThawFile{inode};
   const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
   co_return refusal_of(thawed);

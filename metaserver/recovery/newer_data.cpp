@@ -193,12 +193,19 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
 Task<Result<void>> NewerData::find_former_bytes(Files* files) {
   Files bytes;
   std::vector<KnownFile*> owners;
+  std::set<InodeNumber> only_in_snapshots;
   for (KnownFile& file : *files) {
     const protocol::Attributes& old = file.entry.attributes;
-    // An empty file is written without a new layer.
-    if (old.size == 0 || (!file.is_moved() && !file.now.is_deleted)) continue;
-    const Result<bool> is_shared = submitter_.checked(names_.shares_bytes(old.inode));
-    if (!is_shared.ok() || !*is_shared) continue;
+    if (!file.is_moved() && !file.now.is_deleted) continue;
+    const Result<InodeRecord> record = submitter_.checked(names_.record(old.inode));
+    if (record.ok() && record->snapshots.is_held && !file.now.is_deleted) {
+      // Only snapshots have it. Its newer top is from a restored checkpoint in which it still had a name.
+      only_in_snapshots.insert(old.inode);
+    } else {
+      // An empty file is written without a new layer.
+      const Result<bool> is_shared = submitter_.checked(names_.shares_bytes(old.inode));
+      if (old.size == 0 || !is_shared.ok() || !*is_shared) continue;
+    }
     protocol::Attributes& alone = bytes.emplace_back().entry.attributes = old;
     alone.moved_data = old.data();
     alone.inode = 0;
@@ -208,7 +215,11 @@ Task<Result<void>> NewerData::find_former_bytes(Files* files) {
   for (std::size_t i = 0; i < bytes.size(); ++i) {
     const NewestLayers& found = bytes[i].now;
     const bool are_others = owners[i]->now.is_deleted || found.file.inode != owners[i]->now.file.inode;
-    if (are_others && !found.is_deleted) owners[i]->former = found.file;
+    if (!are_others || found.is_deleted) continue;
+    if (only_in_snapshots.contains(owners[i]->entry.attributes.inode))
+      owners[i]->now = found;
+    else
+      owners[i]->former = found.file;
   }
   co_return Result<void>();
 }

@@ -242,6 +242,17 @@ TEST_CASE_METHOD(Restores, "a write between two restores changes no snapshot", "
   CHECK(content("base") == with(base, 10, "between"));
 }
 
+TEST_CASE_METHOD(Restores, "nor does a write to a file that only the snapshot has by now", "[way_back]") {
+  const std::string wrong = make_checkpoint();
+  REQUIRE(take("tuesday"));
+  remove("base");
+  world.run_for(20s);
+  const std::string saved = go_to(wrong);
+  change("base", 10, "between");
+  go_to(saved);
+  CHECK(frozen("tuesday/base") == base);
+}
+
 TEST_CASE_METHOD(Restores, "a mount that writes on through a restore changes no snapshot", "[way_back]") {
   const auto writer = mount(cluster.new_client());
   const client::HandleId handle = open(*writer, "base", true);

@@ -136,8 +136,9 @@ struct Histories : FrozenFiles {
     } else if (kind < 16 && snapshots.size() < 3) {
       const std::string snapshot = fmt::format("s{}", step_count_++);
       story += fmt::format("snapshot {}; ", snapshot);
-      (void)take(snapshot);
-      REQUIRE(is_shown_soon(snapshot));
+      // After a restore it is refused until the mounts of the checkpoint have called, or are gone.
+      const ErrorCode code = attempt(about(Action::CreateSnapshot, snapshot)).code();
+      REQUIRE((code == ErrorCode::Busy || (code == ErrorCode::Ok && is_shown_soon(snapshot))));
     } else if (kind < 17 && !snapshots.empty()) {
       const std::string& snapshot = snapshots[random.below(snapshots.size())];
       story += fmt::format("delete {}; ", snapshot);
