@@ -49,7 +49,7 @@ std::string difference(const Picture& expected, const Picture& found) {
       lines += path + " is gone\n";
     else if (other->second.bytes != file.bytes)
       lines += fmt::format("{} had {}and has {}\n", path, in_short(file.bytes), in_short(other->second.bytes));
-    else if (other->second.borders != file.borders)
+    else if (other->second.borders != file.borders && file.shows_holes)
       lines += path + " has other holes\n";
     else if (other->second.mtime != file.mtime && other->second.top == file.top)
       lines += path + " has another mtime\n";
@@ -409,6 +409,8 @@ TEST_CASE_METHOD(Restores, "old metadata that is accepted learns the layers of i
   cluster.start(cluster.data(2));
   filesystem = mount(cluster.new_client());
   REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
+  // The mount that the old metadata knows loses its session.
+  world.run_for(15s);
   clone("clone", "copy");
   CHECK(content("copy") == with(base, 0, "in the clone"));
   CHECK(content("base") == with(base, 0, "after the snapshot"));

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/meta/mode.h"
 #include "tests/sim/cluster/frozen_files.h"
 #include "tests/sim/world/random.h"
 
@@ -20,6 +21,7 @@ struct SeenFile {
   std::vector<std::uint64_t> borders;  // between data and holes
   WallTime mtime = 0;
   InodeNumber top = 0;
+  bool shows_holes = true;  // else its gaps are so small that nobody has asked the dataservers
 };
 /// By path. Those of snapshots begin with "/.snap/", and those of the trash with "trash ".
 using Picture = std::map<std::string, SeenFile>;
@@ -48,6 +50,7 @@ struct Histories : FrozenFiles {
     REQUIRE(opened.ok());
     SeenFile seen{
         inode, read_all(*filesystem, opened->handle), {}, opened->attributes.mtime, opened->attributes.data()};
+    seen.shows_holes = protocol::may_have_holes(opened->attributes.mode);
     for (std::uint64_t at = 0; at < seen.bytes.size();) {
       const auto what = seen.borders.size() % 2 == 0 ? client::SeekTo::Data : client::SeekTo::Hole;
       const Result<std::optional<std::uint64_t>> next = run(world, filesystem->seek(opened->handle, at, what));
