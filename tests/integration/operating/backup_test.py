@@ -17,7 +17,7 @@ from processes import DEADLINE, LONG_DEADLINE, Server
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs" / "operating" / "backup.md"
 # The tests below unpack as many blocks as this says.
 BLOCKS_RUN = {"With restic": 3, "With rsync": 2, "Back up the metadata": 1, "Restore on a new disk": 1, "Checkpoints": 1,
-              "If the metaserver does not start": 1, "Several metaservers": 2}
+              "The way back": 1, "If the metaserver does not start": 1, "Several metaservers": 2}
 EXAMPLE_NAME = "20260131-120000"
 
 
@@ -265,6 +265,7 @@ class PageOnCheckpoints(WithPage):
         self.make_checkpoint(create)
         self.type(restore)
         eventually(lambda: os.listdir(self.mnt) == ["lab"], "the command has restored it")
+        self.assertIn("the restore is accepted", self.type("exec < /dev/null\n" + blocks_by_heading()["The way back"][0]))
         (self.mnt / "later").touch()
         self.system.metaserver.kill()
         self.type(by_hand)

@@ -409,7 +409,8 @@ class Losses(WithMend):
         with open(ballast, "wb") as file:
             os.posix_fallocate(file.fileno(), 0, int(server.rpc.node.status()["free_bytes"]))
         self.wait_for(1, "The disk of dataserver 1 is full")
-        self.assert_errno(errno.ENOSPC, self.write, "file", b"x" * MIB)
+        # A dataserver may store 4 MiB before it asks its disk again.
+        self.assert_errno(errno.ENOSPC, self.write, "file", b"x" * 16 * MIB)
         os.unlink(ballast)
         self.wait_for(0, "All is well")
 
