@@ -24,7 +24,7 @@ Task<Result<void>> Restorer::restore(std::string place, Waiting waiting) {
     if (!is_recovery) {
       const Result<void> alone = co_await until_no_leader_is_heard(parts_.env, parts_.map, place, dataservers);
       if (alone.code() == ErrorCode::Refused) MENDFS_CO_TRY_VOID(co_await refuse_restore(parts_.env.disk));
-      MENDFS_CO_TRY_VOID(alone);
+      if (!alone.ok()) co_return alone.error();
     }
     std::vector<std::string> named = dataservers;
     const Result<void> accepted = co_await parts_.leadership.accept_old_metadata(wanted, std::move(named));
