@@ -177,7 +177,7 @@ TEST_CASE("a restored metaserver takes later cuts and deletions from its dataser
     REQUIRE(cluster->mount(kSessionB, {}).ok());
     CHECK(cluster->lookup(kSessionB, "deleted").meta.code == ErrorCode::NotFound);
     CHECK(cluster->lookup(kSessionB, "later").meta.code == ErrorCode::NotFound);
-    CHECK(cluster->lookup(kSessionB, "cut").reply.size == 12);
+    CHECK(cluster->lookup(kSessionB, "cut").reply.size == 20);  // its last truncate, beyond its data
     CHECK(cluster->lookup(kSessionB, "cut").reply.cuts.number() == 7);
     CHECK(cluster->lookup(kSessionB, "grown").reply.size == 2000);
     CHECK(cluster->lookup(kSessionB, "same").reply.change == files["same"].change);
