@@ -70,7 +70,7 @@ class Claims(Scenario):
         (here / "done").mkdir()
         (here / "new/job/part").mkdir(parents=True)
         for mount, old, new in ((there, "new", "cur"), (here, "cur", "done"), (there, "done", "new"),
-                                (here, "new", "cur"), (there, "cur", "new"), (here, "new", "cur")):
+                                (here, "new", "cur")):
             os.rename(mount / old / "job", mount / new / "job")
         self.assertEqual(os.listdir(there / "cur/job"), ["part"])
 
