@@ -400,17 +400,19 @@ class Losses(WithMend):
         if probe.returncode != 0:
             self.skipTest(f"no filesystem can be mounted here: {probe.stderr.strip()}")
         self.system = self.cluster(start=False)
+        # New files avoid a disk that is small or full. So all are of one size, and the file is made first.
+        for server in self.system.dataservers:
+            server.command = [*ON_SMALL_DISK, "125m", str(server.store), *server.command]
         server = self.system.dataserver(1)
-        server.command = [*ON_SMALL_DISK, "125m", str(server.store), *server.command]
         self.system.restart_servers()
         self.system.mount()
         self.wait_for(0, "All is well")
+        self.write("file", b"")
         ballast = f"/proc/{server.pid}/root{server.store}/ballast"
         with open(ballast, "wb") as file:
             os.posix_fallocate(file.fileno(), 0, int(server.rpc.node.status()["free_bytes"]))
         self.wait_for(1, "The disk of dataserver 1 is full")
-        # A dataserver may store 4 MiB before it asks its disk again.
-        self.assert_errno(errno.ENOSPC, self.write, "file", b"x" * 16 * MIB)
+        self.assert_errno(errno.ENOSPC, self.write, "file", b"x" * MIB)
         os.unlink(ballast)
         self.wait_for(0, "All is well")
 
