@@ -150,6 +150,15 @@ Task<Result<std::vector<Range>>> Replica::settle(Layout layout, std::uint64_t li
   return impl_->primaries.settle(layout, lists);
 }
 
+Task<Result<MergePieceReply>> Replica::merge_piece(MergePieceRequest request) {
+  MENDFS_CO_TRY_VOID(impl_->node.check_file(request.layers));
+  const BlockRun first{request.first, request.layers.layout.slot_count, 1};
+  MENDFS_CO_TRY(const Range range, impl_->node.check_blocks(request.layers, first));
+  const std::shared_ptr<Primary> primary = impl_->primaries.find(range);
+  if (!primary) co_return Error{ErrorCode::Unavailable, "another dataserver is the primary of the range"};
+  co_return co_await primary->merger().merge_piece(std::move(request));
+}
+
 ReplicaStatus Replica::status() const {
   const BlockedWrites blocked = impl_->primaries.blocked();
   ReplicaStatus status;
@@ -294,13 +303,17 @@ ServedTask<ForwardRequest> Replica::Impl::forward(ForwardRequest request, Buffer
   std::vector<RunSummary> summaries = std::move(request.runs);
   Result<std::vector<Run>> runs = take_runs(node, request.range, std::move(summaries), data);
   if (!runs) co_return runs.error();
+  const bool drops = runs->front().header.kind == RunKind::Unwritten;
   Result<store::Position> stored = store_forwarded(request, std::move(*runs));
   if (!stored) {
     node.stop_if_store_failed(stored.error());
     co_return stored.error();
   }
   data = Buffer();  // whatever it lies in is of use to others before the answer leaves
-  if (node.store.is_compaction_behind()) co_await node.store.wait_for_compaction();
+  if (node.store.is_compaction_behind())
+    co_await node.store.wait_for_compaction();
+  else if (drops)
+    co_await node.store.free_dropped();
   if (request.durable) {
     Result<HolderPosition> synced = co_await node.sync(*stored);
     if (!synced) co_return synced.error();

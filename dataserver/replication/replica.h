@@ -22,6 +22,7 @@
 #include "protocol/block/ring_data.h"
 #include "protocol/block/serve.h"
 #include "protocol/control/control.h"
+#include "protocol/control/merge.h"
 
 namespace mendfs::replication {
 
@@ -64,6 +65,7 @@ class Replica final : public protocol::BlockService {
 
   /// See protocol::SettleRingRequest. Answers the ranges of which this server is the primary.
   Task<Result<std::vector<Range>>> settle(Layout layout, std::uint64_t lists);
+  Task<Result<protocol::MergePieceReply>> merge_piece(protocol::MergePieceRequest request);
 
   ReplicaStatus status() const;
   const DamageLog& events() const;

@@ -9,6 +9,7 @@
 #include "env/addresses.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
+#include "protocol/control/check_blocks.h"
 #include "protocol/control/control_call.h"
 #include "protocol/meta/metaservers.h"
 #include "rpc/client.h"
@@ -37,7 +38,8 @@ bool may_be_passed_on(const std::string& method) {
          method == protocol::LeadRequest::kMethod || method == protocol::CutsRequest::kMethod ||
          method == protocol::ExtentsRequest::kMethod || method == protocol::KnownCutsRequest::kMethod ||
          method == protocol::KnownRingRequest::kMethod || method == protocol::SettleRingRequest::kMethod ||
-         method == protocol::SurveyRequest::kMethod || method == protocol::DeadRequest::kMethod;
+         method == protocol::SurveyRequest::kMethod || method == protocol::DeadRequest::kMethod ||
+         method == protocol::CheckRequest::kMethod || method == protocol::MergePieceRequest::kMethod;
 }
 
 }  // namespace
@@ -86,6 +88,7 @@ void Control::add_methods(rpc::MethodTable& table) {
   add_method<protocol::CutsRequest>(table, "For metaservers: truncations and deletions of files.");
   add_method<protocol::ExtentsRequest>(table, "For metaservers: where the data of files ends here.");
   add_method<protocol::SettleRingRequest>(table, "For metaservers: brings all that was written to all copies.");
+  add_method<protocol::MergePieceRequest>(table, "For metaservers: merges a piece of one layer into another.");
   add_method<protocol::KnownCutsRequest>(table, "For metaservers: which files were ever truncated or deleted.");
   add_method<protocol::SurveyRequest>(table, "For metaservers: what is here under numbers that no file has.");
   add_method<protocol::DeadRequest>(table, "For metaservers: numbers of which nothing has to be kept any more.");

@@ -21,6 +21,7 @@
 #include "protocol/control/known_cuts.h"
 #include "protocol/control/known_ring.h"
 #include "protocol/control/leader.h"
+#include "protocol/control/merge.h"
 #include "protocol/control/settle.h"
 #include "rpc/method_table.h"
 
@@ -65,6 +66,7 @@ class Control {
   Task<Result<protocol::CutsReply>> handle(protocol::CutsRequest request);
   Task<Result<protocol::ExtentsReply>> handle(protocol::ExtentsRequest request);
   Task<Result<protocol::SettleRingReply>> handle(protocol::SettleRingRequest request);
+  Task<Result<protocol::MergePieceReply>> handle(protocol::MergePieceRequest request);
   Task<Result<protocol::KnownCutsReply>> handle(protocol::KnownCutsRequest request);
   Task<Result<protocol::SurveyReply>> handle(protocol::SurveyRequest request);
   Task<Result<protocol::DeadReply>> handle(protocol::DeadRequest request);

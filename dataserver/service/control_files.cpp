@@ -43,6 +43,12 @@ Task<Result<protocol::SettleRingReply>> Control::handle(protocol::SettleRingRequ
   co_return reply;
 }
 
+Task<Result<protocol::MergePieceReply>> Control::handle(protocol::MergePieceRequest request) {
+  MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
+  MENDFS_CO_TRY_VOID(check_leader(parts_.store.superblock(), request.start));
+  co_return co_await parts_.replica.merge_piece(std::move(request));
+}
+
 Task<Result<protocol::KnownCutsReply>> Control::handle(protocol::KnownCutsRequest request) {
   MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
   if (request.inodes.size() > protocol::KnownCutsRequest::kCountMax)

@@ -85,15 +85,18 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
   }
   // One write lies in one segment, and on a full disk the reserve has no room to compact one that is too large.
   const std::uint64_t size_max = use == SpaceUse::Copies ? parts.sizes.segment : UINT64_MAX;
+  const bool drops = std::ranges::all_of(runs, [](const Run& run) { return run.header.kind == RunKind::Unwritten; });
   do {
     RecordBatch batch;
     std::size_t count = 0;
     while (count < runs.size() && (count == 0 || batch.size() + runs[count].data.size() <= size_max))
       batch.add(runs[count++]);
-    MENDFS_TRY_VOID(parts.write(batch, use));
+    MENDFS_TRY_VOID(parts.write(batch, drops && parts.space.admit_drop(batch.size()) ? SpaceUse::Reserve : use));
+    const std::uint64_t live_bytes = parts.segments.live_bytes();
     for (std::size_t i = 0; i < count; ++i)
       MENDFS_TRY_VOID(parts.index_run(runs[i].header, batch.position(i), batch.meta_size(i)));
     impl_->housekeeper.on_appended(batch.size());
+    if (drops) impl_->housekeeper.on_dropped(live_bytes - std::min(live_bytes, parts.segments.live_bytes()));
     runs = runs.subspan(count);
   } while (!runs.empty());
   return parts.log.end();
@@ -250,6 +253,7 @@ Task<Result<void>> BlockStore::flush_index() { return impl_->flusher.flush(); }
 Task<Result<void>> BlockStore::compact() { return impl_->housekeeper.compact(); }
 bool BlockStore::is_compaction_behind() const { return impl_->housekeeper.is_behind(); }
 Task<void> BlockStore::wait_for_compaction() { return impl_->housekeeper.until_caught_up(); }
+Task<void> BlockStore::free_dropped() { return impl_->housekeeper.free_dropped(); }
 
 Task<Result<RemovedRuns>> BlockStore::remove_runs(std::vector<Range> ranges, std::string cursor) {
   return impl_->remover.remove(std::move(ranges), std::move(cursor));

@@ -143,6 +143,7 @@ struct DataBlocks {
   std::vector<BlockRun> runs;        // in order
   BlockIndex known_until = 0;        // UINT64_MAX: there are no more
   std::vector<BlockRun> holes = {};  // blocks that were made holes, in order
+  bool has_drops = false;            // runs of the kind Unwritten lie among them
 };
 
 struct RemovedRuns {
@@ -198,7 +199,8 @@ class BlockStore {
 
   /// Stores the runs (checked: block/run.h, sizes; digests are the caller's promise) in one write. Each becomes current
   /// where nothing newer (cut, version) is; an equal one replaces what is there (that is how a repair heals), except
-  /// that Lost never replaces Data. Returns the position to be durable past. NoSpace names the server; Malformed; Io.
+  /// that Lost never replaces Data. Runs that only drop blocks also get a little of a full disk. Returns the position
+  /// to be durable past. NoSpace names the server; Malformed; Io.
   /// Copies that are more than a segment take several writes, so the first of them may be stored despite an error.
   Result<Position> append(std::span<const Run> runs, SpaceUse use);
   /// Records cuts and deletions of files; nothing is written when all is known already. The space comes back later.
@@ -289,6 +291,9 @@ class BlockStore {
   bool is_compaction_behind() const;
   /// Whoever has appended waits for this before it answers, which slows the writer down. Less than a second.
   Task<void> wait_for_compaction();
+  /// Once runs of the kind Unwritten have dropped as much as a segment holds: compacts, and waits for that as above. So
+  /// a merge does not fill the disk with dead bytes.
+  Task<void> free_dropped();
 
   /// Forgets some runs of these ranges, from `cursor` (empty: the first) on. It lasts once the index is flushed.
   Task<Result<RemovedRuns>> remove_runs(std::vector<Range> ranges, std::string cursor);

@@ -37,6 +37,14 @@ Task<void> Housekeeper::until_caught_up() {
   }
 }
 
+Task<void> Housekeeper::free_dropped() {
+  if (dropped_ < parts_.sizes.segment_for(parts_.segments.live_bytes())) co_return;
+  dropped_ = 0;
+  auto freed = freed_.next();
+  if (!compacting_.is_locked()) scope_.spawn(reclaim());
+  (void)co_await freed.until(parts_.env.loop.now() + kWriterWaitMax);
+}
+
 Task<void> Housekeeper::run() {
   for (;;) {
     auto work = has_work_.next();

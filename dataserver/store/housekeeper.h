@@ -24,11 +24,13 @@ class Housekeeper {
   /// Once the store is open.
   void start() { scope_.spawn(run()); }
   void on_appended(std::uint64_t size);
+  void on_dropped(std::uint64_t size) { dropped_ += size; }
 
   // See BlockStore.
   Task<Result<void>> compact();
   bool is_behind() const { return dead_.must_writers_wait() && compacting_.is_locked(); }
   Task<void> until_caught_up();
+  Task<void> free_dropped();
 
  private:
   Task<void> run();
@@ -43,6 +45,7 @@ class Housekeeper {
   DeadBytes dead_;
   Compactor compactor_;
   std::uint64_t appended_ = 0;  // since run() has looked
+  std::uint64_t dropped_ = 0;   // since free_dropped() has waited
   Signal has_work_;
   Signal freed_;
   Mutex trimming_;

@@ -335,7 +335,11 @@ Task<Result<DataBlocks>> RunLister::list_data(InodeNumber inode, BlockIndex firs
   const auto add = [&](const StoredRun& run) {
     const Unit from = std::max(begin, run.first);
     const Unit until = run.first + count_before(key, run, cut.limit_for(run.cut));
-    if (run.kind == RunKind::Unwritten || from >= until) return;
+    if (from >= until) return;
+    if (run.kind == RunKind::Unwritten) {
+      blocks.has_drops = true;
+      return;
+    }
     std::vector<BlockRun>& runs = run.kind == RunKind::Hole ? blocks.holes : blocks.runs;
     const BlockRun data = blocks_of(key, part_of(run, from, until));
     const bool goes_on = !runs.empty() && runs.back().at(runs.back().count) == data.first &&

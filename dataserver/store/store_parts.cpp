@@ -102,8 +102,10 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
     sync_point.add(RecordType::Sync, pack(SyncMeta{log.durable(), watermark_list()}));
   const std::uint64_t size = sync_point.size() + batch.size();
   // What frees space is tried anyway: a Redis or a part of a disk that has nothing free still takes a little.
-  if (Result<void> admitted = space.admit(size, space_left_by(use)); !admitted && use != SpaceUse::Reserve)
-    return admitted;
+  if (Result<void> admitted = space.admit(size, space_left_by(use)); !admitted) {
+    if (use != SpaceUse::Reserve) return admitted;
+    space.make_room_to_free();
+  }
   MENDFS_TRY(const Position base, log.prepare(size, sizes.segment_for(segments.live_bytes())));
   const Position recorded = log.durable();
   std::vector<ByteView> pieces = sync_point.encode(base);

@@ -117,6 +117,18 @@ std::string describe_trash_reach(const rpc::Struct& trash, std::uint64_t now) {
   return line + "\n";
 }
 
+/// Nothing for a filesystem that has none.
+std::string describe_held_space(const rpc::Struct& snapshots) {
+  const std::uint64_t count = number(snapshots, "count");
+  if (count == 0) return "";
+  if (!snapshots.contains("bytes")) return fmt::format("snapshots    {}, whose space is not counted yet\n", count);
+  std::string lines = fmt::format("snapshots    {}, holding about {}\n", count, bytes_text(number(snapshots, "bytes")));
+  for (const rpc::Struct& one : structs(snapshots, "largest"))
+    lines += fmt::format("             deleting {} of {} frees about {}\n", text(one, "name"), text(one, "path"),
+                         bytes_text(number(one, "frees_bytes")));
+  return lines;
+}
+
 /// Ranges of which there are not as many complete copies as there should be.
 std::size_t count_short(const std::vector<rpc::Struct>& lists) {
   return static_cast<std::size_t>(std::count_if(lists.begin(), lists.end(), [](const rpc::Struct& range) {
@@ -182,6 +194,7 @@ std::string describe(const std::string& metaserver, const rpc::Struct& status) {
     lines += fmt::format("once given up as lost: the placement groups {}\n", fmt::join(ranges, ", "));
   }
   lines += describe_trash_reach(part_of(status, "trash"), number(status, "time_ns"));
+  lines += describe_held_space(part_of(status, "snapshots"));
   lines += describe_upgrade_briefly(part_of(status, "upgrade"));
   // Gateways have no mountpoint, and neither has the metaserver, which moves files that follow "mend set".
   for (const rpc::Struct& session : structs(status, "sessions")) {

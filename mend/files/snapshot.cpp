@@ -40,6 +40,7 @@ rpc::Struct members_of_snapshot(const protocol::FolderReply& reply, const protoc
                       {"scheduled", snapshot.is_scheduled},
                       {"inherited", snapshot.is_inherited}};
   if (snapshot.is_inherited) return members;
+  if (snapshot.frees) members["frees_bytes"] = *snapshot.frees;
   protocol::FolderReply own;
   own.path = (reply.path == "/" && !snapshot.path.empty() ? "" : reply.path) + snapshot.path;
   own.amount = snapshot.amount;
@@ -58,7 +59,9 @@ rpc::Struct members_of_snapshots(SnapshotAction action, const protocol::FolderRe
   if (action == SnapshotAction::ListSnapshots) {
     for (const protocol::SnapshotInfo& snapshot : reply.snapshots)
       listed.emplace_back(members_of_snapshot(reply, snapshot));
-    return {{"path", reply.path}, {"snapshots", std::move(listed)}, {"schedule", std::move(schedule)}};
+    rpc::Struct all{{"path", reply.path}, {"snapshots", std::move(listed)}, {"schedule", std::move(schedule)}};
+    if (reply.held_by_snapshots) all["held_bytes"] = *reply.held_by_snapshots;
+    return all;
   }
   if (action != SnapshotAction::CompareSnapshots) return members_of_snapshot(reply, reply.snapshots.at(0));
   for (const protocol::PathChange& change : reply.changes)
@@ -81,9 +84,13 @@ std::string describe_snapshots(const std::string& path, const protocol::FolderRe
   for (const protocol::SnapshotInfo& snapshot : reply.snapshots) {
     std::string what = snapshot.is_inherited ? "of a folder above" : amount_text(snapshot.amount);
     if (!snapshot.path.empty()) what += ", of " + (path == "/" ? "" : path) + as_one_line(snapshot.path);
+    if (snapshot.frees) what += "; deleting it frees about " + bytes_text(*snapshot.frees);
     lines += fmt::format("{}  {:<24}  {}{}\n", moment_text(snapshot.time), as_one_line(snapshot.name), what,
                          snapshot.is_pending ? "  (pending: it waits for a dataserver)" : "");
   }
+  if (const std::uint64_t held = reply.held_by_snapshots.value_or(0); held > 0 && !reply.snapshots.empty())
+    lines += fmt::format("All snapshots of the filesystem hold about {}. What several have is freed with the last.\n",
+                         bytes_text(held));
   return reply.schedule.count() == 0 ? lines : fmt::format("{}{}: {}.\n", lines, path, schedule_text(reply.schedule));
 }
 

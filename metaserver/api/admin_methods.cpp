@@ -169,6 +169,7 @@ Result<Struct> AdminMethods::describe_ring() {
   }
   MENDFS_TRY(const TrashReach reach, submitter_.checked(trash_reach(names_, map_, loop_.wall_now())));
   MENDFS_TRY(out["trash"], submitter_.checked(describe_trash(names_, reach)));
+  MENDFS_TRY(out["snapshots"], submitter_.checked(health_.describe_snapshots()));
   out["sizes_pending"] = std::uint64_t{sizes.size()};
   out["cuts_pending"] = std::uint64_t{cuts_.pending_count()};
   out["epoch"] = incarnation_.epoch;

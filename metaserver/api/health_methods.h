@@ -18,6 +18,7 @@
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/tree_walk.h"
 #include "metaserver/placement/plan_options.h"
+#include "metaserver/snapshots/snapshot_space.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::metaserver {
@@ -25,7 +26,8 @@ namespace mendfs::metaserver {
 class HealthMethods {
  public:
   HealthMethods(Env& env, Member& member, Namespace& names, Submitter& submitter, const RestoreGate& gate,
-                const Incarnation& incarnation, const ReadOnlyMode& read_only, ClusterMap& map, const PlanOptions& plan)
+                const Incarnation& incarnation, const ReadOnlyMode& read_only, ClusterMap& map, const PlanOptions& plan,
+                SnapshotSpace& snapshots)
       : env_(env),
         member_(member),
         names_(names),
@@ -35,6 +37,7 @@ class HealthMethods {
         read_only_(read_only),
         map_(map),
         plan_(plan),
+        snapshots_(snapshots),
         survey_(env, names, submitter, map),
         block_paths_(env, names, submitter, map) {}
 
@@ -43,6 +46,7 @@ class HealthMethods {
   Task<Result<rpc::Struct>> verdict(std::uint64_t seconds);
   /// The bytes that the other dataservers lack for what those hold that are being emptied, rounded up to a MiB.
   std::uint64_t drain_space_missing(const RingState& ring) const;
+  Result<rpc::Struct> describe_snapshots() { return snapshots_.describe(); }
 
  private:
   using Parameters = std::vector<rpc::Value>;
@@ -64,6 +68,7 @@ class HealthMethods {
   const ReadOnlyMode& read_only_;
   ClusterMap& map_;
   const PlanOptions plan_;
+  SnapshotSpace& snapshots_;
   DamageSurvey survey_;
   BlockPaths block_paths_;
   std::map<std::uint64_t, TreeWalk> walks_;  // of ns.damaged, between two pages

@@ -39,6 +39,20 @@ std::uint64_t under_replicated(const std::vector<rpc::Struct>& slots) {
   return count;
 }
 
+void tell_of_snapshots(MetricsText& text, const std::string& prefix, const rpc::Struct& snapshots) {
+  text.tell(prefix + "snapshots", "gauge", "Snapshots of all folders.",
+            static_cast<double>(rpc::number(snapshots, "count")));
+  if (!snapshots.contains("bytes")) return;
+  text.tell(prefix + "snapshot_bytes", "gauge", "About so many bytes of files only snapshots have.",
+            static_cast<double>(rpc::number(snapshots, "bytes")));
+  const std::vector<rpc::Struct> largest = rpc::structs(snapshots, "largest");
+  if (largest.empty()) return;
+  text.begin(prefix + "snapshot_frees_bytes", "gauge", "What its deletion would free, of the largest snapshots.");
+  for (const rpc::Struct& one : largest)
+    text.add(static_cast<double>(rpc::number(one, "frees_bytes")),
+             {{"path", rpc::text(one, "path")}, {"name", rpc::text(one, "name")}});
+}
+
 }  // namespace
 
 std::string write_metrics(const rpc::Struct& status, const CallTable& calls) {
@@ -66,6 +80,9 @@ std::string write_metrics(const rpc::Struct& status, const CallTable& calls) {
     text.tell(prefix + "trash_is_short", "gauge", "Whether the trash reaches back less far than was set.",
               rpc::flag(*trash, "is_short"));
   }
+  const auto kept = status.find("snapshots");
+  if (const rpc::Struct* snapshots = kept == status.end() ? nullptr : kept->second.get<rpc::Struct>())
+    tell_of_snapshots(text, prefix, *snapshots);
   text.tell(prefix + "sessions", "gauge", "Mounts and gateways.",
             static_cast<double>(rpc::list(status, "sessions").size()));
   text.tell(prefix + "lost_ranges", "gauge", "Shares of the blocks that were given up as lost.",

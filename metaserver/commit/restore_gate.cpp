@@ -39,7 +39,7 @@ bool RestoreGate::holds_inode(InodeNumber inode) const {
 }
 
 bool RestoreGate::holds_step(const TidyLayer& step) const {
-  if (!is_closed() || step.step == LayerStep::Leave) return read_only_.is_on();
+  if (!is_closed()) return read_only_.is_on();
   const Result<protocol::Attributes> layer = submitter_.checked(names_.attributes(step.layer));
   if (!layer.ok() || holds(layer->data())) return true;
   // A deletion takes the layers below along, if nobody else lies on them when it is applied.

@@ -31,7 +31,8 @@ class RestoreGate {
   bool holds(InodeNumber number) const { return number <= last_held() || read_only_.is_on(); }
   /// Whether it must not be deleted. Also if that cannot be found out.
   bool holds_inode(InodeNumber inode) const;
-  /// Whether that step would free or change what is held. Also if that cannot be found out.
+  /// Whether that step, or the dropping of hidden blocks, would free or change what is held. Also if that cannot be
+  /// found out.
   bool holds_step(const TidyLayer& step) const;
 
   /// Until it opens by itself, if the filesystem runs all the time. Zero: it is open, or about to.

@@ -180,10 +180,16 @@ class Judge {
     const std::uint64_t free_percent = server.free_bytes * 100 / server.total_bytes;
     if (server.free_bytes < protocol::full_below(server.total_bytes))
       add(Bad, "dataservers", fmt::format("The disk of dataserver {} is full", server.slot),
-          "Writes to its blocks get ENOSPC. Delete files, or add a dataserver.");
+          "Writes to its blocks get ENOSPC. Delete files, or add a dataserver." + about_snapshots());
     else if (free_percent < 10)
       add(Note, "dataservers", fmt::format("The disk of dataserver {} is {} % full", server.slot, 99 - free_percent),
-          "Delete files, or add a dataserver. When it is full, writes to its blocks get ENOSPC.");
+          "Delete files, or add a dataserver. When it is full, writes to its blocks get ENOSPC." + about_snapshots());
+  }
+
+  std::string about_snapshots() const {
+    if (health_.held_by_snapshots < (1u << 20)) return "";
+    return fmt::format(" Snapshots hold about {} MiB: `mend snapshot list /` says what the deletion of each frees.",
+                       health_.held_by_snapshots >> 20);
   }
 
   void judge_writes(const Health::Dataserver& server) {

@@ -55,6 +55,7 @@ struct Health {
   std::optional<Slot> crowded;
   /// The way back from a restore is open, and holds space.
   std::optional<std::int64_t> restore_hours_left;
+  std::uint64_t held_by_snapshots = 0;  // bytes that no live file has
   std::uint64_t unreadable_files = 0;
   std::uint64_t unreadable_in_trash = 0;  // not among these
   std::string unchecked;                  // why there may be more of them; empty: all were counted

@@ -35,6 +35,7 @@ class FileMover {
   Task<Result<void>> move(InodeNumber inode, RingNumber ring);
   /// Writes all that the upper layer has before `end` into the lower one, durably. Nobody sees that: the upper one
   /// hides just these blocks. Io: one of them is lost. `may_go_on` is asked now and then. Requires: it is settled.
+  /// For level 17: from 18 on, the dataservers merge (layer_holders.h).
   Task<Result<void>> merge(EndMerge layers, std::uint64_t end, std::function<bool()> may_go_on);
   /// How many bytes a copy of the file has: its holes do not count.
   Task<Result<std::uint64_t>> used_size(protocol::Attributes file);

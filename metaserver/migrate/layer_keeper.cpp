@@ -16,8 +16,13 @@ constexpr std::size_t kLayersAtOnce = 256;
 /// Each attempt makes the mounts that use the layer ask for their files again. One with a lost block fails for good.
 constexpr Duration kFirstMergePause = std::chrono::seconds(2);
 constexpr Duration kLastMergePause = std::chrono::hours(1);
-/// A merge takes space before it gives some free. The last percents are for people.
-constexpr std::uint64_t kFreeForMerges = 20;  // one part in so many
+/// A file that was closed a moment ago is merged before that.
+constexpr Duration kFirstDropAfter = std::chrono::seconds(12);
+/// A file that stays open goes on hiding blocks. They are looked for again so often, and a tenth of the time at most.
+constexpr Duration kDropEvery = std::chrono::seconds(30);
+constexpr int kPausesPerDrop = 10;
+
+bool dataservers_merge() { return level_in_use() >= 18; }
 
 }  // namespace
 
@@ -40,19 +45,19 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
   const Time now = env_.loop.now();
   std::erase_if(pauses_, [now](const auto& pause) { return now >= pause.second.end + kLastMergePause; });
   if (page.empty()) co_return;
-  const bool may_merge = is_safe();
+  const bool is_all_safe = is_safe();
   std::vector<Task<Result<Outcome>>> commands;
   for (const TidyLayer& next : page) {
-    const bool changes_a_file = next.step == LayerStep::Collapse || next.step == LayerStep::Merge;
-    if (next.step == LayerStep::Wait || (changes_a_file && !may_merge) || gate_.holds_step(next)) continue;
-    if (next.step != LayerStep::Merge) {
+    const bool is_left = next.step == LayerStep::Leave && !(dataservers_merge() && stack_over(next.layer));
+    if (!is_left && !may_touch(next, is_all_safe)) continue;
+    if (is_left || next.step == LayerStep::Delete || next.step == LayerStep::Collapse) {
       commands.push_back(submitter_.submit(next));
-      continue;
+    } else if (is_all_safe && is_due(next) && !is_merging_) {
+      std::optional<LayerStack> stack = stack_over(next.layer);
+      if (!stack || gate_.holds(stack->whole.number_of(stack->depth - 1))) continue;
+      is_merging_ = true;
+      scope_.spawn(work_on(next, std::move(*stack)));
     }
-    const auto pause = pauses_.find(next.layer);
-    if (is_merging_ || (pause != pauses_.end() && now < pause->second.end) || !has_room()) continue;
-    is_merging_ = true;
-    scope_.spawn(try_merge(next));
   }
   (void)co_await all_of(env_.loop, std::move(commands));
 }
@@ -66,37 +71,96 @@ bool LayerKeeper::is_safe() {
   return std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return map_.watch()->view(slot).reachable; });
 }
 
-bool LayerKeeper::has_room() {
-  const Result<std::optional<Space>> measured = space_.measure();
-  if (!measured.ok()) return false;
-  const std::optional<Space>& space = *measured;
-  return !space || space->free >= (space->free + space->used) / kFreeForMerges;
+/// Nothing of a layer is changed or freed without this.
+bool LayerKeeper::may_touch(const TidyLayer& next, bool is_all_safe) const {
+  if (next.step == LayerStep::Wait && !dataservers_merge()) return false;
+  return (is_all_safe || next.step == LayerStep::Delete) && !gate_.holds_step(next);
 }
 
-Task<void> LayerKeeper::try_merge(TidyLayer step) {
-  const Result<Outcome> begun = co_await submitter_.submit(step);
-  const Result<EndMerge> layers = refusal_of(begun).ok() ? unpack<EndMerge>(begun->body) : refusal_of(begun).error();
-  if (layers.ok()) {
-    const Duration before = pauses_[step.layer].length;
-    pauses_.erase(step.layer);
-    const Result<void> merged = co_await merge(*layers);
-    if (!merged.ok() && merged.code() != ErrorCode::StaleHandle) {
-      const Duration pause = std::clamp(2 * before, kFirstMergePause, kLastMergePause);
-      pauses_[layers->lower] = {pause, env_.loop.now() + pause};
-      env_.log.info("layers are merged later layer={} reason=\"{}\"", layers->lower, merged.error().message);
-    }
-    if (merged.ok()) merged_.notify_all();
+bool LayerKeeper::is_due(const TidyLayer& next) {
+  const Time now = env_.loop.now();
+  const auto pause = pauses_.find(next.layer);
+  if (pause != pauses_.end() && pause->second.step == next.step) return now >= pause->second.end;
+  if (next.step != LayerStep::Wait) return true;
+  pauses_[next.layer] = {next.step, {}, now + kFirstDropAfter};
+  return false;
+}
+
+std::optional<LayerStack> LayerKeeper::stack_over(InodeNumber layer) {
+  Result<std::optional<LayerStack>> stack = submitter_.checked(names_.stack_over(layer));
+  if (!stack.ok()) return std::nullopt;
+  return std::move(*stack);
+}
+
+Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
+  const Time begun = env_.loop.now();
+  const Duration before = pauses_[step.layer].length;
+  pauses_.erase(step.layer);
+  const bool is_merge = step.step == LayerStep::Merge;
+  Task<Result<void>> work = is_merge ? try_merge(&step, std::move(stack)) : drop_hidden(step.layer);
+  const Result<void> done = co_await std::move(work);
+  // That needs no room, and is all that a merge would have freed.
+  if (!done.ok() && is_merge && dataservers_merge()) (void)co_await drop_hidden(step.layer);
+  if (done.ok() && step.step == LayerStep::Leave) (void)co_await submitter_.submit(step);
+
+  const Time now = env_.loop.now();
+  if (step.step == LayerStep::Wait) {
+    pauses_[step.layer] = {step.step, {}, now + std::max(kDropEvery, kPausesPerDrop * (now - begun))};
+  } else if (!done.ok()) {
+    const Duration pause = std::clamp(2 * before, kFirstMergePause, kLastMergePause);
+    pauses_[step.layer] = {step.step, pause, now + pause};
+    if (done.code() != ErrorCode::StaleHandle)
+      env_.log.info("layers are merged later layer={} reason=\"{}\"", step.layer, done.error().message);
   }
   is_merging_ = false;
+  merged_.notify_all();
+}
+
+/// The layer gets another inode number, which is put into `step`.
+Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
+  const protocol::FileRef& whole = stack.whole;
+  if (!dataservers_merge()) {
+    protocol::FileRef pair{whole.number_of(stack.depth - 1), whole.layout, whole.cuts_of(stack.depth - 1)};
+    MENDFS_CO_TRY(const std::uint64_t end, co_await settler_.extent(pair));
+    pair.below.push_back(whole.below[stack.depth - 1]);
+    MENDFS_CO_TRY_VOID(co_await holders_.check_room_for_copy(std::move(pair), end));
+  } else if (!holders_.has_room_for_pieces(whole.layout)) {
+    co_return Error{ErrorCode::NoSpace, "a disk is full"};
+  }
+  if (!may_touch(*step, is_safe())) co_return Error{ErrorCode::Unavailable, "a server is away"};
+  const Result<Outcome> begun = co_await submitter_.submit(*step);
+  MENDFS_CO_TRY_VOID(refusal_of(begun));
+  MENDFS_CO_TRY(const EndMerge layers, unpack<EndMerge>(begun->body));
+  step->layer = layers.lower;
+  co_return co_await merge(layers);
 }
 
 Task<Result<void>> LayerKeeper::merge(EndMerge layers) {
   MENDFS_CO_TRY(const protocol::Attributes upper, submitter_.checked(names_.attributes(layers.upper)));
   MENDFS_CO_TRY(const std::uint64_t end, co_await settler_.settle(upper));
-  std::function<bool()> may_go_on = [this] { return has_room(); };
-  MENDFS_CO_TRY_VOID(co_await mover_.merge(layers, end, std::move(may_go_on)));
+  if (dataservers_merge()) {
+    protocol::FileRef pair = protocol::ref_of(upper);
+    pair.below.resize(1);
+    MENDFS_CO_TRY(const protocol::MergeWay way, co_await holders_.choose_way(pair, end));
+    MENDFS_CO_TRY_VOID(co_await holders_.merge(std::move(pair), way));
+    layers.is_upwards = way == protocol::MergeWay::Upwards;
+  } else {
+    std::function<bool()> may_go_on = [this, layout = upper.layout] { return holders_.has_room_to_go_on(layout); };
+    MENDFS_CO_TRY_VOID(co_await mover_.merge(layers, end, std::move(may_go_on)));
+  }
   const Result<Outcome> ended = co_await submitter_.submit(layers);
   co_return refusal_of(ended);
+}
+
+Task<Result<void>> LayerKeeper::drop_hidden(InodeNumber layer) {
+  std::optional<LayerStack> stack = stack_over(layer);
+  if (!stack) co_return Result<void>();
+  protocol::FileRef layers = std::move(stack->whole);
+  // A restored checkpoint must find the top and the cuts that hide the blocks.
+  MENDFS_CO_TRY_VOID(co_await settler_.tell(layers));
+  layers.below.resize(stack->depth);
+  layers.owner = 0;
+  co_return co_await holders_.merge(std::move(layers), protocol::MergeWay::DropHidden);
 }
 
 }  // namespace mendfs::metaserver

@@ -1,9 +1,10 @@
 // Deletes the layers on which nobody lies, and merges those that nobody shares any more, one at a time
-// (docs/decisions/0030-layers.md). What is left to do is in the metadata, and a merge can be stopped and begun again
-// anywhere. Loop thread only.
+// (docs/decisions/0030-layers.md). Where it cannot merge, it has the blocks dropped that nobody sees. What is left to
+// do is in the metadata, and a merge can be stopped and begun again anywhere. Loop thread only.
 #pragma once
 
 #include <map>
+#include <optional>
 
 #include "env/env.h"
 #include "env/future.h"
@@ -12,9 +13,9 @@
 #include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/migrate/file_mover.h"
+#include "metaserver/migrate/layer_holders.h"
 #include "metaserver/migrate/layer_settler.h"
 #include "metaserver/namespace/namespace.h"
-#include "metaserver/placement/space_meter.h"
 #include "metaserver/sessions/session_keeper.h"
 
 namespace mendfs::metaserver {
@@ -22,26 +23,28 @@ namespace mendfs::metaserver {
 class LayerKeeper {
  public:
   /// Nobody else uses `mover`.
-  LayerKeeper(Env& env, Namespace& names, Submitter& submitter, const RestoreGate& gate, const ReadOnlyMode& read_only,
-              ClusterMap& map, SpaceMeter& space, SessionKeeper& sessions, LayerSettler& settler, FileMover& mover)
+  LayerKeeper(Env& env, Namespace& names, Submitter& submitter, const RestoreGate& gate, const Incarnation& incarnation,
+              const ReadOnlyMode& read_only, ClusterMap& map, SlotCalls& calls, SessionKeeper& sessions,
+              LayerSettler& settler, FileMover& mover)
       : env_(env),
         names_(names),
         submitter_(submitter),
         gate_(gate),
         read_only_(read_only),
         map_(map),
-        space_(space),
         sessions_(sessions),
         settler_(settler),
         mover_(mover),
+        holders_(env.loop, incarnation, map, calls),
         merged_(env.loop) {}
 
   /// Once clients may ask, and a restore is over.
   void start() { scope_.spawn(run()); }
 
  private:
-  /// A merge into the layer has failed.
+  /// Before the layer is worked on again, as long as the same step is due.
   struct Pause {
+    LayerStep step = LayerStep::Wait;
     Duration length{};
     Time end{};
   };
@@ -49,9 +52,13 @@ class LayerKeeper {
   Task<void> run();
   Task<void> tidy(std::vector<TidyLayer> page);
   bool is_safe();
-  bool has_room();
-  Task<void> try_merge(TidyLayer step);
+  bool may_touch(const TidyLayer& next, bool is_all_safe) const;
+  bool is_due(const TidyLayer& next);
+  std::optional<LayerStack> stack_over(InodeNumber layer);
+  Task<void> work_on(TidyLayer step, LayerStack stack);
+  Task<Result<void>> try_merge(TidyLayer* step, LayerStack stack);
   Task<Result<void>> merge(EndMerge layers);
+  Task<Result<void>> drop_hidden(InodeNumber layer);
 
   Env& env_;
   Namespace& names_;
@@ -59,10 +66,10 @@ class LayerKeeper {
   const RestoreGate& gate_;
   const ReadOnlyMode& read_only_;
   ClusterMap& map_;
-  SpaceMeter& space_;
   SessionKeeper& sessions_;
   LayerSettler& settler_;
   FileMover& mover_;
+  LayerHolders holders_;
   bool is_merging_ = false;
   std::map<InodeNumber, Pause> pauses_;
   Signal merged_;

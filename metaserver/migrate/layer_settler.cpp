@@ -66,6 +66,30 @@ Task<Result<std::uint64_t>> LayerSettler::settle(protocol::Attributes layer) {
   co_return sizes.front().stored_end;
 }
 
+Task<Result<std::uint64_t>> LayerSettler::extent(protocol::FileRef file) {
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  const Layout layout = file.layout;
+  file.lists = ring->lists->newest();
+  protocol::ExtentsRequest question{.cluster = ring->cluster.cluster, .files = {}};
+  question.files.push_back(std::move(file));
+  MENDFS_CO_TRY(const std::vector<protocol::ExtentsReply> replies,
+                co_await ask_holders(ring, layout, std::move(question), timing::kControlTimeout));
+  std::uint64_t end = 0;
+  for (const protocol::ExtentsReply& reply : replies) {
+    if (reply.sizes.size() != 1) co_return not_settled();
+    end = std::max(end, reply.sizes.front());
+  }
+  co_return end;
+}
+
+Task<Result<void>> LayerSettler::tell(protocol::FileRef file) {
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  protocol::CutsRequest news{
+      .cluster = ring->cluster.cluster, .start = incarnation_.start, .records = protocol::records_of(file)};
+  MENDFS_CO_TRY_VOID(co_await ask_holders(ring, file.layout, std::move(news), timing::kControlTimeout));
+  co_return Result<void>();
+}
+
 Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files, std::vector<DeadWritersFile>* sizes) {
   if (map_.watch() == nullptr) co_return not_settled();
   MENDFS_CO_TRY(const SharedRing ring, map_.state());

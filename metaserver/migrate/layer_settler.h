@@ -42,6 +42,10 @@ class LayerSettler {
 
   /// Settles a sealed layer, and answers where the bytes of it and of those below it end. Unavailable: not now.
   Task<Result<std::uint64_t>> settle(protocol::Attributes layer);
+  /// Only answers that, of any file.
+  Task<Result<std::uint64_t>> extent(protocol::FileRef file);
+  /// All holders have recorded what the file consists of, and the cuts of that.
+  Task<Result<void>> tell(protocol::FileRef file);
   /// All that the holders of this ring have stored survives a power cut.
   Task<Result<void>> sync_holders(Layout layout, Duration patience);
   /// The same of all dataservers that are there. Unavailable unless each range is on one of them.

@@ -10,11 +10,14 @@ namespace mendfs::metaserver {
 
 Result<std::vector<std::uint64_t>> Namespace::layer_references(InodeNumber inode) {
   MENDFS_TRY(const SeenInode seen, see(inode));
-  MENDFS_TRY(InodeRecord record, load_inode(state_, seen.holder));
+  MENDFS_TRY(const InodeRecord record, load_inode(state_, seen.holder));
   std::vector<std::uint64_t> counts;
-  while (record.layering.below != 0) {
-    MENDFS_TRY(record, load_named_inode(state_, record.layering.below));
-    counts.push_back(record.layering.references);
+  for (InodeNumber next = record.layering.below; next != 0;) {
+    // Not with all the layers below each: a file may have hundreds.
+    MENDFS_TRY(const std::optional<InodeRecord> layer, state_.get_record<InodeRecord>(keys::inode(next)));
+    if (!layer) return Error{ErrorCode::Corruption, "the metadata store lacks a layer that it names"};
+    counts.push_back(layer->layering.references);
+    next = layer->layering.below;
   }
   return counts;
 }
@@ -52,6 +55,11 @@ Result<std::vector<TidyLayer>> Namespace::untidy_layers(InodeNumber after, std::
     steps.push_back({inode, step});
   }
   return steps;
+}
+
+Result<std::optional<LayerStack>> Namespace::stack_over(InodeNumber layer) {
+  MENDFS_TRY(const InodeRecord record, load_inode(state_, layer));
+  return metaserver::stack_over(state_, record);
 }
 
 }  // namespace mendfs::metaserver

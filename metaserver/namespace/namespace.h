@@ -240,12 +240,16 @@ class Namespace {
   Result<std::vector<InodeRecord>> unsettled_copies(InodeNumber after, std::size_t count_max);
   /// Layers above `after` that nobody shares, each with the step that is due.
   Result<std::vector<TidyLayer>> untidy_layers(InodeNumber after, std::size_t count_max, WallTime now);
+  /// As stack_over() in commands/layers.h.
+  Result<std::optional<LayerStack>> stack_over(InodeNumber layer);
 
   // Snapshots (snapshot_reads.cpp).
   Result<SnapshotTotals> snapshot_totals();
   Result<std::optional<SnapshotRecord>> snapshot(SnapshotId id);
   /// In any state.
   Result<std::map<SnapshotId, SnapshotRecord>> snapshots(SnapshotId after, std::size_t count_max);
+  /// Those behind the key `after`. Empty: from the first.
+  Result<std::vector<SavedFile>> saved_files(const std::string& after, std::size_t count_max);
   /// Those that are not shown: AdvanceSnapshot ends it.
   Result<std::vector<SnapshotId>> unfinished_snapshots(SnapshotId after, std::size_t count_max);
   /// The folder's own, but for deleted ones. The oldest first.

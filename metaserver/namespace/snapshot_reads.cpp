@@ -80,6 +80,24 @@ Result<std::map<SnapshotId, SnapshotRecord>> Namespace::snapshots(SnapshotId aft
   return numbered_records<SnapshotRecord>(state_, keys::kSnapshotTag, after, count_max);
 }
 
+Result<std::vector<SavedFile>> Namespace::saved_files(const std::string& after, std::size_t count_max) {
+  const std::string prefix{keys::kSavedTag, keys::kBytesTag};
+  std::vector<std::pair<std::string, std::string>> records;
+  const auto collect = [&](std::string_view key, std::string_view value) {
+    records.emplace_back(key, value);
+    return records.size() < count_max;
+  };
+  MENDFS_TRY_VOID(state_.scan(after.empty() ? prefix : after + '\0', keys::after_prefix(prefix), collect));
+  std::vector<SavedFile> files;
+  for (const auto& [key, value] : records) {
+    MENDFS_TRY(const SavedRecord saved, unpack_saved<SavedRecord>(value));
+    MENDFS_TRY(const SavedBytes bytes, unpack_saved<SavedBytes>(saved.value));
+    MENDFS_TRY(std::vector<SnapshotId> ids, snapshots_in(state_, saved.cover));
+    files.push_back({key, keys::big_endian_at(key, prefix.size()), bytes.holder, std::move(ids)});
+  }
+  return files;
+}
+
 Result<std::vector<SnapshotId>> Namespace::unfinished_snapshots(SnapshotId after, std::size_t count_max) {
   return queues_.list(state_, keys::kSnapshotWorkTag, after, count_max);
 }

@@ -75,14 +75,15 @@ struct LeaderService::Parts {
         follower(env.loop, names, submitter, held, read_only, map, space, sessions, redundancy, mover),
         settler(env.loop, names, submitter, incarnation, map, calls),
         merger(env, names, submitter, incarnation, cuts, sessions),
-        layers(env, names, submitter, gate, read_only, map, space, sessions, settler, merger),
+        layers(env, names, submitter, gate, incarnation, read_only, map, calls, sessions, settler, merger),
         clones(env.loop, names, submitter, settler),
         snapshots(env, names, submitter, feed, read_only, map, sessions, delegations, settler),
         scheduler(env, names, submitter, read_only, clock, snapshots),
-        snapshot_answers(env.loop, names, snapshots, scheduler),
+        snapshot_space(env.loop, names, submitter, map, calls),
+        snapshot_answers(env.loop, names, snapshots, scheduler, snapshot_space),
         mounts(names, submitter, gate, heartbeats, lists, creator, space, locks, sessions),
         paths(env.loop, names, submitter),
-        health(env, member, names, submitter, gate, incarnation, read_only, map, options.plan),
+        health(env, member, names, submitter, gate, incarnation, read_only, map, options.plan, snapshot_space),
         fs_methods(env.loop, member, names, submitter, held, feed, incarnation, read_only, lists, cuts, locks, sessions,
                    delegations, truncates, redundancy, clones, mounts),
         folder_methods(env.loop, names, submitter, feed, read_only, delegations, snapshot_answers),
@@ -153,6 +154,7 @@ struct LeaderService::Parts {
   CloneGate clones;
   SnapshotKeeper snapshots;
   Scheduler scheduler;
+  SnapshotSpace snapshot_space;
   SnapshotAnswers snapshot_answers;
   MountCalls mounts;
   PathFinder paths;

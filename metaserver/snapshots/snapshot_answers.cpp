@@ -22,6 +22,8 @@ using protocol::SnapshotInfo;
 /// A page is full with so much. One more entry fits, and the reply's own two paths.
 constexpr std::size_t kSnapshotPageBytes = protocol::kFolderReplySizeMax - 3 * protocol::kPathSizeMax - 640;
 constexpr Duration kSnapshotPageTakesMax = std::chrono::milliseconds(500);
+/// Then a list has the count before.
+constexpr Duration kSpaceCountTakesMax = std::chrono::seconds(3);
 /// Others wait for so many at once.
 constexpr std::size_t kLookedAtInTurn = 64;
 
@@ -92,10 +94,13 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
   const char* const end = after.data() + after.size();
   if (!after.empty() && std::from_chars(after.data(), end, last).ptr != end)
     co_return Error{ErrorCode::InvalidArgument, "no page of the snapshots begins there"};
+  if (after.empty()) co_await space_.count_now(kSpaceCountTakesMax);
   MENDFS_CO_TRY(const std::vector<SnapshotRecord> with_folder, names_.snapshots_with(folder));
   std::set<SnapshotId> ids;
   for (const SnapshotRecord& snapshot : with_folder) ids.insert(snapshot.id);
   FolderReply page;
+  const std::optional<HeldBytes> held = space_.held();
+  if (held && subject.is_admin()) page.held_by_snapshots = held->total;
   for (std::size_t size = 0;;) {
     using Some = std::map<SnapshotId, SnapshotRecord>;
     MENDFS_CO_TRY(const Some some, names_.snapshots(last, kLookedAtInTurn));
@@ -106,6 +111,7 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
       }
       last = entry.first;
       MENDFS_CO_TRY(std::optional<SnapshotInfo> info, describe_for(subject, folder, entry.second, ids.contains(last)));
+      if (info && held && !info->is_inherited) info->frees = held->alone.contains(last) ? held->alone.at(last) : 0;
       if (info) size += pack(page.snapshots.emplace_back(std::move(*info))).size();
     }
     if (some.size() < kLookedAtInTurn) co_return page;

@@ -7,6 +7,7 @@
 #include "env/task.h"
 #include "metaserver/snapshots/scheduler.h"
 #include "metaserver/snapshots/snapshot_keeper.h"
+#include "metaserver/snapshots/snapshot_space.h"
 #include "metaserver/undo/subject.h"
 #include "protocol/meta/folder.h"
 
@@ -14,8 +15,8 @@ namespace mendfs::metaserver {
 
 class SnapshotAnswers {
  public:
-  SnapshotAnswers(Loop& loop, Namespace& names, SnapshotKeeper& keeper, Scheduler& scheduler)
-      : loop_(loop), names_(names), keeper_(keeper), scheduler_(scheduler) {}
+  SnapshotAnswers(Loop& loop, Namespace& names, SnapshotKeeper& keeper, Scheduler& scheduler, SnapshotSpace& space)
+      : loop_(loop), names_(names), keeper_(keeper), scheduler_(scheduler), space_(space) {}
 
   using Answer = Task<Result<protocol::FolderReply>>;
   /// Requires: request.is_about_snapshots().
@@ -35,6 +36,7 @@ class SnapshotAnswers {
   Namespace& names_;
   SnapshotKeeper& keeper_;
   Scheduler& scheduler_;
+  SnapshotSpace& space_;
 };
 
 }  // namespace mendfs::metaserver

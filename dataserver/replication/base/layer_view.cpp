@@ -93,6 +93,31 @@ std::vector<ClassSpan> joined(const std::vector<ClassSpan>& some, const std::vec
   return spans;
 }
 
+struct LayerSpans {
+  std::vector<ClassSpan> data;
+  std::vector<ClassSpan> holes;
+  BlockIndex known_until = UINT64_MAX;
+  bool has_drops = false;  // below the top
+};
+
+/// From the top down. It waits between two layers.
+Task<Result<LayerSpans>> walk_layers(Node& node, const FileRef* file, BlockIndex first) {
+  const std::uint32_t step = file->layout.slot_count;
+  LayerSpans all;
+  std::uint64_t limit = kEndless;
+  for (std::uint32_t layer = 0; layer < file->layer_count(); ++layer) {
+    limit = file->limit_of(layer, limit);
+    const BlockIndex end = end_at(limit, first, file->layout);
+    if (end == first) break;
+    MENDFS_CO_TRY(const store::DataBlocks own, co_await node.store.list_data(file->number_of(layer), first, step));
+    if (own.known_until < end) all.known_until = std::min(all.known_until, own.known_until);
+    all.data = joined(all.data, without(spans_before(own.runs, end), all.holes, [](const ClassSpan&, std::size_t) {}));
+    all.holes = joined(all.holes, spans_before(own.holes, end));
+    all.has_drops = all.has_drops || (layer > 0 && own.has_drops);
+  }
+  co_return all;
+}
+
 }  // namespace
 
 Result<std::vector<LayerPiece>> find_in_layers(const Node& node, const FileRef& file, const BlockRun& blocks) {
@@ -162,21 +187,16 @@ Task<Result<std::vector<std::vector<store::ReadPiece>>>> read_layers(Node& node,
 
 Task<Result<store::DataBlocks>> list_layers(Node& node, const FileRef* file, BlockIndex first, bool with_holes) {
   const std::uint32_t step = file->layout.slot_count;
-  store::DataBlocks all;
-  all.known_until = UINT64_MAX;
-  std::vector<ClassSpan> data;
-  std::vector<ClassSpan> holes;
-  std::uint64_t limit = kEndless;
-  for (std::uint32_t layer = 0; layer < file->layer_count(); ++layer) {
-    limit = file->limit_of(layer, limit);
-    const BlockIndex end = end_at(limit, first, file->layout);
-    if (end == first) break;
-    MENDFS_CO_TRY(const store::DataBlocks own, co_await node.store.list_data(file->number_of(layer), first, step));
-    if (own.known_until < end) all.known_until = std::min(all.known_until, own.known_until);
-    data = joined(data, without(spans_before(own.runs, end), holes, [](const ClassSpan&, std::size_t) {}));
-    holes = joined(holes, spans_before(own.holes, end));
+  MENDFS_CO_TRY(LayerSpans found, co_await walk_layers(node, file, first));
+  if (found.has_drops) {
+    // A merge may have moved blocks up into a layer that the walk had passed.
+    MENDFS_CO_TRY(const LayerSpans again, co_await walk_layers(node, file, first));
+    found = {joined(found.data, again.data), joined(found.holes, again.holes),
+             std::min(found.known_until, again.known_until)};
   }
-  for (ClassSpan span : with_holes ? joined(data, holes) : data) {
+  store::DataBlocks all;
+  all.known_until = found.known_until;
+  for (ClassSpan span : with_holes ? joined(found.data, found.holes) : found.data) {
     span.end = std::min(span.end, all.known_until);
     while (span.begin < span.end) {
       const BlockIndex end = std::min(span.end, span.begin + std::uint64_t{UINT32_MAX} * step);

@@ -23,7 +23,8 @@ Primary::Primary(Node& node, Range range, WriteWindow& window, Repairer& repaire
       retries_(node, range, window),
       sync_(node),
       promised_(node, range, window, gate_, replicas_, versions_, promises_, order_, pending_),
-      rollback_(node, range, gate_, order_, pending_) {}
+      rollback_(node, range, gate_, order_, pending_),
+      merger_(node, range, repairer, gate_, replicas_, versions_, order_, pending_) {}
 
 void Primary::begin(std::uint64_t term, Version last_given) {
   gate_.open(term);
@@ -36,6 +37,7 @@ void Primary::end() {
   scope_.cancel_all();
   promised_.end();
   rollback_.end();
+  merger_.end();
   replicas_.end();
   pending_.fail_all(gate_.check_not_closed().error());
 }

@@ -17,6 +17,7 @@
 #include <set>
 
 #include "base/error.h"
+#include "dataserver/replication/primary/layer_merger.h"
 #include "dataserver/replication/primary/pending_writes.h"
 #include "dataserver/replication/primary/promised_writes.h"
 #include "dataserver/replication/primary/replica_set.h"
@@ -48,6 +49,7 @@ class Primary {
   void pass_on_repaired(const Run& run, Slot source);
   PromisedWrites& promised_writes() { return promised_; }
   Rollback& rollback() { return rollback_; }
+  LayerMerger& merger() { return merger_; }
 
   /// Nothing but the write itself is in its way.
   bool takes_writes() const { return gate_.check_ready().ok(); }
@@ -74,6 +76,7 @@ class Primary {
   ReplicaSync sync_;
   PromisedWrites promised_;
   Rollback rollback_;
+  LayerMerger merger_;
   std::set<InodeNumber> cuts_heard_;  // from another holder, while this one is being rebuilt
   Scope scope_;                       // last: its coroutines use all of the above
 };

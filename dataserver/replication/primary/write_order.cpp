@@ -57,6 +57,43 @@ Result<std::vector<Run>> WriteOrder::append(WriteOperation& operation, const pro
                                             const WritePlan& plan, const std::vector<OldBlock>& old_blocks,
                                             Version version) {
   MENDFS_ASSERT(version.term == gate_.term() && versions_.is_outstanding(version) && operation.version.is_zero());
+  std::vector<Buffer> old_bytes;
+  old_bytes.reserve(old_blocks.size());
+  for (const OldBlock& old : old_blocks) old_bytes.push_back(old.bytes);
+  std::vector<Run> runs = make_runs(plan, header_of(request, version), old_bytes);
+  // A plan that only writes anew has a run for each block, which stays what it is.
+  const bool is_anew = plan.runs.front().partial && plan.runs.front().patches.empty();
+  for (std::size_t i = 0; is_anew && i < old_blocks.size(); ++i) {
+    if (old_blocks[i].is_absent) runs.at(i).header.kind = RunKind::Unwritten;
+    if (old_blocks[i].is_lost) runs.at(i).header.kind = RunKind::Lost;
+  }
+  MENDFS_TRY_VOID(replicas_.check_space());
+  MENDFS_TRY_VOID(store_runs(operation, runs, store::SpaceUse::Normal));
+  window_.remember_whole(request.id, range_, version);
+  return runs;
+}
+
+Result<void> WriteOrder::put(const std::shared_ptr<WriteOperation>& operation, const protocol::WriteRequest& request,
+                             std::vector<Run> runs) {
+  // Drops are how a full disk gets space again.
+  const bool drops = runs.front().header.kind == RunKind::Unwritten;
+  if (!drops) MENDFS_TRY_VOID(replicas_.check_space());
+  RunHeader header = header_of(request, versions_.give());
+  for (Run& run : runs) {
+    header.kind = run.header.kind;
+    header.blocks = run.header.blocks;
+    header.last_size = run.header.last_size;
+    run.header = header;
+  }
+  Result<void> stored = store_runs(*operation, runs, drops ? store::SpaceUse::Copies : store::SpaceUse::Normal);
+  if (stored)
+    replicas_.forward(operation, request, runs);
+  else
+    versions_.reached_all(header.version);
+  return stored;
+}
+
+RunHeader WriteOrder::header_of(const protocol::WriteRequest& request, Version version) const {
   RunHeader header;
   header.inode = request.file.inode;
   header.layout = request.file.layout;
@@ -64,29 +101,20 @@ Result<std::vector<Run>> WriteOrder::append(WriteOperation& operation, const pro
   header.cut = request.file.cuts.number();
   header.writer = request.id;
   header.version = version;
-  std::vector<Buffer> old_bytes;
-  old_bytes.reserve(old_blocks.size());
-  for (const OldBlock& old : old_blocks) old_bytes.push_back(old.bytes);
-  std::vector<Run> runs = make_runs(plan, header, old_bytes);
-  // A plan that only writes anew has a run for each block, which stays what it is.
-  const bool is_anew = plan.runs.front().partial && plan.runs.front().patches.empty();
-  for (std::size_t i = 0; is_anew && i < old_blocks.size(); ++i) {
-    if (old_blocks[i].is_absent) runs.at(i).header.kind = RunKind::Unwritten;
-    if (old_blocks[i].is_lost) runs.at(i).header.kind = RunKind::Lost;
-  }
-  const Result<void> has_space = replicas_.check_space();
-  Result<store::Position> appended =
-      has_space ? node_.store.append(runs, store::SpaceUse::Normal) : Result<store::Position>(has_space.error());
+  return header;
+}
+
+Result<void> WriteOrder::store_runs(WriteOperation& operation, const std::vector<Run>& runs, store::SpaceUse use) {
+  const Result<store::Position> appended = node_.store.append(runs, use);
   if (!appended) {
     node_.stop_if_store_failed(appended.error());
     return appended.error();
   }
-  window_.remember_whole(request.id, range_, version);
-  operation.version = version;
+  operation.version = runs.front().header.version;
   operation.appended_at = node_.env.loop.now();
   operation.positions.push_back(node_.position_here(*appended));
   for (const Slot slot : replicas_.slots()) operation.waits_for.insert(slot);
-  return runs;
+  return {};
 }
 
 Task<void> WriteOrder::commit(WriteOperation* operation) {

@@ -41,10 +41,17 @@ class WriteOrder {
   /// and is not committed.
   Result<std::vector<Run>> append(WriteOperation& operation, const protocol::WriteRequest& request,
                                   const WritePlan& plan, const std::vector<OldBlock>& old_blocks, Version version);
+  /// Appends whole runs of a sealed layer under the next version and forwards them, or changes nothing. They have only
+  /// their kind, blocks and bytes. Requires: the gate is ready, and the cuts of the request were admitted.
+  Result<void> put(const std::shared_ptr<WriteOperation>& operation, const protocol::WriteRequest& request,
+                   std::vector<Run> runs);
   /// Ends when all replicas have the appended write. Its version is committed then.
   Task<void> commit(WriteOperation* operation);
 
  private:
+  RunHeader header_of(const protocol::WriteRequest& request, Version version) const;
+  Result<void> store_runs(WriteOperation& operation, const std::vector<Run>& runs, store::SpaceUse use);
+
   Node& node_;
   Range range_;
   WriteWindow& window_;

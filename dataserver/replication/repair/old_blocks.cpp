@@ -25,9 +25,12 @@ Task<Result<OldBlock>> OldBlocks::read(FileRef file, BlockRun block) {
   MENDFS_CO_TRY(OldBlock old, co_await read_layer(file, block));
   const std::uint64_t begin = block.first * file.layout.block_size;
   std::uint64_t limit = kEndless;
+  std::vector<Version> versions;  // of the layers that were looked at
+  bool has_met_drop = false;
   for (const Layer& layer : below) {
     limit = std::min(limit, layer.limit);
     if (!old.is_absent || limit <= begin) break;
+    versions.emplace_back();
     const bool is_sure = node_.is_complete(range_) && !node_.is_declared_lost(range_, layer.number);
     if (is_sure && !node_.store.may_have(layer.number, block)) continue;
     file.inode = layer.number;
@@ -36,6 +39,14 @@ Task<Result<OldBlock>> OldBlocks::read(FileRef file, BlockRun block) {
     old.bytes = lower.bytes.slice(0, std::min<std::uint64_t>(lower.bytes.size(), limit - begin));
     old.is_lost = lower.is_lost;
     old.is_absent = lower.is_absent;
+    versions.back() = lower.version;
+    has_met_drop = has_met_drop || (lower.is_absent && !lower.version.is_zero());
+  }
+  // A merge may have moved the block up into a layer that was passed before.
+  for (std::size_t i = 0; has_met_drop && i < versions.size(); ++i) {
+    MENDFS_CO_TRY(const std::vector<store::Piece> now, node_.store.find(below[i].number, block));
+    if (now.front().state != store::BlockState::Absent && now.front().version != versions[i])
+      co_return Error{ErrorCode::Unavailable, "layers of the file are being merged"};
   }
   co_return old;
 }

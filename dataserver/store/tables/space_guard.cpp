@@ -17,6 +17,8 @@ constexpr std::uint64_t kSparesInReserve = 4;
 // The spare file must have room for a flush of the index. That is small while the store is.
 constexpr std::uint64_t kSpareOfSmallStore = 2u << 20;
 constexpr std::uint64_t kSparesInStore = 16;
+/// Of the reserve. What copies leave then still has room to move the fullest segment that is worth it.
+constexpr std::uint64_t kDropsPart = 64;
 
 }  // namespace
 
@@ -28,6 +30,15 @@ Result<void> SpaceGuard::admit(std::uint64_t size, std::uint64_t left) {
                fmt::format("no space left on {}: {} KiB free, and the last {} KiB are kept for repairs; "
                            "delete files or give it a larger disk",
                            owner_, free_bytes_ >> 10, left >> 10)};
+}
+
+bool SpaceGuard::admit_drop(std::uint64_t size) {
+  if (admit(size, left_by_copies())) {
+    drops_until_ = 0;
+    return true;
+  }
+  if (drops_until_ == 0) drops_until_ = segments_.stored_bytes() + std::max(size, reserve_.usual / kDropsPart);
+  return segments_.stored_bytes() + size <= drops_until_;
 }
 
 Result<void> SpaceGuard::ask_disk() {
@@ -47,12 +58,18 @@ void SpaceGuard::keep_spare() {
   if (wanted == spare_.size() || !ask_disk()) return;
   if (wanted > spare_.size() && !admit(wanted - spare_.size(), left_by_copies())) return;
   spare_.resize(wanted);
+  is_spare_halved_ = false;
   (void)ask_disk();
 }
 
 void SpaceGuard::make_room_to_start() {
   const Result<DiskSpace> space = disk_.space();
-  if (space && space->free_bytes < spare_.size()) spare_.resize(spare_.size() / 2);
+  is_spare_halved_ = space && space->free_bytes < spare_.size();
+  if (is_spare_halved_) spare_.resize(spare_.size() / 2);
+}
+
+void SpaceGuard::make_room_to_free() {
+  if (!is_spare_halved_) make_room_to_start();
 }
 
 std::uint64_t SpaceGuard::reserve_size() const {

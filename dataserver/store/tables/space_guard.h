@@ -28,6 +28,9 @@ class SpaceGuard {
 
   /// NoSpace, with a sentence that names the server, when fewer than `size` and `left` bytes are free.
   Result<void> admit(std::uint64_t size, std::uint64_t left);
+  /// Whether records that drop blocks may be written, whatever is free. Until compaction has gained from them they get
+  /// only a little, as it needs the rest.
+  bool admit_drop(std::uint64_t size);
   /// To be told of every byte that admit() let pass and that was written.
   void written(std::uint64_t size);
   /// The index needs as much again when it is written anew.
@@ -44,6 +47,8 @@ class SpaceGuard {
   void keep_spare();
   /// On a full disk, frees half of the spare file for the index and for deletions. The rest is only lent.
   void make_room_to_start();
+  /// The same while the store runs, when others have filled its disk. Only once, until there is room again.
+  void make_room_to_free();
   SpareFile& spare() { return spare_; }
 
   // What stays free after writes of clients, after copies, and after compaction.
@@ -60,7 +65,9 @@ class SpaceGuard {
   std::string owner_;
   Reserve reserve_;
   SpareFile spare_;
+  bool is_spare_halved_ = false;
   std::uint64_t index_size_ = 0;
+  std::uint64_t drops_until_ = 0;  // of stored bytes, while the disk is full; else 0
   // The disk is asked again after some megabytes, and whenever it seems full; others may write to it too.
   std::uint64_t free_bytes_ = 0;
   std::uint64_t ask_again_after_ = 0;

@@ -102,6 +102,8 @@ struct SnapshotInfo {
   bool is_pending = false;  // it waits for a dataserver, and is not in ".snap" yet
   bool is_scheduled = false;
   Amount amount;
+  /// In a list: about so many bytes only this snapshot has. Nothing: not known, or it is inherited.
+  std::optional<std::uint64_t> frees = std::nullopt;
   template <class V>
   void fields(V& v) {
     v("name", name);
@@ -111,6 +113,7 @@ struct SnapshotInfo {
     v("is_pending", is_pending);
     v("is_scheduled", is_scheduled);
     v("amount", amount);
+    v.since(18, "frees", frees);
   }
 };
 
@@ -147,6 +150,8 @@ struct FolderReply {
 
   // Of snapshots.
   std::vector<SnapshotInfo> snapshots;  // the oldest first; or the one that was created or deleted
+  /// ListSnapshots, for administrators: about so many bytes only snapshots have, in the whole filesystem.
+  std::optional<std::uint64_t> held_by_snapshots = std::nullopt;
   std::vector<PathChange> changes;
   Schedule schedule;
   template <class V>
@@ -163,6 +168,7 @@ struct FolderReply {
     v("beside_count", beside_count);
     v("left", left);
     v("snapshots", snapshots);
+    v.since(18, "held_by_snapshots", held_by_snapshots);
     v("changes", changes);
     v("schedule", schedule);
   }

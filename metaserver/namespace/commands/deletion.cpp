@@ -54,6 +54,8 @@ Body apply_body(Context& context, const DeleteInode& command) {
   MENDFS_TRY(const bool is_held, hand_bytes_over(state, record, record));
   if (is_held) {
     store_inode(state, record);
+    // Below level 18 that does nothing for a file without a name.
+    MENDFS_TRY_VOID(ask_for_tidying(context, record));
     return done();
   }
   context.queues.remove(state, keys::kCutTag, command.inode);

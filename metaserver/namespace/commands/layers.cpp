@@ -26,12 +26,15 @@ Result<InodeRecord> make_nameless(Context& context, const Layout& layout) {
   return record;
 }
 
-/// Nothing is merged for a file without a name: it is mostly about to go.
+/// Nothing is merged for a file without a name: it is mostly about to go. If it is kept, what its top hides is dropped.
 Result<void> queue_if_untidy(Context& context, const InodeRecord& layer) {
   if (layer.layering.references > 1) return {};
   if (layer.layering.references == 1) {
     MENDFS_TRY(const auto last, context.state.get_record<InodeRecord>(keys::inode(layer.layering.referrers)));
-    if (last && last->is_orphan() && !last->is_layer()) return {};
+    if (last && last->is_orphan() && !last->is_layer()) {
+      MENDFS_TRY(const Counters counters, load_counters(context.state));
+      if (counters.level < 18 || !is_kept(*last) || last->layering.is_frozen) return {};
+    }
   }
   context.queues.add(context.state, keys::kUntidyTag, layer.inode());
   return {};

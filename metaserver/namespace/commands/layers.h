@@ -47,6 +47,11 @@ void begin_deletion(Context& context, InodeRecord& record);
 
 /// For TidyLayer (merges.cpp).
 Result<LayerStep> next_step(State& state, const InodeRecord& layer, WallTime now);
+/// The highest inode through which all see the layer, and always will. What that hides of the layer may go. Nothing:
+/// there is none, or the layer is about to be deleted.
+Result<std::optional<LayerStack>> stack_over(State& state, const InodeRecord& layer);
+/// It has no name, and stays all the same: for the trash or for a snapshot.
+inline bool is_kept(const InodeRecord& file) { return file.trash_count > 0 || file.snapshots.is_held; }
 /// Below level 18, for the metaservers of 1.0.0: they have no RestoreGate.
 void pause_merges(Context& context);
 

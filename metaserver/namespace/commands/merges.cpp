@@ -1,4 +1,9 @@
-// What becomes of layers that nobody shares any more.
+// What becomes of layers that nobody shares any more (docs/decisions/0030-layers.md).
+//
+// A restore relies on this. At every moment of a merge, a stack with both layers reads the same bytes. The one that
+// goes is deleted with `moved_to`, the number that has absorbed it. A merge cuts the lower one at the upper one's
+// limit, and only seals the upper one. A layer is changed only once the dataservers have recorded the deletion of all
+// else that lay on it. Blocks are dropped without any command, from a layer that has a stack_over() it.
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -116,6 +121,16 @@ Result<EndMerge> begin_merge(Context& context, InodeNumber layer) {
   return EndMerge{upper.inode(), lower.inode()};
 }
 
+/// `upper` has all that showed of `lower`, and takes its place on the next layer. The caller stores both.
+Result<void> take_place(Context& context, InodeRecord& upper, InodeRecord& lower) {
+  const std::uint64_t limit = std::exchange(upper.layering.limit, kEndless);
+  upper.layering.below = 0;
+  lower.moved_to = {upper.attributes.data(), upper.attributes.layout};
+  lower.layering.references = lower.layering.referrers = 0;
+  lower.layering.limit = std::min(lower.layering.limit, limit);
+  return pass_reference(context, lower, upper);
+}
+
 }  // namespace
 
 Result<LayerStep> next_step(State& state, const InodeRecord& layer, WallTime now) {
@@ -126,6 +141,22 @@ Result<LayerStep> next_step(State& state, const InodeRecord& layer, WallTime now
   if (upper.deleting || (paused_until && now < *paused_until)) return LayerStep::Wait;
   if (!upper.is_layer()) return step_below_file(state, layer, upper, now);
   return upper.layering.references == 0 ? LayerStep::Wait : LayerStep::Merge;
+}
+
+Result<std::optional<LayerStack>> stack_over(State& state, const InodeRecord& layer) {
+  const std::optional<LayerStack> none;
+  InodeRecord top = layer;
+  std::uint32_t depth = 0;
+  for (; top.layering.references == 1; ++depth) {
+    MENDFS_TRY(std::optional<InodeRecord> upper, state.get_record<InodeRecord>(keys::inode(top.layering.referrers)));
+    if (!upper || upper->deleting) return none;
+    // A clone of a frozen file would lie beside it, and not on it.
+    if (!upper->is_layer() && (upper->layering.is_frozen || (upper->is_orphan() && !is_kept(*upper)))) break;
+    top = std::move(*upper);
+  }
+  if (depth == 0 || (top.is_layer() && top.layering.references == 0)) return none;
+  MENDFS_TRY_VOID(resolve_layers(state, top));
+  return std::optional<LayerStack>({protocol::ref_of(top.attributes), depth});
 }
 
 void pause_merges(Context& context) {
@@ -164,11 +195,16 @@ Body apply_body(Context& context, const EndMerge& command) {
   MENDFS_TRY(InodeRecord lower, load_inode(state, command.lower));
   if (!upper.is_layer() || upper.layering.below != command.lower || lower.layering.references != 1)
     return Error{ErrorCode::Stale, "these layers are not to be merged any more"};
-  state.remove(keys::layer_of(upper.attributes.data()));
-  state.put_record(keys::layer_of(lower.attributes.data()), upper.inode());
-  MENDFS_TRY_VOID(take_bytes(context, upper, lower));
+  if (command.is_upwards) {
+    state.remove(keys::layer_of(lower.attributes.data()));
+    MENDFS_TRY_VOID(take_place(context, upper, lower));
+  } else {
+    state.remove(keys::layer_of(upper.attributes.data()));
+    state.put_record(keys::layer_of(lower.attributes.data()), upper.inode());
+    MENDFS_TRY_VOID(take_bytes(context, upper, lower));
+  }
   store_inode(state, upper);
-  // Nothing is written into the layer before the dataservers know where the upper number has gone.
+  // Nothing is written into the layer before the dataservers know where the other number has gone.
   MENDFS_TRY_VOID(lie_on(context, lower, upper.inode(), kEndless));
   begin_deletion(context, lower);
   return done();

@@ -34,7 +34,7 @@ enum class LayerStep : std::uint8_t {
   Leave,     // nothing: it leaves the queue
   Delete,    // nobody lies on it
   Collapse,  // a file with an empty top takes it as its top
-  Merge,     // the layer above it is written into it. A file's top is frozen for that
+  Merge,     // it and the layer above it become one. A file's top is frozen for that
   kMax = Merge,
 };
 
@@ -54,10 +54,12 @@ struct TidyLayer {
 struct EndMerge {
   InodeNumber upper = 0;
   InodeNumber lower = 0;
+  bool is_upwards = false;  // instead, `upper` has all that shows of `lower`
   template <class V>
   void fields(V& v) {
     v("upper", upper);
     v("lower", lower);
+    v.since(18, "is_upwards", is_upwards);
   }
 };
 

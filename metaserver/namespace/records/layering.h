@@ -41,6 +41,12 @@ struct Layering {
   }
 };
 
+/// A file or a layer through which everybody sees another layer.
+struct LayerStack {
+  protocol::FileRef whole;
+  std::uint32_t depth = 0;  // of that other layer, as in FileRef::number_of()
+};
+
 struct InodeRecord;
 
 /// Sets Attributes::below, which is not stored. Costs nothing without layers.

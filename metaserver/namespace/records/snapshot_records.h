@@ -112,6 +112,14 @@ struct SavedInode {
   }
 };
 
+/// The bytes of a file, as snapshots have them. Not stored.
+struct SavedFile {
+  std::string key;
+  InodeNumber file = 0;
+  InodeNumber holder = 0;
+  std::vector<SnapshotId> snapshots;
+};
+
 struct SavedBytes {
   InodeNumber holder = 0;  // InSnapshots::is_held
   SnapshotId open_in = 0;  // the file was open for writing when this one was taken: size and mtime are the holder's

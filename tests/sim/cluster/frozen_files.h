@@ -12,7 +12,9 @@ namespace mendfs::sim {
 struct FrozenFiles : LayeredFiles {
   using Action = protocol::FolderRequest::Action;
   /// The write mark of "base" has gone.
-  FrozenFiles() { world.run_for(1s); }
+  explicit FrozenFiles(std::uint64_t disk_size = Cluster::Seat::kLargeDisk) : LayeredFiles(2, disk_size) {
+    world.run_for(1s);
+  }
 
   static protocol::FolderRequest about(Action action, const std::string& snapshot, const std::string& folder = "/") {
     protocol::FolderRequest request = folder_request(action, folder);

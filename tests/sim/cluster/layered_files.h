@@ -16,8 +16,8 @@ struct LayeredFiles : SmallFiles {
   static constexpr const char* kUnreadable = "(EIO)";
 
   /// There is a file "base" with the bytes `base`.
-  explicit LayeredFiles(std::uint32_t write_min = 2)
-      : SmallFiles(1, 3, {.copy_count = 2, .write_min = write_min, .replace_after = 600s}) {
+  explicit LayeredFiles(std::uint32_t write_min = 2, std::uint64_t disk_size = Cluster::Seat::kLargeDisk)
+      : SmallFiles(1, 3, {.copy_count = 2, .write_min = write_min, .replace_after = 600s}, disk_size) {
     for (std::uint64_t i = 0; i < kSize; ++i) base += static_cast<char>('a' + i % 23);
     filesystem->release(make("base"));
     change("base", 0, base);

@@ -7,6 +7,7 @@
 #include <catch2/catch.hpp>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
@@ -18,8 +19,11 @@ struct SmallFiles {
   /// Some blocks for each dataserver.
   static constexpr std::uint64_t kSize = 12 * kBlockSizeDefault;
 
-  SmallFiles(std::uint64_t seed, std::uint32_t server_count, Cluster::Redundancy redundancy = {})
-      : world(seed), cluster(world, server_count, 1, redundancy), human(cluster) {
+  SmallFiles(std::uint64_t seed, std::uint32_t server_count, Cluster::Redundancy redundancy = {},
+             std::uint64_t disk_size = Cluster::Seat::kLargeDisk)
+      : world(seed),
+        cluster(world, std::vector<Cluster::Seat>(server_count, {0, disk_size}), 1, redundancy),
+        human(cluster) {
     cluster.start_all();
     filesystem = mount(cluster.new_client());
     REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));

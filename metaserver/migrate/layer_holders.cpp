@@ -1,0 +1,190 @@
+#include "metaserver/migrate/layer_holders.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <numeric>
+#include <utility>
+
+#include "block/placement.h"
+#include "env/future.h"
+#include "metaserver/cluster/disk_use.h"
+#include "protocol/control/check_blocks.h"
+
+namespace mendfs::metaserver {
+namespace {
+
+/// A piece waits for a sync on each holder, and for compaction.
+constexpr Duration kPiecePatience = std::chrono::seconds(30);
+/// So much may be stored twice until a merge ends.
+constexpr std::uint64_t kStoredTwiceMax = 2u << 20;
+constexpr double kFreeForPeople = 0.05;
+/// Below a fifth, the trash is emptied.
+constexpr double kFreeAfterLargeCopy = 0.25;
+
+Result<void> first_failure(const std::vector<Result<void>>& results) {
+  for (const Result<void>& result : results)
+    if (!result.ok()) return result;
+  return {};
+}
+
+}  // namespace
+
+/// Counts the bytes of one layer, some in each column at a time.
+struct LayerHolders::Tally {
+  Tally(InodeNumber layer, const Layout& of, std::uint64_t begin, std::uint64_t end)
+      : number(layer), layout(of), block_count((end + of.block_size - 1) / of.block_size), bytes(of.slot_count) {
+    for (const Range range : all_ranges(layout))
+      next.push_back(share_of(begin / layout.block_size, layout.slot_count, range, layout).first);
+  }
+  bool is_done() const { return std::ranges::min(next) >= block_count; }
+  std::uint64_t sum() const { return std::accumulate(bytes.begin(), bytes.end(), std::uint64_t{0}); }
+
+  InodeNumber number;
+  Layout layout;
+  std::uint64_t block_count;
+  InodeNumber unless = 0;  // blocks that this layer has too do not count
+  // By column.
+  std::vector<std::uint64_t> bytes;
+  std::vector<BlockIndex> next;
+};
+
+template <class Request>
+Task<Result<typename Request::Reply>> LayerHolders::ask_primary(Range range, Request request) {
+  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  const HolderList* const list = ring->lists->find(range);
+  if (list == nullptr || list->holders.empty()) co_return Error{ErrorCode::Unavailable, "nobody holds the layers"};
+  co_return co_await calls_.call<Request>(list->primary(), std::move(request), kPiecePatience);
+}
+
+Task<Result<void>> LayerHolders::count_some(Tally* tally) {
+  std::vector<Task<Result<void>>> columns;
+  for (std::uint32_t column = 0; column < tally->next.size(); ++column)
+    if (tally->next[column] < tally->block_count) columns.push_back(count_in_column(tally, column));
+  const std::vector<Result<void>> counted = co_await all_of(loop_, std::move(columns));
+  co_return first_failure(counted);
+}
+
+Task<Result<void>> LayerHolders::count_in_column(Tally* tally, std::uint32_t column) {
+  const Layout layout = tally->layout;
+  BlockIndex& next = tally->next[column];
+  const BlockRun blocks = protocol::column_from(next, layout.slot_count, tally->block_count);
+  std::vector<protocol::CheckedPart> answers;
+  for (const InodeNumber number : {tally->number, tally->unless}) {
+    if (number == 0) break;
+    protocol::CheckRequest request;
+    request.parts.push_back({number, layout, blocks, false});
+    MENDFS_CO_TRY(protocol::CheckReply reply, co_await ask_primary(range_of(next, layout), std::move(request)));
+    if (!protocol::goes_on(reply, 1)) co_return Error{ErrorCode::Malformed, "a dataserver tells of no block"};
+    protocol::CheckedPart& part = answers.emplace_back(std::move(reply.parts.front()));
+    // The other layer is not walked where this one has nothing.
+    if (number == tally->number && tally->unless != 0 && part.runs.front().state == protocol::BlockState::Absent) {
+      part.runs.resize(1);
+      break;
+    }
+  }
+  for (const std::vector<protocol::CheckedRun>& row : protocol::side_by_side(std::move(answers))) {
+    const protocol::CheckedRun& run = row.front();
+    if (run.state == protocol::BlockState::Unknown)
+      co_return Error{ErrorCode::Unavailable, "a holder is being rebuilt"};
+    const bool is_in_both = row.size() > 1 && row.back().state == protocol::BlockState::Data;
+    if (run.state == protocol::BlockState::Data && !is_in_both)
+      tally->bytes[column] += std::uint64_t{run.count} * layout.block_size;
+    next += std::uint64_t{run.count} * layout.slot_count;
+  }
+  co_return Result<void>();
+}
+
+Task<Result<protocol::MergeWay>> LayerHolders::choose_way(protocol::FileRef pair, std::uint64_t end) {
+  // Beyond the limit the lower layer does not show, so what goes down there cannot leave the upper one before the end.
+  Tally beyond(pair.inode, pair.layout, std::min(pair.below.front().limit, end), end);
+  while (!beyond.is_done()) {
+    MENDFS_CO_TRY_VOID(co_await count_some(&beyond));
+    if (beyond.sum() > kStoredTwiceMax) co_return protocol::MergeWay::Upwards;
+  }
+  Tally upper(pair.inode, pair.layout, 0, end);
+  Tally lower(pair.below.front().number, pair.layout, 0, end);
+  for (;;) {
+    const bool is_upper_smaller = upper.sum() <= lower.sum();
+    Tally* const smaller = is_upper_smaller ? &upper : &lower;
+    if (smaller->is_done()) co_return is_upper_smaller ? protocol::MergeWay::Downwards : protocol::MergeWay::Upwards;
+    MENDFS_CO_TRY_VOID(co_await count_some(smaller));
+  }
+}
+
+/// The ranges go side by side, as they were written. So whole segments die, and compaction has little to move.
+Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::MergeWay way) {
+  std::vector<std::optional<BlockIndex>> next;
+  next.reserve(layers.layout.slot_count);
+  for (BlockIndex first = 0; first < layers.layout.slot_count; ++first) next.emplace_back(first);
+  protocol::MergePieceRequest request;
+  request.start = incarnation_.start;
+  request.layers = std::move(layers);
+  request.way = way;
+  for (;;) {
+    MENDFS_CO_TRY(const SharedRing ring, map_.state());
+    request.cluster = ring->cluster.cluster;
+    request.layers.lists = ring->lists->newest();
+    std::vector<Task<Result<void>>> pieces;
+    for (std::optional<BlockIndex>& first : next) {
+      if (!first) continue;
+      request.first = *first;
+      pieces.push_back(merge_piece(request, &first));
+    }
+    if (pieces.empty()) co_return Result<void>();
+    const std::vector<Result<void>> merged = co_await all_of(loop_, std::move(pieces));
+    MENDFS_CO_TRY_VOID(first_failure(merged));
+  }
+}
+
+Task<Result<void>> LayerHolders::merge_piece(protocol::MergePieceRequest request, std::optional<BlockIndex>* next) {
+  const Range range = range_of(request.first, request.layers.layout);
+  MENDFS_CO_TRY(const protocol::MergePieceReply reply, co_await ask_primary(range, std::move(request)));
+  *next = reply.next;
+  co_return Result<void>();
+}
+
+Result<std::vector<LayerHolders::Room>> LayerHolders::rooms(const Layout& layout,
+                                                            const std::vector<std::uint64_t>& more) {
+  MENDFS_TRY(const SharedRing ring, map_.state());
+  const double with_digests = 1 + static_cast<double>(sizeof(Digest)) / layout.block_size;
+  std::map<Slot, double> taken;
+  for (const Range range : all_ranges(layout)) {
+    const HolderList* const list = ring->lists->find(range);
+    if (list == nullptr) continue;
+    const double bytes = more.empty() ? 0 : static_cast<double>(more[column_of(range)]) * with_digests;
+    for (const Holder& holder : list->holders) taken[holder.slot] += bytes;
+  }
+  const DiskUse use(*ring, *map_.watch());
+  std::vector<Room> all;
+  all.reserve(taken.size());
+  for (const auto& [slot, bytes] : taken) all.push_back({use.free(slot) - bytes, use.size(slot), bytes});
+  return all;
+}
+
+bool LayerHolders::has_room_for_pieces(const Layout& layout) {
+  const Result<std::vector<Room>> all = rooms(layout, {});
+  return all.ok() && std::ranges::all_of(*all, [](const Room& room) {
+           return room.free >= std::min<double>(kStoredTwiceMax, room.size * kFreeForPeople);
+         });
+}
+
+bool LayerHolders::has_room_to_go_on(const Layout& layout) {
+  const Result<std::vector<Room>> all = rooms(layout, {});
+  return all.ok() &&
+         std::ranges::all_of(*all, [](const Room& room) { return room.free >= room.size * kFreeForPeople; });
+}
+
+Task<Result<void>> LayerHolders::check_room_for_copy(protocol::FileRef pair, std::uint64_t end) {
+  Tally more(pair.inode, pair.layout, 0, end);
+  more.unless = pair.below.front().number;
+  while (!more.is_done()) MENDFS_CO_TRY_VOID(co_await count_some(&more));
+  MENDFS_CO_TRY(const std::vector<Room> all, rooms(pair.layout, more.bytes));
+  for (const Room& room : all) {
+    if (room.free < room.size * (room.taken > kStoredTwiceMax ? kFreeAfterLargeCopy : kFreeForPeople))
+      co_return Error{ErrorCode::NoSpace, "a disk has no room for it. After \"mend upgrade finish\" merges need none"};
+  }
+  co_return Result<void>();
+}
+
+}  // namespace mendfs::metaserver

@@ -1,0 +1,59 @@
+// What the LayerKeeper asks of the dataservers that hold layers: how large those are, whether there is room, and to
+// merge them. Each call may take hours. Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "env/loop.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/commit/incarnation.h"
+#include "protocol/control/merge.h"
+
+namespace mendfs::metaserver {
+
+class LayerHolders {
+ public:
+  LayerHolders(Loop& loop, const Incarnation& incarnation, ClusterMap& map, SlotCalls& calls)
+      : loop_(loop), incarnation_(incarnation), map_(map), calls_(calls) {}
+
+  // `pair`: a layer and the one below it. `end`: where their bytes end.
+
+  /// The smaller layer goes into the larger one. Finding out costs as much as the smaller one is large.
+  Task<Result<protocol::MergeWay>> choose_way(protocol::FileRef pair, std::uint64_t end);
+  /// All pieces in all ranges. Errors: as of protocol::MergePieceRequest. Requires: level 18.
+  Task<Result<void>> merge(protocol::FileRef layers, protocol::MergeWay way);
+  /// Whether each of the ring's disks has room for a piece.
+  bool has_room_for_pieces(const Layout& layout);
+
+  // Below level 18 a merge copies all of the upper layer before anything goes.
+
+  /// NoSpace if a disk would be short of space then.
+  Task<Result<void>> check_room_for_copy(protocol::FileRef pair, std::uint64_t end);
+  /// The last percents of each disk are for people.
+  bool has_room_to_go_on(const Layout& layout);
+
+ private:
+  struct Tally;
+  struct Room {
+    double free = 0;  // afterwards
+    double size = 0;
+    double taken = 0;
+  };
+
+  /// Of each holder of the ring, if each column grows by so many bytes.
+  Result<std::vector<Room>> rooms(const Layout& layout, const std::vector<std::uint64_t>& more);
+  Task<Result<void>> count_some(Tally* tally);
+  Task<Result<void>> count_in_column(Tally* tally, std::uint32_t column);
+  Task<Result<void>> merge_piece(protocol::MergePieceRequest request, std::optional<BlockIndex>* next);
+  template <class Request>
+  Task<Result<typename Request::Reply>> ask_primary(Range range, Request request);
+
+  Loop& loop_;
+  const Incarnation& incarnation_;
+  ClusterMap& map_;
+  SlotCalls& calls_;
+};
+
+}  // namespace mendfs::metaserver

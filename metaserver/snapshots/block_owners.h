@@ -1,0 +1,49 @@
+// Which blocks only snapshots have, among files that share layers. It goes by a sample of the blocks. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "block/types.h"
+#include "metaserver/namespace/records/cover.h"
+#include "protocol/block/data.h"
+
+namespace mendfs::metaserver {
+
+/// Bytes of files: each counts once, however many copies it has.
+struct HeldBytes {
+  std::uint64_t total = 0;                    // that no live file has, nor the trash
+  std::map<SnapshotId, std::uint64_t> alone;  // of these, what no other snapshot has
+
+  void add(const std::vector<SnapshotId>& snapshots, std::uint64_t bytes);
+};
+
+/// A file as snapshots have it, or as it is now.
+struct FileState {
+  protocol::FileRef layers;
+  std::uint64_t size = 0;
+  std::vector<std::uint64_t> references;  // of each layer below the top
+  std::vector<SnapshotId> snapshots;      // none: it is live
+};
+
+/// Short runs, spread evenly over a file. All of its blocks, if they are few.
+struct BlockSample {
+  /// `runs_max`: in each column.
+  BlockSample(const Layout& layout, std::uint64_t size, std::uint64_t runs_max);
+
+  std::vector<std::vector<BlockRun>> columns;
+  std::vector<std::uint64_t> offsets;  // of their blocks, in that order
+  double bytes_for_each = 0;
+};
+
+/// By data number: what it has of each block of the sample. One that is not named has nothing.
+using SampledLayers = std::map<InodeNumber, std::vector<protocol::BlockState>>;
+
+/// `states`: all that snapshots have on one lowest layer, and the live files of these. Whatever else lies on a layer is
+/// taken to be live, and to have all of it.
+void count_held(const std::vector<FileState>& states, const BlockSample& sample, const SampledLayers& found,
+                HeldBytes& held);
+
+}  // namespace mendfs::metaserver

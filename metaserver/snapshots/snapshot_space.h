@@ -1,0 +1,62 @@
+// How much space the snapshots hold. It is counted when somebody asks, from the files that were saved for snapshots.
+// Where those share layers or have holes, the dataservers are asked for a sample of their blocks (block_owners.h).
+// Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "env/future.h"
+#include "env/loop.h"
+#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/slot_calls.h"
+#include "metaserver/commit/submitter.h"
+#include "metaserver/namespace/namespace.h"
+#include "metaserver/snapshots/block_owners.h"
+#include "rpc/value.h"
+
+namespace mendfs::metaserver {
+
+class SnapshotSpace {
+ public:
+  SnapshotSpace(Loop& loop, Namespace& names, Submitter& submitter, ClusterMap& map, SlotCalls& calls)
+      : loop_(loop), names_(names), submitter_(submitter), map_(map), calls_(calls), counted_(loop) {}
+
+  /// Counts anew, unless the last count was long and is recent. Waits for that until `deadline` at most.
+  Task<void> count(Time deadline);
+  /// The same for somebody who has typed a command: also after a recent count, if that took less than `patience`.
+  Task<void> count_now(Duration patience);
+  /// The last count that came to its end.
+  const std::optional<HeldBytes>& held() const { return held_; }
+  /// The member "snapshots" of ring.status. If the count is old, the next one begins.
+  Result<rpc::Struct> describe();
+
+ private:
+  /// By the number of the lowest layer.
+  using Families = std::map<InodeNumber, std::vector<SavedFile>>;
+
+  void begin_count();
+  Task<void> run();
+  Task<Result<HeldBytes>> count_all();
+  Result<FileState> state_of(InodeNumber inode, std::vector<SnapshotId> snapshots);
+  Task<Result<void>> count_family(InodeNumber lowest, std::vector<SavedFile> saved, HeldBytes* held);
+  Task<Result<std::vector<protocol::BlockState>>> ask_column(InodeNumber number, Layout layout,
+                                                             std::vector<BlockRun> runs);
+
+  Loop& loop_;
+  Namespace& names_;
+  Submitter& submitter_;
+  ClusterMap& map_;
+  SlotCalls& calls_;
+  std::optional<HeldBytes> held_;
+  bool is_counting_ = false;
+  Duration last_took_{};
+  Time rests_until_ = Time::min();
+  Time is_old_at_ = Time::min();
+  Signal counted_;
+  Scope scope_;  // last: its coroutines use all of the above
+};
+
+}  // namespace mendfs::metaserver
