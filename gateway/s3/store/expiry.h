@@ -1,6 +1,9 @@
 // Removes the multipart uploads that have got no part for a week: at the start and then every hour, in the buckets of
-// all users. Loop thread only.
+// all users. A wall clock can be wrong, so gateways must also have run for that week. They keep the count in the
+// upload's folder, where it outlasts a restart. Loop thread only.
 #pragma once
+
+#include <map>
 
 #include "base/logger.h"
 #include "gateway/files/account.h"
@@ -13,12 +16,22 @@ class Expiry {
   void start() { scope_.spawn(run()); }
 
  private:
+  /// How long a folder had been seen with this mtime, at one moment.
+  struct Idle {
+    WallTime mtime = 0;
+    Duration length{};
+    Time at{};
+  };
+
   Task<void> run();
   Task<void> sweep(Account account);
+  Task<Duration> count_idle_time(protocol::Attributes folder);
 
   Tree& tree_;
   Accounts& accounts_;
   Logger& log_;
+  std::map<InodeNumber, Idle> last_round_;
+  std::map<InodeNumber, Idle> this_round_;
   Scope scope_;  // last: its coroutine uses all of the above
 };
 

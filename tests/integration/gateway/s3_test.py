@@ -156,7 +156,11 @@ class Objects(WithS3):
         pages = self.s3.get_paginator("list_multipart_uploads").paginate(Bucket="box", MaxUploads=1)
         self.assertEqual([one["Key"] for page in pages for one in page["Uploads"]], ["fresh", "stale"])
         uploads = self.box / ".s3-uploads"
-        os.utime(uploads / stale["UploadId"], (0, time.time() - 8 * 86400))
+        # By the clock both are old, but gateways have seen only one of them for so long.
+        for upload, days in ((fresh, 6), (stale, 8)):
+            folder = uploads / upload["UploadId"]
+            os.utime(folder, (0, time.time() - 8 * 86400))
+            os.setxattr(folder, "user.mendfs.idle", f"{folder.stat().st_mtime_ns} {days * 86400}".encode())
         self.start_s3("second")
         eventually(lambda: os.listdir(uploads) == [fresh["UploadId"]], "the old upload expires")
         self.s3.abort_multipart_upload(**fresh)
