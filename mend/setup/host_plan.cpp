@@ -259,7 +259,9 @@ Result<HostPlan> plan_join(const HostFacts& host, const Invitation& invitation) 
         "this host is a member of another filesystem already. To leave that one, take the host out with mend host "
         "remove if it has disks, and move {} away",
         kSettingsFolder);
-  if (!host.named.empty() && host.disks.empty() && invitation.hosts.contains(host.name))
+  // The planner refuses such a disk, and says how it comes back.
+  const bool has_store = std::ranges::count(host.named, DiskFacts::State::HasStore, &DiskFacts::state) > 0;
+  if (!host.named.empty() && host.disks.empty() && !has_store && invitation.hosts.contains(host.name))
     return refusal(
         "a host called {0} is a member already. If this machine takes its place, type on another host first: mend host "
         "remove {0}. If it is another one, give its name with --address",

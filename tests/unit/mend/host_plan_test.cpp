@@ -79,6 +79,14 @@ TEST_CASE("a disk that does not fit is refused", "[mend]") {
   CHECK_THAT(refusal_for({.folder = kStateFolder}), Contains("metadata"));
 }
 
+TEST_CASE("a host that comes back with its stores is not told to have them removed", "[mend]") {
+  HostFacts host = installed("h1", {});
+  host.named = {{.folder = "/b", .state = DiskFacts::State::HasStore}};
+  Invitation invitation = kInvitation;
+  invitation.hosts = {"h1"};
+  CHECK_THAT(plan_join(host, invitation).error().message, Contains("lost its system disk") && !Contains("host remove"));
+}
+
 TEST_CASE("join replaces a key that is not in use, and keeps it", "[mend]") {
   HostFacts host = installed("cl", {});
   const HostPlan plan = plan_join(host, kInvitation).value();
