@@ -86,6 +86,9 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
   // One write lies in one segment, and on a full disk the reserve has no room to compact one that is too large.
   const std::uint64_t size_max = use == SpaceUse::Copies ? parts.sizes.segment : UINT64_MAX;
   const bool drops = std::ranges::all_of(runs, [](const Run& run) { return run.header.kind == RunKind::Unwritten; });
+  // Only a merge overwrites blocks of a sealed layer.
+  MENDFS_TRY(const CutEntry* const cuts, parts.checked(parts.cuts->get(runs.empty() ? 0 : runs.front().header.inode)));
+  const bool is_merged = cuts->cuts.is_sealed();
   do {
     RecordBatch batch;
     std::size_t count = 0;
@@ -96,7 +99,8 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
     for (std::size_t i = 0; i < count; ++i)
       MENDFS_TRY_VOID(parts.index_run(runs[i].header, batch.position(i), batch.meta_size(i)));
     impl_->housekeeper.on_appended(batch.size());
-    if (drops) impl_->housekeeper.on_dropped(live_bytes - std::min(live_bytes, parts.segments.live_bytes()));
+    const std::uint64_t with_new = live_bytes + (drops ? 0 : batch.size());
+    if (drops || is_merged) impl_->housekeeper.on_dropped(with_new - std::min(with_new, parts.segments.live_bytes()));
     runs = runs.subspan(count);
   } while (!runs.empty());
   return parts.log.end();
@@ -110,7 +114,7 @@ Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> recor
     MENDFS_TRY(const CutEntry* const found, parts.checked(parts.cuts->get(record.inode)));
     CutEntry entry = *found;
     if (!entry.merge(record)) continue;
-    if (entry.deleted && entry.moved_to.number == 0 && !entry.newest) {
+    if (entry.deleted && entry.moved_to.number == 0 && !entry.newest && !entry.truncate) {
       deleted.insert(record.inode);
       continue;
     }
@@ -190,7 +194,12 @@ Task<Result<Fetched>> BlockStore::fetch(InodeNumber inode, BlockRun blocks) {
   return impl_->reader.fetch(inode, blocks);
 }
 Result<std::uint64_t> BlockStore::extent(InodeNumber inode, const Layout& layout) {
-  return impl_->reader.extent(inode, layout);
+  MENDFS_TRY(const std::optional<std::uint64_t> end, extent_above(inode, layout, 0, UINT64_MAX));
+  return end.value_or(0);
+}
+Result<std::optional<std::uint64_t>> BlockStore::extent_above(InodeNumber inode, const Layout& layout,
+                                                              std::uint64_t known, std::uint64_t runs_max) {
+  return impl_->reader.extent_above(inode, layout, known, runs_max);
 }
 
 Result<std::uint64_t> BlockStore::first_gap(InodeNumber inode, const Layout& layout, Range range, std::uint64_t from) {

@@ -243,6 +243,9 @@ class BlockStore {
   /// End of the last byte of data that counts here; 0 when there is none. Of a range that this server has left, or has
   /// not caught up with since, only the other holders can tell what was written last.
   Result<std::uint64_t> extent(InodeNumber inode, const Layout& layout);
+  /// The same, but at least `known`. Nothing: more than `runs_max` runs without data would have to be passed.
+  Result<std::optional<std::uint64_t>> extent_above(InodeNumber inode, const Layout& layout, std::uint64_t known,
+                                                    std::uint64_t runs_max);
   /// The first byte from `from` on that lies in this range and was never written here.
   Result<std::uint64_t> first_gap(InodeNumber inode, const Layout& layout, Range range, std::uint64_t from);
 

@@ -32,6 +32,8 @@ constexpr std::uint64_t kHaste = 8;
 
 /// On a disk that is nearly full segments are emptied up to this live share.
 constexpr double kLiveMaxWhenScarce = 0.9;
+/// The same for what a merge has left, while there is ample room.
+constexpr double kLiveMaxWhenOwed = 0.75;
 /// A smaller segment is not closed before its time.
 constexpr std::uint64_t kClosedEarlyMin = 32U << 10;
 
@@ -196,8 +198,13 @@ bool Compactor::is_worth_emptying(SegmentNumber number, const SegmentSummary& su
 
 void Compactor::look_at_space() {
   live_max_ = parts_.options.compaction_live_max;
-  if (parts_.space.room() == SpaceGuard::Room::Scarce) live_max_ = std::max(live_max_, kLiveMaxWhenScarce);
+  const SpaceGuard::Room room = parts_.space.room();
+  if (owes_much()) live_max_ = std::max(live_max_, kLiveMaxWhenOwed);
+  if (room == SpaceGuard::Room::Scarce || (room == SpaceGuard::Room::Low && owes_much()))
+    live_max_ = std::max(live_max_, kLiveMaxWhenScarce);
 }
+
+bool Compactor::owes_much() const { return owed_ >= parts_.sizes.segment_for(parts_.segments.live_bytes()); }
 
 /// Emptiest first: their space comes at the lowest price.
 std::vector<SegmentNumber> Compactor::worth_emptying() const {
@@ -215,6 +222,7 @@ std::vector<SegmentNumber> Compactor::worth_emptying() const {
 
 Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
   look_at_space();
+  const std::uint64_t owed = owes_much() ? owed_ : 0;
   MENDFS_CO_TRY(const Position news_end, parts_.checked(parts_.cuts->dead().news_end()));
   unsure_until_ = segment_of(news_end);
   if (dead_.are_too_many()) MENDFS_CO_TRY_VOID(parts_.close_large_segment());
@@ -239,6 +247,8 @@ Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
       stuck_[number] = parts_.segments.at(number).kept_bytes();
     }
   }
+  // What no segment is worth is forgiven.
+  owed_ -= std::min(owed_, emptied.count == 0 ? owed : emptied.dead_bytes);
   co_return emptied;
 }
 
@@ -247,7 +257,7 @@ Duration Compactor::breath() const {
 }
 
 Duration Compactor::pause() const {
-  if (dead_.are_too_many() || parts_.space.room() != SpaceGuard::Room::Ample) return breath();
+  if (dead_.are_too_many() || owes_much() || parts_.space.room() != SpaceGuard::Room::Ample) return breath();
   return std::max<Duration>(kBreath, parts_.clients.pause_of(BackgroundWork::Compaction));
 }
 

@@ -35,9 +35,12 @@ class Compactor {
   /// Retires segments that are worth it, which the next index flush removes, until so much has been moved that their
   /// space should be freed first.
   Task<Result<Emptied>> empty_segments();
+  /// A merge has made so many bytes dead. Fuller segments than usual are emptied until as much is freed.
+  void owe(std::uint64_t size) { owed_ += size; }
 
  private:
   void look_at_space();
+  bool owes_much() const;
   /// How long to leave the loop to others.
   Duration breath() const;
   /// The same after records were moved, for the device too.
@@ -68,6 +71,7 @@ class Compactor {
   const DeadBytes& dead_;
   RoomToMove room_;
   double live_max_ = 0;
+  std::uint64_t owed_ = 0;
   bool has_swept_ = false;  // entries, since the last sweep that left nothing to do
   /// Up to this one, nobody knows how many of the bytes of deletions still count.
   SegmentNumber unsure_until_ = 0;

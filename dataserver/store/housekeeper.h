@@ -24,7 +24,10 @@ class Housekeeper {
   /// Once the store is open.
   void start() { scope_.spawn(run()); }
   void on_appended(std::uint64_t size);
-  void on_dropped(std::uint64_t size) { dropped_ += size; }
+  void on_dropped(std::uint64_t size) {
+    dropped_ += size;
+    compactor_.owe(size);
+  }
 
   // See BlockStore.
   Task<Result<void>> compact();

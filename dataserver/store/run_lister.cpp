@@ -33,7 +33,8 @@ Layout layout_of(const Superblock& superblock, const ClassKey& key, const Stored
   return layout;
 }
 
-/// The header of a run of which only the index knows: the writer is not known.
+}  // namespace
+
 RunHeader indexed_header(const StoreParts& parts, const ClassKey& key, const StoredRun& run, RunKind kind) {
   RunHeader header;
   header.kind = kind;
@@ -45,8 +46,6 @@ RunHeader indexed_header(const StoreParts& parts, const ClassKey& key, const Sto
   header.version = run.version;
   return header;
 }
-
-}  // namespace
 
 Result<std::vector<StoredRun>> live_parts(StoreParts& parts, const RunHeader& header, Position position) {
   const ClassKey key = class_of(header.inode, header.blocks);
@@ -215,7 +214,8 @@ Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord dama
                   parts_.checked(parts_.index->overlapping(indexed.key, indexed.run.first, indexed.run.end())));
     for (const StoredRun& run : current)
       if (run.position == indexed.run.position)
-        request->listed.runs.push_back({indexed_header(parts_, indexed.key, run, RunKind::Lost), {}});
+        request->listed.runs.push_back(
+            {indexed_header(parts_, indexed.key, run, is_all_in_index(run.kind) ? run.kind : RunKind::Lost), {}});
     MENDFS_CO_TRY_VOID(list_successors(*request, indexed.key, indexed.run));
     MENDFS_CO_TRY_VOID(list_late_cut(*request, indexed.key.inode, indexed.run.cut));
   }

@@ -15,6 +15,11 @@
 
 namespace mendfs::store {
 
+/// What the index knows of a run's header.
+RunHeader indexed_header(const StoreParts& parts, const ClassKey& key, const StoredRun& run, RunKind kind);
+/// Then a damaged record of that kind has lost nothing.
+inline bool is_all_in_index(RunKind kind) { return kind == RunKind::Hole || kind == RunKind::Unwritten; }
+
 /// What still counts of a run record: the current runs that point to it, cuts applied.
 Result<std::vector<StoredRun>> live_parts(StoreParts& parts, const RunHeader& header, Position position);
 

@@ -6,6 +6,7 @@
 #include "block/checksum.h"
 #include "block/placement.h"
 #include "dataserver/store/format/record_part.h"
+#include "dataserver/store/run_lister.h"
 #include "dataserver/store/segment_bytes.h"
 
 namespace mendfs::store {
@@ -320,6 +321,10 @@ Task<Result<Fetched>> RunReader::fetch(InodeNumber inode, BlockRun blocks) {
   for (std::size_t i = 0; i < runs.size(); ++i) {
     const StoredRun& run = runs[i];
     const Loaded& loaded = all_loaded[i];
+    if (!loaded.intact && is_all_in_index(run.kind)) {
+      fetched.runs.emplace_back().header = indexed_header(parts_, key, run, run.kind);
+      continue;
+    }
     std::vector<bool> good(run.count, loaded.intact);
     if (loaded.intact && run.kind == RunKind::Data) good = verified_blocks(loaded, run.block_size());
     for (std::uint32_t begin = 0; begin < run.count;) {
@@ -354,22 +359,26 @@ bool RunReader::may_count(const StoredRun& run) const {
          state->counts(run.version, watermark == parts_.watermarks.end() ? Version() : watermark->second);
 }
 
-Result<std::uint64_t> RunReader::extent(InodeNumber inode, const Layout& layout) {
+Result<std::optional<std::uint64_t>> RunReader::extent_above(InodeNumber inode, const Layout& layout,
+                                                             std::uint64_t known, std::uint64_t runs_max) {
   MENDFS_TRY_VOID(parts_.usable());
   MENDFS_TRY_VOID(check_layout(layout));
   MENDFS_TRY(const CutEntry* const found, parts_.checked(parts_.cuts->get(inode)));
   const CutEntry cut = *found;
-  std::uint64_t extent = 0;
+  std::uint64_t extent = known;
   for (std::uint32_t residue = 0; residue < layout.slot_count; ++residue) {
     const ClassKey key{inode, residue};
     for (Unit end = UINT64_MAX;;) {
       MENDFS_TRY(const std::optional<StoredRun> run, parts_.checked(parts_.index->last_before(key, end)));
-      if (!run) break;
+      if (!run || blocks_of(key, *run).last() < extent / run->block_size()) break;
       end = run->first;
       const std::uint64_t limit = cut.limit_for(run->cut);
       const std::uint32_t visible = count_before(key, *run, limit);
       const bool has_bytes = run->kind == RunKind::Data || run->kind == RunKind::Lost;
-      if (visible == 0 || !has_bytes || !may_count(*run)) continue;
+      if (visible == 0 || !has_bytes || !may_count(*run)) {
+        if (runs_max-- == 0) return std::optional<std::uint64_t>();
+        continue;
+      }
       const StoredRun part = part_of(*run, run->first, run->first + visible);
       const std::uint64_t last_size = run->kind == RunKind::Data ? part.own_last_size() : part.block_size();
       const std::uint64_t stored_end = blocks_of(key, part).last() * part.block_size() + last_size;
@@ -377,7 +386,7 @@ Result<std::uint64_t> RunReader::extent(InodeNumber inode, const Layout& layout)
       break;
     }
   }
-  return extent;
+  return std::optional(extent);
 }
 
 }  // namespace mendfs::store

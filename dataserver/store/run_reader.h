@@ -21,7 +21,8 @@ class RunReader {
   Task<Result<std::vector<ReadPiece>>> read(InodeNumber inode, BlockRun blocks, ReadWhat what);
   Task<Result<std::vector<std::vector<ReadPiece>>>> read_all(InodeNumber inode, std::vector<ReadWish> wishes);
   Task<Result<Fetched>> fetch(InodeNumber inode, BlockRun blocks);
-  Result<std::uint64_t> extent(InodeNumber inode, const Layout& layout);
+  Result<std::optional<std::uint64_t>> extent_above(InodeNumber inode, const Layout& layout, std::uint64_t known,
+                                                    std::uint64_t runs_max);
 
   /// Part of a record: its header, and the digests and data of some of its blocks.
   struct Loaded {

@@ -6,6 +6,7 @@
 #include <iostream>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/text.h"
 #include "mend/base/answer.h"
@@ -34,6 +35,8 @@ std::string loss_of_saved(const rpc::Struct& saved) {
     return fmt::format("What only the checkpoint {} has is not known: {}\n", name, trouble);
   const std::uint64_t files = number(saved, "file_count");
   const std::uint64_t snapshots = number(saved, "snapshot_count");
+  if (files + snapshots == 0 && flag(saved, "is_all"))
+    return fmt::format("The checkpoint {} has no file and no snapshot that is not here too.\n", name);
   return fmt::format("Only the checkpoint {} has {}{} with {}, and {}.\n{}{}", name,
                      flag(saved, "is_all") ? "" : "at least ", count_of(files, "file", "files"),
                      bytes_text(number(saved, "bytes")), count_of(snapshots, "snapshot", "snapshots"),
@@ -44,7 +47,12 @@ std::string loss_of_accepting(const rpc::Struct& held) {
   std::string lines =
       "After this, the metadata from before the restore can no longer come back, nor what was deleted or overwritten "
       "since.\n";
-  for (const rpc::Struct& saved : structs(held, "saved")) lines += loss_of_saved(saved);
+  const std::vector<rpc::Struct> all = structs(held, "saved");
+  for (const rpc::Struct& saved : all) lines += loss_of_saved(saved);
+  if (all.empty())
+    lines +=
+        "What that is cannot be said: the leader has no checkpoint from before the restore. If it is one of several, "
+        "and another one has restored, let that lead first: mend meta transfer HOST:PORT\n";
   return lines + "The data of files that were made after the restored checkpoint goes to /lost+found in the trash.\n";
 }
 
@@ -63,8 +71,8 @@ Task<Outcome> accept_restore(Servers* servers, AcceptWish wish) {
   fmt::print("{}", loss_of_accepting(*held));
   std::fflush(stdout);
   if (wish.is_dry) co_return Outcome{kExitDone, "nothing was changed\n", ""};
-  if (!wish.is_sure && ::isatty(STDIN_FILENO) != 0 && !is_confirmed())
-    co_return Outcome{kExitNotWell, "nothing was changed\n", ""};
+  if (!wish.is_sure && (::isatty(STDIN_FILENO) == 0 || !is_confirmed()))
+    co_return Outcome{kExitNotWell, "nothing was changed: --yes accepts\n", ""};
   const Result<rpc::Value> accepted = co_await servers->change("checkpoint.accept", {});
   if (!accepted.ok()) co_return complain(accepted.error());
   co_return Outcome{kExitDone, "the restore is accepted, and what was held for the way back is freed\n", ""};
@@ -74,10 +82,11 @@ Task<Outcome> accept_restore(Servers* servers, AcceptWish wish) {
 
 void add_checkpoint_accept(CLI::App& group, Choice& choice) {
   auto wish = std::make_shared<AcceptWish>();
-  CLI::App& app = add_command(group, "accept",
-                              "Gives up the way back from the last restore before its 7 days are over, and frees the "
-                              "space that it holds. First says what can no longer come back. At a terminal it asks.",
-                              choice);
+  CLI::App& app = add_command(
+      group, "accept",
+      "Gives up the way back from the last restore before its 7 days are over, and frees the "
+      "space that it holds. First says what can no longer come back. Then it asks; without a terminal it needs --yes.",
+      choice);
   app.add_flag("--dry-run", wish->is_dry, "Only say that");
   app.add_flag("--yes", wish->is_sure, "Do not ask");
   app.callback([wish, &choice] { choice.run = [wish](Servers& servers) { return accept_restore(&servers, *wish); }; });

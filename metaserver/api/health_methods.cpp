@@ -163,7 +163,7 @@ Result<Health> HealthMethods::gather() {
     found.metaservers.push_back({member.member.address, answers, member.member.votes, member.is_replaced});
   }
   if (!ring) return found;
-  if (const std::optional<HeldBytes>& held = snapshots_.held()) found.held_by_snapshots = held->total;
+  if (const std::optional<SnapshotBytes>& held = snapshots_.held()) found.held_by_snapshots = held->total;
   found.space_missing = drain_space_missing(*ring);
   MENDFS_TRY(const TrashReach trash, submitter_.checked(trash_reach(names_, map_, env_.loop.wall_now())));
   found.is_trash_short = trash.is_short();
@@ -188,7 +188,8 @@ Task<Result<rpc::Struct>> HealthMethods::verdict(std::uint64_t seconds) {
   const std::chrono::seconds wait(static_cast<std::int64_t>(std::min(seconds, kCountWaitSecondsMax)));
   const Time deadline = env_.loop.now() + wait;
   const DamageSurvey::Count count = co_await survey_.count(deadline);
-  co_await snapshots_.count(deadline);
+  // The verdict does not depend on it.
+  co_await snapshots_.count(std::min(deadline, env_.loop.now() + std::chrono::seconds(1)));
   MENDFS_CO_TRY(Health found, gather());
   found.unreadable_files = count.files;
   found.unreadable_in_trash = count.in_trash;

@@ -140,7 +140,8 @@ Task<Result<void>> Census::settle_page() {
   protocol::DeadRequest verdict;
   verdict.start = parts_.incarnation.start;
   verdict.dead = findings.dead(numbers_);
-  if (!verdict.dead.empty()) {
+  // The metadata from before a restore finds its files by the records of these numbers. A page has only one epoch.
+  if (!verdict.dead.empty() && !parts_.gate.holds(page_ + 1)) {
     MENDFS_CO_TRY(const std::vector<protocol::DeadReply> replies, co_await ask_holders(ring, std::move(verdict)));
     std::uint64_t news = 0;
     for (const protocol::DeadReply& reply : replies) news = std::max(news, reply.news);

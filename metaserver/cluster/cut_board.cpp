@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -11,8 +12,11 @@
 namespace mendfs::metaserver {
 namespace {
 
-bool is_newer_record(const protocol::CutRecord& a, const protocol::CutRecord& b) {
-  return a.deleted != b.deleted ? a.deleted : a.cuts.number() > b.cuts.number();
+bool is_newer_item(const CutBoard::Item& a, const CutBoard::Item& b) {
+  const auto age = [](const CutBoard::Item& item) {
+    return std::tuple(item.record.deleted, item.record.cuts.number(), item.truncated_at);
+  };
+  return age(a) > age(b);
 }
 
 }  // namespace
@@ -45,7 +49,7 @@ CutBoard::Server CutBoard::server(Slot slot) const {
 
 bool CutBoard::add(Item item) {
   if (const auto known = places_.find(item.record.inode); known != places_.end()) {
-    if (!is_newer_record(item.record, items_.at(known->second).record)) return false;
+    if (!is_newer_item(item, items_.at(known->second))) return false;
     erase(known->second);
   }
   const std::uint64_t place = ++last_place_;
@@ -151,9 +155,9 @@ std::vector<CutBoard::Item> CutBoard::done() const {
   return found;
 }
 
-void CutBoard::remove(const protocol::CutRecord& record) {
-  const auto known = places_.find(record.inode);
-  if (known != places_.end() && !is_newer_record(items_.at(known->second).record, record)) erase(known->second);
+void CutBoard::remove(const Item& item) {
+  const auto known = places_.find(item.record.inode);
+  if (known != places_.end() && !is_newer_item(items_.at(known->second), item)) erase(known->second);
 }
 
 void CutBoard::drop_waiting_for(const std::set<Slot>& silent) {

@@ -34,6 +34,7 @@ class CutBoard {
     std::uint32_t ring = 0;  // its index
     protocol::CutRecord record;
     std::vector<protocol::CutRecord> before = {};  // these go with it, and are recorded first
+    std::uint64_t truncated_at = 0;                // as in PendingCuts
   };
   /// For one call.
   struct Batch {
@@ -48,7 +49,8 @@ class CutBoard {
   const std::set<Slot>& holders_of(std::uint32_t ring) const;
   std::size_t size() const { return items_.size(); }
 
-  /// A newer cut or a deletion takes the place of what was there, and must be acknowledged anew. Whether this is news.
+  /// A newer cut or truncate, or a deletion, takes the place of what was there, and must be acknowledged anew. Whether
+  /// this is news.
   bool add(Item item);
   /// Who is to be called now. Ask after each change, and about every second.
   std::set<Slot> due(Time now);
@@ -61,7 +63,7 @@ class CutBoard {
   /// What nobody else has to record.
   std::vector<Item> done() const;
   /// Unless a newer one has taken its place.
-  void remove(const protocol::CutRecord& record);
+  void remove(const Item& item);
   /// Makes room: removes what waits for some of these, and for no other holder of its file. Add it again later.
   void drop_waiting_for(const std::set<Slot>& silent);
 

@@ -60,8 +60,11 @@ bool CutTeller::add(const PendingCuts& file) {
     const Result<std::optional<SnapshotRecord>> snapshot = submitter_.checked(names_.snapshot(file.inode));
     if (!snapshot.ok() || (*snapshot && (*snapshot)->state == SnapshotState::Hidden)) return false;
   }
-  const bool is_news = board_.add(
-      {.inode = file.inode, .ring = ring_index(file.layout.ring), .record = file.record, .before = file.before});
+  const bool is_news = board_.add({.inode = file.inode,
+                                   .ring = ring_index(file.layout.ring),
+                                   .record = file.record,
+                                   .before = file.before,
+                                   .truncated_at = file.truncated_at});
   if (is_news) work_.notify_all();
   return is_news;
 }
@@ -98,6 +101,14 @@ Task<void> CutTeller::tell(Slot slot) {
   const Time next_try = loop_.now() + timing::kHeartbeatEvery;
   const CutBoard::Batch batch = board_.next_batch(slot);
   MENDFS_ASSERT(!batch.records.empty());
+  // A truncate that adds to a file is answered before it is durable. One that a power cut takes must stay unknown.
+  std::uint64_t truncated_at = 0;
+  for (const protocol::CutRecord& record : batch.records)
+    if (record.truncate) truncated_at = std::max(truncated_at, record.truncate->index);
+  if (truncated_at > 0) {
+    const Result<void> synced = co_await submitter_.sync(truncated_at);
+    if (!synced.ok()) co_return;
+  }
   protocol::CutsRequest request{
       .cluster = ring_->cluster.cluster, .start = incarnation_.start, .records = batch.records};
   const Result<protocol::CutsReply> told =
@@ -124,12 +135,13 @@ Task<void> CutTeller::finish() {
     std::vector<Task<Result<Outcome>>> commands;
     commands.reserve(done.size());
     for (const CutBoard::Item& item : done) {
-      Command::Body body = AcknowledgeCuts{.inode = item.inode, .number = item.record.cuts.number()};
+      Command::Body body =
+          AcknowledgeCuts{.inode = item.inode, .number = item.record.cuts.number(), .truncated_at = item.truncated_at};
       if (item.record.deleted) body = ForgetInode{.inode = item.inode};
       commands.push_back(submitter_.submit(std::move(body)));
     }
     (void)co_await all_of(loop_, std::move(commands));
-    for (const CutBoard::Item& item : done) board_.remove(item.record);
+    for (const CutBoard::Item& item : done) board_.remove(item);
     (void)co_await recorded.until(next_look);
   }
 }

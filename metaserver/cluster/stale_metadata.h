@@ -18,7 +18,8 @@ namespace mendfs::metaserver {
 
 /// The end of a message that says that the metadata is older than the data.
 constexpr const char* kOldMetadataAdvice =
-    "Start it with a newer directory if there is one. Else restore this one: stop the metaserver, write - into the "
+    "Start it with a newer directory if there is one. Else restore this one: remove other metaservers (mend meta "
+    "remove), stop this one, write - into the "
     "file restore in its directory, and start it. Only if not all dataservers can answer: ring.accept_old_metadata";
 
 class StaleMetadata {

@@ -17,12 +17,8 @@ namespace {
 /// The answer to whoever asked leaves first.
 constexpr auto kStartAnewAfter = std::chrono::milliseconds(300);
 constexpr std::time_t kDaySeconds = std::time_t{24} * 60 * 60;
-/// The names of the checkpoints as they were made, one in a line. Names are times, and a clock can be wrong.
-constexpr const char* kOrderName = "checkpoint-order";
-constexpr std::size_t kOrderSizeMax = 1U << 20;
 
 std::string name_at(std::time_t time) { return fmt::format("{:%Y%m%d-%H%M%S}", fmt::gmtime(time)); }
-bool is_unfinished(const std::string& name) { return name.find('.') != std::string::npos; }
 
 /// A restore learns of truncates, clones and deletions from the dataservers, who hear of some only a second later.
 Task<void> until_changes_are_told(Loop* loop, Namespace* names) {
@@ -75,7 +71,7 @@ Task<Result<rpc::Value>> Checkpoints::create() {
 }
 
 Task<Result<rpc::Value>> Checkpoints::list() {
-  MENDFS_CO_TRY(const std::vector<std::string> all, names());
+  MENDFS_CO_TRY(const std::vector<std::string> all, checkpoint_names(env_.disk));
   co_return rpc::Value(rpc::Array(all.begin(), all.end()));
 }
 
@@ -102,7 +98,7 @@ Task<Result<std::string>> Checkpoints::make_in_turn(std::string needed) {
     co_return Error{ErrorCode::NotFound, "this metaserver has no names yet: its first mount makes the filesystem"};
   MENDFS_CO_TRY_VOID(env_.disk.make_directory(kCheckpointsName));
   MENDFS_CO_TRY_VOID(remove_unfinished());
-  MENDFS_CO_TRY(const std::vector<std::string> all, names());
+  MENDFS_CO_TRY(const std::vector<std::string> all, checkpoint_names(env_.disk));
   std::time_t time = static_cast<std::time_t>(env_.loop.wall_now() / 1'000'000'000);
   while (std::find(all.begin(), all.end(), name_at(time)) != all.end()) ++time;  // two in one second
   const std::string name = name_at(time);
@@ -120,7 +116,7 @@ Task<Result<std::string>> Checkpoints::make_in_turn(std::string needed) {
   const Result<void> noted = co_await replace_file(env_.disk, kOrderName, order);
   if (!noted.ok()) env_.log.warn("the order of the checkpoints is not noted: {}", noted.error().message);
   MENDFS_CO_TRY(const bool is_accepted, is_restore_accepted());
-  if (is_accepted) MENDFS_CO_TRY_VOID(forget_saved_checkpoints(env_.disk));
+  if (is_accepted) MENDFS_CO_TRY_VOID(co_await note_accepted());
   std::set<std::string> staying{name, needed, daily_checkpoint(env_.disk)};
   for (std::string& saved : saved_checkpoints(env_.disk)) staying.insert(std::move(saved));
   MENDFS_CO_TRY_VOID(remove_old(staying));
@@ -135,30 +131,17 @@ Task<Result<void>> Checkpoints::make_daily(std::string name) {
   co_return noted;
 }
 
-Result<std::vector<std::string>> Checkpoints::names() {
-  std::vector<std::string> names;
-  const Result<std::vector<DirectoryEntry>> entries = env_.disk.list(kCheckpointsName);
-  if (entries.code() == ErrorCode::NotFound) return names;
-  if (!entries.ok()) return entries.error();
-  for (const DirectoryEntry& entry : *entries)
-    if (entry.is_directory && !is_unfinished(entry.name)) names.push_back(entry.name);
-  // Those that it lacks have come since, and keep the order of their names.
-  const Result<std::string> order = read_small_file(env_.disk, kOrderName, kOrderSizeMax);
-  if (order.ok())
-    std::ranges::stable_sort(names, {}, [&](const std::string& name) { return order->find(name + "\n"); });
-  return names;
-}
-
 /// What a crash or a full disk has left shares files with the state, and would keep their space for ever.
 Result<void> Checkpoints::remove_unfinished() {
   MENDFS_TRY(const std::vector<DirectoryEntry> entries, env_.disk.list(kCheckpointsName));
   for (const DirectoryEntry& entry : entries)
-    if (entry.is_directory && is_unfinished(entry.name)) MENDFS_TRY_VOID(env_.kv.destroy(checkpoint_path(entry.name)));
+    if (entry.is_directory && is_unfinished_checkpoint(entry.name))
+      MENDFS_TRY_VOID(env_.kv.destroy(checkpoint_path(entry.name)));
   return {};
 }
 
 Result<void> Checkpoints::remove_old(const std::set<std::string>& needed) {
-  MENDFS_TRY(const std::vector<std::string> all, names());
+  MENDFS_TRY(const std::vector<std::string> all, checkpoint_names(env_.disk));
   std::size_t left = all.size();
   for (const std::string& name : all) {
     if (left <= kept_) break;
@@ -225,13 +208,26 @@ Result<bool> Checkpoints::is_restore_accepted() {
   return member_.restored_over() == 0 && last.epoch <= accepted_here(env_.disk);
 }
 
+/// The next restore takes it out of the metadata.
+Task<Result<void>> Checkpoints::note_accepted() {
+  MENDFS_CO_TRY(const AcceptedLoss loss, member_.names().accepted_loss());
+  if (loss.epoch > accepted_here(env_.disk)) MENDFS_CO_TRY_VOID(co_await accept_here(env_.disk, loss.epoch));
+  co_return forget_saved_checkpoints(env_.disk);
+}
+
 /// Once a restore is accepted, bytes are overwritten that the checkpoints which it has undone take for frozen.
 Result<void> Checkpoints::check_not_given_up(const std::string& name, const CheckpointFacts& facts) {
   MENDFS_TRY(const bool is_accepted, is_restore_accepted());
   MENDFS_TRY(const AcceptedLoss loss, member_.names().accepted_loss());
-  if (!is_accepted || facts.epoch >= loss.epoch) return {};
+  if (facts.epoch >= (is_accepted ? loss.epoch : accepted_here(env_.disk))) return {};
   MENDFS_TRY(const bool is_kept, member_.names().has_kept(facts.index, facts.epoch));
   if (is_kept) return {};
+  if (!is_accepted)
+    return Error{
+        ErrorCode::Refused,
+        fmt::format("the checkpoint {} may have been given up with an earlier restore. Take the way back from the "
+                    "last restore first, and try again from there",
+                    name)};
   return Error{ErrorCode::Refused,
                fmt::format("a restore has undone changes that the checkpoint {} has, and was accepted. Its clones and "
                            "snapshots may have other bytes by now. Take an older or a newer checkpoint",

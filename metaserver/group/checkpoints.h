@@ -33,8 +33,6 @@ class Checkpoints {
   /// Requires: the caller has its turn. `needed`: stays, however old it is.
   Task<Result<std::string>> make_in_turn(std::string needed);
   Task<Result<void>> make_daily(std::string name);
-  /// In the order in which they were made.
-  Result<std::vector<std::string>> names();
   Result<void> remove_unfinished();
   Result<void> remove_old(const std::set<std::string>& needed);
   Task<Result<rpc::Value>> create();
@@ -44,6 +42,7 @@ class Checkpoints {
   Task<Result<std::string>> save_present(std::string wanted);
   Task<Result<rpc::Value>> gone(Parameters parameters);
   Result<bool> is_restore_accepted();
+  Task<Result<void>> note_accepted();
   Result<void> check_not_given_up(const std::string& name, const CheckpointFacts& facts);
   Result<void> check_alone(const std::string& name);
   Task<void> start_anew(std::string name, Mutex::Lock turn);

@@ -20,13 +20,17 @@ constexpr auto kAskMax = std::chrono::seconds(1);
 }  // namespace
 
 Task<Result<void>> Member::open() {
-  MENDFS_CO_TRY(const Restored restored, co_await restore_if_asked(env_));
+  MENDFS_CO_TRY(Restored restored, co_await restore_if_asked(env_));
   restored_over_ = restored.over;
   is_recovering_ = restored.is_recovery;
   SegmentedLog::World log_world{.loop = env_.loop, .disk = env_.disk, .random = env_.random, .log = env_.log};
   SegmentedLog::Options log_options;
   log_options.segment_size = options_.log_segment_size;
   MENDFS_CO_TRY(log_, co_await SegmentedLog::open(log_world, std::move(log_options)));
+  // A new log has no file until its first entry, and the last start may have ended before that.
+  if (restored.over > 0 && !restored.is_recovery && restored.index == 0 && log_->accepted() == 0) {
+    MENDFS_CO_TRY(restored.index, begin_at_state(env_));
+  }
   if (restored.index > 0) {
     MENDFS_CO_TRY_VOID(co_await log_->restart_at(restored.index + 1));
     MENDFS_CO_TRY_VOID(co_await note_restored(env_.disk, restored));
@@ -145,6 +149,12 @@ Task<Result<void>> Member::start_replica() {
                     fmt::format("this directory belongs to the metaserver at {}, not to that at {}: start it with the "
                                 "directory of its own",
                                 self->address, options_.self)};
+  // The others would lead on without it, and it would restore whenever it is elected.
+  if (restored_over_ > 0 && newest.members.size() > 1)
+    co_return Error{ErrorCode::InvalidArgument,
+                    fmt::format("only a metaserver that is alone restores its metadata: delete the file {} in its "
+                                "directory, start it, take the others out with \"mend meta remove\", and try again",
+                                kRestoreName)};
   member_count_ = restored.log.configuration_at(applied()).members.size();
   raft::Options options = options_.raft;
   // A message must fit into one segment of the log.

@@ -12,6 +12,7 @@
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
 #include "metaserver/group/import.h"
+#include "metaserver/group/way_back.h"
 #include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
@@ -153,7 +154,29 @@ std::string text_of(const std::string& name, const Restored& restored) {
   return fmt::format("{} {} {}\n", name, restored.over, fmt::join(restored.dataservers, " "));
 }
 
+/// A restore that was asked for by hand has saved nothing. Then the newest checkpoint is the way back.
+Task<Result<void>> keep_newest_checkpoint(Disk& disk, std::string restored) {
+  MENDFS_CO_TRY(const std::vector<std::string> all, checkpoint_names(disk));
+  if (all.empty() || all.back() == restored || std::ranges::count(saved_checkpoints(disk), all.back()) > 0)
+    co_return Result<void>();
+  co_return co_await add_saved_checkpoint(disk, all.back());
+}
+
 }  // namespace
+
+Result<std::vector<std::string>> checkpoint_names(Disk& disk) {
+  std::vector<std::string> names;
+  const Result<std::vector<DirectoryEntry>> entries = disk.list(kCheckpointsName);
+  if (entries.code() == ErrorCode::NotFound) return names;
+  if (!entries.ok()) return entries.error();
+  for (const DirectoryEntry& entry : *entries)
+    if (entry.is_directory && !is_unfinished_checkpoint(entry.name)) names.push_back(entry.name);
+  // Those that it lacks have come since, and keep the order of their names.
+  const Result<std::string> order = read_small_file(disk, kOrderName, kRestoreSizeMax);
+  if (order.ok())
+    std::ranges::stable_sort(names, {}, [&](const std::string& name) { return order->find(name + "\n"); });
+  return names;
+}
 
 std::string daily_checkpoint(Disk& disk) {
   const Result<std::string> text = read_small_file(disk, kDailyName, kRestoreSizeMax);
@@ -216,8 +239,18 @@ Task<Result<Restored>> restore_if_asked(Env& env) {
                                 index.error().message, kRestoreName)};
   restored.index = *index;
   MENDFS_CO_TRY_VOID(remove_log(env.disk));
+  MENDFS_CO_TRY_VOID(co_await keep_newest_checkpoint(env.disk, name));
   MENDFS_CO_TRY_VOID(forget_gone_files(env.disk));
   co_return restored;
+}
+
+Result<LogIndex> begin_at_state(Env& env) {
+  MENDFS_TRY(const std::unique_ptr<Kv> kv, env.kv.open(kRestoredName));
+  Namespace names(*kv);
+  MENDFS_TRY_VOID(names.load());
+  const Result<void> removed = env.disk.remove_now(kMemberName);
+  if (!removed.ok() && removed.code() != ErrorCode::NotFound) return removed.error();
+  return names.applied_index();
 }
 
 Task<Result<void>> note_restored(Disk& disk, Restored restored) {

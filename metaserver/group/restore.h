@@ -24,6 +24,12 @@ constexpr const char* kRestoreName = "restore";
 constexpr const char* kCheckpointsName = "checkpoints";
 inline std::string checkpoint_path(const std::string& name) { return std::string(kCheckpointsName) + "/" + name; }
 
+/// The names of the checkpoints as they were made, one in a line. Names are times, and a clock can be wrong.
+constexpr const char* kOrderName = "checkpoint-order";
+inline bool is_unfinished_checkpoint(const std::string& name) { return name.find('.') != std::string::npos; }
+/// In the order in which they were made.
+Result<std::vector<std::string>> checkpoint_names(Disk& disk);
+
 /// A file with the name of the newest checkpoint that shares nothing with the state.
 constexpr const char* kDailyName = "daily-checkpoint";
 /// Empty: there is none.
@@ -55,6 +61,8 @@ Task<Result<void>> note_accepting(Disk& disk);
 bool is_accepting(Disk& disk);
 /// Before log and state are opened. Errors as of check_checkpoint(), and then nothing has happened.
 Task<Result<Restored>> restore_if_asked(Env& env);
+/// For a state without a log, before it is opened. Answers the entry that it is as of.
+Result<LogIndex> begin_at_state(Env& env);
 /// The new log has begun. Until forget_restore(), each start knows that the dataservers may not obey yet.
 Task<Result<void>> note_restored(Disk& disk, Restored restored);
 /// Of a restore that is under way.

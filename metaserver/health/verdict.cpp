@@ -180,16 +180,20 @@ class Judge {
     const std::uint64_t free_percent = server.free_bytes * 100 / server.total_bytes;
     if (server.free_bytes < protocol::full_below(server.total_bytes))
       add(Bad, "dataservers", fmt::format("The disk of dataserver {} is full", server.slot),
-          "Writes to its blocks get ENOSPC. Delete files, or add a dataserver." + about_snapshots());
+          "Writes to its blocks get ENOSPC. " + how_to_make_room());
     else if (free_percent < 10)
       add(Note, "dataservers", fmt::format("The disk of dataserver {} is {} % full", server.slot, 99 - free_percent),
-          "Delete files, or add a dataserver. When it is full, writes to its blocks get ENOSPC." + about_snapshots());
+          "When it is full, writes to its blocks get ENOSPC. " + how_to_make_room());
   }
 
-  std::string about_snapshots() const {
-    if (health_.held_by_snapshots < (1u << 20)) return "";
-    return fmt::format(" Snapshots hold about {} MiB: `mend snapshot list /` says what the deletion of each frees.",
-                       health_.held_by_snapshots >> 20);
+  std::string how_to_make_room() const {
+    if (health_.restore_hours_left)
+      return "Add a dataserver. What is older than the last restore is freed only after `mend checkpoint accept`.";
+    if (health_.held_by_snapshots < (1u << 20)) return "Delete files, or add a dataserver.";
+    return fmt::format(
+        "Delete files, or add a dataserver. Snapshots hold about {} MiB: `mend snapshot list /` says what the deletion "
+        "of each frees.",
+        health_.held_by_snapshots >> 20);
   }
 
   void judge_writes(const Health::Dataserver& server) {
@@ -217,9 +221,9 @@ class Judge {
   void judge_drains() {
     if (health_.space_missing == 0) return;
     add(Warn, "dataservers", "A drain has run out of space",
-        fmt::format("The other disks have filled since it began, and {} MiB are missing. Delete files, add a "
-                    "dataserver, or end it with `mend server drain NUMBER --stop`.",
-                    health_.space_missing >> 20));
+        fmt::format("The other disks have filled since it began, and {} MiB are missing. {} `mend server drain NUMBER "
+                    "--stop` ends the drain.",
+                    health_.space_missing >> 20, how_to_make_room()));
   }
 
   void judge_trash() {

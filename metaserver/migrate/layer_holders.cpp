@@ -22,6 +22,13 @@ constexpr double kFreeForPeople = 0.05;
 /// Below a fifth, the trash is emptied.
 constexpr double kFreeAfterLargeCopy = 0.25;
 
+/// About so much, at most, goes to one disk with a piece of each range.
+constexpr double kMovedInRound = 1u << 20;
+/// What a merge may take of a disk that is short of space, before compaction gives it back: some segments.
+constexpr double kTakenPart = 0.001;
+constexpr double kTakenMin = 4u << 20;
+constexpr double kTakenMax = 256u << 20;
+
 Result<void> first_failure(const std::vector<Result<void>>& results) {
   for (const Result<void>& result : results)
     if (!result.ok()) return result;
@@ -121,7 +128,11 @@ Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::Merge
   request.start = incarnation_.start;
   request.layers = std::move(layers);
   request.way = way;
-  for (;;) {
+  MENDFS_CO_TRY(const Rooms before, rooms(request.layers.layout, {}));
+  for (double moved = 0;; moved += kMovedInRound) {
+    if (std::ranges::none_of(next, [](const auto& first) { return first.has_value(); })) co_return Result<void>();
+    if (way != protocol::MergeWay::DropHidden)
+      MENDFS_CO_TRY_VOID(check_room_since(before, request.layers.layout, moved));
     MENDFS_CO_TRY(const SharedRing ring, map_.state());
     request.cluster = ring->cluster.cluster;
     request.layers.lists = ring->lists->newest();
@@ -131,7 +142,6 @@ Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::Merge
       request.first = *first;
       pieces.push_back(merge_piece(request, &first));
     }
-    if (pieces.empty()) co_return Result<void>();
     const std::vector<Result<void>> merged = co_await all_of(loop_, std::move(pieces));
     MENDFS_CO_TRY_VOID(first_failure(merged));
   }
@@ -144,8 +154,21 @@ Task<Result<void>> LayerHolders::merge_piece(protocol::MergePieceRequest request
   co_return Result<void>();
 }
 
-Result<std::vector<LayerHolders::Room>> LayerHolders::rooms(const Layout& layout,
-                                                            const std::vector<std::uint64_t>& more) {
+/// Compaction leaves dropped bytes where they lie among many that stay. Others write too, so no more than `moved`
+/// counts.
+Result<void> LayerHolders::check_room_since(const Rooms& before, const Layout& layout, double moved) {
+  MENDFS_TRY(const Rooms now, rooms(layout, {}));
+  for (const auto& [slot, room] : now) {
+    if (!before.contains(slot) || room.free >= room.size * kFreeAfterLargeCopy) continue;
+    const bool is_scarce = room.free < room.size * kFreeForPeople;
+    const double allowed = is_scarce ? kTakenMin : std::clamp(room.size * kTakenPart, kTakenMin, kTakenMax);
+    if (std::min(before.at(slot).free - room.free, moved) > allowed)
+      return Error{ErrorCode::NoSpace, "a disk runs short"};
+  }
+  return {};
+}
+
+Result<LayerHolders::Rooms> LayerHolders::rooms(const Layout& layout, const std::vector<std::uint64_t>& more) {
   MENDFS_TRY(const SharedRing ring, map_.state());
   const double with_digests = 1 + static_cast<double>(sizeof(Digest)) / layout.block_size;
   std::map<Slot, double> taken;
@@ -156,31 +179,30 @@ Result<std::vector<LayerHolders::Room>> LayerHolders::rooms(const Layout& layout
     for (const Holder& holder : list->holders) taken[holder.slot] += bytes;
   }
   const DiskUse use(*ring, *map_.watch());
-  std::vector<Room> all;
-  all.reserve(taken.size());
-  for (const auto& [slot, bytes] : taken) all.push_back({use.free(slot) - bytes, use.size(slot), bytes});
+  Rooms all;
+  for (const auto& [slot, bytes] : taken) all[slot] = {use.free(slot) - bytes, use.size(slot), bytes};
   return all;
 }
 
 bool LayerHolders::has_room_for_pieces(const Layout& layout) {
-  const Result<std::vector<Room>> all = rooms(layout, {});
-  return all.ok() && std::ranges::all_of(*all, [](const Room& room) {
-           return room.free >= std::min<double>(kStoredTwiceMax, room.size * kFreeForPeople);
+  const Result<Rooms> all = rooms(layout, {});
+  return all.ok() && std::ranges::all_of(*all, [](const auto& room) {
+           return room.second.free >= std::min<double>(kStoredTwiceMax, room.second.size * kFreeForPeople);
          });
 }
 
 bool LayerHolders::has_room_to_go_on(const Layout& layout) {
-  const Result<std::vector<Room>> all = rooms(layout, {});
-  return all.ok() &&
-         std::ranges::all_of(*all, [](const Room& room) { return room.free >= room.size * kFreeForPeople; });
+  const Result<Rooms> all = rooms(layout, {});
+  return all.ok() && std::ranges::all_of(
+                         *all, [](const auto& room) { return room.second.free >= room.second.size * kFreeForPeople; });
 }
 
 Task<Result<void>> LayerHolders::check_room_for_copy(protocol::FileRef pair, std::uint64_t end) {
   Tally more(pair.inode, pair.layout, 0, end);
   more.unless = pair.below.front().number;
   while (!more.is_done()) MENDFS_CO_TRY_VOID(co_await count_some(&more));
-  MENDFS_CO_TRY(const std::vector<Room> all, rooms(pair.layout, more.bytes));
-  for (const Room& room : all) {
+  MENDFS_CO_TRY(const Rooms all, rooms(pair.layout, more.bytes));
+  for (const auto& [slot, room] : all) {
     if (room.free < room.size * (room.taken > kStoredTwiceMax ? kFreeAfterLargeCopy : kFreeForPeople))
       co_return Error{ErrorCode::NoSpace, "a disk has no room for it. After \"mend upgrade finish\" merges need none"};
   }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "env/loop.h"
@@ -22,7 +23,8 @@ class LayerHolders {
 
   /// The smaller layer goes into the larger one. Finding out costs as much as the smaller one is large.
   Task<Result<protocol::MergeWay>> choose_way(protocol::FileRef pair, std::uint64_t end);
-  /// All pieces in all ranges. Errors: as of protocol::MergePieceRequest. Requires: level 18.
+  /// All pieces in all ranges. Errors: as of protocol::MergePieceRequest, and NoSpace once a disk that is short of
+  /// space gets fuller. Requires: level 18.
   Task<Result<void>> merge(protocol::FileRef layers, protocol::MergeWay way);
   /// Whether each of the ring's disks has room for a piece.
   bool has_room_for_pieces(const Layout& layout);
@@ -41,9 +43,11 @@ class LayerHolders {
     double size = 0;
     double taken = 0;
   };
+  using Rooms = std::map<Slot, Room>;
 
   /// Of each holder of the ring, if each column grows by so many bytes.
-  Result<std::vector<Room>> rooms(const Layout& layout, const std::vector<std::uint64_t>& more);
+  Result<Rooms> rooms(const Layout& layout, const std::vector<std::uint64_t>& more);
+  Result<void> check_room_since(const Rooms& before, const Layout& layout, double moved);
   Task<Result<void>> count_some(Tally* tally);
   Task<Result<void>> count_in_column(Tally* tally, std::uint32_t column);
   Task<Result<void>> merge_piece(protocol::MergePieceRequest request, std::optional<BlockIndex>* next);

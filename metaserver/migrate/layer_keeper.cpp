@@ -46,6 +46,8 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
   std::erase_if(pauses_, [now](const auto& pause) { return now >= pause.second.end + kLastMergePause; });
   if (page.empty()) co_return;
   const bool is_all_safe = is_safe();
+  // Open files are due again and again, and the others must get their turn.
+  std::rotate(page.begin(), std::ranges::upper_bound(page, last_worked_on_, {}, &TidyLayer::layer), page.end());
   std::vector<Task<Result<Outcome>>> commands;
   for (const TidyLayer& next : page) {
     const bool is_left = next.step == LayerStep::Leave && !(dataservers_merge() && stack_over(next.layer));
@@ -56,6 +58,7 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
       std::optional<LayerStack> stack = stack_over(next.layer);
       if (!stack || gate_.holds(stack->whole.number_of(stack->depth - 1))) continue;
       is_merging_ = true;
+      last_worked_on_ = next.layer;
       scope_.spawn(work_on(next, std::move(*stack)));
     }
   }
@@ -82,7 +85,7 @@ bool LayerKeeper::is_due(const TidyLayer& next) {
   const auto pause = pauses_.find(next.layer);
   if (pause != pauses_.end() && pause->second.step == next.step) return now >= pause->second.end;
   if (next.step != LayerStep::Wait) return true;
-  pauses_[next.layer] = {next.step, {}, now + kFirstDropAfter};
+  pauses_[next.layer] = {next.step, now + kFirstDropAfter};
   return false;
 }
 
@@ -93,25 +96,30 @@ std::optional<LayerStack> LayerKeeper::stack_over(InodeNumber layer) {
 }
 
 Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
-  const Time begun = env_.loop.now();
-  const Duration before = pauses_[step.layer].length;
+  Pause pause = pauses_[step.layer];
   pauses_.erase(step.layer);
-  const bool is_merge = step.step == LayerStep::Merge;
-  Task<Result<void>> work = is_merge ? try_merge(&step, std::move(stack)) : drop_hidden(step.layer);
-  const Result<void> done = co_await std::move(work);
-  // That needs no room, and is all that a merge would have freed.
-  if (!done.ok() && is_merge && dataservers_merge()) (void)co_await drop_hidden(step.layer);
-  if (done.ok() && step.step == LayerStep::Leave) (void)co_await submitter_.submit(step);
-
-  const Time now = env_.loop.now();
-  if (step.step == LayerStep::Wait) {
-    pauses_[step.layer] = {step.step, {}, now + std::max(kDropEvery, kPausesPerDrop * (now - begun))};
-  } else if (!done.ok()) {
-    const Duration pause = std::clamp(2 * before, kFirstMergePause, kLastMergePause);
-    pauses_[step.layer] = {step.step, pause, now + pause};
-    if (done.code() != ErrorCode::StaleHandle)
+  Result<void> done = Error{ErrorCode::Unavailable, "it is not merged yet"};
+  if (step.step == LayerStep::Merge && env_.loop.now() >= pause.next_merge) {
+    done = co_await try_merge(&step, std::move(stack));
+    pause.between_merges = std::clamp(2 * pause.between_merges, kFirstMergePause, kLastMergePause);
+    pause.next_merge = env_.loop.now() + pause.between_merges;
+    if (!done.ok() && done.code() != ErrorCode::StaleHandle)
       env_.log.info("layers are merged later layer={} reason=\"{}\"", step.layer, done.error().message);
   }
+  pause.step = step.step;
+  pause.end = pause.next_merge;
+  // That needs no room, and is all that a merge would have freed.
+  if (!done.ok() && dataservers_merge()) {
+    const Time begun = env_.loop.now();
+    const Result<void> dropped = co_await drop_hidden(step.layer);
+    const Time now = env_.loop.now();
+    const Time next_drop = now + std::max(kDropEvery, kPausesPerDrop * (now - begun));
+    pause.end = step.step == LayerStep::Merge ? std::min(pause.next_merge, next_drop) : next_drop;
+    if (dropped.ok() && step.step == LayerStep::Leave) (void)co_await submitter_.submit(step);
+    if (!dropped.ok() && dropped.code() != ErrorCode::StaleHandle)
+      env_.log.info("hidden blocks are dropped later layer={} reason=\"{}\"", step.layer, dropped.error().message);
+  }
+  if (!done.ok()) pauses_[step.layer] = pause;
   is_merging_ = false;
   merged_.notify_all();
 }

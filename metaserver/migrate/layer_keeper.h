@@ -45,8 +45,10 @@ class LayerKeeper {
   /// Before the layer is worked on again, as long as the same step is due.
   struct Pause {
     LayerStep step = LayerStep::Wait;
-    Duration length{};
     Time end{};
+    // After a merge that failed. Hidden blocks are dropped meanwhile.
+    Duration between_merges{};
+    Time next_merge{};
   };
 
   Task<void> run();
@@ -71,6 +73,7 @@ class LayerKeeper {
   FileMover& mover_;
   LayerHolders holders_;
   bool is_merging_ = false;
+  InodeNumber last_worked_on_ = 0;
   std::map<InodeNumber, Pause> pauses_;
   Signal merged_;
   Scope scope_;  // last: its coroutines use all of the above

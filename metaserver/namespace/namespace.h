@@ -64,6 +64,7 @@ struct PendingCuts {
   protocol::CutRecord record;
   Layout layout;
   std::vector<protocol::CutRecord> before = {};  // these first
+  std::uint64_t truncated_at = 0;                // of the truncate in `record`, or in the last of those
 };
 
 /// A file that waits for the recovery of its size: the fence `fence` must be enforced everywhere before data is asked.

@@ -162,6 +162,9 @@ Result<RestoreRecord> Namespace::last_restore() {
 Result<bool> Namespace::has_kept(std::uint64_t index, std::uint64_t epoch) {
   MENDFS_TRY(const std::uint64_t current, this->epoch());
   if (epoch >= current) return epoch == current;
+  // The metadata that a restore has undone had epochs of its own.
+  MENDFS_TRY(const std::optional<std::string> own, state_.get(keys::epoch(epoch)));
+  if (!own) return false;
   // What the next epoch found when it began was there to stay.
   Result<std::uint64_t> next_began = Error{ErrorCode::Corruption, "the metadata store lacks the beginning of an epoch"};
   MENDFS_TRY_VOID(state_.scan(keys::epoch(epoch + 1), keys::after_prefix(std::string(1, keys::kEpochTag)),
@@ -363,13 +366,19 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
     if (!record.attributes.below.empty()) before = protocol::records_of(protocol::ref_of(record.attributes));
     if (record.layering.news)
       for (protocol::CutRecord& told : protocol::records_of(*record.layering.news)) before.push_back(std::move(told));
+    if (record.deleting) record.untold_truncate.reset();
+    const bool is_at_inode = record.attributes.data() == inode;
+    if (record.untold_truncate && !is_at_inode)
+      before.push_back({.inode = inode, .cuts = {}, .truncate = record.untold_truncate});
     files.push_back({inode,
                      {.inode = record.attributes.data(),
                       .cuts = std::move(record.attributes.cuts),
                       .deleted = record.deleting,
-                      .moved_to = record.moved_to},
+                      .moved_to = record.moved_to,
+                      .truncate = is_at_inode ? record.untold_truncate : std::nullopt},
                      record.attributes.layout,
-                     std::move(before)});
+                     std::move(before),
+                     record.untold_truncate ? record.untold_truncate->index : 0});
   }
   return files;
 }

@@ -135,8 +135,8 @@ Result<PoolState> PoolState::read(Namespace& names) {
     state.rings.push_back({std::move(record), use});
   }
   MENDFS_TRY(state.pools, names.pools());
-  MENDFS_TRY(const AcceptedLoss accepted, names.accepted_loss());
-  state.restored_in = accepted.epoch;
+  MENDFS_TRY(const RestoreRecord restore, names.last_restore());
+  state.restored_in = restore.epoch;
   return state;
 }
 

@@ -48,8 +48,8 @@ Task<Result<void>> HeldBytes::check(InodeNumber inode) {
     for (const protocol::CutRecord& record : answer->records)
       if (record.deleted || record.cuts.number() > file->cuts.number())
         co_return Error{ErrorCode::Io,
-                        "the dataservers know of later changes of this file. When all of them run, stop the "
-                        "metaserver, write - into the file restore in its directory, and start it"};
+                        "the dataservers know of later changes of this file. When all of them run, restore the "
+                        "metadata as it is: see \"The metadata is older than the data\" in runbook.md"};
   }
   if (is_answered) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable, "the metadata was restored, and a dataserver of this file must answer first"};

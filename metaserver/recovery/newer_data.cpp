@@ -70,8 +70,10 @@ Task<Result<void>> NewerData::read_untold() {
       MENDFS_CO_TRY(const std::vector<PendingCuts> page, submitter_.checked((names_.*queue)(after, kFilesAtOnce)));
       if (page.empty()) break;
       after = page.back().inode;
-      for (const PendingCuts& file : page)
+      for (const PendingCuts& file : page) {
         if (!file.record.deleted || file.record.moved_to.number != 0) add_known(untold_, file.record);
+        if (file.truncated_at != 0 && !file.record.truncate) add_known(untold_, file.before.back());
+      }
       co_await turn_for_long(env_.loop);
     }
   }
@@ -181,6 +183,10 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
       const std::optional<protocol::FileRef>& told = known.at(old.inode).newest;
       file->may_be_written = !file->had_empty_top || !absent_.empty() || (told && told->inode >= old.data()) ||
                              has_other_layers(old, file->now.file) || file->now.file.cuts.number() > old.cuts.number();
+      // What only snapshots have does not grow with a file of that number in other metadata.
+      const std::optional<protocol::Truncate>& truncate = known.at(old.inode).truncate;
+      if (truncate && file->is_named_or_trashed() && is_news(*truncate))
+        file->now.least_size = std::max(file->now.least_size, truncate->size);
       // A ring ends when no file is left in it.
       file->now.is_deleted |= ring->lists->has_ended(range_at(0, file->now.file.layout.ring));
       return true;
@@ -188,6 +194,12 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
     MENDFS_CO_TRY_VOID(co_await ask_for_records(std::move(missing), &known));
   }
   co_return Result<void>();
+}
+
+/// One that this metadata has may have been followed by another one, which only absent dataservers know.
+bool NewerData::is_news(const protocol::Truncate& truncate) {
+  const Result<bool> is_kept = submitter_.checked(names_.has_kept(truncate.index, truncate.epoch));
+  return is_kept.ok() && !*is_kept;
 }
 
 Task<Result<void>> NewerData::find_former_bytes(Files* files) {
@@ -293,7 +305,8 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
 
 /// The data ends where it ends on any of the dataservers. Beyond that, there may be a hole that was not cut off.
 Task<Result<void>> NewerData::take_sizes(Files files) {
-  std::erase_if(files, [](const KnownFile& file) { return !file.may_be_written; });
+  // A restore that was interrupted may have given a file an empty top, and not yet its size.
+  std::erase_if(files, [](const KnownFile& file) { return !file.may_be_written && !file.is_named_or_trashed(); });
   if (files.empty()) co_return Result<void>();
   // What a dead writer has left behind a gap is no part of the file. Gaps are found for the first files of a request.
   const auto has_strays = [](const KnownFile& file) {

@@ -50,6 +50,7 @@ class NewerData {
     bool had_empty_top = false;               // as the metadata says
     bool may_be_written = true;               // else its top is still empty
     std::optional<protocol::FileRef> former;  // the bytes that it had, if it has others now and a snapshot has those
+    bool is_named_or_trashed() const { return entry.attributes.link_count > 0 || trash_id != 0; }
     bool is_moved() const { return now.file.inode != entry.attributes.data(); }
     /// Its top has become a layer, and nothing was written since.
     bool is_frozen() const { return now.file.cuts.is_sealed(); }
@@ -64,6 +65,7 @@ class NewerData {
   Task<Result<void>> compare_together(Files files);
   /// Where their bytes are, and how they were cut.
   Task<Result<void>> find_bytes(Files* files);
+  bool is_news(const protocol::Truncate& truncate);
   Task<Result<void>> find_former_bytes(Files* files);
   Task<Result<void>> ask_for_records(std::set<InodeNumber> numbers, KnownRecords* known);
   /// Answers what is left.

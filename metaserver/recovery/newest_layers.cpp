@@ -127,6 +127,7 @@ void add_known(KnownRecords& known, const protocol::CutRecord& record) {
   all.deleted |= record.deleted;
   if (record.moved_to.number != 0) all.moved_to = record.moved_to;
   if (record.newest && (!all.newest || record.newest->inode > all.newest->inode)) all.newest = record.newest;
+  all.truncate = std::max(all.truncate, record.truncate);
 }
 
 std::optional<NewestLayers> find_newest_layers(const protocol::Attributes& old, const KnownRecords& known,

@@ -62,7 +62,7 @@ Task<void> Restorer::answer_when_accepted(Promise<Result<void>> answer) {
 }
 
 Task<Result<void>> Restorer::accept() {
-  // Else a start in the middle would serve files that were not compared. A member of a group has no start of its own.
+  // Else a start in the middle would serve files that were not compared. In a group the log tells the next leader.
   const bool is_noted = parts_.member.is_alone();
   if (is_noted) MENDFS_CO_TRY_VOID(co_await note_accepting(parts_.env.disk));
   const Result<void> accepted = co_await parts_.leadership.accept_old_metadata();
@@ -82,6 +82,11 @@ Task<Result<void>> Restorer::take_newer_data(Waiting waiting) {
   NewerData newer_data(parts_.env, parts_.member, parts_.member.names(), parts_.submitter, parts_.map, parts_.calls,
                        std::move(waiting), parts_.leadership.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
+  if (parts_.member.names().level() >= EndRestore::kSince) {
+    Command::Body body = EndRestore{};
+    const Result<Outcome> ended = co_await parts_.submitter.submit_durable(std::move(body));
+    MENDFS_CO_TRY_VOID(refusal_of(ended));
+  }
   const Result<void> replaced = co_await replace_ended_pools();
   // All that is there can be served, and the PoolKeeper tries again.
   if (!replaced.ok())

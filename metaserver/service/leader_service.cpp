@@ -270,6 +270,11 @@ Task<Result<void>> LeaderService::begin_epoch() {
   });
   Restorer::Waiting waiting = [this](std::string reason) { waits_for_ = std::move(reason); };
   if (member_.restored_over() > 0) co_return co_await parts_->restorer.restore(options_.place, std::move(waiting));
+  MENDFS_CO_TRY(const RestoreRecord last_restore, parts_->names.last_restore());
+  if (last_restore.is_unfinished)
+    parts_->read_only.turn_on(
+        "old metadata was accepted, and the leader changed before all files were compared with the data: call "
+        "ring.accept_old_metadata again");
   co_return co_await parts_->leadership.take(std::move(waiting));
 }
 

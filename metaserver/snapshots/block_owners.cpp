@@ -30,7 +30,7 @@ class BlockOwners {
     give(shown_by(file, 0, below), state.size, owner);
   }
 
-  void add_to(HeldBytes& held) {
+  void add_to(SnapshotBytes& held) {
     for (const auto& [number, layer] : layers_)
       if (layer.above.size() < layer.references) give(layer.shown, kEndless, kLive);
     std::map<SnapshotId, std::uint64_t> counts;
@@ -81,7 +81,20 @@ class BlockOwners {
 
 }  // namespace
 
-void HeldBytes::add(const std::vector<SnapshotId>& snapshots, std::uint64_t bytes) {
+void Families::add(InodeNumber lowest, std::uint64_t size, SavedFile file) {
+  // Numbers are given out in patterns.
+  const auto is_left_out = [this](InodeNumber number) { return (number * 0x9e3779b97f4a7c15U >> 32) % weight != 0; };
+  if (size >= kLargeFrom && small.contains(lowest)) large.insert(small.extract(lowest));
+  const bool is_large = size >= kLargeFrom || large.contains(lowest);
+  if (!is_large && is_left_out(lowest)) return;
+  std::vector<SavedFile>& members = (is_large ? large : small)[lowest];
+  if (members.size() < kMembersMax) members.push_back(std::move(file));
+  if (small.size() <= kSmallMax) return;
+  weight *= 2;
+  std::erase_if(small, [&](const auto& family) { return is_left_out(family.first); });
+}
+
+void SnapshotBytes::add(const std::vector<SnapshotId>& snapshots, std::uint64_t bytes) {
   total += bytes;
   if (snapshots.size() == 1) alone[snapshots.front()] += bytes;
 }
@@ -107,7 +120,7 @@ BlockSample::BlockSample(const Layout& layout, std::uint64_t size, std::uint64_t
 }
 
 void count_held(const std::vector<FileState>& states, const BlockSample& sample, const SampledLayers& found,
-                HeldBytes& held) {
+                SnapshotBytes& held) {
   BlockOwners owners(sample, found);
   for (const FileState& state : states) owners.see(state);
   owners.add_to(held);

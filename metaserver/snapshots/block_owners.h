@@ -8,16 +8,32 @@
 
 #include "block/types.h"
 #include "metaserver/namespace/records/cover.h"
+#include "metaserver/namespace/records/snapshot_records.h"
 #include "protocol/block/data.h"
 
 namespace mendfs::metaserver {
 
 /// Bytes of files: each counts once, however many copies it has.
-struct HeldBytes {
+struct SnapshotBytes {
   std::uint64_t total = 0;                    // that no live file has, nor the trash
   std::map<SnapshotId, std::uint64_t> alone;  // of these, what no other snapshot has
 
   void add(const std::vector<SnapshotId>& snapshots, std::uint64_t bytes);
+};
+
+/// Saved files by the number of their lowest layer. Of very many small families, an even sample stays.
+class Families {
+ public:
+  static constexpr std::size_t kSmallMax = 4096;
+  static constexpr std::size_t kMembersMax = 4096;
+  static constexpr std::uint64_t kLargeFrom = 256U << 20;
+  using ByLayer = std::map<InodeNumber, std::vector<SavedFile>>;
+
+  void add(InodeNumber lowest, std::uint64_t size, SavedFile file);
+
+  ByLayer large;
+  ByLayer small;
+  std::uint64_t weight = 1;  // each small one stands for so many
 };
 
 /// A file as snapshots have it, or as it is now.
@@ -44,6 +60,6 @@ using SampledLayers = std::map<InodeNumber, std::vector<protocol::BlockState>>;
 /// `states`: all that snapshots have on one lowest layer, and the live files of these. Whatever else lies on a layer is
 /// taken to be live, and to have all of it.
 void count_held(const std::vector<FileState>& states, const BlockSample& sample, const SampledLayers& found,
-                HeldBytes& held);
+                SnapshotBytes& held);
 
 }  // namespace mendfs::metaserver

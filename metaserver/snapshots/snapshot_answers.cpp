@@ -99,7 +99,7 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
   std::set<SnapshotId> ids;
   for (const SnapshotRecord& snapshot : with_folder) ids.insert(snapshot.id);
   FolderReply page;
-  const std::optional<HeldBytes> held = space_.held();
+  const std::optional<SnapshotBytes> held = space_.held();
   if (held && subject.is_admin()) page.held_by_snapshots = held->total;
   for (std::size_t size = 0;;) {
     using Some = std::map<SnapshotId, SnapshotRecord>;

@@ -41,7 +41,7 @@ Task<void> SnapshotSpace::count_now(Duration patience) {
 void SnapshotSpace::begin_count() {
   const Result<SnapshotTotals> totals = submitter_.checked(names_.snapshot_totals());
   if (!totals.ok() || is_counting_) return;
-  if (totals->count == 0) held_ = HeldBytes();
+  if (totals->count == 0) held_ = SnapshotBytes();
   if (totals->count == 0 || loop_.now() < rests_until_) return;
   is_counting_ = true;
   scope_.spawn(run());
@@ -49,7 +49,7 @@ void SnapshotSpace::begin_count() {
 
 Task<void> SnapshotSpace::run() {
   const Time begun = loop_.now();
-  Result<HeldBytes> held = co_await count_all();
+  Result<SnapshotBytes> held = co_await count_all();
   if (held.ok()) held_ = std::move(*held);
   const Time now = loop_.now();
   last_took_ = now - begun;
@@ -83,8 +83,8 @@ Result<rpc::Struct> SnapshotSpace::describe() {
   return out;
 }
 
-Task<Result<HeldBytes>> SnapshotSpace::count_all() {
-  HeldBytes held;
+Task<Result<SnapshotBytes>> SnapshotSpace::count_all() {
+  SnapshotBytes held;
   Families families;
   for (std::string after;;) {
     MENDFS_CO_TRY(std::vector<SavedFile> page, submitter_.checked(names_.saved_files(after, kSavedFilesAtOnce)));
@@ -104,11 +104,17 @@ Task<Result<HeldBytes>> SnapshotSpace::count_all() {
       }
       // It only matters whether there are several.
       const std::vector<SnapshotId>& ids = saved.snapshots;
-      families[file->below.empty() ? file->data() : file->below.back().number].push_back(
-          {{}, saved.file, saved.holder, {ids.begin(), ids.begin() + (ids.size() > 1 ? 2 : 1)}});
+      families.add(file->below.empty() ? file->data() : file->below.back().number, file->size,
+                   {{}, saved.file, saved.holder, {ids.begin(), ids.begin() + (ids.size() > 1 ? 2 : 1)}});
     }
   }
-  for (auto& [lowest, saved] : families) MENDFS_CO_TRY_VOID(co_await count_family(lowest, std::move(saved), &held));
+  SnapshotBytes sampled;
+  for (auto& [lowest, saved] : families.large)
+    MENDFS_CO_TRY_VOID(co_await count_family(lowest, std::move(saved), &held));
+  for (auto& [lowest, saved] : families.small)
+    MENDFS_CO_TRY_VOID(co_await count_family(lowest, std::move(saved), &sampled));
+  held.total += sampled.total * families.weight;
+  for (const auto& [id, bytes] : sampled.alone) held.alone[id] += bytes * families.weight;
   co_return held;
 }
 
@@ -118,7 +124,7 @@ Result<FileState> SnapshotSpace::state_of(InodeNumber inode, std::vector<Snapsho
   return FileState{protocol::ref_of(file), file.size, std::move(references), std::move(snapshots)};
 }
 
-Task<Result<void>> SnapshotSpace::count_family(InodeNumber lowest, std::vector<SavedFile> saved, HeldBytes* held) {
+Task<Result<void>> SnapshotSpace::count_family(InodeNumber lowest, std::vector<SavedFile> saved, SnapshotBytes* held) {
   std::map<InodeNumber, std::vector<SnapshotId>> members;
   for (SavedFile& one : saved) {
     members.try_emplace(one.file);

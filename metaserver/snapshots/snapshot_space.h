@@ -29,19 +29,16 @@ class SnapshotSpace {
   /// The same for somebody who has typed a command: also after a recent count, if that took less than `patience`.
   Task<void> count_now(Duration patience);
   /// The last count that came to its end.
-  const std::optional<HeldBytes>& held() const { return held_; }
+  const std::optional<SnapshotBytes>& held() const { return held_; }
   /// The member "snapshots" of ring.status. If the count is old, the next one begins.
   Result<rpc::Struct> describe();
 
  private:
-  /// By the number of the lowest layer.
-  using Families = std::map<InodeNumber, std::vector<SavedFile>>;
-
   void begin_count();
   Task<void> run();
-  Task<Result<HeldBytes>> count_all();
+  Task<Result<SnapshotBytes>> count_all();
   Result<FileState> state_of(InodeNumber inode, std::vector<SnapshotId> snapshots);
-  Task<Result<void>> count_family(InodeNumber lowest, std::vector<SavedFile> saved, HeldBytes* held);
+  Task<Result<void>> count_family(InodeNumber lowest, std::vector<SavedFile> saved, SnapshotBytes* held);
   Task<Result<std::vector<protocol::BlockState>>> ask_column(InodeNumber number, Layout layout,
                                                              std::vector<BlockRun> runs);
 
@@ -50,7 +47,7 @@ class SnapshotSpace {
   Submitter& submitter_;
   ClusterMap& map_;
   SlotCalls& calls_;
-  std::optional<HeldBytes> held_;
+  std::optional<SnapshotBytes> held_;
   bool is_counting_ = false;
   Duration last_took_{};
   Time rests_until_ = Time::min();

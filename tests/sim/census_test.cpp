@@ -102,6 +102,28 @@ TEST_CASE_METHOD(CountedFiles, "1: orphans wait in the trash, and are freed when
   }
 }
 
+TEST_CASE_METHOD(CountedFiles, "1: a clock that is ahead frees no orphan", "[census]") {
+  cluster.census_options().keep = 200s;
+  const InodeNumber number = orphan(base);
+  census();
+  cluster.meta().loop().set_clock_skew(365 * 24h);
+  restart_metaserver();
+  world.run_for(60s);
+  CHECK(content(orphans().at(0).inode) == base);
+  CHECK(world.run_until([&] { return !stored().contains(number); }, 400s));
+}
+
+TEST_CASE_METHOD(CountedFiles, "a census forgets no record that the way back from a restore may need", "[census]") {
+  const InodeNumber number = put("gone", base);
+  remove_for_good("gone");
+  restore(make_checkpoint());
+  census();
+  CHECK_FALSE(is_dead(number));
+  ask("checkpoint.accept", {});
+  census();
+  CHECK(is_dead(number));
+}
+
 TEST_CASE_METHOD(CountedFiles, "1: unusually many orphans wait for a person, and none goes early", "[census]") {
   cluster.census_options().keep = 1s;
   cluster.census_options().usual_bytes = 100;

@@ -111,6 +111,62 @@ TEST_CASE_METHOD(SmallDisks, "19: the smaller layer goes into the larger one, an
   CHECK(is_right());
 }
 
+TEST_CASE_METHOD(SmallDisks, "19: scattered writes are merged without a rise, and their space comes back", "[layers]") {
+  constexpr std::uint64_t kPage = 4096;
+  put(0, pattern('a', 20 * kMiB));
+  const std::uint64_t alone = used(0);
+  REQUIRE(take("monday"));
+  const client::HandleId image = open(*filesystem, "base", true);
+  const std::uint64_t page_count = base.size() / kPage;
+  for (std::uint64_t i = 0; i < page_count * 2 / 5; ++i) put(image, i * 1009 % page_count * kPage, pattern('b', kPage));
+  sync_and_close(*filesystem, image);
+  world.run_for(15s);
+  const std::uint64_t before = used(0);
+  drop("monday");
+  std::uint64_t most = 0;
+  for (int i = 0; i < 3000; ++i) {
+    world.run_for(10ms);
+    most = std::max(most, used(0));
+  }
+  CHECK(is_merged("base"));
+  CHECK(most < before + 2 * kMiB);
+  CHECK(used(0) < alone + (before - alone) / 2);
+  CHECK(is_right());
+}
+
+TEST_CASE_METHOD(SmallDisks, "19: a merge pauses when a short disk gets fuller", "[layers]") {
+  put(0, pattern('a', 13 * kMiB));
+  REQUIRE(take("monday"));
+  put(13 * kMiB, pattern('b', 12 * kMiB));
+  const InodeNumber upper = attributes("base").data();
+  // The leader hears of free space once a second.
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).disk().set_latency(10ms, 20ms);
+  drop("monday");
+  REQUIRE(drops(upper, 13 * kMiB / kBlock));
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).disk().set_capacity(used(slot) + 4 * kMiB);
+  REQUIRE(world.run_until([&] { return cluster.meta().log().contains("a disk runs short"); }, 60s));
+  CHECK(is_right());
+  CHECK(is_merged("base"));
+  CHECK(is_right());
+}
+
+TEST_CASE_METHOD(FrozenFiles, "a merge moves the last block of the largest file", "[layers]") {
+  human.set_redundancy(2, kMiB / 2);
+  REQUIRE(world.run_until([&] { return !human.is_busy(); }, 120s));
+  const client::HandleId handle = make("largest");
+  for (std::uint64_t at = 0; at < 2 * kMiB; at += kMiB / 2) write_at(*filesystem, handle, at, "larger");
+  sync_and_close(*filesystem, handle);
+  world.run_for(1s);
+  REQUIRE(take("monday"));
+  change("largest", kFileSizeMax - 3, "end");
+  drop("monday");
+  REQUIRE(is_merged("largest"));
+  const auto reader = mount(cluster.new_client());
+  const Result<Buffer> end = run(world, reader->read(open(*reader, "largest", false), kFileSizeMax - 3, 3));
+  REQUIRE(end.ok());
+  CHECK(text_of(end->view()) == "end");
+}
+
 TEST_CASE_METHOD(SmallDisks, "20: what only snapshots had comes back on disks without a free byte", "[layers]") {
   put(0, pattern('a', 3 * kMiB));
   REQUIRE(take("monday"));

@@ -2,9 +2,11 @@
 // (docs/decisions/0037-restore-gate.md). MENDFS_SEEDS=500 runs more histories, and MENDFS_SEED=7 that one alone.
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <cstdlib>
 #include <string>
+#include <utility>
 
 #include "protocol/common/timing.h"
 #include "rpc/members.h"
@@ -35,10 +37,18 @@ std::string in_short(const std::string& bytes) {
   return text;
 }
 
-std::string without_last_zeros(std::string bytes) {
-  bytes.resize(bytes.find_last_not_of('\0') + 1);
+/// Below level 18, the dataservers do not hear that a truncate has made a file longer (docs/operating/backup.md).
+std::string as_restored(std::string bytes) {
+  if (newest_level() < 18) bytes.resize(bytes.find_last_not_of('\0') + 1);
   return bytes;
 }
+
+/// Each fourth history happens before `mend upgrade finish`.
+struct LevelOf {
+  explicit LevelOf(std::uint64_t seed) : levels{.newest = seed % 4 == 0 ? Level{17} : kLevel} {}
+  ProgramLevels levels;
+  WithLevels with_levels{levels};
+};
 
 /// Empty: none. A file that was merged after the checkpoint gets a new mtime (docs/operating/backup.md).
 std::string difference(const Picture& expected, const Picture& found) {
@@ -65,6 +75,10 @@ const SeenFile* with_inode(const Picture& picture, InodeNumber inode) {
   return nullptr;
 }
 
+Task<void> accept_old_metadata(Env* env, Address address) {
+  (void)co_await rpc::call(env->network, std::move(address), "ring.accept_old_metadata", {}, env->loop.now() + 20s);
+}
+
 struct Restores : Histories {
   void live_for(SimRandom& random, std::uint64_t steps) {
     for (std::uint64_t i = 0; i < steps; ++i) {
@@ -74,13 +88,40 @@ struct Restores : Histories {
   }
   /// Answers the checkpoint from before.
   std::string go_to(const std::string& checkpoint) {
+    std::string saved = ask_for(checkpoint);
+    restart();
+    return saved;
+  }
+  std::string ask_for(const std::string& checkpoint) {
     story += "RESTORE; ";
     run(world, filesystem->unmount(world.now() + 5s));
     std::string saved = *ask("checkpoint.restore", {rpc::Value(checkpoint)}).get<std::string>();
     REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + saved).ok());
     REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
-    restart();
     return saved;
+  }
+  /// `wish`: as in group/restore.h.
+  void restore_by_hand(const std::string& wish) {
+    story += fmt::format("RESTORE {}; ", wish);
+    run(world, filesystem->unmount(world.now() + 5s));
+    world.run_for(2s);
+    cluster.meta().kill();
+    cluster.meta().disk().put("restore", wish);
+    restart();
+  }
+  void rebuild(Slot slot) {
+    story += "rebuild; ";
+    cluster.data(slot).kill();
+    cluster.data(slot).wipe();
+    cluster.start_all();
+    REQUIRE(world.run_until([&] { return cluster.healthy(); }, 120s));
+  }
+  void census() {
+    story += "census; ";
+    REQUIRE(run(world, take_census(cluster.new_client().env(), cluster)) == "");
+  }
+  bool is_refused(const std::string& checkpoint) {
+    return attempt_call("checkpoint.restore", {rpc::Value(checkpoint)}).code() == ErrorCode::Refused;
   }
   void restart() {
     cluster.start(cluster.meta());
@@ -116,6 +157,7 @@ struct Restores : Histories {
 
 TEST_CASE("the restore of up-to-date metadata changes nothing, after any history", "[way_back]") {
   for (const std::uint64_t seed : seeds()) {
+    const LevelOf level(seed);
     SimRandom random(seed);
     Restores files;
     if (random.one_in(2)) files.keep_trash(24h);
@@ -124,7 +166,11 @@ TEST_CASE("the restore of up-to-date metadata changes nothing, after any history
       // A file that the checkpoint has as open gets a new mtime once its mount is gone.
       files.world.run_for(2 * timing::kUnmarkAfter);
       const Picture before = files.picture();
-      files.go_to(files.make_checkpoint());
+      // The last one is what `mend meta recover` asks for.
+      if (const std::uint64_t way = random.below(4); way < 2)
+        files.go_to(files.make_checkpoint());
+      else
+        files.restore_by_hand(way == 2 ? "-" : "recover");
       INFO("seed " << seed << ": " << files.story);
       REQUIRE(difference(before, files.picture()) == "");
       if (random.one_in(2)) {
@@ -137,8 +183,7 @@ TEST_CASE("the restore of up-to-date metadata changes nothing, after any history
   }
 }
 
-/// Its snapshots are as they were, and its files have their newest bytes. Dataservers do not hear that a truncate has
-/// made a file longer.
+/// Its snapshots are as they were, and its files have their newest bytes.
 void check_old_checkpoint(const Picture& then, const Picture& newest, const Picture& found) {
   for (const auto& [path, file] : then) {
     INFO(path);
@@ -147,8 +192,8 @@ void check_old_checkpoint(const Picture& then, const Picture& newest, const Pict
     if (expected == nullptr) continue;
     REQUIRE(found.contains(path));
     const std::string& bytes = found.at(path).bytes;
-    REQUIRE(in_short(without_last_zeros(bytes)) == in_short(without_last_zeros(expected->bytes)));
-    REQUIRE((without_last_zeros(bytes) == without_last_zeros(expected->bytes)));
+    REQUIRE(in_short(as_restored(bytes)) == in_short(as_restored(expected->bytes)));
+    REQUIRE((as_restored(bytes) == as_restored(expected->bytes)));
     if (is_frozen) REQUIRE(bytes.size() == expected->bytes.size());
     REQUIRE(bytes.size() <= expected->bytes.size());
   }
@@ -156,6 +201,7 @@ void check_old_checkpoint(const Picture& then, const Picture& newest, const Pict
 
 TEST_CASE("the way back from an old checkpoint changes nothing, after any history", "[way_back]") {
   for (const std::uint64_t seed : seeds()) {
+    const LevelOf level(seed);
     SimRandom random(seed);
     Restores files;
     if (random.one_in(2)) files.keep_trash(24h);
@@ -181,6 +227,8 @@ TEST_CASE("the way back from an old checkpoint changes nothing, after any histor
         if (now.mtime != file.mtime) written[file.inode] = now.bytes;
       }
     }
+    if (random.one_in(4)) files.rebuild(static_cast<Slot>(random.below(3)));
+    if (random.one_in(4)) files.census();
     files.world.run_for(30s);
     files.go_to(saved);
     INFO("seed " << seed << ": " << files.story);
@@ -189,15 +237,15 @@ TEST_CASE("the way back from an old checkpoint changes nothing, after any histor
       if (path.starts_with("/.snap/") || !written.contains(file.inode) || !found.contains(path)) continue;
       INFO(path);
       file = found.at(path);
-      REQUIRE(in_short(without_last_zeros(file.bytes)) == in_short(without_last_zeros(written.at(file.inode))));
+      REQUIRE(in_short(as_restored(file.bytes)) == in_short(as_restored(written.at(file.inode))));
     }
     REQUIRE(difference(expected, found) == "");
     REQUIRE(files.accept());
     files.world.run_for(30s);
-    REQUIRE(run(files.world, take_census(files.cluster.new_client().env(), files.cluster)) == "");
+    files.census();
     Picture later = files.picture();
     std::erase_if(later, [](const auto& entry) { return entry.first.find("/lost+found/") != std::string::npos; });
-    REQUIRE(difference(expected, later) == "");
+    REQUIRE(difference(found, later) == "");
   }
 }
 
@@ -230,6 +278,103 @@ TEST_CASE_METHOD(Restores, "a restore keeps a clone that was overwritten", "[way
   world.run_for(20s);
   CHECK(content("b") == expected);
   if (has_source) CHECK(content("base") == base);
+}
+
+TEST_CASE_METHOD(Restores, "a restore keeps the zeros that a truncate has added", "[way_back]") {
+  const bool is_frozen = GENERATE(false, true);
+  if (is_frozen) REQUIRE(take("monday"));
+  const std::string checkpoint = make_checkpoint();
+  std::string expected = base;
+  const auto resize = [&](std::uint64_t size) {
+    truncate("base", size);
+    expected.resize(size);
+    world.run_for(3s);
+  };
+  resize(3 * kSize);
+  SECTION("and nothing else") {}
+  SECTION("but not those that a later one has taken") { resize(2 * kSize); }
+  SECTION("of a file that was migrated since") { migrate(); }
+  SECTION("on dataservers that were all rebuilt") {
+    for (Slot slot = 0; slot < 3; ++slot) rebuild(slot);
+  }
+  go_to(checkpoint);
+  CHECK(in_short(content("base")) == in_short(expected));
+  if (is_frozen) CHECK(frozen("monday/base") == base);
+}
+
+TEST_CASE_METHOD(Restores, "a restore that is interrupted again and again gives each file its size", "[way_back]") {
+  const std::string checkpoint = make_checkpoint();
+  change("base", kSize, "more");
+  clone("base", "copy");
+  world.run_for(3s);
+  ask_for(checkpoint);
+  for (Duration life = 1ms; life < 10s; life += life / 16) {
+    cluster.start(cluster.meta());
+    if (world.run_until([&] { return cluster.meta_host()->serving(); }, life)) break;
+    cluster.meta().kill();
+  }
+  cluster.meta().kill();
+  restart();
+  CHECK(content("base") == base + "more");
+}
+
+TEST_CASE_METHOD(Restores, "a file that was made between two restores is among the orphans", "[way_back]") {
+  const std::string saved = go_to(make_checkpoint());
+  put("between", "new bytes");
+  go_to(saved);
+  CHECK(accept());
+  census();
+  const Picture found = picture();
+  CHECK(std::ranges::count_if(found, [](const auto& entry) {
+          return entry.first.find("/lost+found/") != std::string::npos && entry.second.bytes == "new bytes";
+        }) == 1);
+}
+
+TEST_CASE_METHOD(Restores, "an accepted way back gives up the checkpoints of the wrong way", "[way_back]") {
+  const std::string wrong = make_checkpoint();
+  for (int i = 0; i < 40; ++i) put(std::to_string(i), "its log gets longer than that of the wrong way");
+  const std::string between = go_to(go_to(wrong));
+  CHECK(accept());
+  CHECK(is_refused(between));
+}
+
+TEST_CASE_METHOD(Restores, "after a restore by hand, the newest checkpoint is the way back", "[way_back]") {
+  const std::string wrong = make_checkpoint();
+  put("later", "bytes");
+  const std::string newest = make_checkpoint();
+  restore_by_hand(wrong);
+  for (int i = 0; i < 30; ++i) make_checkpoint();
+  CHECK(rpc::text(rpc::structs(held(), "saved").at(0), "name") == newest);
+  go_to(newest);
+  CHECK(content("later") == "bytes");
+}
+
+TEST_CASE_METHOD(Restores, "a drain takes along what the way back needs", "[way_back]") {
+  const std::string wrong = make_checkpoint();
+  put("later", base);
+  REQUIRE(take("tuesday"));
+  change("base", 0, "newer");
+  const Picture expected = picture();
+  const std::string saved = go_to(wrong);
+  human.add();
+  REQUIRE(world.run_until([&] { return !human.is_busy() && cluster.healthy(); }, 120s));
+  human.drain(0);
+  REQUIRE(world.run_until([&] { return !human.is_busy() && human.switch_off_left() && cluster.is_retired(0); }, 300s));
+  go_to(saved);
+  CHECK(difference(expected, picture()) == "");
+}
+
+TEST_CASE("a member of a group does not start with a wish to restore in place", "[way_back]") {
+  SimWorld world(1);
+  Cluster cluster(world, 3, 3);
+  cluster.start_all();
+  REQUIRE(world.run_until([&] { return cluster.meta_host(0)->serving(); }, 60s));
+  world.run_for(5s);
+  cluster.meta(1).kill();
+  cluster.meta(1).disk().put("restore", "-");
+  cluster.start(cluster.meta(1));
+  REQUIRE(world.run_until([&] { return !cluster.meta_host(1)->ended().empty(); }, 60s));
+  CHECK_THAT(cluster.meta_host(1)->ended(), Catch::Contains("mend meta remove"));
 }
 
 TEST_CASE_METHOD(Restores, "a write between two restores changes no snapshot", "[way_back]") {
@@ -326,7 +471,9 @@ TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and n
     restart();
     CHECK_FALSE(rpc::flag(held(), "is_held"));
     CHECK(world.run_until([&] { return stored() == std::set<InodeNumber>{later}; }, 60s));
-    CHECK(attempt_call("checkpoint.restore", {rpc::Value(saved)}).code() == ErrorCode::Refused);
+    CHECK(is_refused(saved));
+    go_to(make_checkpoint());
+    CHECK(is_refused(saved));
   }
   SECTION("whatever the clock says") {
     cluster.meta().loop().set_clock_skew(365 * 24h);
@@ -416,6 +563,28 @@ TEST_CASE_METHOD(Restores, "old metadata that is accepted learns the layers of i
   CHECK(content("base") == with(base, 0, "after the snapshot"));
   CHECK(frozen("monday/base") == base);
   CHECK(rpc::flag(held(), "is_held"));
+}
+
+TEST_CASE_METHOD(Restores, "the next leader changes nothing if old metadata was not compared", "[way_back]") {
+  const std::string checkpoint = make_checkpoint();
+  change("base", kSize, "more");
+  restart();
+  start_with_old_directory(checkpoint);
+  cluster.start_all();
+  REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 60s));
+  const auto reason = [&] { return rpc::text(*ask("ring.status", {}).get<rpc::Struct>(), "read_only"); };
+  Scope caller;
+  caller.spawn(accept_old_metadata(&cluster.new_client().env(), cluster.meta_address()));
+  REQUIRE(world.run_until([&] { return cluster.meta().log().contains("old metadata is accepted"); }, 60s));
+  cluster.meta().kill();
+  // Another member has no such file.
+  REQUIRE(cluster.meta().disk().remove_now("restore").ok());
+  restart();
+  CHECK_THAT(reason(), Catch::Contains("ring.accept_old_metadata again"));
+  ask("ring.accept_old_metadata", {});
+  restart();
+  CHECK(reason().empty());
+  CHECK(content("base") == base + "more");
 }
 
 TEST_CASE_METHOD(Restores, "a file of which the dataservers know more is neither cloned nor written", "[way_back]") {

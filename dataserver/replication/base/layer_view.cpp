@@ -206,15 +206,22 @@ Task<Result<store::DataBlocks>> list_layers(Node& node, const FileRef* file, Blo
   co_return all;
 }
 
+/// A layer may end with millions of drops. Another one has those blocks, so the layers that answer quickly go first.
 Result<std::uint64_t> extent_of_layers(const Node& node, const FileRef& file) {
   std::uint64_t extent = 0;
-  std::uint64_t limit = kEndless;
-  for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer) {
-    limit = file.limit_of(layer, limit);
-    MENDFS_TRY(const std::uint64_t own, node.store.extent(file.number_of(layer), file.layout));
-    extent = std::max(extent, std::min(own, limit));
+  for (std::uint64_t runs_max = 64;; runs_max *= 4) {
+    bool is_known = true;
+    std::uint64_t limit = kEndless;
+    for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer) {
+      limit = file.limit_of(layer, limit);
+      if (limit <= extent) break;
+      MENDFS_TRY(const std::optional<std::uint64_t> own,
+                 node.store.extent_above(file.number_of(layer), file.layout, extent, runs_max));
+      if (own) extent = std::min(*own, limit);
+      is_known = is_known && own;
+    }
+    if (is_known) return extent;
   }
-  return extent;
 }
 
 Result<std::uint64_t> first_gap_of_layers(const Node& node, const FileRef& file, Range range, std::uint64_t from) {

@@ -25,6 +25,26 @@ BlockIndex first_listed(const std::vector<BlockRun>& runs, BlockIndex known_unti
   return runs.empty() ? known_until : runs.front().first;
 }
 
+/// The first block that both list, or where one of the lists ends.
+BlockIndex first_in_both(const store::DataBlocks& one, const store::DataBlocks& other) {
+  auto a = one.runs.begin();
+  auto b = other.runs.begin();
+  while (a != one.runs.end() && b != other.runs.end()) {
+    if (a->last() < b->first)
+      ++a;
+    else if (b->last() < a->first)
+      ++b;
+    else
+      return std::max(a->first, b->first);
+  }
+  return std::max(a == one.runs.end() ? one.known_until : a->first,
+                  b == other.runs.end() ? other.known_until : b->first);
+}
+
+BlockIndex blocks_in(std::uint64_t size, std::uint32_t block_size) {
+  return (std::min(size, kFileSizeMax) + block_size - 1) / block_size;
+}
+
 protocol::CheckedRun as_compared(const BlockRun& blocks, protocol::BlockState state, Version version,
                                  std::uint32_t layer) {
   if (state == protocol::BlockState::Absent) return {blocks.count, state, {}, 0};
@@ -62,9 +82,10 @@ struct LayerMerger::Job {
     other = some_layers(layers, 0, count - 1);
     if (is_downwards()) std::swap(source, other);
     // A block that the limit cuts in two still shows of the lower layer, but cannot stand in for the upper one's.
-    const BlockIndex beyond = (std::min(limit, kFileSizeMax) + (is_downwards() ? 0 : block_size - 1)) / block_size;
+    const BlockIndex beyond =
+        is_downwards() && limit < kFileSizeMax ? limit / block_size : blocks_in(limit, block_size);
     window.is_beyond_limit = request.first >= beyond;
-    end = window.is_beyond_limit ? kFileSizeMax / block_size : std::min(beyond, kFileSizeMax / block_size);
+    end = window.is_beyond_limit ? blocks_in(kFileSizeMax, block_size) : beyond;
   }
   bool is_downwards() const { return window.way == protocol::MergeWay::Downwards; }
   bool moves() const { return window.way != protocol::MergeWay::DropHidden; }
@@ -97,7 +118,7 @@ Task<Result<protocol::MergePieceReply>> LayerMerger::merge_piece(protocol::Merge
   // What it has not found must have been absent, and not cut off or forgotten meanwhile.
   MENDFS_CO_TRY_VOID(check(job));
   protocol::MergePieceReply reply;
-  if (*next < kFileSizeMax / job.window.block_size) reply.next = *next;
+  if (*next < blocks_in(kFileSizeMax, job.window.block_size)) reply.next = *next;
   co_return reply;
 }
 
@@ -106,7 +127,10 @@ Result<void> LayerMerger::check(const Job& job) const {
   MENDFS_TRY_VOID(gate_.check_ready());
   MENDFS_TRY_VOID(node_.check_knows_list(job.layers.lists, range_));
   if (!node_.is_complete(range_)) return being_rebuilt();
-  if (pending_.find(last_write_)) return Error{ErrorCode::Unavailable, "the last piece has not reached all holders"};
+  // Other files go on: their drops may be what gives a holder room for it.
+  for (std::uint32_t layer = 0; layer < job.layers.layer_count(); ++layer)
+    if (std::ranges::count(under_way_, job.layers.number_of(layer), &UnderWay::value_type::second) > 0)
+      return Error{ErrorCode::Unavailable, "the last piece has not reached all holders"};
   MENDFS_TRY_VOID(node_.admit_cuts(job.layers));
   // There an absent block reads as lost.
   const bool is_lost =
@@ -130,7 +154,7 @@ Task<Result<BlockIndex>> LayerMerger::find_work(Job* job) {
     MENDFS_CO_TRY(const store::DataBlocks cover, co_await list_layers(node_, &job->other, first, true));
     end = std::min(end, cover.known_until);
     const BlockIndex beyond = first + job->count_until(job->end) * job->window.blocks.step;
-    if (!job->moves()) next = std::min(first_listed(cover.runs, cover.known_until), beyond);
+    if (!job->moves()) next = std::min(first_in_both(own, cover), beyond);
   }
   job->window.blocks.count = static_cast<std::uint32_t>(std::min(job->count_until(end), kMergeWindowMax));
   co_return job->window.blocks.count == 0 ? kNoBlock : next;
@@ -267,10 +291,10 @@ Task<Result<void>> LayerMerger::write(const Job* job, const protocol::FileRef* l
   MENDFS_CO_TRY_VOID(check(*job));
   // No session has such a name, and the Rollback has another one.
   constexpr std::uint64_t kOfMerges = std::uint64_t{1} << 32;
-  last_write_.session = {gate_.term(), kOfMerges | static_cast<std::uint64_t>(range_)};
   protocol::WriteRequest request;
-  request.answered_below = ++last_write_.sequence;
-  request.id = last_write_;
+  request.id.session = {gate_.term(), kOfMerges | static_cast<std::uint64_t>(range_)};
+  request.id.sequence = ++last_sequence_;
+  request.answered_below = under_way_.empty() ? last_sequence_ : under_way_.begin()->first;
   request.file = *layer;
   std::shared_ptr<WriteOperation> operation = pending_.add(request.id);
   const Result<void> put = order_.put(operation, request, std::move(runs));
@@ -278,13 +302,15 @@ Task<Result<void>> LayerMerger::write(const Job* job, const protocol::FileRef* l
     pending_.finish(*operation, put.error());
     co_return put;
   }
-  scope_.spawn(commit(operation));
+  under_way_[last_sequence_] = layer->inode;
+  scope_.spawn(commit(operation, last_sequence_));
   MENDFS_CO_TRY_VOID(co_await pending_.wait_for(std::move(operation)));
   co_return Result<void>();
 }
 
-Task<void> LayerMerger::commit(std::shared_ptr<WriteOperation> operation) {
+Task<void> LayerMerger::commit(std::shared_ptr<WriteOperation> operation, std::uint64_t sequence) {
   co_await order_.commit(operation.get());
+  under_way_.erase(sequence);
   protocol::WriteReply reply{operation->version, operation->positions, {}};
   pending_.finish(*operation, std::move(reply));
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -41,10 +42,15 @@ class LayerMerger {
   /// Requires: the layout and the first block were checked; whoever awaits it keeps this object.
   Task<Result<protocol::MergePieceReply>> merge_piece(protocol::MergePieceRequest request);
   /// Gives up what it waits for. Requires: the gate is closed.
-  void end() { scope_.cancel_all(); }
+  void end() {
+    scope_.cancel_all();
+    under_way_.clear();
+  }
 
  private:
   struct Job;
+  /// By their sequence numbers, the layers of the writes that some holder lacks.
+  using UnderWay = std::map<std::uint64_t, InodeNumber>;
 
   Result<void> check(const Job& job) const;
   Task<Result<BlockIndex>> find_work(Job* job);
@@ -55,7 +61,7 @@ class LayerMerger {
   Task<Result<void>> repair(const Job* job, BlockRun blocks);
   Task<Result<std::vector<Run>>> read(const Job* job, std::vector<BlockRun> blocks);
   Task<Result<void>> write(const Job* job, const protocol::FileRef* layer, std::vector<Run> runs);
-  Task<void> commit(std::shared_ptr<WriteOperation> operation);
+  Task<void> commit(std::shared_ptr<WriteOperation> operation, std::uint64_t sequence);
 
   Node& node_;
   Range range_;
@@ -67,7 +73,8 @@ class LayerMerger {
   PendingWrites& pending_;
   ReplicaSync sync_;
   Mutex working_;
-  WriteId last_write_;
+  std::uint64_t last_sequence_ = 0;
+  UnderWay under_way_;
   Scope scope_;  // last: its coroutines use all of the above
 };
 

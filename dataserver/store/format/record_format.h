@@ -84,6 +84,7 @@ struct CutsMeta : protocol::CutRecord {
     v("cuts", cuts);
     v("deleted", deleted);
     since_17_if_set(v, "newest", newest);  // so a record has the size that level 16 has counted for it
+    v.since(18, "truncate", truncate);
     v.tail("moved_to", moved_to);
   }
 };

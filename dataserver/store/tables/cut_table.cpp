@@ -11,8 +11,10 @@ namespace mendfs::store {
 bool CutEntry::merge(const protocol::CutRecord& heard) {
   if (is_dead) return false;
   // A file gets its tops in the order of their numbers. One that it gets back is reached by `moved_to`.
-  const bool is_newer = heard.newest && (!newest || heard.newest->inode > newest->inode);
-  if (is_newer) newest = heard.newest;
+  const bool has_newer_top = heard.newest && (!newest || heard.newest->inode > newest->inode);
+  const bool is_newer = has_newer_top || heard.truncate > truncate;
+  if (has_newer_top) newest = heard.newest;
+  truncate = std::max(truncate, heard.truncate);
   if (!heard.deleted) return (!deleted && cuts.merge(heard.cuts)) || is_newer;
   const bool is_moved = heard.moved_to.number > moved_to.number;
   if (is_moved) moved_to = heard.moved_to;

@@ -23,7 +23,8 @@ struct CutEntry {
   bool deleted = false;
   Position position = 0;  // of the newest record of cuts that says exactly this; 0: there is none
   DataPlace moved_to;     // as in protocol::CutRecord
-  std::optional<protocol::FileRef> newest = std::nullopt;  // the same
+  std::optional<protocol::FileRef> newest = std::nullopt;     // the same
+  std::optional<protocol::Truncate> truncate = std::nullopt;  // the same
   bool is_dead = false;  // deleted, and nothing is news any more. Not stored: DeadNumbers has it
 
   bool known() const { return deleted || !cuts.cuts().empty(); }
@@ -32,10 +33,10 @@ struct CutEntry {
   /// Of a deleted file, its cuts do not matter any more.
   bool is_said_by(const protocol::CutRecord& record) const {
     return deleted == record.deleted && moved_to == record.moved_to && newest == record.newest &&
-           (deleted || cuts == record.cuts);
+           truncate == record.truncate && (deleted || cuts == record.cuts);
   }
   /// For others, and for the record that says exactly this.
-  protocol::CutRecord record_of(InodeNumber inode) const { return {inode, cuts, deleted, moved_to, newest}; }
+  protocol::CutRecord record_of(InodeNumber inode) const { return {inode, cuts, deleted, moved_to, newest, truncate}; }
   /// Where the bytes of a run written under `cut` end to count.
   std::uint64_t limit_for(std::uint64_t cut) const { return deleted ? 0 : cuts.limit_for(cut); }
   template <class V>
@@ -44,6 +45,7 @@ struct CutEntry {
     v("deleted", deleted);
     v("position", position);
     since_17_if_set(v, "newest", newest);
+    v.since(18, "truncate", truncate);
     v.tail("moved_to", moved_to);
   }
 };

@@ -33,10 +33,7 @@ Result<void> SpaceGuard::admit(std::uint64_t size, std::uint64_t left) {
 }
 
 bool SpaceGuard::admit_drop(std::uint64_t size) {
-  if (admit(size, left_by_copies())) {
-    drops_until_ = 0;
-    return true;
-  }
+  if (admit(size, left_by_copies())) return true;
   if (drops_until_ == 0) drops_until_ = segments_.stored_bytes() + std::max(size, reserve_.usual / kDropsPart);
   return segments_.stored_bytes() + size <= drops_until_;
 }
@@ -44,6 +41,7 @@ bool SpaceGuard::admit_drop(std::uint64_t size) {
 Result<void> SpaceGuard::ask_disk() {
   MENDFS_TRY(const DiskSpace space, disk_.space());
   free_bytes_ = space.free_bytes;
+  if (free_bytes_ >= left_by_copies()) drops_until_ = 0;
   ask_again_after_ = std::min(kAskEvery, free_bytes_ / kAskEveryPart);
   return {};
 }

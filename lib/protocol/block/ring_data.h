@@ -63,6 +63,20 @@ struct FetchMiss {
     v("version", version);
   }
 };
+/// The size that a file was given, by the command with this epoch and index. It has only grown since, unless there is a
+/// later one.
+struct Truncate {
+  std::uint64_t epoch = 0;
+  std::uint64_t index = 0;
+  std::uint64_t size = 0;
+  auto operator<=>(const Truncate&) const = default;
+  template <class V>
+  void fields(V& v) {
+    v("epoch", epoch);
+    v("index", index);
+    v("size", size);
+  }
+};
 struct CutRecord {
   InodeNumber inode = 0;  // as FileRef::inode
   CutList cuts;
@@ -71,7 +85,9 @@ struct CutRecord {
   /// What the file with this inode number consisted of when it got its newest top, if that is not just this number. For
   /// the restore of a checkpoint. It stays when the bytes of this number are deleted.
   std::optional<FileRef> newest = std::nullopt;
-  bool is_empty() const { return !deleted && cuts.number() == 0 && !newest; }
+  /// The last one of the file with this inode number, and kept like `newest`. No block tells of zeros at the end.
+  std::optional<Truncate> truncate = std::nullopt;
+  bool is_empty() const { return !deleted && cuts.number() == 0 && !newest && !truncate; }
   template <class V>
   void fields(V& v) {
     v("inode", inode);
@@ -79,6 +95,7 @@ struct CutRecord {
     v("deleted", deleted);
     v("moved_to", moved_to);
     v("newest", newest);
+    v.since(18, "truncate", truncate);
   }
 };
 

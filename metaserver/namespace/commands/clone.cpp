@@ -87,7 +87,7 @@ Body apply_body(Context& context, const protocol::CloneRequest& request) {
   MENDFS_TRY_VOID(lie_on(context, target, source.layering.below, std::min(size, source.layering.limit)));
   tell_layers(context, target, std::move(note));
 
-  attributes.size = size;
+  set_size_and_tell(context, target, size);
   attributes.mode &= ~(protocol::kSizeIsOwed | protocol::kHasStrays | protocol::kMayHaveHoles);
   attributes.mode |= source.attributes.mode & protocol::kMayHaveHoles;
   touch_content(context, target);

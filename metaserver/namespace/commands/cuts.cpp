@@ -26,6 +26,13 @@ Result<void> cut(Context& context, InodeRecord& record, std::uint64_t size) {
   return limit_layers(context, record, size);
 }
 
+void set_size_and_tell(Context& context, InodeRecord& record, std::uint64_t size) {
+  record.attributes.size = size;
+  if (level_in_use() < 18) return;
+  record.untold_truncate = {context.epoch, context.index, size};
+  context.queues.add(context.state, keys::kCutTag, record.inode());
+}
+
 Body apply_body(Context& context, const AcknowledgeCuts& command) {
   MENDFS_TRY(InodeRecord record, load_inode(context.state, command.inode));
   CutList& cuts = record.attributes.cuts;
@@ -34,7 +41,8 @@ Body apply_body(Context& context, const AcknowledgeCuts& command) {
   for (const Cut& each : cuts.cuts())
     if (each.number >= command.number) unknown.add(each);
   cuts = std::move(unknown);
-  if (command.number == cuts.number()) {
+  if (record.untold_truncate && record.untold_truncate->index == command.truncated_at) record.untold_truncate.reset();
+  if (command.number == cuts.number() && !record.untold_truncate) {
     context.queues.remove(context.state, keys::kCutTag, command.inode);
     record.layering.news.reset();
   }

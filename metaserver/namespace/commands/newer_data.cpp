@@ -129,7 +129,7 @@ Body apply_body(Context& context, const TakePlace& command) {
     attributes.cuts = {};
     attributes.merge_cuts = 0;
     attributes.mode |= protocol::kMayHaveHoles;
-    context.queues.remove(state, keys::kCutTag, command.inode);
+    if (!file.untold_truncate) context.queues.remove(state, keys::kCutTag, command.inode);
   }
   MENDFS_TRY_VOID(change_layout(state, file, layout));
   raise_inode_change(context, file);

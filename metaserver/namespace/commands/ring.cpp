@@ -109,11 +109,19 @@ Body apply_body(Context& context, const AcceptLoss& command) {
   if (command.is_late) return done();
   MENDFS_TRY_VOID(pause_census(context));
   if (level_in_use() >= 18) {
-    context.state.put_record(keys::last_restore(), RestoreRecord{context.epoch, context.time});
+    context.state.put_record(keys::last_restore(), RestoreRecord{context.epoch, context.time, true});
   } else {
     MENDFS_TRY_VOID(hold_trash(context));
     pause_merges(context);
   }
+  return done();
+}
+
+Body apply_body(Context& context, const EndRestore&) {
+  MENDFS_TRY(std::optional<RestoreRecord> last, context.state.get_record<RestoreRecord>(keys::last_restore()));
+  if (!last) return done();
+  last->is_unfinished = false;
+  context.state.put_record(keys::last_restore(), *last);
   return done();
 }
 

@@ -23,7 +23,7 @@ Result<void> set_size(Context& context, InodeRecord& record, std::uint64_t size,
   }
   if (has_room_for_hole(record.attributes.size, size)) record.attributes.mode |= protocol::kMayHaveHoles;
   if (size == 0) record.attributes.mode &= ~protocol::kMayHaveHoles;
-  record.attributes.size = size;
+  if (is_cut || size != record.attributes.size) set_size_and_tell(context, record, size);
   return {};
 }
 

@@ -93,10 +93,12 @@ struct FenceReply {
 struct AcknowledgeCuts {
   InodeNumber inode = 0;
   std::uint64_t number = 0;
+  std::uint64_t truncated_at = 0;  // and the truncate that has this index in the log
   template <class V>
   void fields(V& v) {
     v("inode", inode);
     v("number", number);
+    v.since(18, "truncated_at", truncated_at);
   }
 };
 
@@ -247,11 +249,19 @@ struct AcceptLoss {
 struct RestoreRecord {
   std::uint64_t epoch = 0;
   WallTime time = 0;
+  bool is_unfinished = false;  // until EndRestore
   template <class V>
   void fields(V& v) {
     v("epoch", epoch);
     v("time", time);
+    v("is_unfinished", is_unfinished);
   }
+};
+/// All files were compared with what the dataservers know.
+struct EndRestore {
+  static constexpr Level kSince = 18;
+  template <class V>
+  void fields(V&) {}
 };
 /// Nobody is going back to the metadata from before the last restore: what only that needs may be freed.
 struct AcceptRestore {
@@ -311,7 +321,7 @@ struct Command {
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
       SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
       ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule,
-      TrashOrphans, EndCensus, RaiseLevel, LogRunningTime, AcceptRestore>;
+      TrashOrphans, EndCensus, RaiseLevel, LogRunningTime, AcceptRestore, EndRestore>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();

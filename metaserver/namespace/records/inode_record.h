@@ -11,6 +11,7 @@
 #include "block/types.h"
 #include "metaserver/namespace/records/cover.h"
 #include "metaserver/namespace/records/layering.h"
+#include "protocol/block/ring_data.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/mode.h"
 
@@ -61,6 +62,7 @@ struct InodeRecord {
   DataPlace moved_to = {};        // its bytes are going because those of a file were moved there
   Layering layering = {};
   InSnapshots snapshots = {};
+  std::optional<protocol::Truncate> untold_truncate = {};  // until AcknowledgeCuts
   template <class V>
   void fields(V& v) {
     attributes.first_fields(v);
@@ -85,6 +87,7 @@ struct InodeRecord {
     bool knows_snapshots = !(snapshots == InSnapshots());
     v.since(17, "knows_snapshots", knows_snapshots);
     if (knows_snapshots) v.since(17, "snapshots", snapshots);
+    v.since(18, "untold_truncate", untold_truncate);
     v.tail("moved_data", attributes.moved_data);
     v.tail("moved_to", moved_to);
   }

@@ -62,6 +62,7 @@ Body apply_body(Context& context, const DeclareLost& command);
 Body apply_body(Context& context, const MoveSlot& command);
 Body apply_body(Context& context, const SetLocation& command);
 Body apply_body(Context& context, const AcceptLoss& command);
+Body apply_body(Context& context, const EndRestore& command);
 Body apply_body(Context& context, const AcceptRestore& command);
 // newer_data.cpp
 Body apply_body(Context& context, const DropDeleted& command);

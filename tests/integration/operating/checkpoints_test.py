@@ -83,6 +83,8 @@ class Checkpoints(Restoring):
         done = self.run_mend(system, "checkpoint", "restore", wrong)
         [saved] = re.findall(r"mend checkpoint restore ([\d-]+)", done.stdout)
         eventually(lambda: self.run_mend(system, "status").returncode == 0, "all is well")
+        unasked = subprocess.run(done.args[: done.args.index("restore")] + ["accept"], input=b"y\n", capture_output=True)
+        self.assertEqual(unasked.returncode, 1)
         for flag in ("--dry-run", "--yes"):
             self.assertIn("mend checkpoint accept", self.run_mend(system, "status").stdout)
             said = self.run_mend(system, "checkpoint", "accept", flag).stdout

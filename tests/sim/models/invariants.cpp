@@ -160,8 +160,9 @@ void Invariants::forget_unsynced(const ServerView& before, const ServerView& now
 // What dataservers send and answer.
 
 void Invariants::see(const protocol::ForwardRequest& request) {
+  // Of a hole whose record is damaged, nobody knows the writer.
   for (const RunSummary& run : request.runs)
-    if (run.header.kind != RunKind::Lost)
+    if (run.header.kind != RunKind::Lost && run.header.writer != WriteId())
       check_given(request.range, run.header.version, {run.header.writer, run.header.cut});
 }
 

@@ -284,6 +284,46 @@ TEST_CASE("a full disk refuses writes with a sentence and leaves the reserve to 
   CHECK(fixture.read_one(1).state == BlockState::Data);
 }
 
+TEST_CASE("each time that others fill the disk, blocks can be dropped", "[store]") {
+  StoreFixture fixture;
+  for (std::uint64_t round = 0; round < 2; ++round) {
+    fixture.process.disk().set_capacity(1u << 30);
+    for (std::uint64_t i = 0; i < 40; ++i)
+      fixture.append({.first = 3000 * i, .count = 1000, .version = {1, 100 * round + i + 1}});
+    const DiskSpace space = *fixture.process.disk().space();
+    fixture.process.disk().set_capacity(space.total_bytes - space.free_bytes + (16u << 10));
+    REQUIRE(fixture.store->space());
+    fixture.append({.version = {1, 100 * round + 50}, .kind = RunKind::Unwritten}, SpaceUse::Copies);
+  }
+}
+
+TEST_CASE("the end of a layer is found without a walk over the drops that another layer covers", "[store]") {
+  StoreFixture fixture;
+  fixture.append({.version = {1, 1}});
+  for (std::uint64_t i = 1; i <= 100; ++i)
+    fixture.append({.first = 3 * i, .version = {1, i + 1}, .kind = RunKind::Unwritten});
+  const auto above = [&](std::uint64_t known) { return *fixture.store->extent_above(7, layout_of(3), known, 10); };
+  CHECK(above(0) == std::nullopt);
+  CHECK(above(std::uint64_t{295} * 512) == 295U * 512);
+  CHECK(*fixture.store->extent(7, layout_of(3)) == 512);
+}
+
+TEST_CASE("a damaged record of a hole or a drop loses nothing for a rebuild", "[store]") {
+  const RunKind kind = GENERATE(RunKind::Hole, RunKind::Unwritten);
+  StoreFixture fixture;
+  const Position begin = fixture.append({.version = {1, 1}});
+  fixture.append({.first = 3, .version = {1, 2}, .kind = kind});
+  fixture.append({.first = 6, .version = {1, 3}});
+  fixture.flush();
+  REQUIRE(fixture.process.disk().flip_bit(fixture.segments().front(), offset_of(begin) + 50, 0));
+  fixture.restart();
+  const Listed listed = fixture.list(range_of(3, layout_of(3)));
+  REQUIRE(listed.runs.size() == 3);
+  CHECK(listed.runs[1].header.kind == kind);
+  const Result<Fetched> fetched = sim::run(fixture.world, fixture.store->fetch(7, {3, 3, 1}));
+  CHECK(fetched->runs.at(0).header.kind == kind);
+}
+
 TEST_CASE("a failed write-out ends the store, and the next start counts as a reboot", "[store]") {
   StoreFixture fixture;
   fixture.append({.version = {1, 1}});

@@ -63,7 +63,7 @@ TEST_CASE("a cut is done when every holder has recorded it", "[cuts]") {
   const std::vector<CutBoard::Item> done = board.done();
   REQUIRE(done.size() == 2);
   CHECK(done[1].record.deleted);
-  for (const CutBoard::Item& item : done) board.remove(item.record);
+  for (const CutBoard::Item& item : done) board.remove(item);
   CHECK(board.size() == 0);
   CHECK(board.due(kBegin + 2 * CutBoard::kSpreadAfter).empty());
 }
@@ -133,7 +133,7 @@ TEST_CASE("a newer cut is told again, and an old acknowledgement does not count 
   CHECK_FALSE(board.add(cut_item(1, 2)));
   CHECK_FALSE(board.add(cut_item(1, 1)));
   board.acknowledge(0, kFirstStart, old);
-  board.remove(cut_item(1, 1).record);
+  board.remove(cut_item(1, 1));
   CHECK(board.due(kBegin) == Slots{0, 1});
   call_slots(board, {0});
   CHECK(board.done().empty());

@@ -44,6 +44,8 @@ TEST_CASE_METHOD(WellCluster, "the way back from a restore is a note, which tell
   CHECK_THAT(judge(health).findings.at(0).advice, Contains("For 7 days more") && !Contains("runs short"));
   server(2).free_bytes = server(2).total_bytes / 7;
   CHECK_THAT(judge(health).findings.at(0).advice, Contains("runs short") && Contains("mend checkpoint accept"));
+  server(2).free_bytes = 0;
+  CHECK_THAT(judge(health).findings.at(0).advice, Contains("mend checkpoint accept") && !Contains("Delete files"));
 }
 
 TEST_CASE_METHOD(WellCluster, "all is well after a drain, and before the first mount", "[verdict]") {

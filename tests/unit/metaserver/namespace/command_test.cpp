@@ -93,7 +93,8 @@ std::vector<Command> one_of_each() {
       EndCensus{{5, 6, 7, 8, {9, 10, true}}},
       RaiseLevel{17},
       LogRunningTime{5},
-      AcceptRestore{}};
+      AcceptRestore{},
+      EndRestore{}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {
