@@ -9,6 +9,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/text.h"
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
 #include "metaserver/group/import.h"
@@ -137,7 +138,13 @@ struct Wish {
 
 /// NotFound: there is no such file.
 Result<Wish> read_wish(Disk& disk) {
-  MENDFS_TRY(const std::string text, read_small_file(disk, kRestoreName, kRestoreSizeMax));
+  MENDFS_TRY(std::string text, read_small_file(disk, kRestoreName, kRestoreSizeMax));
+  // An editor has saved it. Else it is taken as it is: the name of an export may have a "#".
+  if (text.starts_with("\xEF\xBB\xBF") || text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {
+    const std::vector<TextLine> lines = content_lines(text);
+    text.clear();
+    for (const TextLine& line : lines) text += line.text + "\n";
+  }
   std::istringstream words(text);
   Wish wish;
   words >> wish.name;

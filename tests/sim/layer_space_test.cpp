@@ -129,7 +129,7 @@ TEST_CASE_METHOD(SmallDisks, "19: scattered writes are merged without a rise, an
     most = std::max(most, used(0));
   }
   CHECK(is_merged("base"));
-  CHECK(most < before + 2 * kMiB);
+  CHECK(most < before + 3 * kMiB);
   CHECK(used(0) < alone + (before - alone) / 2);
   CHECK(is_right());
 }

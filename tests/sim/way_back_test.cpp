@@ -342,7 +342,7 @@ TEST_CASE_METHOD(Restores, "after a restore by hand, the newest checkpoint is th
   const std::string wrong = make_checkpoint();
   put("later", "bytes");
   const std::string newest = make_checkpoint();
-  restore_by_hand(wrong);
+  restore_by_hand(GENERATE("", "\xEF\xBB\xBF") + wrong + "\r\n");
   for (int i = 0; i < 30; ++i) make_checkpoint();
   CHECK(rpc::text(rpc::structs(held(), "saved").at(0), "name") == newest);
   go_to(newest);

@@ -14,7 +14,7 @@ class Restoring(Scenario):
     def run_mend(self, system, *words):
         metaservers = ",".join(str(server.port) for server in system.metaservers)
         return subprocess.run([BIN / "mend", *map(str, words)], capture_output=True, text=True, timeout=DEADLINE,
-                              env={**os.environ, "MENDFS_METASERVER": metaservers})
+                              stdin=subprocess.DEVNULL, env={**os.environ, "MENDFS_METASERVER": metaservers})
 
     def mend(self, system, *words):
         done = self.run_mend(system, "checkpoint", *words)
@@ -83,8 +83,7 @@ class Checkpoints(Restoring):
         done = self.run_mend(system, "checkpoint", "restore", wrong)
         [saved] = re.findall(r"mend checkpoint restore ([\d-]+)", done.stdout)
         eventually(lambda: self.run_mend(system, "status").returncode == 0, "all is well")
-        unasked = subprocess.run(done.args[: done.args.index("restore")] + ["accept"], input=b"y\n", capture_output=True)
-        self.assertEqual(unasked.returncode, 1)
+        self.assertEqual(self.run_mend(system, "checkpoint", "accept").returncode, 1)
         for flag in ("--dry-run", "--yes"):
             self.assertIn("mend checkpoint accept", self.run_mend(system, "status").stdout)
             said = self.run_mend(system, "checkpoint", "accept", flag).stdout
