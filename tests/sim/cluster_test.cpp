@@ -5,11 +5,15 @@
 //   MENDFS_SEEDS_ONCE=1 sim "[seeds]"               without a second run of each, to compare with: half the time
 //   MENDFS_SEED=77 MENDFS_SIM_LOG=1 sim "[seeds]"   one of them, with all that the programs log
 //   MENDFS_SIM_MESSAGES=1                           and each message of the block protocol
+//   MENDFS_SIM_PAIRS=1                              also prints how often each pair of ingredients has met
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <cstdlib>
+#include <vector>
 
+#include "tests/sim/seeds/excuses.h"
 #include "tests/sim/seeds/simulation.h"
 
 namespace mendfs::sim {
@@ -20,6 +24,17 @@ std::uint64_t number_from_environment(const char* name, std::uint64_t otherwise)
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
+void print_pairs(const std::vector<Ingredients>& runs) {
+  for (std::size_t a = 0; a < kIngredientCount; ++a) {
+    for (std::size_t b = a; b < kIngredientCount; ++b) {
+      const auto count = std::ranges::count_if(runs, [&](const Ingredients& met) {
+        return met.has(static_cast<Ingredient>(a)) && met.has(static_cast<Ingredient>(b));
+      });
+      fmt::print("{:9} met: {} + {}\n", count, kIngredientNames[a], kIngredientNames[b]);
+    }
+  }
+}
+
 }  // namespace
 
 TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself", "[seeds]") {
@@ -28,13 +43,15 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
   const std::uint64_t count = only != 0 ? 1 : number_from_environment("MENDFS_SEEDS", 200);
   const bool is_once = number_from_environment("MENDFS_SEEDS_ONCE", 0) != 0;
   Outcome total;
+  std::vector<Ingredients> runs;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     const Outcome outcome = simulate(seed);
     if (only != 0) fmt::print("seed {}: {}, trace {:016x}\n", seed, outcome.summary, outcome.trace);
     INFO("seed " << seed << " (" << outcome.summary << ")\nreplay: scripts/sim --seed " << seed);
     CHECK(outcome.failure == "");
+    runs.push_back(outcome.met);
     total.checks += outcome.checks;
-    for (const auto& [reason, times] : outcome.excused) total.excused[reason] += times;
+    for (const auto& [reason, times] : outcome.excused) total.excused[reason] += times > 0 ? 1 : 0;
     for (const auto& [what, times] : outcome.checked) total.checked[what] += times;
     if (is_once) continue;
     const Outcome again = simulate(seed);
@@ -43,7 +60,17 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
   // scripts/sim adds these lines up.
   fmt::print("{:9} checked: reads\n", total.checks);
   for (const auto& [what, times] : total.checked) fmt::print("{:9} checked: {}\n", times, what);
-  for (const auto& [reason, times] : total.excused) fmt::print("{:9} excused: {}\n", times, reason);
+  for (const auto& [reason, seed_count] : total.excused) {
+    fmt::print("{:9} excused: {}\n", seed_count, reason);
+    INFO("too many seeds need the excuse: " << reason);
+    CHECK(seed_count <= excuse_bound(reason, count));
+  }
+  if (number_from_environment("MENDFS_SIM_PAIRS", 0) != 0) print_pairs(runs);
+}
+
+TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
+  CHECK(excuse_bound("ENOSPC", 25) < 25);
+  CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));
 }
 
 }  // namespace mendfs::sim

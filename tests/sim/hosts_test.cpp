@@ -121,10 +121,10 @@ TEST_CASE("writes that fail while the disks should have room are found", "[hosts
   Journal journal;
   const DiskWatch watch(hosts.cluster, journal);
   CHECK(hosts.fill(30).empty());
-  CHECK_FALSE(watch.has_seen_full_disk());
+  CHECK(journal.full_disk_at < Time(0));
   hosts.cluster.data(1).disk().set_capacity(kSmall / 2);
   CHECK_THAT(hosts.fill(85), Contains("writes fail although"));
-  CHECK(watch.has_seen_full_disk());
+  CHECK(journal.full_disk_at > Time(0));
 }
 
 TEST_CASE("a disk that was rebuilt when nearly full gives back the space of deleted files", "[hosts]") {

@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::uint32_t kReadSize = 128 * 1024;
 constexpr std::size_t kClonesMax = 3;  // beside the files of a worker
+constexpr auto kFullDiskKnownFor = std::chrono::seconds(10);
 constexpr const char* kMadeBeforePowerCut = "a file is gone that was made just before the metaserver lost power";
 
 }  // namespace
@@ -59,17 +60,20 @@ void FileWorker::begin(std::string what) {
 /// Answers whether to go on.
 bool FileWorker::failed(Mine& mine, const char* what, const Error& error) {
   mine.file->changing = false;
-  // A file without a name is kept for a lapsed session only in space that nobody needs.
-  const bool may_be_given_up =
-      mine.removed && options_.disks_fill && journal_.count_fenced(options_.client) > mine.fenced_before;
+  // fault-model.md: files without a name "use their space for another 24 hours, or until others" need it.
+  const bool may_be_given_up = mine.removed && (options_.disks_fill || options_.has_long_absences) &&
+                               journal_.count_fenced(options_.client) > mine.fenced_before;
   if (error.code == ErrorCode::StaleHandle &&
       (journal_.excuse(mine.file->may_be_gone, kMadeBeforePowerCut) ||
-       journal_.excuse(may_be_given_up, "ESTALE of a removed file whose session lapsed on a full disk"))) {
+       journal_.excuse(may_be_given_up, "ESTALE of a removed file whose session lapsed for long, or on a full disk"))) {
     mine.file->unlinked = true;
     mine.gone = true;
     return true;
   }
-  const bool is_full = journal_.excuse(error.code == ErrorCode::NoSpace && options_.disks_fill, "ENOSPC");
+  // fault-model.md, "A write meets a full disk": the next call hears of it, and writes fail "until there is space".
+  const bool has_met_full_disk =
+      journal_.full_disk_at >= Time(0) && journal_.full_disk_at + kFullDiskKnownFor >= mine.settled_at;
+  const bool is_full = journal_.excuse(error.code == ErrorCode::NoSpace && has_met_full_disk, "ENOSPC");
   if (is_full || journal_.excuse_away_copy(error.code)) {
     if (std::string_view(what) == "read") return true;
     // What was not settled is lost or not; what was, stays.
@@ -161,6 +165,7 @@ Task<bool> FileWorker::step_of(Mine& mine) {
   }
   if (options_.clones && !mine.removed && mine_.size() < options_.file_count + kClonesMax && random_.one_in(10))
     return clone(static_cast<std::size_t>(&mine - mine_.data()));
+  if (options_.punches && random_.one_in(12)) return punch(mine);
   switch (random_.below(17)) {
     case 0:
       return sync(mine);

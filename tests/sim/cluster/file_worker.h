@@ -24,6 +24,9 @@ struct WorkerOptions {
   /// Now and then removes a file that it goes on using.
   bool unlinks = false;
   bool clones = false;
+  bool punches = false;
+  /// Its mount may be away for longer than files without a name are kept for it.
+  bool has_long_absences = false;
   /// Writes may end with NoSpace.
   bool disks_fill = false;
   /// Writes may be given up, for that reason or another one, and the writer hears of it later.
@@ -66,6 +69,7 @@ class FileWorker {
     /// The metaserver had lost so much when a mode was set that may not be durable.
     std::optional<std::uint64_t> mode_set = std::nullopt;
     std::size_t fenced_before = 0;  // sessions of this mount, when it was removed
+    Time settled_at{};              // when a flush or an fsync last succeeded
     bool gone = false;              // removed, and deleted since: the session was lost for a while
   };
   /// `model`: it is to be a clone with these bytes.
@@ -82,6 +86,7 @@ class FileWorker {
   Task<bool> write_synced(Mine& mine);
   Task<bool> flush(Mine& mine);
   Task<bool> truncate(Mine& mine);
+  Task<bool> punch(Mine& mine);
   Task<bool> change_mode(Mine& mine);
   Task<bool> reopen(Mine& mine);
   Task<bool> find_and_open(Mine& mine);

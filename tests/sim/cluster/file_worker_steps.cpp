@@ -155,6 +155,7 @@ Task<bool> FileWorker::flush(Mine& mine) {
 void FileWorker::settled(Mine& mine, FileModel::Mark mark, std::uint64_t losses_before) {
   Journal::File& file = *mine.file;
   file.model.settle_bytes(mark);
+  mine.settled_at = loop_.now();
   if (losses_before != journal_.meta_losses || file.growth_in_doubt) return;
   file.model.settle(mark);
   file.told.emplace_back(loop_.now(), mark);
@@ -185,6 +186,22 @@ Task<bool> FileWorker::truncate(Mine& mine) {
     file.told.emplace_back(loop_.now(), mark);
   }
   ++journal_.cuts;
+  co_return true;
+}
+
+/// To the oracle that is a write of zeros.
+Task<bool> FileWorker::punch(Mine& mine) {
+  Journal::File& file = *mine.file;
+  const std::uint64_t offset = random_.below(options_.file_size_max);
+  const std::uint64_t size = random_.between(1, options_.file_size_max / 3);
+  if (offset + size >= file.model.size() || file.size_in_doubt) co_return true;
+  begin(fmt::format("punching {} {}+{}", file.name, offset, size));
+  file.model.write(offset, std::string(size, '\0'));
+  file.changing = true;
+  const Result<void> made = co_await filesystem_.allocate(mine.handle, client::AllocateMode::PunchHole, offset, size);
+  if (!made.ok()) co_return failed(mine, "punch", made.error());
+  file.changing = false;
+  ++journal_.punches;
   co_return true;
 }
 

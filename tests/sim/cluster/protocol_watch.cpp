@@ -76,7 +76,6 @@ void ProtocolWatch::see_server(Slot slot) {
   if (store == nullptr) return;
   const store::Superblock& superblock = store->superblock();
   ServerView view;
-  view.ranges.reserve(superblock.ranges.size());
   view.slot = slot;
   view.life = cluster_.start_count(slot);
   view.generation = superblock.generation;
@@ -96,14 +95,33 @@ void ProtocolWatch::see_server(Slot slot) {
         if (holder.since == list.number && invariants_.lists().find(list.range)) journal_.reset(holder.slot);
     for (const HolderList& list : superblock.lists.all()) invariants_.see(list);
   }
+  view.ranges = saved_ranges(slot, superblock);
+  for (RangeView& held : view.ranges) {
+    held.watermark = store->watermark(held.range);
+    held.newest = store->newest(held.range);
+  }
+  invariants_.see(view);
+}
+
+/// This is asked after each event, and a superblock seldom changes.
+const std::vector<RangeView>& ProtocolWatch::saved_ranges(Slot slot, const store::Superblock& superblock) {
+  Saved& saved = saved_[slot];
+  const std::pair save{cluster_.start_count(slot), superblock.save_number};
+  if (std::exchange(saved.save, save) == save) return saved.ranges;
+  saved.ranges.clear();
   for (const store::RangeState& state : superblock.ranges) {
     if (superblock.lists.has_ended(state.range)) continue;  // it is about to be freed
     const HolderList* own = superblock.lists.find(state.range);
     const std::uint64_t number = own == nullptr ? 0 : own->number;
-    view.ranges.push_back({state.range, state.complete && !state.behind, std::max(state.refused_below, number),
-                           store->watermark(state.range), store->newest(state.range), number, state.since});
+    saved.ranges.push_back({state.range,
+                            state.complete && !state.behind,
+                            std::max(state.refused_below, number),
+                            {},
+                            {},
+                            number,
+                            state.since});
   }
-  invariants_.see(view);
+  return saved.ranges;
 }
 
 std::optional<Held> ProtocolWatch::look(Slot slot, InodeNumber inode, const BlockRun& blocks) {

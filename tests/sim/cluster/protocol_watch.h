@@ -34,7 +34,12 @@ class ProtocolWatch {
     Time asked{};
     std::string body;
   };
+  struct Saved {
+    std::pair<std::uint64_t, std::uint64_t> save;  // the start of the dataserver, and the number of the save
+    std::vector<RangeView> ranges;
+  };
 
+  const std::vector<RangeView>& saved_ranges(Slot slot, const store::Superblock& superblock);
   void after_event(const SimLoop* owner);
   void see_server(Slot slot);
   void see_metaserver(std::size_t member);
@@ -47,6 +52,7 @@ class ProtocolWatch {
   Cluster& cluster_;
   Journal& journal_;
   Invariants invariants_;
+  std::map<Slot, Saved> saved_;
   std::vector<Message> sent_;                                              // in this event
   std::map<std::pair<std::uint64_t, std::uint64_t>, Question> questions_;  // by connection and id
 };

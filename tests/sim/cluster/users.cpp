@@ -142,6 +142,15 @@ void Users::end(Writer& writer, bool may_have_delivered) {
   writer.inheritance = program->die(may_have_delivered);
 }
 
+SimProcess& Users::machine(std::size_t which) {
+  std::vector<SimProcess*> all{reader_machine_};
+  if (names_machine_ != nullptr) all.push_back(names_machine_);
+  for (const Writer& writer : writers_) all.push_back(writer.machine);
+  for (const Sharer& sharer : sharers_) all.push_back(sharer.machine);
+  for (const Locker& locker : lockers_) all.push_back(locker.machine);
+  return *all.at(which);
+}
+
 void Users::kill(std::size_t which) {
   if (which < writers_.size()) return kill(writers_[which]);
   which -= writers_.size();

@@ -30,6 +30,7 @@ class Users {
   std::size_t count() const {
     return writers_.size() + sharers_.size() + lockers_.size() + 1 + (names_machine_ != nullptr ? 1 : 0);
   }
+  SimProcess& machine(std::size_t which);
   /// kill -9 of a mount; what it had in hand is in doubt.
   void kill(std::size_t which);
   /// Before the metaserver's machine does: its changes are synced up to then.

@@ -59,8 +59,9 @@ void FileModel::give_up() {
 }
 
 void FileModel::lose_power() {
-  if (durable_ < others_until_) lost_.push_back({durable_, others_until_, false, true});
-  lost_.push_back({std::max(durable_, others_until_), last_, false, false});
+  const Mark synced = std::max(durable_, aged_);
+  if (synced < others_until_) lost_.push_back({synced, others_until_, false, true});
+  lost_.push_back({std::max(synced, others_until_), last_, false, false});
 }
 
 void FileModel::report_loss() {

@@ -8,7 +8,7 @@
 //
 //   the writer itself    5               exactly what it wrote
 //   another mount        3, 4 or 5       later ones are in doubt
-//   after lost power     2, 3, 4 or 5    what was never fsync'd may be gone, but no cell is ever torn or invented
+//   after lost power     2, 3, 4 or 5    what is neither fsync'd nor old may be gone, but no cell is torn or invented
 //
 // When the writer dies, what was not settled stays in doubt for good. Sizes are known to the metaserver: they have
 // their own marks, since they may be behind the bytes (until a dead writer's are recovered) or be lost without them.
@@ -56,6 +56,8 @@ class FileModel {
   void settle_size(Mark mark) { size_settled_ = std::max(size_settled_, mark); }
   /// Changes up to `mark` survive a power cut: an fsync that began after them has succeeded.
   void make_durable(Mark mark);
+  /// The dataservers have had the time to sync all up to `mark` by themselves. Nobody was told so.
+  void age(Mark mark) { aged_ = std::max(aged_, mark); }
   bool is_all_durable() const { return durable_ == last_; }
   /// More than one machine lost power: changes that are not durable may be gone. A make_durable() without a report in
   /// between says that they are not.
@@ -129,6 +131,7 @@ class FileModel {
   Mark settled_ = 0;
   Mark size_settled_ = 0;
   Mark durable_ = 0;
+  Mark aged_ = 0;
   Mark others_until_ = 0;  // changes up to it were made by writers that are dead: no fsync speaks of them
   std::vector<Lost> lost_;
   Mark last_gap_ = 0;

@@ -108,6 +108,10 @@ struct Journal {
   /// Bits were flipped, and the dataserver with the other copy may be off its lists, and away. Until it has handed its
   /// blocks over, they answer EIO.
   bool good_copy_may_be_away = false;
+  bool has_wrong_clock = false;  // at some time
+  /// When a disk last had so little room that a write may be refused, and that the trash gives way. -1: never.
+  Time full_disk_at{-1};
+  Time short_disk_at{-1};
   /// How often something was let pass that would be a failure without a fault, by reason.
   std::map<std::string, std::uint64_t> excused;
 
@@ -117,6 +121,7 @@ struct Journal {
   std::uint64_t cuts = 0;
   std::uint64_t unlinks = 0;
   std::uint64_t clones = 0;
+  std::uint64_t punches = 0;
   std::uint64_t full_disks = 0;
   std::uint64_t holes = 0;  // found in files
 

@@ -95,12 +95,13 @@ Task<std::string> Ballast::make_room(client::Filesystem& filesystem, std::uint32
   co_return std::string();
 }
 
-Task<std::string> Ballast::check(client::Filesystem& filesystem) const {
+Task<std::string> Ballast::check(client::Filesystem& filesystem, Journal* excuses) const {
   for (const File& file : files_) {
     const Result<client::Opened> opened = co_await filesystem.open(file.inode, client::OpenFlags());
     if (!opened.ok()) co_return fmt::format("the synced file {}: {}", file.inode, opened.error().message);
     const Result<Buffer> bytes = co_await filesystem.read(opened->handle, 0, file.size + 1);
     filesystem.release(opened->handle);
+    if (excuses != nullptr && excuses->excuse_away_copy(bytes.code())) continue;
     if (!bytes.ok()) co_return fmt::format("the synced file {}: {}", file.inode, bytes.error().message);
     if (text_of(bytes->view()) != text_of(content_of(file.inode, file.size).view()))
       co_return fmt::format("the synced file {} has other bytes than were written", file.inode);

@@ -8,6 +8,7 @@
 
 #include "client/filesystem.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/models/journal.h"
 
 namespace mendfs::sim {
 
@@ -25,7 +26,7 @@ class Ballast {
   /// that a drain lacks space, each call removes a sixteenth of what is stored.
   Task<std::string> make_room(client::Filesystem& filesystem, std::uint32_t copy_count, std::uint64_t percent);
   /// Reads them all.
-  Task<std::string> check(client::Filesystem& filesystem) const;
+  Task<std::string> check(client::Filesystem& filesystem, Journal* excuses = nullptr) const;
 
   /// Adds one file. If it cannot be written, it is removed again.
   Task<Result<protocol::Attributes>> add(client::Filesystem& filesystem, std::uint32_t size);

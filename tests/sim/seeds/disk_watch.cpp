@@ -29,8 +29,13 @@ void DiskWatch::look() {
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
     const Result<DiskSpace> space = cluster_.data(slot).disk().space();
     // Writes leave the reserve free, and room for a segment and for what is on its way.
-    if (space.ok() && space->free_bytes < 2 * cluster_.seat(slot).reserve_size()) has_seen_full_disk_ = true;
+    const std::uint64_t reserve = cluster_.seat(slot).reserve_size();
+    if (space.ok() && space->free_bytes < 2 * reserve) journal_.full_disk_at = cluster_.world().now();
+    // undo.md: the trash gives way while a dataserver has less than 20 % free.
+    if (space.ok() && space->free_bytes < 2 * reserve + space->total_bytes / 5)
+      journal_.short_disk_at = cluster_.world().now();
   }
+  if (cluster_.seat(0).disk_size == Cluster::Seat::kLargeDisk) return;
   Placement placement = cluster_.placement();
   recent_bytes_.push_back(placement.bytes);
   if (recent_bytes_.size() > kLooksUnknown) recent_bytes_.pop_front();

@@ -1,4 +1,4 @@
-// Looks at the disks of a cluster twice a second: no move may fill one.
+// Looks at the disks of a cluster twice a second: no move may fill one. It tells the journal when one is short or full.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +18,6 @@ class DiskWatch {
   /// From now on, a move that does not fit fails the run. Both outlive it.
   DiskWatch(Cluster& cluster, Journal& journal);
 
-  /// Whether any disk had ever so little room that a write may have been refused.
-  bool has_seen_full_disk() const { return has_seen_full_disk_; }
-
  private:
   Task<void> watch(Loop& loop);
   void look();
@@ -29,7 +26,6 @@ class DiskWatch {
   Journal& journal_;
   std::deque<std::map<Range, std::uint64_t>> recent_bytes_;
   std::set<std::pair<Range, Slot>> held_;  // ever
-  bool has_seen_full_disk_ = false;
   Scope scope_;
 };
 

@@ -2,24 +2,27 @@
 
 #include <fmt/core.h>
 
+#include "base/assert.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::sim {
 namespace {
 
-constexpr const char* kNames[] = {
-    "kill data",  "kill meta",   "power cut data", "partition",      "break connections", "pause",
-    "flip bits",  "wipe victim", "clog",           "kill client",    "power cut meta",    "power cut all",
-    "fill disk",  "add server",  "drain server",   "lose server",    "set redundancy",    "add host",
-    "drain host", "lose host",   "kill host",      "power cut host", "unplug host",       "wipe host"};
+constexpr Duration kUsualLatencyMin = 20us;
+constexpr Duration kUsualLatencyMax = 2ms;
 /// On a disk that is nearly full: from nothing to a few segments and the reserve.
 constexpr std::uint64_t kRoomMax = 1 << 20;
-static_assert(std::size(kNames) == static_cast<std::size_t>(Fault::kCount));
+
+std::unique_ptr<Upgrader> upgrader_for(const Shape& shape, Cluster& cluster, Users& users, Journal& journal,
+                                       std::uint64_t seed) {
+  if (!shape.has(Ingredient::Upgrade) && !shape.has(Ingredient::UpgradeFrom17)) return nullptr;
+  const Level from = shape.has(Ingredient::Upgrade) ? kLevel : Level{17};
+  return std::make_unique<Upgrader>(cluster, users, journal, seed, from, shape.has(Ingredient::KillClient));
+}
 
 }  // namespace
 
-FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed,
-                     bool has_all, bool has_moves)
+FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed)
     : shape_(shape),
       cluster_(cluster),
       users_(users),
@@ -28,37 +31,42 @@ FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal
       random_(seed),
       log_("fault", world_.process("monitor").loop()),
       victim_(static_cast<Slot>(random_.below(cluster.slot_count()))),
-      mean_gap_(std::chrono::milliseconds(random_.between(100, 1'500))),
-      has_all_(has_all),
-      has_moves_(has_moves),
-      upgrader_(SimRandom(~seed).one_in(4) ? std::make_unique<Upgrader>(cluster, users, journal, seed + 1, has_all)
-                                           : nullptr),
-      operator_(cluster) {
-  const auto kinds = static_cast<std::uint64_t>(has_all ? Fault::AddServer : Fault::KillClient);
-  for (std::uint64_t i = 0; i < kinds; ++i) draw(static_cast<Fault>(i));
+      mean_gap_(std::chrono::milliseconds(random_.between(60, 1'000)) * (shape.has(Ingredient::LongAbsences) ? 4 : 1)),
+      upgrader_(upgrader_for(shape, cluster, users, journal, seed + 1)),
+      operator_(cluster),
+      meta_operator_(cluster) {
+  for (auto i = static_cast<std::size_t>(Ingredient::KillData); i <= static_cast<std::size_t>(Ingredient::FillDisk);
+       ++i)
+    allow(static_cast<Ingredient>(i));
   const Cluster::Redundancy& redundancy = cluster.redundancy();
-  const auto disable = [this](Fault fault) { enabled_[static_cast<std::size_t>(fault)] = false; };
   // What was written to one copy only may be lost with it.
-  if (redundancy.copy_count == 1 || redundancy.write_min < redundancy.copy_count) {
-    disable(Fault::FlipBits);
-    disable(Fault::WipeVictim);
+  if (redundancy.copy_count > 1 && redundancy.write_min == redundancy.copy_count) {
+    allow(Ingredient::FlipBits);
+    allow(Ingredient::WipeVictim);
   }
-  if (has_moves) {
-    draw(Fault::AddServer);
-    draw(Fault::DrainServer);
-    if (!enabled(Fault::FlipBits) && !enabled(Fault::WipeVictim) && redundancy.write_min > 1) draw(Fault::LoseServer);
-    // A migration needs room.
-    if (redundancy.copy_count > 1 && !shape.is_full) draw(Fault::SetRedundancy);
+  allow(Ingredient::AddServer);
+  allow(Ingredient::DrainServer);
+  if (!enabled(Ingredient::FlipBits) && !enabled(Ingredient::WipeVictim) && redundancy.write_min > 1)
+    allow(Ingredient::LoseServer);
+  // A migration needs room.
+  if (redundancy.copy_count > 1 && !shape.is_full) allow(Ingredient::SetRedundancy);
+  if (shape.member_count > 1) {
+    allow(Ingredient::WipeMeta);
+    allow(Ingredient::RejoinMeta);
+  } else {
+    allow(Ingredient::Restore);
   }
-  draw_host_faults();
+  allow_host_faults();
+  if (!shape.has(Ingredient::LostMessages)) return;
   NetworkFaults& network = world_.network().faults();
-  if (random_.one_in(3)) network.lost_per_million = static_cast<std::uint32_t>(random_.between(100, 5'000));
-  if (random_.one_in(3)) network.late_per_million = static_cast<std::uint32_t>(random_.between(1'000, 50'000));
+  if (!random_.one_in(3)) network.lost_per_million = static_cast<std::uint32_t>(random_.between(100, 5'000));
+  if (network.lost_per_million == 0 || random_.one_in(2))
+    network.late_per_million = static_cast<std::uint32_t>(random_.between(1'000, 50'000));
 }
 
-void FaultPlan::draw(Fault fault) {
+void FaultPlan::allow(Ingredient fault) {
   kinds_.push_back(fault);
-  enabled_[static_cast<std::size_t>(fault)] = random_.one_in(2);
+  enabled_.set(fault, shape_.has(fault));
 }
 
 void FaultPlan::begin() {
@@ -67,6 +75,7 @@ void FaultPlan::begin() {
     if (messages_left_ > 0 && --messages_left_ == 0) std::exchange(waiting_strike_, nullptr)();
   });
   schedule_next();
+  age_files();
   if (upgrader_) upgrader_->begin();
 }
 
@@ -77,16 +86,28 @@ void FaultPlan::stop() {
   waiting_strike_ = nullptr;
   world_.network().faults() = NetworkFaults{};
   world_.network().heal_all();
-  for (const auto& process : world_.processes()) process->loop().set_paused(false);
+  for (const auto& process : world_.processes()) {
+    process->loop().set_paused(false);
+    // undo.md: what was deleted meanwhile "stays until that date has come".
+    process->loop().set_clock_skew(furthest_ahead_);
+    process->disk().set_latency(kUsualLatencyMin, kUsualLatencyMax);
+  }
+  meta_operator_.accept();
   cluster_.data(victim_).disk().set_capacity(cluster_.seat(victim_).disk_size);
   cluster_.start_all();
   users_.restart_dead();
 }
 
+Ingredients FaultPlan::struck() const {
+  Ingredients all;
+  for (std::size_t i = 0; i < kIngredientCount; ++i) all.set(static_cast<Ingredient>(i), counts_[i] > 0);
+  return all;
+}
+
 std::string FaultPlan::describe() const {
   std::string text;
-  for (std::size_t i = 0; i < std::size(kNames); ++i)
-    if (counts_[i] > 0) text += fmt::format("{}{} x{}", text.empty() ? "" : ", ", kNames[i], counts_[i]);
+  for (std::size_t i = 0; i < kIngredientCount; ++i)
+    if (counts_[i] > 0) text += fmt::format("{}{} x{}", text.empty() ? "" : ", ", kIngredientNames[i], counts_[i]);
   return (text.empty() ? "no faults" : text) + (upgrader_ ? "; " + upgrader_->describe() : "");
 }
 
@@ -102,72 +123,112 @@ void FaultPlan::schedule_next() {
   });
 }
 
+/// fault-model.md: "data without an fsync is synced" within 5 s. A dataserver must run for that, and have room.
+void FaultPlan::age_files() {
+  constexpr std::size_t kSyncedAfterSeconds = 6;
+  std::uint64_t start_count = 0;
+  bool is_calm = journal_.full_disk_at + 2s < world_.now() && slow_.empty();
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
+    start_count += cluster_.start_count(slot);
+    SimProcess& process = cluster_.data(slot);
+    is_calm = is_calm && (cluster_.is_retired(slot) || (process.alive() && !process.loop().paused()));
+  }
+  if (std::exchange(start_count_, start_count) != start_count || !is_calm) settled_.clear();
+  if (settled_.size() == kSyncedAfterSeconds) {
+    for (std::size_t i = 0; i < settled_.front().size(); ++i) journal_.files[i]->model.age(settled_.front()[i]);
+    settled_.pop_front();
+  }
+  std::vector<FileModel::Mark>& marks = settled_.emplace_back();
+  // The oracle of a clone that is refused begins anew.
+  for (const auto& file : journal_.files) marks.push_back(file->may_be_empty ? 0 : file->model.seen_by_others().bytes);
+  if (active_) world_.after(1s, [this] { age_files(); });
+}
+
 void FaultPlan::strike() {
-  const Fault fault = kinds_[random_.below(kinds_.size())];
+  const Ingredient fault = kinds_[random_.below(kinds_.size())];
   if (!enabled(fault)) return;
   perform(fault);
   journal_.good_copy_may_be_away = has_flipped_ && (has_drained_other_ || replaces_soon());
 }
 
-void FaultPlan::perform(Fault fault) {
-  ++count_;
-  ++counts_[static_cast<std::size_t>(fault)];
+void FaultPlan::perform(Ingredient fault) {
   switch (fault) {
-    case Fault::KillData:
+    case Ingredient::KillData:
       return at_some_message([this] { kill_data(); });
-    case Fault::KillMeta:
+    case Ingredient::KillMeta:
       return at_some_message([this] { kill_meta(); });
-    case Fault::PowerCutData:
+    case Ingredient::PowerCutData:
       return at_some_message([this] { cut_power(); });
-    case Fault::Partition:
+    case Ingredient::Partition:
+      count(fault);
       return partition();
-    case Fault::BreakConnections:
+    case Ingredient::BreakConnections:
+      count(fault);
       return world_.network().break_connections(any_server().id(), any_server().id());
-    case Fault::Pause:
-      return pause();
-    case Fault::FlipBits:
+    case Ingredient::Pause:
+      count(fault);
+      return pause(any_server());
+    case Ingredient::PauseClient:
+      count(fault);
+      return pause(users_.machine(random_.below(users_.count())));
+    case Ingredient::WrongClock:
+      return set_clock();
+    case Ingredient::SlowDisk:
+      count(fault);
+      return slow_disk(any_server(), 60ms, some_time(10s));
+    case Ingredient::HangDisk:
+      count(fault);
+      return slow_disk(cluster_.data(static_cast<Slot>(random_.below(cluster_.slot_count()))), 15s, some_time(1s));
+    case Ingredient::WipeMeta:
+      return wipe_meta();
+    case Ingredient::RejoinMeta:
+      return rejoin_meta();
+    case Ingredient::Restore:
+      return at_some_message([this] { restore(); });
+    case Ingredient::FlipBits:
       return flip_bits();
-    case Fault::WipeVictim:
+    case Ingredient::WipeVictim:
       return wipe_victim();
-    case Fault::Clog:
+    case Ingredient::Clog:
       return clog();
-    case Fault::KillClient:
+    case Ingredient::KillClient:
       return at_some_message([this] { kill_client(); });
-    case Fault::PowerCutMeta:
+    case Ingredient::PowerCutMeta:
       return at_some_message([this] { cut_meta_power(); });
-    case Fault::PowerCutAll:
+    case Ingredient::PowerCutAll:
       return at_some_message([this] { cut_all_power(); });
-    case Fault::FillDisk:
+    case Ingredient::FillDisk:
       return fill_disk();
-    case Fault::AddServer:
+    case Ingredient::AddServer:
       return add_server();
-    case Fault::DrainServer:
-      return drain({static_cast<Slot>(random_.below(cluster_.slot_count()))});
-    case Fault::LoseServer:
+    case Ingredient::DrainServer:
+      return drain({static_cast<Slot>(random_.below(cluster_.slot_count()))}, fault);
+    case Ingredient::LoseServer:
       return lose_server();
-    case Fault::SetRedundancy:
+    case Ingredient::SetRedundancy:
       return set_redundancy();
-    case Fault::AddHost:
+    case Ingredient::AddHost:
       return add_host();
-    case Fault::DrainHost:
-      return drain(cluster_.slots_on(any_host()));
-    case Fault::LoseHost:
+    case Ingredient::DrainHost:
+      return drain(cluster_.slots_on(any_host()), fault);
+    case Ingredient::LoseHost:
       return lose_host();
-    case Fault::KillHost:
+    case Ingredient::KillHost:
       return at_some_message([this] { stop_host(false); });
-    case Fault::PowerCutHost:
+    case Ingredient::PowerCutHost:
       return at_some_message([this] { stop_host(true); });
-    case Fault::UnplugHost:
+    case Ingredient::UnplugHost:
       return unplug_host();
-    case Fault::WipeHost:
+    case Ingredient::WipeHost:
       return wipe_host();
-    case Fault::kCount:
-      break;
+    default:
+      MENDFS_ASSERT(false);
   }
 }
 
 bool FaultPlan::has_settled() {
-  if (!operator_.switch_off_left()) return false;
+  meta_operator_.accept();
+  if (meta_operator_.is_busy() || !operator_.switch_off_left()) return false;
   if (!operator_.is_busy() && !operator_.kept()) operator_.await_followers();
   return !operator_.is_busy() && (!upgrader_ || upgrader_->is_done());
 }
@@ -178,10 +239,16 @@ void FaultPlan::at_some_message(std::function<void()> strike) {
   waiting_strike_ = std::move(strike);
 }
 
+/// Mostly short; sometimes longer than any lease or silence.
+Duration FaultPlan::some_absence(Duration usual) {
+  if (!random_.one_in(6)) return some_time(usual);
+  const Duration length = some_time(shape_.has(Ingredient::LongAbsences) ? 70s : 15s);
+  if (length > 20s) count(Ingredient::LongAbsences);
+  return length;
+}
+
 void FaultPlan::restart_later(const std::vector<SimProcess*>& processes) {
-  // Mostly short; sometimes longer than any lease or silence.
-  const Duration down = random_.one_in(6) ? some_time(15s) : some_time(2s);
-  world_.after(down, [this, processes] {
+  world_.after(some_absence(2s), [this, processes] {
     for (SimProcess* process : processes) {
       if (!active_ || process->alive()) continue;
       log_.debug("restart {}", process->name());
@@ -202,6 +269,7 @@ SimProcess& FaultPlan::any_meta() {
 
 void FaultPlan::kill_data() {
   SimProcess& process = cluster_.data(static_cast<Slot>(random_.below(cluster_.slot_count())));
+  count(Ingredient::KillData);
   log_.debug("kill {}", process.name());
   process.kill();
   restart_later(process);
@@ -209,12 +277,14 @@ void FaultPlan::kill_data() {
 
 void FaultPlan::kill_meta() {
   SimProcess& process = any_meta();
+  count(Ingredient::KillMeta);
   log_.debug("kill {}", process.name());
   process.kill();
   restart_later(process);
 }
 
 void FaultPlan::clog() {
+  count(Ingredient::Clog);
   const ProcessId from = any_server().id();
   const ProcessId to = any_server().id();
   world_.network().clog(from, to, some_time(1s));
@@ -224,9 +294,10 @@ void FaultPlan::clog() {
 void FaultPlan::cut_power() {
   const auto any = static_cast<Slot>(random_.below(cluster_.slot_count()));
   // The good copy of a damaged block may be one that is not synced yet.
-  const Slot slot = enabled(Fault::FlipBits) ? victim_ : any;
+  const Slot slot = enabled(Ingredient::FlipBits) ? victim_ : any;
   SimProcess& process = cluster_.data(slot);
   if (!process.alive()) return;
+  count(Ingredient::PowerCutData);
   log_.debug("power cut {}", process.name());
   reset({slot});
   process.power_cut();
@@ -259,7 +330,7 @@ void FaultPlan::partition() {
       world_.network().block(a, other);
     }
   }
-  const Duration length = random_.one_in(8) ? some_time(15s) : some_time(3s);
+  const Duration length = some_absence(3s);
   world_.after(length, [this, a, count] {
     for (ProcessId other = 0; other < count; ++other) {
       world_.network().unblock(a, other);
@@ -268,15 +339,74 @@ void FaultPlan::partition() {
   });
 }
 
-void FaultPlan::pause() {
-  SimProcess& process = any_server();
+void FaultPlan::pause(SimProcess& process) {
   process.loop().set_paused(true);
-  const Duration length = random_.one_in(6) ? some_time(14s) : some_time(3s);
+  if (process.name().starts_with("data")) settled_.clear();
+  const Duration length = some_absence(3s);
   log_.debug("pause {} for {} ms", process.name(), length / 1ms);
   world_.after(length, [this, &process] {
     process.loop().set_paused(false);
     if (&process == &cluster_.meta()) meta_runs_since_ = world_.now();
   });
+}
+
+/// From a second to a year, ahead or behind, until it is set again.
+void FaultPlan::set_clock() {
+  SimProcess& process = random_.one_in(4)   ? users_.machine(random_.below(users_.count()))
+                        : random_.one_in(2) ? any_meta()
+                                            : any_server();
+  const Duration skew = std::chrono::seconds(std::int64_t{1} << random_.below(26)) * (random_.one_in(2) ? 1 : -1);
+  count(Ingredient::WrongClock);
+  journal_.has_wrong_clock = true;
+  furthest_ahead_ = std::max(furthest_ahead_, skew);
+  log_.debug("the clock of {} is {} s off", process.name(), skew / 1s);
+  process.loop().set_clock_skew(skew);
+}
+
+void FaultPlan::slow_disk(SimProcess& process, Duration latency_max, Duration length) {
+  if (!slow_.insert(&process).second) return;
+  log_.debug("the disk of {} takes up to {} ms, for {} ms", process.name(), latency_max / 1ms, length / 1ms);
+  settled_.clear();
+  process.disk().set_latency(latency_max / 8, latency_max);
+  world_.after(length, [this, &process] {
+    process.disk().set_latency(kUsualLatencyMin, kUsualLatencyMax);
+    if (&process == &cluster_.meta()) meta_runs_since_ = world_.now() + 200ms;
+  });
+  // Until its last slow request has ended.
+  world_.after(length + latency_max, [this, &process] { slow_.erase(&process); });
+}
+
+/// One of three, while the other two have all.
+void FaultPlan::wipe_meta() {
+  if (meta_operator_.is_busy() || !cluster_.healthy()) return;
+  SimProcess& process = any_meta();
+  count(Ingredient::WipeMeta);
+  log_.debug("wipe {}", process.name());
+  process.kill();
+  process.wipe();
+  restart_later(process);
+}
+
+void FaultPlan::rejoin_meta() {
+  if (meta_operator_.is_busy() || !cluster_.healthy()) return;
+  const std::size_t member = random_.below(cluster_.member_count());
+  count(Ingredient::RejoinMeta);
+  log_.debug("{} leaves, and joins again", cluster_.meta(member).name());
+  meta_operator_.rejoin(member);
+}
+
+void FaultPlan::restore() {
+  // backup.md: "All dataservers that hold something must answer."
+  const HolderTable lists = cluster_.lists();
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
+    if (cluster_.is_retired(slot) && (operator_.is_busy() || !lists.ranges_of(slot).empty() || !cluster_.healthy()))
+      return;
+  if (meta_operator_.is_busy()) return;
+  if (random_.one_in(3)) return meta_operator_.accept();
+  count(Ingredient::Restore);
+  log_.debug("restore in place");
+  meta_operator_.restore_in_place();
+  restart_later(cluster_.meta());
 }
 
 void FaultPlan::flip_bits() {
@@ -289,6 +419,7 @@ void FaultPlan::flip_bits() {
   const std::uint64_t size = disk.written_size(name);
   if (size == 0) return;
   has_flipped_ = true;
+  count(Ingredient::FlipBits);
   log_.debug("flip bits in {} of {}", name, cluster_.data(victim_).name());
   for (std::uint64_t i = random_.between(1, 3); i > 0; --i)
     (void)disk.flip_bit(name, random_.below(size), static_cast<unsigned>(random_.below(8)));
@@ -299,6 +430,7 @@ void FaultPlan::flip_bits() {
 void FaultPlan::wipe_victim() {
   if (!cluster_.healthy()) return;
   SimProcess& process = cluster_.data(victim_);
+  count(Ingredient::WipeVictim);
   log_.debug("wipe {}", process.name());
   reset({victim_});
   process.kill();
@@ -312,6 +444,7 @@ bool FaultPlan::meta_is_in_time() {
   if (cluster_.member_count() > 1) return true;
   const Cluster::MetaHost* host = cluster_.meta_host();
   if (host == nullptr || !host->serving() || cluster_.meta().loop().paused()) return false;
+  if (slow_.contains(&cluster_.meta())) return false;
   return meta_runs_since_ + kRunsAtLeast <= world_.now();
 }
 
@@ -323,6 +456,7 @@ Time FaultPlan::metadata_kept_until() const {
 void FaultPlan::cut_meta_power() {
   if (!meta_is_in_time()) return;
   SimProcess& process = any_meta();
+  count(Ingredient::PowerCutMeta);
   log_.debug("power cut {}", process.name());
   if (cluster_.member_count() == 1) users_.lose_meta_power(metadata_kept_until());
   process.power_cut();
@@ -331,8 +465,9 @@ void FaultPlan::cut_meta_power() {
 
 void FaultPlan::cut_all_power() {
   // The good copy of a damaged block may be one that is not synced yet.
-  if (enabled(Fault::FlipBits)) return;
+  if (enabled(Ingredient::FlipBits)) return;
   if (!meta_is_in_time()) return;
+  count(Ingredient::PowerCutAll);
   log_.debug("power cut all");
   std::vector<Slot> all;
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) all.push_back(slot);
@@ -360,13 +495,17 @@ void FaultPlan::fill_disk() {
   const Result<DiskSpace> space = disk.space();
   if (!space.ok()) return;
   const std::uint64_t room = random_.below(kRoomMax);
+  count(Ingredient::FillDisk);
   log_.debug("leave {} bytes free on {}", room, process.name());
   disk.set_capacity(std::min(size, space->total_bytes - space->free_bytes + room));
+  // It may be over before anybody looks.
+  journal_.short_disk_at = world_.now();
   world_.after(some_time(2 * timing::kSpaceWait), [&disk, size] { disk.set_capacity(size); });
 }
 
 void FaultPlan::kill_client() {
   const std::uint64_t which = random_.below(users_.count());
+  count(Ingredient::KillClient);
   log_.debug("kill client {}", which);
   users_.kill(which);
   world_.after(some_time(2s), [this] {

@@ -2,18 +2,18 @@
 // the design promises to survive.
 //
 // Survivable, always: any server killed at any message, any connection broken,
-// late or cut off, any process stopped for a while, any client killed. Damage to stored bytes
-// (flipped bits, a wiped store) hits one server only, the victim, and a wipe
-// only while the others are whole. Power cuts hit dataservers one at a time, or
-// the whole cluster with its clients; when all holders of some block have been
-// hit before the first was whole again, the oracle is told that un-synced bytes
-// may be gone. A host is killed, unplugged or loses power with all its dataservers. It is wiped, or lost for good, only
-// while all is whole and writes need two copies. The power of a metaserver that is alone is cut only when it runs, so
-// that its promise of syncing soon holds. A group of them promises more: it loses nothing. After stop() everything is
-// up and connected.
+// late or cut off, any process stopped for a while, any client killed, any clock wrong, any disk slow. Damage to stored
+// bytes (flipped bits, a wiped store) hits one server only, the victim, and a wipe only while the others are whole.
+// Power cuts hit dataservers one at a time, or the whole cluster with its clients; when all holders of some block have
+// been hit before the first was whole again, the oracle is told that un-synced bytes may be gone. A host is killed,
+// unplugged or loses power with all its dataservers. It is wiped, or lost for good, only while all is whole and writes
+// need two copies. The power of a metaserver that is alone is cut only when it runs, so that its promise of syncing
+// soon holds. A group of them promises more: it loses nothing. After stop() everything is up and connected.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <set>
 #include <string>
@@ -22,52 +22,18 @@
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/operator.h"
 #include "tests/sim/cluster/users.h"
+#include "tests/sim/seeds/meta_operator.h"
 #include "tests/sim/seeds/shape.h"
 #include "tests/sim/seeds/upgrader.h"
 
 namespace mendfs::sim {
 
-enum class Fault {
-  KillData,
-  KillMeta,
-  PowerCutData,
-  Partition,
-  BreakConnections,
-  Pause,
-  FlipBits,
-  WipeVictim,
-  Clog,
-  // Only in some runs; the others know those above.
-  KillClient,
-  PowerCutMeta,
-  PowerCutAll,
-  FillDisk,
-  // Only where dataservers come and go.
-  AddServer,
-  DrainServer,
-  LoseServer,
-  SetRedundancy,
-  AddHost,
-  DrainHost,
-  LoseHost,
-  // Only where there are several hosts.
-  KillHost,
-  PowerCutHost,
-  UnplugHost,
-  WipeHost,
-  kCount,
-};
-
 class FaultPlan {
  public:
-  /// `has_all`: not only what dataservers, the metaserver's process and the network suffer. `has_moves`: dataservers
-  /// come and go.
-  FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, bool has_all,
-            bool has_moves);
+  FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed);
   FaultPlan(const FaultPlan&) = delete;
   FaultPlan& operator=(const FaultPlan&) = delete;
 
-  /// Draws which faults this run has, and begins.
   void begin();
   /// Ends all faults, heals the network and starts every server.
   void stop();
@@ -77,28 +43,30 @@ class FaultPlan {
   void switch_off_left() { (void)operator_.switch_off_left(); }
   /// Then: how all files are kept.
   const std::optional<Operator::Kept>& kept() const { return operator_.kept(); }
-  bool fills_disks() const { return enabled(Fault::FillDisk); }
+  bool fills_disks() const { return enabled(Ingredient::FillDisk); }
   bool has_flipped() const { return has_flipped_; }
-  bool has_all() const { return has_all_; }
   /// Whether others may take the place of a dataserver that has the only good copy of a block.
   bool strands_copies() const {
-    return enabled(Fault::FlipBits) && (enabled(Fault::DrainServer) || enabled(Fault::DrainHost) || replaces_soon());
+    return enabled(Ingredient::FlipBits) &&
+           (enabled(Ingredient::DrainServer) || enabled(Ingredient::DrainHost) || replaces_soon());
   }
   /// Whether each write has had to reach two hosts, from the start until now.
   bool keeps_hosts_apart() const;
-  /// What was done, for the report.
-  std::uint64_t count() const { return count_; }
+  /// Those that have really happened.
+  Ingredients struck() const;
   std::string describe() const;
 
  private:
-  bool enabled(Fault fault) const { return enabled_[static_cast<std::size_t>(fault)]; }
+  bool enabled(Ingredient fault) const { return enabled_.has(fault); }
   bool replaces_soon() const { return cluster_.redundancy().replace_after < std::chrono::minutes(1); }
-  /// This run may have it, and has it in half of the cases.
-  void draw(Fault fault);
-  void draw_host_faults();
+  /// This cluster must survive it. The seed says whether it happens.
+  void allow(Ingredient fault);
+  void allow_host_faults();
+  void count(Ingredient fault) { ++counts_[static_cast<std::size_t>(fault)]; }
   void schedule_next();
+  void age_files();
   void strike();
-  void perform(Fault fault);
+  void perform(Ingredient fault);
   /// Now, or before one of the next deliveries: so a crash comes between any
   /// two messages.
   void at_some_message(std::function<void()> strike);
@@ -109,7 +77,13 @@ class FaultPlan {
   void clog();
   void cut_power();
   void partition();
-  void pause();
+  void pause(SimProcess& process);
+  void set_clock();
+  void slow_disk(SimProcess& process, Duration latency_max, Duration length);
+  void wipe_meta();
+  void rejoin_meta();
+  void restore();
+  Duration some_absence(Duration usual);
   void flip_bits();
   void wipe_victim();
   void kill_client();
@@ -122,7 +96,7 @@ class FaultPlan {
   void lose_host();
   void add_host();
   void add_server();
-  void drain(std::vector<Slot> slots);
+  void drain(std::vector<Slot> slots, Ingredient fault);
   void lose_server();
   void set_redundancy();
   void reset(const std::vector<Slot>& slots);
@@ -145,18 +119,21 @@ class FaultPlan {
   RecordingLogger log_;
   Slot victim_;
   Duration mean_gap_;  // between faults
-  const bool has_all_;
-  const bool has_moves_;
-  std::unique_ptr<Upgrader> upgrader_;  // in a quarter of the runs
+  std::unique_ptr<Upgrader> upgrader_;
   Operator operator_;
-  std::vector<Fault> kinds_;  // that this run may have
-  bool enabled_[static_cast<std::size_t>(Fault::kCount)] = {};
+  MetaOperator meta_operator_;
+  std::vector<Ingredient> kinds_;  // that this run may have
+  Ingredients enabled_;
+  Duration furthest_ahead_{};  // of any clock
   bool active_ = false;
   bool has_flipped_ = false;
   bool has_drained_other_ = false;  // than the victim
-  std::uint64_t count_ = 0;
-  std::uint64_t counts_[static_cast<std::size_t>(Fault::kCount)] = {};
-  std::set<Slot> drained_;  // or refused
+  std::array<std::uint64_t, kIngredientCount> counts_{};
+  /// For each second in which the dataservers have run undisturbed, what was settled of each file before it.
+  std::deque<std::vector<FileModel::Mark>> settled_;
+  std::uint64_t start_count_ = 0;     // of all dataservers, a second ago
+  std::set<const SimProcess*> slow_;  // their disks are
+  std::set<Slot> drained_;            // or refused
   std::set<Slot> reset_since_whole_;
   Time meta_runs_since_{};  // the last time that it was stopped
   std::uint64_t messages_left_ = 0;

@@ -7,19 +7,19 @@
 
 namespace mendfs::sim {
 
-void FaultPlan::draw_host_faults() {
+void FaultPlan::allow_host_faults() {
   const Cluster::Redundancy& redundancy = cluster_.redundancy();
   const bool has_hosts = shape_.host_count() > 1;
   // The good copy of a damaged block may be anywhere.
-  const bool may_lose = has_hosts && !enabled(Fault::FlipBits);
-  if (has_hosts) draw(Fault::KillHost);
-  if (has_hosts) draw(Fault::UnplugHost);
-  if (may_lose) draw(Fault::PowerCutHost);
-  if (may_lose && redundancy.write_min > 1 && redundancy.write_min == redundancy.copy_count) draw(Fault::WipeHost);
-  if (!has_moves_) return;
-  draw(Fault::AddHost);
-  if (has_hosts) draw(Fault::DrainHost);
-  if (may_lose && redundancy.write_min > 1) draw(Fault::LoseHost);
+  const bool may_lose = has_hosts && !enabled(Ingredient::FlipBits);
+  if (has_hosts) allow(Ingredient::KillHost);
+  if (has_hosts) allow(Ingredient::UnplugHost);
+  if (may_lose) allow(Ingredient::PowerCutHost);
+  if (may_lose && redundancy.write_min > 1 && redundancy.write_min == redundancy.copy_count)
+    allow(Ingredient::WipeHost);
+  allow(Ingredient::AddHost);
+  if (has_hosts) allow(Ingredient::DrainHost);
+  if (may_lose && redundancy.write_min > 1) allow(Ingredient::LoseHost);
 }
 
 std::size_t FaultPlan::any_host() {
@@ -37,6 +37,7 @@ std::vector<SimProcess*> FaultPlan::processes_on(std::size_t host) {
 
 void FaultPlan::stop_host(bool loses_power) {
   const std::size_t host = any_host();
+  count(loses_power ? Ingredient::PowerCutHost : Ingredient::KillHost);
   log_.debug("{} host{}", loses_power ? "power cut" : "kill", host);
   if (loses_power) reset(cluster_.slots_on(host));
   const std::vector<SimProcess*> processes = processes_on(host);
@@ -52,7 +53,8 @@ void FaultPlan::unplug_host() {
   for (const auto& other : world_.processes())
     if (std::find(inside.begin(), inside.end(), other.get()) == inside.end())
       for (const SimProcess* process : inside) pairs.emplace_back(process->id(), other->id());
-  const Duration length = random_.one_in(6) ? some_time(15s) : some_time(3s);
+  const Duration length = some_absence(3s);
+  count(Ingredient::UnplugHost);
   log_.debug("unplug host{} for {} ms", host, length / 1ms);
   for (const auto& [a, b] : pairs) world_.network().block_both_ways(a, b);
   world_.after(length, [this, pairs] {
@@ -73,6 +75,7 @@ bool FaultPlan::is_dispensable(std::size_t host) {
 void FaultPlan::wipe_host() {
   const std::size_t host = any_host();
   if (operator_.is_busy() || !cluster_.healthy() || !is_dispensable(host)) return;
+  count(Ingredient::WipeHost);
   log_.debug("wipe host{}", host);
   const std::vector<Slot> slots = cluster_.slots_on(host);
   reset(slots);
@@ -97,6 +100,7 @@ void FaultPlan::lose_host() {
   if (2 * static_cast<std::size_t>(std::ranges::count_if(holders, is_lost)) > holders.size()) return;
   // With fewer hosts than a write needs, nobody could give up its copies.
   const bool is_drained = cluster_.hosts().size() > cluster_.redundancy().write_min && random_.one_in(2);
+  count(Ingredient::LoseHost);
   log_.debug("lose host{}, and {} it", host, is_drained ? "drain" : "replace");
   reset(slots);
   for (const Slot slot : slots) {
@@ -115,6 +119,7 @@ void FaultPlan::add_host() {
   if (operator_.is_busy() || !may_grow()) return;
   std::vector<Cluster::Seat> seats(random_.between(1, 2));
   for (Cluster::Seat& seat : seats) seat = {cluster_.next_host(), shape_.any_disk_size(random_)};
+  count(Ingredient::AddHost);
   log_.debug("add host{} with {} disks", cluster_.next_host(), seats.size());
   operator_.add(std::move(seats));
 }
@@ -122,12 +127,14 @@ void FaultPlan::add_host() {
 void FaultPlan::add_server() {
   if (operator_.is_busy() || !may_grow()) return;
   const Cluster::Seat seat{any_host(), shape_.any_disk_size(random_)};
+  count(Ingredient::AddServer);
   log_.debug("add a server to host{}", seat.host);
   operator_.add({seat});
 }
 
-void FaultPlan::drain(std::vector<Slot> slots) {
+void FaultPlan::drain(std::vector<Slot> slots, Ingredient fault) {
   if (operator_.is_busy()) return;
+  count(fault);
   for (const Slot slot : slots) {
     log_.debug("drain {}", cluster_.data(slot).name());
     has_drained_other_ = has_drained_other_ || slot != victim_;
@@ -147,6 +154,7 @@ bool FaultPlan::keeps_hosts_apart() const {
 void FaultPlan::lose_server() {
   operator_.switch_off_left();
   if (operator_.is_busy() || cluster_.is_retired(victim_) || !cluster_.healthy()) return;
+  count(Ingredient::LoseServer);
   log_.debug("lose {}", cluster_.data(victim_).name());
   reset({victim_});
   cluster_.retire(victim_);
@@ -157,6 +165,7 @@ void FaultPlan::set_redundancy() {
   if (operator_.is_busy()) return;
   const auto copies = static_cast<std::uint32_t>(random_.between(2, std::min(4u, cluster_.slot_count())));
   const std::uint32_t block_size = kBlockSizeDefault << random_.below(3);
+  count(Ingredient::SetRedundancy);
   log_.debug("keep {} copies in blocks of {} bytes", copies, block_size);
   operator_.set_redundancy(copies, block_size);
 }

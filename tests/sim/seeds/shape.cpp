@@ -23,6 +23,30 @@ Cluster::Redundancy any_redundancy(SimRandom& random, std::uint64_t copies_max) 
   return redundancy;
 }
 
+Shape any_cluster(SimRandom& random) {
+  Shape shape;
+  shape.member_count = random.one_in(3) ? 3 : 1;
+  if (random.below(8) < 3) {
+    shape.seats.resize(random.between(2, 5));
+    shape.redundancy = any_redundancy(random, shape.seats.size());
+    return shape;
+  }
+  const bool is_wide = random.one_in(6);
+  const std::uint64_t server_count = is_wide ? random.between(9, 11) : random.between(3, 6);
+  const std::uint64_t host_count = random.between(is_wide ? 3 : 2, std::min<std::uint64_t>(server_count, 4));
+  if (random.one_in(2)) {
+    shape.is_full = random.one_in(2);
+    shape.disk_unit = shape.is_full ? kFullDiskUnit : kRoomyDiskUnit;
+  }
+  // Host by host, as people list them.
+  std::vector<std::size_t> hosts(server_count);
+  for (std::size_t i = 0; i < hosts.size(); ++i) hosts[i] = i < host_count ? i : random.below(host_count);
+  std::sort(hosts.begin(), hosts.end());
+  for (const std::size_t host : hosts) shape.seats.push_back({host, shape.any_disk_size(random)});
+  shape.redundancy = any_redundancy(random, shape.is_full ? host_count : std::min<std::uint64_t>(server_count, 4));
+  return shape;
+}
+
 }  // namespace
 
 std::uint64_t Shape::any_disk_size(SimRandom& random) const {
@@ -42,26 +66,20 @@ std::string Shape::describe() const {
 
 Shape shape_of(std::uint64_t seed) {
   SimRandom random(~seed);
-  Shape shape;
-  shape.member_count = seed % 5 == 0 ? 3 : 1;
-  if (random.below(8) < 3) {
-    shape.seats.resize(2 + seed % 4);
-    shape.redundancy = any_redundancy(random, shape.seats.size());
-    return shape;
-  }
-  const bool is_wide = random.one_in(6);
-  const std::uint64_t server_count = is_wide ? random.between(9, 11) : random.between(3, 6);
-  const std::uint64_t host_count = random.between(is_wide ? 3 : 2, std::min<std::uint64_t>(server_count, 4));
-  if (random.one_in(2)) {
-    shape.is_full = random.one_in(2);
-    shape.disk_unit = shape.is_full ? kFullDiskUnit : kRoomyDiskUnit;
-  }
-  // Host by host, as people list them.
-  std::vector<std::size_t> hosts(server_count);
-  for (std::size_t i = 0; i < hosts.size(); ++i) hosts[i] = i < host_count ? i : random.below(host_count);
-  std::sort(hosts.begin(), hosts.end());
-  for (const std::size_t host : hosts) shape.seats.push_back({host, shape.any_disk_size(random)});
-  shape.redundancy = any_redundancy(random, shape.is_full ? host_count : std::min<std::uint64_t>(server_count, 4));
+  Shape shape = any_cluster(random);
+  Ingredients& drawn = shape.drawn;
+  const std::uint64_t quarters = random.between(1, 3);
+  for (std::size_t i = 0; i < kIngredientCount; ++i) drawn.set(static_cast<Ingredient>(i), random.below(4) < quarters);
+  drawn.set(Ingredient::Group, shape.member_count > 1);
+  drawn.set(Ingredient::FullDisks, shape.is_full);
+  drawn.set(Ingredient::OneWriteCopy, shape.redundancy.write_min < shape.redundancy.copy_count);
+  // These cost most time.
+  for (const Ingredient costly : {Ingredient::LongAbsences, Ingredient::Upgrade, Ingredient::UpgradeFrom17,
+                                  Ingredient::LargeFiles, Ingredient::SharedWrites, Ingredient::Locks})
+    if (random.one_in(2)) drawn.set(costly, false);
+  // Its files would not fit.
+  if (shape.is_full) drawn.set(Ingredient::LargeFiles, false);
+  if (drawn.has(Ingredient::UpgradeFrom17)) drawn.set(Ingredient::Upgrade, false);
   return shape;
 }
 

@@ -1,4 +1,4 @@
-// The cluster of a seed: its hosts, their disks, and how its files are kept. Pure.
+// The world of a seed: its hosts, their disks, how its files are kept, and which ingredients it has. Pure.
 #pragma once
 
 #include <cstdint>
@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/seeds/ingredients.h"
 
 namespace mendfs::sim {
 
@@ -18,13 +19,18 @@ struct Shape {
   /// It is filled to 85 % before its users come.
   bool is_full = false;
 
+  /// A fault among them is left out if the cluster need not survive it, or has no part that it could hit.
+  Ingredients drawn;
+
+  bool has(Ingredient ingredient) const { return drawn.has(ingredient); }
   std::size_t host_count() const { return seats.back().host + 1; }
   std::uint64_t any_disk_size(SimRandom& random) const;
   std::string describe() const;
 };
 
 /// Three of eight have one host. Of the others, half have disks of several sizes, half of those are full, and every
-/// sixth has more dataservers than one ring has columns.
+/// sixth has more dataservers than one ring has columns. A seed has a quarter, half or three quarters of the
+/// ingredients.
 Shape shape_of(std::uint64_t seed);
 
 }  // namespace mendfs::sim

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "block/placement.h"
+#include "protocol/meta/mode.h"
 #include "tests/sim/cluster/census_audit.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/copy_audit.h"
@@ -21,9 +22,13 @@ namespace mendfs::sim {
 namespace {
 
 constexpr auto kFaultsLast = 25s;
+/// With long absences the same work and the same faults are spread over a longer time.
+constexpr int kLongRunFactor = 4;
 /// After the last fault everything must be done and whole within these: leases, back-off and a rebuild fit in.
 constexpr auto kWorkEndsWithin = 120s;
 constexpr auto kWholeWithin = 120s;
+/// The pause after a merge that failed doubles while the faults last.
+constexpr auto kMergedWithin = 150s;
 
 /// So full is a cluster that is full, of what its disks can hold.
 constexpr std::uint64_t kFullPercent = 85;
@@ -38,13 +43,14 @@ class Run {
         ballast_(cluster_),
         watch_(cluster_, journal_),
         users_(cluster_, journal_),
-        faults_(shape_, cluster_, users_, journal_, world_.random().next(), seed / 4 % 2 == 0, seed / 8 % 2 == 0),
-        has_sharers_(seed % 3 == 0),
-        has_lockers_(seed % 3 == 1),
-        has_clones_(seed % 5 < 3) {
-    if (seed % 7 < 3) undoer_.emplace(cluster_, journal_);
-    // A snapshot would keep the files that have to make room.
-    if (seed % 5 < 3 && !shape_.is_full) snapshotter_.emplace(cluster_, journal_);
+        faults_(shape_, cluster_, users_, journal_, world_.random().next()),
+        has_sharers_(shape_.has(Ingredient::SharedWrites)),
+        has_lockers_(shape_.has(Ingredient::Locks)) {
+    if (shape_.has(Ingredient::Trash))
+      undoer_.emplace(cluster_, journal_, shape_.has(Ingredient::ShortTrash) ? 4s : 24h);
+    if (shape_.has(Ingredient::Snapshots))
+      snapshotter_.emplace(cluster_, journal_, undoer_ && shape_.has(Ingredient::FolderSnapshots) ? "/undo" : "");
+    if (world_.random().one_in(2)) cluster_.hold_after_restore(10s);
     cluster_.census_options() = frequent_censuses();
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
@@ -55,7 +61,7 @@ class Run {
 
   Outcome execute() {
     cluster_.start_all();
-    if (shape_.disk_unit != 0) disks_.emplace(cluster_, journal_);
+    const DiskWatch disks(cluster_, journal_);
     if (undoer_) perform("setting a trash", &Run::prepare_undoer, 60s);
     if (shape_.is_full) perform("filling the disks", &Run::fill, 300s);
     start_users();
@@ -67,7 +73,8 @@ class Run {
     if (undoer_) undoer_->start();
     if (snapshotter_) snapshotter_->start();
     faults_.begin();
-    (void)world_.run_until([&] { return stuck_or_done(); }, kFaultsLast);
+    (void)world_.run_until([&] { return stuck_or_done(); },
+                           kFaultsLast * (shape_.has(Ingredient::LongAbsences) ? kLongRunFactor : 1));
     faults_.stop();
     if (undoer_) undoer_->stop();
     if (snapshotter_) snapshotter_->stop();
@@ -77,7 +84,7 @@ class Run {
     users_.stop_reader();
     if (journal_.failure.empty()) converge();
     if (!journal_.failure.empty()) journal_.failure += "\nThe servers now: " + diagnose();
-    Outcome outcome{journal_.failure, world_.trace(), summary(), journal_.shared.reads, journal_.excused, {}};
+    Outcome outcome{journal_.failure, world_.trace(), summary(), journal_.shared.reads, journal_.excused, met(), {}};
     outcome.checked = {{"locks", journal_.locked.grants},
                        {"locks that a mount granted by itself", journal_.locked.granted_here},
                        {"recalls", journal_.locked.recalls},
@@ -98,11 +105,35 @@ class Run {
     WorkerOptions options;
     options.disks_fill = faults_.fills_disks() || shape_.is_full;
     options.writes_fail = options.disks_fill || faults_.strands_copies();
-    options.unlinks = faults_.has_all();
-    options.clones = has_clones_;
-    users_.start(options, faults_.has_all());
+    options.unlinks = shape_.has(Ingredient::OpenUnlinked);
+    options.clones = shape_.has(Ingredient::Clones);
+    options.punches = shape_.has(Ingredient::Holes);
+    if (shape_.has(Ingredient::LargeFiles)) options.file_size_max *= 4;
+    options.has_long_absences = shape_.has(Ingredient::LongAbsences);
+    if (options.has_long_absences) options.pause_max *= kLongRunFactor;
+    users_.start(options, shape_.has(Ingredient::Names));
     if (has_sharers_) users_.start_sharers(options.disks_fill);
     if (has_lockers_) users_.start_lockers();
+  }
+
+  Ingredients met() const {
+    Ingredients all = faults_.struck();
+    for (const Ingredient given :
+         {Ingredient::LargeFiles, Ingredient::Group, Ingredient::FullDisks, Ingredient::OneWriteCopy,
+          Ingredient::Upgrade, Ingredient::UpgradeFrom17, Ingredient::LostMessages})
+      all.set(given, shape_.has(given));
+    all.set(Ingredient::SharedWrites, journal_.shared.writes > 0);
+    all.set(Ingredient::Locks, journal_.locked.grants > 0);
+    all.set(Ingredient::Names, users_.names().changes > 0);
+    all.set(Ingredient::OpenUnlinked, journal_.unlinks > 0);
+    all.set(Ingredient::Clones, journal_.clones > 0);
+    all.set(Ingredient::Holes, journal_.punches > 0);
+    all.set(Ingredient::Trash, undoer_ && undoer_->restored_count() > 0);
+    all.set(Ingredient::ShortTrash,
+            undoer_ && shape_.has(Ingredient::ShortTrash) && journal_.unlinks + users_.names().changes > 0);
+    all.set(Ingredient::Snapshots, snapshotter_ && snapshotter_->read_count() > 0);
+    all.set(Ingredient::FolderSnapshots, snapshotter_ && snapshotter_->has_read_folder());
+    return all;
   }
 
   bool is_all_made() const {
@@ -130,9 +161,9 @@ class Run {
     }
     if (!journal_.failure.empty()) return;
     journal_.good_copy_may_be_away = false;
-    if (journal_.excused.contains("ENOSPC") && !faults_.fills_disks() && !disks_->has_seen_full_disk())
+    if (journal_.excused.contains("ENOSPC") && journal_.full_disk_at < Time(0))
       journal_.fail("a write met ENOSPC, but no disk was ever full");
-    perform("the last audit", &Run::audit, 400s);
+    perform("the last audit", &Run::audit, 400s + kMergedWithin);
     lose_a_host();
     if (journal_.clones == 0 || !journal_.failure.empty()) return;
     cluster_.start_all();
@@ -173,6 +204,7 @@ class Run {
     // A damaged segment gives its space back once its blocks are mended, and so they are read.
     if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
     for (std::uint64_t percent = kFullPercent; !users_.done();) {
+      co_await delete_snapshots(env, filesystem);
       faults_.switch_off_left();
       note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, percent));
       // A damaged block that nobody reads keeps its segment until the scrub, and a small disk has few segments.
@@ -182,7 +214,15 @@ class Run {
     }
   }
 
+  /// They keep the files that have to make room.
+  Task<void> delete_snapshots(Env& env, client::Filesystem& filesystem) {
+    if (!snapshotter_ || !snapshotter_->is_done()) co_return;
+    co_await snapshotter_->check(filesystem);
+    co_await snapshotter_->clear(env.loop, filesystem);
+  }
+
   Task<void> make_room(Env& env, client::Filesystem& filesystem) {
+    co_await delete_snapshots(env, filesystem);
     if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
     note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, kFullPercent));
     if (undoer_ && cluster_.is_drain_short()) co_await undoer_->empty_trash(filesystem);
@@ -198,7 +238,9 @@ class Run {
     if (has_sharers_) (void)co_await check_shared_file(env, &filesystem, journal_);
   }
 
-  Task<void> read_ballast(Env&, client::Filesystem& filesystem) { note(co_await ballast_.check(filesystem)); }
+  Task<void> read_ballast(Env&, client::Filesystem& filesystem) {
+    note(co_await ballast_.check(filesystem, &journal_));
+  }
   Task<void> read_all(Env& env, client::Filesystem& filesystem) {
     co_await read_files(env, filesystem);
     co_await read_ballast(env, filesystem);
@@ -235,8 +277,7 @@ class Run {
       if (difference.empty()) break;
     }
     if (!difference.empty()) journal_.fail("the copies differ: " + difference);
-    if (snapshotter_) co_await snapshotter_->check(filesystem);
-    if (snapshotter_) co_await snapshotter_->clear(env.loop, filesystem);
+    co_await delete_snapshots(env, filesystem);
     const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
     note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
     if (undoer_) co_await undoer_->check(filesystem);
@@ -252,6 +293,7 @@ class Run {
       if (!is_there && file->may_be_gone) lost_.insert(file->inode);
     }
     note(co_await drop_orphans(env, cluster_, filesystem, lost_));
+    co_await check_merges(env, filesystem, inodes);
     std::set<std::uint32_t> rings = co_await check_leftovers(env, filesystem, std::move(inodes));
     note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies));
   }
@@ -263,6 +305,27 @@ class Run {
     if (has_lockers_) inodes.insert(journal_.locked.inode);
     inodes.merge(ballast_.inodes());
     return inodes;
+  }
+
+  /// Without snapshots and trash, only clones keep layers (docs/decisions/0030-layers.md), and what has no room to
+  /// merge.
+  Task<void> check_merges(Env& env, client::Filesystem& filesystem, std::set<InodeNumber> inodes) {
+    for (const auto& file : journal_.files)
+      if (file->is_cloned) inodes.erase(file->inode);
+    const Time deadline = env.loop.now() + kMergedWithin;
+    while (!inodes.empty() && journal_.failure.empty()) {
+      const Result<protocol::Attributes> file = co_await filesystem.get_attributes(*inodes.begin());
+      const bool is_done =
+          !file.ok() || file->below.empty() ||
+          journal_.excuse((file->mode & protocol::kHasStrays) != 0, "a dead writer's file keeps its layers") ||
+          journal_.excuse(journal_.full_disk_at + 2s > env.loop.now(), "a file keeps its layers on a full disk");
+      if (is_done)
+        inodes.erase(inodes.begin());
+      else if (env.loop.now() >= deadline)
+        journal_.fail(fmt::format("the layers of file {} are not merged", file->inode));
+      else
+        co_await sleep_for(env.loop, 1s);
+    }
   }
 
   /// Nothing is stored but these. Answers the rings in which they lie.
@@ -355,22 +418,29 @@ class Run {
       // Unless its layers were merged meanwhile. A merge also writes blocks that show, with the bytes that they had.
       if (!attributes->below.empty()) co_await sleep_for(env.loop, 1s);
       const Result<protocol::Attributes> after = co_await attributes_now(filesystem, files[i].second);
-      if (!after.ok() || *after == *attributes) co_return files[i].first + ": " + difference;
+      const bool has_same_layers = after.ok() && protocol::ref_of(*after) == protocol::ref_of(*attributes);
+      if (!after.ok() || has_same_layers) co_return files[i].first + ": " + difference;
     }
     co_return std::string();
   }
 
   std::string describe() { return users_.describe() + cluster_.describe(); }
+  std::string describe_world() const {
+    std::string text;
+    for (std::size_t i = 0; i < static_cast<std::size_t>(Ingredient::KillData); ++i)
+      if (met().has(static_cast<Ingredient>(i))) text += fmt::format(", {}", kIngredientNames[i]);
+    return text;
+  }
   std::string summary() const {
     const double seconds = std::chrono::duration<double>(world_.now()).count();
     return fmt::format(
-        "{}; {} servers, {:.0f} s, {} messages; {} writes, {} "
+        "{}{}; {} servers, {:.0f} s, {} messages; {} writes, {} "
         "reads, {} syncs, {} cuts, {} unlinks, {} clones, {} full disks, {} names, {} and {} shared, {} from kept "
         "pages; {}",
-        shape_.describe(), cluster_.slot_count(), seconds, world_.network().delivered_count(), journal_.writes,
-        journal_.reads, journal_.syncs, journal_.cuts, journal_.unlinks, journal_.clones, journal_.full_disks,
-        users_.names().changes, journal_.shared.writes, journal_.shared.reads, journal_.shared.kept_reads,
-        faults_.describe());
+        shape_.describe(), describe_world(), cluster_.slot_count(), seconds, world_.network().delivered_count(),
+        journal_.writes, journal_.reads, journal_.syncs, journal_.cuts, journal_.unlinks, journal_.clones,
+        journal_.full_disks, users_.names().changes, journal_.shared.writes, journal_.shared.reads,
+        journal_.shared.kept_reads, faults_.describe());
   }
 
   const Shape shape_;
@@ -378,15 +448,13 @@ class Run {
   mutable SimWorld world_;
   Cluster cluster_;
   Ballast ballast_;
-  std::optional<DiskWatch> disks_;
   ProtocolWatch watch_;
   Users users_;
   FaultPlan faults_;
   std::optional<Undoer> undoer_;
   std::optional<Snapshotter> snapshotter_;
-  bool has_sharers_;  // mounts that write the same blocks
-  bool has_lockers_;  // mounts that lock the same file
-  bool has_clones_;
+  bool has_sharers_;            // mounts that write the same blocks
+  bool has_lockers_;            // mounts that lock the same file
   std::set<InodeNumber> lost_;  // with their creation
 };
 

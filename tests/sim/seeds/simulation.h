@@ -20,6 +20,7 @@ struct Outcome {
   std::string summary;
   std::uint64_t checks = 0;                      // of bytes that were read
   std::map<std::string, std::uint64_t> excused;  // see Journal
+  Ingredients met;                               // those that have really happened
   std::map<std::string, std::uint64_t> checked;  // other things than bytes
 };
 

@@ -66,22 +66,34 @@ Task<void> Snapshotter::work(Env& env, client::Options mount) {
 Task<void> Snapshotter::take(client::Filesystem& filesystem) {
   Kept kept;
   kept.name = fmt::format("s{}", ++taken_count_);
+  if (taken_count_ % 2 == 0) kept.folder = folder_;
   for (const auto& file : journal_.files) {
-    if (file->inode == 0 || file->may_be_empty) continue;
+    if (!kept.folder.empty() || file->inode == 0 || file->may_be_empty) continue;
     Before& before = kept.files.emplace_back();
     before.file = file.get();
     before.seen = file->model.seen_by_others();
     before.must_be_there = surely_has_name(*file);
     add_names_of(*file, before.names);
   }
-  protocol::FolderRequest request = folder_request(SnapshotAction::CreateSnapshot, "/");
+  protocol::FolderRequest request = folder_request(SnapshotAction::CreateSnapshot, kept.folder + "/");
   request.snapshot = kept.name;
   const Result<protocol::FolderReply> made = co_await filesystem.ask_folder(std::move(request));
   if (journal_.excuse(made.code() == ErrorCode::Busy, "a snapshot is refused")) co_return;
   // Without an answer it may be there or not.
   kept.is_shown = made.ok() && !made->snapshots.at(0).is_pending;
+  // undo.md: it is "as of one moment", and nothing that is written from now on is in it.
+  if (kept.is_shown) fix_moment(kept);
   kept_.push_back(std::move(kept));
   co_await check_one(filesystem, &kept_.back());
+}
+
+void Snapshotter::fix_moment(Kept& kept) {
+  for (Before& before : kept.files) {
+    if (before.model) continue;
+    before.model = before.file->model;
+    before.must_be_there = before.must_be_there && surely_has_name(*before.file);
+    add_names_of(*before.file, before.names);
+  }
 }
 
 std::string Snapshotter::compare_with_oracle(Kept& kept, const std::string& path, InodeNumber number,
@@ -98,16 +110,11 @@ std::string Snapshotter::compare_with_oracle(Kept& kept, const std::string& path
 }
 
 Task<Result<std::string>> Snapshotter::compare(client::Filesystem& filesystem, Kept* kept) {
-  const Result<protocol::Attributes> top = co_await find_path(filesystem, "/.snap/" + kept->name);
+  const Result<protocol::Attributes> top = co_await find_path(filesystem, kept->folder + "/.snap/" + kept->name);
   if (top.code() == ErrorCode::NotFound) co_return std::string(kept->is_shown ? "it is gone" : "");
   if (!top.ok()) co_return top.error();
   kept->is_shown = true;
-  for (Before& before : kept->files) {
-    if (before.model) continue;
-    before.model = before.file->model;
-    before.must_be_there = before.must_be_there && surely_has_name(*before.file);
-    add_names_of(*before.file, before.names);
-  }
+  fix_moment(*kept);
   using Tree = std::map<std::string, protocol::Attributes>;
   MENDFS_CO_TRY(const Tree tree, co_await list_tree(filesystem, top->inode));
   std::map<std::string, std::string> entries;
@@ -119,6 +126,7 @@ Task<Result<std::string>> Snapshotter::compare(client::Filesystem& filesystem, K
     if (!S_ISREG(entry.second.mode) && !S_ISLNK(entry.second.mode)) continue;
     MENDFS_CO_TRY(const std::string bytes, co_await content_of_inode(filesystem, entry.second.inode));
     ++read_count_;
+    has_read_folder_ = has_read_folder_ || !kept->folder.empty();
     const auto known = kept->contents.try_emplace(entry.first, bytes);
     if (known.first->second != bytes) co_return entry.first + " has changed";
     const std::string wrong = known.second ? compare_with_oracle(*kept, entry.first, entry.second.inode, bytes) : "";
@@ -144,10 +152,11 @@ Task<Result<void>> Snapshotter::delete_others(client::Filesystem& filesystem) {
                 co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/")));
   for (const protocol::SnapshotInfo& snapshot : all.snapshots) {
     if (std::ranges::count(kept_, snapshot.name, &Kept::name) > 0) continue;
-    protocol::FolderRequest request = folder_request(SnapshotAction::DeleteSnapshot, "/");
+    const std::string folder = snapshot.path == "/" ? "" : snapshot.path;
+    protocol::FolderRequest request = folder_request(SnapshotAction::DeleteSnapshot, folder + "/");
     request.snapshot = snapshot.name;
     MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(std::move(request)));
-    const Result<protocol::Attributes> top = co_await find_path(filesystem, "/.snap/" + snapshot.name);
+    const Result<protocol::Attributes> top = co_await find_path(filesystem, folder + "/.snap/" + snapshot.name);
     if (top.ok()) journal_.fail(fmt::format("snapshot {} is there after its deletion", snapshot.name));
   }
   co_return Result<void>();

@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/filesystem.h"
@@ -19,7 +20,9 @@ namespace mendfs::sim {
 
 class Snapshotter {
  public:
-  Snapshotter(Cluster& cluster, Journal& journal) : cluster_(cluster), journal_(journal) {}
+  /// `folder`: half of the snapshots are of that one. It must never be deleted.
+  Snapshotter(Cluster& cluster, Journal& journal, std::string folder = "")
+      : cluster_(cluster), journal_(journal), folder_(std::move(folder)) {}
 
   /// On a machine of its own, which never dies.
   void start();
@@ -35,6 +38,7 @@ class Snapshotter {
   Task<void> clear(Loop& loop, client::Filesystem& filesystem);
 
   std::uint64_t read_count() const { return read_count_; }
+  bool has_read_folder() const { return has_read_folder_; }
 
  private:
   /// A file of the journal, as it was before the snapshot was asked for.
@@ -43,9 +47,10 @@ class Snapshotter {
     FileModel::Seen seen;
     std::set<std::string> names;
     bool must_be_there = false;
-    std::optional<FileModel> model = std::nullopt;  // when the snapshot was first found: nothing later is in it
+    std::optional<FileModel> model = std::nullopt;  // when it was first known to be shown: nothing later is in it
   };
   struct Kept {
+    std::string folder;  // empty: the root
     std::string name;
     std::vector<Before> files;
     bool is_shown = false;
@@ -57,6 +62,7 @@ class Snapshotter {
   Task<void> check_one(client::Filesystem& filesystem, Kept* kept);
   /// What is wrong; empty: nothing.
   Task<Result<std::string>> compare(client::Filesystem& filesystem, Kept* kept);
+  static void fix_moment(Kept& kept);
   static std::string compare_with_oracle(Kept& kept, const std::string& path, InodeNumber number,
                                          const std::string& bytes);
   /// Of those that it does not keep.
@@ -64,9 +70,11 @@ class Snapshotter {
 
   Cluster& cluster_;
   Journal& journal_;
+  std::string folder_;
   std::vector<Kept> kept_;
   std::uint64_t taken_count_ = 0;
   std::uint64_t read_count_ = 0;
+  bool has_read_folder_ = false;
   bool is_stopping_ = false;
   bool is_done_ = true;
   Scope scope_;

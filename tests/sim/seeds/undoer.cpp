@@ -67,6 +67,9 @@ Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
   made_["/deep/link"] = made_["/a"];
 
   protocol::FolderRequest set = folder_request(UndoAction::Set, "/");
+  set.settings.trash = kept_elsewhere_.count();
+  MENDFS_CO_TRY_VOID(co_await set_patiently(filesystem, set));
+  set = folder_request(UndoAction::Set, "/undo");
   set.settings.trash = Duration(24h).count();
   MENDFS_CO_TRY_VOID(co_await set_patiently(filesystem, set));
   for (const char letter : {'1', '2'}) {
@@ -145,9 +148,10 @@ Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesyste
     const auto had = std::ranges::find_if(versions_, [&](const auto& version) { return version.second == content; });
     if (had == versions_.end() || (had->first != inode && versions_.contains(inode)))
       co_return std::string("a version has other bytes than it had");
-    // Where the trash has lost the newest version, one in a snapshot is number 1, and its restore makes a clone.
+    // undo.md: those of snapshots "stand among the others by their times", and restoring one "makes a clone".
     if (left.erase(inode) == 0 &&
-        !journal_.excuse(may_be_gone && !versions_.contains(inode), "a version was restored from a snapshot"))
+        !journal_.excuse((may_be_gone || journal_.has_wrong_clock) && !versions_.contains(inode),
+                         "a version was restored from a snapshot"))
       co_return std::string("a version is there twice, or is another file than it was");
   }
   if (left.empty() || journal_.excuse(may_be_gone, "a file has left the trash for want of space"))
@@ -187,6 +191,7 @@ Task<Result<std::string>> Undoer::compare(client::Filesystem& filesystem) {
     MENDFS_CO_TRY(found, co_await list_tree(filesystem, tree->inode));
   }
   const bool was_short = sums.incomplete_until != 0;
+  if (was_short && journal_.short_disk_at < Time(0)) co_return std::string("it has given way, and no disk was short");
   for (const auto& entry : made_) {
     const Made& made = entry.second;
     const auto there = found.extract(entry.first);

@@ -17,7 +17,9 @@ namespace mendfs::sim {
 
 class Undoer {
  public:
-  Undoer(Cluster& cluster, Journal& journal) : cluster_(cluster), journal_(journal) {}
+  /// Outside its own folder, the trash keeps files for `kept_elsewhere`.
+  Undoer(Cluster& cluster, Journal& journal, Duration kept_elsewhere = 24h)
+      : cluster_(cluster), journal_(journal), kept_elsewhere_(kept_elsewhere) {}
 
   /// In peace. These fail the run if something is wrong.
   Task<void> prepare(client::Filesystem& filesystem);
@@ -49,6 +51,7 @@ class Undoer {
 
   Cluster& cluster_;
   Journal& journal_;
+  Duration kept_elsewhere_;
   std::map<std::string, Made> made_;  // by their paths in the tree
   std::map<InodeNumber, std::string> versions_;
   std::vector<std::string> notes_;  // all that was written into one file, in its order

@@ -8,28 +8,28 @@
 #include "rpc/members.h"
 
 namespace mendfs::sim {
-namespace {
 
-constexpr Level kNextLevel = kLevel + 1;
-
-bool is_old_and_alive(SimProcess* process) { return process->alive() && process->loop().levels().newest < kNextLevel; }
+bool Upgrader::is_old_and_alive(SimProcess* process) const {
+  return process->alive() && process->loop().levels().newest < next_;
+}
 
 /// A dataserver that is about to be added is no reason to refuse, and would be refused itself afterwards.
-bool has_old_outsider(Cluster& cluster) {
-  const HolderTable lists = cluster.lists();
-  for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
-    if (is_old_and_alive(&cluster.data(slot)) && lists.ranges_of(slot).empty()) return true;
+bool Upgrader::has_old_outsider() const {
+  const HolderTable lists = cluster_.lists();
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
+    if (is_old_and_alive(&cluster_.data(slot)) && lists.ranges_of(slot).empty()) return true;
   return false;
 }
 
-}  // namespace
-
-Upgrader::Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, bool may_kill_users)
+Upgrader::Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, Level from,
+                   bool may_kill_users)
     : cluster_(cluster),
       users_(users),
       journal_(journal),
       random_(seed),
       may_kill_users_(may_kill_users),
+      from_(from),
+      next_(static_cast<Level>(from + 1)),
       env_(cluster.world().process("upgrader").env()),
       metaservers_(env_.loop, env_.network, cluster.meta_addresses()) {
   cluster.world().set_release_hook([this](const SimProcess& process) { return release_for(process); });
@@ -46,11 +46,11 @@ std::vector<SimProcess*> Upgrader::servers() {
 }
 
 Level Upgrader::release_for(const SimProcess& process) {
-  if (phase_ >= Phase::Forward) return kNextLevel;
+  if (phase_ >= Phase::Forward) return next_;
   // A new filesystem has the newest level of its first leader.
-  if (phase_ == Phase::Founding && process.name().starts_with("meta")) return kLevel;
-  if (!may_kill_users_ && process.name().starts_with("client")) return kNextLevel;
-  return random_.one_in(2) ? kLevel : kNextLevel;
+  if (phase_ == Phase::Founding && process.name().starts_with("meta")) return from_;
+  if (!may_kill_users_ && process.name().starts_with("client")) return next_;
+  return random_.one_in(2) ? from_ : next_;
 }
 
 void Upgrader::begin() {
@@ -97,12 +97,12 @@ Task<void> Upgrader::finish() {
   const bool is_forced = random_.one_in(2);
   for (;;) {
     co_await sleep_for(env_.loop, 200ms);
-    if (has_old_outsider(cluster_)) continue;
+    if (has_old_outsider()) continue;
     std::vector<rpc::Value> parameters;
     parameters.emplace_back(is_forced);
     const Result<rpc::Value> answer = co_await metaservers_.call("upgrade.finish", std::move(parameters), 25s);
     const rpc::Struct* done = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
-    if (done != nullptr && rpc::number(*done, "level") == kNextLevel) break;
+    if (done != nullptr && rpc::number(*done, "level") == next_) break;
     if (!answer.ok()) env_.log.debug("upgrade.finish: {}", answer.error().message);
   }
   phase_ = Phase::Finished;
@@ -122,7 +122,7 @@ bool Upgrader::is_done() {
   // A dataserver that was never adopted, or has left, hears nothing.
   const HolderTable lists = cluster_.lists();
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
-    if (!lists.ranges_of(slot).empty() && cluster_.data(slot).loop().levels().in_use != kNextLevel) return false;
+    if (!lists.ranges_of(slot).empty() && cluster_.data(slot).loop().levels().in_use != next_) return false;
   return true;
 }
 

@@ -1,4 +1,4 @@
-// An upgrade beside the faults of a run. At first each program that starts is of this release or of the next one, by
+// An upgrade beside the faults of a run. At first each program that starts is of one level or of the next one, by
 // chance, and servers are restarted for that alone. Then all become new, and the upgrade is finished.
 #pragma once
 
@@ -15,7 +15,7 @@ class Upgrader {
  public:
   /// Before any server starts. Processes that are made later are of the next release, and so is the test itself.
   /// `may_kill_users`: otherwise none of them is old.
-  Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, bool may_kill_users);
+  Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, Level from, bool may_kill_users);
   Upgrader(const Upgrader&) = delete;
   Upgrader& operator=(const Upgrader&) = delete;
   ~Upgrader();
@@ -29,6 +29,8 @@ class Upgrader {
 
  private:
   Level release_for(const SimProcess& process);
+  bool is_old_and_alive(SimProcess* process) const;
+  bool has_old_outsider() const;
   std::vector<SimProcess*> servers();
   void restart_one_later();
   void go_forward();
@@ -40,7 +42,9 @@ class Upgrader {
   Journal& journal_;
   SimRandom random_;
   const bool may_kill_users_;
-  ProgramLevels levels_{.newest = kLevel + 1};
+  const Level from_;
+  const Level next_;
+  ProgramLevels levels_{.newest = next_};
   WithLevels with_levels_{levels_};
   Env& env_;
   protocol::Metaservers metaservers_;

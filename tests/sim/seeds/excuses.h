@@ -1,0 +1,32 @@
+// An oracle that excuses much checks little. So each excuse may be needed by a part of the seeds only. Pure.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+namespace mendfs::sim {
+
+/// In so many of `seed_count` seeds at most.
+inline std::uint64_t excuse_bound(std::string_view reason, std::uint64_t seed_count) {
+  struct Usual {
+    std::string_view reason;
+    std::uint64_t percent;  // about twice what is usual
+  };
+  constexpr auto kUsual = std::to_array<Usual>({
+      {"ENOSPC", 25},
+      {"a clone is refused", 40},
+      {"a snapshot is refused", 30},
+      {"a dead writer's last size is not found", 40},
+      {"a file has left the trash for want of space", 20},
+      {"a read lacks a write that was not synced, or not delivered", 30},
+      {"fsync says EIO after all holders of a block lost power", 15},
+  });
+  constexpr std::uint64_t kRarePercent = 5;
+  constexpr std::uint64_t kByChance = 5;
+  const auto usual = std::ranges::find(kUsual, reason, &Usual::reason);
+  return kByChance + seed_count * (usual == kUsual.end() ? kRarePercent : usual->percent) / 100;
+}
+
+}  // namespace mendfs::sim
