@@ -71,12 +71,14 @@ Task<Result<KeySpread>> wait_for_spread(Servers* servers, const ClusterView* vie
   }
 }
 
-/// Each server ends the old key when this process calls it with the new one alone.
-Task<KeySpread> spread_the_end(Servers* servers, const ClusterView* view, KeyLines key) {
+/// Each server ends the old key when this process calls it with the new one alone. The first calls may get no answer:
+/// this process closes its own connections of the old key too.
+Task<KeySpread> spread_the_end(Servers* servers, const ClusterView* view, KeyLines key, std::vector<Address> ready) {
   const Time deadline = servers->loop().now() + kSpreadMax;
   for (;;) {
     KeySpread spread = co_await look_at_spread(servers, view, key, {});
-    if (spread.holding.empty() || servers->loop().now() >= deadline) co_return spread;
+    const bool has_ended = spread.holding.empty() && spread.unconfirmed(ready).empty();
+    if (has_ended || servers->loop().now() >= deadline) co_return spread;
     co_await sleep_for(servers->loop(), kSpreadLookEvery);
   }
 }
@@ -92,10 +94,14 @@ Task<Result<std::string>> finish_rotation(Servers* servers, std::string file, bo
     co_return std::string("There is no old key to end. mend key rotate makes a new one.\n");
   const std::string lacking = before.who_lacks();
   MENDFS_CO_TRY_VOID(replace_key_lines(file, key.only_last()));
-  const KeySpread after = co_await spread_the_end(servers, &view, key.only_last());
+  const KeySpread after = co_await spread_the_end(servers, &view, key.only_last(), before.ready);
   if (!after.holding.empty())
     co_return Error(ErrorCode::Refused, fmt::format("{} still accepts an old key: take it out of the key's file there",
                                                     fmt::join(after.holding, ", ")));
+  if (const std::vector<std::string> silent = after.unconfirmed(before.ready); !silent.empty())
+    co_return Error(ErrorCode::Refused,
+                    fmt::format("a server on {} does not answer, and may still accept the old key: type this again",
+                                fmt::join(silent, ", ")));
   if (lacking.empty()) co_return std::string("The old key has ended, and so have its connections.\n");
   co_return fmt::format(
       "The old key has ended, except on hosts that lack the new one: {}.\n"

@@ -37,6 +37,13 @@ std::string KeySpread::who_lacks() const {
   return fmt::format("{}", fmt::join(named, ", "));
 }
 
+std::vector<std::string> KeySpread::unconfirmed(const std::vector<Address>& servers) const {
+  std::vector<std::string> hosts;
+  for (const Address& server : servers)
+    if (std::ranges::count(ended, server) == 0) name_once(hosts, server.host);
+  return hosts;
+}
+
 KeySpread judge_spread(const KeyLines& key, const std::vector<ServerKeys>& servers,
                        const std::vector<std::string>& clients) {
   const std::string& wanted = key.last().name;
@@ -53,6 +60,7 @@ KeySpread judge_spread(const KeyLines& key, const std::vector<ServerKeys>& serve
     if (holder.has(wanted)) spread.ready.push_back(server.address);
     if (!holder.has(wanted)) name_once(spread.lacking, host);
     if (holder.has(wanted) && holder.keys.size() > 1) name_once(spread.holding, host);
+    if (holder.has(wanted) && holder.keys.size() == 1) spread.ended.push_back(server.address);
     for (const KeyHolder& caller : server.report->callers)
       if (caller.has(wanted)) callers.insert(caller.process);
   }

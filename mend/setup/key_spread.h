@@ -26,9 +26,12 @@ struct KeySpread {
   std::vector<std::string> ahead;    // a server has a later line, or has it in the place of that one
   std::vector<std::string> holding;  // a server has that line, and still accepts another
   std::vector<Address> ready;        // the servers that have that line
+  std::vector<Address> ended;        // of these, the ones that accept no other
 
   /// "h3 (lacks it), cl (...)"; empty if the old key may end.
   std::string who_lacks() const;
+  /// The hosts of `servers` on which one has not said that the old keys have ended.
+  std::vector<std::string> unconfirmed(const std::vector<Address>& servers) const;
 };
 
 /// `key`: of this host. `clients`: of the sessions, as ring.status names them.

@@ -128,6 +128,17 @@ TEST_CASE("who may lack a new key is named", "[mend]") {
   CHECK_FALSE(judge_spread(key, {server("h4", {"old", "another"})}, {}).ahead.empty());
 }
 
+TEST_CASE("a server that does not answer has not ended the old key", "[mend]") {
+  const KeyLines key{{{"new", ""}}, false};
+  const std::vector<Address> ready{{"h1", 1111}, {"h2", 1111}, {"h2", 2222}};
+  const KeyReport ended{{"h:1", {"new"}}, {}, {}};
+  std::vector<ServerKeys> servers{{ready[0], ended}, {ready[1], std::nullopt}, {ready[2], ended}};
+  CHECK(judge_spread(key, servers, {}).unconfirmed(ready) == std::vector<std::string>{"h2"});
+  servers[1].report = ended;
+  servers.push_back({{"shut out", 1111}, std::nullopt});
+  CHECK(judge_spread(key, servers, {}).unconfirmed(ready).empty());
+}
+
 /// The metaservers of h1 and up have the old key, and these as their last ones.
 KeySpread spread_of(const KeyLines& key, const std::vector<std::string>& last_keys) {
   std::vector<ServerKeys> servers;
