@@ -5,7 +5,8 @@
 //   MENDFS_SEEDS_ONCE=1 sim "[seeds]"               without a second run of each, to compare with: half the time
 //   MENDFS_SEED=77 MENDFS_SIM_LOG=1 sim "[seeds]"   one of them, with all that the programs log
 //   MENDFS_SIM_MESSAGES=1                           and each message of the block protocol
-//   MENDFS_SIM_PAIRS=1                              also prints how often each pair of ingredients has met
+//   MENDFS_SIM_PAIRS=1                              also prints which pairs have met, and which rare branches were
+//   reached
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -13,6 +14,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "base/rare.h"
 #include "tests/sim/seeds/excuses.h"
 #include "tests/sim/seeds/simulation.h"
 
@@ -33,6 +35,11 @@ void print_pairs(const std::vector<Ingredients>& runs) {
       fmt::print("{:9} met: {} + {}\n", count, kIngredientNames[a], kIngredientNames[b]);
     }
   }
+}
+
+void print_rare_branches() {
+  for (const RareBranch* branch = RareBranch::first; branch != nullptr; branch = branch->next)
+    fmt::print("{:9} reached: {}\n", branch->is_reached ? 1 : 0, branch->name);
 }
 
 }  // namespace
@@ -65,7 +72,9 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
     INFO("too many seeds need the excuse: " << reason);
     CHECK(seed_count <= excuse_bound(reason, count));
   }
-  if (number_from_environment("MENDFS_SIM_PAIRS", 0) != 0) print_pairs(runs);
+  if (number_from_environment("MENDFS_SIM_PAIRS", 0) == 0) return;
+  print_pairs(runs);
+  print_rare_branches();
 }
 
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {

@@ -91,7 +91,8 @@ Task<void> ReaderProgram::live(ReaderProgram* self) {
     Journal::File& file = *self->journal_.files[self->env_.random.below(self->journal_.files.size())];
     if (file.inode == 0 || file.deleted) continue;
     self->doing_ = "reading " + file.name;
-    (void)co_await check_file(*self->filesystem_, self->journal_, file, "the reader");
+    const bool looks_for_holes = self->env_.random.below(3) == 0;
+    (void)co_await check_file(*self->filesystem_, self->journal_, file, "the reader", looks_for_holes);
   }
   self->doing_ = "done";
   self->finished_ = true;

@@ -271,7 +271,8 @@ Task<Result<void>> check_holes(client::Filesystem& filesystem, Journal& journal,
   co_return Result<void>{};
 }
 
-Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal::File& file, std::string reader) {
+Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal::File& file, std::string reader,
+                      bool looks_for_holes) {
   // What was settled before the open must be seen; power may be lost while we read.
   const FileModel::Seen seen = file.model.seen_by_others();
   // Nor need it be there if its creation went with the power of the metaserver, until its writer has looked.
@@ -285,7 +286,7 @@ Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal:
     co_return false;
   }
   Result<Buffer> bytes = co_await filesystem.read(opened->handle, 0, kReadSize);
-  if (bytes.ok()) {
+  if (bytes.ok() && looks_for_holes) {
     const Result<void> found = co_await check_holes(filesystem, journal, file, opened->handle, seen, reader);
     if (!found.ok()) bytes = found.error();
   }

@@ -122,6 +122,7 @@ Task<Result<void>> check_holes(client::Filesystem& filesystem, Journal& journal,
                                client::HandleId handle, FileModel::Seen seen, std::string reader);
 
 /// Opens a file by name on any mount, reads it whole and checks it. False: it failed, and the journal says how.
-Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal::File& file, std::string reader);
+Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal::File& file, std::string reader,
+                      bool looks_for_holes = true);
 
 }  // namespace mendfs::sim

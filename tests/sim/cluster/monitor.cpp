@@ -33,7 +33,7 @@ bool is_whole(const rpc::Value& entry) {
 
 Task<void> Monitor::watch(Loop& loop, metaserver::MetaServer& server) {
   for (;;) {
-    co_await sleep_for(loop, rpc::list(status_, "lists").size() > kListsOfShortReport ? 1000ms : 250ms);
+    co_await sleep_for(loop, rpc::list(status_, "lists").size() > kListsOfShortReport ? 1000ms : 500ms);
     const Time asked = loop.now();
     Result<rpc::Struct> status = co_await server.status();
     if (status.ok() && asked > reported_) take(std::move(*status), asked);

@@ -75,6 +75,9 @@ void ProtocolWatch::see_server(Slot slot) {
   store::BlockStore* store = host == nullptr ? nullptr : host->server().store();
   if (store == nullptr) return;
   const store::Superblock& superblock = store->superblock();
+  // Most events store nothing.
+  const Stored stored{cluster_.start_count(slot), superblock.save_number, store->position(), store->durable()};
+  if (std::exchange(saved_[slot].stored, stored) == stored && superblock.fence_number >= invariants_.enforced()) return;
   ServerView view;
   view.slot = slot;
   view.life = cluster_.start_count(slot);

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -34,7 +35,10 @@ class ProtocolWatch {
     Time asked{};
     std::string body;
   };
+  /// The start of a dataserver, the number of its superblock's save, and how far its log is written and synced.
+  using Stored = std::tuple<std::uint64_t, std::uint64_t, store::Position, store::Position>;
   struct Saved {
+    Stored stored;
     std::pair<std::uint64_t, std::uint64_t> save;  // the start of the dataserver, and the number of the save
     std::vector<RangeView> ranges;
   };

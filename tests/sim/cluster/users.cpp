@@ -6,7 +6,7 @@ namespace mendfs::sim {
 namespace {
 
 constexpr std::uint32_t kWriters = 2;
-constexpr Duration kReaderPauseMax = 300ms;
+constexpr Duration kReaderPauseMax = 500ms;
 constexpr std::uint32_t kSharedOperations = 100;
 
 }  // namespace

@@ -61,6 +61,11 @@ Task<void> MetaOperator::until_membership_is(std::size_t member, bool is_member)
     if (answer.ok()) co_return;
     env_.log.debug("the group is not changed: {}", answer.error().message);
     if (answer.error().message.find(is_member ? "a member already" : "is no member") != std::string::npos) co_return;
+    if (answer.error().message.find("the leader cannot be removed") != std::string::npos) {
+      std::vector<rpc::Value> other;
+      other.emplace_back(to_string(cluster_.meta_address((member + 1) % cluster_.member_count())));
+      (void)co_await metaservers_.call("meta.transfer", std::move(other), 10s);
+    }
     co_await sleep_for(env_.loop, 500ms);
   }
 }

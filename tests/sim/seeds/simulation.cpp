@@ -103,6 +103,7 @@ class Run {
  private:
   void start_users() {
     WorkerOptions options;
+    options.operation_count = static_cast<std::uint32_t>(world_.random().between(60, 120));
     options.disks_fill = faults_.fills_disks() || shape_.is_full;
     options.writes_fail = options.disks_fill || faults_.strands_copies();
     options.unlinks = shape_.has(Ingredient::OpenUnlinked);
@@ -152,12 +153,13 @@ class Run {
     if (snapshotter_ && !world_.run_until([&] { return snapshotter_->is_done(); }, 120s))
       journal_.fail("the user of snapshots is stuck: " + describe());
     const auto is_whole = [&] { return faults_.has_settled() && cluster_.healthy(); };
-    const auto lacks_space = [&] { return shape_.is_full && cluster_.is_drain_short(); };
     for (const Time end = world_.now() + kWholeWithin; journal_.failure.empty() && !is_whole();) {
-      if (world_.now() >= end || !world_.run_until([&] { return is_whole() || lacks_space(); }, end - world_.now()))
+      if (world_.now() >= end)
         journal_.fail("the cluster does not become whole: " + cluster_.describe());
-      else if (lacks_space())
+      else if (shape_.is_full && cluster_.is_drain_short())
         perform("making room for a drain", &Run::make_room, kWorkEndsWithin);
+      else
+        world_.run_for(50ms);
     }
     if (!journal_.failure.empty()) return;
     journal_.good_copy_may_be_away = false;
