@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/page_size.h"
 #include "env/future.h"
 #include "protocol/block/ring_data.h"
 #include "protocol/common/timing.h"
@@ -26,7 +27,7 @@ void add_requests(std::vector<WriteAnewRequest>& requests, const WriteAnewReques
     for (std::uint32_t begin = 0; begin < run.blocks.count;) {
       if (room == 0) {
         requests.push_back(empty);
-        room = WriteAnewRequest::kBlocksMax;
+        room = page_size(WriteAnewRequest::kBlocksMax);
       }
       RunHeader part = run;
       part.blocks.first = run.blocks.at(begin);
@@ -71,7 +72,8 @@ Task<Result<void>> replace_doubtful_runs(Node& node, Range range) {
     empty.lists = list->number;
     empty.range = range;
     const Slot primary = list->primary();
-    MENDFS_CO_TRY(const store::Listed page, co_await node.store.list(range, watermark, cursor, kRunsPerPage));
+    MENDFS_CO_TRY(const store::Listed page,
+                  co_await node.store.list(range, watermark, cursor, page_size(kRunsPerPage)));
     const store::RangeState* const state = node.store.superblock().range_state(range);
     std::map<InodeNumber, std::vector<RunHeader>> files;
     for (const RunSummary& run : page.runs)

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/page_size.h"
 #include "dataserver/replication/base/incoming.h"
 #include "protocol/block/ring_data.h"
 #include "protocol/common/timing.h"
@@ -33,7 +34,8 @@ Task<Result<void>> offer_to_all(Node& node, Range range, Run run) {
 
 /// Offers what is intact here of a run that a holder has lost.
 Task<Result<void>> offer_copies(Node& node, Range range, RunHeader lost) {
-  const std::uint32_t at_once = std::clamp(kOfferSizeMax / lost.layout.block_size, 1U, OfferRequest::kBlocksMax);
+  const std::uint32_t at_once =
+      std::clamp(kOfferSizeMax / lost.layout.block_size, 1U, page_size(OfferRequest::kBlocksMax));
   for (std::uint64_t begin = 0; begin < lost.blocks.count; begin += at_once) {
     const auto done = static_cast<std::uint32_t>(begin);
     const BlockRun blocks{lost.blocks.at(done), lost.blocks.step, std::min(at_once, lost.blocks.count - done)};

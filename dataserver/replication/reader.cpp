@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/checksum.h"
 #include "block/copy_sum.h"
 #include "dataserver/replication/base/layer_view.h"
@@ -342,7 +343,7 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
 
 protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   MENDFS_CO_TRY_VOID(check_holder(node_, request.lists, request.range));
-  const std::uint32_t run_count = std::clamp<std::uint32_t>(request.run_count_max, 1, kListRunsMax);
+  const std::uint32_t run_count = std::clamp<std::uint32_t>(request.run_count_max, 1, page_size(kListRunsMax));
   // What comes here while the listing runs may not be in it.
   const bool was_complete = node_.is_complete(request.range);
   const Version watermark = node_.store.watermark(request.range);

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "dataserver/replication/base/layer_view.h"
 #include "env/future.h"
@@ -45,7 +46,7 @@ Task<Result<protocol::CheckReply>> CheckMethods::check(std::string packed) {
     co_return Error{ErrorCode::Malformed, "a check of too many files at once"};
   protocol::CheckReply reply;
   reply.parts.resize(request.parts.size());
-  std::uint64_t work_left = kCheckWorkMax;
+  std::uint64_t work_left = page_size(kCheckWorkMax / kBlockSizeMin) * kBlockSizeMin;
   for (std::size_t i = 0; i < request.parts.size() && work_left > 0; ++i) {
     co_await turn_for_long(loop_);
     MENDFS_CO_TRY(reply.parts[i], co_await check_part(request.parts[i], &work_left));

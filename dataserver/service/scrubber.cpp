@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "dataserver/replication/repair/repairer.h"
 #include "protocol/common/fields.h"
@@ -102,7 +103,7 @@ Task<Result<void>> Scrubber::scrub() {
       co_await save();
       next_save = env_.loop.now() + kScrubSaveEvery;
     }
-    MENDFS_CO_TRY(const store::Listed page, co_await store_.list_all(pass_.cursor, kRunsPerPage));
+    MENDFS_CO_TRY(const store::Listed page, co_await store_.list_all(pass_.cursor, page_size(kRunsPerPage)));
     for (const RunSummary& listed : page.runs) MENDFS_CO_TRY_VOID(co_await scrub_listed(listed.header));
     lacks_a_segment = lacks_a_segment || page.damaged;
     if (page.end) break;
@@ -138,10 +139,10 @@ Task<Result<void>> Scrubber::scrub_listed(RunHeader header) {
     co_return Result<void>();
   }
   // What was a hole may be longer than a repair.
-  for (std::uint32_t begin = 0; begin < header.blocks.count; begin += replication::Repairer::kBlocksMax) {
+  for (std::uint32_t begin = 0; begin < header.blocks.count; begin += page_size(replication::Repairer::kBlocksMax)) {
     RunHeader part = header;
     part.blocks.first = header.blocks.at(begin);
-    part.blocks.count = std::min(header.blocks.count - begin, replication::Repairer::kBlocksMax);
+    part.blocks.count = std::min(header.blocks.count - begin, page_size(replication::Repairer::kBlocksMax));
     MENDFS_CO_TRY_VOID(co_await scrub_run(part));
     co_await keep_pace();
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/page_size.h"
 #include "dataserver/store/damage.h"
 #include "dataserver/store/first_gap.h"
 #include "dataserver/store/housekeeper.h"
@@ -122,8 +123,8 @@ Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> recor
     MENDFS_TRY_VOID(parts.write_cuts(record.inode, std::move(entry)));
   }
   const std::vector<InodeNumber> inodes(deleted.begin(), deleted.end());
-  for (std::size_t begin = 0; begin < inodes.size(); begin += kDeletionsMax) {
-    const auto some = std::span(inodes).subspan(begin, std::min(kDeletionsMax, inodes.size() - begin));
+  for (std::size_t begin = 0; begin < inodes.size(); begin += page_size(kDeletionsMax)) {
+    const auto some = std::span(inodes).subspan(begin, std::min(page_size(kDeletionsMax), inodes.size() - begin));
     MENDFS_TRY(const Position position, parts.write_deletions(some));
     MENDFS_TRY_VOID(parts.index_deletions(some, position));
   }

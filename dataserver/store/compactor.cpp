@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/page_size.h"
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/number_survey.h"
 #include "dataserver/store/run_lister.h"
@@ -51,7 +52,7 @@ class Stretch {
     began_ = loop_.now();
   }
   /// After each step: whether it is time for a breath.
-  bool is_over() { return ++steps_ >= kStepsMax || loop_.now() - began_ >= kWorkMax; }
+  bool is_over() { return ++steps_ >= page_size(kStepsMax) || loop_.now() - began_ >= kWorkMax; }
 
  private:
   const Loop& loop_;
@@ -63,9 +64,9 @@ class Stretch {
 
 Task<Result<bool>> Compactor::trim() {
   InodeNumber from = 0;
-  for (std::size_t count = 0; count < kTrimFilesMax;) {
+  for (std::size_t count = 0; count < page_size(kTrimFilesMax);) {
     MENDFS_CO_TRY(const std::vector<InodeNumber> files,
-                  parts_.checked(parts_.cuts->next_to_trim(from, kTrimFilesMax - count)));
+                  parts_.checked(parts_.cuts->next_to_trim(from, page_size(kTrimFilesMax) - count)));
     if (files.empty()) co_return co_await sweep();
     MENDFS_CO_TRY_VOID(co_await trim_files(files));
     if (files.back() == UINT64_MAX) co_return true;
@@ -115,7 +116,7 @@ Result<std::string> Compactor::trim_runs(InodeNumber inode, const CutEntry& cut,
     if (!parsed || !run || run->step == 0) return true;  // whoever needs it finds it damaged
     run->first = parsed->unit;
     step.push_back({parsed->key, *run});
-    return step.size() < kTrimStep;
+    return step.size() < page_size(kTrimStep);
   };
   MENDFS_TRY_VOID(parts_.checked(parts_.kv->scan(cursor, keys::run_class({inode, UINT32_MAX}), visit)));
   for (const TrimCandidate& candidate : step) {
@@ -128,7 +129,7 @@ Result<std::string> Compactor::trim_runs(InodeNumber inode, const CutEntry& cut,
     MENDFS_TRY_VOID(parts_.checked(parts_.index->replace(candidate.key, run, change.added, parts_.log.end())));
     parts_.account(change);
   }
-  return step.size() < kTrimStep ? std::string() : keys::run(step.back().key, step.back().run.first + 1);
+  return step.size() < page_size(kTrimStep) ? std::string() : keys::run(step.back().key, step.back().run.first + 1);
 }
 
 /// One page. False: there may be more to sweep, or to trim.
@@ -231,7 +232,7 @@ Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
   for (const SegmentNumber number : worth_emptying()) {
     const std::uint64_t live_bytes = parts_.segments.at(number).live_bytes;
     moved_bytes += live_bytes;
-    if (emptied.count == kEmptiedMax || (emptied.count > 0 && moved_bytes > parts_.sizes.segment)) break;
+    if (emptied.count == page_size(kEmptiedMax) || (emptied.count > 0 && moved_bytes > parts_.sizes.segment)) break;
     // Half a segment moved on a full disk would only make it fuller.
     if (live_bytes > 0 && !room_.take(live_bytes)) break;
     const Result<bool> done = co_await empty_segment(number);
@@ -289,7 +290,8 @@ Task<Result<bool>> Compactor::empty_segment(SegmentNumber number) {
     MENDFS_CO_TRY(std::optional<FoundRecord> record, co_await segment.at(offset));
     if (!record) break;
     offset += record->size;
-    if (++records % kRecordsMax == 0 || owed >= kPauseMin) co_await rest(std::max(std::exchange(owed, {}), pause()));
+    if (++records % page_size(kRecordsMax) == 0 || owed >= kPauseMin)
+      co_await rest(std::max(std::exchange(owed, {}), pause()));
     if (!record->intact) {
       all_intact = false;
     } else if (record->prefix.type == RecordType::Cuts) {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/page_size.h"
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/run_lister.h"
 #include "env/future.h"
@@ -84,7 +85,7 @@ Task<Result<protocol::SurveyReply>> survey_numbers(StoreParts& parts, NumberPage
   reply.leading = NumberPage(from);
   reply.next = from;
   do {
-    const InodeNumber step_end = std::min(reply.next + kNumbersAtOnce, end);
+    const InodeNumber step_end = std::min(reply.next + page_size(kNumbersAtOnce), end);
     co_await parts.kv->load(keys::numbered(keys::kCuts, reply.next), keys::numbered(keys::kCuts, step_end));
     co_await parts.kv->load(keys::numbered(keys::kRun, reply.next), keys::numbered(keys::kRun, step_end));
     MENDFS_CO_TRY_VOID(parts.usable());
@@ -94,7 +95,7 @@ Task<Result<protocol::SurveyReply>> survey_numbers(StoreParts& parts, NumberPage
     MENDFS_CO_TRY(const InodeNumber with_cuts, next_with_key(parts, keys::kCuts, step_end, until));
     MENDFS_CO_TRY(reply.next, next_with_runs(parts, step_end, with_cuts));
     co_await turn_for_long(parts.env.loop);
-  } while (reply.next < end && reply.unknown.size() < kUnknownMax && parts.env.loop.now() < deadline);
+  } while (reply.next < end && reply.unknown.size() < page_size(kUnknownMax) && parts.env.loop.now() < deadline);
   co_return reply;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/page_size.h"
 #include "dataserver/store/format/index_keys.h"
 #include "protocol/common/fields.h"
 
@@ -37,7 +38,7 @@ Task<Result<RemovedRuns>> RangeRemover::remove(std::vector<Range> ranges, std::s
       run->first = parsed->unit;
       found.push_back({parsed->key, *run});
     }
-    return ++seen < kEntriesPerCall;
+    return ++seen < page_size(kEntriesPerCall);
   };
   MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->scan(cursor, end, visit)));
   for (const Found& entry : found) {
@@ -47,7 +48,7 @@ Task<Result<RemovedRuns>> RangeRemover::remove(std::vector<Range> ranges, std::s
     parts_.account(change);
   }
   done.count = found.size();
-  if (seen < kEntriesPerCall) {
+  if (seen < page_size(kEntriesPerCall)) {
     done.cursor.clear();
   } else {
     done.cursor += '\0';

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/page_size.h"
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/segment_bytes.h"
 #include "dataserver/store/segment_tail.h"
@@ -385,7 +386,7 @@ Task<Result<void>> StoreRecovery::finish() {
 
 /// Whether it is time to let others run.
 bool StoreRecovery::log_progress(std::string_view what, SegmentNumber number) {
-  const bool breathe = ++records_seen_ % kRecordsPerBreath == 0;
+  const bool breathe = ++records_seen_ % page_size(kRecordsPerBreath) == 0;
   const Time now = parts_.env.loop.now();
   if (now < progress_logged_ + timing::kProgressLogEvery) return breathe;
   progress_logged_ = now;

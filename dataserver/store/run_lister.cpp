@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/page_size.h"
+#include "block/hole_size.h"
 #include "block/placement.h"
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/run_reader.h"
@@ -81,8 +83,8 @@ Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, 
   std::size_t records = 0;
   const auto is_enough = [&] {
     const Listed& listed = request.listed;
-    return listed.runs.size() >= request.run_count_max || listed.cuts.size() >= kCutsPerCall ||
-           records >= kRecordsPerCall || request.dead_size >= kListedPagesSizeMax;
+    return listed.runs.size() >= request.run_count_max || listed.cuts.size() >= page_size(kCutsPerCall) ||
+           records >= page_size(kRecordsPerCall) || request.dead_size >= kListedPagesSizeMax;
   };
   while (cursor < end && !is_enough()) {
     const auto segment = parts_.segments.all().lower_bound(segment_of(cursor));
@@ -184,11 +186,11 @@ Task<Result<Listed>> RunLister::list_indexed_cuts(std::uint64_t cursor) {
     if (is_damaged) return false;
     listed.cuts.push_back(entry->record_of(*inode));
     listed.cursor = *inode;
-    return listed.cuts.size() < kCutsPerCall;
+    return listed.cuts.size() < page_size(kCutsPerCall);
   };
   MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->scan(begin, end, visit)));
   if (is_damaged) co_return fail_for_index();
-  if (listed.cuts.size() == kCutsPerCall) co_return listed;
+  if (listed.cuts.size() == page_size(kCutsPerCall)) co_return listed;
   co_return list_indexed_dead(std::move(listed), 0);
 }
 
@@ -237,11 +239,11 @@ Task<Result<std::vector<RunLister::IndexedRun>>> RunLister::find_indexed(Positio
         run->first = parsed->unit;
         found.push_back({parsed->key, *run});
       }
-      return ++seen < kEntriesPerStep;
+      return ++seen < page_size(kEntriesPerStep);
     };
     MENDFS_CO_TRY_VOID(parts_.complete_index());
     MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->scan(cursor, keys::end_of(keys::kRun), visit)));
-    more = seen == kEntriesPerStep;
+    more = seen == page_size(kEntriesPerStep);
     cursor = last + '\0';
     if (more) co_await sleep_for(parts_.env.loop, std::chrono::milliseconds(1));
   }
@@ -361,7 +363,9 @@ Task<Result<DataBlocks>> RunLister::list_data(InodeNumber inode, BlockIndex firs
     is_damaged = !parsed || !run;
     if (is_damaged) return false;
     run->first = parsed->unit;
-    const bool is_enough = ++entries > kDataEntriesPerCall;
+    // A mount can do nothing with a map that ends in the hole unit in which it begins.
+    const bool is_enough =
+        ++entries > page_size(kDataEntriesPerCall) && (run->first - begin) * step * run->block_size() >= kHoleUnit;
     if (is_enough)
       blocks.known_until = blocks_of(key, *run).first;
     else

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 
 namespace mendfs::replication {
@@ -209,7 +210,7 @@ Task<Result<store::DataBlocks>> list_layers(Node& node, const FileRef* file, Blo
 /// A layer may end with millions of drops. Another one has those blocks, so the layers that answer quickly go first.
 Result<std::uint64_t> extent_of_layers(const Node& node, const FileRef& file) {
   std::uint64_t extent = 0;
-  for (std::uint64_t runs_max = 64;; runs_max *= 4) {
+  for (std::uint64_t runs_max = page_size<std::uint64_t>(64);; runs_max *= 4) {
     bool is_known = true;
     std::uint64_t limit = kEndless;
     for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/page_size.h"
+
 namespace mendfs::replication {
 namespace {
 
@@ -62,7 +64,7 @@ MergePlan plan_drops(const MergeWindow& window, const std::vector<MergeRow>& row
   MergePlan plan;
   plan.next = window.blocks.first;
   for (const MergeRow& row : rows) {
-    if (plan.dropped.size() == kMergeRunsMax) break;
+    if (plan.dropped.size() == page_size(kMergeRunsMax)) break;
     const BlockRun blocks{plan.next, window.blocks.step, row.source().count};
     plan.next = blocks.at(blocks.count);
     if (row.source().state == protocol::BlockState::Absent) continue;
@@ -74,12 +76,12 @@ MergePlan plan_drops(const MergeWindow& window, const std::vector<MergeRow>& row
 Result<MergePlan> plan_moves(const MergeWindow& window, const std::vector<MergeRow>& rows) {
   const bool is_upwards = window.way == protocol::MergeWay::Upwards;
   const BlockIndex first = window.blocks.first;
-  std::uint32_t room = std::max(kMergePieceSize / window.block_size, 1u);
+  std::uint32_t room = page_size(std::max(kMergePieceSize / window.block_size, 1u));
   MergePlan plan;
   plan.next = first;
   BlockIndex emptied_until = first;
   for (const MergeRow& row : rows) {
-    if (room == 0 || plan.copied.size() == kMergeRunsMax) break;
+    if (room == 0 || plan.copied.size() == page_size(kMergeRunsMax)) break;
     BlockRun blocks{plan.next, window.blocks.step, row.source().count};
     const protocol::BlockState state = row.source().state;
     const bool is_absent = state == protocol::BlockState::Absent;

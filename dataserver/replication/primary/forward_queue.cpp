@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
 
 namespace mendfs::replication {
 
@@ -36,7 +37,8 @@ std::optional<ForwardQueue::Message> ForwardQueue::next() {
   std::size_t runs = 0;
   while (!file.empty()) {
     const Entry& entry = file.front();
-    const bool fits = size + entry.data_size() <= kMessageSizeMax && runs + entry.runs.size() <= kMessageRunsMax;
+    const bool fits =
+        size + entry.data_size() <= kMessageSizeMax && runs + entry.runs.size() <= page_size(kMessageRunsMax);
     const bool same_session = message.entries.empty() || entry.writer.session == message.entries.front().writer.session;
     if (!message.entries.empty() && !(fits && same_session)) break;
     size += entry.data_size();

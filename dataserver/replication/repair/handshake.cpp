@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/page_size.h"
 #include "dataserver/replication/repair/range_pull.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
@@ -103,7 +104,7 @@ Task<Result<void>> Handshake::pull(Version above) {
 Task<Result<void>> Handshake::push(std::uint64_t term, Version above) {
   std::uint64_t cursor = 0;
   for (;;) {
-    Result<store::Listed> listed = co_await node_.store.list(range_, above, cursor, kListedPerPage);
+    Result<store::Listed> listed = co_await node_.store.list(range_, above, cursor, page_size(kListedPerPage));
     if (!listed) co_return listed.error();
     Result<void> pushed = co_await push_page(term, std::move(listed->runs));
     if (!pushed) co_return pushed;

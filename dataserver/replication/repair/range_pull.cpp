@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "dataserver/replication/base/damage_log.h"
 #include "dataserver/replication/base/incoming.h"
@@ -22,14 +23,14 @@ constexpr std::size_t kBatchesInFlight = 4;
 RunHeader fetchable_part(const RunHeader& whole, std::uint32_t begin) {
   RunHeader part = whole;
   part.blocks.first = whole.blocks.at(begin);
-  part.blocks.count = std::min(whole.blocks.count - begin, protocol::FetchRequest::kBlocksMax);
+  part.blocks.count = std::min(whole.blocks.count - begin, page_size(protocol::FetchRequest::kBlocksMax));
   return part;
 }
 
 }  // namespace
 
 bool RangePull::Batch::has_room_for(const RunHeader& header) const {
-  return size + header.data_size() <= kBatchSizeMax && headers.size() < kBatchRunsMax &&
+  return size + header.data_size() <= kBatchSizeMax && headers.size() < page_size(kBatchRunsMax) &&
          block_count + header.blocks.count <= protocol::FetchRequest::kBlocksMax;
 }
 
@@ -45,7 +46,7 @@ Task<Result<bool>> RangePull::step() {
   request.range = range_;
   request.above = above_;
   request.cursor = cursor_;
-  request.run_count_max = kRunsPerPage;
+  request.run_count_max = page_size(kRunsPerPage);
   request.withdrawn = withdrawn_;
   request.only_cuts = only_cuts_;
   request.cuts_from = cuts_from_;

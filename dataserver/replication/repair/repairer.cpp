@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/page_size.h"
 #include "dataserver/replication/base/incoming.h"
 #include "dataserver/replication/base/layer_view.h"
 #include "protocol/common/timing.h"
@@ -45,8 +46,8 @@ Task<Result<RepairOutcome>> Repairer::repair(InodeNumber inode, Range range, Blo
   event.inode = inode;
   event.finder = finder;
   event.found = node_.env.loop.wall_now();
-  for (std::uint32_t begin = 0; begin < blocks.count; begin += kChunkBlocks) {
-    const BlockRun chunk{blocks.at(begin), blocks.step, std::min(kChunkBlocks, blocks.count - begin)};
+  for (std::uint32_t begin = 0; begin < blocks.count; begin += page_size(kChunkBlocks)) {
+    const BlockRun chunk{blocks.at(begin), blocks.step, std::min(page_size(kChunkBlocks), blocks.count - begin)};
     Result<void> done = co_await repair_chunk(range, chunk, event, &outcome);
     if (!done) co_return done.error();
   }

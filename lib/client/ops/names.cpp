@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/name_size.h"
+#include "base/page_size.h"
 #include "client/base/errors.h"
 #include "env/addresses.h"
 #include "protocol/meta/known_rename.h"
@@ -157,7 +158,7 @@ bool Names::may_be_unsynced(InodeNumber parent, const std::string& name) {
 
 Task<Result<ReadDirectoryReply>> Names::read_directory(InodeNumber inode, std::uint64_t cookie, std::uint32_t count_max,
                                                        ListForm form) {
-  count_max = std::min(count_max, kDirectoryPageMax);
+  count_max = std::min(count_max, page_size(kDirectoryPageMax));
   std::optional<ReadDirectoryReply> known;
   if (form != ListForm::Fresh) known = cache_.find_page(inode, cookie, count_max, form);
   if (known) {

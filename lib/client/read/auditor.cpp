@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 
@@ -140,7 +141,7 @@ bool Auditor::reads_go_first(const Lane& lane) const {
 std::vector<Auditor::Item> Auditor::take_message(Lane& lane) {
   std::vector<Item> items;
   std::uint64_t count = 0;
-  while (!lane.waiting.empty() && count < kMessageBlocks && items.size() < kMessageItems) {
+  while (!lane.waiting.empty() && count < kMessageBlocks && items.size() < page_size(kMessageItems)) {
     count += work_of(lane.waiting.front().question, lane.waiting.front().ref);
     items.push_back(std::move(lane.waiting.front()));
     lane.waiting.pop_front();

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/checksum.h"
 #include "block/placement.h"
 
@@ -158,7 +159,7 @@ Result<std::vector<ReadGather::Part>> ReadGather::accept(const SlotBlocks& asked
     refuse(asked);
     return fits.error();
   }
-  const std::uint32_t data_count_max = std::max(kPartSize / file_.layout.block_size, 1u);
+  const std::uint32_t data_count_max = page_size(std::max(kPartSize / file_.layout.block_size, 1u));
   std::vector<Part> parts;
   for (const protocol::ReadRun& run : reply.runs) {
     std::span<const Digest> digests = run.digests;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/page_size.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::client {
@@ -44,7 +45,7 @@ Task<void> ReadTimes::tell() {
   const Mutex::Lock lock = co_await telling_.lock();
   while (!untold.empty()) {
     protocol::RecordReadsRequest request;
-    request.reads = untold.take(protocol::RecordReadsRequest::kCountMax);
+    request.reads = untold.take(page_size(protocol::RecordReadsRequest::kCountMax));
     (void)co_await meta_.call(std::move(request));
     for (const auto& [inode, atime] : untold.on_their_way())
       if (const File file = inodes_.find(inode)) file->learn_atime(atime);

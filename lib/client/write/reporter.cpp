@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
 #include "client/base/errors.h"
 #include "client/base/retry.h"
 #include "protocol/common/timing.h"
@@ -314,7 +315,7 @@ Task<void> Reporter::report_closed() {
   while (!files.empty()) {
     std::vector<File> told;
     std::vector<Mutex::Lock> locks;
-    for (; !files.empty() && told.size() < protocol::kUnmarkCountMax; files.pop_back()) {
+    for (; !files.empty() && told.size() < page_size(protocol::kUnmarkCountMax); files.pop_back()) {
       File file = std::move(files.back());
       const FileReport& report = file->report_;
       // Unless it is in use again.
