@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "dataserver/replication/base/incoming.h"
 #include "protocol/block/ring_data.h"
 #include "protocol/common/timing.h"
@@ -43,6 +44,7 @@ Task<Result<void>> offer_copies(Node& node, Range range, RunHeader lost) {
     for (Run& run : own.runs) {
       if (run.header.kind == RunKind::Lost || run.header.cut != lost.cut || run.header.version != lost.version)
         continue;
+      rare_branch<"rebuild: a former holder offers a block that the others lost">();
       MENDFS_CO_TRY_VOID(co_await offer_to_all(node, range, std::move(run)));
     }
   }

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/rare.h"
 #include "dataserver/rebuild/doubtful_runs.h"
 #include "dataserver/rebuild/forgetter.h"
 #include "dataserver/rebuild/rebuild_plan.h"
@@ -127,6 +128,7 @@ Task<Result<void>> Rebuild::Impl::handle_heartbeat(protocol::HeartbeatRequest re
   const HeartbeatNews news = news_of(superblock, request);
   if (!news.any()) co_return Result<void>();
   if (news.is_outdated) {
+    rare_branch<"rebuild: a store is out of date">();
     env_.log.warn("this store is out of date: all of it is compared with the other holders term={} confirmed_term={}",
                   superblock.term_granted, request.confirmed_term);
     for (store::RangeState& range : superblock.ranges) range.complete = false;
@@ -348,6 +350,7 @@ Task<bool> Rebuild::Impl::finish(Range range, Lack lack, std::optional<std::uint
   store::Superblock& superblock = store_.superblock();
   store::RangeState& state = *superblock.range_state(range);
   if (!lost_below) {
+    rare_branch<"rebuild: no server had all of a range">();
     env_.log.warn("no server had all of a range: bytes without an fsync may be lost range={}", number_of(range));
     lost_below = state.lost_below;
     // Of what was written while this store was no holder, or another one was in its place, it knows nothing.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/checksum.h"
 #include "block/copy_sum.h"
 #include "dataserver/replication/base/layer_view.h"
@@ -66,6 +67,7 @@ std::vector<store::ReadPiece> with_cuts(std::vector<store::ReadPiece> pieces, co
                                         protocol::ReadMode mode) {
   const std::uint32_t block_size = file.layout.block_size;
   std::vector<store::ReadPiece> seen;
+  rare_branch<"read: a full store cannot record the cuts of a read">();
   for (store::ReadPiece& piece : pieces) {
     const BlockRun all = piece.blocks;
     const std::uint64_t limit = piece.state == BlockState::Absent ? UINT64_MAX : file.cuts.limit_for(piece.cut);
@@ -319,6 +321,7 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
     }
     for (Run& run : fetched->runs) {
       if (node_.is_in_doubt(request.range, run.header.version)) {
+        rare_branch<"pull: a fetch meets a run that is in doubt">();
         answer.reply.misses.push_back({{part.inode, run.header.blocks}, BlockState::Unknown, {}});
         continue;
       }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/number_survey.h"
 #include "dataserver/store/run_lister.h"
@@ -237,7 +238,10 @@ Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
     if (live_bytes > 0 && !room_.take(live_bytes)) break;
     const Result<bool> done = co_await empty_segment(number);
     room_.give_back();
-    if (done.code() == ErrorCode::NoSpace) break;
+    if (done.code() == ErrorCode::NoSpace) {
+      rare_branch<"compaction: the disk fills up while a segment is emptied">();
+      break;
+    }
     if (!done) co_return done.error();
     if (*done) {
       stuck_.erase(number);
@@ -245,6 +249,7 @@ Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
       const std::uint64_t size = parts_.segments.at(number).size;
       emptied = {emptied.count + 1, emptied.dead_bytes + size - std::min(size, live_bytes)};
     } else {
+      rare_branch<"compaction: damage keeps a segment from being emptied">();
       stuck_[number] = parts_.segments.at(number).kept_bytes();
     }
   }
@@ -345,7 +350,10 @@ Task<Result<bool>> Compactor::move_run(std::shared_ptr<File> file, FoundRecord r
     if (!loaded.intact) co_return false;
     // What was cut, overwritten or repaired while it was read must not come back; from here on all happens at once.
     MENDFS_CO_TRY(const std::vector<StoredRun> still_live, live_parts(parts_, *header, record.position));
-    if (still_live.empty() || !(still_live.front() == part)) continue;
+    if (still_live.empty() || !(still_live.front() == part)) {
+      rare_branch<"compaction: a run changes while it is read">();
+      continue;
+    }
     Run moved;
     moved.header = part_header(loaded.header, part);
     moved.digests = loaded.digests;

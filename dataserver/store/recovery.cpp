@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/segment_bytes.h"
 #include "dataserver/store/segment_tail.h"
@@ -169,6 +170,7 @@ Result<void> StoreRecovery::adopt_summaries() {
       if (number >= segment_of(replay_from_)) parts_.segments.set_size(number, size);
     } else if (number < segment_of(replay_from_)) {
       // Emptied before, and the kill came before its removal.
+      rare_branch<"store: a start finds a segment that was emptied">();
       MENDFS_TRY_VOID(parts_.env.disk.remove_now(segment_file_name(number)));
       segment = sizes_.erase(segment);
       continue;
@@ -293,6 +295,7 @@ bool StoreRecovery::is_torn(const Gap& gap) const {
 Task<Result<void>> StoreRecovery::judge_gaps() {
   for (const Gap& gap : gaps_) {
     if (is_torn(gap)) {
+      rare_branch<"store: the log has a torn record">();
       recovery_.discarded_bytes += gap.size;
       continue;
     }
@@ -302,6 +305,7 @@ Task<Result<void>> StoreRecovery::judge_gaps() {
     recovery_.records_lost = true;
   }
   if (recovery_.records_lost) {
+    rare_branch<"store: a start finds that durable records are lost">();
     for (RangeState& range : parts_.superblock.ranges) range.complete = false;
     parts_.superblock.complete_at_birth = false;
     MENDFS_CO_TRY_VOID(co_await parts_.save_superblock());

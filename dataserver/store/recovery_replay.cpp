@@ -1,6 +1,7 @@
 // The second reading of the log's tail: what it says is brought into the index.
 #include <algorithm>
 
+#include "base/rare.h"
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/recovery.h"
 #include "dataserver/store/run_lister.h"
@@ -62,6 +63,7 @@ Task<Result<void>> StoreRecovery::replay_run(SegmentReader* reader, FoundRecord 
   if (recovery_.rebooted && record.position >= durable_) {
     MENDFS_CO_TRY(const bool intact, co_await reader->data_is_intact(&record, header->layout.block_size));
     if (!intact) {
+      rare_branch<"store: a power cut left a record with torn data">();
       gaps_.push_back({record.position, record.size, false});
       co_return Result<void>{};
     }
@@ -76,6 +78,7 @@ Task<Result<void>> StoreRecovery::replay_run(SegmentReader* reader, FoundRecord 
   MENDFS_CO_TRY(const std::vector<StoredRun> already, live_parts(parts_, *header, record.position));
   if (already.empty()) co_return parts_.index_run(*header, record.position, record.prefix.meta_size);
   // The index came back from after its last flush; only the counts are older.
+  rare_branch<"store: a replayed run is in the index already">();
   parts_.segments.add_version(run);
   co_return Result<void>{};
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/hole_size.h"
 #include "block/placement.h"
 #include "dataserver/store/format/index_keys.h"
@@ -155,6 +156,7 @@ Result<void> RunLister::list_successors(Request& request, const ClassKey& key, c
              parts_.checked(parts_.index->overlapping(key, run.first, run.end())));
   for (const StoredRun& successor : current) {
     if (successor.position < request.end) continue;
+    rare_branch<"store: a run is replaced while it is listed">();
     const StoredRun part =
         part_of(successor, std::max(successor.first, run.first), std::min(successor.end(), run.end()));
     request.listed.runs.push_back({indexed_header(parts_, key, part, part.kind), {}});
@@ -204,6 +206,7 @@ Result<Listed> RunLister::list_indexed_dead(Listed listed, InodeNumber from) {
 Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord damage) {
   const Position begin = damage.position;
   if (!unreadable_.contains(begin)) {
+    rare_branch<"store: a listing meets a damaged record">();
     parts_.env.log.error("{} of {} is damaged at byte {}: {} bytes are no records",
                          segment_file_name(segment_of(begin)), parts_.options.name, offset_of(begin), damage.size);
     MENDFS_CO_TRY(unreadable_[begin], co_await find_indexed(begin, begin + damage.size));

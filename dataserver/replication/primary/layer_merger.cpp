@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/rare.h"
 #include "block/placement.h"
 #include "dataserver/replication/base/layer_view.h"
 #include "protocol/block/map_data.h"
@@ -240,6 +241,7 @@ Task<Result<protocol::CheckedPart>> LayerMerger::look_at(Slot holder, const prot
 
 /// Each holder fetches what it lacks of both layers. Unavailable if none did: the piece would be tried for ever.
 Task<Result<void>> LayerMerger::repair(const Job* job, BlockRun blocks) {
+  rare_branch<"layers: the holders differ about a block to merge">();
   std::uint64_t repaired = 0;
   for (const protocol::FileRef* layer : {&job->source, &job->other}) {
     MENDFS_CO_TRY(const RepairOutcome own, co_await repairer_.repair(layer->inode, range_, blocks, Finder()));
@@ -279,6 +281,7 @@ Task<Result<std::vector<Run>>> LayerMerger::read(const Job* job, std::vector<Blo
       }
     }
     if (bad.empty()) co_return runs;
+    rare_branch<"layers: a block to merge is damaged">();
     MENDFS_CO_TRY_VOID(check(*job));
     if (is_mended) co_return Error{ErrorCode::Io, "no good copy of a block can be had"};
     for (const BlockRun& run : bad)

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/rare.h"
 #include "dataserver/replication/repair/range_pull.h"
 #include "protocol/common/timing.h"
 
@@ -61,7 +62,10 @@ Task<Result<void>> PromisedWrites::fetch_unused(Version up_to) {
   for (const Slot holder : node_.other_holders(range_)) {
     RangePull pull(node_, range_, holder, versions_.committed(), RangePull::Unverifiable::KeepOlder);
     pull.withdraw_promises(up_to);
-    pull.on_pulled([this, holder](const Run& run) { replicas_.pass_on(run, holder); });
+    pull.on_pulled([this, holder](const Run& run) {
+      rare_branch<"direct write: the primary fetches a run that only another holder got">();
+      replicas_.pass_on(run, holder);
+    });
     for (bool at_end = false; !at_end;) {
       MENDFS_CO_TRY(at_end, co_await pull.step());
     }
@@ -98,6 +102,7 @@ Result<protocol::PromisedVersion> PromisedWrites::write(WriteRequest request, Ve
   const std::vector<OldBlock> nothing_old(plan.runs.size());
   Result<std::vector<Run>> runs = order_.append(*operation, request, plan, nothing_old, promised);
   if (!runs) {
+    rare_branch<"direct write: the primary cannot store a promised version">();
     promises_.add_unused(promised, node_.env.loop.now());
     pending_.finish(*operation, runs.error());
     return runs.error();

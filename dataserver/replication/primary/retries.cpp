@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/rare.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::replication {
@@ -27,7 +28,10 @@ Task<Result<void>> Retries::ask_others(WriteId id) {
     const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
     auto answer = co_await node_.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline);
     if (!answer) co_return Error{ErrorCode::Unavailable, answer.error().message};
-    if (answer->reply.known) window_.remember_seen(id, range_, answer->reply.version);
+    if (answer->reply.known) {
+      rare_branch<"write: another holder knows a write that comes again">();
+      window_.remember_seen(id, range_, answer->reply.version);
+    }
   }
   co_return Result<void>();
 }
@@ -43,7 +47,10 @@ Task<Result<bool>> Retries::is_everywhere(protocol::WriteRequest write, std::vec
     const bool is_here = std::all_of(pieces->begin(), pieces->end(), [&](const store::ReadPiece& piece) {
       return has_it(piece.state, piece.version, version, write.was_direct);
     });
-    if (!is_here) co_return false;
+    if (!is_here) {
+      rare_branch<"write: the primary lacks blocks of a write that comes again">();
+      co_return false;
+    }
   }
   for (Slot holder : node_.other_holders(range_)) {
     protocol::FileRef file = write.file;

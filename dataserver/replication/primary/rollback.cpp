@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/rare.h"
 
 namespace mendfs::replication {
 
@@ -66,6 +67,7 @@ Result<WritePlan> Rollback::plan_for(const std::vector<RunSummary>& newer) const
     MENDFS_TRY(const std::vector<store::Piece> pieces, node_.store.find(theirs.inode, theirs.blocks));
     for (const store::Piece& here : pieces) {
       if (here.cut != theirs.cut ? here.cut > theirs.cut : here.version >= theirs.version) continue;
+      rare_branch<"rebuild: blocks are written anew over those of a returned holder">();
       for (std::uint32_t i = 0; i < here.blocks.count; ++i) {
         PlannedRun& planned = plan.runs.emplace_back();
         planned.blocks = {here.blocks.at(i), here.blocks.step, 1};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "dataserver/replication/repair/range_pull.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
@@ -140,6 +141,7 @@ Task<Result<void>> Handshake::push_page(std::uint64_t term, std::vector<RunSumma
 Task<Result<void>> Handshake::send(std::uint64_t term, std::vector<Run> runs) {
   Result<store::FileCuts> known = node_.store.cuts(runs.front().header.inode);
   if (!known) co_return known.error();
+  rare_branch<"handshake: the primary sends runs that a holder lacks">();
   protocol::ForwardRequest request;
   request.term = term;
   request.lists = node_.list_number(range_);

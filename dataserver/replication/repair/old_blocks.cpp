@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "base/rare.h"
+
 namespace mendfs::replication {
 
 using protocol::FileRef;
@@ -45,8 +47,10 @@ Task<Result<OldBlock>> OldBlocks::read(FileRef file, BlockRun block) {
   // A merge may have moved the block up into a layer that was passed before.
   for (std::size_t i = 0; has_met_drop && i < versions.size(); ++i) {
     MENDFS_CO_TRY(const std::vector<store::Piece> now, node_.store.find(below[i].number, block));
-    if (now.front().state != store::BlockState::Absent && now.front().version != versions[i])
+    if (now.front().state != store::BlockState::Absent && now.front().version != versions[i]) {
+      rare_branch<"layers: a merge moves a block that a write reads">();
       co_return Error{ErrorCode::Unavailable, "layers of the file are being merged"};
+    }
   }
   co_return old;
 }
@@ -113,6 +117,7 @@ Result<OldBlock> OldBlocks::of_bad(const FileRef& file, const store::ReadPiece& 
   // What a complete holder never had was never acknowledged: its own version is right.
   for (const Run& run : mended.older) {
     if (run.header.kind == RunKind::Lost) break;
+    rare_branch<"repair: an older copy stands in for a damaged block">();
     OldBlock old;
     old.cut = bad.cut;
     old.version = bad.version;

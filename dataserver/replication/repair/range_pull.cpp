@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "dataserver/replication/base/damage_log.h"
 #include "dataserver/replication/base/incoming.h"
@@ -89,6 +90,7 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
   const bool has_skipped_cuts = all_cuts_ && !only_cuts_;
   if ((pages_ > 0 || has_skipped_cuts) && reply.generation != generation_) {
     // Its positions mean nothing in another store.
+    rare_branch<"pull: the source becomes another store">();
     pages_ = 0;
     cursor_ = 0;
     only_cuts_ = all_cuts_;
@@ -217,6 +219,7 @@ Result<void> RangePull::mark_lost(const Batch& batch, const protocol::FetchMiss&
   node_.env.log.error(
       "blocks are lost unless another holder has them: the source is damaged inode={} first={} blocks={} source={}",
       listed->inode, lost.front().header.blocks.first, lost_count, source_);
+  rare_branch<"pull: blocks that are damaged at the source are marked lost">();
   return store_runs(lost);
 }
 

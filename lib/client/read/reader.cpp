@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/rare.h"
 #include "block/placement.h"
 #include "client/base/retry.h"
 #include "protocol/common/timing.h"
@@ -87,7 +88,10 @@ Task<Result<Reader::Gather>> Reader::gather(File file, std::uint64_t offset, std
       const bool is_moved = !blocks->file().has_same_layers(file->ref());
       if (!is_moved && asked.code() == ErrorCode::StaleHandle) co_return asked.error();
       blocks = begin(*file, offset, size);
-      if (is_moved) continue;
+      if (is_moved) {
+        rare_branch<"mount: a read finds that the file has other layers">();
+        continue;
+      }
       retry.failed(asked.error().message);
     } else if (!asked) {
       co_return asked.error();
@@ -109,6 +113,7 @@ Task<Result<Reader::Gather>> Reader::gather(File file, std::uint64_t offset, std
       blocks->forget_silent();
     } else {
       // Others may have the copies now.
+      rare_branch<"mount: the holders change while a read waits">();
       blocks = begin(*file, offset, size);
       retry.worked();
     }

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/rare.h"
 #include "client/base/retry.h"
 #include "protocol/common/timing.h"
 
@@ -147,6 +148,7 @@ Task<void> Sender::await_new_session(File file, Retry* retry) {
 
 /// The ring of the message has ended, so the file was moved or deleted. Returns why it is not sent any more.
 Task<Error> Sender::find_new_place(const Delivery* delivery) {
+  rare_branch<"mount: a write finds that its ring has ended">();
   const Result<void> refreshed = co_await inodes_.refresh_uncut(delivery->file);
   if (!refreshed) co_return refreshed.error();
   if (delivery->file->writes().move_count() != delivery->move_count)
@@ -156,6 +158,7 @@ Task<Error> Sender::find_new_place(const Delivery* delivery) {
 
 /// Under a new session it is another write.
 void Sender::begin_anew(protocol::WriteRequest* request) {
+  rare_branch<"mount: a write goes on under a new session">();
   unanswered_.erase(unanswered_.find(request->id.sequence));
   request->id = new_id();
   unanswered_.insert(request->id.sequence);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/rare.h"
 #include "client/base/retry.h"
 #include "protocol/common/timing.h"
 
@@ -98,6 +99,7 @@ Task<Result<void>> Syncer::sync_one_copy(File file) {
   if (std::none_of(needs.begin(), needs.end(), [](const Need& need) { return need.kept.empty(); }))
     co_return Result<void>{};
   // A chosen server may have lost these bytes, and so may the others.
+  rare_branch<"mount: the one copy to sync for a rename is not kept">();
   co_return co_await settle(std::move(needs), Patience::Rename);
 }
 
@@ -130,10 +132,12 @@ Task<Result<void>> Syncer::settle(Needs needs, Patience patience) {
   Result<void> result;
   for (std::size_t i = 0; i < groups.size(); ++i) {
     const bool is_lost = restored[i] && !*restored[i];
-    if (is_lost)
+    if (is_lost) {
+      rare_branch<"mount: all holders lost bytes before they were synced">();
       result = Error{ErrorCode::Io, "every server that held these bytes lost power before they were synced"};
-    else if (!restored[i] && result)
+    } else if (!restored[i] && result) {
       result = restored[i].error();
+    }
     if (!restored[i] || (is_lost && patience != Patience::Fsync)) continue;
     for (const Need& need : groups[i]) need.file->unsynced_.remove(need.part);
   }
