@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "block/checksum.h"
 #include "block/copy_sum.h"
 #include "dataserver/replication/base/layer_view.h"
@@ -65,6 +67,7 @@ std::vector<store::ReadPiece> with_cuts(std::vector<store::ReadPiece> pieces, co
                                         protocol::ReadMode mode) {
   const std::uint32_t block_size = file.layout.block_size;
   std::vector<store::ReadPiece> seen;
+  rare_branch<"read: a full store cannot record the cuts of a read">();
   for (store::ReadPiece& piece : pieces) {
     const BlockRun all = piece.blocks;
     const std::uint64_t limit = piece.state == BlockState::Absent ? UINT64_MAX : file.cuts.limit_for(piece.cut);
@@ -318,6 +321,7 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
     }
     for (Run& run : fetched->runs) {
       if (node_.is_in_doubt(request.range, run.header.version)) {
+        rare_branch<"pull: a fetch meets a run that is in doubt">();
         answer.reply.misses.push_back({{part.inode, run.header.blocks}, BlockState::Unknown, {}});
         continue;
       }
@@ -342,7 +346,7 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
 
 protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   MENDFS_CO_TRY_VOID(check_holder(node_, request.lists, request.range));
-  const std::uint32_t run_count = std::clamp<std::uint32_t>(request.run_count_max, 1, kListRunsMax);
+  const std::uint32_t run_count = std::clamp<std::uint32_t>(request.run_count_max, 1, page_size(kListRunsMax));
   // What comes here while the listing runs may not be in it.
   const bool was_complete = node_.is_complete(request.range);
   const Version watermark = node_.store.watermark(request.range);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "dataserver/replication/base/damage_log.h"
 #include "dataserver/replication/base/incoming.h"
@@ -22,14 +24,14 @@ constexpr std::size_t kBatchesInFlight = 4;
 RunHeader fetchable_part(const RunHeader& whole, std::uint32_t begin) {
   RunHeader part = whole;
   part.blocks.first = whole.blocks.at(begin);
-  part.blocks.count = std::min(whole.blocks.count - begin, protocol::FetchRequest::kBlocksMax);
+  part.blocks.count = std::min(whole.blocks.count - begin, page_size(protocol::FetchRequest::kBlocksMax));
   return part;
 }
 
 }  // namespace
 
 bool RangePull::Batch::has_room_for(const RunHeader& header) const {
-  return size + header.data_size() <= kBatchSizeMax && headers.size() < kBatchRunsMax &&
+  return size + header.data_size() <= kBatchSizeMax && headers.size() < page_size(kBatchRunsMax) &&
          block_count + header.blocks.count <= protocol::FetchRequest::kBlocksMax;
 }
 
@@ -45,7 +47,7 @@ Task<Result<bool>> RangePull::step() {
   request.range = range_;
   request.above = above_;
   request.cursor = cursor_;
-  request.run_count_max = kRunsPerPage;
+  request.run_count_max = page_size(kRunsPerPage);
   request.withdrawn = withdrawn_;
   request.only_cuts = only_cuts_;
   request.cuts_from = cuts_from_;
@@ -88,6 +90,7 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
   const bool has_skipped_cuts = all_cuts_ && !only_cuts_;
   if ((pages_ > 0 || has_skipped_cuts) && reply.generation != generation_) {
     // Its positions mean nothing in another store.
+    rare_branch<"pull: the source becomes another store">();
     pages_ = 0;
     cursor_ = 0;
     only_cuts_ = all_cuts_;
@@ -216,6 +219,7 @@ Result<void> RangePull::mark_lost(const Batch& batch, const protocol::FetchMiss&
   node_.env.log.error(
       "blocks are lost unless another holder has them: the source is damaged inode={} first={} blocks={} source={}",
       listed->inode, lost.front().header.blocks.first, lost_count, source_);
+  rare_branch<"pull: blocks that are damaged at the source are marked lost">();
   return store_runs(lost);
 }
 
