@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/page_size.h"
 #include "metaserver/cluster/topology.h"
 #include "metaserver/health/file_loss.h"
 #include "metaserver/health/hosts.h"
@@ -209,7 +210,9 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
     walk.emplace(std::move(kept.mapped()));
   }
   rpc::Array listed;
-  for (std::size_t i = 0; walk && !walk->is_done() && i < kPagesForOneAnswer && listed.size() < kDamagedListedMax; ++i)
+  for (std::size_t i = 0;
+       walk && !walk->is_done() && i < page_size(kPagesForOneAnswer) && listed.size() < page_size(kDamagedListedMax);
+       ++i)
     MENDFS_CO_TRY_VOID(co_await list_page(&*walk, &listed));
   rpc::Struct page;
   page["files"] = std::move(listed);
@@ -249,10 +252,11 @@ Task<Result<rpc::Value>> HealthMethods::damaged_trash(Parameters parameters) {
     MENDFS_CO_TRY(after, rpc::as_integer(parameters, 0, "next"));
   }
   rpc::Array listed;
-  for (std::size_t i = 0; goes_on && i < kPagesForOneAnswer && listed.size() < kDamagedListedMax; ++i) {
+  for (std::size_t i = 0; goes_on && i < page_size(kPagesForOneAnswer) && listed.size() < page_size(kDamagedListedMax);
+       ++i) {
     co_await turn_for_long(env_.loop);
     MENDFS_CO_TRY(const std::vector<TrashRecord> entries,
-                  submitter_.checked(names_.trash_after(after, kTrashExaminedAtOnce)));
+                  submitter_.checked(names_.trash_after(after, page_size(kTrashExaminedAtOnce))));
     goes_on = !entries.empty();
     std::vector<protocol::Attributes> files;
     for (const TrashRecord& entry : entries) {
@@ -307,11 +311,11 @@ Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
   }
   LossTallies tallies;
   bool is_done = false;
-  for (std::size_t i = 0; i < kPagesForOneAnswer && !is_done; ++i) {
+  for (std::size_t i = 0; i < page_size(kPagesForOneAnswer) && !is_done; ++i) {
     co_await turn_for_long(env_.loop);
     MENDFS_CO_TRY(const SharedRing ring, map_.state());
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> files,
-                  submitter_.checked(names_.inodes(after, kFilesSimulatedAtOnce)));
+                  submitter_.checked(names_.inodes(after, page_size(kFilesSimulatedAtOnce))));
     is_done = !ring || files.empty();
     if (is_done) break;
     after = files.back().inode;

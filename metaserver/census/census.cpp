@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
@@ -155,7 +156,7 @@ Task<Result<void>> Census::settle_page() {
 /// A holder without a block of it may know a cut, and would answer Stale for ever.
 Task<Result<void>> Census::measure_orphans() {
   MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
-  const std::size_t first = unmeasured_.size() - std::min(unmeasured_.size(), kOrphansAtOnce);
+  const std::size_t first = unmeasured_.size() - std::min(unmeasured_.size(), page_size(kOrphansAtOnce));
   protocol::KnownCutsRequest question;
   for (std::size_t i = first; i < unmeasured_.size(); ++i) question.inodes.push_back(unmeasured_[i].number);
   MENDFS_CO_TRY(const std::vector<protocol::KnownCutsReply> known, co_await ask_holders(ring, std::move(question)));
@@ -197,7 +198,7 @@ Task<Result<void>> Census::trash_orphans() {
     MENDFS_CO_TRY_VOID(parts_.read_only.check());
     TrashOrphans command;
     command.keep = count.is_held ? TrashOrphans::kHeld : parts_.options.keep.count();
-    for (; !orphans_.empty() && command.found.size() < kOrphansAtOnce; orphans_.pop_back())
+    for (; !orphans_.empty() && command.found.size() < page_size(kOrphansAtOnce); orphans_.pop_back())
       command.found.push_back(std::move(orphans_.back()));
     Command::Body body = std::move(command);
     const Result<Outcome> outcome = co_await parts_.submitter.submit(std::move(body));

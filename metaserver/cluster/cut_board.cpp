@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "metaserver/namespace/records/limits.h"
 
@@ -97,14 +98,14 @@ bool CutBoard::is_time_to_spread(Time now) {
   }
   const Time since = gathering_since_.value_or(now);
   gathering_since_ = since;
-  return now >= since + kSpreadAfter || last_place_ - covered >= kBatchMax || long_list_at_ > covered;
+  return now >= since + kSpreadAfter || last_place_ - covered >= page_size(kBatchMax) || long_list_at_ > covered;
 }
 
 CutBoard::Batch CutBoard::next_batch(Slot slot) const {
   const Server called = server(slot);
   Batch batch{.records = {}, .through = called.through, .start = called.start};
-  for (auto next = items_.upper_bound(called.through); next != items_.end() && batch.records.size() < kBatchMax;
-       ++next) {
+  for (auto next = items_.upper_bound(called.through);
+       next != items_.end() && batch.records.size() < page_size(kBatchMax); ++next) {
     batch.records.insert(batch.records.end(), next->second.before.begin(), next->second.before.end());
     batch.records.push_back(next->second.record);
     batch.through = next->first;

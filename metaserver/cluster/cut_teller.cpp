@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -39,10 +40,10 @@ Task<void> CutTeller::sweep(Kind kind) {
     if (board_.size() > kPendingMax / 2) board_.drop_waiting_for(failing_);
     bool has_news = false;
     if (board_.size() < kPendingMax) {
-      const Result<std::vector<PendingCuts>> page = queued(kind, after, CutBoard::kBatchMax);
+      const Result<std::vector<PendingCuts>> page = queued(kind, after, page_size(CutBoard::kBatchMax));
       if (!page.ok()) co_return;
       for (const PendingCuts& file : *page) has_news |= add(file);
-      after = page->size() < CutBoard::kBatchMax ? 0 : page->back().inode;
+      after = page->size() < page_size(CutBoard::kBatchMax) ? 0 : page->back().inode;
     }
     const bool is_in_hurry = after != 0 && has_news && failing_.empty();
     co_await sleep_for(loop_, is_in_hurry ? Duration(kSweepPause) : Duration(timing::kHeartbeatEvery));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -175,7 +176,7 @@ Task<protocol::ChangesRequest::Answer> ChangeFeed::wait(protocol::ChangesRequest
   for (auto next = after(since); next != changes_.cend() && !answer.unknown; ++next) {
     const Change& change = *next;
     if (change.origin == session) continue;
-    if (items >= kItemsMax) {
+    if (items >= page_size(kItemsMax)) {
       answer.up_to = change.index - 1;
       break;
     }

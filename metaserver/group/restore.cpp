@@ -9,6 +9,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/page_size.h"
 #include "base/text.h"
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
@@ -54,7 +55,7 @@ Task<Result<void>> read_all(Env& env, Kv* kv) {
     std::size_t count = 0;
     const std::string begin = std::exchange(next, {});
     MENDFS_CO_TRY_VOID(kv->scan(begin, {}, [&](std::string_view key, std::string_view) {
-      if (++count <= kReadAtOnce) return true;
+      if (++count <= page_size(kReadAtOnce)) return true;
       next = key;
       return false;
     }));

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/health/damage_survey.h"
@@ -144,7 +145,7 @@ Task<void> BlockPaths::search_snapshots(Candidates* candidates, Time end) {
 Task<void> BlockPaths::search_trash(Candidates* candidates, Time end) {
   for (std::uint64_t after = 0; env_.loop.now() < end && !are_all_tops(*candidates);) {
     const Result<std::vector<TrashRecord>> entries =
-        submitter_.checked(names_.trash_after(after, kRecordsSearchedAtOnce));
+        submitter_.checked(names_.trash_after(after, page_size(kRecordsSearchedAtOnce)));
     if (!entries.ok() || entries->empty()) break;
     after = entries->back().id;
     for (const TrashRecord& entry : *entries) {

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "base/page_size.h"
 #include "metaserver/health/file_loss.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -131,7 +132,7 @@ Task<Result<void>> DamageSurvey::count_all() {
   for (InodeNumber after = 0;;) {
     co_await turn_for_long(env_.loop);
     MENDFS_CO_TRY(std::vector<protocol::Attributes> files,
-                  submitter_.checked(names_.inodes(after, kFilesSurveyedAtOnce)));
+                  submitter_.checked(names_.inodes(after, page_size(kFilesSurveyedAtOnce))));
     if (files.empty()) break;
     after = files.back().inode;
     files_walked_ += files.size();
@@ -284,7 +285,7 @@ void DamageSurvey::forget(const Doubt& mended) {
 
 /// One round. The first doubt comes first at all its holders, so it gets further.
 Task<Result<void>> DamageSurvey::ask_holders(std::vector<Doubt>* doubts, const RingState* ring) {
-  const std::size_t count = std::min(doubts->size(), protocol::CheckRequest::kPartsMax);
+  const std::size_t count = std::min(doubts->size(), page_size(protocol::CheckRequest::kPartsMax));
   std::map<Slot, protocol::CheckRequest> requests;
   for (std::size_t i = 0; i < count; ++i)
     for (const Slot slot : (*doubts)[i].holders) requests[slot].parts.push_back((*doubts)[i].part);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/page_size.h"
 #include "client/filesystem.h"
 #include "env/network.h"
 #include "protocol/common/timing.h"
@@ -23,6 +24,11 @@ constexpr const char* kMoverName = "the metaserver, which migrates files after \
 constexpr auto kMoverPatience = std::chrono::seconds(30);
 /// Read, hashed and written at once: the names of others wait for no more than that.
 constexpr std::uint64_t kMovedPieceSize = 128u << 10;
+
+std::uint64_t moved_piece_size(HandleId to) {
+  const std::uint64_t block_size = client::block_size_of(to);
+  return std::min(kMovedPieceSize, page_size((kMovedPieceSize + block_size - 1) / block_size) * block_size);
+}
 
 bool is_only_zeros(ByteView bytes) {
   return std::all_of(bytes.begin(), bytes.end(), [](std::byte byte) { return byte == std::byte{0}; });
@@ -170,7 +176,7 @@ Task<Result<void>> FileMover::merge_stretch(HandleId from, HandleId to, std::uin
       begin = hole_end;
       continue;
     }
-    const auto size = static_cast<std::uint32_t>(std::min(kMovedPieceSize, end - begin));
+    const auto size = static_cast<std::uint32_t>(std::min(moved_piece_size(to), end - begin));
     MENDFS_CO_TRY(Buffer bytes, co_await filesystem_->read(from, begin, size));
     if (bytes.size() != size) co_return Error{ErrorCode::Internal, "a layer has an end"};
     co_await turn_for_long(env_.loop);
@@ -205,7 +211,7 @@ Task<Result<void>> FileMover::copy_data(HandleId from, HandleId to, Zeros zeros)
                   co_await filesystem_->seek(from, *data, client::SeekTo::Hole));
     if (!end) co_return cut;
     for (at = *data; at < *end;) {
-      const auto size = static_cast<std::uint32_t>(std::min(kMovedPieceSize, *end - at));
+      const auto size = static_cast<std::uint32_t>(std::min(moved_piece_size(to), *end - at));
       MENDFS_CO_TRY(Buffer bytes, co_await filesystem_->read(from, at, size));
       if (bytes.empty()) co_return cut;
       const std::uint64_t offset = std::exchange(at, at + bytes.size());
@@ -225,7 +231,7 @@ Task<Result<void>> FileMover::copy_strays(HandleId from, HandleId to, std::uint6
     const std::uint64_t until = std::min(map.until, kFileSizeMax);
     for (at = map.data.first_in(at); at < until; at = map.data.first_in(at)) {
       const std::uint64_t end = std::min(map.data.first_not_in(at), until);
-      const auto size = static_cast<std::uint32_t>(std::min(kMovedPieceSize, end - at));
+      const auto size = static_cast<std::uint32_t>(std::min(moved_piece_size(to), end - at));
       const std::uint64_t offset = std::exchange(at, at + size);
       MENDFS_CO_TRY(Buffer bytes, co_await filesystem_->read_stored(from, offset, size));
       co_await turn_for_long(env_.loop);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/page_size.h"
 #include "metaserver/placement/pool_plan.h"
 #include "protocol/common/timing.h"
 
@@ -47,7 +48,7 @@ Task<void> Follower::run() {
 Task<bool> Follower::follow_all() {
   bool have_some_followed = false;
   for (InodeNumber after = 0;;) {
-    const Result<Folders> folders = submitter_.checked(names_.following(after, kFoldersAtOnce));
+    const Result<Folders> folders = submitter_.checked(names_.following(after, page_size(kFoldersAtOnce)));
     if (!folders.ok() || folders->empty()) co_return have_some_followed;
     std::vector<Task<bool>> all;
     all.reserve(folders->size());
@@ -235,7 +236,7 @@ Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
   const Result<std::string> top = submitter_.checked(names_.path_of(folder));
   if (!top.ok()) co_return left;  // a file
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(const Folders folders, submitter_.checked(names_.following(after, kFoldersAtOnce)));
+    MENDFS_CO_TRY(const Folders folders, submitter_.checked(names_.following(after, page_size(kFoldersAtOnce))));
     if (folders.empty()) co_return left;
     for (const auto& [inode, record] : folders) {
       const Result<std::string> path = submitter_.checked(names_.path_of(inode));

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/page_size.h"
+
 namespace mendfs::metaserver {
 namespace {
 
@@ -31,9 +33,9 @@ Task<void> LayerKeeper::run() {
     auto merged = merged_.next();
     if (!read_only_.is_on() && map_.watch() != nullptr) {
       Result<std::vector<TidyLayer>> page =
-          submitter_.checked(names_.untidy_layers(after, kLayersAtOnce, env_.loop.wall_now()));
+          submitter_.checked(names_.untidy_layers(after, page_size(kLayersAtOnce), env_.loop.wall_now()));
       if (!page.ok()) co_return;
-      after = page->size() < kLayersAtOnce ? 0 : page->back().layer;
+      after = page->size() < page_size(kLayersAtOnce) ? 0 : page->back().layer;
       co_await tidy(std::move(*page));
     }
     if (!is_merging_ && after == 0) co_await mover_.rest();

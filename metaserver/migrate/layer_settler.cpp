@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/settle.h"
@@ -21,9 +22,10 @@ Error not_settled() { return {ErrorCode::Unavailable, "the holders of the file a
 Task<void> LayerSettler::run() {
   for (InodeNumber after = 0; !submitter_.failure();) {
     auto work = work_.next();
-    Result<std::vector<InodeRecord>> page = submitter_.checked(names_.unsettled_copies(after, kCopiesSettledAtOnce));
+    Result<std::vector<InodeRecord>> page =
+        submitter_.checked(names_.unsettled_copies(after, page_size(kCopiesSettledAtOnce)));
     if (!page.ok()) co_return;
-    after = page->size() < kCopiesSettledAtOnce ? 0 : page->back().inode();
+    after = page->size() < page_size(kCopiesSettledAtOnce) ? 0 : page->back().inode();
     // Each ring goes on by itself, so a dataserver that is away delays only its own files.
     std::map<RingNumber, std::vector<InodeRecord>> by_ring;
     for (InodeRecord& copy : *page) by_ring[copy.attributes.layout.ring].push_back(std::move(copy));

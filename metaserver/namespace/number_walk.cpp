@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/page_size.h"
 #include "metaserver/namespace/commands/census.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -83,10 +84,10 @@ Result<void> NumberWalk::step() {
     if (record->is_file()) numbers_.data.add(record->attributes.data());
     if (record->deleting) --numbers_.given_up;
     next_ = record->inode() + 1;
-    return ++count < kInodesInStep;
+    return ++count < page_size(kInodesInStep);
   }));
   if (!is_readable) return Error{ErrorCode::Corruption, "the metadata store holds an inode that cannot be read"};
-  if (count < kInodesInStep) view_.reset();
+  if (count < page_size(kInodesInStep)) view_.reset();
   return {};
 }
 

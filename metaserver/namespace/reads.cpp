@@ -1,6 +1,7 @@
 // What the namespace answers without changing.
 #include <algorithm>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "metaserver/namespace/commands/cuts.h"
 #include "metaserver/namespace/commands/sessions.h"
@@ -62,7 +63,7 @@ Result<protocol::Attributes> Namespace::attributes(InodeNumber inode) {
 }
 
 Result<NamesRead> Namespace::read_directory(InodeNumber inode, std::uint64_t cookie, std::uint32_t count_max) {
-  count_max = std::clamp(count_max, 1u, protocol::kDirectoryPageMax);
+  count_max = std::clamp(count_max, 1u, page_size(protocol::kDirectoryPageMax));
   if (protocol::is_in_snapshot(inode)) return list_in_snapshot(inode, cookie, count_max);
   MENDFS_TRY(const InodeRecord directory, load_directory(state_, inode));
   MENDFS_TRY(Dentries dentries, Dentries::open(state_, inode));
@@ -203,7 +204,7 @@ Result<std::vector<protocol::Attributes>> Namespace::inodes(InodeNumber after, s
     MENDFS_TRY_VOID(resolve_layers(state_, record));
     layers += record.attributes.below.size();
     found.push_back(std::move(record.attributes));
-    if (layers >= kLayersMax) break;
+    if (layers >= page_size(kLayersMax)) break;
   }
   return found;
 }

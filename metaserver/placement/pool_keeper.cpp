@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/page_size.h"
 #include "env/future.h"
 
 namespace mendfs::metaserver {
@@ -31,7 +32,7 @@ Task<void> PoolKeeper::count_inodes() {
       co_await sleep_for(env_.loop, kPoolsLookEvery);
       continue;
     }
-    Command::Body body = CountInodes{.count_max = kInodesCountedAtOnce};
+    Command::Body body = CountInodes{.count_max = page_size(kInodesCountedAtOnce)};
     const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
     const Result<void> counted = refusal_of(outcome);
     if (!counted.ok() && !submitter_.failure()) {

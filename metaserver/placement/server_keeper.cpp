@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
 #include "metaserver/placement/drain_plan.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -148,7 +149,7 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   std::uint32_t copies_in_trash = 0;
   for (InodeNumber after = 0;;) {
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> inodes,
-                  submitter_.checked(names_.inodes(after, kInodesAtOnce)));
+                  submitter_.checked(names_.inodes(after, page_size(kInodesAtOnce))));
     if (inodes.empty()) break;
     for (const protocol::Attributes& found : inodes) {
       if (!S_ISREG(found.mode) && !S_ISDIR(found.mode)) continue;

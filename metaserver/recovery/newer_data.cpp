@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
@@ -40,7 +41,7 @@ Task<Result<void>> NewerData::take() {
       MENDFS_CO_TRY(KnownFile file, known_file(std::move(entry)));
       files.push_back(std::move(file));
     }
-    if (files.size() < kFilesAtOnce && !walk.is_done()) {
+    if (files.size() < page_size(kFilesAtOnce) && !walk.is_done()) {
       co_await sleep_for(env_.loop, Duration(0));
       continue;
     }
@@ -67,7 +68,8 @@ Result<NewerData::KnownFile> NewerData::known_file(TreeWalk::Entry entry) {
 Task<Result<void>> NewerData::read_untold() {
   for (const auto queue : {&Namespace::unacknowledged_cuts, &Namespace::deletions}) {
     for (InodeNumber after = 0;;) {
-      MENDFS_CO_TRY(const std::vector<PendingCuts> page, submitter_.checked((names_.*queue)(after, kFilesAtOnce)));
+      MENDFS_CO_TRY(const std::vector<PendingCuts> page,
+                    submitter_.checked((names_.*queue)(after, page_size(kFilesAtOnce))));
       if (page.empty()) break;
       after = page.back().inode;
       for (const PendingCuts& file : page) {
@@ -84,7 +86,7 @@ Task<Result<void>> NewerData::read_untold() {
 Task<Result<void>> NewerData::drop_deleted_snapshots() {
   using Snapshots = std::map<SnapshotId, SnapshotRecord>;
   for (SnapshotId after = 0;;) {
-    MENDFS_CO_TRY(const Snapshots page, submitter_.checked(names_.snapshots(after, kFilesAtOnce)));
+    MENDFS_CO_TRY(const Snapshots page, submitter_.checked(names_.snapshots(after, page_size(kFilesAtOnce))));
     if (page.empty()) co_return Result<void>();
     after = page.rbegin()->first;
     std::set<InodeNumber> ids;
@@ -106,7 +108,8 @@ Task<Result<void>> NewerData::drop_deleted_snapshots() {
 /// Its files may have expired since, or have been restored and changed.
 Task<Result<void>> NewerData::compare_trash() {
   for (std::uint64_t after = 0;;) {
-    MENDFS_CO_TRY(const std::vector<TrashRecord> entries, submitter_.checked(names_.trash_after(after, kFilesAtOnce)));
+    MENDFS_CO_TRY(const std::vector<TrashRecord> entries,
+                  submitter_.checked(names_.trash_after(after, page_size(kFilesAtOnce))));
     if (entries.empty()) co_return Result<void>();
     after = entries.back().id;
     Files files;
@@ -125,7 +128,8 @@ Task<Result<void>> NewerData::compare_trash() {
 /// Those that are only open, and frozen copies: they may have been cloned since, and their layers merged.
 Task<Result<void>> NewerData::compare_nameless() {
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(std::vector<protocol::Attributes> page, submitter_.checked(names_.inodes(after, kFilesAtOnce)));
+    MENDFS_CO_TRY(std::vector<protocol::Attributes> page,
+                  submitter_.checked(names_.inodes(after, page_size(kFilesAtOnce))));
     if (page.empty()) co_return Result<void>();
     after = page.back().inode;
     Files files;
@@ -145,7 +149,7 @@ Task<Result<void>> NewerData::compare_nameless() {
 Task<Result<void>> NewerData::compare(Files files) {
   for (auto next = files.begin(); next != files.end();) {
     Files some;
-    for (std::size_t layers = 0; next != files.end() && layers < kLayersComparedAtOnce; ++next) {
+    for (std::size_t layers = 0; next != files.end() && layers < page_size(kLayersComparedAtOnce); ++next) {
       layers += next->entry.attributes.below.size();
       some.push_back(std::move(*next));
     }
@@ -240,7 +244,7 @@ Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, Kno
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   for (auto next = numbers.begin(); next != numbers.end();) {
     protocol::KnownCutsRequest request{.cluster = ring->cluster.cluster, .inodes = {}};
-    for (; next != numbers.end() && request.inodes.size() < protocol::KnownCutsRequest::kCountMax; ++next) {
+    for (; next != numbers.end() && request.inodes.size() < page_size(protocol::KnownCutsRequest::kCountMax); ++next) {
       request.inodes.push_back(*next);
       known->try_emplace(*next);
       if (const auto own = untold_.find(*next); own != untold_.end()) add_known(*known, own->second);

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/assert.h"
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -77,8 +78,9 @@ Result<std::vector<InodeNumber>> SessionKeeper::renew(const SessionId& session,
   poll_.answer(session, not_open);
   InodeNumber& after = asked_up_to_[session];
   after = std::max(after, gate_.last_held());
-  MENDFS_TRY(const std::vector<InodeNumber> orphans, submitter_.checked(names_.orphans(after, kOrphansPerRenewal)));
-  after = orphans.size() < kOrphansPerRenewal ? 0 : orphans.back();
+  MENDFS_TRY(const std::vector<InodeNumber> orphans,
+             submitter_.checked(names_.orphans(after, page_size(kOrphansPerRenewal))));
+  after = orphans.size() < page_size(kOrphansPerRenewal) ? 0 : orphans.back();
   return poll_.ask(session, orphans);
 }
 
@@ -141,7 +143,7 @@ std::vector<InodeNumber> SessionKeeper::may_have_open(const SessionId& session) 
   std::vector<InodeNumber> orphans;
   for (InodeNumber after = 0; found.size() < kOrphansPerRenewal; after = orphans.back()) {
     Result<std::vector<InodeNumber>> next =
-        submitter_.checked(names_.orphans(after, kOrphansPerRenewal - found.size()));
+        submitter_.checked(names_.orphans(after, page_size(kOrphansPerRenewal - found.size())));
     if (!next.ok() || next->empty()) break;
     orphans = std::move(*next);
     std::copy_if(orphans.begin(), orphans.end(), std::back_inserter(found), [&](InodeNumber inode) {
@@ -184,9 +186,9 @@ Task<void> SessionKeeper::give_up_left_open() {
 /// a dataserver that is away delays only its own files.
 void SessionKeeper::recover_sizes() {
   Result<std::vector<PendingRecovery>> pending =
-      submitter_.checked(names_.recoveries(recovered_up_to_, kRecoveriesAtOnce));
+      submitter_.checked(names_.recoveries(recovered_up_to_, page_size(kRecoveriesAtOnce)));
   if (!pending.ok() || map_.watch() == nullptr) return;
-  recovered_up_to_ = pending->size() < kRecoveriesAtOnce ? 0 : pending->back().inode;
+  recovered_up_to_ = pending->size() < page_size(kRecoveriesAtOnce) ? 0 : pending->back().inode;
   std::map<RingNumber, std::vector<PendingRecovery>> by_ring;
   for (PendingRecovery& recovery : *pending) by_ring[recovery.file.layout.ring].push_back(std::move(recovery));
   for (auto& [number, files] : by_ring)
@@ -273,9 +275,9 @@ Task<void> SessionKeeper::delete_orphans() {
   if (!map_.fence_enforced(newest_fence_)) co_return;
   deleted_up_to_ = std::max(deleted_up_to_, gate_.last_held());
   const Result<std::vector<InodeNumber>> orphans =
-      submitter_.checked(names_.orphans(deleted_up_to_, kOrphansPerRenewal));
+      submitter_.checked(names_.orphans(deleted_up_to_, page_size(kOrphansPerRenewal)));
   if (!orphans.ok()) co_return;
-  deleted_up_to_ = orphans->size() < kOrphansPerRenewal ? 0 : orphans->back();
+  deleted_up_to_ = orphans->size() < page_size(kOrphansPerRenewal) ? 0 : orphans->back();
   const std::vector<SessionId> sessions = leases_.all();
   std::vector<InodeNumber> free;
   std::vector<Task<Result<Outcome>>> commands;

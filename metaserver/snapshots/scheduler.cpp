@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/page_size.h"
 #include "metaserver/snapshots/schedule.h"
 
 namespace mendfs::metaserver {
@@ -48,7 +49,7 @@ Task<bool> Scheduler::follow_all() {
   bool is_done = true;
   for (InodeNumber after = 0;;) {
     const Result<std::map<InodeNumber, protocol::Schedule>> page =
-        submitter_.checked(names_.schedules(after, kSchedulesAtOnce));
+        submitter_.checked(names_.schedules(after, page_size(kSchedulesAtOnce)));
     if (!page.ok() || page->empty()) co_return is_done;
     after = page->rbegin()->first;
     for (const auto& entry : *page) {

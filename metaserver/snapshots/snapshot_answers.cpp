@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "base/page_size.h"
 #include "base/text.h"
 #include "metaserver/snapshots/tree_diff.h"
 
@@ -103,7 +104,7 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
   if (held && subject.is_admin()) page.held_by_snapshots = held->total;
   for (std::size_t size = 0;;) {
     using Some = std::map<SnapshotId, SnapshotRecord>;
-    MENDFS_CO_TRY(const Some some, names_.snapshots(last, kLookedAtInTurn));
+    MENDFS_CO_TRY(const Some some, names_.snapshots(last, page_size(kLookedAtInTurn)));
     for (const auto& entry : some) {
       if (size >= kSnapshotPageBytes) {
         page.next = std::to_string(last);
@@ -114,7 +115,7 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
       if (info && held && !info->is_inherited) info->frees = held->alone.contains(last) ? held->alone.at(last) : 0;
       if (info) size += pack(page.snapshots.emplace_back(std::move(*info))).size();
     }
-    if (some.size() < kLookedAtInTurn) co_return page;
+    if (some.size() < page_size(kLookedAtInTurn)) co_return page;
     co_await turn_for_long(loop_);
   }
 }
@@ -141,7 +142,7 @@ SnapshotAnswers::Answer SnapshotAnswers::compare(Subject& subject, protocol::Att
       page.next = diff.cursor();
       break;
     }
-    if (count % kLookedAtInTurn == 0) co_await turn_for_long(loop_);
+    if (count % page_size(kLookedAtInTurn) == 0) co_await turn_for_long(loop_);
   }
   page.left = diff.passed_over();
   co_return page;

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/page_size.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -85,7 +86,7 @@ Task<void> SnapshotKeeper::run() {
     bool has_advanced = false;
     for (SnapshotId after = 0; !read_only_.is_on() && map_.watch() != nullptr;) {
       const Result<std::vector<SnapshotId>> ids =
-          submitter_.checked(names_.unfinished_snapshots(after, kSnapshotsAtOnce));
+          submitter_.checked(names_.unfinished_snapshots(after, page_size(kSnapshotsAtOnce)));
       if (!ids.ok() || ids->empty()) break;
       after = ids->back();
       for (const SnapshotId id : *ids) {

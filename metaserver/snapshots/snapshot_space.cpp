@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/check_blocks.h"
@@ -87,7 +88,8 @@ Task<Result<SnapshotBytes>> SnapshotSpace::count_all() {
   SnapshotBytes held;
   Families families;
   for (std::string after;;) {
-    MENDFS_CO_TRY(std::vector<SavedFile> page, submitter_.checked(names_.saved_files(after, kSavedFilesAtOnce)));
+    MENDFS_CO_TRY(std::vector<SavedFile> page,
+                  submitter_.checked(names_.saved_files(after, page_size(kSavedFilesAtOnce))));
     if (page.empty()) break;
     after = page.back().key;
     for (SavedFile& saved : page) {

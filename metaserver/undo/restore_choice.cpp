@@ -7,6 +7,8 @@
 #include <array>
 #include <string_view>
 
+#include "base/page_size.h"
+
 namespace mendfs::metaserver {
 namespace {
 
@@ -83,7 +85,7 @@ bool RestoreChoice::choose(const Candidate& one, bool all) {
 
 std::vector<RestoreChoice::Candidate> RestoreChoice::next(bool all) {
   std::vector<Candidate> chosen;
-  for (std::size_t i = 0; i < kCandidatesAtOnce && !is_done(); ++i) {
+  for (std::size_t i = 0; i < page_size(kCandidatesAtOnce) && !is_done(); ++i) {
     const auto unseen = all || last_.is_known ? candidates_.end() : candidates_.upper_bound(last_.seen_id);
     if (unseen != candidates_.end()) {
       follow_back(unseen->second);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/page_size.h"
 #include "env/future.h"
 
 namespace mendfs::metaserver {
@@ -79,7 +80,8 @@ Task<Result<protocol::Amount>> TrashEditor::drop(Ids ids) {
   protocol::Amount dropped;
   while (!ids.empty()) {
     DropTrash command;
-    for (; !ids.empty() && command.ids.size() < kEntriesInCommand; ids.pop()) command.ids.push_back(ids.top());
+    for (; !ids.empty() && command.ids.size() < page_size(kEntriesInCommand); ids.pop())
+      command.ids.push_back(ids.top());
     Command::Body body = std::move(command);
     MENDFS_CO_TRY(const std::string packed, co_await submit_seen(std::move(body)));
     MENDFS_CO_TRY(const protocol::Amount amount, unpack<protocol::Amount>(packed));
@@ -117,7 +119,7 @@ Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, Resto
     }
   }
   for (std::size_t count = 1; !plan.is_checked(); ++count) {
-    if (count % kEntriesInCommand == 0) co_await turn_for_long(loop_);
+    if (count % page_size(kEntriesInCommand) == 0) co_await turn_for_long(loop_);
     MENDFS_CO_TRY_VOID(plan.check_next_quota());
   }
   co_return Result<void>();
@@ -152,10 +154,10 @@ Task<Result<void>> TrashEditor::carry_out(Subject& subject, RestorePlan& plan, F
   Ids emptied;
   for (const auto& level : plan.steps()) {
     const std::vector<RestorePlan::Step>& steps = level.second;
-    for (std::size_t first = 0; first < steps.size(); first += kEntriesInCommand) {
+    for (std::size_t first = 0; first < steps.size(); first += page_size(kEntriesInCommand)) {
       RestoreTrash command;
       std::vector<InodeNumber> directories;
-      for (std::size_t i = first; i < std::min(steps.size(), first + kEntriesInCommand); ++i) {
+      for (std::size_t i = first; i < std::min(steps.size(), first + page_size(kEntriesInCommand)); ++i) {
         const RestorePlan::Step& step = steps[i];
         const InodeNumber live = plan.live(step.parent);
         const InodeNumber into = live != 0 ? live : copies[step.parent];

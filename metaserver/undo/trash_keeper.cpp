@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/page_size.h"
 #include "env/future.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "protocol/meta/mode.h"
@@ -64,7 +65,7 @@ Task<Result<bool>> TrashKeeper::count_names() {
   if (read_only_.is_on() || map_.watch() == nullptr) co_return false;
   MENDFS_CO_TRY(const bool are_counted, names_.are_names_counted());
   if (are_counted) co_return false;
-  Command::Body body = CountNames{.count_max = kNamesCountedAtOnce};
+  Command::Body body = CountNames{.count_max = page_size(kNamesCountedAtOnce)};
   const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   co_return true;
@@ -79,7 +80,7 @@ Task<Result<void>> TrashKeeper::drop(DropTrash command) {
 Task<Result<bool>> TrashKeeper::expire() {
   if (env_.loop.now() < next_pass_) co_return false;
   MENDFS_CO_TRY(const std::vector<std::uint64_t> due,
-                names_.trash_due(env_.loop.wall_now(), kDroppedAtOnce, expired_through_));
+                names_.trash_due(env_.loop.wall_now(), page_size(kDroppedAtOnce), expired_through_));
   DropTrash command;
   std::map<InodeNumber, std::uint64_t> dropped_from;
   for (const std::uint64_t id : due) {
@@ -99,7 +100,7 @@ Task<Result<bool>> TrashKeeper::expire() {
       ++waiting_count_;
     }
   }
-  const bool has_more = due.size() == kDroppedAtOnce;
+  const bool has_more = due.size() == page_size(kDroppedAtOnce);
   if (!has_more) {
     expired_through_ = {};
     next_pass_ = env_.loop.now() + std::exchange(waiting_count_, 0) * kRestPerWaitingEntry;

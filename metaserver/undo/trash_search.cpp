@@ -9,6 +9,8 @@
 #include <functional>
 #include <utility>
 
+#include "base/page_size.h"
+
 namespace mendfs::metaserver {
 namespace {
 
@@ -94,8 +96,9 @@ Result<void> TrashSearch::begin_at(const std::string& cursor) {
 std::string TrashSearch::cursor() const { return cursor_of(place_, first_id_); }
 
 Result<std::vector<Trashed>> TrashSearch::next() {
-  MENDFS_TRY(const std::vector<TrashedList> lists, subject_.names().trashed_from(place_, kTrashedNamesAtOnce));
-  is_done_ = lists.size() < kTrashedNamesAtOnce;
+  MENDFS_TRY(const std::vector<TrashedList> lists,
+             subject_.names().trashed_from(place_, page_size(kTrashedNamesAtOnce)));
+  is_done_ = lists.size() < page_size(kTrashedNamesAtOnce);
   std::vector<Trashed> found;
   for (const TrashedList& list : lists) {
     const TrashPlace& at = list.place;

@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstddef>
 
+#include "base/page_size.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "protocol/meta/mode.h"
 
@@ -51,7 +52,7 @@ std::uint64_t TrashWeights::small_below(std::uint64_t kept) const {
 
 std::optional<std::uint64_t> TrashShares::Share::next_page(std::uint64_t after, std::uint64_t weight_min) const {
   if (weight_min == UINT64_MAX) return std::nullopt;
-  for (auto page = pages.lower_bound(after / kIdsInPage); page != pages.end(); ++page)
+  for (auto page = pages.lower_bound(after / page_size(kIdsInPage)); page != pages.end(); ++page)
     if (page->second.last_id > after && page->second.heaviest >= weight_min) return page->first;
   return std::nullopt;
 }
@@ -67,7 +68,7 @@ Time TrashShares::begin(Time now) {
 
 Result<bool> TrashShares::update(Time now) {
   if (changed_ids_ == nullptr) return false;
-  for (const std::uint64_t id : std::exchange(*changed_ids_, {})) changed_pages_.insert(id / kIdsInPage);
+  for (const std::uint64_t id : std::exchange(*changed_ids_, {})) changed_pages_.insert(id / page_size(kIdsInPage));
   if (is_current() && now >= unsure_read_at_ + kUnsureReadEvery) {
     changed_pages_ = unsure_pages_;
     unsure_read_at_ = now;
@@ -81,16 +82,16 @@ Result<bool> TrashShares::update(Time now) {
     MENDFS_TRY(const std::vector<TrashRecord> next, names_.trash_after(read_through_, 1));
     has_read_all_ = next.empty();
     if (has_read_all_) break;
-    const std::uint64_t page = next.front().id / kIdsInPage;
+    const std::uint64_t page = next.front().id / page_size(kIdsInPage);
     MENDFS_TRY_VOID(read_page(page));
-    read_through_ = (page + 1) * kIdsInPage - 1;
+    read_through_ = (page + 1) * page_size(kIdsInPage) - 1;
   }
   return !is_current();
 }
 
 Result<std::vector<TrashRecord>> TrashShares::entries_in(std::uint64_t page, std::uint64_t after) {
-  const std::uint64_t first = std::max(page * kIdsInPage, after + 1);
-  return names_.trash_after(first - 1, kIdsInPage, (page + 1) * kIdsInPage - 1);
+  const std::uint64_t first = std::max(page * page_size(kIdsInPage), after + 1);
+  return names_.trash_after(first - 1, page_size(kIdsInPage), (page + 1) * page_size(kIdsInPage) - 1);
 }
 
 std::vector<TrashShares::Part> TrashShares::forget_page(std::uint64_t page) {
