@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/page_size.h"
 #include "metaserver/placement/pool_plan.h"
 #include "protocol/common/timing.h"
@@ -61,6 +62,8 @@ Task<bool> Follower::follow_all() {
 
 Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
   const std::uint64_t since = record.since;
+  // The last round has waited for its files.
+  MENDFS_ASSERT(folders_[folder].moving_count == 0);
   if (folders_[folder].since != since) {
     folders_[folder] = {};
     // Files that are renamed meanwhile may have been passed over: once more, until there is nothing left to do.
@@ -133,6 +136,7 @@ Task<void> Follower::begin_file(InodeNumber folder, InodeNumber inode, std::stri
   const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(inode));
   const std::uint64_t size = file.ok() ? file->size : 0;
   while (!may_begin(inode, size)) (void)co_await moved_.next();
+  MENDFS_ASSERT(!moving_.contains(inode));
   moving_[inode] = size;
   moving_size_ += size;
   ++folders_[folder].moving_count;
@@ -149,8 +153,10 @@ Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::
   const Time begun = loop_.now();
   if (moved.ok() && is_to_follow(folder, inode)) moved = co_await move(folder, inode);
   record_attempt(folder, inode, std::move(name), moved, loop_.now() - begun);
+  MENDFS_ASSERT(moving_.contains(inode) && folders_[folder].moving_count > 0);
   moving_size_ -= moving_.extract(inode).mapped();
   --folders_[folder].moving_count;
+  MENDFS_ASSERT(!moving_.empty() || moving_size_ == 0);
   moved_.notify_all();
 }
 

@@ -6,6 +6,7 @@
 #include <numeric>
 #include <utility>
 
+#include "base/assert.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/cluster/disk_use.h"
@@ -121,6 +122,7 @@ Task<Result<protocol::MergeWay>> LayerHolders::choose_way(protocol::FileRef pair
 
 /// The ranges go side by side, as they were written. So whole segments die, and compaction has little to move.
 Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::MergeWay way) {
+  MENDFS_ASSERT(way == protocol::MergeWay::DropHidden ? !layers.below.empty() : layers.below.size() == 1);
   std::vector<std::optional<BlockIndex>> next;
   next.reserve(layers.layout.slot_count);
   for (BlockIndex first = 0; first < layers.layout.slot_count; ++first) next.emplace_back(first);

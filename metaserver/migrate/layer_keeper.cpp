@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/page_size.h"
 
 namespace mendfs::metaserver {
@@ -98,6 +99,7 @@ std::optional<LayerStack> LayerKeeper::stack_over(InodeNumber layer) {
 }
 
 Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
+  MENDFS_ASSERT(step.step != LayerStep::Delete && step.step != LayerStep::Collapse);
   Pause pause = pauses_[step.layer];
   pauses_.erase(step.layer);
   Result<void> done = Error{ErrorCode::Unavailable, "it is not merged yet"};
@@ -122,6 +124,7 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
       env_.log.info("hidden blocks are dropped later layer={} reason=\"{}\"", step.layer, dropped.error().message);
   }
   if (!done.ok()) pauses_[step.layer] = pause;
+  MENDFS_ASSERT(is_merging_);
   is_merging_ = false;
   merged_.notify_all();
 }
@@ -168,6 +171,7 @@ Task<Result<void>> LayerKeeper::drop_hidden(InodeNumber layer) {
   protocol::FileRef layers = std::move(stack->whole);
   // A restored checkpoint must find the top and the cuts that hide the blocks.
   MENDFS_CO_TRY_VOID(co_await settler_.tell(layers));
+  MENDFS_ASSERT(stack->depth > 0);
   layers.below.resize(stack->depth);
   layers.owner = 0;
   co_return co_await holders_.merge(std::move(layers), protocol::MergeWay::DropHidden);

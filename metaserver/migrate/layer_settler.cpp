@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/page_size.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
@@ -36,6 +37,7 @@ Task<void> LayerSettler::run() {
 }
 
 Task<void> LayerSettler::settle_copies(RingNumber ring, std::vector<InodeRecord> copies) {
+  MENDFS_ASSERT(!copies.empty() && settling_.contains(ring));
   std::vector<protocol::FileRef> files;
   std::vector<DeadWritersFile> sizes;
   for (const InodeRecord& copy : copies) {
@@ -93,6 +95,7 @@ Task<Result<void>> LayerSettler::tell(protocol::FileRef file) {
 }
 
 Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files, std::vector<DeadWritersFile>* sizes) {
+  MENDFS_ASSERT(!files.empty() && files.size() == sizes->size());
   if (map_.watch() == nullptr) co_return not_settled();
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   const Layout layout = files.front().layout;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/page_size.h"
 #include "metaserver/snapshots/schedule.h"
 
@@ -93,6 +94,8 @@ Task<Result<void>> Scheduler::follow(InodeNumber folder) {
   const std::vector<WallTime> times = times_of(taken);
   const std::vector<std::size_t> expired = expired_snapshots(schedule, times);
   for (const std::size_t place : expired) {
+    // A schedule deletes neither its newest snapshot nor one that somebody took.
+    MENDFS_ASSERT(place + 1 < taken.size() && taken[place].is_scheduled);
     const Duration left = kept_for(schedule, times, place) - clock_.age(Series::Inodes, taken[place].id);
     if (left > Duration::zero()) {
       next_expiry_ = std::min<Time>(next_expiry_, env_.loop.now() + left);

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/page_size.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
@@ -56,6 +57,7 @@ Task<void> SnapshotSpace::run() {
   last_took_ = now - begun;
   rests_until_ = now + kRestsPerCount * (last_took_ - kShortCount);
   is_old_at_ = now + kCountIsOldAfter;
+  MENDFS_ASSERT(is_counting_);
   is_counting_ = false;
   counted_.notify_all();
 }

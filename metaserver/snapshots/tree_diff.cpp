@@ -7,6 +7,8 @@
 #include <tuple>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace mendfs::metaserver {
 namespace {
 
@@ -115,6 +117,7 @@ Result<void> TreeDiff::read_more(Folder& folder) {
     pair.name = place.second;
     folder.left.push_back(std::move(pair));
   }
+  MENDFS_ASSERT(!folder.is_read);
   folder.done_up_to.clear();
   folder.cookie = until;
   folder.is_read = until == UINT64_MAX;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/page_size.h"
 #include "env/future.h"
 
@@ -137,6 +138,7 @@ Task<Result<void>> TrashEditor::restore_some(Subject& subject, RestoreTrash comm
   Command::Body body = std::move(command);
   MENDFS_CO_TRY(const std::string packed, co_await submit_seen(std::move(body)));
   MENDFS_CO_TRY(const RestoreReply restored, unpack<RestoreReply>(packed));
+  MENDFS_ASSERT(restored.items.size() == entries.size() && directories.size() == entries.size());
   add_amount(reply.amount, restored.amount);
   for (std::size_t i = 0; i < restored.items.size(); ++i) {
     const RestoreReply::Item& item = restored.items[i];

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/page_size.h"
 #include "env/future.h"
 #include "metaserver/namespace/commands/writers.h"
@@ -133,6 +134,8 @@ Task<Result<bool>> TrashKeeper::limit_count() {
     if (may_go_early(entry) && file.attributes.uid == turn.uid && !gate_.holds_inode(entry.inode))
       command.ids.push_back(entry.id);
   }
+  // No more go early than there are too many.
+  MENDFS_ASSERT(command.ids.size() <= totals.count - plan_.trash_count_max);
   if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
   limited_through_[turn.uid] = turn.after;
   co_return true;
@@ -260,6 +263,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
   if (!command.ids.empty()) {
     if (freed_.empty()) env_.log.warn("files leave the trash early, since a disk is filling up");
     MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+    MENDFS_ASSERT(freed_.empty() || freed_.back().at <= freed.at);
     freed_.push_back(std::move(freed));
   }
   for (const auto& [slot, id] : passed) {

@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstddef>
 
+#include "base/assert.h"
 #include "base/page_size.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "protocol/meta/mode.h"
@@ -99,9 +100,11 @@ std::vector<TrashShares::Part> TrashShares::forget_page(std::uint64_t page) {
   if (known.empty()) return {};
   for (const Part& part : known.mapped()) {
     Share& share = owners_.at(part.uid);
+    MENDFS_ASSERT(share.name_count >= part.name_count);
     share.weights.remove(part.weight, part.sum);
     share.name_count -= part.name_count;
     share.pages.erase(page);
+    MENDFS_ASSERT(share.name_count > 0 || share.pages.empty());
     if (share.name_count == 0) owners_.erase(part.uid);
   }
   return std::move(known.mapped());

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "metaserver/namespace/commands/saved_bytes.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -120,6 +121,8 @@ Result<void> freeze(Context& context, InodeRecord& file) {
   MENDFS_TRY(attributes.moved_data, draw_number(context.state));
   file.layering.is_frozen = true;
   raise_inode_change(context, file);
+  // Else the layer on which it lay would count it for ever.
+  MENDFS_ASSERT(file.layering.below == 0);
   return lie_on(context, file, layer.inode(), kEndless);
 }
 

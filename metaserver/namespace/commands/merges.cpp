@@ -8,6 +8,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/assert.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -85,6 +86,7 @@ Result<void> collapse(Context& context, InodeRecord layer) {
   // It cuts nothing off. The restore of a checkpoint takes the size from it.
   if (size < file.attributes.size) file.attributes.cuts.add({file.attributes.cuts.number() + 1, file.attributes.size});
   file.attributes.merge_cuts = file.attributes.cuts.number() - truncated_at;
+  MENDFS_ASSERT(layer.layering.references == 0 && layer.layering.below == 0);
   store_inode(context.state, file);
   begin_deletion(context, layer);
   return {};
@@ -117,6 +119,7 @@ Result<EndMerge> begin_merge(Context& context, InodeNumber layer) {
   context.queues.remove(state, keys::kCutTag, layer);
   context.queues.remove(state, keys::kUntidyTag, layer);
   MENDFS_TRY_VOID(leave_ring(state, old));
+  MENDFS_ASSERT(old.layering.below == 0);
   state.remove(keys::inode(layer));
   return EndMerge{upper.inode(), lower.inode()};
 }
@@ -203,6 +206,7 @@ Body apply_body(Context& context, const EndMerge& command) {
     state.put_record(keys::layer_of(lower.attributes.data()), upper.inode());
     MENDFS_TRY_VOID(take_bytes(context, upper, lower));
   }
+  MENDFS_ASSERT(lower.layering.references == 0 && lower.layering.below == 0);
   store_inode(state, upper);
   // Nothing is written into the layer before the dataservers know where the other number has gone.
   MENDFS_TRY_VOID(lie_on(context, lower, upper.inode(), kEndless));

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -72,6 +73,8 @@ Body apply_body(Context& context, const MoveData& command) {
     MENDFS_TRY_VOID(seal(context, file.layering.below));
     MENDFS_TRY(note, make_note(context, file, true));
   }
+  // The copy has all bytes: no layer may show through its holes.
+  MENDFS_ASSERT(file.layering.below == 0);
   const std::uint64_t cut = file.attributes.cuts.number();
   copy.moved_to = {copy.attributes.data(), copy.attributes.layout};
   copy.attributes.moved_data = file.attributes.data();

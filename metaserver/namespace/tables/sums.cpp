@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -161,6 +162,7 @@ Result<std::vector<Charged>> with_ancestors(State& state, const Charges& direct)
     std::reverse(all.data() + first, all.data() + all.size());
     std::size_t last = at == 0 ? Charged::kTop : places[at];
     for (std::size_t i = first; i < all.size(); ++i) all[i].parent = std::exchange(last, i);
+    MENDFS_ASSERT(last < all.size() && all[last].inode == directory);
     all[last].charge.add(charge);
   }
   return all;
@@ -207,6 +209,9 @@ Result<void> update_sums(Context& context, Quotas quotas) {
   MENDFS_TRY(std::vector<Charged> all, with_ancestors(state, direct));
   for (; !all.empty(); all.pop_back()) {
     auto& [directory, folder, charge, parent] = all.back();
+    // Each charge goes up to the parent, whose turn is still to come.
+    MENDFS_ASSERT(parent == Charged::kTop ? folder.parent == 0
+                                          : parent + 1 < all.size() && all[parent].inode == folder.parent);
     if (parent != Charged::kTop) all[parent].charge.add(charge);
     if (charge.all == Difference()) continue;
     if (quotas == Quotas::Obeyed) MENDFS_TRY_VOID(check_charge(folder, charge.asked));
