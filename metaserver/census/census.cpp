@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
@@ -112,8 +113,10 @@ Task<Result<std::vector<typename Request::Reply>>> Census::ask_holders(SharedRin
   }
   // Blocks may have gone from one that answered late to one that answered early.
   MENDFS_CO_TRY(const SharedRing now, parts_.map.state());
-  if (now->lists->newest() != ring->lists->newest())
+  if (now->lists->newest() != ring->lists->newest()) {
+    rare_branch<"census: the holders change while they are asked">();
     co_return Error{ErrorCode::Unavailable, "blocks are being moved between the dataservers"};
+  }
   co_return replies;
 }
 
@@ -189,6 +192,7 @@ Task<Result<void>> Census::measure_orphans() {
 /// Never tried again: only a new walk tells which of them have become files.
 Task<Result<void>> Census::trash_orphans() {
   if (orphans_.empty()) co_return Result<void>();
+  rare_branch<"census: data without a file goes to the trash">();
   OrphanCount& count = result_.orphans;
   MENDFS_CO_TRY(const FolderRecord root, parts_.submitter.checked(parts_.names.folder(kRootInode)));
   count.is_held = is_unusual(count, numbers_.inode_count, root.sums.bytes(), parts_.options);

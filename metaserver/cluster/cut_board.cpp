@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "metaserver/namespace/records/limits.h"
 
@@ -116,7 +117,10 @@ CutBoard::Batch CutBoard::next_batch(Slot slot) const {
 bool CutBoard::acknowledge(Slot slot, const Uuid& start, const Batch& batch) {
   MENDFS_ASSERT(batch.through <= last_place_);
   // A batch for the process before lacks what that one had recorded.
-  if (start.is_zero() || start != batch.start || start != server(slot).start) return false;
+  if (start.is_zero() || start != batch.start || start != server(slot).start) {
+    rare_branch<"cuts: another process answers than was told">();
+    return false;
+  }
   servers_[slot].through = std::max(servers_[slot].through, batch.through);
   return true;
 }

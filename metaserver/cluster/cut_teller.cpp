@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -59,7 +60,10 @@ bool CutTeller::add(const PendingCuts& file) {
   // A deleted snapshot stays hidden, and keeps its bytes, until the dataservers have heard of that.
   if (file.record.deleted && gate_.holds(file.inode)) {
     const Result<std::optional<SnapshotRecord>> snapshot = submitter_.checked(names_.snapshot(file.inode));
-    if (!snapshot.ok() || (*snapshot && (*snapshot)->state == SnapshotState::Hidden)) return false;
+    if (!snapshot.ok() || (*snapshot && (*snapshot)->state == SnapshotState::Hidden)) {
+      rare_branch<"gate: a deleted snapshot keeps its bytes">();
+      return false;
+    }
   }
   const bool is_news = board_.add({.inode = file.inode,
                                    .ring = ring_index(file.layout.ring),

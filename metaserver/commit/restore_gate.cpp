@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/rare.h"
 #include "env/future.h"
 #include "metaserver/group/way_back.h"
 
@@ -75,7 +76,10 @@ Task<void> RestoreGate::run() {
     const Result<RestoreRecord> last = submitter_.checked(names_.last_restore());
     if (!last.ok() || last->epoch == 0 || time_left() > Duration::zero()) continue;
     // What only this metaserver knows is logged as soon as the level allows it.
-    if (is_closed() || names_.level() >= AcceptRestore::kSince) (void)co_await open();
+    if (is_closed() || names_.level() >= AcceptRestore::kSince) {
+      rare_branch<"gate: it opens when its time is over">();
+      (void)co_await open();
+    }
   }
 }
 

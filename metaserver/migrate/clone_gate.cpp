@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/rare.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -31,8 +32,10 @@ Task<Result<Outcome>> CloneGate::submit(protocol::CloneRequest request) {
     MENDFS_CO_TRY(source, submitter_.checked(names_.record(request.source)));
   }
   MENDFS_CO_TRY(const bool are_marks_back, submitter_.checked(names_.are_marks_back()));
-  if (!are_marks_back)
+  if (!are_marks_back) {
+    rare_branch<"clone: a mount has not said yet what it writes">();
     co_return Error{ErrorCode::Busy, "the metaserver has restarted, and a mount has not said yet what it writes"};
+  }
 
   // The command is refused if the source is written from here on.
   if (!request.source_change) request.source_change = source.attributes.content_change;

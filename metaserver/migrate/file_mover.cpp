@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "client/filesystem.h"
 #include "env/network.h"
 #include "protocol/common/timing.h"
@@ -238,6 +239,7 @@ Task<Result<void>> FileMover::copy_strays(HandleId from, HandleId to, std::uint6
       // A map is coarse, and a restore takes the end of the data for the size.
       bytes = bytes.slice(0, size_without_last_zeros(bytes.view()));
       if (bytes.empty()) continue;
+      rare_branch<"migration: strays are copied">();
       // Before that level MoveData refuses such a copy, or cuts it off.
       if (names_.level() < 18)
         co_return Error{ErrorCode::Busy,

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "metaserver/placement/pool_plan.h"
 #include "protocol/common/timing.h"
 
@@ -217,6 +218,7 @@ Task<Result<void>> Follower::leave_bytes_to_snapshots(InodeNumber inode) {
   if (!file.layering.is_frozen || !is_shared) co_return Result<void>();
   MENDFS_CO_TRY(const auto oldest, submitter_.checked(names_.snapshots(0, 1)));
   if (oldest.empty() || oldest.begin()->first > file.attributes.data()) co_return Result<void>();
+  rare_branch<"migration: an empty top is newer than a snapshot">();
   Command::Body body = ThawFile{inode};
   const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
   co_return refusal_of(thawed);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/cluster/disk_use.h"
@@ -164,8 +165,10 @@ Result<void> LayerHolders::check_room_since(const Rooms& before, const Layout& l
     if (!before.contains(slot) || room.free >= room.size * kFreeAfterLargeCopy) continue;
     const bool is_scarce = room.free < room.size * kFreeForPeople;
     const double allowed = is_scarce ? kTakenMin : std::clamp(room.size * kTakenPart, kTakenMin, kTakenMax);
-    if (std::min(before.at(slot).free - room.free, moved) > allowed)
+    if (std::min(before.at(slot).free - room.free, moved) > allowed) {
+      rare_branch<"merge: a disk runs short in the middle">();
       return Error{ErrorCode::NoSpace, "a disk runs short"};
+    }
   }
   return {};
 }

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
+#include "base/rare.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -140,7 +141,10 @@ Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
   } else if (!holders_.has_room_for_pieces(whole.layout)) {
     co_return Error{ErrorCode::NoSpace, "a disk is full"};
   }
-  if (!may_touch(*step, is_safe())) co_return Error{ErrorCode::Unavailable, "a server is away"};
+  if (!may_touch(*step, is_safe())) {
+    rare_branch<"merge: a server goes away just before it">();
+    co_return Error{ErrorCode::Unavailable, "a server is away"};
+  }
   const Result<Outcome> begun = co_await submitter_.submit(*step);
   MENDFS_CO_TRY_VOID(refusal_of(begun));
   MENDFS_CO_TRY(const EndMerge layers, unpack<EndMerge>(begun->body));

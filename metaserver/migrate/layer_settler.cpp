@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/settle.h"
@@ -129,7 +130,10 @@ Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files
   MENDFS_CO_TRY(const SharedRing now, map_.state());
   for (const Range range : all_ranges(layout)) {
     const HolderList* const list = now->lists->find(range);
-    if (list == nullptr || list->number > ring->lists->newest()) co_return not_settled();
+    if (list == nullptr || list->number > ring->lists->newest()) {
+      rare_branch<"layers: the holders change while a layer is settled">();
+      co_return not_settled();
+    }
   }
   co_return Result<void>();
 }

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "metaserver/placement/drain_plan.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -253,6 +254,7 @@ Task<Result<void>> ServerKeeper::keep(std::vector<Slot> slots) {
   for (int tries = 0; tries < kTriesToStop; ++tries) {
     MENDFS_CO_TRY(const RingState ring, state());
     if (SetHolders command{without_half_made(ring, *map_.watch(), slots)}; !command.changes.empty()) {
+      rare_branch<"drain: it is stopped with copies half made">();
       Command::Body dropping = std::move(command);
       (void)co_await log(std::move(dropping));
     }

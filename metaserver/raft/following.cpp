@@ -1,6 +1,7 @@
 // A follower's log becomes the leader's.
 #include <utility>
 
+#include "base/rare.h"
 #include "metaserver/raft/raft.h"
 
 namespace mendfs::raft {
@@ -72,12 +73,14 @@ void Raft::on(const Message& message, PieceRequest& request) {
   auto& snapshot = follower->snapshot;
   if (!snapshot || snapshot->last != last || request.offset == 0) snapshot = {.last = last};
   if (request.offset != snapshot->received) {
+    rare_branch<"raft: a piece of the state comes out of turn">();
     acknowledge_piece(*follower);
     return;
   }
   Store store{.piece = Store::Piece{request.offset, std::move(request.bytes)}};
   snapshot->received += store.piece->bytes.size();
   if (request.is_last) {
+    rare_branch<"raft: a follower installs the state of the leader">();
     store.install = request.snapshot;
     log_ = EntryLog(std::move(request.snapshot));
     commit_ = applied_ = follower->matched = last.index;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/rare.h"
 
 namespace mendfs::raft {
 namespace {
@@ -109,6 +110,7 @@ void Raft::replace_from(Index first, std::vector<Entry> entries) {
     log_.drop_from(first);
     // Given up at the word of a later leader, which has all that is committed: nobody counts on these any more.
     if (state_.acknowledged.index >= first) {
+      rare_branch<"raft: acknowledged entries are replaced">();
       state_.acknowledged = log_.last();
       store.state = state_;
     }

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/rare.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/namespace/commands/writers.h"
@@ -46,10 +47,12 @@ Task<Result<void>> HeldBytes::check(InodeNumber inode) {
     if (!answer.ok()) continue;
     is_answered = true;
     for (const protocol::CutRecord& record : answer->records)
-      if (record.deleted || record.cuts.number() > file->cuts.number())
+      if (record.deleted || record.cuts.number() > file->cuts.number()) {
+        rare_branch<"gate: the dataservers know of later changes of a file">();
         co_return Error{ErrorCode::Io,
                         "the dataservers know of later changes of this file. When all of them run, restore the "
                         "metadata as it is: see \"The metadata is older than the data\" in runbook.md"};
+      }
   }
   if (is_answered) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable, "the metadata was restored, and a dataserver of this file must answer first"};
@@ -67,7 +70,10 @@ Task<Result<bool>> HeldBytes::freeze(InodeNumber inode) {
   std::vector<Task<Result<Outcome>>> commands;
   commands.push_back(submitter_.submit(std::move(frozen)));
   // No file with a write mark may count as having an empty top.
-  if (size_is_unsure(*file)) commands.push_back(submitter_.submit(ThawFile{inode}));
+  if (size_is_unsure(*file)) {
+    rare_branch<"gate: a file with a writer is frozen">();
+    commands.push_back(submitter_.submit(ThawFile{inode}));
+  }
   const std::vector<Result<Outcome>> outcomes = co_await all_of(loop_, std::move(commands));
   for (const Result<Outcome>& outcome : outcomes) MENDFS_CO_TRY_VOID(refusal_of(outcome));
   co_return true;

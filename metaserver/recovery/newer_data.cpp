@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
@@ -96,7 +97,10 @@ Task<Result<void>> NewerData::drop_deleted_snapshots() {
     std::vector<Command::Body> changes;
     for (const auto& [id, snapshot] : page) {
       if (!known.at(id).deleted) continue;
-      if (!snapshot.is_deleted()) env_.log.warn("a snapshot was deleted after the checkpoint name={}", snapshot.name);
+      if (!snapshot.is_deleted()) {
+        rare_branch<"restore: a snapshot was deleted after the checkpoint">();
+        env_.log.warn("a snapshot was deleted after the checkpoint name={}", snapshot.name);
+      }
       // Those that it is past are refused.
       for (const AdvanceSnapshot::Step step : {AdvanceSnapshot::Step::Hide, AdvanceSnapshot::Step::Release})
         changes.emplace_back(AdvanceSnapshot{id, step});
@@ -182,7 +186,10 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
       file->now = std::move(*found);
       // A census has dropped the record that says so. Its old bytes may have become a part of another file.
       const protocol::Attributes& old = file->entry.attributes;
-      if (dead_.contains(old.inode)) file->now = {{old.inode, old.layout, {}}, true};
+      if (dead_.contains(old.inode)) {
+        rare_branch<"restore: a census has dropped the record of a file">();
+        file->now = {{old.inode, old.layout, {}}, true};
+      }
       // Whoever stores a byte of a top records it first.
       const std::optional<protocol::FileRef>& told = known.at(old.inode).newest;
       file->may_be_written = !file->had_empty_top || !absent_.empty() || (told && told->inode >= old.data()) ||
@@ -216,6 +223,7 @@ Task<Result<void>> NewerData::find_former_bytes(Files* files) {
     const Result<InodeRecord> record = submitter_.checked(names_.record(old.inode));
     if (record.ok() && record->snapshots.is_held && !file.now.is_deleted) {
       // Only snapshots have it. Its newer top is from a restored checkpoint in which it still had a name.
+      rare_branch<"restore: bytes that only snapshots have were moved">();
       only_in_snapshots.insert(old.inode);
     } else {
       // An empty file is written without a new layer.
@@ -266,6 +274,7 @@ Task<Result<NewerData::Files>> NewerData::drop_deleted(Files files) {
     if (!file.now.is_deleted) {
       left.push_back(std::move(file));
     } else if (file.trash_id != 0) {
+      rare_branch<"restore: an entry of the trash has lost its data">();
       DropTrash drop;
       drop.ids.push_back(file.trash_id);
       changes.emplace_back(std::move(drop));
@@ -298,6 +307,7 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
       change.below.insert(change.below.begin(), Layer{now.inode, now.cuts, kEndless});
     }
     if (file.former) {
+      rare_branch<"restore: snapshots keep the former bytes of a file">();
       change.former = file.former->below;
       change.former.insert(change.former.begin(), Layer{file.former->inode, file.former->cuts, kEndless});
       change.former_layout = file.former->layout;
@@ -380,7 +390,10 @@ Task<Result<std::optional<typename Request::Reply>>> NewerData::ask(Slot slot, R
   using Reply = typename Request::Reply;
   while (!submitter_.failure()) {
     MENDFS_CO_TRY(const SharedRing ring, map_.state());
-    if (!ring->holders().contains(slot)) co_return std::optional<Reply>();
+    if (!ring->holders().contains(slot)) {
+      rare_branch<"restore: a dataserver is replaced while it is asked">();
+      co_return std::optional<Reply>();
+    }
     Request copy = request;
     Result<Reply> reply = co_await calls_.call<Request>(slot, std::move(copy), timing::kControlTimeout);
     if (reply.ok()) co_return std::optional<Reply>(std::move(*reply));

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/rare.h"
+
 namespace mendfs::metaserver {
 
 namespace {
@@ -71,6 +73,7 @@ std::uint64_t least_size_of(const protocol::Attributes& old, const Stack& before
   const auto top = std::ranges::find(before, now.inode, &Layer::number);
   const std::optional<Cut> merged = last_truncate(now.cuts);
   if (top != before.begin() && merged && merged->number > top->cuts.number()) {
+    rare_branch<"restore: a top was merged down after the checkpoint">();
     // A merge cuts at a limit. Once the file has the number as its top, each cut is at its size.
     const bool is_limit = std::ranges::count(before, merged->size, &Layer::limit) > 0 ||
                           std::ranges::count(old.below, merged->size, &Layer::limit) > 0;
@@ -94,6 +97,7 @@ std::optional<NewestLayers> follow_layers(const protocol::Attributes& old, const
     into = merged_into(before, known);
     const DataPlace& copied_to = known.at(before[into.front()].number).moved_to;
     if (copied_to.number == 0 || !passed.insert(copied_to.number).second) break;
+    rare_branch<"restore: a file was migrated after the checkpoint">();
     layout = copied_to.layout;
     before = {{copied_to.number, {}, kEndless}};
   }

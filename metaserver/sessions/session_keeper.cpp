@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -96,6 +97,7 @@ Task<void> SessionKeeper::watch_time() {
 void SessionKeeper::notice_standstill() {
   const Time now = env_.loop.now();
   if (now - awake_at_ > timing::kSessionRenew) {
+    rare_branch<"fence: the metaserver has stood still">();
     env_.log.warn("the metaserver stood still: every session gets a full lease for_ms={}",
                   std::chrono::duration_cast<std::chrono::milliseconds>(now - awake_at_).count());
     leases_.renew_all(now);
@@ -175,6 +177,7 @@ Task<void> SessionKeeper::give_up_left_open() {
   };
   const std::vector<SessionId> sessions = left_open_.to_give_up(is_over, free_bytes);
   for (const SessionId& session : sessions) {
+    rare_branch<"fence: files that a lapsed mount left open are given up">();
     Command::Body body = FenceSession{.session = session, .left_open = {}};
     const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
     if (!outcome.ok()) co_return;

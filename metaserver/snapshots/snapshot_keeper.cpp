@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -51,7 +52,10 @@ Task<Result<SnapshotRecord>> SnapshotKeeper::until_shown(SnapshotId id) {
   for (const Time deadline = env_.loop.now() + kSnapshotPatience;;) {
     auto advanced = advanced_.next();
     MENDFS_CO_TRY(std::optional<SnapshotRecord> snapshot, submitter_.checked(names_.snapshot(id)));
-    if (!snapshot || snapshot->is_deleted()) co_return Error{ErrorCode::NotFound, "the snapshot was deleted at once"};
+    if (!snapshot || snapshot->is_deleted()) {
+      rare_branch<"snapshot: it is deleted before it is shown">();
+      co_return Error{ErrorCode::NotFound, "the snapshot was deleted at once"};
+    }
     if (snapshot->state == SnapshotState::Shown) co_await until_mounts_know();
     if (snapshot->state == SnapshotState::Shown || env_.loop.now() >= deadline) co_return std::move(*snapshot);
     (void)co_await advanced.until(deadline);
@@ -123,7 +127,10 @@ Task<Result<bool>> SnapshotKeeper::advance(SnapshotId id) {
 
 Task<Result<bool>> SnapshotKeeper::may_show(SnapshotRecord snapshot) {
   // A power cut may have taken the write mark of such a session.
-  if (!sessions_.are_lapsed_fenced()) co_return false;
+  if (!sessions_.are_lapsed_fenced()) {
+    rare_branch<"snapshot: it waits for a fence">();
+    co_return false;
+  }
   if (snapshot.id > synced_) {
     if (env_.loop.now() < next_sync_) co_return false;
     MENDFS_CO_TRY(const SnapshotTotals totals, submitter_.checked(names_.snapshot_totals()));

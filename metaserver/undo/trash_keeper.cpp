@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "env/future.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "protocol/meta/mode.h"
@@ -199,13 +200,19 @@ Result<bool> TrashKeeper::frees_space(const InodeRecord& file, const RingState& 
   const SpaceWanted::Bytes taken = SpaceWanted::taken_by(attributes.layout, size, *ring.lists);
   if (std::ranges::none_of(taken, [&](const auto& on) { return wanted.lacking().contains(on.first); })) return false;
   // It may have had a name when its older entries were passed.
-  if (file.trash_count > 1) has_passed_too_many_ = true;
+  if (file.trash_count > 1) {
+    rare_branch<"trash: a file with several entries goes early">();
+    has_passed_too_many_ = true;
+  }
   MENDFS_TRY(const std::vector<std::uint64_t> references, names_.layer_references(file.inode()));
   // All its bytes are those of others too, which may come next.
   if (file.layering.is_frozen && !references.empty() && references.front() > 1) return true;
   // The snapshot may be deleted soon, so the file goes, but no space is counted on.
   MENDFS_TRY(const bool is_in_snapshot, names_.shares_bytes(file.inode()));
-  if (is_in_snapshot) return true;
+  if (is_in_snapshot) {
+    rare_branch<"trash: a file that a snapshot has goes early">();
+    return true;
+  }
   const bool is_guess = size_is_unsure(file) || protocol::may_have_holes(attributes.mode) ||
                         std::ranges::any_of(references, [](std::uint64_t count) { return count > 1; });
   if (is_guess) freed.doubt = doubt_;
@@ -253,7 +260,10 @@ Task<Result<bool>> TrashKeeper::make_room() {
     MENDFS_CO_TRY(const InodeRecord file, names_.record(entry.inode));
     const std::uint64_t weight = weight_in_trash(file);
     if (!may_go_early(entry) || file.attributes.uid != turn.uid || weight < weight_min) continue;
-    if (gate_.holds_inode(entry.inode)) continue;
+    if (gate_.holds_inode(entry.inode)) {
+      rare_branch<"gate: a full disk does not empty the trash">();
+      continue;
+    }
     MENDFS_CO_TRY(const bool frees, frees_space(file, *ring, wanted, freed));
     if (!frees) continue;
     command.ids.push_back(entry.id);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/rare.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -84,7 +85,10 @@ Result<void> collapse(Context& context, InodeRecord layer) {
   MENDFS_TRY_VOID(take_bytes(context, file, layer));
   MENDFS_TRY_VOID(limit_layers(context, file, size));
   // It cuts nothing off. The restore of a checkpoint takes the size from it.
-  if (size < file.attributes.size) file.attributes.cuts.add({file.attributes.cuts.number() + 1, file.attributes.size});
+  if (size < file.attributes.size) {
+    rare_branch<"merge: a file is longer than the layer that it takes back">();
+    file.attributes.cuts.add({file.attributes.cuts.number() + 1, file.attributes.size});
+  }
   file.attributes.merge_cuts = file.attributes.cuts.number() - truncated_at;
   MENDFS_ASSERT(layer.layering.references == 0 && layer.layering.below == 0);
   store_inode(context.state, file);
@@ -171,7 +175,10 @@ Body apply_body(Context& context, const TidyLayer& command) {
   MENDFS_TRY(InodeRecord layer, load_inode(context.state, command.layer));
   if (!layer.is_layer()) return Error{ErrorCode::InvalidArgument, "this is no layer"};
   MENDFS_TRY(const LayerStep step, next_step(context.state, layer, context.time));
-  if (step != command.step) return Error{ErrorCode::Stale, "something else is to become of the layer by now"};
+  if (step != command.step) {
+    rare_branch<"merge: the next step of a layer has changed">();
+    return Error{ErrorCode::Stale, "something else is to become of the layer by now"};
+  }
   switch (step) {
     case LayerStep::Wait:
       break;
@@ -196,9 +203,12 @@ Body apply_body(Context& context, const EndMerge& command) {
   State& state = context.state;
   MENDFS_TRY(InodeRecord upper, load_inode(state, command.upper));
   MENDFS_TRY(InodeRecord lower, load_inode(state, command.lower));
-  if (!upper.is_layer() || upper.layering.below != command.lower || lower.layering.references != 1)
+  if (!upper.is_layer() || upper.layering.below != command.lower || lower.layering.references != 1) {
+    rare_branch<"merge: the layers have changed under it">();
     return Error{ErrorCode::Stale, "these layers are not to be merged any more"};
+  }
   if (command.is_upwards) {
+    rare_branch<"merge: it ends upwards">();
     state.remove(keys::layer_of(lower.attributes.data()));
     MENDFS_TRY_VOID(take_place(context, upper, lower));
   } else {

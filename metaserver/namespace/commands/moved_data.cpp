@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/rare.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -60,7 +61,10 @@ Body apply_body(Context& context, const MoveData& command) {
   MENDFS_TRY(InodeRecord file, load_inode(context.state, command.inode));
   MENDFS_TRY(InodeRecord copy, load_inode(context.state, command.copy));
   MENDFS_TRY(const bool is_file_at_rest, is_at_rest(context.state, file));
-  if (!is_file_at_rest || file.attributes.change != command.change) return changed();
+  if (!is_file_at_rest || file.attributes.change != command.change) {
+    rare_branch<"migration: the file has changed under it">();
+    return changed();
+  }
   // A hole at the end makes no copy longer.
   bool is_as_long = copy.attributes.size == file.attributes.size || protocol::may_have_holes(file.attributes.mode);
   // Strays make it longer. No leader proposes such a copy below level 18.
@@ -100,7 +104,10 @@ Body apply_body(Context& context, const EndFollowing& command) {
   const std::string key = keys::following(command.folder);
   MENDFS_TRY(const std::optional<FollowingRecord> record, context.state.get_record<FollowingRecord>(key));
   if (!record) return done();
-  if (record->since != command.since) return Error{ErrorCode::Stale, "the folder was set anew meanwhile"};
+  if (record->since != command.since) {
+    rare_branch<"migration: the folder is set anew meanwhile">();
+    return Error{ErrorCode::Stale, "the folder was set anew meanwhile"};
+  }
   context.state.remove(key);
   return done();
 }

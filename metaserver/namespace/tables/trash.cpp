@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/rare.h"
 #include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/session_record.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -157,7 +158,10 @@ Result<void> put_in_trash(Context& context, TrashRecord entry, Duration keep) {
   state.put_record(key, named);
   // The oldest stays: it is what there was before a program began to overwrite the file again and again.
   protocol::Amount dropped;
-  if (named.ids.size() > kTrashedPerNameMax) MENDFS_TRY_VOID(drop_entry(context, named.ids[1], dropped));
+  if (named.ids.size() > kTrashedPerNameMax) {
+    rare_branch<"trash: a name has too many versions">();
+    MENDFS_TRY_VOID(drop_entry(context, named.ids[1], dropped));
+  }
   return {};
 }
 
