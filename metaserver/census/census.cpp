@@ -7,6 +7,8 @@
 #include <set>
 #include <utility>
 
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "protocol/common/timing.h"
@@ -111,8 +113,10 @@ Task<Result<std::vector<typename Request::Reply>>> Census::ask_holders(SharedRin
   }
   // Blocks may have gone from one that answered late to one that answered early.
   MENDFS_CO_TRY(const SharedRing now, parts_.map.state());
-  if (now->lists->newest() != ring->lists->newest())
+  if (now->lists->newest() != ring->lists->newest()) {
+    rare_branch<"census: the holders change while they are asked">();
     co_return Error{ErrorCode::Unavailable, "blocks are being moved between the dataservers"};
+  }
   co_return replies;
 }
 
@@ -155,7 +159,7 @@ Task<Result<void>> Census::settle_page() {
 /// A holder without a block of it may know a cut, and would answer Stale for ever.
 Task<Result<void>> Census::measure_orphans() {
   MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
-  const std::size_t first = unmeasured_.size() - std::min(unmeasured_.size(), kOrphansAtOnce);
+  const std::size_t first = unmeasured_.size() - std::min(unmeasured_.size(), page_size(kOrphansAtOnce));
   protocol::KnownCutsRequest question;
   for (std::size_t i = first; i < unmeasured_.size(); ++i) question.inodes.push_back(unmeasured_[i].number);
   MENDFS_CO_TRY(const std::vector<protocol::KnownCutsReply> known, co_await ask_holders(ring, std::move(question)));
@@ -188,6 +192,7 @@ Task<Result<void>> Census::measure_orphans() {
 /// Never tried again: only a new walk tells which of them have become files.
 Task<Result<void>> Census::trash_orphans() {
   if (orphans_.empty()) co_return Result<void>();
+  rare_branch<"census: data without a file goes to the trash">();
   OrphanCount& count = result_.orphans;
   MENDFS_CO_TRY(const FolderRecord root, parts_.submitter.checked(parts_.names.folder(kRootInode)));
   count.is_held = is_unusual(count, numbers_.inode_count, root.sums.bytes(), parts_.options);
@@ -197,7 +202,7 @@ Task<Result<void>> Census::trash_orphans() {
     MENDFS_CO_TRY_VOID(parts_.read_only.check());
     TrashOrphans command;
     command.keep = count.is_held ? TrashOrphans::kHeld : parts_.options.keep.count();
-    for (; !orphans_.empty() && command.found.size() < kOrphansAtOnce; orphans_.pop_back())
+    for (; !orphans_.empty() && command.found.size() < page_size(kOrphansAtOnce); orphans_.pop_back())
       command.found.push_back(std::move(orphans_.back()));
     Command::Body body = std::move(command);
     const Result<Outcome> outcome = co_await parts_.submitter.submit(std::move(body));

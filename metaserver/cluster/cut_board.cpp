@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "metaserver/namespace/records/limits.h"
 
@@ -97,14 +99,14 @@ bool CutBoard::is_time_to_spread(Time now) {
   }
   const Time since = gathering_since_.value_or(now);
   gathering_since_ = since;
-  return now >= since + kSpreadAfter || last_place_ - covered >= kBatchMax || long_list_at_ > covered;
+  return now >= since + kSpreadAfter || last_place_ - covered >= page_size(kBatchMax) || long_list_at_ > covered;
 }
 
 CutBoard::Batch CutBoard::next_batch(Slot slot) const {
   const Server called = server(slot);
   Batch batch{.records = {}, .through = called.through, .start = called.start};
-  for (auto next = items_.upper_bound(called.through); next != items_.end() && batch.records.size() < kBatchMax;
-       ++next) {
+  for (auto next = items_.upper_bound(called.through);
+       next != items_.end() && batch.records.size() < page_size(kBatchMax); ++next) {
     batch.records.insert(batch.records.end(), next->second.before.begin(), next->second.before.end());
     batch.records.push_back(next->second.record);
     batch.through = next->first;
@@ -115,7 +117,10 @@ CutBoard::Batch CutBoard::next_batch(Slot slot) const {
 bool CutBoard::acknowledge(Slot slot, const Uuid& start, const Batch& batch) {
   MENDFS_ASSERT(batch.through <= last_place_);
   // A batch for the process before lacks what that one had recorded.
-  if (start.is_zero() || start != batch.start || start != server(slot).start) return false;
+  if (start.is_zero() || start != batch.start || start != server(slot).start) {
+    rare_branch<"cuts: another process answers than was told">();
+    return false;
+  }
   servers_[slot].through = std::max(servers_[slot].through, batch.through);
   return true;
 }

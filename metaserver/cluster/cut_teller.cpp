@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -39,10 +41,10 @@ Task<void> CutTeller::sweep(Kind kind) {
     if (board_.size() > kPendingMax / 2) board_.drop_waiting_for(failing_);
     bool has_news = false;
     if (board_.size() < kPendingMax) {
-      const Result<std::vector<PendingCuts>> page = queued(kind, after, CutBoard::kBatchMax);
+      const Result<std::vector<PendingCuts>> page = queued(kind, after, page_size(CutBoard::kBatchMax));
       if (!page.ok()) co_return;
       for (const PendingCuts& file : *page) has_news |= add(file);
-      after = page->size() < CutBoard::kBatchMax ? 0 : page->back().inode;
+      after = page->size() < page_size(CutBoard::kBatchMax) ? 0 : page->back().inode;
     }
     const bool is_in_hurry = after != 0 && has_news && failing_.empty();
     co_await sleep_for(loop_, is_in_hurry ? Duration(kSweepPause) : Duration(timing::kHeartbeatEvery));
@@ -58,7 +60,10 @@ bool CutTeller::add(const PendingCuts& file) {
   // A deleted snapshot stays hidden, and keeps its bytes, until the dataservers have heard of that.
   if (file.record.deleted && gate_.holds(file.inode)) {
     const Result<std::optional<SnapshotRecord>> snapshot = submitter_.checked(names_.snapshot(file.inode));
-    if (!snapshot.ok() || (*snapshot && (*snapshot)->state == SnapshotState::Hidden)) return false;
+    if (!snapshot.ok() || (*snapshot && (*snapshot)->state == SnapshotState::Hidden)) {
+      rare_branch<"gate: a deleted snapshot keeps its bytes">();
+      return false;
+    }
   }
   const bool is_news = board_.add({.inode = file.inode,
                                    .ring = ring_index(file.layout.ring),

@@ -6,6 +6,9 @@
 #include <optional>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "metaserver/placement/pool_plan.h"
 #include "protocol/common/timing.h"
 
@@ -47,7 +50,7 @@ Task<void> Follower::run() {
 Task<bool> Follower::follow_all() {
   bool have_some_followed = false;
   for (InodeNumber after = 0;;) {
-    const Result<Folders> folders = submitter_.checked(names_.following(after, kFoldersAtOnce));
+    const Result<Folders> folders = submitter_.checked(names_.following(after, page_size(kFoldersAtOnce)));
     if (!folders.ok() || folders->empty()) co_return have_some_followed;
     std::vector<Task<bool>> all;
     all.reserve(folders->size());
@@ -60,6 +63,8 @@ Task<bool> Follower::follow_all() {
 
 Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
   const std::uint64_t since = record.since;
+  // The last round has waited for its files.
+  MENDFS_ASSERT(folders_[folder].moving_count == 0);
   if (folders_[folder].since != since) {
     folders_[folder] = {};
     // Files that are renamed meanwhile may have been passed over: once more, until there is nothing left to do.
@@ -132,6 +137,7 @@ Task<void> Follower::begin_file(InodeNumber folder, InodeNumber inode, std::stri
   const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(inode));
   const std::uint64_t size = file.ok() ? file->size : 0;
   while (!may_begin(inode, size)) (void)co_await moved_.next();
+  MENDFS_ASSERT(!moving_.contains(inode));
   moving_[inode] = size;
   moving_size_ += size;
   ++folders_[folder].moving_count;
@@ -148,8 +154,10 @@ Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::
   const Time begun = loop_.now();
   if (moved.ok() && is_to_follow(folder, inode)) moved = co_await move(folder, inode);
   record_attempt(folder, inode, std::move(name), moved, loop_.now() - begun);
+  MENDFS_ASSERT(moving_.contains(inode) && folders_[folder].moving_count > 0);
   moving_size_ -= moving_.extract(inode).mapped();
   --folders_[folder].moving_count;
+  MENDFS_ASSERT(!moving_.empty() || moving_size_ == 0);
   moved_.notify_all();
 }
 
@@ -210,6 +218,7 @@ Task<Result<void>> Follower::leave_bytes_to_snapshots(InodeNumber inode) {
   if (!file.layering.is_frozen || !is_shared) co_return Result<void>();
   MENDFS_CO_TRY(const auto oldest, submitter_.checked(names_.snapshots(0, 1)));
   if (oldest.empty() || oldest.begin()->first > file.attributes.data()) co_return Result<void>();
+  rare_branch<"migration: an empty top is newer than a snapshot">();
   Command::Body body = ThawFile{inode};
   const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
   co_return refusal_of(thawed);
@@ -235,7 +244,7 @@ Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
   const Result<std::string> top = submitter_.checked(names_.path_of(folder));
   if (!top.ok()) co_return left;  // a file
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(const Folders folders, submitter_.checked(names_.following(after, kFoldersAtOnce)));
+    MENDFS_CO_TRY(const Folders folders, submitter_.checked(names_.following(after, page_size(kFoldersAtOnce))));
     if (folders.empty()) co_return left;
     for (const auto& [inode, record] : folders) {
       const Result<std::string> path = submitter_.checked(names_.path_of(inode));

@@ -6,6 +6,8 @@
 #include <numeric>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/cluster/disk_use.h"
@@ -121,6 +123,7 @@ Task<Result<protocol::MergeWay>> LayerHolders::choose_way(protocol::FileRef pair
 
 /// The ranges go side by side, as they were written. So whole segments die, and compaction has little to move.
 Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::MergeWay way) {
+  MENDFS_ASSERT(way == protocol::MergeWay::DropHidden ? !layers.below.empty() : layers.below.size() == 1);
   std::vector<std::optional<BlockIndex>> next;
   next.reserve(layers.layout.slot_count);
   for (BlockIndex first = 0; first < layers.layout.slot_count; ++first) next.emplace_back(first);
@@ -162,8 +165,10 @@ Result<void> LayerHolders::check_room_since(const Rooms& before, const Layout& l
     if (!before.contains(slot) || room.free >= room.size * kFreeAfterLargeCopy) continue;
     const bool is_scarce = room.free < room.size * kFreeForPeople;
     const double allowed = is_scarce ? kTakenMin : std::clamp(room.size * kTakenPart, kTakenMin, kTakenMax);
-    if (std::min(before.at(slot).free - room.free, moved) > allowed)
+    if (std::min(before.at(slot).free - room.free, moved) > allowed) {
+      rare_branch<"merge: a disk runs short in the middle">();
       return Error{ErrorCode::NoSpace, "a disk runs short"};
+    }
   }
   return {};
 }

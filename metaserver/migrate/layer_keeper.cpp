@@ -6,6 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
+#include "base/page_size.h"
+#include "base/rare.h"
+
 namespace mendfs::metaserver {
 namespace {
 
@@ -31,9 +35,9 @@ Task<void> LayerKeeper::run() {
     auto merged = merged_.next();
     if (!read_only_.is_on() && map_.watch() != nullptr) {
       Result<std::vector<TidyLayer>> page =
-          submitter_.checked(names_.untidy_layers(after, kLayersAtOnce, env_.loop.wall_now()));
+          submitter_.checked(names_.untidy_layers(after, page_size(kLayersAtOnce), env_.loop.wall_now()));
       if (!page.ok()) co_return;
-      after = page->size() < kLayersAtOnce ? 0 : page->back().layer;
+      after = page->size() < page_size(kLayersAtOnce) ? 0 : page->back().layer;
       co_await tidy(std::move(*page));
     }
     if (!is_merging_ && after == 0) co_await mover_.rest();
@@ -96,6 +100,7 @@ std::optional<LayerStack> LayerKeeper::stack_over(InodeNumber layer) {
 }
 
 Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
+  MENDFS_ASSERT(step.step != LayerStep::Delete && step.step != LayerStep::Collapse);
   Pause pause = pauses_[step.layer];
   pauses_.erase(step.layer);
   Result<void> done = Error{ErrorCode::Unavailable, "it is not merged yet"};
@@ -120,6 +125,7 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
       env_.log.info("hidden blocks are dropped later layer={} reason=\"{}\"", step.layer, dropped.error().message);
   }
   if (!done.ok()) pauses_[step.layer] = pause;
+  MENDFS_ASSERT(is_merging_);
   is_merging_ = false;
   merged_.notify_all();
 }
@@ -135,7 +141,10 @@ Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
   } else if (!holders_.has_room_for_pieces(whole.layout)) {
     co_return Error{ErrorCode::NoSpace, "a disk is full"};
   }
-  if (!may_touch(*step, is_safe())) co_return Error{ErrorCode::Unavailable, "a server is away"};
+  if (!may_touch(*step, is_safe())) {
+    rare_branch<"merge: a server goes away just before it">();
+    co_return Error{ErrorCode::Unavailable, "a server is away"};
+  }
   const Result<Outcome> begun = co_await submitter_.submit(*step);
   MENDFS_CO_TRY_VOID(refusal_of(begun));
   MENDFS_CO_TRY(const EndMerge layers, unpack<EndMerge>(begun->body));
@@ -166,6 +175,7 @@ Task<Result<void>> LayerKeeper::drop_hidden(InodeNumber layer) {
   protocol::FileRef layers = std::move(stack->whole);
   // A restored checkpoint must find the top and the cuts that hide the blocks.
   MENDFS_CO_TRY_VOID(co_await settler_.tell(layers));
+  MENDFS_ASSERT(stack->depth > 0);
   layers.below.resize(stack->depth);
   layers.owner = 0;
   co_return co_await holders_.merge(std::move(layers), protocol::MergeWay::DropHidden);

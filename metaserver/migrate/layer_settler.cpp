@@ -4,6 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/settle.h"
@@ -21,9 +24,10 @@ Error not_settled() { return {ErrorCode::Unavailable, "the holders of the file a
 Task<void> LayerSettler::run() {
   for (InodeNumber after = 0; !submitter_.failure();) {
     auto work = work_.next();
-    Result<std::vector<InodeRecord>> page = submitter_.checked(names_.unsettled_copies(after, kCopiesSettledAtOnce));
+    Result<std::vector<InodeRecord>> page =
+        submitter_.checked(names_.unsettled_copies(after, page_size(kCopiesSettledAtOnce)));
     if (!page.ok()) co_return;
-    after = page->size() < kCopiesSettledAtOnce ? 0 : page->back().inode();
+    after = page->size() < page_size(kCopiesSettledAtOnce) ? 0 : page->back().inode();
     // Each ring goes on by itself, so a dataserver that is away delays only its own files.
     std::map<RingNumber, std::vector<InodeRecord>> by_ring;
     for (InodeRecord& copy : *page) by_ring[copy.attributes.layout.ring].push_back(std::move(copy));
@@ -34,6 +38,7 @@ Task<void> LayerSettler::run() {
 }
 
 Task<void> LayerSettler::settle_copies(RingNumber ring, std::vector<InodeRecord> copies) {
+  MENDFS_ASSERT(!copies.empty() && settling_.contains(ring));
   std::vector<protocol::FileRef> files;
   std::vector<DeadWritersFile> sizes;
   for (const InodeRecord& copy : copies) {
@@ -91,6 +96,7 @@ Task<Result<void>> LayerSettler::tell(protocol::FileRef file) {
 }
 
 Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files, std::vector<DeadWritersFile>* sizes) {
+  MENDFS_ASSERT(!files.empty() && files.size() == sizes->size());
   if (map_.watch() == nullptr) co_return not_settled();
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   const Layout layout = files.front().layout;
@@ -124,7 +130,10 @@ Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files
   MENDFS_CO_TRY(const SharedRing now, map_.state());
   for (const Range range : all_ranges(layout)) {
     const HolderList* const list = now->lists->find(range);
-    if (list == nullptr || list->number > ring->lists->newest()) co_return not_settled();
+    if (list == nullptr || list->number > ring->lists->newest()) {
+      rare_branch<"layers: the holders change while a layer is settled">();
+      co_return not_settled();
+    }
   }
   co_return Result<void>();
 }

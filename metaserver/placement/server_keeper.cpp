@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "metaserver/placement/drain_plan.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
@@ -148,7 +150,7 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   std::uint32_t copies_in_trash = 0;
   for (InodeNumber after = 0;;) {
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> inodes,
-                  submitter_.checked(names_.inodes(after, kInodesAtOnce)));
+                  submitter_.checked(names_.inodes(after, page_size(kInodesAtOnce))));
     if (inodes.empty()) break;
     for (const protocol::Attributes& found : inodes) {
       if (!S_ISREG(found.mode) && !S_ISDIR(found.mode)) continue;
@@ -252,6 +254,7 @@ Task<Result<void>> ServerKeeper::keep(std::vector<Slot> slots) {
   for (int tries = 0; tries < kTriesToStop; ++tries) {
     MENDFS_CO_TRY(const RingState ring, state());
     if (SetHolders command{without_half_made(ring, *map_.watch(), slots)}; !command.changes.empty()) {
+      rare_branch<"drain: it is stopped with copies half made">();
       Command::Body dropping = std::move(command);
       (void)co_await log(std::move(dropping));
     }

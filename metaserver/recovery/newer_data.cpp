@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
@@ -40,7 +42,7 @@ Task<Result<void>> NewerData::take() {
       MENDFS_CO_TRY(KnownFile file, known_file(std::move(entry)));
       files.push_back(std::move(file));
     }
-    if (files.size() < kFilesAtOnce && !walk.is_done()) {
+    if (files.size() < page_size(kFilesAtOnce) && !walk.is_done()) {
       co_await sleep_for(env_.loop, Duration(0));
       continue;
     }
@@ -67,7 +69,8 @@ Result<NewerData::KnownFile> NewerData::known_file(TreeWalk::Entry entry) {
 Task<Result<void>> NewerData::read_untold() {
   for (const auto queue : {&Namespace::unacknowledged_cuts, &Namespace::deletions}) {
     for (InodeNumber after = 0;;) {
-      MENDFS_CO_TRY(const std::vector<PendingCuts> page, submitter_.checked((names_.*queue)(after, kFilesAtOnce)));
+      MENDFS_CO_TRY(const std::vector<PendingCuts> page,
+                    submitter_.checked((names_.*queue)(after, page_size(kFilesAtOnce))));
       if (page.empty()) break;
       after = page.back().inode;
       for (const PendingCuts& file : page) {
@@ -84,7 +87,7 @@ Task<Result<void>> NewerData::read_untold() {
 Task<Result<void>> NewerData::drop_deleted_snapshots() {
   using Snapshots = std::map<SnapshotId, SnapshotRecord>;
   for (SnapshotId after = 0;;) {
-    MENDFS_CO_TRY(const Snapshots page, submitter_.checked(names_.snapshots(after, kFilesAtOnce)));
+    MENDFS_CO_TRY(const Snapshots page, submitter_.checked(names_.snapshots(after, page_size(kFilesAtOnce))));
     if (page.empty()) co_return Result<void>();
     after = page.rbegin()->first;
     std::set<InodeNumber> ids;
@@ -94,7 +97,10 @@ Task<Result<void>> NewerData::drop_deleted_snapshots() {
     std::vector<Command::Body> changes;
     for (const auto& [id, snapshot] : page) {
       if (!known.at(id).deleted) continue;
-      if (!snapshot.is_deleted()) env_.log.warn("a snapshot was deleted after the checkpoint name={}", snapshot.name);
+      if (!snapshot.is_deleted()) {
+        rare_branch<"restore: a snapshot was deleted after the checkpoint">();
+        env_.log.warn("a snapshot was deleted after the checkpoint name={}", snapshot.name);
+      }
       // Those that it is past are refused.
       for (const AdvanceSnapshot::Step step : {AdvanceSnapshot::Step::Hide, AdvanceSnapshot::Step::Release})
         changes.emplace_back(AdvanceSnapshot{id, step});
@@ -106,7 +112,8 @@ Task<Result<void>> NewerData::drop_deleted_snapshots() {
 /// Its files may have expired since, or have been restored and changed.
 Task<Result<void>> NewerData::compare_trash() {
   for (std::uint64_t after = 0;;) {
-    MENDFS_CO_TRY(const std::vector<TrashRecord> entries, submitter_.checked(names_.trash_after(after, kFilesAtOnce)));
+    MENDFS_CO_TRY(const std::vector<TrashRecord> entries,
+                  submitter_.checked(names_.trash_after(after, page_size(kFilesAtOnce))));
     if (entries.empty()) co_return Result<void>();
     after = entries.back().id;
     Files files;
@@ -125,7 +132,8 @@ Task<Result<void>> NewerData::compare_trash() {
 /// Those that are only open, and frozen copies: they may have been cloned since, and their layers merged.
 Task<Result<void>> NewerData::compare_nameless() {
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(std::vector<protocol::Attributes> page, submitter_.checked(names_.inodes(after, kFilesAtOnce)));
+    MENDFS_CO_TRY(std::vector<protocol::Attributes> page,
+                  submitter_.checked(names_.inodes(after, page_size(kFilesAtOnce))));
     if (page.empty()) co_return Result<void>();
     after = page.back().inode;
     Files files;
@@ -145,7 +153,7 @@ Task<Result<void>> NewerData::compare_nameless() {
 Task<Result<void>> NewerData::compare(Files files) {
   for (auto next = files.begin(); next != files.end();) {
     Files some;
-    for (std::size_t layers = 0; next != files.end() && layers < kLayersComparedAtOnce; ++next) {
+    for (std::size_t layers = 0; next != files.end() && layers < page_size(kLayersComparedAtOnce); ++next) {
       layers += next->entry.attributes.below.size();
       some.push_back(std::move(*next));
     }
@@ -178,7 +186,10 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
       file->now = std::move(*found);
       // A census has dropped the record that says so. Its old bytes may have become a part of another file.
       const protocol::Attributes& old = file->entry.attributes;
-      if (dead_.contains(old.inode)) file->now = {{old.inode, old.layout, {}}, true};
+      if (dead_.contains(old.inode)) {
+        rare_branch<"restore: a census has dropped the record of a file">();
+        file->now = {{old.inode, old.layout, {}}, true};
+      }
       // Whoever stores a byte of a top records it first.
       const std::optional<protocol::FileRef>& told = known.at(old.inode).newest;
       file->may_be_written = !file->had_empty_top || !absent_.empty() || (told && told->inode >= old.data()) ||
@@ -212,6 +223,7 @@ Task<Result<void>> NewerData::find_former_bytes(Files* files) {
     const Result<InodeRecord> record = submitter_.checked(names_.record(old.inode));
     if (record.ok() && record->snapshots.is_held && !file.now.is_deleted) {
       // Only snapshots have it. Its newer top is from a restored checkpoint in which it still had a name.
+      rare_branch<"restore: bytes that only snapshots have were moved">();
       only_in_snapshots.insert(old.inode);
     } else {
       // An empty file is written without a new layer.
@@ -240,7 +252,7 @@ Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, Kno
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   for (auto next = numbers.begin(); next != numbers.end();) {
     protocol::KnownCutsRequest request{.cluster = ring->cluster.cluster, .inodes = {}};
-    for (; next != numbers.end() && request.inodes.size() < protocol::KnownCutsRequest::kCountMax; ++next) {
+    for (; next != numbers.end() && request.inodes.size() < page_size(protocol::KnownCutsRequest::kCountMax); ++next) {
       request.inodes.push_back(*next);
       known->try_emplace(*next);
       if (const auto own = untold_.find(*next); own != untold_.end()) add_known(*known, own->second);
@@ -262,6 +274,7 @@ Task<Result<NewerData::Files>> NewerData::drop_deleted(Files files) {
     if (!file.now.is_deleted) {
       left.push_back(std::move(file));
     } else if (file.trash_id != 0) {
+      rare_branch<"restore: an entry of the trash has lost its data">();
       DropTrash drop;
       drop.ids.push_back(file.trash_id);
       changes.emplace_back(std::move(drop));
@@ -294,6 +307,7 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
       change.below.insert(change.below.begin(), Layer{now.inode, now.cuts, kEndless});
     }
     if (file.former) {
+      rare_branch<"restore: snapshots keep the former bytes of a file">();
       change.former = file.former->below;
       change.former.insert(change.former.begin(), Layer{file.former->inode, file.former->cuts, kEndless});
       change.former_layout = file.former->layout;
@@ -376,7 +390,10 @@ Task<Result<std::optional<typename Request::Reply>>> NewerData::ask(Slot slot, R
   using Reply = typename Request::Reply;
   while (!submitter_.failure()) {
     MENDFS_CO_TRY(const SharedRing ring, map_.state());
-    if (!ring->holders().contains(slot)) co_return std::optional<Reply>();
+    if (!ring->holders().contains(slot)) {
+      rare_branch<"restore: a dataserver is replaced while it is asked">();
+      co_return std::optional<Reply>();
+    }
     Request copy = request;
     Result<Reply> reply = co_await calls_.call<Request>(slot, std::move(copy), timing::kControlTimeout);
     if (reply.ok()) co_return std::optional<Reply>(std::move(*reply));

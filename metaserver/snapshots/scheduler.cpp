@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
+#include "base/page_size.h"
 #include "metaserver/snapshots/schedule.h"
 
 namespace mendfs::metaserver {
@@ -48,7 +50,7 @@ Task<bool> Scheduler::follow_all() {
   bool is_done = true;
   for (InodeNumber after = 0;;) {
     const Result<std::map<InodeNumber, protocol::Schedule>> page =
-        submitter_.checked(names_.schedules(after, kSchedulesAtOnce));
+        submitter_.checked(names_.schedules(after, page_size(kSchedulesAtOnce)));
     if (!page.ok() || page->empty()) co_return is_done;
     after = page->rbegin()->first;
     for (const auto& entry : *page) {
@@ -92,6 +94,8 @@ Task<Result<void>> Scheduler::follow(InodeNumber folder) {
   const std::vector<WallTime> times = times_of(taken);
   const std::vector<std::size_t> expired = expired_snapshots(schedule, times);
   for (const std::size_t place : expired) {
+    // A schedule deletes neither its newest snapshot nor one that somebody took.
+    MENDFS_ASSERT(place + 1 < taken.size() && taken[place].is_scheduled);
     const Duration left = kept_for(schedule, times, place) - clock_.age(Series::Inodes, taken[place].id);
     if (left > Duration::zero()) {
       next_expiry_ = std::min<Time>(next_expiry_, env_.loop.now() + left);

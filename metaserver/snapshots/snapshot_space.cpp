@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/page_size.h"
 #include "block/placement.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/check_blocks.h"
@@ -55,6 +57,7 @@ Task<void> SnapshotSpace::run() {
   last_took_ = now - begun;
   rests_until_ = now + kRestsPerCount * (last_took_ - kShortCount);
   is_old_at_ = now + kCountIsOldAfter;
+  MENDFS_ASSERT(is_counting_);
   is_counting_ = false;
   counted_.notify_all();
 }
@@ -87,7 +90,8 @@ Task<Result<SnapshotBytes>> SnapshotSpace::count_all() {
   SnapshotBytes held;
   Families families;
   for (std::string after;;) {
-    MENDFS_CO_TRY(std::vector<SavedFile> page, submitter_.checked(names_.saved_files(after, kSavedFilesAtOnce)));
+    MENDFS_CO_TRY(std::vector<SavedFile> page,
+                  submitter_.checked(names_.saved_files(after, page_size(kSavedFilesAtOnce))));
     if (page.empty()) break;
     after = page.back().key;
     for (SavedFile& saved : page) {

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/page_size.h"
+#include "base/rare.h"
 #include "env/future.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "protocol/meta/mode.h"
@@ -64,7 +67,7 @@ Task<Result<bool>> TrashKeeper::count_names() {
   if (read_only_.is_on() || map_.watch() == nullptr) co_return false;
   MENDFS_CO_TRY(const bool are_counted, names_.are_names_counted());
   if (are_counted) co_return false;
-  Command::Body body = CountNames{.count_max = kNamesCountedAtOnce};
+  Command::Body body = CountNames{.count_max = page_size(kNamesCountedAtOnce)};
   const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   co_return true;
@@ -79,7 +82,7 @@ Task<Result<void>> TrashKeeper::drop(DropTrash command) {
 Task<Result<bool>> TrashKeeper::expire() {
   if (env_.loop.now() < next_pass_) co_return false;
   MENDFS_CO_TRY(const std::vector<std::uint64_t> due,
-                names_.trash_due(env_.loop.wall_now(), kDroppedAtOnce, expired_through_));
+                names_.trash_due(env_.loop.wall_now(), page_size(kDroppedAtOnce), expired_through_));
   DropTrash command;
   std::map<InodeNumber, std::uint64_t> dropped_from;
   for (const std::uint64_t id : due) {
@@ -99,7 +102,7 @@ Task<Result<bool>> TrashKeeper::expire() {
       ++waiting_count_;
     }
   }
-  const bool has_more = due.size() == kDroppedAtOnce;
+  const bool has_more = due.size() == page_size(kDroppedAtOnce);
   if (!has_more) {
     expired_through_ = {};
     next_pass_ = env_.loop.now() + std::exchange(waiting_count_, 0) * kRestPerWaitingEntry;
@@ -132,6 +135,8 @@ Task<Result<bool>> TrashKeeper::limit_count() {
     if (may_go_early(entry) && file.attributes.uid == turn.uid && !gate_.holds_inode(entry.inode))
       command.ids.push_back(entry.id);
   }
+  // No more go early than there are too many.
+  MENDFS_ASSERT(command.ids.size() <= totals.count - plan_.trash_count_max);
   if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
   limited_through_[turn.uid] = turn.after;
   co_return true;
@@ -195,13 +200,19 @@ Result<bool> TrashKeeper::frees_space(const InodeRecord& file, const RingState& 
   const SpaceWanted::Bytes taken = SpaceWanted::taken_by(attributes.layout, size, *ring.lists);
   if (std::ranges::none_of(taken, [&](const auto& on) { return wanted.lacking().contains(on.first); })) return false;
   // It may have had a name when its older entries were passed.
-  if (file.trash_count > 1) has_passed_too_many_ = true;
+  if (file.trash_count > 1) {
+    rare_branch<"trash: a file with several entries goes early">();
+    has_passed_too_many_ = true;
+  }
   MENDFS_TRY(const std::vector<std::uint64_t> references, names_.layer_references(file.inode()));
   // All its bytes are those of others too, which may come next.
   if (file.layering.is_frozen && !references.empty() && references.front() > 1) return true;
   // The snapshot may be deleted soon, so the file goes, but no space is counted on.
   MENDFS_TRY(const bool is_in_snapshot, names_.shares_bytes(file.inode()));
-  if (is_in_snapshot) return true;
+  if (is_in_snapshot) {
+    rare_branch<"trash: a file that a snapshot has goes early">();
+    return true;
+  }
   const bool is_guess = size_is_unsure(file) || protocol::may_have_holes(attributes.mode) ||
                         std::ranges::any_of(references, [](std::uint64_t count) { return count > 1; });
   if (is_guess) freed.doubt = doubt_;
@@ -249,7 +260,10 @@ Task<Result<bool>> TrashKeeper::make_room() {
     MENDFS_CO_TRY(const InodeRecord file, names_.record(entry.inode));
     const std::uint64_t weight = weight_in_trash(file);
     if (!may_go_early(entry) || file.attributes.uid != turn.uid || weight < weight_min) continue;
-    if (gate_.holds_inode(entry.inode)) continue;
+    if (gate_.holds_inode(entry.inode)) {
+      rare_branch<"gate: a full disk does not empty the trash">();
+      continue;
+    }
     MENDFS_CO_TRY(const bool frees, frees_space(file, *ring, wanted, freed));
     if (!frees) continue;
     command.ids.push_back(entry.id);
@@ -259,6 +273,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
   if (!command.ids.empty()) {
     if (freed_.empty()) env_.log.warn("files leave the trash early, since a disk is filling up");
     MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
+    MENDFS_ASSERT(freed_.empty() || freed_.back().at <= freed.at);
     freed_.push_back(std::move(freed));
   }
   for (const auto& [slot, id] : passed) {

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
+#include "base/rare.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -59,7 +61,10 @@ Body apply_body(Context& context, const MoveData& command) {
   MENDFS_TRY(InodeRecord file, load_inode(context.state, command.inode));
   MENDFS_TRY(InodeRecord copy, load_inode(context.state, command.copy));
   MENDFS_TRY(const bool is_file_at_rest, is_at_rest(context.state, file));
-  if (!is_file_at_rest || file.attributes.change != command.change) return changed();
+  if (!is_file_at_rest || file.attributes.change != command.change) {
+    rare_branch<"migration: the file has changed under it">();
+    return changed();
+  }
   // A hole at the end makes no copy longer.
   bool is_as_long = copy.attributes.size == file.attributes.size || protocol::may_have_holes(file.attributes.mode);
   // Strays make it longer. No leader proposes such a copy below level 18.
@@ -72,6 +77,8 @@ Body apply_body(Context& context, const MoveData& command) {
     MENDFS_TRY_VOID(seal(context, file.layering.below));
     MENDFS_TRY(note, make_note(context, file, true));
   }
+  // The copy has all bytes: no layer may show through its holes.
+  MENDFS_ASSERT(file.layering.below == 0);
   const std::uint64_t cut = file.attributes.cuts.number();
   copy.moved_to = {copy.attributes.data(), copy.attributes.layout};
   copy.attributes.moved_data = file.attributes.data();
@@ -97,7 +104,10 @@ Body apply_body(Context& context, const EndFollowing& command) {
   const std::string key = keys::following(command.folder);
   MENDFS_TRY(const std::optional<FollowingRecord> record, context.state.get_record<FollowingRecord>(key));
   if (!record) return done();
-  if (record->since != command.since) return Error{ErrorCode::Stale, "the folder was set anew meanwhile"};
+  if (record->since != command.since) {
+    rare_branch<"migration: the folder is set anew meanwhile">();
+    return Error{ErrorCode::Stale, "the folder was set anew meanwhile"};
+  }
   context.state.remove(key);
   return done();
 }
