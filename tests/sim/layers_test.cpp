@@ -169,13 +169,22 @@ TEST_CASE_METHOD(LayeredFiles, "11: what was cut off does not come back from bel
 
 TEST_CASE_METHOD(LayeredFiles, "15: a clone of what was not synced survives a power cut", "[layers]") {
   const client::HandleId handle = open(*filesystem, "base", true);
+  // The first one follows an fsync, so the mount has it synced.
+  write(handle, 'A');
+  REQUIRE(run(world, filesystem->flush(handle)).ok());
   write(handle, 'B');
   REQUIRE(run(world, filesystem->flush(handle)).ok());
   filesystem->release(handle);
   std::vector<store::Position> written;
   for (Slot slot = 0; slot < 3; ++slot) written.push_back(cluster.store(slot)->position());
-  clone("base", "clone");
+  const int hours_ahead = GENERATE(0, 24);
+  if (hours_ahead > 0) world.run_for(300ms);  // its times are told
+  cluster.meta().loop().set_clock_skew(std::chrono::hours(hours_ahead));
+  const client::HandleId target = make("clone");
+  for (Slot slot = 0; slot < 3; ++slot) REQUIRE(cluster.store(slot)->durable() < written[slot]);
+  REQUIRE(clone_into("base", target).ok());
   for (Slot slot = 0; slot < 3; ++slot) CHECK(cluster.store(slot)->durable() >= written[slot]);
+  sync_and_close(*filesystem, target);
   cut_power_of_dataservers();
   CHECK(content("clone") == std::string(kSize, 'B'));
 }
