@@ -430,6 +430,18 @@ TEST_CASE_METHOD(Restores, "a snapshot follows the bytes of a clone's source tha
   CHECK(content("base") == with(base, 0, "new"));
 }
 
+TEST_CASE_METHOD(Restores, "the way back gives a file its copies again", "[way_back]") {
+  const std::string wrong = make_checkpoint();
+  migrate_all(true);
+  const std::string saved = go_to(wrong);
+  migrate_all(false);
+  REQUIRE(attributes("base").layout.copy_count == 2);
+  go_to(saved);
+  world.run_for(30s);
+  CHECK(attributes("base").layout.copy_count == 3);
+  CHECK(content("base") == base);
+}
+
 TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and nothing else", "[way_back]") {
   cluster.hold_after_restore(300s);
   keep_trash(60s);
