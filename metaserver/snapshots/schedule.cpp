@@ -9,19 +9,21 @@
 namespace mendfs::metaserver {
 namespace {
 
-constexpr WallTime kHourLength = Duration(std::chrono::hours(1)).count();
-constexpr WallTime kDayLength = 24 * kHourLength;
+WallTime hour_length() { return schedule_hour.count(); }
+WallTime day_length() { return 24 * hour_length(); }
 
 struct Period {
   WallTime length = 0;
   std::uint32_t count = 0;
   /// 1970 began on a Thursday.
-  std::int64_t of(WallTime time) const { return (time / kHourLength + std::int64_t{3} * 24) / (length / kHourLength); }
-  WallTime passed_at(WallTime time) const { return (time % length + 3 * kDayLength) % length; }
+  std::int64_t of(WallTime time) const {
+    return (time / hour_length() + std::int64_t{3} * 24) / (length / hour_length());
+  }
+  WallTime passed_at(WallTime time) const { return (time % length + 3 * day_length()) % length; }
 };
 
 std::array<Period, 3> periods_of(const protocol::Schedule& schedule) {
-  return {{{kHourLength, schedule.hourly}, {kDayLength, schedule.daily}, {7 * kDayLength, schedule.weekly}}};
+  return {{{hour_length(), schedule.hourly}, {day_length(), schedule.daily}, {7 * day_length(), schedule.weekly}}};
 }
 
 }  // namespace
@@ -64,6 +66,6 @@ Duration kept_for(const protocol::Schedule& schedule, const std::vector<WallTime
   return Duration(longest);
 }
 
-WallTime next_hour(WallTime now) { return now - now % kHourLength + kHourLength; }
+WallTime next_hour(WallTime now) { return now - now % hour_length() + hour_length(); }
 
 }  // namespace mendfs::metaserver

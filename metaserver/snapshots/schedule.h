@@ -5,6 +5,7 @@
 // stays. So nothing expires while the filesystem is off.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <string>
 #include <vector>
@@ -13,6 +14,9 @@
 #include "protocol/meta/snapshot.h"
 
 namespace mendfs::metaserver {
+
+/// Only the simulation shortens it, to some whole seconds. Days and weeks follow.
+inline Duration schedule_hour = std::chrono::hours(1);
 
 /// "@GMT-2026.03.01-14.00.02": the default format of Samba's shadow_copy2.
 std::string scheduled_name(WallTime time);
