@@ -306,6 +306,10 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
       change.place.number = 0;
       change.below.insert(change.below.begin(), Layer{now.inode, now.cuts, kEndless});
     }
+    // It is not migrated back unasked: the gate holds its present copies, and the disks may have no room for more.
+    if (change.place.layout.copy_count < old.layout.copy_count && file.entry.parent != 0)
+      env_.log.warn("a file was migrated after the checkpoint: mend set gives it its copies again copies={} path={}",
+                    now.layout.copy_count, file.entry.path);
     if (file.former) {
       rare_branch<"restore: snapshots keep the former bytes of a file">();
       change.former = file.former->below;

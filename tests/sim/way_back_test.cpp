@@ -430,14 +430,15 @@ TEST_CASE_METHOD(Restores, "a snapshot follows the bytes of a clone's source tha
   CHECK(content("base") == with(base, 0, "new"));
 }
 
-TEST_CASE_METHOD(Restores, "the way back gives a file its copies again", "[way_back]") {
+TEST_CASE_METHOD(Restores, "the way back names a file that has lost copies in between", "[way_back]") {
   const std::string wrong = make_checkpoint();
   migrate_all(true);
   const std::string saved = go_to(wrong);
   migrate_all(false);
   REQUIRE(attributes("base").layout.copy_count == 2);
   go_to(saved);
-  world.run_for(30s);
+  CHECK(cluster.meta().log().contains("its copies again copies=2 path=/base"));
+  migrate_all(true);
   CHECK(attributes("base").layout.copy_count == 3);
   CHECK(content("base") == base);
 }

@@ -9,17 +9,10 @@
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
 #include "metaserver/namespace/tables/ring_use.h"
-#include "metaserver/namespace/tables/rings.h"
 #include "protocol/meta/mode.h"
 
 namespace mendfs::metaserver {
 namespace {
-
-/// The file was migrated under other metadata. Nobody who restores expects it to have fewer copies than its folder.
-Result<void> give_copies_back(Context& context, const InodeRecord& file) {
-  if (level_in_use() < 18 || file.attributes.link_count == 0 || file.parent == 0) return {};
-  return begin_following(context, file.parent, std::nullopt);
-}
 
 /// A checkpoint that was made while a file was being copied knows the copy as a file without a name. These bytes are
 /// the file's now, so no dataserver may hear that they are gone.
@@ -138,7 +131,6 @@ Body apply_body(Context& context, const TakePlace& command) {
     attributes.mode |= protocol::kMayHaveHoles;
     if (!file.untold_truncate) context.queues.remove(state, keys::kCutTag, command.inode);
   }
-  if (layout.copy_count < attributes.layout.copy_count) MENDFS_TRY_VOID(give_copies_back(context, file));
   MENDFS_TRY_VOID(change_layout(state, file, layout));
   raise_inode_change(context, file);
   if (lower != 0) {
