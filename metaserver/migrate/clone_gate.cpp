@@ -15,7 +15,6 @@ constexpr Duration kMarksGoWithin = 4 * timing::kUnmarkAfter;
 constexpr Duration kMarksLookEvery = std::chrono::milliseconds(10);
 /// By then the holders have synced by themselves.
 constexpr Duration kSyncedAfter = 2 * timing::kDataSyncEvery;
-constexpr Duration kOldSourceWaitMax = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -41,12 +40,12 @@ Task<Result<Outcome>> CloneGate::submit(protocol::CloneRequest request) {
   // The command is refused if the source is written from here on.
   if (!request.source_change) request.source_change = source.attributes.content_change;
   if (source.is_file() && source.writers.empty()) {
-    // A wrong clock can make it look old, so the holders sync in any case. Only one that is away needs the clock.
+    // A wrong clock can make it look old, so the holders sync in any case. The clock only excuses those that are away.
     const bool is_fresh = source.attributes.ctime > loop_.wall_now() - kSyncedAfter.count();
-    const Duration patience = is_fresh ? timing::kMetaCallTimeout / 2 : kOldSourceWaitMax;
-    const Result<void> synced = co_await settler_.sync_holders(source.attributes.layout, patience);
-    if (!synced.ok() && is_fresh)
-      co_return Error{ErrorCode::Busy, "it was written a moment ago, and a dataserver does not say that it has it"};
+    const auto absent = is_fresh ? LayerSettler::Absent::Fail : LayerSettler::Absent::AreLeftOut;
+    const Result<void> synced =
+        co_await settler_.sync_holders(source.attributes.layout, timing::kMetaCallTimeout / 2, absent);
+    if (!synced.ok()) co_return Error{ErrorCode::Busy, "a dataserver does not say that it has synced it: try again"};
   }
   Command::Body body = request;
   co_return co_await submitter_.submit(std::move(body));

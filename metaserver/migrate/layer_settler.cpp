@@ -138,10 +138,10 @@ Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files
   co_return Result<void>();
 }
 
-Task<Result<void>> LayerSettler::sync_holders(Layout layout, Duration patience) {
+Task<Result<void>> LayerSettler::sync_holders(Layout layout, Duration patience, Absent absent) {
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
   protocol::CutsRequest nothing{.cluster = ring->cluster.cluster, .start = incarnation_.start, .records = {}};
-  MENDFS_CO_TRY_VOID(co_await ask_holders(ring, layout, std::move(nothing), patience));
+  MENDFS_CO_TRY_VOID(co_await ask_holders(ring, layout, std::move(nothing), patience, absent));
   co_return Result<void>();
 }
 
@@ -162,13 +162,15 @@ Task<Result<void>> LayerSettler::sync_all() {
 
 template <class Request>
 Task<Result<std::vector<typename Request::Reply>>> LayerSettler::ask_holders(SharedRing ring, Layout layout,
-                                                                             Request request, Duration patience) {
+                                                                             Request request, Duration patience,
+                                                                             Absent absent) {
   using Reply = typename Request::Reply;
   std::set<Slot> holders;
   for (const Range range : all_ranges(layout)) {
     const HolderList* const list = ring->lists->find(range);
     if (list == nullptr) co_return not_settled();
-    for (const Holder& holder : list->holders) holders.insert(holder.slot);
+    for (const Holder& holder : list->holders)
+      if (absent == Absent::Fail || map_.watch()->view(holder.slot).reachable) holders.insert(holder.slot);
   }
   std::vector<Task<Result<Reply>>> questions;
   questions.reserve(holders.size());

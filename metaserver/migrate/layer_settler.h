@@ -46,8 +46,9 @@ class LayerSettler {
   Task<Result<std::uint64_t>> extent(protocol::FileRef file);
   /// All holders have recorded what the file consists of, and the cuts of that.
   Task<Result<void>> tell(protocol::FileRef file);
+  enum class Absent { Fail, AreLeftOut };
   /// All that the holders of this ring have stored survives a power cut.
-  Task<Result<void>> sync_holders(Layout layout, Duration patience);
+  Task<Result<void>> sync_holders(Layout layout, Duration patience, Absent absent);
   /// The same of all dataservers that are there. Unavailable unless each range is on one of them.
   Task<Result<void>> sync_all();
 
@@ -58,7 +59,7 @@ class LayerSettler {
   Task<Result<void>> settle_all(std::vector<protocol::FileRef> files, std::vector<DeadWritersFile>* sizes);
   template <class Request>
   Task<Result<std::vector<typename Request::Reply>>> ask_holders(SharedRing ring, Layout layout, Request request,
-                                                                 Duration patience);
+                                                                 Duration patience, Absent absent = Absent::Fail);
 
   Loop& loop_;
   Namespace& names_;
