@@ -82,6 +82,11 @@ Result<void> check_begin(const KeySpread& spread, bool is_forced) {
 
 Result<void> check_finish(const KeySpread& spread, const ClusterView& view, bool has_new, bool is_forced) {
   MENDFS_TRY_VOID(check_begin(spread, is_forced && has_new));
+  if (!has_new && !is_forced && !spread.silent.empty())
+    return Error{ErrorCode::Refused,
+                 fmt::format("a server on {} does not answer, and may still accept an old key. Start it, and type this "
+                             "again. If it is shut out or gone, add --force",
+                             fmt::join(spread.silent, ", "))};
   if (!has_new) return {};
   if (const std::string lacking = spread.who_lacks(); !lacking.empty() && !is_forced)
     return Error{ErrorCode::Refused,

@@ -134,6 +134,8 @@ TEST_CASE("a server that does not answer has not ended the old key", "[mend]") {
   const KeyReport ended{{"h:1", {"new"}}, {}, {}};
   std::vector<ServerKeys> servers{{ready[0], ended}, {ready[1], std::nullopt}, {ready[2], ended}};
   CHECK(judge_spread(key, servers, {}).unconfirmed(ready) == std::vector<std::string>{"h2"});
+  CHECK_FALSE(check_finish(judge_spread(key, servers, {}), ClusterView(), false, false).ok());
+  CHECK(check_finish(judge_spread(key, servers, {}), ClusterView(), false, true).ok());
   servers[1].report = ended;
   servers.push_back({{"shut out", 1111}, std::nullopt});
   CHECK(judge_spread(key, servers, {}).unconfirmed(ready).empty());
