@@ -227,7 +227,8 @@ Task<void> SessionKeeper::ask_for_sizes(std::vector<PendingRecovery> pending) {
 
   std::vector<Task<Result<protocol::ExtentsReply>>> questions;
   const std::set<Slot> holders = holders_of_file(ready.front().file.layout, *(*ring)->lists);
-  if (holders.empty()) co_return;  // no answer is no size
+  // No answer is no size. But a restored checkpoint may have a file whose ring has ended since, and has no byte left.
+  if (holders.empty() && !(*ring)->lists->has_ended(range_at(0, ready.front().file.layout.ring))) co_return;
   questions.reserve(holders.size());
   for (const Slot slot : holders)
     questions.push_back(calls_.call<protocol::ExtentsRequest>(slot, request, timing::kControlTimeout));

@@ -443,6 +443,21 @@ TEST_CASE_METHOD(Restores, "the way back names a file that has lost copies in be
   CHECK(content("base") == base);
 }
 
+TEST_CASE_METHOD(Restores, "nobody waits for the size of a restored file whose ring has ended", "[way_back]") {
+  migrate_all(true);
+  const client::HandleId handle = make("late");
+  write_at(*filesystem, handle, 0, "bytes");
+  const Range range = range_at(0, attributes("late").layout.ring);
+  const std::string checkpoint = make_checkpoint();
+  sync_and_close(*filesystem, handle);
+  remove("late");
+  migrate_all(false);
+  REQUIRE(world.run_until([&] { return cluster.lists().has_ended(range); }, 120s));
+  go_to(checkpoint);
+  world.run_for(40s);
+  CHECK(rpc::number(*ask("ring.status", {}).get<rpc::Struct>(), "sizes_pending") == 0);
+}
+
 TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and nothing else", "[way_back]") {
   cluster.hold_after_restore(300s);
   keep_trash(60s);
