@@ -27,4 +27,18 @@ TEST_CASE_METHOD(LayeredFiles, "the seeds excuse a damaged copy only where no re
   CHECK_THAT(run(world, copies.compare(attributes("base"))), Catch::StartsWith("block 11: "));
 }
 
+TEST_CASE_METHOD(LayeredFiles, "the seeds wait for a dataserver that hears of new lists later than others", "[audit]") {
+  // So it is not migrated.
+  (void)open(*filesystem, "base", true);
+  const protocol::Attributes file = attributes("base");
+  Journal journal;
+  CopyAudit copies(cluster.new_client().env(), cluster, journal);
+  REQUIRE(run(world, copies.compare(file)) == "");
+  world.network().clog(cluster.meta().id(), cluster.data(0).id(), 300ms);
+  human.set_redundancy(3, kBlock);
+  const auto is_behind = [&] { return cluster.store(0)->superblock().lists.newest() < cluster.lists().newest(); };
+  REQUIRE(world.run_until(is_behind));
+  CHECK(run(world, copies.compare(file)) == "");
+}
+
 }  // namespace mendfs::sim

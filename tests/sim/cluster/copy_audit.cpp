@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 
 #include "block/placement.h"
+#include "env/future.h"
+#include "protocol/common/timing.h"
 #include "protocol/control/control.h"
 #include "rpc/client.h"
 
@@ -84,9 +86,16 @@ Task<std::string> CopyAudit::read(protocol::FileRef file, Range range, Slot slot
   protocol::ReadRequest request;
   request.file = std::move(file);
   request.parts.push_back(part);
-  std::vector<Buffer> no_data;
-  Result<protocol::Answer<protocol::ReadRequest>> answer =
-      co_await channels_[slot]->call(std::move(request), std::move(no_data), env_.loop.now() + kPatience);
+  // Another dataserver may have heard of new lists first. This one refuses until its next heartbeat.
+  const Time heard_by = env_.loop.now() + 2 * timing::kHeartbeatEvery;
+  Result<protocol::Answer<protocol::ReadRequest>> answer = Error{ErrorCode::Unavailable, "it was not asked"};
+  for (;;) {
+    protocol::ReadRequest asked = request;
+    std::vector<Buffer> no_data;
+    answer = co_await channels_[slot]->call(std::move(asked), std::move(no_data), env_.loop.now() + kPatience);
+    if (answer.code() != ErrorCode::Unavailable || env_.loop.now() >= heard_by) break;
+    co_await sleep_for(env_.loop, 100ms);
+  }
   if (!answer.ok()) co_return fmt::format("data{}: {}", slot, answer.error().message);
   for (const protocol::ReadRun& run : answer->reply.runs)
     for (std::uint32_t i = 0; i < run.blocks.count; ++i) {
