@@ -25,6 +25,8 @@ Task<Result<void>> HeldBytes::check(InodeNumber inode) {
   const Result<protocol::Attributes> before = submitter_.checked(names_.attributes(inode));
   if (!is_held(before)) co_return Result<void>();
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  if (ring->lists->has_ended(range_at(0, before->layout.ring)))
+    co_return Error{ErrorCode::StaleHandle, "the file was deleted after the checkpoint"};
   std::set<Slot> holders;
   for (const Range range : all_ranges(before->layout))
     if (const HolderList* list = ring->lists->find(range))

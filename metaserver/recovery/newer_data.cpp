@@ -13,6 +13,7 @@
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
+#include "metaserver/namespace/records/migration_copy.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/known_cuts.h"
 #include "protocol/meta/mode.h"
@@ -298,6 +299,15 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
     const protocol::FileRef& now = file.now.file;
     const bool is_thawed = file.had_empty_top && file.may_be_written;
     if (!file.former && !is_thawed && !has_other_layers(old, now)) continue;
+    const Result<InodeRecord> record = submitter_.checked(names_.record(old.inode));
+    if (file.is_moved() && record.ok() && is_migration_copy(*record)) {
+      // Its bytes became those of the file, and have moved on with that. If it followed them, its deletion would free
+      // them.
+      rare_branch<"restore: the copy of a migration has moved on">();
+      changes.emplace_back(DeleteInode{.inode = old.inode});
+      changes.emplace_back(ForgetInode{.inode = old.inode});
+      continue;
+    }
     TakePlace change{.inode = old.inode, .place = {now.inode, now.layout}, .below = now.below};
     if (file.now.is_deleted) {
       change.place.layout = old.layout;

@@ -458,6 +458,26 @@ TEST_CASE_METHOD(Restores, "nobody waits for the size of a restored file whose r
   CHECK(rpc::number(*ask("ring.status", {}).get<rpc::Struct>(), "sizes_pending") == 0);
 }
 
+TEST_CASE_METHOD(Restores, "a checkpoint with a migration's copy does not free the file's later bytes", "[way_back]") {
+  const auto inode_count = [&] { return rpc::number(*ask("ring.status", {}).get<rpc::Struct>(), "inodes"); };
+  const std::uint64_t before = inode_count();
+  const InodeNumber first = attributes("base").data();
+  cluster.data(0).disk().set_latency(200ms, 200ms);
+  human.set_redundancy(3, 2 * kBlock);
+  for (int i = 0; i < 1000 && inode_count() == before; ++i) world.run_for(10ms);
+  const std::string checkpoint = make_checkpoint();
+  REQUIRE(inode_count() == before + 1);
+  REQUIRE(attributes("base").data() == first);
+  cluster.data(0).disk().set_latency(1ms, 1ms);
+  migrate_all(true);
+  migrate_all(false);
+  migrate_all(true);
+  go_to(checkpoint);
+  REQUIRE(accept());
+  world.run_for(120s);
+  CHECK(content("base") == base);
+}
+
 TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and nothing else", "[way_back]") {
   cluster.hold_after_restore(300s);
   keep_trash(60s);

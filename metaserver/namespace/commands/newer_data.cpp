@@ -4,6 +4,7 @@
 
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/saved_bytes.h"
+#include "metaserver/namespace/records/migration_copy.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/covers.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -18,11 +19,7 @@ namespace {
 /// the file's now, so no dataserver may hear that they are gone.
 Result<void> forget_copy(Context& context, InodeNumber number) {
   MENDFS_TRY(const std::optional<InodeRecord> found, context.state.get_record<InodeRecord>(keys::inode(number)));
-  if (!found || found->deleting) return {};
-  const bool is_copy = found->is_orphan() && found->trash_count == 0 && !found->snapshots.may_have_their_bytes() &&
-                       !found->is_layer() && found->attributes.data() == number &&
-                       (found->attributes.mode & kPermissionBits) == 0;
-  if (!is_copy) return {};
+  if (!found || !is_migration_copy(*found)) return {};
   MENDFS_TRY_VOID(apply_body(context, DeleteInode{.inode = number}));
   MENDFS_TRY_VOID(apply_body(context, ForgetInode{.inode = number}));
   return {};

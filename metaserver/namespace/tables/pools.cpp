@@ -73,7 +73,9 @@ Result<Layout> layout_for_file(State& state, const Layout& directory, InodeNumbe
   if (!named) return own;
   MENDFS_TRY(const PoolRecord pool, load_pool(state, named->setting()));
   if (pool.rings.empty() && named->has_ended)
-    return Error{ErrorCode::Unavailable, "placement groups for new files are being made"};
+    return Error{ErrorCode::Unavailable,
+                 "placement groups for new files are being made. That never ends if the folder wants more copies than "
+                 "there are dataservers: mend set --copies"};
   if (pool.rings.empty()) return own;
   MENDFS_TRY(const RingRecord chosen, find_ring(state, pool.ring_for(inode)));
   return layout_of(chosen);
