@@ -157,6 +157,11 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
   Mutex::Lock turn = co_await turn_.lock();
   if (!member_.is_alone() && (member_.replica() == nullptr || !member_.standing().leads))
     co_return Error{ErrorCode::Refused, "this metaserver does not lead: ask the one that does (mend meta status)"};
+  // It has the newest metadata, which cannot be saved yet.
+  if (member_.restored_over() > 0 && member_.is_recovering())
+    co_return Error{ErrorCode::Refused,
+                    "mend meta recover has not ended, so there would be no way back: start the dataservers, and wait "
+                    "until mend status answers"};
   Result<CheckpointFacts> usable = co_await check_checkpoint(env_, name);
   if (usable.code() == ErrorCode::NotFound && !member_.is_alone())
     usable = Error{ErrorCode::NotFound,

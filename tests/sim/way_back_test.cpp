@@ -478,6 +478,21 @@ TEST_CASE_METHOD(Restores, "a checkpoint with a migration's copy does not free t
   CHECK(content("base") == base);
 }
 
+TEST_CASE_METHOD(Restores, "no checkpoint is restored over a recovery that has not ended", "[way_back]") {
+  const std::string checkpoint = make_checkpoint();
+  put("later", "bytes");
+  cluster.meta().kill();
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  cluster.meta().disk().put("restore", "recover");
+  cluster.start(cluster.meta());
+  world.run_for(2s);
+  CHECK(is_refused(checkpoint));
+  cluster.start_all();
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }));
+  filesystem = mount(cluster.new_client());
+  CHECK(content("later") == "bytes");
+}
+
 TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and nothing else", "[way_back]") {
   cluster.hold_after_restore(300s);
   keep_trash(60s);
