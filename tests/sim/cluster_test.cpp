@@ -69,6 +69,7 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
   for (const auto& [what, times] : total.checked) fmt::print("{:9} checked: {}\n", times, what);
   for (const auto& [reason, seed_count] : total.excused) {
     fmt::print("{:9} excused: {}\n", seed_count, reason);
+    fmt::print("{:9} percent: {}\n", excuse_percent(reason), reason);
     INFO("too many seeds need the excuse: " << reason);
     CHECK(seed_count <= excuse_bound(reason, count));
   }

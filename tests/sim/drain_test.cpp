@@ -48,7 +48,7 @@ TEST_CASE("a dataserver that has not heard that it has left gives no old bytes t
     scenario.human.drain(1);
     // From the moment in which the other one has everything, only mounts reach it.
     const auto is_copied = [&] {
-      const std::vector<Slot> complete = scenario.cluster.complete_holders().at(1);
+      const std::vector<Slot> complete = scenario.cluster.complete_holders().at(Range{1});
       return std::find(complete.begin(), complete.end(), 0U) != complete.end();
     };
     REQUIRE(scenario.world.run_until(is_copied, 60s));

@@ -11,6 +11,42 @@ bool allows(const FileModel& model, std::string_view bytes, FileModel::Mark seen
 
 }  // namespace
 
+TEST_CASE("a power cut excuses only the blocks that it has hit", "[oracle]") {
+  FileModel model(4);
+  model.write(0, "aaaaaaaa");
+  model.make_durable(model.mark());
+  model.write(0, "bbbbbbbb");
+  model.lose_power([](std::uint64_t offset) { return offset >= 4; });
+  CHECK(allows(model, "bbbbaaaa", model.mark()));
+  CHECK_FALSE(allows(model, "aaaabbbb", model.mark()));
+}
+
+TEST_CASE("a copy of the oracle can forget later changes", "[oracle]") {
+  FileModel model(4);
+  model.write(0, "aaaa");
+  const FileModel::Mark moment = model.mark();
+  model.write(2, "bbbb");
+  REQUIRE(allows(model, "aabbbb", moment));
+  model.forget_after(moment);
+  CHECK(allows(model, "aaaa", moment));
+  CHECK_FALSE(allows(model, "aabb", moment));
+  CHECK_FALSE(allows(model, "aabbbb", moment));
+}
+
+TEST_CASE("only a restore may make a file as long as its dead writer wanted", "[oracle]") {
+  FileModel model(4);
+  model.write(0, "aaaa");
+  model.make_durable(model.mark());
+  model.write(4, "bbbb");
+  model.lose_writer();
+  REQUIRE_FALSE(model.adopt_size(4));
+  model.make_durable(model.mark());
+  CHECK_FALSE(allows(model, "aaaabbbb", model.mark()));
+  model.show_strays();
+  CHECK(allows(model, "aaaabbbb", model.mark()));
+  CHECK_FALSE(allows(model, "aaaacccc", model.mark()));
+}
+
 TEST_CASE("the oracle allows what may be in doubt and nothing else", "[oracle]") {
   FileModel model(4);
   model.write(0, "aaaa");

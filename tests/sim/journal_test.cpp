@@ -30,4 +30,29 @@ TEST_CASE("a power cut may take a truncate that made a file longer, unless it wa
   }
 }
 
+TEST_CASE("a file is in doubt only if all holders of one of its own blocks lose power", "[journal]") {
+  Journal journal;
+  journal.holders = [] {
+    return std::map<Range, std::vector<Slot>>{{Range{0}, {0, 1}}, {Range{1}, {1, 2}}, {Range{kSlotCountMax}, {3, 4}}};
+  };
+  Journal::File& file = *journal.files.emplace_back(std::make_unique<Journal::File>());
+  file.see_layout({.ring = 1, .slot_count = 2});
+  for (const Slot slot : {0, 1}) journal.reset(slot);
+  file.model.write(0, "a");
+  for (const Slot slot : {3, 4, 1}) journal.reset(slot);
+  CHECK_FALSE(journal.has_lost_all_copies(file));
+  journal.reset(2);
+  CHECK(journal.has_lost_all_copies(file));
+}
+
+TEST_CASE("a damaged block is excused only while a former holder has it", "[journal]") {
+  using namespace std::chrono_literals;
+  Journal journal;
+  journal.good_copy_may_be_away = true;
+  CHECK_FALSE(journal.excuse_away_copy(ErrorCode::Io, Time(0s)));
+  journal.former_holder_at = Time(10s);
+  CHECK(journal.excuse_away_copy(ErrorCode::Io, Time(9s)));
+  CHECK_FALSE(journal.excuse_away_copy(ErrorCode::Io, Time(20s)));
+}
+
 }  // namespace mendfs::sim

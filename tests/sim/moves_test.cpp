@@ -39,6 +39,15 @@ TEST_CASE("a file that was just moved is opened for writing while a dataserver i
   CHECK(files.read(*reader, "file") == std::string(SmallFiles::kSize, 'a'));
 }
 
+TEST_CASE_METHOD(FrozenFiles, "a file that has just moved survives a power cut", "[moves]") {
+  human.set_redundancy(3, 2 * kBlock);
+  const Time deadline = world.now() + 60s;
+  while (attributes("base").layout.copy_count != 3 && world.now() < deadline) world.run_for(1ms);
+  REQUIRE(attributes("base").layout.copy_count == 3);
+  cut_power_of_dataservers();
+  CHECK(content("base") == base);
+}
+
 TEST_CASE_METHOD(FrozenFiles, "a move takes along what a writer that is cut off has stored beyond the end", "[moves]") {
   SECTION("of a plain file") {}
   SECTION("of a file that was cut") {

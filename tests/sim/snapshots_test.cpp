@@ -402,7 +402,7 @@ TEST_CASE_METHOD(FrozenFiles, "the check of snapshots in the seeds can fail", "[
   CHECK_THAT(journal.failure, Catch::StartsWith(expected));
 }
 
-TEST_CASE_METHOD(FrozenFiles, "the seeds wait for a pending snapshot as long as a lost call takes", "[snapshots]") {
+TEST_CASE_METHOD(FrozenFiles, "the seeds wait for a pending snapshot, but not for ever", "[snapshots]") {
   Journal journal;
   Snapshotter snapshotter(cluster, journal);
   (void)open(*filesystem, "base", true);

@@ -293,6 +293,10 @@ TEST_CASE_METHOD(Restores, "a restore keeps the zeros that a truncate has added"
   resize(3 * kSize);
   SECTION("and nothing else") {}
   SECTION("but not those that a later one has taken") { resize(2 * kSize); }
+  SECTION("a moment before the restore") {
+    truncate("base", 4 * kSize);
+    expected.resize(4 * kSize);
+  }
   SECTION("of a file that was migrated since") { migrate(); }
   SECTION("on dataservers that were all rebuilt") {
     for (Slot slot = 0; slot < 3; ++slot) rebuild(slot);

@@ -49,6 +49,25 @@ Task<Result<InodeNumber>> make_path(client::Filesystem& filesystem, std::string 
   co_return opened.attributes.inode;
 }
 
+Task<Result<void>> clone_to_path(client::Filesystem& filesystem, InodeNumber source, std::string path) {
+  MENDFS_CO_TRY(const protocol::Attributes parent, co_await find_path(filesystem, parent_path_of(path)));
+  protocol::MakeRequest request;
+  request.parent = parent.inode;
+  request.name = last_name_in(path);
+  request.mode = S_IFREG | 0644;
+  client::OpenFlags flags;
+  flags.write = true;
+  MENDFS_CO_TRY(const client::Opened to, co_await filesystem.create(std::move(request), flags));
+  const Result<client::Opened> from = co_await filesystem.open_found(source, client::OpenFlags());
+  const Result<Uuid> offer = from.ok() ? filesystem.offer(from->handle) : from.error();
+  Result<void> done = offer.ok() ? Result<void>() : offer.error();
+  if (done.ok()) done = co_await filesystem.clone(*offer, to.handle);
+  if (done.ok()) done = co_await filesystem.fsync(to.handle, false);
+  if (from.ok()) filesystem.release(from->handle);
+  filesystem.release(to.handle);
+  co_return done;
+}
+
 Task<Result<void>> overwrite_path(client::Filesystem& filesystem, std::string path, std::string content) {
   MENDFS_CO_TRY(const protocol::Attributes file, co_await find_path(filesystem, path));
   client::OpenFlags flags;

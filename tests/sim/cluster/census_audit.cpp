@@ -15,10 +15,6 @@
 namespace mendfs::sim {
 namespace {
 
-constexpr auto kCensusEndsWithin = 100s;
-/// Deletions that are still on their way, and a second census for what the first has left leading nowhere.
-constexpr auto kForgottenWithin = 30s;
-
 Task<std::string> look_for_records(Cluster& cluster, const std::set<InodeNumber>* in_use) {
   const HolderTable lists = cluster.lists();
   for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
@@ -53,7 +49,7 @@ Task<std::string> take_census(Env& env, Cluster& cluster) {
   protocol::Metaservers metaservers(env.loop, env.network, cluster.meta_addresses());
   std::string trouble;
   std::optional<std::uint64_t> before;  // how many had ended when it was asked for
-  for (const Time deadline = env.loop.now() + kCensusEndsWithin; env.loop.now() < deadline;) {
+  for (const Time deadline = env.loop.now() + kSettlesWithin; env.loop.now() < deadline;) {
     std::vector<rpc::Value> parameters;
     if (!before) parameters.emplace_back(true);
     const std::string method = before ? "census.status" : "census.start";
@@ -74,7 +70,8 @@ Task<std::string> take_census(Env& env, Cluster& cluster) {
   co_return "a census does not end: " + trouble;
 }
 
-Task<std::string> drop_orphans(Env& env, Cluster& cluster, client::Filesystem& filesystem, std::set<InodeNumber> lost) {
+Task<std::string> drop_orphans(Env& env, Cluster& cluster, client::Filesystem& filesystem, std::set<InodeNumber> lost,
+                               bool are_others_fine) {
   using Action = protocol::FolderRequest::Action;
   std::string wrong = co_await take_census(env, cluster);
   if (!wrong.empty()) co_return wrong;
@@ -85,7 +82,7 @@ Task<std::string> drop_orphans(Env& env, Cluster& cluster, client::Filesystem& f
     const Result<protocol::FolderReply> page = co_await filesystem.ask_folder(request);
     if (!page.ok()) co_return page.error().message;
     for (const protocol::TrashEntry& entry : page->entries)
-      if (S_ISREG(entry.mode) && names.erase(entry.path) == 0)
+      if (S_ISREG(entry.mode) && names.erase(entry.path) == 0 && !are_others_fine)
         co_return entry.path + " is in the trash, and no lost file had it, or it is there twice";
     request.after = page->next;
   } while (!request.after.empty());
@@ -95,7 +92,7 @@ Task<std::string> drop_orphans(Env& env, Cluster& cluster, client::Filesystem& f
 }
 
 Task<std::string> find_unforgotten(Env& env, Cluster& cluster, std::set<InodeNumber> in_use) {
-  const Time deadline = env.loop.now() + kForgottenWithin;
+  const Time deadline = env.loop.now() + kSettlesWithin;
   for (;;) {
     std::string wrong = co_await take_census(env, cluster);
     if (!wrong.empty()) co_return wrong;

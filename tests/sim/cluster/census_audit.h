@@ -19,7 +19,8 @@ metaserver::CensusOptions frequent_censuses();
 Task<std::string> take_census(Env& env, Cluster& cluster);
 
 /// Takes one. All orphans must be files `lost`, whose creation a power cut took. They leave the trash.
-Task<std::string> drop_orphans(Env& env, Cluster& cluster, client::Filesystem& filesystem, std::set<InodeNumber> lost);
+Task<std::string> drop_orphans(Env& env, Cluster& cluster, client::Filesystem& filesystem, std::set<InodeNumber> lost,
+                               bool are_others_fine = false);
 
 /// Takes some, until no holder has the record of a deletion any more, but of numbers `in_use` and those that lead to
 /// other numbers. None of `in_use` may be dead.

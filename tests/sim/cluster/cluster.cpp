@@ -92,15 +92,17 @@ void Cluster::start(SimProcess& process) {
   started_at_ = world_.now();
   for (std::size_t member = 0; member < meta_.size(); ++member)
     if (&process == meta_[member]) start_meta(member);
-  for (Slot slot = 0; slot < slot_count(); ++slot) {
-    if (&process != data_[slot]) continue;
-    ++start_counts_[slot];
-    process.start([this, slot](Env& env) {
-      auto host = std::make_shared<DataHost>(env, data_options(slot));
-      data_hosts_[slot] = host;
-      return host;
-    });
-  }
+  for (Slot slot = 0; slot < slot_count(); ++slot)
+    if (&process == data_[slot]) start_data(slot);
+}
+
+void Cluster::start_data(Slot slot) {
+  ++start_counts_[slot];
+  data_[slot]->start([this, slot](Env& env) {
+    auto host = std::make_shared<DataHost>(env, data_options(slot));
+    data_hosts_[slot] = host;
+    return host;
+  });
 }
 
 void Cluster::start_meta(std::size_t member) {
@@ -137,8 +139,7 @@ metaserver::MetaServerOptions Cluster::meta_options(std::size_t member) const {
     options.plan.range_bytes_min = 16 << 10;
     options.plan.pool_ahead = size;
   }
-  // Longer than any fault, and short enough that a run can see the end of it.
-  options.keep_left_open = 40s;
+  options.keep_left_open = kUnlinkedKeptFor;
   return options;
 }
 
@@ -170,11 +171,11 @@ RingNumber Cluster::ring() {
   return 0;
 }
 
-std::vector<std::vector<Slot>> Cluster::complete_holders() {
-  std::vector<std::vector<Slot>> complete;
+std::map<Range, std::vector<Slot>> Cluster::complete_holders() {
+  std::map<Range, std::vector<Slot>> complete;
   const HolderTable all = lists();
   for (const auto& [range, list] : all.lists()) {
-    std::vector<Slot>& good = complete.emplace_back();
+    std::vector<Slot>& good = complete[range];
     for (const Holder& holder : list.holders) {
       store::BlockStore* own = store(holder.slot);
       const store::RangeState* state = own == nullptr ? nullptr : own->superblock().range_state(range);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -18,6 +19,14 @@
 #include "tests/sim/world/world.h"
 
 namespace mendfs::sim {
+
+/// The one rule of liveness: so long after the last fault and the last command, everything has settled. Most of it is
+/// the pause after a merge that failed, which doubles while the faults last.
+constexpr Duration kSettlesWithin = std::chrono::minutes(3);
+/// Until the session of a dead mount is fenced, and the sizes of its files are known.
+constexpr Duration kFaultFeltFor = std::chrono::seconds(25);
+/// For a mount that is away. Short enough that a run can see the end of it.
+constexpr Duration kUnlinkedKeptFor = std::chrono::seconds(40);
 
 class Cluster {
  public:
@@ -83,6 +92,8 @@ class Cluster {
   Slot add_data(Seat seat);
   /// It has left for good: it is not started again.
   void retire(Slot slot);
+  /// Somebody switches a retired one on, with the disk that it had.
+  void start_retired(Slot slot) { start_data(slot); }
   bool is_retired(Slot slot) const { return retired_.contains(slot); }
 
   /// Another machine, for a client that lives on it alone.
@@ -106,7 +117,7 @@ class Cluster {
   /// The newest lists of holders that any dataserver knows.
   HolderTable lists();
   /// Of each of these, the holders that have all that was acknowledged.
-  std::vector<std::vector<Slot>> complete_holders();
+  std::map<Range, std::vector<Slot>> complete_holders();
   /// As the stores that run have it.
   Placement placement();
   /// See Monitor.
@@ -131,6 +142,7 @@ class Cluster {
  private:
   void make_data(Seat seat);
   void start_meta(std::size_t member);
+  void start_data(Slot slot);
   metaserver::MetaServerOptions meta_options(std::size_t member) const;
   dataserver::DataServerOptions data_options(Slot slot) const;
 

@@ -7,6 +7,7 @@
 #include "protocol/common/timing.h"
 #include "protocol/control/control.h"
 #include "rpc/client.h"
+#include "rpc/members.h"
 
 namespace mendfs::sim {
 namespace {
@@ -79,7 +80,7 @@ Task<std::string> CopyAudit::connect(Slot slot) {
 }
 
 Task<std::string> CopyAudit::read(protocol::FileRef file, Range range, Slot slot, Copies* copies) {
-  constexpr std::uint64_t kBlocksLooked = 128;
+  constexpr std::uint64_t kBlocksLooked = 256;
   protocol::ReadPart part;
   part.mode = protocol::ReadMode::Digest;
   part.blocks = share_of(0, kBlocksLooked, range, file.layout);
@@ -99,6 +100,7 @@ Task<std::string> CopyAudit::read(protocol::FileRef file, Range range, Slot slot
   if (!answer.ok()) co_return fmt::format("data{}: {}", slot, answer.error().message);
   for (const protocol::ReadRun& run : answer->reply.runs)
     for (std::uint32_t i = 0; i < run.blocks.count; ++i) {
+      has_met_damage_ = has_met_damage_ || run.state == protocol::BlockState::Bad;
       Copy copy{run.state, run.version, std::nullopt};
       if (run.state == protocol::BlockState::Data) copy.digest = run.digests.at(i);
       copies->insert_or_assign(run.blocks.at(i), copy);
@@ -106,6 +108,25 @@ Task<std::string> CopyAudit::read(protocol::FileRef file, Range range, Slot slot
   for (std::uint32_t i = 0; i < part.blocks.count; ++i)
     if (!copies->contains(part.blocks.at(i)))
       co_return fmt::format("data{} says nothing of block {}", slot, part.blocks.at(i));
+  co_return std::string();
+}
+
+Task<std::string> scrub_all(Env& env, Cluster& cluster, Time deadline) {
+  const HolderTable lists = cluster.lists();
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+    if (lists.ranges_of(slot).empty()) continue;
+    // One that was under way may have passed the damage before it was done.
+    for (const char* method : {"scrub.status", "scrub.start"}) {
+      for (;; method = "scrub.status") {
+        std::vector<rpc::Value> nothing;
+        const Result<rpc::Value> status =
+            co_await rpc::call(env.network, cluster.data_address(slot), method, std::move(nothing), deadline);
+        if (!status.ok()) co_return fmt::format("the scrub of data{}: {}", slot, status.error().message);
+        if (!rpc::flag(*status->get<rpc::Struct>(), "running")) break;
+        co_await sleep_for(env.loop, 100ms);
+      }
+    }
+  }
   co_return std::string();
 }
 

@@ -20,6 +20,8 @@ class CopyAudit {
 
   /// What differs; empty: the copies are the same.
   Task<std::string> compare(protocol::Attributes attributes);
+  /// In all that it has compared.
+  bool has_met_damage() const { return has_met_damage_; }
 
  private:
   struct Copy {
@@ -39,6 +41,10 @@ class CopyAudit {
   Cluster& cluster_;
   Journal& journal_;
   std::map<Slot, std::unique_ptr<protocol::Channel>> channels_;
+  bool has_met_damage_ = false;
 };
+
+/// Has each dataserver that holds something scrub to the end. What went wrong; empty: nothing.
+Task<std::string> scrub_all(Env& env, Cluster& cluster, Time deadline);
 
 }  // namespace mendfs::sim

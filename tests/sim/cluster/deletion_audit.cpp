@@ -9,9 +9,6 @@
 namespace mendfs::sim {
 namespace {
 
-/// Renewals, a lease and a fence, what is kept for dead clients, calls to every dataserver, and some luck with the
-/// network.
-constexpr auto kDeletionTakes = 100s;
 constexpr auto kLookEvery = 1s;
 
 Task<Result<rpc::Value>> ask(Env& env, Address server, const char* method) {
@@ -37,6 +34,14 @@ Task<std::string> look(Env& env, Cluster& cluster, std::set<InodeNumber> files, 
         co_return fmt::format("data{} has blocks of the deleted file {}", slot, inode);
     }
   }
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+    if (cluster.store(slot) == nullptr) continue;
+    const Result<store::StoreSpace> space = cluster.store(slot)->space();
+    if (!space.ok()) co_return space.error().message;
+    // fault-model.md: space comes back at once if "more of its bytes are dead than alive". But only whole segments do.
+    if (space->stored_bytes > 2 * space->live_bytes + 3 * cluster.seat(slot).reserve_size())
+      co_return fmt::format("data{} stores {} bytes for {}", slot, space->stored_bytes, space->live_bytes);
+  }
   protocol::Metaservers metaservers(env.loop, env.network, cluster.meta_addresses());
   const Result<rpc::Value> status = co_await metaservers.call("ring.status", {}, 1s);
   if (!status.ok()) co_return status.error().message;
@@ -47,8 +52,9 @@ Task<std::string> look(Env& env, Cluster& cluster, std::set<InodeNumber> files, 
 
 }  // namespace
 
-Task<std::string> find_leftovers(Env& env, Cluster& cluster, std::set<InodeNumber> files, std::set<InodeNumber> lost) {
-  const Time deadline = env.loop.now() + kDeletionTakes;
+Task<std::string> find_leftovers(Env& env, Cluster& cluster, std::set<InodeNumber> files, std::set<InodeNumber> lost,
+                                 Duration patience) {
+  const Time deadline = env.loop.now() + patience;
   for (;;) {
     std::string left = co_await look(env, cluster, files, lost);
     if (left.empty() || env.loop.now() >= deadline) co_return left;

@@ -5,13 +5,13 @@
 #include <algorithm>
 
 #include "env/future.h"
+#include "tests/sim/cluster/cluster.h"
 
 namespace mendfs::sim {
 namespace {
 
 constexpr std::uint32_t kReadSize = 128 * 1024;
 constexpr std::size_t kClonesMax = 3;  // beside the files of a worker
-constexpr auto kFullDiskKnownFor = std::chrono::seconds(10);
 constexpr const char* kMadeBeforePowerCut = "a file is gone that was made just before the metaserver lost power";
 
 }  // namespace
@@ -35,14 +35,14 @@ std::vector<Journal::File*> FileWorker::die(bool all_delivered) {
     if (file.deleted) continue;
     left.push_back(&file);
     // It may have owed a size to the metaserver, which is then to be found in the data, and some of that is gone.
-    if (journal_.hold_a_block(file.reset)) file.model.lose_told_size(0);
+    if (journal_.has_lost_all_copies(file)) file.model.lose_told_size(0);
     // What a full disk refused may not have been told yet.
-    if (all_delivered && !file.changing && !options_.writes_fail) {
+    if (all_delivered && !file.changing && !may_have_given_up(mine)) {
       file.model.settle_bytes(file.model.mark());
       file.model.change_writer();
       // A power cut of the metaserver may have taken a truncate that made it longer: no data tells of that.
       file.size_untold = !file.size_in_doubt && !file.growth_in_doubt && !file.model.has_untold_gap();
-    } else if (options_.writes_fail) {
+    } else if (may_have_given_up(mine)) {
       file.model.give_up();
     } else {
       file.model.lose_writer();
@@ -52,7 +52,12 @@ std::vector<Journal::File*> FileWorker::die(bool all_delivered) {
   return left;
 }
 
+bool FileWorker::may_have_given_up(const Mine& mine) const {
+  return journal_.was_disk_full(mine.settled_at) || journal_.was_good_copy_away(mine.settled_at);
+}
+
 void FileWorker::begin(std::string what) {
+  doing_since_ = loop_.now();
   doing_ = std::move(what);
   log_.debug("{}: {}", name_, doing_);
 }
@@ -61,8 +66,8 @@ void FileWorker::begin(std::string what) {
 bool FileWorker::failed(Mine& mine, const char* what, const Error& error) {
   mine.file->changing = false;
   // fault-model.md: files without a name "use their space for another 24 hours, or until others" need it.
-  const bool may_be_given_up = mine.removed && (options_.disks_fill || options_.has_long_absences) &&
-                               journal_.count_fenced(options_.client) > mine.fenced_before;
+  const bool is_over = loop_.now() >= mine.unlinked_at + kUnlinkedKeptFor || journal_.short_disk_at >= mine.unlinked_at;
+  const bool may_be_given_up = mine.removed && is_over && journal_.count_fenced(options_.client) > mine.fenced_before;
   if (error.code == ErrorCode::StaleHandle &&
       (journal_.excuse(mine.file->may_be_gone, kMadeBeforePowerCut) ||
        journal_.excuse(may_be_given_up, "ESTALE of a removed file whose session lapsed for long, or on a full disk"))) {
@@ -71,11 +76,11 @@ bool FileWorker::failed(Mine& mine, const char* what, const Error& error) {
     return true;
   }
   // fault-model.md, "A write meets a full disk": the next call hears of it, and writes fail "until there is space".
-  const bool has_met_full_disk =
-      journal_.full_disk_at >= Time(0) && journal_.full_disk_at + kFullDiskKnownFor >= mine.settled_at;
-  const bool is_full = journal_.excuse(error.code == ErrorCode::NoSpace && has_met_full_disk, "ENOSPC");
-  if (is_full || journal_.excuse_away_copy(error.code)) {
-    if (std::string_view(what) == "read") return true;
+  const bool is_read = std::string_view(what) == "read";
+  const bool is_full =
+      journal_.excuse(error.code == ErrorCode::NoSpace && journal_.was_disk_full(mine.settled_at), "ENOSPC");
+  if (is_full || journal_.excuse_away_copy(error.code, is_read ? doing_since_ : mine.settled_at)) {
+    if (is_read) return true;
     // What was not settled is lost or not; what was, stays.
     mine.file->model.give_up();
     mine.lost_bytes = true;
@@ -130,6 +135,7 @@ Task<bool> FileWorker::take_over(Journal::File* file) {
   }
   mine_.push_back({file});
   Mine& mine = mine_.back();
+  mine.settled_at = loop_.now();
   file->unlinked = file->may_be_gone = file->size_in_doubt = file->growth_in_doubt = file->loss_untold = false;
   file->inode = found->inode;
   if (std::exchange(file->may_be_empty, false) && found->size == 0) file->model = FileModel(kBlockSizeDefault);
@@ -275,6 +281,7 @@ Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal:
                       bool looks_for_holes) {
   // What was settled before the open must be seen; power may be lost while we read.
   const FileModel::Seen seen = file.model.seen_by_others();
+  const Time begun = journal.now();
   // Nor need it be there if its creation went with the power of the metaserver, until its writer has looked.
   const auto may_be_stale = [&] { return file.unlinked || journal.excuse(file.may_be_gone, kMadeBeforePowerCut); };
   client::OpenFlags flags;
@@ -292,7 +299,7 @@ Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal:
   }
   filesystem.release(opened->handle);
   if (bytes.code() == ErrorCode::StaleHandle && may_be_stale()) co_return true;
-  if (journal.excuse_away_copy(bytes.code())) co_return true;
+  if (journal.excuse_away_copy(bytes.code(), begun)) co_return true;
   if (!bytes.ok()) {
     journal.fail(fmt::format("{}: read of {} failed: {} ({})", reader, file.name, to_string(bytes.code()),
                              bytes.error().message));

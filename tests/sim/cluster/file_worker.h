@@ -25,12 +25,6 @@ struct WorkerOptions {
   bool unlinks = false;
   bool clones = false;
   bool punches = false;
-  /// Its mount may be away for longer than files without a name are kept for it.
-  bool has_long_absences = false;
-  /// Writes may end with NoSpace.
-  bool disks_fill = false;
-  /// Writes may be given up, for that reason or another one, and the writer hears of it later.
-  bool writes_fail = false;
   Duration pause_max = std::chrono::milliseconds(200);
 };
 
@@ -69,11 +63,12 @@ class FileWorker {
     /// The metaserver had lost so much when a mode was set that may not be durable.
     std::optional<std::uint64_t> mode_set = std::nullopt;
     std::size_t fenced_before = 0;  // sessions of this mount, when it was removed
+    Time unlinked_at{};             // when that began
     Time settled_at{};              // when a flush or an fsync last succeeded
     bool gone = false;              // removed, and deleted since: the session was lost for a while
   };
   /// `model`: it is to be a clone with these bytes.
-  Task<bool> create(const FileModel* model = nullptr);
+  Task<bool> create(const FileModel* model = nullptr, std::vector<Layout> layouts = {});
   Task<bool> clone(std::size_t source);
   Task<bool> fill_clone(Uuid offer, Mine& target);
   Task<bool> take_over(Journal::File* file);
@@ -98,6 +93,8 @@ class FileWorker {
   Task<bool> learn_size(Mine& mine);
   Task<std::optional<protocol::Attributes>> find(Journal::File* file);
   void settled(Mine& mine, FileModel::Mark mark, std::uint64_t losses_before);
+  /// Whether the mount may have given up a write that was not settled, and not have said so yet.
+  bool may_have_given_up(const Mine& mine) const;
   void begin(std::string what);
   bool failed(Mine& mine, const char* what, const Error& error);
 
@@ -115,6 +112,7 @@ class FileWorker {
   std::uint64_t renames_ = 0;
   bool finished_ = false;
   std::string doing_ = "nothing yet";
+  Time doing_since_{};
 };
 
 /// What an open file tells of its holes must read as zeros to whoever knows of `seen`.

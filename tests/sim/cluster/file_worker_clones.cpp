@@ -1,4 +1,5 @@
 // How a file worker clones a file. The oracle of the clone begins as a copy of that of its source.
+#include <algorithm>
 #include <utility>
 
 #include "tests/sim/cluster/file_worker.h"
@@ -7,10 +8,13 @@ namespace mendfs::sim {
 
 Task<bool> FileWorker::clone(std::size_t source) {
   Journal::File& file = *mine_[source].file;
-  const bool synced = co_await sync(mine_[source]);
-  const bool is_known = file.model.is_all_durable() && !file.in_doubt && !file.size_in_doubt && !file.growth_in_doubt;
-  if (!synced || !is_known || mine_[source].lost_bytes || mine_[source].gone || file.model.size() == 0)
-    co_return synced;
+  Task<bool> settling = random_.one_in(2) ? sync(mine_[source]) : flush(mine_[source]);
+  const bool is_good = co_await std::move(settling);
+  const FileModel::Seen seen = file.model.seen_by_others();
+  const bool is_known = std::min(seen.bytes, seen.size) == file.model.mark() && !file.in_doubt && !file.size_in_doubt &&
+                        !file.growth_in_doubt && !file.model.may_show_strays();
+  if (!is_good || !is_known || mine_[source].lost_bytes || mine_[source].gone || file.model.size() == 0)
+    co_return is_good;
 
   begin("cloning " + file.name);
   const Result<client::Opened> opened = co_await filesystem_.open_found(file.inode, client::OpenFlags());
@@ -21,10 +25,11 @@ Task<bool> FileWorker::clone(std::size_t source) {
   model.forget_counts();
   // What a dead writer has left beyond the end is no part of the clone.
   model.truncate(model.size());
-  model.make_durable(model.mark());
+  model.change_writer();
+  file.model.is_all_durable() ? model.make_durable(model.mark()) : model.settle(model.mark());
   const Result<Uuid> offer = filesystem_.offer(opened->handle);
   if (!offer.ok()) co_return failed(mine_[source], "offer", offer.error());
-  const bool made = co_await create(&model);
+  const bool made = co_await create(&model, file.layouts);
   if (!made) co_return false;
   const bool filled = co_await fill_clone(*offer, mine_.back());
   filesystem_.release(opened->handle);
@@ -39,11 +44,14 @@ Task<bool> FileWorker::fill_clone(Uuid offer, Mine& target) {
   file.inode = target.made_as;
   if (cloned.ok()) {
     ++journal_.clones;
+    // What a power cut has not taken of the source by now, the clone has for good.
+    file.model.make_durable(file.model.mark());
     co_return true;
   }
   file.model = FileModel(kBlockSizeDefault);
-  // The metaserver has restarted, a dataserver is away, or the files are about to be kept otherwise.
-  const bool is_refused = cloned.code() == ErrorCode::Busy || cloned.code() == ErrorCode::InvalidArgument;
+  // undo.md: both must "have the same copies and block size", and a fault can hold a clone up.
+  const bool is_refused = (cloned.code() == ErrorCode::Busy && journal_.troubled_until >= doing_since_) ||
+                          (cloned.code() == ErrorCode::InvalidArgument && journal_.has_migrated);
   if (journal_.excuse(is_refused, "a clone is refused")) co_return true;
   co_return failed(target, "clone", cloned.error());
 }

@@ -20,7 +20,7 @@ std::string random_bytes(SimRandom& random, std::size_t size) {
 
 }  // namespace
 
-Task<bool> FileWorker::create(const FileModel* model) {
+Task<bool> FileWorker::create(const FileModel* model, std::vector<Layout> layouts) {
   journal_.files.push_back(std::make_unique<Journal::File>());
   Journal::File* file = journal_.files.back().get();
   file->name = fmt::format("{}-{}", name_, creations_++);
@@ -28,7 +28,9 @@ Task<bool> FileWorker::create(const FileModel* model) {
     file->model = *model;
     file->may_be_empty = file->is_cloned = true;
   }
+  file->layouts = std::move(layouts);
   mine_.push_back({file});
+  mine_.back().settled_at = loop_.now();
   begin("creating " + file->name);
   protocol::MakeRequest request;
   request.parent = kRootInode;
@@ -40,6 +42,7 @@ Task<bool> FileWorker::create(const FileModel* model) {
   Result<client::Opened> opened = co_await filesystem_.create(std::move(request), flags);
   if (!opened.ok()) co_return failed(mine_.back(), "creation", opened.error());
   file->made = loop_.now();
+  file->see_layout(opened->attributes.layout);
   file->may_be_gone = file->in_doubt = losses != journal_.meta_losses;
   mine_.back().made_as = opened->attributes.inode;
   if (model == nullptr) file->inode = opened->attributes.inode;
@@ -72,11 +75,11 @@ Task<bool> FileWorker::read(Mine& mine) {
   const std::uint64_t offset = random_.below(options_.file_size_max);
   const auto size = static_cast<std::uint32_t>(random_.between(1, options_.file_size_max));
   begin(fmt::format("reading {} {}+{}", mine.file->name, offset, size));
-  // A write that ended with NoSpace may not have said so yet.
   const FileModel& model = mine.file->model;
-  FileModel::Seen seen = options_.writes_fail ? model.seen_by_others() : model.seen_by_writer();
+  const FileModel::Seen settled = model.seen_by_others();
   Result<Buffer> bytes = co_await filesystem_.read(mine.handle, offset, size);
   if (!bytes.ok()) co_return failed(mine, "read", bytes.error());
+  FileModel::Seen seen = may_have_given_up(mine) ? settled : model.seen_by_writer();
   if (mine.file->growth_in_doubt) seen.size = std::min(seen.size, model.seen_by_others().size);
   const auto wrong = model.check(offset, size, text_of(*bytes), seen);
   if (wrong)
@@ -88,7 +91,7 @@ Task<bool> FileWorker::read(Mine& mine) {
 Task<bool> FileWorker::find_holes(Mine& mine) {
   begin("looking for holes in " + mine.file->name);
   const FileModel& model = mine.file->model;
-  const FileModel::Seen seen = options_.writes_fail ? model.seen_by_others() : model.seen_by_writer();
+  const FileModel::Seen seen = may_have_given_up(mine) ? model.seen_by_others() : model.seen_by_writer();
   const Result<void> found = co_await check_holes(filesystem_, journal_, *mine.file, mine.handle, seen, name_);
   if (!found.ok()) co_return failed(mine, "seek", found.error());
   co_return journal_.failure.empty();
@@ -103,16 +106,16 @@ Task<bool> FileWorker::sync(Mine& mine) {
   Result<void> synced = co_await filesystem_.fsync(mine.handle, data_only);
   const bool mode_may_be_lost = mine.mode_set && *mine.mode_set != journal_.meta_losses;
   const bool metadata_may_be_lost = mode_may_be_lost || mine.file->loss_untold;
-  const bool bytes_may_be_lost = synced.code() == ErrorCode::Io && journal_.hold_a_block(mine.file->reset);
+  const bool bytes_may_be_lost = synced.code() == ErrorCode::Io && journal_.has_lost_all_copies(*mine.file);
   // One error may stand for both losses, or leave one of them to the next.
   if (journal_.excuse(bytes_may_be_lost, "fsync says EIO after all holders of a block lost power")) {
     mine.file->model.report_loss();
-    if (journal_.good_copy_may_be_away) co_return failed(mine, "fsync", synced.error());
+    if (journal_.was_good_copy_away(mine.settled_at)) co_return failed(mine, "fsync", synced.error());
     co_return true;
   }
   if (journal_.excuse(synced.code() == ErrorCode::Io && metadata_may_be_lost,
                       "fsync says EIO after the metaserver lost power")) {
-    if (journal_.good_copy_may_be_away) co_return failed(mine, "fsync", synced.error());
+    if (journal_.was_good_copy_away(mine.settled_at)) co_return failed(mine, "fsync", synced.error());
     mine.mode_set.reset();
     mine.file->loss_untold = false;
     co_return true;
@@ -178,6 +181,7 @@ Task<bool> FileWorker::truncate(Mine& mine) {
   Result<protocol::Attributes> attributes = co_await filesystem_.set_attributes(std::move(request));
   if (!attributes.ok()) co_return failed(mine, "truncate", attributes.error());
   file.changing = false;
+  file.see_layout(attributes->layout);
   if (attributes->size != size)
     journal_.fail(fmt::format("{}: {} cut to {} has {} bytes", name_, file.name, size, attributes->size));
   if (grows) file.grown = loop_.now();
@@ -238,8 +242,9 @@ Task<bool> FileWorker::find_and_open(Mine& mine) {
     found = co_await filesystem_.lookup(kRootInode, file.name);
   }
   if (!found.ok()) co_return failed(mine, "lookup", found.error());
-  if (mine.file->size_in_doubt) {
-    journal_.excuse(found->size != file.model.size(), "a size went with the metaserver's power");
+  if (file.size_in_doubt || file.model.may_show_strays()) {
+    journal_.excuse(found->size != file.model.size(),
+                    "a size went with the metaserver's power, or came with a restore");
     if (const auto wrong = mine.file->model.adopt_size(found->size))
       journal_.fail(fmt::format("{}: {} has {}", name_, mine.file->name, *wrong));
   } else if (found->size != mine.file->model.size())
@@ -254,6 +259,7 @@ Task<bool> FileWorker::open(Mine& mine) {
   Result<client::Opened> opened = co_await filesystem_.open(mine.file->inode, flags);
   if (!opened.ok()) co_return failed(mine, "open", opened.error());
   mine.handle = opened->handle;
+  mine.file->see_layout(opened->attributes.layout);
   co_return true;
 }
 
@@ -282,6 +288,7 @@ Task<bool> FileWorker::rename(Mine& mine) {
 Task<bool> FileWorker::unlink(Mine& mine) {
   begin("unlinking " + mine.file->name);
   mine.file->unlinked = true;
+  mine.unlinked_at = loop_.now();
   mine.fenced_before = journal_.count_fenced(options_.client);
   protocol::RemoveRequest request;
   request.parent = kRootInode;

@@ -5,6 +5,7 @@
 
 #include "dataserver/rebuild/taken_lists.h"
 #include "env/future.h"
+#include "rpc/client.h"
 #include "rpc/members.h"
 
 namespace mendfs::sim {
@@ -95,6 +96,12 @@ Task<void> Operator::set_one(std::uint32_t copies, std::uint32_t block_size) {
   (void)co_await ask("ns.set_redundancy", std::move(parameters));
 }
 
+Task<void> Operator::ask_for_scrub(Slot slot) {
+  std::vector<rpc::Value> nothing;
+  (void)co_await rpc::call(env_.network, cluster_.data_address(slot), "scrub.start", std::move(nothing),
+                           env_.loop.now() + 2s);
+}
+
 Task<void> Operator::until_followed() {
   for (;;) {
     std::vector<rpc::Value> question{"/", 0, 0, 0};
@@ -104,6 +111,9 @@ Task<void> Operator::until_followed() {
       kept_ = Kept{rpc::number(*members, "copies"), rpc::number(*members, "block_size")};
       co_return;
     }
+    if (members != nullptr && !rpc::list(*members, "waiting").empty())
+      env_.log.debug("a file is kept as before: {}",
+                     rpc::text(*rpc::list(*members, "waiting").front().get<rpc::Struct>(), "reason"));
     co_await sleep_for(env_.loop, 1s);
   }
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "env/env.h"
@@ -30,6 +31,8 @@ class Operator {
   void replace(Slot slot);
   /// The same for all dataservers of a host: a new host takes its place, unless `tries_drain` and the others can.
   void give_up_host(std::vector<Slot> slots, bool tries_drain);
+  /// Asks for one, whatever else is going on. Nobody waits for it.
+  void scrub(Slot slot) { scope_.spawn(ask_for_scrub(slot)); }
   /// All files have so many copies from now on, and blocks of this size. Those that are there already follow.
   void set_redundancy(std::uint32_t copies, std::uint32_t block_size);
   /// Waits until they have.
@@ -40,6 +43,11 @@ class Operator {
     std::uint64_t block_size = 0;
   };
   const std::optional<Kept>& kept() const { return kept_; }
+  /// With the same values. Requires: kept().
+  void set_again() {
+    const Kept kept = *std::exchange(kept_, std::nullopt);
+    set_redundancy(static_cast<std::uint32_t>(kept.copies), static_cast<std::uint32_t>(kept.block_size));
+  }
   /// Dataservers that have left with the metaserver's consent are switched off, once they have handed over what they
   /// had. False: some dataserver that runs has still a range that it has left.
   bool switch_off_left();
@@ -54,6 +62,7 @@ class Operator {
   Task<void> give_up_all(std::vector<Slot> slots, bool tries_drain);
   Task<void> set_one(std::uint32_t copies, std::uint32_t block_size);
   Task<void> until_followed();
+  Task<void> ask_for_scrub(Slot slot);
   Task<Result<rpc::Value>> ask(std::string method, std::vector<rpc::Value> parameters);
 
   Cluster& cluster_;

@@ -1,5 +1,8 @@
 #include "tests/sim/cluster/protocol_watch.h"
 
+#include <fmt/core.h>
+
+#include <algorithm>
 #include <cstdlib>
 
 #include "dataserver/replication/replica.h"
@@ -78,6 +81,11 @@ void ProtocolWatch::see_server(Slot slot) {
   // Most events store nothing.
   const Stored stored{cluster_.start_count(slot), superblock.save_number, store->position(), store->durable()};
   if (std::exchange(saved_[slot].stored, stored) == stored && superblock.fence_number >= invariants_.enforced()) return;
+  if (Saved& saved = saved_[slot]; std::exchange(saved.fence, superblock.fence_number) != superblock.fence_number) {
+    std::erase_if(saved.fenced,
+                  [&](const auto& known) { return std::ranges::count(superblock.fenced, known.first) == 0; });
+    for (const SessionId& session : superblock.fenced) saved.fenced.emplace(session, cluster_.world().now());
+  }
   ServerView view;
   view.slot = slot;
   view.life = cluster_.start_count(slot);
@@ -96,6 +104,10 @@ void ProtocolWatch::see_server(Slot slot) {
     for (const HolderList& list : superblock.lists.above(invariants_.lists().newest()))
       for (const Holder& holder : list.holders)
         if (holder.since == list.number && invariants_.lists().find(list.range)) journal_.reset(holder.slot);
+    for (const HolderList& list : superblock.lists.above(invariants_.lists().newest()))
+      if (const HolderList* before = invariants_.lists().find(list.range))
+        if (!std::ranges::all_of(before->slots(), [&](Slot holder) { return list.has(holder); }))
+          journal_.former_holder_at = cluster_.world().now();
     for (const HolderList& list : superblock.lists.all()) invariants_.see(list);
   }
   view.ranges = saved_ranges(slot, superblock);
@@ -177,6 +189,13 @@ void ProtocolWatch::see_answer(const Answered& answered, const Question& questio
   const Result<Request> request = unpack<Request>(question.body);
   const Result<typename Request::Reply> reply = unpack<typename Request::Reply>(body);
   if (!request.ok() || !reply.ok()) return;
+  if constexpr (std::is_same_v<Request, protocol::WriteRequest>) {
+    // What is sent again may have been taken before the fence.
+    const std::map<SessionId, Time>& fenced = saved_[answered.by].fenced;
+    const auto found = fenced.find(request->id.session);
+    if (!request->retry && found != fenced.end() && found->second < answered.asked)
+      journal_.fail(fmt::format("data{} takes a new write of a session that it has fenced", answered.by));
+  }
   if constexpr (std::is_same_v<Request, protocol::ReadRequest>)
     invariants_.see(answered, *request, *reply, data);
   else

@@ -25,6 +25,9 @@ class ProtocolWatch {
   ProtocolWatch& operator=(const ProtocolWatch&) = delete;
   ~ProtocolWatch();
 
+  /// See Invariants.
+  void forget_fences() { invariants_.forget_fences(); }
+
  private:
   struct Message {
     std::uint64_t connection = 0;
@@ -39,6 +42,8 @@ class ProtocolWatch {
   using Stored = std::tuple<std::uint64_t, std::uint64_t, store::Position, store::Position>;
   struct Saved {
     Stored stored;
+    std::map<SessionId, Time> fenced;  // since when its store knows that
+    std::uint64_t fence = 0;
     std::pair<std::uint64_t, std::uint64_t> save;  // the start of the dataserver, and the number of the save
     std::vector<RangeView> ranges;
   };

@@ -263,7 +263,7 @@ bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error
       journal_.excuse(is_io && journal_.hold_a_block(journal_.shared.reset),
                       "fsync says EIO after all holders of a block lost power") ||
       journal_.excuse(is_io && was_fenced, "EIO after a session lapsed while another one met a full disk") ||
-      journal_.excuse_away_copy(error.code)) {
+      journal_.excuse_away_copy(error.code, Time())) {
     descriptor->unsettled.clear();
     descriptor->undurable.clear();
     return true;

@@ -29,6 +29,7 @@ void FileModel::write(std::uint64_t offset, std::string_view bytes) {
 void FileModel::truncate(std::uint64_t size) {
   ++last_;
   sizes_[last_] = size;
+  strays_end_ = std::min(strays_end_, size);
   for (auto cell = cells_.lower_bound(size / cell_size_); cell != cells_.end(); ++cell) {
     const std::size_t keep = size - std::min(size, cell->first * cell_size_);
     change(cell->first, keep, std::string(cell_size_ - keep, '\0'));
@@ -58,10 +59,10 @@ void FileModel::give_up() {
   lost_.push_back({settled_, last_, false, true, size_bounds(size_settled_).first});
 }
 
-void FileModel::lose_power() {
+void FileModel::lose_power(const Hits& hits) {
   const Mark synced = std::max(durable_, aged_);
-  if (synced < others_until_) lost_.push_back({synced, others_until_, false, true});
-  lost_.push_back({std::max(synced, others_until_), last_, false, false});
+  if (synced < others_until_) lost_.push_back({synced, others_until_, false, true, UINT64_MAX, hits});
+  lost_.push_back({std::max(synced, others_until_), last_, false, false, UINT64_MAX, hits});
 }
 
 void FileModel::report_loss() {
@@ -72,7 +73,17 @@ std::optional<std::string> FileModel::adopt_size(std::uint64_t size) {
   const auto [least, most] = size_bounds(size_settled_);
   if (size < least || size > most) return fmt::format("{} bytes, not {} to {}", size, least, most);
   sizes_[++last_] = size;
+  if (size < most) strays_end_ = std::max(strays_end_, most);
   return std::nullopt;
+}
+
+void FileModel::forget_after(Mark mark) {
+  sizes_.erase(sizes_.upper_bound(mark), sizes_.end());
+  for (auto& [index, cell] : cells_) {
+    std::erase_if(cell.changes, [mark](const Change& later) { return later.mark > mark; });
+    cell.now.assign(cell_size_, '\0');
+    for (const Change& kept : cell.changes) cell.now.replace(kept.begin, kept.bytes.size(), kept.bytes);
+  }
 }
 
 void FileModel::make_durable(Mark mark) {
@@ -91,7 +102,7 @@ std::pair<std::uint64_t, std::uint64_t> FileModel::size_bounds(Mark seen, Losses
     least = std::min(least, size->second);
     most = std::max(most, size->second);
   }
-  return {least, most};
+  return {least, losses == Losses::Counted ? std::max(most, shown_end_) : most};
 }
 
 bool FileModel::may_be(std::uint64_t offset, std::string_view bytes, Mark seen, Losses losses) const {
@@ -117,7 +128,8 @@ bool FileModel::is_left_by(std::span<const Change> changes, std::uint64_t offset
     while (same < to && (is_explained[same - begin] != 0 || bytes[same - begin] == change->bytes[same - change->begin]))
       ++same;
     if (same < to) {
-      const std::optional<std::uint64_t> cut_from = losses == Losses::Counted ? loss_of(change->mark) : std::nullopt;
+      const std::optional<std::uint64_t> cut_from =
+          losses == Losses::Counted ? loss_of(change->mark, offset) : std::nullopt;
       if (!cut_from) return false;
       if (offset - begin + same < *cut_from) continue;
     }
@@ -128,10 +140,10 @@ bool FileModel::is_left_by(std::span<const Change> changes, std::uint64_t offset
   return true;
 }
 
-std::optional<std::uint64_t> FileModel::loss_of(Mark mark) const {
+std::optional<std::uint64_t> FileModel::loss_of(Mark mark, std::uint64_t offset) const {
   std::optional<std::uint64_t> cut_from;
   for (const Lost& lost : lost_)
-    if (!lost.sizes && lost.after < mark && mark <= lost.last)
+    if (!lost.sizes && lost.after < mark && mark <= lost.last && (!lost.hits || lost.hits(offset)))
       cut_from = std::min(cut_from.value_or(UINT64_MAX), lost.cut_from);
   return cut_from;
 }

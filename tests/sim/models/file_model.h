@@ -19,7 +19,9 @@
 // Requires of the workload: one writer for each cell.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -59,9 +61,11 @@ class FileModel {
   /// The dataservers have had the time to sync all up to `mark` by themselves. Nobody was told so.
   void age(Mark mark) { aged_ = std::max(aged_, mark); }
   bool is_all_durable() const { return durable_ == last_; }
-  /// More than one machine lost power: changes that are not durable may be gone. A make_durable() without a report in
-  /// between says that they are not.
-  void lose_power();
+  /// Whether something has hit the byte at this offset. Empty: it has hit all.
+  using Hits = std::function<bool(std::uint64_t offset)>;
+  /// All holders of some blocks lost power: changes there that are not durable may be gone. A make_durable() without a
+  /// report in between says that they are not.
+  void lose_power(const Hits& hits = {});
   /// An fsync has said that bytes are lost: which of them is not known, and for good, whatever is synced later.
   void report_loss();
   /// The metaserver's machine lost power: of the sizes that were told, it knows those up to `known`, and durable ones.
@@ -76,6 +80,12 @@ class FileModel {
   bool has_untold_gap() const { return last_gap_ > size_settled_; }
   /// After lose_writer(): the size was found to be this. Otherwise a sentence.
   std::optional<std::string> adopt_size(std::uint64_t size);
+
+  /// fault-model.md, "Known to be wrong": bytes beyond a size that was adopted may show again "after a restore".
+  void show_strays() { shown_end_ = std::max(shown_end_, strays_end_ > size() ? strays_end_ : 0); }
+  bool may_show_strays() const { return shown_end_ > size(); }
+  /// For a copy: changes after this one are not in it.
+  void forget_after(Mark mark);
 
   Seen seen_by_writer() const { return {last_, last_}; }
   /// By a mount that looks now.
@@ -115,11 +125,12 @@ class FileModel {
     bool sizes;  // and what they did to the size
     bool for_good;
     std::uint64_t cut_from = UINT64_MAX;  // from this byte of the file on, they may also be cut short
+    Hits hits = {};
   };
   /// Neither in doubt for a reader who knows of `seen`, nor perhaps lost.
   bool is_certain_size(Mark mark, Mark seen) const;
   /// Nothing: the change cannot be lost. Otherwise as Lost::cut_from.
-  std::optional<std::uint64_t> loss_of(Mark mark) const;
+  std::optional<std::uint64_t> loss_of(Mark mark, std::uint64_t offset) const;
   /// `bytes` lie in one cell.
   bool may_be(std::uint64_t offset, std::string_view bytes, Mark seen, Losses losses) const;
   bool is_left_by(std::span<const Change> changes, std::uint64_t offset, std::string_view bytes, Losses losses) const;
@@ -135,6 +146,8 @@ class FileModel {
   Mark others_until_ = 0;  // changes up to it were made by writers that are dead: no fsync speaks of them
   std::vector<Lost> lost_;
   Mark last_gap_ = 0;
+  std::uint64_t strays_end_ = 0;
+  std::uint64_t shown_end_ = 0;  // of them
   mutable Counts counts_;
   std::map<std::uint64_t, Cell> cells_;  // absent: never written, zeros
   std::map<Mark, std::uint64_t> sizes_{{0, 0}};

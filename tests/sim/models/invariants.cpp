@@ -85,7 +85,7 @@ void Invariants::check_refusals(const Server& server) {
 }
 
 void Invariants::check_fence(const ServerView& now) {
-  if (now.takes_writes && now.fence < enforced_)
+  if (now.takes_writes && now.fence < enforced_ && enforced_ > forgotten_)
     fail(invariant::kFencedWritesNothing,
          fmt::format("fence {} is enforced, data{} takes writes and knows {}", enforced_, now.slot, now.fence));
 }
@@ -162,7 +162,7 @@ void Invariants::forget_unsynced(const ServerView& before, const ServerView& now
 void Invariants::see(const protocol::ForwardRequest& request) {
   // Of a hole whose record is damaged, nobody knows the writer.
   for (const RunSummary& run : request.runs)
-    if (run.header.kind != RunKind::Lost && run.header.writer != WriteId())
+    if (run.header.kind == RunKind::Data || (run.header.kind != RunKind::Lost && run.header.writer != WriteId()))
       check_given(request.range, run.header.version, {run.header.writer, run.header.cut});
 }
 

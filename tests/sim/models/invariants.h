@@ -108,6 +108,8 @@ class Invariants {
   void see(const ServerView& now);
   /// The metaserver counts all fences up to this one as enforced.
   void see_enforced(std::uint64_t fence) { enforced_ = std::max(enforced_, fence); }
+  /// The metadata has gone back. It tells new stores nothing of the sessions that it does not know as fenced.
+  void forget_fences() { forgotten_ = newest_fence_; }
   std::uint64_t enforced() const { return enforced_; }
   /// The greatest that any dataserver was told.
   std::uint64_t newest_fence() const { return newest_fence_; }
@@ -193,6 +195,7 @@ class Invariants {
   std::map<Range, std::map<std::uint64_t, HolderList>> all_lists_;  // by their numbers
   std::uint64_t newest_fence_ = 0;
   std::uint64_t enforced_ = 0;
+  std::uint64_t forgotten_ = 0;
 };
 
 }  // namespace mendfs::sim

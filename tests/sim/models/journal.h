@@ -57,7 +57,10 @@ struct Journal {
     bool size_untold = false;
     /// Dataservers that lost un-synced bytes since all of it was durable last.
     std::set<Slot> reset;
+    /// All that its writers have been told of.
+    std::vector<Layout> layouts;
 
+    void see_layout(const Layout& layout);
     /// The metaserver's machine loses power: what was answered later than `synced_at` may be gone.
     void lose_meta_power(Time synced_at);
   };
@@ -95,8 +98,13 @@ struct Journal {
   };
   Locked locked;
   std::string failure;  // empty: none
+  std::function<Time()> now = [] { return Time(); };
   /// Which servers hold a block together now.
-  std::function<std::vector<std::vector<Slot>>()> holders;
+  std::function<std::map<Range, std::vector<Slot>>()> holders;
+  /// Then a file may have a layout of which its writer does not know yet.
+  bool has_migrated = false;
+  /// The last moment at which a fault was still felt.
+  Time troubled_until{-1};
   /// Power cuts of the metaserver.
   std::uint64_t meta_losses = 0;
 
@@ -108,6 +116,8 @@ struct Journal {
   /// Bits were flipped, and the dataserver with the other copy may be off its lists, and away. Until it has handed its
   /// blocks over, they answer EIO.
   bool good_copy_may_be_away = false;
+  /// When a dataserver last had a range of which it was no holder any more.
+  Time former_holder_at{-1};
   bool has_wrong_clock = false;  // at some time
   /// When a disk last had so little room that a write may be refused, and that the trash gives way. -1: never.
   Time full_disk_at{-1};
@@ -127,19 +137,32 @@ struct Journal {
 
   /// A dataserver loses its un-synced bytes, or everything.
   void reset(Slot slot);
-  /// Some block has lost them on all its copies.
-  void lose_unsynced();
+  void restore_metadata() {
+    for (const auto& file : files) file->model.show_strays();
+  }
+  /// These have lost them together, and so has each block that has all its copies there.
+  void lose_unsynced(const std::set<Slot>& slots);
   /// Whether some block has all its copies there. Only then is anything lost when they lose un-synced bytes, and only
   /// then may fsync say so.
-  bool hold_a_block(const std::set<Slot>& slots) const;
+  bool hold_a_block(const std::set<Slot>& slots) const { return !ranges_within(slots).empty(); }
+  /// The same for a block of this file, and the servers that were reset since it was durable.
+  bool has_lost_all_copies(const File& file) const { return is_in(file, ranges_within(file.reset)); }
+  std::set<Range> ranges_within(const std::set<Slot>& slots) const;
+  bool is_in(const File& file, const std::set<Range>& ranges) const;
+  /// At some moment from `since` on.
+  bool was_disk_full(Time since) const;
+  bool was_good_copy_away(Time since) const;
 
   /// Counts the excuse if it applies, and answers whether it does.
   bool excuse(bool applies, const char* reason) {
     if (applies) ++excused[reason];
     return applies;
   }
-  bool excuse_away_copy(ErrorCode code) {
-    return excuse(code == ErrorCode::Io && good_copy_may_be_away, "EIO while a former holder has the only good copy");
+  /// fault-model.md: "If the only other copy of a block is damaged, that block reads as EIO meanwhile". `since`: when
+  /// the call began.
+  bool excuse_away_copy(ErrorCode code, Time since) {
+    return excuse(code == ErrorCode::Io && was_good_copy_away(since),
+                  "EIO while a former holder has the only good copy");
   }
   void fail(std::string what) {
     if (failure.empty()) failure = std::move(what);

@@ -97,16 +97,22 @@ Task<std::string> Ballast::make_room(client::Filesystem& filesystem, std::uint32
 
 Task<std::string> Ballast::check(client::Filesystem& filesystem, Journal* excuses) const {
   for (const File& file : files_) {
+    const Time begun = cluster_.world().now();
     const Result<client::Opened> opened = co_await filesystem.open(file.inode, client::OpenFlags());
     if (!opened.ok()) co_return fmt::format("the synced file {}: {}", file.inode, opened.error().message);
     const Result<Buffer> bytes = co_await filesystem.read(opened->handle, 0, file.size + 1);
     filesystem.release(opened->handle);
-    if (excuses != nullptr && excuses->excuse_away_copy(bytes.code())) continue;
+    if (excuses != nullptr && excuses->excuse_away_copy(bytes.code(), begun)) continue;
     if (!bytes.ok()) co_return fmt::format("the synced file {}: {}", file.inode, bytes.error().message);
     if (text_of(bytes->view()) != text_of(content_of(file.inode, file.size).view()))
       co_return fmt::format("the synced file {} has other bytes than were written", file.inode);
   }
   co_return std::string();
+}
+
+bool Ballast::may_have(const std::string& path, const std::string& bytes) const {
+  const auto file = std::ranges::find(files_, path.substr(1), &File::name);
+  return file == files_.end() || text_of(content_of(file->inode, file->size).view()) == bytes;
 }
 
 std::set<InodeNumber> Ballast::inodes() const {

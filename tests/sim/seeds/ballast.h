@@ -31,6 +31,8 @@ class Ballast {
   /// Adds one file. If it cannot be written, it is removed again.
   Task<Result<protocol::Attributes>> add(client::Filesystem& filesystem, std::uint32_t size);
   std::set<InodeNumber> inodes() const;
+  /// False: it is a file of these, and has never had such bytes.
+  bool may_have(const std::string& path, const std::string& bytes) const;
 
  private:
   struct File {

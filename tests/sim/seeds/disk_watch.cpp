@@ -25,7 +25,22 @@ Task<void> DiskWatch::watch(Loop& loop) {
   }
 }
 
+void DiskWatch::look_for_former_holders() {
+  const HolderTable lists = cluster_.lists();
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
+    std::vector<Range>& ranges = ranges_[slot];
+    if (store::BlockStore* store = cluster_.store(slot)) {
+      ranges.clear();
+      for (const store::RangeState& state : store->superblock().ranges) ranges.push_back(state.range);
+    }
+    for (const Range range : ranges)
+      if (const HolderList* list = lists.find(range); list == nullptr || !list->has(slot))
+        journal_.former_holder_at = cluster_.world().now();
+  }
+}
+
 void DiskWatch::look() {
+  if (journal_.good_copy_may_be_away) look_for_former_holders();
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
     const Result<DiskSpace> space = cluster_.data(slot).disk().space();
     // Writes leave the reserve free, and room for a segment and for what is on its way.

@@ -21,9 +21,11 @@ class DiskWatch {
  private:
   Task<void> watch(Loop& loop);
   void look();
+  void look_for_former_holders();
 
   Cluster& cluster_;
   Journal& journal_;
+  std::map<Slot, std::vector<Range>> ranges_;  // that each store had when it last ran
   std::deque<std::map<Range, std::uint64_t>> recent_bytes_;
   std::set<std::pair<Range, Slot>> held_;  // ever
   Scope scope_;

@@ -8,8 +8,8 @@
 
 namespace mendfs::sim {
 
-/// In so many of `seed_count` seeds at most.
-inline std::uint64_t excuse_bound(std::string_view reason, std::uint64_t seed_count) {
+/// Of all seeds, at most.
+inline std::uint64_t excuse_percent(std::string_view reason) {
   struct Usual {
     std::string_view reason;
     std::uint64_t percent;  // about twice what is usual
@@ -24,9 +24,14 @@ inline std::uint64_t excuse_bound(std::string_view reason, std::uint64_t seed_co
       {"fsync says EIO after all holders of a block lost power", 15},
   });
   constexpr std::uint64_t kRarePercent = 5;
-  constexpr std::uint64_t kByChance = 5;
   const auto usual = std::ranges::find(kUsual, reason, &Usual::reason);
-  return kByChance + seed_count * (usual == kUsual.end() ? kRarePercent : usual->percent) / 100;
+  return usual == kUsual.end() ? kRarePercent : usual->percent;
+}
+
+/// In so many of `seed_count` seeds at most. scripts/sim holds the sum of its batches to the same bound.
+inline std::uint64_t excuse_bound(std::string_view reason, std::uint64_t seed_count) {
+  constexpr std::uint64_t kByChance = 5;
+  return kByChance + seed_count * excuse_percent(reason) / 100;
 }
 
 }  // namespace mendfs::sim

@@ -38,18 +38,14 @@ FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal
   for (auto i = static_cast<std::size_t>(Ingredient::KillData); i <= static_cast<std::size_t>(Ingredient::FillDisk);
        ++i)
     allow(static_cast<Ingredient>(i));
-  const Cluster::Redundancy& redundancy = cluster.redundancy();
-  // What was written to one copy only may be lost with it.
-  if (redundancy.copy_count > 1 && redundancy.write_min == redundancy.copy_count) {
-    allow(Ingredient::FlipBits);
-    allow(Ingredient::WipeVictim);
-  }
+  allow_losses();
+  // Each costs a rebuild, and two make a pair.
+  while (at_rest_.size() > 2) at_rest_.erase(at_rest_.begin() + static_cast<long>(random_.below(at_rest_.size())));
   allow(Ingredient::AddServer);
   allow(Ingredient::DrainServer);
-  if (!enabled(Ingredient::FlipBits) && !enabled(Ingredient::WipeVictim) && redundancy.write_min > 1)
-    allow(Ingredient::LoseServer);
-  // A migration needs room.
-  if (redundancy.copy_count > 1 && !shape.is_full) allow(Ingredient::SetRedundancy);
+  allow(Ingredient::ReturnServer);
+  allow(Ingredient::Scrub);
+  if (cluster.redundancy().copy_count > 1) allow(Ingredient::SetRedundancy);
   if (shape.member_count > 1) {
     allow(Ingredient::WipeMeta);
     allow(Ingredient::RejoinMeta);
@@ -64,13 +60,45 @@ FaultPlan::FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal
     network.late_per_million = static_cast<std::uint32_t>(random_.between(1'000, 50'000));
 }
 
-void FaultPlan::allow(Ingredient fault) {
+void FaultPlan::allow(Ingredient fault, bool is_amid_others) {
+  if (!is_amid_others && shape_.has(fault)) at_rest_.push_back(fault);
+  if (!is_amid_others) return;
   kinds_.push_back(fault);
   enabled_.set(fault, shape_.has(fault));
 }
 
+/// fault-model.md: "R copies survive R - 1 losses". What was written to one copy only may be lost with it.
+void FaultPlan::allow_losses() {
+  const Cluster::Redundancy& redundancy = cluster_.redundancy();
+  const bool has_hosts = shape_.host_count() > 1;
+  const bool writes_all = redundancy.write_min == redundancy.copy_count;
+  if (redundancy.copy_count > 1) allow(Ingredient::FlipBits, writes_all && !random_.one_in(3));
+  // The good copy of a damaged block may be anywhere, and need not be synced yet.
+  const bool is_intact = !enabled(Ingredient::FlipBits);
+  if (is_intact && has_hosts) allow(Ingredient::PowerCutHost);
+  if (redundancy.copy_count == 1) return;
+  allow(Ingredient::WipeVictim, writes_all);
+  if (!is_intact) return;
+  allow(Ingredient::LoseServer, redundancy.write_min > 1 && !enabled(Ingredient::WipeVictim));
+  if (has_hosts) allow(Ingredient::WipeHost, writes_all);
+  if (has_hosts) allow(Ingredient::LoseHost, redundancy.write_min > 1);
+}
+
+bool FaultPlan::strike_at_rest() {
+  if (at_rest_.empty()) return false;
+  const Ingredient fault = at_rest_.back();
+  at_rest_.pop_back();
+  const HolderTable lists = cluster_.lists();
+  while (lists.ranges_of(victim_).empty()) victim_ = (victim_ + 1) % cluster_.slot_count();
+  perform(fault);
+  cluster_.start_all();
+  journal_.troubled_until = world_.now() + kFaultFeltFor;
+  return true;
+}
+
 void FaultPlan::begin() {
   active_ = true;
+  if (upgrader_ || shape_.has(Ingredient::LostMessages)) journal_.troubled_until = Time::max();
   world_.network().set_delivery_hook([this](ProcessId, ProcessId) {
     if (messages_left_ > 0 && --messages_left_ == 0) std::exchange(waiting_strike_, nullptr)();
   });
@@ -82,6 +110,9 @@ void FaultPlan::begin() {
 void FaultPlan::stop() {
   if (upgrader_) upgrader_->stop();
   active_ = false;
+  journal_.troubled_until = std::min(journal_.troubled_until, world_.now() + kFaultFeltFor);
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
+    if (cluster_.is_retired(slot)) cluster_.data(slot).kill();
   messages_left_ = 0;
   waiting_strike_ = nullptr;
   world_.network().faults() = NetworkFaults{};
@@ -148,6 +179,7 @@ void FaultPlan::strike() {
   const Ingredient fault = kinds_[random_.below(kinds_.size())];
   if (!enabled(fault)) return;
   perform(fault);
+  journal_.troubled_until = Time::max();
   journal_.good_copy_may_be_away = has_flipped_ && (has_drained_other_ || replaces_soon());
 }
 
@@ -174,11 +206,10 @@ void FaultPlan::perform(Ingredient fault) {
     case Ingredient::WrongClock:
       return set_clock();
     case Ingredient::SlowDisk:
-      count(fault);
-      return slow_disk(any_server(), 60ms, some_time(10s));
+      return slow_disk(fault, any_server(), 60ms, some_time(10s));
     case Ingredient::HangDisk:
-      count(fault);
-      return slow_disk(cluster_.data(static_cast<Slot>(random_.below(cluster_.slot_count()))), 15s, some_time(1s));
+      return slow_disk(fault, cluster_.data(static_cast<Slot>(random_.below(cluster_.slot_count()))), 15s,
+                       some_time(1s));
     case Ingredient::WipeMeta:
       return wipe_meta();
     case Ingredient::RejoinMeta:
@@ -205,6 +236,10 @@ void FaultPlan::perform(Ingredient fault) {
       return drain({static_cast<Slot>(random_.below(cluster_.slot_count()))}, fault);
     case Ingredient::LoseServer:
       return lose_server();
+    case Ingredient::ReturnServer:
+      return return_server();
+    case Ingredient::Scrub:
+      return scrub();
     case Ingredient::SetRedundancy:
       return set_redundancy();
     case Ingredient::AddHost:
@@ -311,9 +346,8 @@ void FaultPlan::reset(const std::vector<Slot>& slots) {
     reset_since_whole_.insert(slot);
     journal_.reset(slot);
   }
-  if (!journal_.hold_a_block(reset_since_whole_)) return;
-  log_.debug("un-synced bytes may be gone");
-  journal_.lose_unsynced();
+  if (journal_.hold_a_block(reset_since_whole_)) log_.debug("un-synced bytes may be gone");
+  journal_.lose_unsynced(reset_since_whole_);
 }
 
 void FaultPlan::partition() {
@@ -363,8 +397,9 @@ void FaultPlan::set_clock() {
   process.loop().set_clock_skew(skew);
 }
 
-void FaultPlan::slow_disk(SimProcess& process, Duration latency_max, Duration length) {
+void FaultPlan::slow_disk(Ingredient fault, SimProcess& process, Duration latency_max, Duration length) {
   if (!slow_.insert(&process).second) return;
+  count(fault);
   log_.debug("the disk of {} takes up to {} ms, for {} ms", process.name(), latency_max / 1ms, length / 1ms);
   settled_.clear();
   process.disk().set_latency(latency_max / 8, latency_max);
@@ -405,8 +440,14 @@ void FaultPlan::restore() {
   if (random_.one_in(3)) return meta_operator_.accept();
   count(Ingredient::Restore);
   log_.debug("restore in place");
+  journal_.restore_metadata();
   meta_operator_.restore_in_place();
   restart_later(cluster_.meta());
+}
+
+void FaultPlan::scrub() {
+  count(Ingredient::Scrub);
+  operator_.scrub(random_.one_in(2) ? victim_ : static_cast<Slot>(random_.below(cluster_.slot_count())));
 }
 
 void FaultPlan::flip_bits() {
@@ -428,7 +469,7 @@ void FaultPlan::flip_bits() {
 }
 
 void FaultPlan::wipe_victim() {
-  if (!cluster_.healthy()) return;
+  if (!cluster_.healthy() || cluster_.is_retired(victim_)) return;
   SimProcess& process = cluster_.data(victim_);
   count(Ingredient::WipeVictim);
   log_.debug("wipe {}", process.name());

@@ -9,6 +9,8 @@
 // unplugged or loses power with all its dataservers. It is wiped, or lost for good, only while all is whole and writes
 // need two copies. The power of a metaserver that is alone is cut only when it runs, so that its promise of syncing
 // soon holds. A group of them promises more: it loses nothing. After stop() everything is up and connected.
+//
+// A loss that the cluster need not survive amid the other faults of its seed strikes later, when all is whole again.
 #pragma once
 
 #include <array>
@@ -39,17 +41,15 @@ class FaultPlan {
   void stop();
   /// Dataservers have come and gone as they were to, and files have followed.
   bool has_settled();
+  /// The next of the faults that had to wait. False: there is none. Requires: has_settled(), and all is whole.
+  bool strike_at_rest();
   /// The disks of dataservers that have left count no more.
   void switch_off_left() { (void)operator_.switch_off_left(); }
   /// Then: how all files are kept.
   const std::optional<Operator::Kept>& kept() const { return operator_.kept(); }
+  void set_redundancy_again() { operator_.set_again(); }
   bool fills_disks() const { return enabled(Ingredient::FillDisk); }
   bool has_flipped() const { return has_flipped_; }
-  /// Whether others may take the place of a dataserver that has the only good copy of a block.
-  bool strands_copies() const {
-    return enabled(Ingredient::FlipBits) &&
-           (enabled(Ingredient::DrainServer) || enabled(Ingredient::DrainHost) || replaces_soon());
-  }
   /// Whether each write has had to reach two hosts, from the start until now.
   bool keeps_hosts_apart() const;
   /// Those that have really happened.
@@ -60,7 +60,8 @@ class FaultPlan {
   bool enabled(Ingredient fault) const { return enabled_.has(fault); }
   bool replaces_soon() const { return cluster_.redundancy().replace_after < std::chrono::minutes(1); }
   /// This cluster must survive it. The seed says whether it happens.
-  void allow(Ingredient fault);
+  void allow(Ingredient fault, bool is_amid_others = true);
+  void allow_losses();
   void allow_host_faults();
   void count(Ingredient fault) { ++counts_[static_cast<std::size_t>(fault)]; }
   void schedule_next();
@@ -79,7 +80,7 @@ class FaultPlan {
   void partition();
   void pause(SimProcess& process);
   void set_clock();
-  void slow_disk(SimProcess& process, Duration latency_max, Duration length);
+  void slow_disk(Ingredient fault, SimProcess& process, Duration latency_max, Duration length);
   void wipe_meta();
   void rejoin_meta();
   void restore();
@@ -98,6 +99,8 @@ class FaultPlan {
   void add_server();
   void drain(std::vector<Slot> slots, Ingredient fault);
   void lose_server();
+  void return_server();
+  void scrub();
   void set_redundancy();
   void reset(const std::vector<Slot>& slots);
   bool meta_is_in_time();
@@ -124,7 +127,8 @@ class FaultPlan {
   MetaOperator meta_operator_;
   std::vector<Ingredient> kinds_;  // that this run may have
   Ingredients enabled_;
-  Duration furthest_ahead_{};  // of any clock
+  std::vector<Ingredient> at_rest_;  // the last one strikes first
+  Duration furthest_ahead_{};        // of any clock
   bool active_ = false;
   bool has_flipped_ = false;
   bool has_drained_other_ = false;  // than the victim

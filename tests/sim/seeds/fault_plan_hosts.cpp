@@ -8,18 +8,11 @@
 namespace mendfs::sim {
 
 void FaultPlan::allow_host_faults() {
-  const Cluster::Redundancy& redundancy = cluster_.redundancy();
-  const bool has_hosts = shape_.host_count() > 1;
-  // The good copy of a damaged block may be anywhere.
-  const bool may_lose = has_hosts && !enabled(Ingredient::FlipBits);
-  if (has_hosts) allow(Ingredient::KillHost);
-  if (has_hosts) allow(Ingredient::UnplugHost);
-  if (may_lose) allow(Ingredient::PowerCutHost);
-  if (may_lose && redundancy.write_min > 1 && redundancy.write_min == redundancy.copy_count)
-    allow(Ingredient::WipeHost);
   allow(Ingredient::AddHost);
-  if (has_hosts) allow(Ingredient::DrainHost);
-  if (may_lose && redundancy.write_min > 1) allow(Ingredient::LoseHost);
+  if (shape_.host_count() == 1) return;
+  allow(Ingredient::KillHost);
+  allow(Ingredient::UnplugHost);
+  allow(Ingredient::DrainHost);
 }
 
 std::size_t FaultPlan::any_host() {
@@ -161,11 +154,28 @@ void FaultPlan::lose_server() {
   operator_.replace(victim_);
 }
 
+/// One that was replaced or drained is switched on for a while, with all that it had.
+void FaultPlan::return_server() {
+  const HolderTable lists = cluster_.lists();
+  if (operator_.is_busy() || lists.lists().empty()) return;
+  operator_.switch_off_left();
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
+    SimProcess& process = cluster_.data(slot);
+    if (!cluster_.is_retired(slot) || process.alive() || !lists.ranges_of(slot).empty()) continue;
+    count(Ingredient::ReturnServer);
+    log_.debug("{} returns", process.name());
+    cluster_.start_retired(slot);
+    world_.after(some_time(10s), [&process] { process.kill(); });
+  }
+}
+
 void FaultPlan::set_redundancy() {
-  if (operator_.is_busy()) return;
+  // Each setting has rings of its own, which cost time.
+  if (operator_.is_busy() || counts_[static_cast<std::size_t>(Ingredient::SetRedundancy)] == 2) return;
   const auto copies = static_cast<std::uint32_t>(random_.between(2, std::min(4u, cluster_.slot_count())));
   const std::uint32_t block_size = kBlockSizeDefault << random_.below(3);
   count(Ingredient::SetRedundancy);
+  journal_.has_migrated = true;
   log_.debug("keep {} copies in blocks of {} bytes", copies, block_size);
   operator_.set_redundancy(copies, block_size);
 }

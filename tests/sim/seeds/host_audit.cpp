@@ -7,14 +7,10 @@
 #include "env/future.h"
 
 namespace mendfs::sim {
-namespace {
 
-constexpr auto kMovesTake = 120s;
-
-}  // namespace
-
-Task<std::string> find_misplaced(Loop& loop, Cluster& cluster, std::set<std::uint32_t> used, std::uint64_t copy_count) {
-  const Time deadline = loop.now() + kMovesTake;
+Task<std::string> find_misplaced(Loop& loop, Cluster& cluster, std::set<std::uint32_t> used, std::uint64_t copy_count,
+                                 Duration patience) {
+  const Time deadline = loop.now() + patience;
   for (;;) {
     const Placement placement = cluster.placement();
     std::set<std::uint32_t> wanted = cluster.rings_for_new_files(copy_count);

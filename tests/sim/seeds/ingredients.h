@@ -20,8 +20,12 @@ enum class Ingredient {
   LargeFiles,
   Trash,
   ShortTrash,
+  Versions,
+  Quotas,
   Snapshots,
   FolderSnapshots,
+  Schedules,
+  SnapshotClones,
   // The cluster.
   Group,
   FullDisks,
@@ -30,6 +34,7 @@ enum class Ingredient {
   UpgradeFrom17,
   LongAbsences,
   LostMessages,
+  SmallPages,
   // From here on, the FaultPlan makes them happen.
   KillData,
   KillMeta,
@@ -60,8 +65,14 @@ enum class Ingredient {
   DrainHost,
   LoseHost,
   SetRedundancy,
+  ReturnServer,
+  Scrub,
   RejoinMeta,
   Restore,
+  // These happen in the RestoreDrill.
+  WayBack,
+  Export,
+  RecoverMeta,
   kCount,
 };
 constexpr std::size_t kIngredientCount = static_cast<std::size_t>(Ingredient::kCount);
@@ -75,8 +86,12 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "large files",
                                                                    "trash",
                                                                    "short trash",
+                                                                   "versions",
+                                                                   "quotas",
                                                                    "snapshots",
                                                                    "folder snapshots",
+                                                                   "schedules",
+                                                                   "clones from snapshots",
                                                                    "three metaservers",
                                                                    "full disks",
                                                                    "write minimum below copies",
@@ -84,6 +99,7 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "upgrade from 17",
                                                                    "long absences",
                                                                    "lost messages",
+                                                                   "small pages",
                                                                    "kill data",
                                                                    "kill meta",
                                                                    "kill client",
@@ -113,8 +129,13 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "drain host",
                                                                    "lose host",
                                                                    "set redundancy",
+                                                                   "replaced server returns",
+                                                                   "scrub",
                                                                    "rejoin meta",
-                                                                   "restore"});
+                                                                   "restore",
+                                                                   "way back",
+                                                                   "export",
+                                                                   "recover meta"});
 static_assert(kIngredientNames.size() == kIngredientCount);
 
 class Ingredients {

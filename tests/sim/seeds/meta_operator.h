@@ -21,11 +21,12 @@ class MetaOperator {
   void accept();
   /// The member leaves the group, loses its directory, and is added again.
   void rejoin(std::size_t member);
+  /// Requires, to add it: it runs with a blank directory.
+  Task<void> until_membership_is(std::size_t member, bool is_member);
 
  private:
   Task<void> accept_when_served();
   Task<void> leave_and_join(std::size_t member);
-  Task<void> until_membership_is(std::size_t member, bool is_member);
 
   Cluster& cluster_;
   Env& env_;

@@ -75,10 +75,11 @@ Shape shape_of(std::uint64_t seed) {
   drawn.set(Ingredient::OneWriteCopy, shape.redundancy.write_min < shape.redundancy.copy_count);
   // These cost most time.
   for (const Ingredient costly : {Ingredient::LongAbsences, Ingredient::Upgrade, Ingredient::UpgradeFrom17,
-                                  Ingredient::LargeFiles, Ingredient::SharedWrites, Ingredient::Locks})
+                                  Ingredient::LargeFiles, Ingredient::SharedWrites, Ingredient::Locks,
+                                  Ingredient::SmallPages, Ingredient::SetRedundancy, Ingredient::Export})
     if (random.one_in(2)) drawn.set(costly, false);
-  // Its files would not fit.
-  if (shape.is_full) drawn.set(Ingredient::LargeFiles, false);
+  if (random.one_in(2)) drawn.set(Ingredient::SmallPages, false);
+  if (drawn.has(Ingredient::SmallPages)) shape.page_size = random.between(3, 12);
   if (drawn.has(Ingredient::UpgradeFrom17)) drawn.set(Ingredient::Upgrade, false);
   return shape;
 }

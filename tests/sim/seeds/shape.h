@@ -18,6 +18,8 @@ struct Shape {
   std::uint64_t disk_unit = 0;
   /// It is filled to 85 % before its users come.
   bool is_full = false;
+  /// See base/page_size.h.
+  std::uint64_t page_size = UINT64_MAX;
 
   /// A fault among them is left out if the cluster need not survive it, or has no part that it could hit.
   Ingredients drawn;

@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
+#include "base/page_size.h"
 #include "block/placement.h"
+#include "metaserver/snapshots/schedule.h"
 #include "protocol/meta/mode.h"
 #include "tests/sim/cluster/census_audit.h"
 #include "tests/sim/cluster/client_program.h"
@@ -15,6 +17,7 @@
 #include "tests/sim/seeds/ballast.h"
 #include "tests/sim/seeds/disk_watch.h"
 #include "tests/sim/seeds/host_audit.h"
+#include "tests/sim/seeds/restore_drill.h"
 #include "tests/sim/seeds/snapshotter.h"
 #include "tests/sim/seeds/undoer.h"
 
@@ -24,34 +27,65 @@ namespace {
 constexpr auto kFaultsLast = 25s;
 /// With long absences the same work and the same faults are spread over a longer time.
 constexpr int kLongRunFactor = 4;
-/// After the last fault everything must be done and whole within these: leases, back-off and a rebuild fit in.
-constexpr auto kWorkEndsWithin = 120s;
-constexpr auto kWholeWithin = 120s;
-/// The pause after a merge that failed doubles while the faults last.
-constexpr auto kMergedWithin = 150s;
+/// An audit that has waited in vain says why, and has the time for that.
+constexpr auto kAuditSpeaksWithin = 30s;
+/// So long the operator watches a migration on full disks before more files are deleted.
+constexpr auto kRoomMadeEvery = 15s;
 
 /// So full is a cluster that is full, of what its disks can hold.
 constexpr std::uint64_t kFullPercent = 85;
 constexpr std::size_t kFilesAddedAtEnd = 3;
 
+/// While it lives, the product's pages and hours are as short as the seed says.
+class ShortLimits {
+ public:
+  explicit ShortLimits(const Shape& shape)
+      : page_size_(std::exchange(page_size_max, shape.page_size)),
+        hour_(std::exchange(metaserver::schedule_hour, 6s)) {}
+  ShortLimits(const ShortLimits&) = delete;
+  ~ShortLimits() {
+    page_size_max = page_size_;
+    metaserver::schedule_hour = hour_;
+  }
+
+ private:
+  std::uint64_t page_size_;
+  Duration hour_;
+};
+
 class Run {
  public:
   explicit Run(std::uint64_t seed)
       : shape_(shape_of(seed)),
+        limits_(shape_),
         world_(seed),
         cluster_(world_, shape_.seats, shape_.member_count, shape_.redundancy),
         ballast_(cluster_),
         watch_(cluster_, journal_),
         users_(cluster_, journal_),
         faults_(shape_, cluster_, users_, journal_, world_.random().next()),
+        drill_(shape_, cluster_, journal_, world_.random().next()),
         has_sharers_(shape_.has(Ingredient::SharedWrites)),
         has_lockers_(shape_.has(Ingredient::Locks)) {
     if (shape_.has(Ingredient::Trash))
-      undoer_.emplace(cluster_, journal_, shape_.has(Ingredient::ShortTrash) ? 4s : 24h);
+      undoer_.emplace(cluster_, journal_,
+                      Undoer::Options{.kept_elsewhere = shape_.has(Ingredient::ShortTrash) ? 4s : 24h,
+                                      .has_versions = shape_.has(Ingredient::Versions),
+                                      .has_quota = shape_.has(Ingredient::Quotas)});
+    const auto may_have = [this](const std::string& path, const std::string& bytes) {
+      return ballast_.may_have(path, bytes) && (!undoer_ || undoer_->may_have(path, bytes));
+    };
     if (shape_.has(Ingredient::Snapshots))
-      snapshotter_.emplace(cluster_, journal_, undoer_ && shape_.has(Ingredient::FolderSnapshots) ? "/undo" : "");
+      snapshotter_.emplace(
+          cluster_, journal_,
+          Snapshotter::Options{.folder = undoer_ && shape_.has(Ingredient::FolderSnapshots) ? "/undo" : "",
+                               .has_schedule = shape_.has(Ingredient::Schedules),
+                               .clones = shape_.has(Ingredient::SnapshotClones),
+                               .may_have = may_have});
     if (world_.random().one_in(2)) cluster_.hold_after_restore(10s);
     cluster_.census_options() = frequent_censuses();
+    if (shape_.has(Ingredient::ShortTrash)) cluster_.census_options().keep = 4s;
+    journal_.now = [this] { return world_.now(); };
     journal_.holders = [this] { return cluster_.complete_holders(); };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
     journal_.is_recovered = [this](const std::string& client, Time died) {
@@ -62,24 +96,27 @@ class Run {
   Outcome execute() {
     cluster_.start_all();
     const DiskWatch disks(cluster_, journal_);
-    if (undoer_) perform("setting a trash", &Run::prepare_undoer, 60s);
-    if (shape_.is_full) perform("filling the disks", &Run::fill, 300s);
+    begin_settling();
+    if (undoer_) perform("setting a trash", &Run::prepare_undoer);
+    if (shape_.is_full) perform("filling the disks", &Run::fill);
     start_users();
     // The ring is made in peace: making it needs every server at once.
     const auto is_made = [&] { return is_all_made(); };
     for (int tries = 0; shape_.is_full && tries < 6 && !world_.run_until(is_made, 10s); ++tries)
-      perform("making room to begin", &Run::make_room, kWorkEndsWithin);
+      perform("making room to begin", &Run::make_room);
     if (!world_.run_until(is_made, 60s)) journal_.fail("the filesystem cannot be mounted: " + describe());
     if (undoer_) undoer_->start();
     if (snapshotter_) snapshotter_->start();
     faults_.begin();
+    drill_.begin();
     (void)world_.run_until([&] { return stuck_or_done(); },
                            kFaultsLast * (shape_.has(Ingredient::LongAbsences) ? kLongRunFactor : 1));
     faults_.stop();
+    begin_settling();
     if (undoer_) undoer_->stop();
     if (snapshotter_) snapshotter_->stop();
-    if (shape_.is_full && !users_.done()) perform("the work on full disks", &Run::keep_room, kWorkEndsWithin);
-    if (!world_.run_until([&] { return stuck_or_done(); }, kWorkEndsWithin))
+    if (shape_.is_full && !users_.done()) perform("the work on full disks", &Run::keep_room);
+    if (!world_.run_until([&] { return stuck_or_done(); }, patience()))
       journal_.fail("the users are stuck although all is well: " + describe());
     users_.stop_reader();
     if (journal_.failure.empty()) converge();
@@ -101,28 +138,35 @@ class Run {
   }
 
  private:
+  /// A fault has ended, or somebody has given a command.
+  void begin_settling() { deadline_ = world_.now() + kSettlesWithin; }
+  Duration patience() const { return deadline_ - world_.now(); }
+
   void start_users() {
     WorkerOptions options;
     options.operation_count = static_cast<std::uint32_t>(world_.random().between(60, 120));
-    options.disks_fill = faults_.fills_disks() || shape_.is_full;
-    options.writes_fail = options.disks_fill || faults_.strands_copies();
     options.unlinks = shape_.has(Ingredient::OpenUnlinked);
     options.clones = shape_.has(Ingredient::Clones);
     options.punches = shape_.has(Ingredient::Holes);
-    if (shape_.has(Ingredient::LargeFiles)) options.file_size_max *= 4;
-    options.has_long_absences = shape_.has(Ingredient::LongAbsences);
-    if (options.has_long_absences) options.pause_max *= kLongRunFactor;
+    if (shape_.has(Ingredient::LargeFiles)) options.file_size_max *= shape_.is_full ? 2 : 4;
+    if (shape_.has(Ingredient::LongAbsences)) options.pause_max *= kLongRunFactor;
     users_.start(options, shape_.has(Ingredient::Names));
-    if (has_sharers_) users_.start_sharers(options.disks_fill);
+    if (has_sharers_) users_.start_sharers(faults_.fills_disks() || shape_.is_full);
     if (has_lockers_) users_.start_lockers();
   }
 
   Ingredients met() const {
     Ingredients all = faults_.struck();
+    all.add(drill_.met());
     for (const Ingredient given :
          {Ingredient::LargeFiles, Ingredient::Group, Ingredient::FullDisks, Ingredient::OneWriteCopy,
-          Ingredient::Upgrade, Ingredient::UpgradeFrom17, Ingredient::LostMessages})
+          Ingredient::UpgradeFrom17, Ingredient::LostMessages, Ingredient::SmallPages})
       all.set(given, shape_.has(given));
+    all.set(Ingredient::Upgrade, shape_.has(Ingredient::Upgrade) || shape_.has(Ingredient::UpgradeFrom17));
+    all.set(Ingredient::Versions, undoer_ && undoer_->has_made_versions());
+    all.set(Ingredient::Quotas, undoer_ && shape_.has(Ingredient::Quotas));
+    all.set(Ingredient::Schedules, snapshotter_ && snapshotter_->has_read_scheduled());
+    all.set(Ingredient::SnapshotClones, snapshotter_ && snapshotter_->has_cloned());
     all.set(Ingredient::SharedWrites, journal_.shared.writes > 0);
     all.set(Ingredient::Locks, journal_.locked.grants > 0);
     all.set(Ingredient::Names, users_.names().changes > 0);
@@ -146,41 +190,62 @@ class Run {
 
   /// Everything is whole again, all copies agree, and a mount that knows nothing reads what was written.
   void converge() {
-    if (!world_.run_until([&] { return users_.reader_done() || !journal_.failure.empty(); }, 60s))
+    begin_settling();
+    if (!world_.run_until([&] { return users_.reader_done() || !journal_.failure.empty(); }, patience()))
       journal_.fail("the reader is stuck: " + describe());
-    if (undoer_ && !world_.run_until([&] { return undoer_->is_done(); }, 60s))
+    if (undoer_ && !world_.run_until([&] { return undoer_->is_done(); }, patience()))
       journal_.fail("the user of the trash is stuck: " + describe());
-    if (snapshotter_ && !world_.run_until([&] { return snapshotter_->is_done(); }, 120s))
+    if (snapshotter_ && !world_.run_until([&] { return snapshotter_->is_done(); }, patience()))
       journal_.fail("the user of snapshots is stuck: " + describe());
-    const auto is_whole = [&] { return faults_.has_settled() && cluster_.healthy(); };
-    for (const Time end = world_.now() + kWholeWithin; journal_.failure.empty() && !is_whole();) {
-      if (world_.now() >= end)
-        journal_.fail("the cluster does not become whole: " + cluster_.describe());
-      else if (shape_.is_full && cluster_.is_drain_short())
-        perform("making room for a drain", &Run::make_room, kWorkEndsWithin);
-      else
-        world_.run_for(50ms);
-    }
-    if (!journal_.failure.empty()) return;
+    if (!becomes_whole()) return;
+    drill_.perform();
+    if (drill_.met().has(Ingredient::WayBack)) watch_.forget_fences();
+    // backup.md: a file that was migrated in between "keeps its new copies and blocks".
+    if (has_migrated_in_between()) faults_.set_redundancy_again();
+    do {
+      begin_settling();
+      if (!becomes_whole()) return;
+    } while (faults_.strike_at_rest());
     journal_.good_copy_may_be_away = false;
     if (journal_.excused.contains("ENOSPC") && journal_.full_disk_at < Time(0))
       journal_.fail("a write met ENOSPC, but no disk was ever full");
-    perform("the last audit", &Run::audit, 400s + kMergedWithin);
+    perform("the last audit", &Run::audit);
     lose_a_host();
     if (journal_.clones == 0 || !journal_.failure.empty()) return;
     cluster_.start_all();
-    perform("deleting the files", &Run::delete_files, 400s);
+    perform("deleting the files", &Run::delete_files);
+  }
+
+  bool has_migrated_in_between() const { return drill_.met().has(Ingredient::WayBack) && journal_.has_migrated; }
+
+  bool becomes_whole() {
+    for (Time room_due = world_.now() + kRoomMadeEvery; journal_.failure.empty();) {
+      if (faults_.has_settled() && cluster_.healthy()) break;
+      // copies.md: a migration needs room.
+      const bool lacks_room = journal_.has_migrated && world_.now() >= room_due && full_percent_ > kFullPercent / 4;
+      if (world_.now() >= deadline_) {
+        journal_.fail("the cluster does not become whole: " + cluster_.describe());
+      } else if (shape_.is_full && (lacks_room || cluster_.is_drain_short())) {
+        if (lacks_room) full_percent_ -= kFullPercent / 4;
+        perform("making room", &Run::make_room);
+        room_due = world_.now() + kRoomMadeEvery;
+      } else {
+        world_.run_for(50ms);
+      }
+    }
+    return journal_.failure.empty();
   }
 
   /// Runs a job to its end, with a mount that knows nothing.
   using Job = Task<void> (Run::*)(Env& env, client::Filesystem& filesystem);
-  void perform(const char* what, Job job, Duration limit) {
+  void perform(const char* what, Job job) {
     if (!journal_.failure.empty()) return;
     Scope scope;
     bool done = false;
     scope.spawn(detail::keep_end(with_mount(cluster_.new_client(), job), &done));
-    if (!world_.run_until([&] { return done || !journal_.failure.empty(); }, limit))
-      journal_.fail(fmt::format("{} is stuck: {}", what, describe()));
+    // The job may give commands, which move the deadline.
+    while (!world_.run_until([&] { return done || !journal_.failure.empty(); }, patience() + kAuditSpeaksWithin))
+      if (patience() <= -kAuditSpeaksWithin) journal_.fail(fmt::format("{} is stuck: {}", what, describe()));
   }
 
   Task<void> with_mount(SimProcess& machine, Job job) {
@@ -226,8 +291,9 @@ class Run {
   Task<void> make_room(Env& env, client::Filesystem& filesystem) {
     co_await delete_snapshots(env, filesystem);
     if (faults_.has_flipped()) co_await read_ballast(env, filesystem);
-    note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, kFullPercent));
-    if (undoer_ && cluster_.is_drain_short()) co_await undoer_->empty_trash(filesystem);
+    note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, full_percent_));
+    if (undoer_ && (cluster_.is_drain_short() || full_percent_ < kFullPercent))
+      co_await undoer_->empty_trash(filesystem);
     co_await sleep_for(env.loop, 10s);
   }
 
@@ -252,20 +318,22 @@ class Run {
   void lose_a_host() {
     const std::vector<std::size_t> hosts = cluster_.hosts();
     if (!journal_.failure.empty()) return;
+    begin_settling();
     const std::size_t host = hosts[world_.random().below(hosts.size())];
     const std::string within = find_range_within(cluster_, host);
     if (faults_.keeps_hosts_apart()) note(within);
     // A damaged block of the ballast is mended only once it was read, or scrubbed.
-    if (!within.empty() || faults_.has_flipped()) perform("reading the ballast", &Run::read_ballast, 60s);
+    if (!within.empty() || faults_.has_flipped()) perform("reading the ballast", &Run::read_ballast);
     if (!within.empty()) return;
     if (faults_.has_flipped()) world_.run_for(2s);
     for (const Slot slot : cluster_.slots_on(host)) cluster_.data(slot).kill();
-    perform("reading without a host", &Run::read_all, 60s);
+    perform("reading without a host", &Run::read_all);
   }
 
   Task<void> audit(Env& env, client::Filesystem& filesystem) {
     // A read checks no copy of a server that the mount has not reached yet.
     co_await sleep_for(env.loop, 2s);
+    if (shape_.has(Ingredient::Scrub) && faults_.has_flipped()) co_await check_scrub(env, filesystem);
     co_await read_files(env, filesystem);
     // Reading has reported what was bad; the mending is to be over by now.
     co_await sleep_for(env.loop, 5s);
@@ -279,12 +347,15 @@ class Run {
       if (difference.empty()) break;
     }
     if (!difference.empty()) journal_.fail("the copies differ: " + difference);
+    if (snapshotter_) co_await snapshotter_->take_by(env.loop, filesystem, deadline_);
     co_await delete_snapshots(env, filesystem);
+    begin_settling();
     const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
     note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
     if (undoer_) co_await undoer_->check(filesystem);
     note(co_await find_wrong_sums(filesystem));
     if (undoer_) co_await undoer_->clear(filesystem);
+    begin_settling();
     std::set<InodeNumber> inodes = other_inodes();
     for (const auto& file : journal_.files) {
       const Result<protocol::Attributes> found = co_await filesystem.get_attributes(file->inode);
@@ -294,10 +365,24 @@ class Run {
       if (is_there) check_kept(file->name, found);
       if (!is_there && file->may_be_gone) lost_.insert(file->inode);
     }
-    note(co_await drop_orphans(env, cluster_, filesystem, lost_));
+    // backup.md: "the old copies of files that were migrated in between" become orphans.
+    note(co_await drop_orphans(env, cluster_, filesystem, lost_, has_migrated_in_between()));
     co_await check_merges(env, filesystem, inodes);
     std::set<std::uint32_t> rings = co_await check_leftovers(env, filesystem, std::move(inodes));
-    note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies));
+    note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies, patience()));
+  }
+
+  /// fault-model.md, "Nobody reads the damaged block": a scrub has it repaired.
+  Task<void> check_scrub(Env& env, client::Filesystem& filesystem) {
+    note(co_await scrub_all(env, cluster_, deadline_));
+    co_await sleep_for(env.loop, 2s);
+    CopyAudit copies(env, cluster_, journal_);
+    for (const auto& file : journal_.files) {
+      if (file->inode == 0 || file->unlinked) continue;
+      const Result<protocol::Attributes> attributes = co_await attributes_now(&filesystem, file->inode);
+      if (attributes.ok()) (void)co_await copies.compare(*attributes);
+    }
+    if (copies.has_met_damage()) journal_.fail("a scrub has left a damaged copy");
   }
 
   /// All that are no files of the workers.
@@ -314,7 +399,6 @@ class Run {
   Task<void> check_merges(Env& env, client::Filesystem& filesystem, std::set<InodeNumber> inodes) {
     for (const auto& file : journal_.files)
       if (file->is_cloned) inodes.erase(file->inode);
-    const Time deadline = env.loop.now() + kMergedWithin;
     while (!inodes.empty() && journal_.failure.empty()) {
       const Result<protocol::Attributes> file = co_await filesystem.get_attributes(*inodes.begin());
       const bool is_done =
@@ -323,7 +407,7 @@ class Run {
           journal_.excuse(journal_.full_disk_at + 2s > env.loop.now(), "a file keeps its layers on a full disk");
       if (is_done)
         inodes.erase(inodes.begin());
-      else if (env.loop.now() >= deadline)
+      else if (env.loop.now() >= deadline_)
         journal_.fail(fmt::format("the layers of file {} are not merged", file->inode));
       else
         co_await sleep_for(env.loop, 1s);
@@ -344,7 +428,7 @@ class Run {
       if (S_ISREG(found->mode) || S_ISDIR(found->mode)) rings.insert(ring_index(found->layout.ring));
       for (const Layer& layer : found->below) others.insert(layer.number);
     }
-    note(co_await find_leftovers(env, cluster_, files, others));
+    note(co_await find_leftovers(env, cluster_, files, others, patience()));
     inodes.merge(files);
     note(co_await find_unforgotten(env, cluster_, std::move(inodes)));
     co_return rings;
@@ -369,6 +453,7 @@ class Run {
     }
     note(co_await remove_from_root(filesystem, std::move(doomed)));
     if (undoer_) co_await undoer_->empty_trash(filesystem);
+    begin_settling();
   }
 
   void check_kept(const std::string& name, const Result<protocol::Attributes>& file) {
@@ -429,8 +514,11 @@ class Run {
   std::string describe() { return users_.describe() + cluster_.describe(); }
   std::string describe_world() const {
     std::string text;
-    for (std::size_t i = 0; i < static_cast<std::size_t>(Ingredient::KillData); ++i)
-      if (met().has(static_cast<Ingredient>(i))) text += fmt::format(", {}", kIngredientNames[i]);
+    const Ingredients all = met();
+    const Ingredients struck = faults_.struck();
+    for (std::size_t i = 0; i < kIngredientCount; ++i)
+      if (const auto one = static_cast<Ingredient>(i); all.has(one) && !struck.has(one))
+        text += fmt::format(", {}", kIngredientNames[i]);
     return text;
   }
   std::string summary() const {
@@ -446,6 +534,7 @@ class Run {
   }
 
   const Shape shape_;
+  const ShortLimits limits_;
   Journal journal_;
   mutable SimWorld world_;
   Cluster cluster_;
@@ -453,11 +542,14 @@ class Run {
   ProtocolWatch watch_;
   Users users_;
   FaultPlan faults_;
+  RestoreDrill drill_;
   std::optional<Undoer> undoer_;
   std::optional<Snapshotter> snapshotter_;
   bool has_sharers_;            // mounts that write the same blocks
   bool has_lockers_;            // mounts that lock the same file
   std::set<InodeNumber> lost_;  // with their creation
+  Time deadline_{};             // see kSettlesWithin
+  std::uint64_t full_percent_ = kFullPercent;
 };
 
 }  // namespace

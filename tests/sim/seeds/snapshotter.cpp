@@ -7,7 +7,6 @@
 #include <memory>
 #include <utility>
 
-#include "protocol/common/timing.h"
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
 
@@ -18,6 +17,9 @@ using namespace std::chrono_literals;
 using SnapshotAction = protocol::FolderRequest::Action;
 
 constexpr std::size_t kSnapshotsKeptMax = 3;
+constexpr std::size_t kSnapshotClonesMax = 3;
+constexpr std::uint32_t kScheduledKept = 2;
+constexpr const char* kSnapshotIsGone = "it is gone";
 constexpr std::uint64_t kSnapshotReadSize = std::uint64_t{128} * 1024;
 /// A number in a snapshot ends as that of the inode did.
 constexpr InodeNumber kOriginBits = (InodeNumber{1} << 22) - 1;
@@ -46,27 +48,102 @@ void Snapshotter::start() {
 
 Task<void> Snapshotter::work(Env& env, client::Options mount) {
   const std::unique_ptr<client::Filesystem> filesystem = co_await mount_patiently(env, std::move(mount));
+  if (options_.has_schedule) co_await set_schedule(env.loop, *filesystem, kScheduledKept);
   while (!is_stopping_ && journal_.failure.empty()) {
+    if (options_.has_schedule && env.random.below(4) == 0) co_await check_scheduled(*filesystem);
     const std::size_t drawn = env.random.below(kSnapshotsKeptMax + 1);
     if (drawn >= kept_.size() && kept_.size() < kSnapshotsKeptMax) {
       co_await take(*filesystem);
     } else {
       const std::size_t any = drawn % kept_.size();
       co_await check_one(*filesystem, &kept_[any]);
+      // A clone that is refused is no concern of this oracle.
+      if (options_.clones) (void)co_await clone_from(*filesystem, &kept_[any], env.random.next());
       if (env.random.below(2) == 0) kept_.erase(kept_.begin() + static_cast<std::ptrdiff_t>(any));
       // What fails is tried again the next time.
       (void)co_await delete_others(*filesystem);
     }
     co_await sleep_for(env.loop, std::chrono::milliseconds(env.random.below(2000)));
   }
+  if (options_.has_schedule) co_await set_schedule(env.loop, *filesystem, 0);
   co_await filesystem->unmount(env.loop.now() + 5s);
   is_done_ = true;
 }
 
-Task<void> Snapshotter::take(client::Filesystem& filesystem) {
+Task<void> Snapshotter::set_schedule(Loop& loop, client::Filesystem& filesystem, std::uint32_t hourly) {
+  protocol::FolderRequest request = folder_request(SnapshotAction::ScheduleSnapshots, "/");
+  request.schedule.hourly = hourly;
+  for (;;) {
+    const Result<protocol::FolderReply> set = co_await filesystem.ask_folder(request);
+    if (set.ok()) co_return;
+    co_await sleep_for(loop, 1s);
+  }
+}
+
+/// Nobody knows its moment. But its files have bytes that they once had, and it goes only for newer ones.
+Task<void> Snapshotter::check_scheduled(client::Filesystem& filesystem) {
+  const std::uint64_t losses = journal_.meta_losses;
+  Result<protocol::FolderReply> all =
+      co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
+  if (!all.ok()) co_return;
+  std::erase_if(all->snapshots, [](const auto& snapshot) { return !snapshot.is_scheduled || snapshot.is_pending; });
+  if (all->snapshots.empty()) co_return;
+  Kept kept = about_to_take(all->snapshots.back().name, "");
+  for (Before& before : kept.files) {
+    before.seen = {};
+    before.must_be_there = false;
+  }
+  kept.is_shown = true;
+  const Time begun = journal_.now();
+  const Result<std::string> wrong = co_await compare(filesystem, &kept);
+  has_read_scheduled_ = has_read_scheduled_ || (wrong.ok() && wrong->empty());
+  if (wrong.ok() ? wrong->empty() : journal_.excuse_away_copy(wrong.code(), begun)) co_return;
+  // undo.md: "Once it is deleted, reads of its open files fail with ESTALE."
+  const bool is_gone = wrong.ok() ? *wrong == kSnapshotIsGone
+                                  : wrong.code() == ErrorCode::StaleHandle || wrong.code() == ErrorCode::NotFound;
+  all = co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
+  if (is_gone && !all.ok()) co_return;
+  const bool is_replaced =
+      is_gone && std::ranges::count(all->snapshots, kept.name, &protocol::SnapshotInfo::name) == 0 &&
+      std::ranges::count(all->snapshots, true, &protocol::SnapshotInfo::is_scheduled) >= kScheduledKept;
+  if (journal_.excuse(is_replaced || (is_gone && losses != journal_.meta_losses),
+                      "a scheduled snapshot ends while it is read"))
+    co_return;
+  journal_.fail(fmt::format("snapshot {}: {}", kept.name, wrong.ok() ? *wrong : wrong.error().message));
+}
+
+Task<Result<void>> Snapshotter::clone_from(client::Filesystem& filesystem, const Kept* kept, std::uint64_t drawn) {
+  co_await check_clones(filesystem);
+  if (kept->contents.empty() || clones_.size() >= kSnapshotClonesMax) co_return Result<void>();
+  const auto source = std::next(kept->contents.begin(), static_cast<long>(drawn % kept->contents.size()));
+  MENDFS_CO_TRY(const protocol::Attributes file,
+                co_await find_path(filesystem, kept->folder + "/.snap/" + kept->name + source->first));
+  if (!S_ISREG(file.mode) || file.size == 0) co_return Result<void>();
+  const std::string path = fmt::format("/from-snapshot-{}", clones_.size());
+  clones_[path];
+  MENDFS_CO_TRY_VOID(co_await clone_to_path(filesystem, file.inode, path));
+  clones_[path] = source->second;
+  has_cloned_ = true;
+  co_return Result<void>();
+}
+
+Task<void> Snapshotter::check_clones(client::Filesystem& filesystem) {
+  for (const auto& clone : clones_) {
+    if (!clone.second) continue;
+    const Time begun = journal_.now();
+    const Result<protocol::Attributes> file = co_await find_path(filesystem, clone.first);
+    Result<std::string> bytes = Error{ErrorCode::NotFound, "it is gone"};
+    if (file.ok()) bytes = co_await content_of_inode(filesystem, file->inode);
+    if (bytes.ok() ? *bytes == *clone.second : journal_.excuse_away_copy(bytes.code(), begun)) continue;
+    journal_.fail(
+        fmt::format("the clone {}: {}", clone.first, bytes.ok() ? "it has other bytes" : bytes.error().message));
+  }
+}
+
+Snapshotter::Kept Snapshotter::about_to_take(std::string name, std::string folder) const {
   Kept kept;
-  kept.name = fmt::format("s{}", ++taken_count_);
-  if (taken_count_ % 2 == 0) kept.folder = folder_;
+  kept.name = std::move(name);
+  kept.folder = std::move(folder);
   for (const auto& file : journal_.files) {
     if (!kept.folder.empty() || file->inode == 0 || file->may_be_empty) continue;
     Before& before = kept.files.emplace_back();
@@ -75,22 +152,42 @@ Task<void> Snapshotter::take(client::Filesystem& filesystem) {
     before.must_be_there = surely_has_name(*file);
     add_names_of(*file, before.names);
   }
+  return kept;
+}
+
+Task<void> Snapshotter::take(client::Filesystem& filesystem) {
+  ++taken_count_;
+  Kept kept = about_to_take(fmt::format("s{}", taken_count_), taken_count_ % 2 == 0 ? options_.folder : "");
   protocol::FolderRequest request = folder_request(SnapshotAction::CreateSnapshot, kept.folder + "/");
   request.snapshot = kept.name;
+  const Time begun = journal_.now();
   const Result<protocol::FolderReply> made = co_await filesystem.ask_folder(std::move(request));
+  // undo.md: after a restart it is refused "until each mount has said what it writes".
+  if (!made.ok() && journal_.troubled_until < begun) journal_.fail("a snapshot is refused: " + made.error().message);
   if (journal_.excuse(made.code() == ErrorCode::Busy, "a snapshot is refused")) co_return;
   // Without an answer it may be there or not.
   kept.is_shown = made.ok() && !made->snapshots.at(0).is_pending;
-  // undo.md: it is "as of one moment", and nothing that is written from now on is in it.
+  // undo.md: "Its moment is fixed", also while it is pending. Nothing that is written from now on is in it.
+  if (made.ok())
+    for (Before& before : kept.files) before.last = before.file->model.mark();
   if (kept.is_shown) fix_moment(kept);
   kept_.push_back(std::move(kept));
   co_await check_one(filesystem, &kept_.back());
+}
+
+Task<void> Snapshotter::take_by(Loop& loop, client::Filesystem& filesystem, Time deadline) {
+  const std::size_t before = kept_.size();
+  while (journal_.failure.empty() && (kept_.size() == before || !kept_.back().is_shown)) {
+    if (loop.now() >= deadline) journal_.fail("no snapshot can be taken although all is well");
+    co_await take(filesystem);
+  }
 }
 
 void Snapshotter::fix_moment(Kept& kept) {
   for (Before& before : kept.files) {
     if (before.model) continue;
     before.model = before.file->model;
+    before.model->forget_after(before.last);
     before.must_be_there = before.must_be_there && surely_has_name(*before.file);
     add_names_of(*before.file, before.names);
   }
@@ -111,7 +208,7 @@ std::string Snapshotter::compare_with_oracle(Kept& kept, const std::string& path
 
 Task<Result<std::string>> Snapshotter::compare(client::Filesystem& filesystem, Kept* kept) {
   const Result<protocol::Attributes> top = co_await find_path(filesystem, kept->folder + "/.snap/" + kept->name);
-  if (top.code() == ErrorCode::NotFound) co_return std::string(kept->is_shown ? "it is gone" : "");
+  if (top.code() == ErrorCode::NotFound) co_return std::string(kept->is_shown ? kSnapshotIsGone : "");
   if (!top.ok()) co_return top.error();
   kept->is_shown = true;
   fix_moment(*kept);
@@ -131,6 +228,8 @@ Task<Result<std::string>> Snapshotter::compare(client::Filesystem& filesystem, K
     if (known.first->second != bytes) co_return entry.first + " has changed";
     const std::string wrong = known.second ? compare_with_oracle(*kept, entry.first, entry.second.inode, bytes) : "";
     if (!wrong.empty()) co_return wrong;
+    if (options_.may_have && !options_.may_have(kept->folder + entry.first, bytes))
+      co_return entry.first + " has bytes that it never had";
   }
   for (const Before& before : kept->files)
     if (before.must_be_there) co_return "it lacks " + before.file->name;
@@ -138,20 +237,22 @@ Task<Result<std::string>> Snapshotter::compare(client::Filesystem& filesystem, K
 }
 
 Task<void> Snapshotter::check_one(client::Filesystem& filesystem, Kept* kept) {
+  const Time begun = journal_.now();
   const Result<std::string> wrong = co_await compare(filesystem, kept);
-  if (wrong.ok() ? wrong->empty() : journal_.excuse_away_copy(wrong.code())) co_return;
+  if (wrong.ok() ? wrong->empty() : journal_.excuse_away_copy(wrong.code(), begun)) co_return;
   journal_.fail(fmt::format("snapshot {}: {}", kept->name, wrong.ok() ? *wrong : wrong.error().message));
 }
 
 Task<void> Snapshotter::check(client::Filesystem& filesystem) {
   for (Kept& kept : kept_) co_await check_one(filesystem, &kept);
+  co_await check_clones(filesystem);
 }
 
 Task<Result<void>> Snapshotter::delete_others(client::Filesystem& filesystem) {
   MENDFS_CO_TRY(const protocol::FolderReply all,
                 co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/")));
   for (const protocol::SnapshotInfo& snapshot : all.snapshots) {
-    if (std::ranges::count(kept_, snapshot.name, &Kept::name) > 0) continue;
+    if (std::ranges::count(kept_, snapshot.name, &Kept::name) > 0 || (snapshot.is_scheduled && !is_done_)) continue;
     const std::string folder = snapshot.path == "/" ? "" : snapshot.path;
     protocol::FolderRequest request = folder_request(SnapshotAction::DeleteSnapshot, folder + "/");
     request.snapshot = snapshot.name;
@@ -163,13 +264,12 @@ Task<Result<void>> Snapshotter::delete_others(client::Filesystem& filesystem) {
 }
 
 Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
-  // The last fault may have taken a call of the metaserver, which is repeated only when its time is over.
-  const Time deadline = loop.now() + timing::kControlTimeout;
+  const Time deadline = loop.now() + kSettlesWithin;
   for (;;) {
     const Result<protocol::FolderReply> all =
         co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
     if (all.ok() && std::ranges::none_of(all->snapshots, &protocol::SnapshotInfo::is_pending)) break;
-    if (!journal_.excuse(loop.now() < deadline, "a snapshot is pending for one more second, behind a lost call")) {
+    if (loop.now() >= deadline) {
       journal_.fail(all.ok() ? "a snapshot is pending although all is well" : all.error().message);
       break;
     }
@@ -178,6 +278,11 @@ Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
   kept_.clear();
   const Result<void> deleted = co_await delete_others(filesystem);
   if (!deleted.ok()) journal_.fail("a snapshot cannot be deleted: " + deleted.error().message);
+  co_await check_clones(filesystem);
+  for (const auto& clone : std::exchange(clones_, {})) {
+    const Result<void> removed = co_await remove_path(filesystem, clone.first);
+    if (!removed.ok() && clone.second) journal_.fail("a clone cannot be deleted: " + removed.error().message);
+  }
 }
 
 }  // namespace mendfs::sim

@@ -20,9 +20,16 @@ namespace mendfs::sim {
 
 class Snapshotter {
  public:
-  /// `folder`: half of the snapshots are of that one. It must never be deleted.
-  Snapshotter(Cluster& cluster, Journal& journal, std::string folder = "")
-      : cluster_(cluster), journal_(journal), folder_(std::move(folder)) {}
+  struct Options {
+    std::string folder = {};  // half of the snapshots are of that one. It must never be deleted
+    bool has_schedule = false;
+    bool clones = false;
+    /// The oracle of files that the journal does not have, by their paths from the root.
+    std::function<bool(const std::string& path, const std::string& bytes)> may_have = {};
+  };
+  Snapshotter(Cluster& cluster, Journal& journal, Options options)
+      : cluster_(cluster), journal_(journal), options_(std::move(options)) {}
+  Snapshotter(Cluster& cluster, Journal& journal) : Snapshotter(cluster, journal, Options()) {}
 
   /// On a machine of its own, which never dies.
   void start();
@@ -32,6 +39,8 @@ class Snapshotter {
   // These fail the run if something is wrong.
   /// They are called "s1", "s2", ...
   Task<void> take(client::Filesystem& filesystem);
+  /// Without faults, one must be shown by then. Requires: is_done().
+  Task<void> take_by(Loop& loop, client::Filesystem& filesystem, Time deadline);
   /// Reads all that it has kept.
   Task<void> check(client::Filesystem& filesystem);
   /// Deletes all. Requires: is_done().
@@ -39,6 +48,8 @@ class Snapshotter {
 
   std::uint64_t read_count() const { return read_count_; }
   bool has_read_folder() const { return has_read_folder_; }
+  bool has_read_scheduled() const { return has_read_scheduled_; }
+  bool has_cloned() const { return has_cloned_; }
 
  private:
   /// A file of the journal, as it was before the snapshot was asked for.
@@ -47,7 +58,8 @@ class Snapshotter {
     FileModel::Seen seen;
     std::set<std::string> names;
     bool must_be_there = false;
-    std::optional<FileModel> model = std::nullopt;  // when it was first known to be shown: nothing later is in it
+    FileModel::Mark last = UINT64_MAX;              // when it was answered: nothing later is in it
+    std::optional<FileModel> model = std::nullopt;  // when it was first known to be shown: no later loss reaches it
   };
   struct Kept {
     std::string folder;  // empty: the root
@@ -59,6 +71,11 @@ class Snapshotter {
   };
 
   Task<void> work(Env& env, client::Options mount);
+  Kept about_to_take(std::string name, std::string folder) const;
+  Task<void> set_schedule(Loop& loop, client::Filesystem& filesystem, std::uint32_t hourly);
+  Task<void> check_scheduled(client::Filesystem& filesystem);
+  Task<Result<void>> clone_from(client::Filesystem& filesystem, const Kept* kept, std::uint64_t drawn);
+  Task<void> check_clones(client::Filesystem& filesystem);
   Task<void> check_one(client::Filesystem& filesystem, Kept* kept);
   /// What is wrong; empty: nothing.
   Task<Result<std::string>> compare(client::Filesystem& filesystem, Kept* kept);
@@ -70,11 +87,14 @@ class Snapshotter {
 
   Cluster& cluster_;
   Journal& journal_;
-  std::string folder_;
+  Options options_;
+  std::map<std::string, std::optional<std::string>> clones_;  // their bytes, by their paths; nothing: it may be empty
   std::vector<Kept> kept_;
   std::uint64_t taken_count_ = 0;
   std::uint64_t read_count_ = 0;
   bool has_read_folder_ = false;
+  bool has_read_scheduled_ = false;
+  bool has_cloned_ = false;
   bool is_stopping_ = false;
   bool is_done_ = true;
   Scope scope_;

@@ -67,7 +67,7 @@ Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
   made_["/deep/link"] = made_["/a"];
 
   protocol::FolderRequest set = folder_request(UndoAction::Set, "/");
-  set.settings.trash = kept_elsewhere_.count();
+  set.settings.trash = options_.kept_elsewhere.count();
   MENDFS_CO_TRY_VOID(co_await set_patiently(filesystem, set));
   set = folder_request(UndoAction::Set, "/undo");
   set.settings.trash = Duration(24h).count();
@@ -78,12 +78,12 @@ Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
     versions_[inode] = content;
     MENDFS_CO_TRY_VOID(co_await rename_path(filesystem, "/undo/new", kUndonePaper));
   }
-  notes_.push_back(notes_number(0));
-  MENDFS_CO_TRY_VOID(co_await make_path(filesystem, kUndoneNotes, kUndoneFileMode, notes_.back()));
+  notes_.push_back({notes_number(0), true});
+  MENDFS_CO_TRY_VOID(co_await make_path(filesystem, kUndoneNotes, kUndoneFileMode, notes_.back().content));
   // It syncs all of the above, too.
   set = folder_request(UndoAction::Set, "/undo");
-  set.settings.quota_bytes = 4 * kUndoneSize - 1;
-  set.settings.quota_files = made_.size() + 2;
+  set.settings.quota_bytes = options_.has_quota ? 4 * kUndoneSize - 1 : 0;
+  set.settings.quota_files = options_.has_quota ? made_.size() + 2 : 0;
   co_return co_await set_patiently(filesystem, set);
 }
 
@@ -111,11 +111,11 @@ Task<Result<void>> Undoer::step(client::Filesystem& filesystem, std::uint64_t dr
   if (drawn % 5 == 0) co_return co_await remove_path(filesystem, kUndoneTree);
   if (drawn % 5 == 1) co_return co_await remove_path(filesystem, any);
   if (drawn % 5 == 2) co_return co_await restore(filesystem, kUndoneTree);
-  if (drawn % 5 == 3) co_return co_await restore(filesystem, any);
+  if (drawn % 5 == 3 || !options_.has_versions) co_return co_await restore(filesystem, any);
   if (drawn / 5 % 2 == 0) {
-    notes_.push_back(notes_number(notes_.size()));
-    const Result<void> written = co_await overwrite_path(filesystem, kUndoneNotes, notes_.back());
-    has_failed_notes_ = has_failed_notes_ || !written.ok();
+    notes_.push_back({notes_number(notes_.size())});
+    const Result<void> written = co_await overwrite_path(filesystem, kUndoneNotes, notes_.back().content);
+    notes_.back().is_whole = written.ok();
     co_return written;
   }
   protocol::FolderRequest request = folder_request(UndoAction::RestoreVersion, kUndonePaper);
@@ -159,21 +159,44 @@ Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesyste
   co_return std::string("a version is gone");
 }
 
+/// One that has failed may have done nothing, or have left the file short, or with blocks that did not arrive.
+bool Undoer::is_left_by(std::size_t overwrite, const std::string& bytes) const {
+  const Notes& notes = notes_[overwrite];
+  if (notes.is_whole) return bytes == notes.content;
+  const std::string letters{notes.content.front(), '\0'};
+  const bool is_part = bytes.size() <= notes.content.size() && bytes.find_first_not_of(letters) == std::string::npos;
+  return is_part || is_left_by(overwrite - 1, bytes);
+}
+
+bool Undoer::may_have(const std::string& path, const std::string& bytes) const {
+  if (path == kUndonePaper)
+    return std::ranges::any_of(versions_, [&](const auto& version) { return version.second == bytes; });
+  // It may have been open for writing.
+  if (path == kUndoneNotes)
+    return std::ranges::any_of(notes_, [&](const Notes& notes) {
+      const std::string letters{notes.content.front(), '\0'};
+      return bytes.size() <= notes.content.size() && bytes.find_first_not_of(letters) == std::string::npos;
+    });
+  const std::string tree = kUndoneTree;
+  const auto made = path.starts_with(tree) ? made_.find(path.substr(tree.size())) : made_.end();
+  return made == made_.end() || made->second.content == bytes;
+}
+
 /// The file has the last ones, and its versions have earlier ones, down to the first.
 Task<Result<std::string>> Undoer::compare_notes(client::Filesystem& filesystem, bool may_be_gone) {
-  if (journal_.excuse(has_failed_notes_, "a file has versions of a write that failed")) co_return std::string();
   MENDFS_CO_TRY(const protocol::Attributes file, co_await find_path(filesystem, kUndoneNotes));
-  MENDFS_CO_TRY(const std::string present, co_await content_of_inode(filesystem, file.inode));
-  if (present != notes_.back()) co_return std::string("a file that was overwritten has other bytes");
+  MENDFS_CO_TRY(std::string content, co_await content_of_inode(filesystem, file.inode));
+  std::size_t last = notes_.size() - 1;
+  if (!is_left_by(last, content)) co_return std::string("a file that was overwritten has other bytes");
   MENDFS_CO_TRY(const protocol::FolderReply older,
                 co_await filesystem.ask_folder(folder_request(UndoAction::ListVersions, kUndoneNotes)));
-  auto last = notes_.rbegin();
   for (const protocol::TrashEntry& version : older.entries) {
-    MENDFS_CO_TRY(const std::string content, co_await content_of_inode(filesystem, version.inode));
-    last = std::find(std::next(last), notes_.rend(), content);
-    if (last == notes_.rend()) co_return std::string("a truncate has left a version that the file never was");
+    MENDFS_CO_TRY(content, co_await content_of_inode(filesystem, version.inode));
+    do {
+      if (last-- == 0) co_return std::string("a truncate has left a version that the file never was");
+    } while (!is_left_by(last, content));
   }
-  if (*last == notes_.front() || journal_.excuse(may_be_gone, "a file has left the trash for want of space"))
+  if (content == notes_.front().content || journal_.excuse(may_be_gone, "a file has left the trash for want of space"))
     co_return std::string();
   co_return std::string("what a file had before its first truncate is gone");
 }
@@ -203,7 +226,7 @@ Task<Result<std::string>> Undoer::compare(client::Filesystem& filesystem) {
     if (there.mapped().inode != made.inode || content != made.content) co_return entry.first + " is not what it was";
   }
   if (!found.empty()) co_return found.begin()->first + " was never made";
-  if (sums.amount.files + sums.amount.directories >= sums.quota_files) {
+  if (options_.has_quota && sums.amount.files + sums.amount.directories >= sums.quota_files) {
     const Result<InodeNumber> more = co_await make_path(filesystem, "/undo/more", S_IFDIR);
     if (more.code() != ErrorCode::OverQuota) co_return std::string("the quota lets one more in");
   }

@@ -3,6 +3,7 @@
 // bytes.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -17,9 +18,14 @@ namespace mendfs::sim {
 
 class Undoer {
  public:
-  /// Outside its own folder, the trash keeps files for `kept_elsewhere`.
-  Undoer(Cluster& cluster, Journal& journal, Duration kept_elsewhere = 24h)
-      : cluster_(cluster), journal_(journal), kept_elsewhere_(kept_elsewhere) {}
+  struct Options {
+    Duration kept_elsewhere = 24h;  // by the trash, outside its own folder
+    bool has_versions = true;
+    bool has_quota = true;
+  };
+  Undoer(Cluster& cluster, Journal& journal, Options options)
+      : cluster_(cluster), journal_(journal), options_(options) {}
+  Undoer(Cluster& cluster, Journal& journal) : Undoer(cluster, journal, Options()) {}
 
   /// In peace. These fail the run if something is wrong.
   Task<void> prepare(client::Filesystem& filesystem);
@@ -35,12 +41,21 @@ class Undoer {
   Task<void> empty_trash(client::Filesystem& filesystem);
 
   std::uint64_t restored_count() const { return restored_count_; }
+  bool has_made_versions() const { return std::ranges::count(notes_, true, &Notes::is_whole) > 1; }
+  /// False: it is a file of its folder, and has never had such bytes.
+  bool may_have(const std::string& path, const std::string& bytes) const;
 
  private:
   struct Made {
     InodeNumber inode = 0;  // 0: a directory
     std::string content;
   };
+  struct Notes {
+    std::string content;
+    bool is_whole = false;  // its fsync and its close have returned
+  };
+  /// Whether the file may have had these bytes after that overwrite.
+  bool is_left_by(std::size_t overwrite, const std::string& bytes) const;
   Task<Result<void>> make_all(client::Filesystem& filesystem);
   Task<void> work(Env& env, client::Options mount);
   Task<Result<void>> step(client::Filesystem& filesystem, std::uint64_t drawn);
@@ -51,11 +66,10 @@ class Undoer {
 
   Cluster& cluster_;
   Journal& journal_;
-  Duration kept_elsewhere_;
+  Options options_;
   std::map<std::string, Made> made_;  // by their paths in the tree
   std::map<InodeNumber, std::string> versions_;
-  std::vector<std::string> notes_;  // all that was written into one file, in its order
-  bool has_failed_notes_ = false;
+  std::vector<Notes> notes_;  // all that was written into one file, in its order
   bool was_emptied_ = false;
   bool is_stopping_ = false;
   bool is_done_ = true;

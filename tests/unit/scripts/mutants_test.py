@@ -133,8 +133,10 @@ class Mutants(unittest.TestCase):
         for name in ("lossy", "slow"):
             self.add(name)
         with self.start("--seeds", "4") as run:
+            deadline = time.monotonic() + 120
             while not (self.notes / "pid").exists():
                 self.assertIsNone(run.poll())
+                self.assertLess(time.monotonic(), deadline)
                 time.sleep(0.02)
             self.assertEqual((self.root / "product").read_text(), "first\nright\nlast\n")
             self.assert_says(1, "another run is using")

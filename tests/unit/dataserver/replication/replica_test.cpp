@@ -229,6 +229,8 @@ TEST_CASE("cuts decide which writes are taken and what is read", "[replica]") {
   std::vector<CutRecord> records;
   records.push_back(deletion);
   REQUIRE(sim::run(ring.world, ring.server(0).replica->record_cuts(std::move(records))).ok());
+  // The metaserver forgets a deletion that is acknowledged.
+  CHECK(ring.server(0).store->durable() == ring.server(0).store->position());
   WriteRequest late = ring.write_request(cut_file, 0, bytes);
   CHECK(sim::run(ring.world, ring.send(std::move(late), bytes, ring.soon())).code() == ErrorCode::StaleHandle);
 }

@@ -1,0 +1,215 @@
+#include "tests/sim/seeds/restore_drill.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/base/prepared_write.h"
+#include "env/future.h"
+#include "metaserver/group/restore.h"
+#include "rpc/client.h"
+#include "rpc/members.h"
+#include "tests/sim/cluster/client_program.h"
+
+namespace mendfs::sim {
+
+RestoreDrill::RestoreDrill(const Shape& shape, Cluster& cluster, Journal& journal, std::uint64_t seed)
+    : shape_(shape),
+      cluster_(cluster),
+      world_(cluster.world()),
+      journal_(journal),
+      random_(seed),
+      env_(world_.process("meta operator").env()),
+      meta_operator_(cluster) {}
+
+void RestoreDrill::begin() {
+  if (shape_.has(Ingredient::WayBack)) scope_.spawn(make_checkpoint(std::chrono::milliseconds(random_.below(10'000))));
+}
+
+Task<void> RestoreDrill::make_checkpoint(Duration after) {
+  co_await sleep_for(env_.loop, after);
+  while (old_.empty()) {
+    std::vector<rpc::Value> nothing;
+    const Result<rpc::Value> made = co_await rpc::call(env_.network, cluster_.meta_address(), "checkpoint.create",
+                                                       std::move(nothing), env_.loop.now() + 5s);
+    if (made.ok()) old_ = *made->get<std::string>();
+    co_await sleep_for(env_.loop, 1s);
+  }
+}
+
+void RestoreDrill::perform() {
+  scope_.cancel_all();
+  const bool is_group = cluster_.member_count() > 1;
+  const bool recovers = is_group && shape_.has(Ingredient::RecoverMeta);
+  // A metaserver that is alone meets this amid the other faults.
+  const bool restores = is_group && shape_.has(Ingredient::Restore);
+  // It goes with a wiped directory.
+  const bool goes_back = std::ranges::count(cluster_.meta().kv().names(), metaserver::checkpoint_path(old_)) > 0;
+  const bool exports = shape_.has(Ingredient::Export);
+  if (!recovers && !restores && !goes_back && !exports) return;
+  cluster_.hold_after_restore(metaserver::PlanOptions().hold_after_restore);
+  const bool is_restored = (recovers ? recover() : leave_alone()) && (!restores || restore_in_place()) &&
+                           (!goes_back || go_back_and_forth()) && (!exports || restore_export());
+  if (is_restored && ask("checkpoint.accept")) (void)regroup();
+  journal_.troubled_until = world_.now() + kFaultFeltFor;
+}
+
+void RestoreDrill::wipe(std::size_t member) {
+  cluster_.meta(member).kill();
+  cluster_.meta(member).wipe();
+}
+
+bool RestoreDrill::recover() {
+  for (std::size_t member = 1; member < cluster_.member_count(); ++member) wipe(member);
+  met_.set(Ingredient::RecoverMeta);
+  return ask("meta.recover", {rpc::Value(true)}) &&
+         world_.run_until([&] { return !cluster_.meta_host()->ended().empty(); }) && start_anew();
+}
+
+/// backup.md: "A metaserver restores a checkpoint while it is alone."
+bool RestoreDrill::leave_alone() {
+  for (std::size_t member = 1; member < cluster_.member_count(); ++member) {
+    if (!finish(meta_operator_.until_membership_is(member, false), "a metaserver cannot leave")) return false;
+    wipe(member);
+  }
+  return true;
+}
+
+bool RestoreDrill::regroup() {
+  for (std::size_t member = 1; member < cluster_.member_count(); ++member) {
+    cluster_.start(cluster_.meta(member));
+    if (!finish(meta_operator_.until_membership_is(member, true), "a metaserver cannot join")) return false;
+  }
+  return true;
+}
+
+bool RestoreDrill::restore_in_place() {
+  met_.set(Ingredient::Restore);
+  meta_operator_.restore_in_place();
+  return start_anew();
+}
+
+bool RestoreDrill::go_back_and_forth() {
+  met_.set(Ingredient::WayBack);
+  const std::optional<std::string> saved = restore(old_);
+  if (!saved) return false;
+  if (!finish(use_old_metadata(cluster_.new_client()), "the old checkpoint cannot be used")) return false;
+  // Long enough for merges, the trash and the fences of mounts that only the old checkpoint knows.
+  world_.run_for(random_.one_in(6) ? 25s : 2s);
+  return restore(*saved).has_value();
+}
+
+/// Those that the old checkpoint knows, also if they were deleted since.
+Task<void> RestoreDrill::use_old_metadata(SimProcess& machine) {
+  const std::unique_ptr<client::Filesystem> filesystem =
+      co_await mount_patiently(machine.env(), cluster_.mount_options(machine));
+  for (const auto& file : journal_.files) {
+    client::OpenFlags flags;
+    flags.write = !shape_.is_full && random_.one_in(2);
+    const Result<client::Opened> opened = co_await filesystem->open_found(file->inode, flags);
+    if (!opened.ok()) continue;
+    if (!file->unlinked && !file->may_be_back && opened->attributes.link_count == 0)
+      journal_.fail(fmt::format("under the old checkpoint, {} has no name", file->name));
+    const Time begun = world_.now();
+    Result<void> used = co_await check_newest(*filesystem, file.get(), opened->handle);
+    if (used.ok() && flags.write && opened->attributes.size >= kBlockSizeDefault)
+      used = co_await overwrite(*filesystem, file.get(), opened->handle);
+    filesystem->release(opened->handle);
+    if (!used.ok() && !journal_.excuse_away_copy(used.code(), begun))
+      journal_.fail(fmt::format("under the old checkpoint, {}: {}", file->name, used.error().message));
+  }
+  co_await filesystem->unmount(world_.now() + 5s);
+}
+
+/// backup.md: a file that was truncated or written since "has its newest data and size".
+Task<Result<void>> RestoreDrill::check_newest(client::Filesystem& filesystem, const Journal::File* file,
+                                              client::HandleId handle) {
+  constexpr std::uint32_t kWholeFile = 256 << 10;
+  if (file->unlinked) co_return Result<void>();
+  MENDFS_CO_TRY(const Buffer bytes, co_await filesystem.read(handle, 0, kWholeFile));
+  const FileModel& model = file->model;
+  // It may be longer, by what dead writers have left. Below level 18 it may lack zeros at its end.
+  if (const auto wrong = model.check(0, bytes.size(), text_of(bytes), {model.seen_by_others().bytes, 0}))
+    co_return Error{ErrorCode::Corruption, *wrong};
+  if (bytes.size() < model.size() && !shape_.has(Ingredient::UpgradeFrom17))
+    co_return Error{ErrorCode::Corruption, fmt::format("it has {} bytes, not {}", bytes.size(), model.size())};
+  co_return Result<void>();
+}
+
+/// backup.md: after the way back, "a file that was written in between has its newest bytes". No snapshot has them.
+Task<Result<void>> RestoreDrill::overwrite(client::Filesystem& filesystem, Journal::File* file,
+                                           client::HandleId handle) {
+  const std::string bytes(kBlockSizeDefault, 'W');
+  if (file->model.size() < bytes.size()) co_return Result<void>();
+  file->model.write(0, bytes);
+  Buffer data = Buffer::copy_of(bytes_of(bytes));
+  client::PreparedWrite prepared = client::prepare_write(0, std::move(data), client::block_size_of(handle));
+  MENDFS_CO_TRY_VOID(co_await filesystem.write(handle, std::move(prepared)));
+  MENDFS_CO_TRY_VOID(co_await filesystem.fsync(handle, false));
+  file->model.report_loss();
+  file->model.make_durable(file->model.mark());
+  co_return Result<void>();
+}
+
+std::optional<std::string> RestoreDrill::restore(const std::string& checkpoint) {
+  // The stores of the simulation lie apart from its disks.
+  (void)cluster_.meta().disk().make_directory(metaserver::kCheckpointsName);
+  (void)cluster_.meta().disk().make_directory(metaserver::checkpoint_path(checkpoint));
+  const std::optional<rpc::Value> saved = ask("checkpoint.restore", {rpc::Value(checkpoint)});
+  if (!saved) return std::nullopt;
+  (void)cluster_.meta().disk().make_directory(metaserver::checkpoint_path(*saved->get<std::string>()));
+  (void)world_.run_until([&] { return !cluster_.meta_host()->ended().empty(); });
+  return start_anew() ? std::optional(*saved->get<std::string>()) : std::nullopt;
+}
+
+bool RestoreDrill::restore_export() {
+  met_.set(Ingredient::Export);
+  const std::optional<rpc::Value> id = ask("checkpoint.export");
+  std::string file;
+  for (bool is_last = !id; !is_last;) {
+    const std::optional<rpc::Value> piece = ask("checkpoint.read", {*id, rpc::Value(std::to_string(file.size()))});
+    if (!piece) return false;
+    file += piece->get<rpc::Struct>()->at("bytes").get<rpc::Bytes>()->bytes;
+    is_last = rpc::flag(*piece->get<rpc::Struct>(), "is_last");
+  }
+  if (!id) return false;
+  wipe(0);
+  cluster_.meta().disk().put(metaserver::checkpoint_path("metadata.export"), file);
+  cluster_.meta().disk().put(metaserver::kRestoreName, "metadata.export\n");
+  return start_anew();
+}
+
+bool RestoreDrill::start_anew() {
+  journal_.restore_metadata();
+  cluster_.start(cluster_.meta());
+  while (random_.one_in(3)) {
+    world_.run_for(Duration(std::int64_t{1} << random_.between(20, 31)));
+    const auto slot = static_cast<Slot>(random_.below(cluster_.slot_count()));
+    cluster_.start(random_.one_in(2) ? cluster_.meta() : cluster_.data(slot));
+  }
+  if (world_.run_until([&] { return cluster_.meta_host()->serving(); }, kSettlesWithin)) return true;
+  journal_.fail("a restore does not end: " + cluster_.describe());
+  return false;
+}
+
+bool RestoreDrill::finish(Task<void> job, const char* what) {
+  bool is_done = false;
+  Scope scope;
+  scope.spawn(detail::keep_end(std::move(job), &is_done));
+  if (!world_.run_until([&] { return is_done; }, kSettlesWithin)) journal_.fail(what);
+  return is_done;
+}
+
+std::optional<rpc::Value> RestoreDrill::ask(const std::string& method, const std::vector<rpc::Value>& parameters) {
+  for (const Time deadline = world_.now() + kSettlesWithin;; world_.run_for(1s)) {
+    Result<rpc::Value> answer =
+        run(world_, rpc::call(env_.network, cluster_.meta_address(), method, parameters, world_.now() + 20s));
+    if (answer.ok()) return std::move(*answer);
+    if (world_.now() < deadline) continue;
+    journal_.fail(fmt::format("{}: {}", method, answer.error().message));
+    return std::nullopt;
+  }
+}
+
+}  // namespace mendfs::sim

@@ -1,0 +1,61 @@
+// Takes the metadata away, and brings it back in the ways of the manual: `mend meta recover`, an old checkpoint and the
+// way back, an export on a new disk. None of them may change anything, which the audit after it has to find out.
+// Servers are killed meanwhile, and files are read and written under the old checkpoint.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/models/journal.h"
+#include "tests/sim/seeds/meta_operator.h"
+#include "tests/sim/seeds/shape.h"
+
+namespace mendfs::sim {
+
+class RestoreDrill {
+ public:
+  RestoreDrill(const Shape& shape, Cluster& cluster, Journal& journal, std::uint64_t seed);
+
+  /// Makes the old checkpoint, at some moment while the users work.
+  void begin();
+  /// What the seed has drawn. Fails the run if a step does not work. Requires: nobody writes, and all is whole.
+  void perform();
+  /// Those that have really happened.
+  const Ingredients& met() const { return met_; }
+
+ private:
+  // Each answers whether to go on.
+  bool recover();
+  bool leave_alone();
+  bool go_back_and_forth();
+  bool restore_in_place();
+  bool restore_export();
+  bool regroup();
+  /// Answers the checkpoint from before.
+  std::optional<std::string> restore(const std::string& checkpoint);
+  bool start_anew();
+  bool finish(Task<void> job, const char* what);
+  /// The first metaserver, again and again until it says yes.
+  std::optional<rpc::Value> ask(const std::string& method, const std::vector<rpc::Value>& parameters = {});
+  Task<void> make_checkpoint(Duration after);
+  Task<void> use_old_metadata(SimProcess& machine);
+  Task<Result<void>> check_newest(client::Filesystem& filesystem, const Journal::File* file, client::HandleId handle);
+  static Task<Result<void>> overwrite(client::Filesystem& filesystem, Journal::File* file, client::HandleId handle);
+  void wipe(std::size_t member);
+
+  const Shape& shape_;
+  Cluster& cluster_;
+  SimWorld& world_;
+  Journal& journal_;
+  SimRandom random_;
+  Env& env_;
+  MetaOperator meta_operator_;
+  std::string old_;  // the name of a checkpoint; empty: none was made
+  Ingredients met_;
+  Scope scope_;
+};
+
+}  // namespace mendfs::sim
