@@ -60,6 +60,7 @@ class FileModel {
   void make_durable(Mark mark);
   /// The dataservers have had the time to sync all up to `mark` by themselves. Nobody was told so.
   void age(Mark mark) { aged_ = std::max(aged_, mark); }
+  bool may_have_lost() const { return !lost_.empty(); }
   bool is_all_durable() const { return durable_ == last_; }
   /// Whether something has hit the byte at this offset. Empty: it has hit all.
   using Hits = std::function<bool(std::uint64_t offset)>;

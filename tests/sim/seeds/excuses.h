@@ -18,6 +18,7 @@ inline std::uint64_t excuse_percent(std::string_view reason) {
       {"ENOSPC", 25},
       {"a clone is refused", 40},
       {"a snapshot is refused", 30},
+      {"a restored file lacks zeros at its end", 15},
       {"a dead writer's last size is not found", 40},
       {"a file has left the trash for want of space", 20},
       {"a read lacks a write that was not synced, or not delivered", 30},

@@ -71,6 +71,7 @@ enum class Ingredient {
   Restore,
   // These happen in the RestoreDrill.
   WayBack,
+  OldCheckpoint,
   Export,
   RecoverMeta,
   kCount,
@@ -134,6 +135,7 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "rejoin meta",
                                                                    "restore",
                                                                    "way back",
+                                                                   "old checkpoint",
                                                                    "export",
                                                                    "recover meta"});
 static_assert(kIngredientNames.size() == kIngredientCount);

@@ -24,7 +24,8 @@ RestoreDrill::RestoreDrill(const Shape& shape, Cluster& cluster, Journal& journa
       meta_operator_(cluster) {}
 
 void RestoreDrill::begin() {
-  if (shape_.has(Ingredient::WayBack)) scope_.spawn(make_checkpoint(std::chrono::milliseconds(random_.below(10'000))));
+  if (shape_.has(Ingredient::WayBack) || shape_.has(Ingredient::OldCheckpoint))
+    scope_.spawn(make_checkpoint(std::chrono::milliseconds(random_.below(10'000))));
 }
 
 Task<void> RestoreDrill::make_checkpoint(Duration after) {
@@ -44,8 +45,7 @@ void RestoreDrill::perform() {
   const bool recovers = is_group && shape_.has(Ingredient::RecoverMeta);
   // A metaserver that is alone meets this amid the other faults.
   const bool restores = is_group && shape_.has(Ingredient::Restore);
-  // It goes with a wiped directory.
-  const bool goes_back = std::ranges::count(cluster_.meta().kv().names(), metaserver::checkpoint_path(old_)) > 0;
+  const bool goes_back = shape_.has(Ingredient::WayBack) && has_old();
   const bool exports = shape_.has(Ingredient::Export);
   if (!recovers && !restores && !goes_back && !exports) return;
   cluster_.hold_after_restore(metaserver::PlanOptions().hold_after_restore);
@@ -53,6 +53,22 @@ void RestoreDrill::perform() {
                            (!goes_back || go_back_and_forth()) && (!exports || restore_export());
   if (is_restored && ask("checkpoint.accept")) (void)regroup();
   journal_.troubled_until = world_.now() + kFaultFeltFor;
+}
+
+/// It goes with a wiped directory.
+bool RestoreDrill::has_old() const {
+  return std::ranges::count(cluster_.meta().kv().names(), metaserver::checkpoint_path(old_)) > 0;
+}
+
+bool RestoreDrill::go_back_for_good() {
+  if (!shape_.has(Ingredient::OldCheckpoint) || !has_old()) return false;
+  met_.set(Ingredient::OldCheckpoint);
+  cluster_.start_all();
+  if (!leave_alone() || !restore(old_) || !ask("checkpoint.accept")) return true;
+  // Until all is freed that only this checkpoint has, also what its mounts may have had open.
+  world_.run_for(kFaultFeltFor + kUnlinkedKeptFor);
+  (void)finish(use_old_metadata(cluster_.new_client()), "the old checkpoint cannot be used");
+  return true;
 }
 
 void RestoreDrill::wipe(std::size_t member) {
@@ -129,10 +145,14 @@ Task<Result<void>> RestoreDrill::check_newest(client::Filesystem& filesystem, co
   if (file->unlinked) co_return Result<void>();
   MENDFS_CO_TRY(const Buffer bytes, co_await filesystem.read(handle, 0, kWholeFile));
   const FileModel& model = file->model;
-  // It may be longer, by what dead writers have left. Below level 18 it may lack zeros at its end.
-  if (const auto wrong = model.check(0, bytes.size(), text_of(bytes), {model.seen_by_others().bytes, 0}))
+  // It may be longer, by what dead writers have left.
+  std::string found(text_of(bytes));
+  found.resize(std::max<std::size_t>(found.size(), model.size()));
+  if (const auto wrong = model.check(0, found.size(), found, {model.seen_by_others().bytes, 0}))
     co_return Error{ErrorCode::Corruption, *wrong};
-  if (bytes.size() < model.size() && !shape_.has(Ingredient::UpgradeFrom17))
+  // backup.md: zeros at its end "are missing" below level 18, and where they stand for a write that was lost.
+  const bool may_lack_zeros = shape_.has(Ingredient::UpgradeFrom17) || model.may_have_lost();
+  if (bytes.size() < found.size() && !journal_.excuse(may_lack_zeros, "a restored file lacks zeros at its end"))
     co_return Error{ErrorCode::Corruption, fmt::format("it has {} bytes, not {}", bytes.size(), model.size())};
   co_return Result<void>();
 }

@@ -23,10 +23,14 @@ class RestoreDrill {
   void begin();
   /// What the seed has drawn. Fails the run if a step does not work. Requires: nobody writes, and all is whole.
   void perform();
+  /// The old checkpoint is restored and accepted, if the seed has drawn that. Afterwards no oracle knows the names.
+  /// Requires: as perform().
+  bool go_back_for_good();
   /// Those that have really happened.
   const Ingredients& met() const { return met_; }
 
  private:
+  bool has_old() const;
   // Each answers whether to go on.
   bool recover();
   bool leave_alone();

@@ -74,9 +74,10 @@ Shape shape_of(std::uint64_t seed) {
   drawn.set(Ingredient::FullDisks, shape.is_full);
   drawn.set(Ingredient::OneWriteCopy, shape.redundancy.write_min < shape.redundancy.copy_count);
   // These cost most time.
-  for (const Ingredient costly : {Ingredient::LongAbsences, Ingredient::Upgrade, Ingredient::UpgradeFrom17,
-                                  Ingredient::LargeFiles, Ingredient::SharedWrites, Ingredient::Locks,
-                                  Ingredient::SmallPages, Ingredient::SetRedundancy, Ingredient::Export})
+  for (const Ingredient costly :
+       {Ingredient::LongAbsences, Ingredient::Upgrade, Ingredient::UpgradeFrom17, Ingredient::LargeFiles,
+        Ingredient::SharedWrites, Ingredient::Locks, Ingredient::SmallPages, Ingredient::SetRedundancy,
+        Ingredient::Export, Ingredient::OldCheckpoint})
     if (random.one_in(2)) drawn.set(costly, false);
   if (random.one_in(2)) drawn.set(Ingredient::SmallPages, false);
   if (drawn.has(Ingredient::SmallPages)) shape.page_size = random.between(3, 12);

@@ -211,7 +211,9 @@ class Run {
       journal_.fail("a write met ENOSPC, but no disk was ever full");
     perform("the last audit", &Run::audit);
     lose_a_host();
-    if (journal_.clones == 0 || !journal_.failure.empty()) return;
+    if (!journal_.failure.empty()) return;
+    watch_.forget_fences();
+    if (drill_.go_back_for_good() || journal_.clones == 0) return;
     cluster_.start_all();
     perform("deleting the files", &Run::delete_files);
   }
