@@ -15,6 +15,16 @@
 namespace mendfs::sim {
 namespace {
 
+/// A census keeps a number on all dataservers if the record of one of them leads on.
+bool leads_on_anywhere(Cluster& cluster, InodeNumber number) {
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+    if (cluster.store(slot) == nullptr) continue;
+    const Result<store::FileCuts> record = cluster.store(slot)->cuts(number);
+    if (record.ok() && (record->moved_to.number != 0 || record->newest)) return true;
+  }
+  return false;
+}
+
 Task<std::string> look_for_records(Cluster& cluster, const std::set<InodeNumber>* in_use) {
   const HolderTable lists = cluster.lists();
   for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
@@ -28,7 +38,8 @@ Task<std::string> look_for_records(Cluster& cluster, const std::set<InodeNumber>
       if (!next.ok()) co_return next.error().message;
       page = std::move(*next);
       for (const protocol::CutRecord& record : page.cuts)
-        if (record.deleted && record.moved_to.number == 0 && !record.newest && !in_use->contains(record.inode))
+        if (record.deleted && record.moved_to.number == 0 && !record.newest && !in_use->contains(record.inode) &&
+            !leads_on_anywhere(cluster, record.inode))
           co_return fmt::format("data{} has not forgotten the deleted file {}", slot, record.inode);
     }
   }
