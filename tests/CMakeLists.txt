@@ -103,6 +103,7 @@ mendfs_simulation(sim sim mendfs_simcluster)
 foreach(first RANGE 1 200 40)
   mendfs_run(sim_seeds_from_${first} sim ${CMAKE_COMMAND} -E env MENDFS_FIRST_SEED=${first} MENDFS_SEEDS=40
     $<TARGET_FILE:sim> [seeds])
+  set_tests_properties(sim_seeds_from_${first} PROPERTIES TIMEOUT 3000)
 endforeach()
 set(others "~[seeds]")
 foreach(tag census drain goes_on hosts leaders locks lost restore scale visible way_back)
