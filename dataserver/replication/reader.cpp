@@ -28,10 +28,12 @@ constexpr std::uint64_t kReadBlocksMax = 1u << 16;
 constexpr std::uint64_t kAuditBlocksMax = 1u << 14;
 constexpr std::uint32_t kListRunsMax = 4096;
 
-Result<void> check_holder(const Node& node, std::uint64_t lists, Range range) {
+Result<void> check_source(const Node& node, const Licence& licence, std::uint64_t lists, Range range) {
   MENDFS_TRY_VOID(node.check_lists(lists));
-  if (node.holds(range)) return {};
-  return Error{ErrorCode::Unavailable, "this dataserver holds no copy of the range"};
+  if (!node.holds(range)) return Error{ErrorCode::Unavailable, "this dataserver holds no copy of the range"};
+  if (node.is_complete(range) && !licence.was_granted())
+    return Error{ErrorCode::Unavailable, "this dataserver does not know yet whether its store is out of date"};
+  return {};
 }
 
 /// The range was declared lost when some layer of the file was there.
@@ -299,7 +301,7 @@ Result<std::uint64_t> Reader::first_gap(const protocol::FileRef& file, std::uint
 }
 
 protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
-  MENDFS_CO_TRY_VOID(check_holder(node_, request.lists, request.range));
+  MENDFS_CO_TRY_VOID(check_source(node_, licence_, request.lists, request.range));
   std::uint64_t block_count = 0;
   for (const protocol::FetchPart& part : request.parts) {
     if (part.blocks.count == 0 || part.blocks.step != node_.column_count(request.range))
@@ -345,7 +347,7 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
 }
 
 protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
-  MENDFS_CO_TRY_VOID(check_holder(node_, request.lists, request.range));
+  MENDFS_CO_TRY_VOID(check_source(node_, licence_, request.lists, request.range));
   const std::uint32_t run_count = std::clamp<std::uint32_t>(request.run_count_max, 1, page_size(kListRunsMax));
   // What comes here while the listing runs may not be in it.
   const bool was_complete = node_.is_complete(request.range);

@@ -258,6 +258,21 @@ TEST_CASE("an old copy of a store is complete for nothing, and is brought up to 
   check_files(ring, 1, 1, 6);
 }
 
+TEST_CASE("a store is no source until the metaserver has seen that it is no old copy", "[rebuild]") {
+  Ring ring;
+  attach_rebuild(ring);
+  REQUIRE(ring.become_ready());
+  write_files(ring, 1, 6);
+  for (const Slot slot : {0u, 2u}) ring.server(slot).replica->grant_writes_until(Time::min());
+  wipe(ring, 1);
+  ring.start(1, false);
+  ring.world.run_for(10s);
+  CHECK(ring.read(1, 77, 0)->state == BlockState::Unknown);
+  for (const Slot slot : {0u, 2u}) ring.server(slot).replica->grant_writes_until(ring.world.now() + 24h);
+  REQUIRE(ring.until_complete(1));
+  check_files(ring, 1, 1, 6);
+}
+
 TEST_CASE("servers that all lost power say what they had kept of it", "[rebuild]") {
   Ring ring;
   attach_rebuild(ring);
