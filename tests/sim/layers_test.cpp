@@ -87,6 +87,19 @@ TEST_CASE_METHOD(LayeredFiles, "5: the first write to a clone is not taken for o
   CHECK(content("clone") == with(base, 0, "0123456789"));
 }
 
+TEST_CASE_METHOD(LayeredFiles, "a clone does not overtake the close of its source", "[layers]") {
+  world.network().faults().late_per_million = 200'000;
+  for (int i = 0; i < 30; ++i) {
+    const client::HandleId target = make(std::to_string(i));
+    const client::HandleId source = open(*filesystem, "base", false);
+    change("base", 0, "new");
+    const Result<void> cloned = run(world, filesystem->clone(*filesystem->offer(source), target));
+    CHECK((cloned.ok() ? "" : cloned.error().message) == "");
+    filesystem->release(source);
+    sync_and_close(*filesystem, target);
+  }
+}
+
 TEST_CASE_METHOD(LayeredFiles, "8: a holder that has lost a block of the top does not pass off the older one",
                  "[layers]") {
   clone("base", "clone");

@@ -45,7 +45,7 @@ Task<Result<void>> Cloner::clone(Uuid offer, HandleId target) {
   MENDFS_CO_TRY(std::shared_ptr<Handle> to, handles_.find(target));
   protocol::CloneRequest request;
   request.source = (*source)->file->inode;
-  Task<Result<void>> work = submit(std::move(to), request);
+  Task<Result<void>> work = submit((*source)->file, std::move(to), request);
   co_return co_await background_.run(std::move(work));
 }
 
@@ -69,17 +69,19 @@ Task<std::optional<std::uint64_t>> Cloner::clone_piece(FilePlace from, FilePlace
     request.source_change = before->source_change;
     request.target_change = before->target_change;
   }
-  Task<Result<void>> work = submit(*target, request);
+  Task<Result<void>> work = submit((*source)->file, *target, request);
   const Result<void> cloned = co_await background_.run(std::move(work));
   if (!cloned) co_return std::nullopt;
   co_return std::min(file->size(), request.size) - std::min(file->size(), to.offset);
 }
 
-Task<Result<void>> Cloner::submit(std::shared_ptr<Handle> target, protocol::CloneRequest request) {
+Task<Result<void>> Cloner::submit(File source, std::shared_ptr<Handle> target, protocol::CloneRequest request) {
   const File file = target->file;
   if (!target->flags.write) co_return Error{ErrorCode::AccessDenied, "the target is not open for writing"};
   // The source may be among them.
   co_await reporter_.report_closed();
+  // The report of its close may be under way, and must not be overtaken.
+  (void)co_await source->metadata.lock();
   MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
   const Mutex::Lock lock = co_await file->metadata.lock();
   const FileWrites& writes = file->writes();
