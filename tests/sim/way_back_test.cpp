@@ -497,6 +497,24 @@ TEST_CASE_METHOD(Restores, "no checkpoint is restored over a recovery that has n
   CHECK(content("later") == "bytes");
 }
 
+TEST_CASE_METHOD(Restores, "old metadata that is still being compared is saved before a restore", "[way_back]") {
+  const std::string checkpoint = make_checkpoint();
+  put("later", "bytes");
+  cluster.meta().kill();
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  cluster.meta().disk().put("restore", "accepted");
+  cluster.start(cluster.meta());
+  world.run_for(2s);
+  const std::string saved = *ask("checkpoint.restore", {rpc::Value(checkpoint)}).get<std::string>();
+  REQUIRE_FALSE(saved.empty());
+  REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + saved).ok());
+  REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
+  cluster.start_all();
+  restart();
+  restore(saved);
+  CHECK(content("later") == "bytes");
+}
+
 TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and nothing else", "[way_back]") {
   cluster.hold_after_restore(300s);
   keep_trash(60s);
