@@ -208,7 +208,9 @@ bool RestoreDrill::start_anew() {
     const auto slot = static_cast<Slot>(random_.below(cluster_.slot_count()));
     cluster_.start(random_.one_in(2) ? cluster_.meta() : cluster_.data(slot));
   }
-  if (world_.run_until([&] { return cluster_.meta_host()->serving(); }, kSettlesWithin)) return true;
+  // After a recovery the program is ready before it serves.
+  if (world_.run_until([&] { return cluster_.meta_host()->serving(); }, kSettlesWithin))
+    return ask("ring.status").has_value();
   journal_.fail("a restore does not end: " + cluster_.describe());
   return false;
 }
