@@ -88,7 +88,8 @@ TEST_CASE_METHOD(LayeredFiles, "5: the first write to a clone is not taken for o
 }
 
 TEST_CASE_METHOD(LayeredFiles, "a clone does not overtake the close of its source", "[layers]") {
-  world.network().faults().late_per_million = 200'000;
+  world.network().faults().late_per_million = 400'000;
+  world.network().faults().late_max = 1s;
   for (int i = 0; i < 30; ++i) {
     const client::HandleId target = make(std::to_string(i));
     const client::HandleId source = open(*filesystem, "base", false);
