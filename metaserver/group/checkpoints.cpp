@@ -193,10 +193,8 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
   co_return rpc::Value(std::move(saved));
 }
 
-/// The way back from the wrong checkpoint. Nothing: there are no names yet, or only those of another checkpoint, whose
-/// restore has not ended.
+/// The way back from the wrong checkpoint. Nothing: there are no names yet.
 Task<Result<std::string>> Checkpoints::save_present(std::string wanted) {
-  if (member_.restored_over() > 0 && !is_accepting(env_.disk)) co_return std::string();
   Result<std::string> made = co_await make_in_turn(wanted);
   if (made.ok()) {
     MENDFS_CO_TRY_VOID(co_await add_saved_checkpoint(env_.disk, *made));

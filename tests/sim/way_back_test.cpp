@@ -497,12 +497,12 @@ TEST_CASE_METHOD(Restores, "no checkpoint is restored over a recovery that has n
   CHECK(content("later") == "bytes");
 }
 
-TEST_CASE_METHOD(Restores, "old metadata that is still being compared is saved before a restore", "[way_back]") {
+TEST_CASE_METHOD(Restores, "metadata that is still being compared with the data is saved before a restore", "[way_back]") {
   const std::string checkpoint = make_checkpoint();
   put("later", "bytes");
   cluster.meta().kill();
   for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
-  cluster.meta().disk().put("restore", "accepted");
+  cluster.meta().disk().put("restore", GENERATE("-", "accepted"));
   cluster.start(cluster.meta());
   world.run_for(2s);
   const std::string saved = *ask("checkpoint.restore", {rpc::Value(checkpoint)}).get<std::string>();
@@ -512,6 +512,35 @@ TEST_CASE_METHOD(Restores, "old metadata that is still being compared is saved b
   cluster.start_all();
   restart();
   restore(saved);
+  CHECK(content("later") == "bytes");
+}
+
+TEST_CASE_METHOD(Restores, "the first way back stays when a restore is given up for another one", "[way_back]") {
+  const std::string first = make_checkpoint();
+  clone("base", "copy");
+  const std::string second = make_checkpoint();
+  overwrite("copy", "other bytes");
+  put("later", "bytes");
+  run(world, filesystem->unmount(world.now() + 5s));
+  cluster.data(0).kill();
+  std::vector<std::string> saved;
+  for (const std::string& checkpoint : {first, second}) {
+    saved.push_back(*ask("checkpoint.restore", {rpc::Value(checkpoint)}).get<std::string>());
+    REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + saved.back()).ok());
+    REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
+    cluster.start(cluster.meta());
+    world.run_for(2s);
+  }
+  cluster.start_all();
+  restart();
+  restore(saved[1]);
+  world.run_for(60s);
+  CHECK(content("base") == base);
+  restore(saved[0]);
+  REQUIRE(accept());
+  world.run_for(60s);
+  CHECK(content("base") == base);
+  CHECK(content("copy") == "other bytes");
   CHECK(content("later") == "bytes");
 }
 
