@@ -102,6 +102,7 @@ class Rebuild::Impl {
   store::BlockStore& store_;
   Node& node_;
   replication::DamageLog& events_;
+  bool was_called_ = false;
   bool is_start_known_ = false;
   std::vector<Range> lost_now_;         // that nobody is complete for them is known and accepted
   std::set<Range> kept_;                // a coroutine sees to each
@@ -126,12 +127,20 @@ Task<Result<void>> Rebuild::Impl::handle_heartbeat(protocol::HeartbeatRequest re
   store::Superblock& superblock = store_.superblock();
   if (!superblock.adopted && request.confirmed_term > 0) report_emptied();
   const HeartbeatNews news = news_of(superblock, request);
-  if (!news.any()) co_return Result<void>();
+  const bool is_behind =
+      !std::exchange(was_called_, true) && is_rolled_back(superblock, request, store_.recovery().end);
+  if (!news.any() && !is_behind) co_return Result<void>();
+  if (is_behind) {
+    env_.log.warn("this store has less than it had synced: the rest is fetched from the other holders");
+    for (store::RangeState& range : superblock.ranges) range.behind = range.complete;
+  }
   if (news.is_outdated) {
     rare_branch<"rebuild: a store is out of date">();
     env_.log.warn("this store is out of date: all of it is compared with the other holders term={} confirmed_term={}",
                   superblock.term_granted, request.confirmed_term);
     for (store::RangeState& range : superblock.ranges) range.complete = false;
+    // It takes no forwards until it has a new term. Only that tells the right store that it has missed some.
+    superblock.term_confirmed = 0;
   }
   if (news.complete_at_birth) {
     superblock.complete_at_birth = true;

@@ -55,6 +55,11 @@ HeartbeatNews news_of(const store::Superblock& superblock, const protocol::Heart
   return news;
 }
 
+bool is_rolled_back(const store::Superblock& superblock, const protocol::HeartbeatRequest& request,
+                    store::Position found_end) {
+  return request.heard_start == superblock.term_for && found_end < request.heard_synced;
+}
+
 std::uint64_t blocks_per_second(std::uint64_t blocks, std::int64_t elapsed_ms) {
   return blocks * 1000 / static_cast<std::uint64_t>(std::max<std::int64_t>(elapsed_ms, 1));
 }

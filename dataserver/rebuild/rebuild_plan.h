@@ -52,6 +52,11 @@ struct HeartbeatNews {
 };
 HeartbeatNews news_of(const store::Superblock& superblock, const protocol::HeartbeatRequest& request);
 
+/// Whether the store is a copy from the last start, made while that one ran. It has the right term, but its log ends
+/// at `found_end`, before what that start had synced. Only the first heartbeat of a start can tell.
+bool is_rolled_back(const store::Superblock& superblock, const protocol::HeartbeatRequest& request,
+                    store::Position found_end);
+
 /// Progress as a rate since the rebuild of a range began.
 std::uint64_t blocks_per_second(std::uint64_t blocks, std::int64_t elapsed_ms);
 

@@ -5,7 +5,7 @@
 namespace mendfs::rebuild {
 namespace {
 
-void follow(store::Superblock& superblock, const HolderList& list, bool is_confirmed) {
+void follow(store::Superblock& superblock, const HolderList& list, bool is_confirmed, bool has_restarted) {
   const Holder* const self = list.find(superblock.slot);
   if (self == nullptr) return;
   if (store::RangeState* const state = superblock.range_state(list.range)) {
@@ -19,6 +19,8 @@ void follow(store::Superblock& superblock, const HolderList& list, bool is_confi
   state.range = list.range;
   state.since = self->since;
   state.complete = is_confirmed && nobody_came_later(list);
+  // It was made while this server was away, or after the store was copied. Then the range may have blocks.
+  state.behind = state.complete && has_restarted;
   superblock.ranges.push_back(state);
 }
 
@@ -33,11 +35,12 @@ std::vector<Range> take_lists(store::Superblock& superblock, const protocol::Hea
   // Another store of this slot may have been in use since, or in its place.
   const bool is_confirmed =
       request.confirmed_generation == superblock.generation && superblock.term_granted >= request.confirmed_term;
+  const bool has_restarted = superblock.term_confirmed != 0 && superblock.term_for != request.heard_start;
   std::vector<Range> changed;
   for (const HolderList& list : request.lists) {
     if (!superblock.lists.update(list)) continue;
     changed.push_back(list.range);
-    follow(superblock, list, is_confirmed);
+    follow(superblock, list, is_confirmed, has_restarted);
   }
   return changed;
 }

@@ -71,6 +71,12 @@ Result<void> check_primary(const Node& node, const Caller& caller, std::uint64_t
   return {};
 }
 
+/// Until the metaserver knows that this store has been in use, it takes an emptied one for a new one.
+Result<void> check_confirmed(const Node& node) {
+  if (node.store.superblock().term_confirmed != 0) return {};
+  return Error{ErrorCode::Unavailable, "this dataserver has no confirmed term yet"};
+}
+
 /// Whether this server has all of a range that there is, and the sender means the same holders.
 Result<void> check_has_all(const Node& node, std::uint64_t lists, Range range) {
   MENDFS_TRY_VOID(node.check_lists(lists));
@@ -289,6 +295,7 @@ ServedTask<SyncRequest> Replica::Impl::sync(SyncRequest request, Caller caller) 
   answer.reply.durable = *synced;
   answer.reply.earlier = node.store.superblock().earlier;
   if (request.range) {
+    MENDFS_CO_TRY_VOID(licence.check_was_granted());
     MENDFS_CO_TRY_VOID(check_has_all(node, request.lists, *request.range));
     answer.reply.lost_below = node.lost_below(*request.range);
   }
@@ -299,6 +306,7 @@ ServedTask<ForwardRequest> Replica::Impl::forward(ForwardRequest request, Buffer
   MENDFS_CO_TRY_VOID(check_primary(node, caller, request.lists, request.range));
   if (request.term < node.refused_below(request.range))
     co_return Error{ErrorCode::Refused, "a forward of an earlier term"};
+  MENDFS_CO_TRY_VOID(check_confirmed(node));
   if (request.runs.empty()) co_return Error{ErrorCode::Malformed, "a forward of nothing"};
   std::vector<RunSummary> summaries = std::move(request.runs);
   Result<std::vector<Run>> runs = take_runs(node, request.range, std::move(summaries), data);
@@ -343,8 +351,9 @@ Result<store::Position> Replica::Impl::store_forwarded(const ForwardRequest& req
       window.remember_seen(writer, request.range, run.header.version);
     window.forget_below(writer.session, request.answered_below);
   }
-  // Its promise that all up to `committed` is here does not reach back behind a reboot or a wipe.
-  if (node.is_complete(request.range)) node.store.set_committed(request.range, request.committed);
+  // Its promise that all up to `committed` is here does not reach back behind a reboot, a wipe or an old copy.
+  if (node.is_complete(request.range) && licence.check_was_granted())
+    node.store.set_committed(request.range, request.committed);
   return node.store.position();
 }
 
@@ -360,9 +369,7 @@ ServedTask<HandshakeRequest> Replica::Impl::handshake(HandshakeRequest request, 
   if (state == nullptr) co_return Error{ErrorCode::Unavailable, "this dataserver has no copy of the range yet"};
   if (request.term < node.refused_below(request.range))
     co_return Error{ErrorCode::Refused, "a handshake of an earlier term"};
-  // Until the metaserver knows that this store has been in use, it takes an emptied one for a new one.
-  if (node.store.superblock().term_confirmed == 0)
-    co_return Error{ErrorCode::Unavailable, "this dataserver has no confirmed term yet"};
+  MENDFS_CO_TRY_VOID(check_confirmed(node));
   // A list was saved before it was heeded, and its number refuses lower terms by itself (Node::refused_below).
   if (request.term > node.list_number(request.range)) {
     // Also if it is known already: another request may have changed it and still be saving.

@@ -273,6 +273,8 @@ protocol::HeartbeatReply Control::make_reply() const {
   reply.left = rebuild::left_ranges(superblock);
   reply.durable_index = superblock.metadata_index;
   reply.inode_high = superblock.inode_high;
+  // A segment has no file before its first record.
+  if (store::offset_of(parts_.store.durable()) > 0) reply.log_synced = parts_.store.durable();
   return reply;
 }
 

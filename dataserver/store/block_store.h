@@ -71,6 +71,7 @@ struct Recovery {
   bool records_lost = false;  // durable records are damaged or gone: every range was marked incomplete, and saved
   std::uint64_t discarded_bytes = 0;  // un-synced ones of torn writes
   std::uint64_t replayed_runs = 0;
+  Position end = 0;               // of the log
   std::string blob;               // of the last index flush, see set_flush_blob
   std::vector<SeenWrite> writes;  // since that blob, oldest first; the last million at most
 };

@@ -369,6 +369,7 @@ Task<Result<void>> StoreRecovery::finish() {
                                        number_after(replay_from_), number_after(parts_.index_end)});
   parts_.log.start(parts_.superblock.generation, next, end);
   parts_.flushed = replay_from_;
+  recovery_.end = std::max(end, durable_);  // compaction may have taken the last segment
   if (recovery_.rebooted) {
     std::vector<protocol::EarlierLife>& earlier = parts_.superblock.earlier;
     earlier.push_back({parts_.superblock.boot, kept_until()});

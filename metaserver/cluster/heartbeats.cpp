@@ -21,6 +21,7 @@ constexpr auto kJustSilent = std::chrono::seconds(5);
 /// Packed, and without what changes while nothing happens but reading, writing and filling.
 std::string without_counters(protocol::HeartbeatReply reply) {
   reply.clock = 0;
+  reply.log_synced = 0;
   reply.free_bytes = reply.stored_bytes = reply.dead_bytes = 0;
   reply.blocks = reply.blocks_mended = 0;
   reply.writes_blocked = reply.blocked_on = 0;

@@ -17,6 +17,14 @@ const protocol::RangeProgress* progress_of(const SlotView& view, const HolderLis
   return nullptr;
 }
 
+/// An old copy of the confirmed store has its generation, but is complete for nothing.
+bool has_own_store(const SlotView& view, const SlotRecord& record) {
+  const std::vector<protocol::RangeProgress>& ranges = view.last->ranges;
+  const auto is_claimed = [](const protocol::RangeProgress& range) { return range.complete || range.behind; };
+  return view.last->identity.generation == record.generation &&
+         (ranges.empty() || std::ranges::any_of(ranges, is_claimed));
+}
+
 }  // namespace
 
 std::set<Slot> RingState::holders() const {
@@ -92,6 +100,7 @@ protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring
   if (const auto& last = slots_[slot].last) {
     request.heard_start = last->start_id;
     request.heard_clock = last->clock;
+    request.heard_synced = last->log_synced;
   }
   // A dataserver that knows of none may not know those of number 0 either.
   const std::uint64_t lists_known = slots_[slot].last ? slots_[slot].last->lists_synced : 0;
@@ -140,7 +149,7 @@ std::optional<Command::Body> RingWatch::next_step(Slot slot, const RingState& ri
 }
 
 bool RingWatch::may_confirm(Slot slot, const RingState& ring) const {
-  if (slots_[slot].last->identity.generation == ring.slots[slot].generation) return true;
+  if (has_own_store(slots_[slot], ring.slots[slot])) return true;
   for (const Range range : ring.lists->ranges_of(slot)) {
     if (!has_complete_holder(range, ring)) return false;
   }
@@ -184,7 +193,7 @@ std::vector<Range> RingWatch::newly_lost(const RingState& ring, Time now) {
     for (const Slot other : ring.holders()) {
       if (list.has(other)) continue;
       const SlotView& view = slots_[other];
-      if (!view.reachable || view.last->identity.generation != ring.slots[other].generation) continue;
+      if (!view.reachable || !has_own_store(view, ring.slots[other])) continue;
       lost.push_back(range);
       break;
     }

@@ -17,8 +17,6 @@ class Licence {
  public:
   /// Renewed by each call of the metaserver (docs/internals/protocol.md, "Terms and adoption").
   void grant_until(Time until) { until_ = until; }
-  /// Since this start. Until then its store may be an old copy, which takes itself for complete.
-  bool was_granted() const { return until_ != Time::min(); }
   /// It is enough for all reads, and so for writes.
   bool is_fresh(Time now) const { return now + (timing::kWriteGrant - timing::kReadGrant) < until_; }
   /// Takes no write of this session any more. Idempotent.
@@ -28,11 +26,16 @@ class Licence {
     if (now < until_) return {};
     return Error{ErrorCode::Unavailable, "the metaserver has not been heard of: no writes are taken"};
   }
+  /// Since this start. Until then its store may be an old copy, which takes itself for complete.
+  Result<void> check_was_granted() const {
+    if (until_ != Time::min()) return {};
+    return Error{ErrorCode::Unavailable, "this dataserver does not know yet whether its store is out of date"};
+  }
   /// Who has just started may have been taken off any list since it was last called. So may any server, of ranges that
   /// are written on without a holder that is away, once the metaserver has not reached it for a while
   /// (docs/decisions/0025-lists-of-holders.md, rule 8).
   bool may_read(const HolderList& list, Time now) const {
-    if (!was_granted()) return false;
+    if (until_ == Time::min()) return false;
     return list.write_min >= list.copy_count || is_fresh(now);
   }
   Result<void> check_session(const SessionId& session) const {

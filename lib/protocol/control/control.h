@@ -135,6 +135,7 @@ struct HeartbeatReply {
   // Of the disk of which --max-size gives it a part; else 0.
   std::uint64_t whole_disk_id = 0;
   std::uint64_t whole_free_bytes = 0;
+  std::uint64_t log_synced = 0;  // the end of a record in its log that is durable, or 0: comes back as `heard_synced`
   template <class V>
   void fields(V& v) {
     v("identity", identity);
@@ -161,6 +162,7 @@ struct HeartbeatReply {
     v.since(17, "dead_bytes", dead_bytes);
     v.since(17, "whole_disk_id", whole_disk_id);
     v.since(17, "whole_free_bytes", whole_free_bytes);
+    v.since(18, "log_synced", log_synced);
   }
 };
 
@@ -228,6 +230,8 @@ struct HeartbeatRequest {
   std::vector<Range> lost_now;   // those of which nobody has been complete since
   std::vector<Range> forget;     // of `left`: others have all copies, so their space may be freed
   Location known_location = {};  // of this slot, as the metadata has it: tells a missing disk from an emptied one
+  /// Of the same reply as `heard_start`. A store with a shorter log was copied while that start ran.
+  std::uint64_t heard_synced = 0;
   template <class V>
   void fields(V& v) {
     v("level", level);
@@ -255,6 +259,7 @@ struct HeartbeatRequest {
     v("lost_now", lost_now);
     v("forget", forget);
     v.since(17, "known_location", known_location);
+    v.since(18, "heard_synced", heard_synced);
   }
 };
 

@@ -376,6 +376,23 @@ void SimDisk::wipe() {
   changes_.clear();
 }
 
+SimDisk::Copy SimDisk::copy() const {
+  Copy copy{.files = {}, .directories = directories_};
+  for (const auto& [name, node] : files_) {
+    FileNode& file = copy.files[name];
+    file.current = file.durable = node->current;
+    file.reserved = node->reserved;
+  }
+  return copy;
+}
+
+void SimDisk::put_back(const Copy& copy) {
+  wipe();
+  for (const auto& [name, file] : copy.files) files_[name] = std::make_shared<FileNode>(file);
+  durable_files_ = files_;
+  directories_ = durable_directories_ = copy.directories;
+}
+
 void SimDisk::put(const std::string& name, std::string_view content) {
   const auto node = std::make_shared<FileNode>();
   std::set<std::uint64_t> touched;

@@ -108,6 +108,13 @@ class SimDisk : public Disk {
   void power_cut();
   /// An emptied directory; requires: the program is dead.
   void wipe();
+  /// All that was written, synced or not. put_back() requires: the program is dead.
+  struct Copy {
+    std::map<std::string, FileNode> files;
+    std::set<std::string> directories;
+  };
+  Copy copy() const;
+  void put_back(const Copy& copy);
 
   /// Flips one bit of a file on the platter. False if there is no such byte.
   bool flip_bit(const std::string& name, std::uint64_t offset, unsigned bit);

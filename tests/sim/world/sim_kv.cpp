@@ -167,6 +167,21 @@ Result<std::unique_ptr<Kv>> SimKvFactory::open(const std::string& name) {
   return std::unique_ptr<Kv>(new SimKv(loop_, stores_, name, is_full_, random_.next()));
 }
 
+SimKvFactory::Copy SimKvFactory::copy() const {
+  Copy copy;
+  for (const auto& [name, store] : stores_) {
+    KvStore& closed = copy[name] = *store;
+    closed.open = false;
+    closed.views = 0;
+  }
+  return copy;
+}
+
+void SimKvFactory::put_back(const Copy& copy) {
+  wipe();
+  for (const auto& [name, store] : copy) stores_[name] = std::make_shared<KvStore>(store);
+}
+
 Result<void> SimKvFactory::destroy(const std::string& name) {
   const auto found = stores_.find(name);
   if (found == stores_.end()) return {};

@@ -48,6 +48,10 @@ class SimKvFactory : public KvFactory {
   std::size_t views() const;
   /// Requires: the program is dead.
   void wipe() { stores_.clear(); }
+  /// So does put_back().
+  using Copy = std::map<std::string, KvStore>;
+  Copy copy() const;
+  void put_back(const Copy& copy);
 
  private:
   SimLoop& loop_;

@@ -47,6 +47,14 @@ void SimProcess::wipe() {
   kv_.wipe();
 }
 
+SimProcess::Backup SimProcess::back_up() const { return {disk_.copy(), kv_.copy()}; }
+
+void SimProcess::put_back(const Backup& backup) {
+  MENDFS_ASSERT(!alive());
+  disk_.put_back(backup.files);
+  kv_.put_back(backup.stores);
+}
+
 SimWorld::SimWorld(std::uint64_t seed) : random_(seed), network_(scheduler_, random_.next()) {}
 
 SimWorld::~SimWorld() {

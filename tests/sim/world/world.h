@@ -65,6 +65,14 @@ class SimProcess {
   }
   /// Deletes everything the dead process kept.
   void wipe();
+  /// All that the process keeps, as a snapshot of its directory has it.
+  struct Backup {
+    SimDisk::Copy files;
+    SimKvFactory::Copy stores;
+  };
+  Backup back_up() const;
+  /// In place of what the dead process keeps.
+  void put_back(const Backup& backup);
 
  private:
   void die(bool silent);

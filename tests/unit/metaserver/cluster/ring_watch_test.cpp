@@ -148,7 +148,7 @@ TEST_CASE("a provisional store's term is confirmed only while all its ranges hav
   }
 }
 
-TEST_CASE("the confirmed store's term is confirmed, complete or not", "[membership]") {
+TEST_CASE("the confirmed store's term is confirmed, complete or behind", "[membership]") {
   RingState ring = steady_ring(3);
   ring.slots[1].granted_term = 9;
   Says says;
@@ -156,7 +156,11 @@ TEST_CASE("the confirmed store's term is confirmed, complete or not", "[membersh
   says.term_synced = 9;
   Says incomplete;
   incomplete.complete = false;
-  CHECK(watch_of(3, {{0, incomplete}, {1, says}, {2, incomplete}}).next_step(1, ring));
+  RingWatch watch = watch_of(3, {{0, incomplete}, {2, incomplete}});
+  protocol::HeartbeatReply reply = reply_of(1, 3, says);
+  reply.ranges.at(0).behind = true;
+  watch.heard(1, reply, kStart);
+  CHECK(watch.next_step(1, ring));
 }
 
 TEST_CASE("a provisional store becomes the confirmed one when it is complete for all its ranges", "[membership]") {
@@ -251,6 +255,19 @@ TEST_CASE("nothing is lost by itself when no server has its confirmed store", "[
   (void)watch.newly_lost(ring, kStart);
   CHECK(watch.newly_lost(ring, kStart + 60s).empty());
   for (const auto& [range, list] : ring.lists->lists()) CHECK(watch.is_without_source(range, ring));
+}
+
+TEST_CASE("nothing is lost or confirmed when all servers have old copies of their stores", "[membership]") {
+  RingState ring = steady_ring(4);
+  std::map<Slot, Says> all;
+  for (Slot slot = 0; slot < 4; ++slot) {
+    all[slot] = {.complete = false, .no_source = true, .generation = {}, .start = {}};
+    ring.slots[slot].confirmed_term = 4;
+  }
+  RingWatch watch = watch_of(4, all);
+  (void)watch.newly_lost(ring, kStart);
+  CHECK(watch.newly_lost(ring, kStart + 60s).empty());
+  CHECK_FALSE(watch.next_step(0, ring));
 }
 
 TEST_CASE("nor does the store of a server that has left count for that", "[membership]") {

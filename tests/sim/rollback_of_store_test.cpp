@@ -1,0 +1,40 @@
+// The disk of a dataserver is rolled back to a snapshot that was made while it ran.
+#include <catch2/catch.hpp>
+
+#include "tests/sim/cluster/layered_files.h"
+
+namespace mendfs::sim::rollback_of_store_test {
+
+TEST_CASE_METHOD(LayeredFiles, "a store that is rolled back fetches what it lacks", "[rolled_back]") {
+  const bool reboots = GENERATE(false, true);
+  const Slot slot = GENERATE(0u, 1u);
+  world.run_for(6s);
+  const SimProcess::Backup snapshot = cluster.data(slot).back_up();
+  change("base", 0, std::string(kSize, 'n'));
+  // New files lie in new rings from here on.
+  human.add({{0, Cluster::Seat::kLargeDisk}});
+  world.run_for(10s);
+  for (const char* name : {"first", "second", "third"}) {
+    filesystem->release(make(name));
+    change(name, 0, base);
+  }
+  world.run_for(6s);
+
+  cluster.data(slot).kill();
+  cluster.data(slot).put_back(snapshot);
+  if (reboots) cluster.data(slot).disk().power_cut();
+  cluster.start(cluster.data(slot));
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 120s));
+  for (const char* name : {"base", "first", "second", "third"}) {
+    const protocol::Attributes file = attributes(name);
+    for (BlockIndex block = 0; block < kSize / kBlockSizeDefault; ++block) {
+      const auto version_on = [&](Slot holder) {
+        return cluster.store(holder)->find(file.data(), {block, file.layout.slot_count, 1})->at(0).version;
+      };
+      const std::vector<Slot> both = holders(name, block);
+      CHECK(version_on(both.at(0)) == version_on(both.at(1)));
+    }
+  }
+}
+
+}  // namespace mendfs::sim::rollback_of_store_test
