@@ -1,6 +1,7 @@
 #include "dataserver/store/block_store.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 
 #include "base/page_size.h"
@@ -18,6 +19,31 @@
 #include "protocol/common/timing.h"
 
 namespace mendfs::store {
+namespace {
+
+Result<void> add_records(StoreParts& parts, std::span<const protocol::CutRecord> records) {
+  std::set<InodeNumber> deleted;
+  for (const protocol::CutRecord& record : records) {
+    MENDFS_TRY(const CutEntry* const found, parts.checked(parts.cuts->get(record.inode)));
+    CutEntry entry = *found;
+    if (!entry.merge(record)) continue;
+    if (entry.deleted && entry.moved_to.number == 0 && !entry.newest && !entry.truncate) {
+      deleted.insert(record.inode);
+      continue;
+    }
+    if (deleted.erase(record.inode) > 0) (void)entry.merge({record.inode, {}, true});
+    MENDFS_TRY_VOID(parts.write_cuts(record.inode, std::move(entry)));
+  }
+  const std::vector<InodeNumber> inodes(deleted.begin(), deleted.end());
+  for (std::size_t begin = 0; begin < inodes.size(); begin += page_size(kDeletionsMax)) {
+    const auto some = std::span(inodes).subspan(begin, std::min(page_size(kDeletionsMax), inodes.size() - begin));
+    MENDFS_TRY(const Position position, parts.write_deletions(some));
+    MENDFS_TRY_VOID(parts.index_deletions(some, position));
+  }
+  return {};
+}
+
+}  // namespace
 
 class BlockStore::Impl {
  public:
@@ -69,7 +95,11 @@ ClientActivity& BlockStore::clients() { return impl_->parts.clients; }
 Result<void> BlockStore::usable() const { return impl_->parts.usable(); }
 
 const Recovery& BlockStore::recovery() const { return impl_->recovery; }
-void BlockStore::forget_recovery() { impl_->recovery = Recovery(); }
+void BlockStore::forget_recovery() {
+  // Where the log ended is compared with the first heartbeat.
+  const Position end = std::exchange(impl_->recovery, {}).end;
+  impl_->recovery.end = end;
+}
 
 Superblock& BlockStore::superblock() { return impl_->parts.superblock; }
 Task<Result<void>> BlockStore::save_superblock() { return impl_->parts.save_superblock(); }
@@ -110,24 +140,20 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
 Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> records) {
   StoreParts& parts = impl_->parts;
   MENDFS_TRY_VOID(parts.usable());
-  std::set<InodeNumber> deleted;
-  for (const protocol::CutRecord& record : records) {
-    MENDFS_TRY(const CutEntry* const found, parts.checked(parts.cuts->get(record.inode)));
-    CutEntry entry = *found;
-    if (!entry.merge(record)) continue;
-    if (entry.deleted && entry.moved_to.number == 0 && !entry.newest && !entry.truncate) {
-      deleted.insert(record.inode);
-      continue;
-    }
-    if (deleted.erase(record.inode) > 0) (void)entry.merge({record.inode, {}, true});
-    MENDFS_TRY_VOID(parts.write_cuts(record.inode, std::move(entry)));
+  Result<void> added = add_records(parts, records);
+  if (added.code() == ErrorCode::NoSpace && parts.space.may_lend_to_deletions()) {
+    // Cuts that free nothing have used up the disk. Without deletions there would never be room again.
+    std::vector<protocol::CutRecord> deletions;
+    std::ranges::copy_if(records, std::back_inserter(deletions), &protocol::CutRecord::deleted);
+    if (deletions.empty()) return added.error();
+    const std::uint64_t lent = parts.space.spare().size();
+    parts.space.spare().resize(0);
+    const Result<void> deleted = add_records(parts, deletions);
+    parts.space.spare().resize(lent);
+    MENDFS_TRY_VOID(deleted);
+    if (deletions.size() == records.size()) added = {};
   }
-  const std::vector<InodeNumber> inodes(deleted.begin(), deleted.end());
-  for (std::size_t begin = 0; begin < inodes.size(); begin += page_size(kDeletionsMax)) {
-    const auto some = std::span(inodes).subspan(begin, std::min(page_size(kDeletionsMax), inodes.size() - begin));
-    MENDFS_TRY(const Position position, parts.write_deletions(some));
-    MENDFS_TRY_VOID(parts.index_deletions(some, position));
-  }
+  MENDFS_TRY_VOID(added);
   return parts.log.end();
 }
 

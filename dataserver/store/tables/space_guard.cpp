@@ -48,11 +48,14 @@ Result<void> SpaceGuard::ask_disk() {
 
 std::uint64_t SpaceGuard::for_index() const { return std::min(index_size_, reserve_.max - reserve_.usual); }
 
+std::uint64_t SpaceGuard::wanted_spare() const {
+  return std::min(reserve_.usual / kSparesInReserve,
+                  std::bit_ceil(std::max(kSpareOfSmallStore, segments_.stored_bytes() / kSparesInStore)));
+}
+
 void SpaceGuard::keep_spare() {
-  const std::uint64_t stored = segments_.stored_bytes();
-  if (stored == 0) return;
-  const std::uint64_t wanted =
-      std::min(reserve_.usual / kSparesInReserve, std::bit_ceil(std::max(kSpareOfSmallStore, stored / kSparesInStore)));
+  if (segments_.stored_bytes() == 0) return;
+  const std::uint64_t wanted = wanted_spare();
   if (wanted == spare_.size() || !ask_disk()) return;
   if (wanted > spare_.size() && !admit(wanted - spare_.size(), left_by_copies())) return;
   spare_.resize(wanted);

@@ -49,6 +49,8 @@ class SpaceGuard {
   void make_room_to_start();
   /// The same while the store runs, when others have filled its disk. Only once, until there is room again.
   void make_room_to_free();
+  /// When that is used up, too. Some of the spare file stays for the index.
+  bool may_lend_to_deletions() const { return spare_.size() > wanted_spare() / 4; }
   SpareFile& spare() { return spare_; }
 
   // What stays free after writes of clients, after copies, and after compaction.
@@ -59,6 +61,7 @@ class SpaceGuard {
  private:
   std::uint64_t for_index() const;
   std::uint64_t with_spare() const;
+  std::uint64_t wanted_spare() const;
 
   Disk& disk_;
   const SegmentTable& segments_;

@@ -82,6 +82,24 @@ TEST_CASE("a store starts on a disk without a free byte, and frees what is delet
   }
 }
 
+TEST_CASE("deletions are recorded when cuts that free nothing have filled the disk", "[store]") {
+  StoreFixture fixture;
+  sim::SimDisk& disk = fixture.process.disk();
+  for (std::uint64_t i = 1; fixture.segments().size() < 8; ++i)
+    fixture.append({.inode = 8, .first = 60 * i, .count = 20, .version = {1, i + 1}});
+  fixture.sync();
+  fixture.world.run_for(2s);
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+  std::vector<protocol::CutRecord> records(1);
+  records[0].cuts.add({1, kEndless});
+  for (records[0].inode = 100; fixture.store->add_cuts(records);) REQUIRE(++records[0].inode < 100'000);
+  for (InodeNumber inode = 8; inode < 100; ++inode) records.push_back({inode, CutList(), true});
+  CHECK(fixture.store->add_cuts(records).code() == ErrorCode::NoSpace);
+  CHECK(fixture.store->cuts(8)->deleted);
+  fixture.compact();
+  CHECK(fixture.store->add_cuts(records));
+}
+
 TEST_CASE("a store starts although the index that it builds anew finds no space", "[store]") {
   StoreFixture fixture;
   for (std::uint64_t i = 0; i < 10; ++i) fixture.append(spec_of(20 * i));
