@@ -25,6 +25,15 @@ namespace {
 constexpr std::size_t kFilesAtOnce = protocol::KnownCutsRequest::kCountMax / 2;
 /// Of all files that are compared together. Others wait for so many at once.
 constexpr std::size_t kLayersComparedAtOnce = 4096;
+/// So few commands go into the log with one write.
+constexpr std::size_t kLoggedAtOnce = 128;
+
+CutList without_seal(const CutList& all) {
+  CutList cuts;
+  for (const Cut& cut : all.cuts())
+    if (cut.size != kEndless) cuts.add(cut);
+  return cuts;
+}
 
 }  // namespace
 
@@ -145,6 +154,7 @@ Task<Result<void>> NewerData::compare_nameless() {
       KnownFile& file = files.emplace_back();
       file.entry.attributes = std::move(attributes);
       file.had_empty_top = record.layering.is_frozen;
+      file.is_only_in_snapshots = record.snapshots.is_held;
     }
     MENDFS_CO_TRY_VOID(co_await compare(std::move(files)));
     co_await turn_for_long(env_.loop);
@@ -182,7 +192,7 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
   while (!open.empty()) {
     std::set<InodeNumber> missing;
     std::erase_if(open, [&](KnownFile* file) {
-      std::optional<NewestLayers> found = find_newest_layers(file->entry.attributes, known, last_given_, missing);
+      std::optional<NewestLayers> found = find_newest_layers(as_truncated(*file, known), known, last_given_, missing);
       if (!found) return false;
       file->now = std::move(*found);
       // A census has dropped the record that says so. Its old bytes may have become a part of another file.
@@ -206,6 +216,16 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
     MENDFS_CO_TRY_VOID(co_await ask_for_records(std::move(missing), &known));
   }
   co_return Result<void>();
+}
+
+/// With the size of its last truncate, if that is later than all that the metadata knows of its bytes.
+protocol::Attributes NewerData::as_truncated(const KnownFile& file, const KnownRecords& known) {
+  protocol::Attributes attributes = file.entry.attributes;
+  const auto record = known.find(attributes.inode);
+  if (record == known.end() || !record->second.truncate || !file.is_named_or_trashed()) return attributes;
+  const protocol::Truncate& truncate = *record->second.truncate;
+  if (is_news(truncate) && truncate.epoch >= attributes.content_change >> kEpochShift) attributes.size = truncate.size;
+  return attributes;
 }
 
 /// One that this metadata has may have been followed by another one, which only absent dataservers know.
@@ -326,7 +346,14 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
       change.former.insert(change.former.begin(), Layer{file.former->inode, file.former->cuts, kEndless});
       change.former_layout = file.former->layout;
     }
+    CutList cuts = without_seal(now.cuts);
+    if (!file.now.is_deleted && !file.is_only_in_snapshots && (file.is_moved() || cuts.number() > old.cuts.number()))
+      change.data = {.inode = old.inode, .cuts = std::move(cuts), .size = file.now.least_size};
+    std::optional<TakeData> behind;
+    if (names_.level() < 18) behind = std::exchange(change.data, std::nullopt);
     changes.emplace_back(std::move(change));
+    if (behind) changes.emplace_back(std::move(*behind));
+    if (changes.size() >= kLoggedAtOnce) MENDFS_CO_TRY_VOID(co_await submit_all(std::exchange(changes, {})));
   }
   co_return co_await submit_all(std::move(changes));
 }
@@ -339,7 +366,8 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
   // What a dead writer has left behind a gap is no part of the file. Gaps are found for the first files of a request.
   const auto has_strays = [](const KnownFile& file) {
     const protocol::Attributes& old = file.entry.attributes;
-    return (old.mode & protocol::kHasStrays) != 0 && !file.is_moved() && file.now.least_size == old.size;
+    return (old.mode & protocol::kHasStrays) != 0 && !file.is_moved() && file.now.least_size == old.size &&
+           without_seal(file.now.file.cuts).number() <= old.cuts.number();
   };
   std::stable_partition(files.begin(), files.end(), has_strays);
   MENDFS_CO_TRY(const SharedRing ring, map_.state());
@@ -358,16 +386,16 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
   for (std::size_t i = 0; i < files.size(); ++i) {
     const protocol::Attributes& old = files[i].entry.attributes;
     const protocol::FileRef& now = files[i].now.file;
-    CutList cuts;
-    for (const Cut& cut : now.cuts.cuts())
-      if (cut.size != kEndless) cuts.add(cut);
+    CutList cuts = without_seal(now.cuts);
     std::uint64_t end = 0;
     std::uint64_t gap = UINT64_MAX;
     for (const protocol::ExtentsReply& reply : replies) {
       end = std::max(end, reply.sizes.at(i));
       if (i < reply.gaps.size()) gap = std::min(gap, reply.gaps[i]);
     }
-    const std::uint64_t size = std::max(files[i].now.least_size, std::min(end, gap));
+    // The layers of an empty one may have bytes that lay behind a gap when the snapshot was taken.
+    const std::uint64_t size =
+        files[i].is_only_in_snapshots ? old.size : std::max(files[i].now.least_size, std::min(end, gap));
     // Mounts take a lower number for an older state.
     if (cuts.number() < old.cuts.number()) cuts.add({old.cuts.number(), size});
     MENDFS_ASSERT(cuts.number() >= old.cuts.number());

@@ -48,6 +48,7 @@ class NewerData {
     std::uint64_t trash_id = 0;  // if it was found in the trash. Of files without a name only the attributes are known
     NewestLayers now;
     bool had_empty_top = false;               // as the metadata says
+    bool is_only_in_snapshots = false;        // likewise
     bool may_be_written = true;               // else its top is still empty
     std::optional<protocol::FileRef> former;  // the bytes that it had, if it has others now and a snapshot has those
     bool is_named_or_trashed() const { return entry.attributes.link_count > 0 || trash_id != 0; }
@@ -65,6 +66,7 @@ class NewerData {
   Task<Result<void>> compare_together(Files files);
   /// Where their bytes are, and how they were cut.
   Task<Result<void>> find_bytes(Files* files);
+  protocol::Attributes as_truncated(const KnownFile& file, const KnownRecords& known);
   bool is_news(const protocol::Truncate& truncate);
   Task<Result<void>> find_former_bytes(Files* files);
   Task<Result<void>> ask_for_records(std::set<InodeNumber> numbers, KnownRecords* known);

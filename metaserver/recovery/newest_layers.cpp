@@ -58,6 +58,19 @@ std::optional<Cut> last_truncate(const CutList& list) {
   return last == cuts.rend() ? std::nullopt : std::optional(*last);
 }
 
+/// A restore that finds a sealed top gives its cuts to the new one, which is not cut by them. If `old` knows that
+/// layer's cut, it is no later truncate, whatever its number.
+bool is_handed_down(const Cut& cut, const protocol::Attributes& old, const protocol::FileRef& now) {
+  for (const Layer& layer : now.below) {
+    if (layer.limit <= cut.size) break;
+    const auto before = std::ranges::find(old.below, layer.number, &Layer::number);
+    if (before != old.below.end() && before->cuts.number() >= cut.number &&
+        std::ranges::count(layer.cuts.cuts(), cut) > 0)
+      return true;
+  }
+  return false;
+}
+
 /// A file has had the size of its last truncate, and has only grown since. `before`: the layers from which `now` was
 /// found.
 std::uint64_t least_size_of(const protocol::Attributes& old, const Stack& before, const protocol::FileRef& now,
@@ -65,7 +78,7 @@ std::uint64_t least_size_of(const protocol::Attributes& old, const Stack& before
   std::uint64_t size = old.size;
   CutList own = before.front().cuts;
   own.merge(known.at(before.front().number).cuts);
-  if (const std::optional<Cut> cut = last_truncate(own)) {
+  if (const std::optional<Cut> cut = last_truncate(own); cut && !is_handed_down(*cut, old, now)) {
     if (cut->number > old.cuts.number()) size = cut->size;
     // A migration repeats the last cut, at the size of then.
     if (cut->number == old.cuts.number() && now.inode != old.data()) size = std::max(size, cut->size);
@@ -146,9 +159,13 @@ std::optional<NewestLayers> find_newest_layers(const protocol::Attributes& old, 
     const protocol::CutRecord& top = known.at(old.data());
     if (top.deleted || top.cuts.number() > old.cuts.number() || !was_given(last_given, told->inode)) {
       std::optional<NewestLayers> found = follow_layers(old, *told, known, missing);
-      if (!found || found->file.inode != old.data()) return found;
+      // A top that has come back has cuts, unless a restore has ended between taking it and them.
+      if (!found || found->file.inode != old.data() || old.cuts.number() == 0) return found;
     }
   }
+  // A restore has ended between taking the top and its cuts. Those that it was born with have not cut it.
+  if (told && told->inode == old.data() && told->cuts.number() > old.cuts.number())
+    return follow_layers(old, *told, known, missing);
   return follow_layers(old, protocol::ref_of(old), known, missing);
 }
 

@@ -235,6 +235,29 @@ TEST_CASE_METHOD(FrozenFiles, "12: a restored checkpoint drops the snapshots tha
   CHECK(content("base") == with(base, 0, "two"));
 }
 
+TEST_CASE_METHOD(FrozenFiles, "13: a write between a new session and its mark changes no snapshot", "[snapshots]") {
+  SimProcess& machine = cluster.new_client();
+  const auto writer = mount(machine);
+  const client::HandleId handle = open(*writer, "base", true);
+  world.network().block_both_ways(machine.id(), cluster.meta().id());
+  world.run_for(40s);
+  human.set_redundancy(2, 4 * kBlock);
+  world.run_for(20s);
+  REQUIRE(take("monday"));
+  world.network().heal_all();
+  world.network().clog(machine.id(), cluster.meta().id(), 200ms);
+  REQUIRE(world.run_until([&] { return machine.log().contains("opening a new one"); }));
+  // So the seal comes after the write.
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+    world.network().clog(cluster.meta().id(), cluster.data(slot).id(), 600ms);
+  world.run_for(std::chrono::milliseconds(GENERATE(range(0, 300, 100))));
+  write_at(*writer, handle, 0, std::string(kBlock, 'L'));
+  world.run_for(2s);
+  sync_and_close(*writer, handle);
+  CHECK((frozen("monday/base") == base));
+  CHECK((content("base") == with(base, 0, std::string(kBlock, 'L'))));
+}
+
 TEST_CASE_METHOD(FrozenFiles, "13: a writer that comes back from a lost session changes no snapshot", "[snapshots]") {
   SimProcess& machine = cluster.new_client();
   const auto writer = mount(machine);

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/page_size.h"
 #include "protocol/common/timing.h"
 #include "rpc/members.h"
 #include "tests/sim/cluster/census_audit.h"
@@ -18,9 +19,10 @@ namespace mendfs::sim::way_back_test {
 
 std::vector<std::uint64_t> seeds() {
   if (const char* only = std::getenv("MENDFS_SEED")) return {std::strtoull(only, nullptr, 10)};
+  const char* first = std::getenv("MENDFS_FIRST_SEED");
   const char* count = std::getenv("MENDFS_SEEDS");
   std::vector<std::uint64_t> all(count == nullptr ? 40 : std::strtoull(count, nullptr, 10));
-  for (std::size_t i = 0; i < all.size(); ++i) all[i] = i + 1;
+  for (std::size_t i = 0; i < all.size(); ++i) all[i] = i + (first == nullptr ? 1 : std::strtoull(first, nullptr, 10));
   return all;
 }
 
@@ -43,11 +45,19 @@ std::string as_restored(std::string bytes) {
   return bytes;
 }
 
-/// Each fourth history happens before `mend upgrade finish`.
+/// Each fourth history happens before `mend upgrade finish`. In each third, a restore compares few files at a time.
 struct LevelOf {
-  explicit LevelOf(std::uint64_t seed) : levels{.newest = seed % 4 == 0 ? Level{17} : kLevel} {}
+  explicit LevelOf(std::uint64_t seed)
+      : levels{.newest = seed % 4 == 0 ? Level{17} : kLevel},
+        page_size(std::exchange(page_size_max, seed % 3 == 0 ? 3 : page_size_max)) {
+    // The first steps of a mount's calls run in the test.
+    levels.in_use = levels.newest;
+  }
+  LevelOf(const LevelOf&) = delete;
+  ~LevelOf() { page_size_max = page_size; }
   ProgramLevels levels;
   WithLevels with_levels{levels};
+  std::uint64_t page_size;
 };
 
 /// Empty: none. A file that was merged after the checkpoint gets a new mtime (docs/operating/backup.md).
@@ -89,6 +99,19 @@ struct Restores : Histories {
   /// Answers the checkpoint from before.
   std::string go_to(const std::string& checkpoint) {
     std::string saved = ask_for(checkpoint);
+    restart();
+    return saved;
+  }
+  /// The same, but the metaserver is killed when it has got so many messages.
+  std::string go_to(const std::string& checkpoint, std::uint64_t message_count) {
+    std::string saved = ask_for(checkpoint);
+    story += fmt::format("killed after {} messages; ", message_count);
+    cluster.start(cluster.meta());
+    world.network().set_delivery_hook([&](ProcessId, ProcessId to) {
+      if (to == cluster.meta().id() && message_count > 0 && --message_count == 0) cluster.meta().kill();
+    });
+    REQUIRE(world.run_until([&] { return message_count == 0 || cluster.meta_host()->serving(); }, 200s));
+    world.network().set_delivery_hook({});
     restart();
     return saved;
   }
@@ -211,7 +234,7 @@ TEST_CASE("the way back from an old checkpoint changes nothing, after any histor
     files.story += "CHECKPOINT; ";
     files.live_for(random, random.between(3, 20));
     Picture expected = files.picture();
-    const std::string saved = files.go_to(wrong);
+    const std::string saved = files.go_to(wrong, random.between(15, 70));
     const Picture restored = files.picture();
     {
       INFO("seed " << seed << ": " << files.story);
@@ -230,7 +253,7 @@ TEST_CASE("the way back from an old checkpoint changes nothing, after any histor
     if (random.one_in(4)) files.rebuild(static_cast<Slot>(random.below(3)));
     if (random.one_in(4)) files.census();
     files.world.run_for(30s);
-    files.go_to(saved);
+    files.go_to(saved, random.between(15, 70));
     INFO("seed " << seed << ": " << files.story);
     const Picture found = files.picture();
     for (auto& [path, file] : expected) {
@@ -497,7 +520,8 @@ TEST_CASE_METHOD(Restores, "no checkpoint is restored over a recovery that has n
   CHECK(content("later") == "bytes");
 }
 
-TEST_CASE_METHOD(Restores, "metadata that is still being compared with the data is saved before a restore", "[way_back]") {
+TEST_CASE_METHOD(Restores, "metadata that is still being compared with the data is saved before a restore",
+                 "[way_back]") {
   const std::string checkpoint = make_checkpoint();
   put("later", "bytes");
   cluster.meta().kill();
@@ -542,6 +566,57 @@ TEST_CASE_METHOD(Restores, "the first way back stays when a restore is given up 
   CHECK(content("base") == base);
   CHECK(content("copy") == "other bytes");
   CHECK(content("later") == "bytes");
+}
+
+TEST_CASE_METHOD(Restores, "a file that a snapshot has as empty stays so when its layers are merged", "[way_back]") {
+  filesystem->release(make("gap"));
+  SimProcess& machine = cluster.new_client();
+  const auto writer = mount(machine);
+  const client::HandleId handle = open(*writer, "gap", true);
+  world.network().block(machine.id(), cluster.meta().id());
+  write_at(*writer, handle, 4096, std::string(512, 'x'));
+  world.run_for(2s);
+  REQUIRE((take("first") && take("second")));
+  world.network().heal_all();
+  sync_and_close(*writer, handle);
+  const auto size = [&] { return run(world, find_path(*filesystem, "/.snap/second/gap"))->size; };
+  REQUIRE(size() == 0);
+  const std::string checkpoint = make_checkpoint();
+  drop("first");
+  world.run_for(60s);
+  const std::string saved = go_to(checkpoint);
+  CHECK(size() == 0);
+  go_to(saved);
+  CHECK(size() == 0);
+}
+
+TEST_CASE_METHOD(Restores, "a restore may be interrupted between any two of its changes", "[way_back]") {
+  const bool is_cut_since = GENERATE(false, true);
+  const std::uint64_t message_count = GENERATE(range(10u, 60u, 2u));
+  truncate("base", 1000);
+  change("base", 1000, base.substr(1000));
+  const std::string checkpoint = make_checkpoint();
+  if (is_cut_since) truncate("base", 2000);
+  clone("base", "copy");
+  change("base", 0, "new");
+  const std::string expected = content("base");
+  go_to(checkpoint, message_count);
+  CHECK(in_short(content("base")) == in_short(expected));
+}
+
+TEST_CASE_METHOD(Restores, "a restore keeps the zeros that fallocate has left at the end", "[way_back]") {
+  const std::string checkpoint = make_checkpoint();
+  std::string expected = base + std::string(2000, 'x');
+  const client::HandleId handle = open(*filesystem, "base", true);
+  write_at(*filesystem, handle, kSize, expected.substr(kSize));
+  const auto mode = GENERATE(client::AllocateMode::PunchHole, client::AllocateMode::Extend);
+  REQUIRE(run(world, filesystem->allocate(handle, mode, kSize + 1000, 5000)).ok());
+  // So the fsync waits, and the report is made on the mount's loop, with its level.
+  write_at(*filesystem, handle, 0, "new");
+  sync_and_close(*filesystem, handle);
+  expected = content("base");
+  go_to(checkpoint);
+  CHECK(in_short(content("base")) == in_short(expected));
 }
 
 TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and nothing else", "[way_back]") {

@@ -272,7 +272,7 @@ Task<Result<void>> FileIo::make_hole(std::shared_ptr<Handle> handle, std::uint64
     if (offset >= file->size()) co_return Result<void>{};
     moves = file->writes().move_count();
     const Ticket ticket = writer_.write_hole(file, offset, std::min(end, file->size()) - offset);
-    reporter_.record_write(file);
+    end < file->size() ? reporter_.record_write(file) : reporter_.record_hole_at_end(file);
     kernel_.kept_pages.forget(file->inode);
     co_await writer_.until_done(file, ticket);
     if (const std::optional<Error> loss = handle->take_loss()) co_return *loss;
@@ -290,7 +290,7 @@ Task<Result<void>> FileIo::grow(File file, std::uint64_t end) {
       continue;
     }
     writer_.extend(file, end);
-    reporter_.record_write(file);
+    reporter_.record_hole_at_end(file);
     cache_.extend_given(file->inode, end);
     // Others see no end behind bytes that are still to come.
     co_await writer_.until_all_done(file);

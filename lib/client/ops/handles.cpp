@@ -103,6 +103,7 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
   if (is_small_read && !kernel_.kept_pages.has(inode)) bytes = read_ahead_.fetch_small(inodes_.open(*cached, 0));
   const SessionId session = meta_.session();
   const std::uint64_t freeze = meta_.newest_freeze();
+  const Reporter::Making making(reporter_);
   auto answer = co_await meta_.call(std::move(request), inode);
   if (!answer) {
     if (name && answer.code() == ErrorCode::StaleHandle) cache_.drop_name(*name);

@@ -45,6 +45,8 @@ struct FileReport {
   Unreported unreported;
   bool is_report_due = false;       // somebody is about to report the times
   bool was_reported_early = false;  // beside an fdatasync, which does not need that
+  bool ends_in_hole = false;        // for the next report
+  std::uint64_t hole_end = 0;       // and for each that tells this size again
 
   // The session's write mark.
   bool has_mark = false;      // it is at the metaserver

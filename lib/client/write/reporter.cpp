@@ -37,6 +37,12 @@ void Reporter::record_write(const File& file) {
   file->report_.is_written = true;
 }
 
+void Reporter::record_hole_at_end(const File& file) {
+  record_write(file);
+  file->report_.ends_in_hole = true;
+  file->report_.hole_end = file->size();
+}
+
 void Reporter::record_same_owner(const File& file) {
   MENDFS_ASSERT(may_owe(*file));
   Unreported& unreported = file->report_.unreported;
@@ -47,7 +53,7 @@ void Reporter::record_same_owner(const File& file) {
 void Reporter::record_open(const File& file, bool for_writing, const SessionId& session, const Change& change) {
   FileReport& report = file->report_;
   // A session that lapsed meanwhile has taken the mark along: the first write sets it again.
-  if (for_writing) report.has_mark = session == meta_.session();
+  if (for_writing) report.has_mark = session == meta_.session() && !unmarked_early_.contains(file->inode);
   report.last_change = std::max(report.last_change, change);
 }
 
@@ -79,6 +85,8 @@ void Reporter::remove_attributes(const File& file, const protocol::SetAttributes
 Task<Result<void>> Reporter::ensure_mark(File file) {
   if (file->report_.has_mark) co_return Result<void>{};
   const Mutex::Lock lock = co_await file->metadata.lock();
+  // Calls are not ordered: that one would take the new mark away.
+  while (unmarks_ > 0 && unmarked_early_.contains(file->inode)) (void)co_await unmarked_.next();
   while (!file->report_.has_mark) {
     const SessionId session = meta_.session();
     protocol::OpenRequest request;
@@ -166,6 +174,7 @@ protocol::ReportRequest Reporter::make_report(const File& file, bool closes) {
   if (size > file->attributes().size) request.size = size;
   report.unreported.write_to(&request);
   request.has_holes = file->writes().has_holes();
+  request.ends_in_hole = std::exchange(report.ends_in_hole, false) || request.size == report.hole_end;
   request.close_write = closes;
   report.may_owe = false;
   if (closes) report.has_mark = report.is_written = false;
@@ -288,7 +297,6 @@ Reporter::Making::~Making() {
 
 void Reporter::record_made(const File& file) {
   FileReport& report = file->report_;
-  if (unmarked_early_.contains(file->inode)) report.has_mark = false;
   report.may_owe = report.has_mark && (file->attributes().mode & protocol::kSizeIsOwed) != 0;
 }
 
@@ -320,8 +328,8 @@ Task<void> Reporter::report_closed() {
       const FileReport& report = file->report_;
       // Unless it is in use again.
       const bool has_news = report.is_written || file->is_to_report();
-      const bool has_more =
-          file->metadata.is_locked() || file->writes().has_given_up() || (has_news && !may_owe(*file));
+      const bool has_more = file->metadata.is_locked() || file->writes().has_queued() ||
+                            file->writes().has_given_up() || (has_news && !may_owe(*file));
       if (has_more || file->use().writer_count > 0 || !report.has_mark || file->is_gone()) {
         file->report_.is_told_soon = false;
         if (has_more) background_.spawn(close(std::move(file)));
@@ -377,7 +385,6 @@ void Reporter::report_wanted(const std::vector<InodeNumber>& wanted) {
     if (file == nullptr && unknown.inodes.size() < protocol::kUnmarkCountMax) {
       // There is nothing to report. The answer that it was made may still be on its way.
       unknown.inodes.push_back(inode);
-      if (makes_ > 0) unmarked_early_.insert(inode);
     }
     if (file != nullptr && !file->report_.is_told_soon && !file->metadata.is_locked())
       background_.spawn(report_anyway(file));
@@ -393,6 +400,13 @@ Task<void> Reporter::report_anyway(File file) {
   (void)co_await send_report(file, false, Asked::ByNobody);
 }
 
-Task<void> Reporter::unmark(protocol::UnmarkRequest request) { (void)co_await meta_.call(std::move(request)); }
+Task<void> Reporter::unmark(protocol::UnmarkRequest request) {
+  const Making making(*this);
+  unmarked_early_.insert(request.inodes.begin(), request.inodes.end());
+  ++unmarks_;
+  (void)co_await meta_.call(std::move(request));
+  --unmarks_;
+  unmarked_.notify_all();
+}
 
 }  // namespace mendfs::client

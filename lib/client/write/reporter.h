@@ -25,13 +25,20 @@ namespace mendfs::client {
 class Reporter {
  public:
   Reporter(Loop& loop, Background& background, MetaClient& meta, MetaCache& cache, Inodes& inodes, Writer& writer)
-      : loop_(loop), background_(background), meta_(meta), cache_(cache), inodes_(inodes), writer_(writer) {}
+      : loop_(loop),
+        background_(background),
+        meta_(meta),
+        cache_(cache),
+        inodes_(inodes),
+        writer_(writer),
+        unmarked_(loop) {}
 
   // What has happened to a file.
   void record_write(const File& file);
+  void record_hole_at_end(const File& file);  // as a write
   /// It was opened under `session`; if that still stands and the open was for writing, the metaserver has a write mark.
   void record_open(const File& file, bool for_writing, const SessionId& session, const Change& change);
-  /// While it lives, a file is being made: the metaserver may ask about it before this mount knows it.
+  /// While it lives, a file is being made or opened: the metaserver may ask about it before this mount knows it.
   class Making {
    public:
     explicit Making(Reporter& reporter) : reporter_(reporter) { ++reporter_.makes_; }
@@ -130,7 +137,9 @@ class Reporter {
   Writer& writer_;
   std::vector<File> closed_;              // to be reported together
   std::size_t makes_ = 0;                 // under way
-  std::set<InodeNumber> unmarked_early_;  // while they were being made
+  std::set<InodeNumber> unmarked_early_;  // while they were being made or opened
+  std::size_t unmarks_ = 0;               // under way, for such files
+  Signal unmarked_;
 };
 
 }  // namespace mendfs::client

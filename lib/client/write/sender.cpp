@@ -85,15 +85,18 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
     request.retry = reply.code() == ErrorCode::OutcomeUnknown;
     delivery->may_be_stored = true;
   }
-  for (;;) {
+  // It may have got its id in the new session, and its layers before the file had a mark there.
+  for (bool was_unmarked = false;;) {
     if (std::optional<Error> end = end_of(*delivery, retry)) co_return *std::move(end);
     if (file.session() != meta_.session()) {
+      was_unmarked = true;
       co_await await_new_session(delivery->file, &retry);
       continue;
     }
     const bool is_new_session = request.id.session != meta_.session();
     // A snapshot may have got the old top meanwhile, and its holders may have no seal yet.
-    if (is_new_session && !request.file.has_same_layers(file.ref())) co_return other_layers();
+    if ((std::exchange(was_unmarked, false) || is_new_session) && !request.file.has_same_layers(file.ref()))
+      co_return other_layers();
     if (is_new_session) begin_anew(&request);
     if (servers_.has_ended(range)) co_return co_await find_new_place(delivery);
     const HolderList* holders = servers_.find(range);

@@ -48,12 +48,14 @@ struct ReportRequest : SettleRequest {
   std::int64_t ctime = 0;     // what others did later counts more; not above the inode's: nothing has changed
   bool is_mtime_set = false;  // by utimes, and not by a write
   bool has_holes = false;     // the writer has left some
+  bool ends_in_hole = false;  // by fallocate: no block tells the dataservers how long it is
   template <class V>
   void fields(V& v) {
     SettleRequest::fields(v);
     v("ctime", ctime);
     v("is_mtime_set", is_mtime_set);
     v("has_holes", has_holes);
+    v.since(18, "ends_in_hole", ends_in_hole);
   }
 };
 

@@ -138,8 +138,10 @@ Body apply_body(Context& context, const TakePlace& command) {
   }
   // Else a layer that it alone has is never merged.
   MENDFS_TRY_VOID(ask_for_tidying(context, file));
+  // They were cut off, or are a part of it now.
+  if (command.data) attributes.mode &= ~protocol::kHasStrays;
   store_inode(state, file);
-  return done();
+  return command.data ? apply_body(context, *command.data) : done();
 }
 
 }  // namespace mendfs::metaserver

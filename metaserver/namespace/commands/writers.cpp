@@ -130,6 +130,7 @@ Body apply_body(Context& context, const protocol::ReportRequest& request) {
   const bool has_new_holes = request.has_holes && record.is_file() && !protocol::may_have_holes(record.attributes.mode);
   if (has_new_holes) record.attributes.mode |= protocol::kMayHaveHoles;
   MENDFS_TRY(const bool is_changed, settle(context, record, request));
+  if (request.ends_in_hole && record.is_file()) set_size_and_tell(context, record, record.attributes.size);
   if (request.mtime) add_late_mtime(record.attributes, *request.mtime, request.ctime, request.is_mtime_set);
   if (request.mtime && request.is_mtime_set) MENDFS_TRY_VOID(record_set_mtime(context.state, record, request.ctime));
   add_late_ctime(record.attributes, request.ctime);

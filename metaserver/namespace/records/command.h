@@ -281,18 +281,6 @@ struct DropDeleted {
     v("name", name);
   }
 };
-/// The file was cut or written since.
-struct TakeData {
-  InodeNumber inode = 0;
-  CutList cuts;            // all that is known
-  std::uint64_t size = 0;  // of what there is
-  template <class V>
-  void fields(V& v) {
-    v("inode", inode);
-    v("cuts", cuts);
-    v("size", size);
-  }
-};
 
 /// The place of `Kind` among the alternatives of a variant. Their number, if it is none of them.
 template <class Kind, class Variant>

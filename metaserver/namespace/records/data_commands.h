@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "block/types.h"
@@ -35,6 +36,19 @@ struct MoveData {
   }
 };
 
+/// The file was cut or written since.
+struct TakeData {
+  InodeNumber inode = 0;
+  CutList cuts;            // all that is known
+  std::uint64_t size = 0;  // of what there is
+  template <class V>
+  void fields(V& v) {
+    v("inode", inode);
+    v("cuts", cuts);
+    v("size", size);
+  }
+};
+
 /// What the dataservers know better than this metadata, as TakeData: where the file's bytes are by now.
 struct TakePlace {
   InodeNumber inode = 0;
@@ -43,6 +57,8 @@ struct TakePlace {
   /// The layers that have the bytes which the file had before, if it has others now and snapshots may have those.
   std::vector<Layer> former = {};
   Layout former_layout = {};
+  /// In the same entry: with the new place and the old cuts, nobody can tell any more what was cut since.
+  std::optional<TakeData> data = std::nullopt;
   template <class V>
   void fields(V& v) {
     v("inode", inode);
@@ -50,6 +66,7 @@ struct TakePlace {
     v.since(17, "below", below);
     v.since(17, "former", former);
     v.since(17, "former_layout", former_layout);
+    v.since(18, "data", data);
   }
 };
 

@@ -114,9 +114,11 @@ struct Histories : FrozenFiles {
       story += fmt::format("> {}; ", name);
       REQUIRE(run(world, overwrite_path(*filesystem, "/" + name, some_bytes(random))).ok());
     } else if (kind < 9) {
-      story += fmt::format("punch {} {}; ", name, place);
+      const bool extends = random.one_in(3);
+      story += fmt::format("{} {} {}; ", extends ? "fallocate" : "punch", name, place);
+      const auto mode = extends ? client::AllocateMode::Extend : client::AllocateMode::PunchHole;
       const client::HandleId handle = open(*filesystem, name, true);
-      REQUIRE(run(world, filesystem->allocate(handle, client::AllocateMode::PunchHole, place, 3 * kBlock)).ok());
+      REQUIRE(run(world, filesystem->allocate(handle, mode, place, 3 * kBlock)).ok());
       sync_and_close(*filesystem, handle);
     } else {
       story += fmt::format("rm {}; ", name);

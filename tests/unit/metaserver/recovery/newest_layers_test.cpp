@@ -57,6 +57,21 @@ TEST_CASE_METHOD(ThreeLayers, "a file is as long as its last truncate at least",
   CHECK(has_other_layers(old, found.file));
 }
 
+TEST_CASE_METHOD(ThreeLayers, "a cut that a restore has handed on to a new top is no later truncate", "[recovery]") {
+  old.below = {{20, cuts_of({{6, kEndless}}), kEndless}};
+  const CutList merged = cuts_of({{5, 700}, {6, kEndless}});
+  cut(20, merged.cuts());
+  const bool is_truncated = GENERATE(false, true);
+  tell({200, {}, cuts_of({{5, 700}}), 0, {{20, merged, is_truncated ? 700 : kEndless}}});
+  CHECK(find().least_size == (is_truncated ? 700 : old.size));
+}
+
+TEST_CASE_METHOD(ThreeLayers, "a cut that a top was born with hides nothing below it", "[recovery]") {
+  cut(30, {{1, 100}});
+  tell({30, {}, cuts_of({{1, 100}}), 0, old.below});
+  CHECK(find().file.below.at(0).limit == 700);
+}
+
 TEST_CASE_METHOD(ThreeLayers, "layers are followed through merges in both directions", "[recovery]") {
   std::vector<Layer> expected;
   SECTION("down") {
