@@ -145,9 +145,13 @@ Task<bool> SharedProgram::reopen(Descriptor* descriptor) {
   const bool settled = co_await settle(descriptor, false);
   if (!settled) co_return false;
   filesystem_->release(descriptor->handle);
+  const std::uint64_t told_before = losses_told_;
   doing_ = "having it closed";
   co_await sleep_for(env_.loop, kClosedFor + std::chrono::microseconds(random_.below(kApartMaxUs)));
-  co_return co_await open(descriptor);
+  const bool is_open = co_await open(descriptor);
+  // A descriptor does not hear of a loss that was told before it was opened.
+  if (losses_told_ != told_before) descriptor->undurable.clear();
+  co_return is_open;
 }
 
 Task<void> SharedProgram::until_together() {
@@ -266,6 +270,7 @@ bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error
       journal_.excuse_away_copy(error.code, Time())) {
     descriptor->unsettled.clear();
     descriptor->undurable.clear();
+    ++losses_told_;
     return true;
   }
   journal_.fail(fmt::format("sharer {}: {} failed: {} ({})", number_, what, to_string(error.code), error.message));

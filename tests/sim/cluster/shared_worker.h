@@ -66,6 +66,7 @@ class SharedProgram {
   std::optional<Buffer> pages_;  // what a kernel would have of the file, if the mount lets it keep any
   std::uint32_t operations_left_;
   std::uint32_t working_ = 0;
+  std::uint64_t losses_told_ = 0;
   std::string doing_ = "mounting";
   bool finished_ = false;
   Scope scope_;
