@@ -50,7 +50,10 @@ Task<bool> FileWorker::fill_clone(Uuid offer, Mine& target) {
   }
   file.model = FileModel(kBlockSizeDefault);
   // undo.md: both must "have the same copies and block size", and a fault can hold a clone up.
-  const bool is_refused = (cloned.code() == ErrorCode::Busy && journal_.troubled_until >= doing_since_) ||
+  const bool blames_restart = cloned.error().message.find("has restarted") != std::string::npos;
+  const bool is_held_up =
+      blames_restart ? journal_.is_leader_new(doing_since_) : journal_.troubled_until >= doing_since_;
+  const bool is_refused = (cloned.code() == ErrorCode::Busy && is_held_up) ||
                           (cloned.code() == ErrorCode::InvalidArgument && journal_.has_migrated);
   if (journal_.excuse(is_refused, "a clone is refused")) co_return true;
   co_return failed(target, "clone", cloned.error());

@@ -86,6 +86,8 @@ void ProtocolWatch::see_server(Slot slot) {
                   [&](const auto& known) { return std::ranges::count(superblock.fenced, known.first) == 0; });
     for (const SessionId& session : superblock.fenced) saved.fenced.emplace(session, cluster_.world().now());
   }
+  if (superblock.leader.epoch > std::exchange(epoch_, std::max(epoch_, superblock.leader.epoch)))
+    journal_.new_leader_at = cluster_.world().now();
   ServerView view;
   view.slot = slot;
   view.life = cluster_.start_count(slot);
@@ -115,7 +117,24 @@ void ProtocolWatch::see_server(Slot slot) {
     held.watermark = store->watermark(held.range);
     held.newest = store->newest(held.range);
   }
+  if (is_old_copy(slot, superblock)) {
+    // It counts as a new store, whatever it takes itself for.
+    view.generation = {};
+    view.term = 0;
+    for (RangeView& held : view.ranges) held.is_complete = false;
+  }
   invariants_.see(view);
+}
+
+/// Until it is given a new term.
+bool ProtocolWatch::is_old_copy(Slot slot, const store::Superblock& superblock) {
+  if (!journal_.old_copies.contains(slot)) return false;
+  std::optional<std::uint64_t>& term = saved_[slot].term_of_copy;
+  if (!term) term = superblock.term_granted;
+  if (term == superblock.term_granted) return true;
+  term.reset();
+  journal_.old_copies.erase(slot);
+  return false;
 }
 
 /// This is asked after each event, and a superblock seldom changes.

@@ -46,9 +46,11 @@ class ProtocolWatch {
     std::uint64_t fence = 0;
     std::pair<std::uint64_t, std::uint64_t> save;  // the start of the dataserver, and the number of the save
     std::vector<RangeView> ranges;
+    std::optional<std::uint64_t> term_of_copy;
   };
 
   const std::vector<RangeView>& saved_ranges(Slot slot, const store::Superblock& superblock);
+  bool is_old_copy(Slot slot, const store::Superblock& superblock);
   void after_event(const SimLoop* owner);
   void see_server(Slot slot);
   void see_metaserver(std::size_t member);
@@ -61,6 +63,7 @@ class ProtocolWatch {
   Cluster& cluster_;
   Journal& journal_;
   Invariants invariants_;
+  std::uint64_t epoch_ = 1;
   std::map<Slot, Saved> saved_;
   std::vector<Message> sent_;                                              // in this event
   std::map<std::pair<std::uint64_t, std::uint64_t>, Question> questions_;  // by connection and id

@@ -13,6 +13,8 @@ namespace {
 constexpr auto kFullDiskKnownFor = std::chrono::seconds(10);
 /// A former holder is looked for twice a second, and gives its good copy to the others before it frees anything.
 constexpr auto kFormerHolderSeenWithin = std::chrono::seconds(1);
+/// Until a new leader has heard of each mount, or has fenced its session.
+constexpr auto kMountsSpeakWithin = std::chrono::seconds(25);
 
 }  // namespace
 
@@ -74,6 +76,10 @@ bool Journal::is_in(const File& file, const std::set<Range>& ranges) const {
 
 bool Journal::was_disk_full(Time since) const {
   return full_disk_at >= Time(0) && full_disk_at + kFullDiskKnownFor >= since;
+}
+
+bool Journal::is_leader_new(Time since) const {
+  return new_leader_at >= Time(0) && new_leader_at + kMountsSpeakWithin >= since;
 }
 
 bool Journal::was_good_copy_away(Time since) const {

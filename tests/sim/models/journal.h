@@ -118,6 +118,10 @@ struct Journal {
   bool good_copy_may_be_away = false;
   /// When a dataserver last had a range of which it was no holder any more.
   Time former_holder_at{-1};
+  /// These dataservers have an old copy of their store, and no heartbeat has told them yet.
+  std::set<Slot> old_copies;
+  /// When dataservers first heard of the present leader, if it is not the first one.
+  Time new_leader_at{-1};
   bool has_wrong_clock = false;  // at some time
   /// When a disk last had so little room that a write may be refused, and that the trash gives way. -1: never.
   Time full_disk_at{-1};
@@ -152,6 +156,7 @@ struct Journal {
   /// At some moment from `since` on.
   bool was_disk_full(Time since) const;
   bool was_good_copy_away(Time since) const;
+  bool is_leader_new(Time since) const;
 
   /// Counts the excuse if it applies, and answers whether it does.
   bool excuse(bool applies, const char* reason) {

@@ -17,7 +17,8 @@ std::unique_ptr<Upgrader> upgrader_for(const Shape& shape, Cluster& cluster, Use
                                        std::uint64_t seed) {
   if (!shape.has(Ingredient::Upgrade) && !shape.has(Ingredient::UpgradeFrom17)) return nullptr;
   const Level from = shape.has(Ingredient::Upgrade) ? kLevel : Level{17};
-  return std::make_unique<Upgrader>(cluster, users, journal, seed, from, shape.has(Ingredient::KillClient));
+  return std::make_unique<Upgrader>(cluster, users, journal, seed, from, shape.has(Ingredient::KillClient),
+                                    shape.has(Ingredient::LateFinish));
 }
 
 }  // namespace
@@ -78,8 +79,10 @@ void FaultPlan::allow_losses() {
   if (is_intact && has_hosts) allow(Ingredient::PowerCutHost);
   if (redundancy.copy_count == 1) return;
   allow(Ingredient::WipeVictim, writes_all);
+  allow(Ingredient::OldCopy, writes_all);
   if (!is_intact) return;
-  allow(Ingredient::LoseServer, redundancy.write_min > 1 && !enabled(Ingredient::WipeVictim));
+  const bool keeps_stores = !enabled(Ingredient::WipeVictim) && !enabled(Ingredient::OldCopy);
+  allow(Ingredient::LoseServer, redundancy.write_min > 1 && keeps_stores);
   if (has_hosts) allow(Ingredient::WipeHost, writes_all);
   if (has_hosts) allow(Ingredient::LoseHost, redundancy.write_min > 1);
 }
@@ -105,6 +108,7 @@ void FaultPlan::begin() {
   schedule_next();
   age_files();
   if (upgrader_) upgrader_->begin();
+  if (shape_.has(Ingredient::OldCopy)) world_.after(some_time(3s), [this] { back_up_victim(); });
 }
 
 void FaultPlan::stop() {
@@ -220,6 +224,8 @@ void FaultPlan::perform(Ingredient fault) {
       return flip_bits();
     case Ingredient::WipeVictim:
       return wipe_victim();
+    case Ingredient::OldCopy:
+      return put_back_victim();
     case Ingredient::Clog:
       return clog();
     case Ingredient::KillClient:
@@ -476,6 +482,30 @@ void FaultPlan::wipe_victim() {
   reset({victim_});
   process.kill();
   process.wipe();
+  restart_later(process);
+}
+
+void FaultPlan::back_up_victim() {
+  if (!active_) return;
+  SimProcess& process = cluster_.data(victim_);
+  log_.debug("copy the directory of {}", process.name());
+  // Of a copy from a running server the manual promises less.
+  process.kill();
+  backup_.emplace(victim_, process.back_up());
+  restart_later(process);
+}
+
+/// backup.md: "a dataserver that comes back with an old directory counts as outdated, and is rebuilt from the others".
+void FaultPlan::put_back_victim() {
+  if (!backup_ || !cluster_.healthy() || cluster_.is_retired(backup_->first)) return;
+  const Slot slot = backup_->first;
+  SimProcess& process = cluster_.data(slot);
+  count(Ingredient::OldCopy);
+  log_.debug("put the old directory of {} back", process.name());
+  reset({slot});
+  journal_.old_copies.insert(slot);
+  process.kill();
+  process.put_back(backup_->second);
   restart_later(process);
 }
 

@@ -3,7 +3,7 @@
 //
 // Survivable, always: any server killed at any message, any connection broken,
 // late or cut off, any process stopped for a while, any client killed, any clock wrong, any disk slow. Damage to stored
-// bytes (flipped bits, a wiped store) hits one server only, the victim, and a wipe only while the others are whole.
+// bytes (flipped bits, a wiped or an old store) hits only the victim, and the last two only while all is whole.
 // Power cuts hit dataservers one at a time, or the whole cluster with its clients; when all holders of some block have
 // been hit before the first was whole again, the oracle is told that un-synced bytes may be gone. A host is killed,
 // unplugged or loses power with all its dataservers. It is wiped, or lost for good, only while all is whole and writes
@@ -17,8 +17,10 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/sim/cluster/cluster.h"
@@ -43,6 +45,8 @@ class FaultPlan {
   bool has_settled();
   /// The next of the faults that had to wait. False: there is none. Requires: has_settled(), and all is whole.
   bool strike_at_rest();
+  /// Of an upgrade that has waited until now. False: there is none.
+  bool finish_upgrade() { return upgrader_ && upgrader_->finish_now(); }
   /// The disks of dataservers that have left count no more.
   void switch_off_left() { (void)operator_.switch_off_left(); }
   /// Then: how all files are kept.
@@ -87,6 +91,8 @@ class FaultPlan {
   Duration some_absence(Duration usual);
   void flip_bits();
   void wipe_victim();
+  void back_up_victim();
+  void put_back_victim();
   void kill_client();
   void cut_meta_power();
   void cut_all_power();
@@ -121,6 +127,7 @@ class FaultPlan {
   SimRandom random_;
   RecordingLogger log_;
   Slot victim_;
+  std::optional<std::pair<Slot, SimProcess::Backup>> backup_;
   Duration mean_gap_;  // between faults
   std::unique_ptr<Upgrader> upgrader_;
   Operator operator_;

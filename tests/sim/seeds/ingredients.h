@@ -32,6 +32,7 @@ enum class Ingredient {
   OneWriteCopy,
   Upgrade,
   UpgradeFrom17,
+  LateFinish,
   LongAbsences,
   LostMessages,
   SmallPages,
@@ -53,6 +54,7 @@ enum class Ingredient {
   FillDisk,
   FlipBits,
   WipeVictim,
+  OldCopy,
   WipeMeta,
   KillHost,
   PowerCutHost,
@@ -74,6 +76,7 @@ enum class Ingredient {
   OldCheckpoint,
   Export,
   RecoverMeta,
+  AcceptOldMetadata,
   kCount,
 };
 constexpr std::size_t kIngredientCount = static_cast<std::size_t>(Ingredient::kCount);
@@ -98,6 +101,7 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "write minimum below copies",
                                                                    "upgrade",
                                                                    "upgrade from 17",
+                                                                   "old level throughout",
                                                                    "long absences",
                                                                    "lost messages",
                                                                    "small pages",
@@ -118,6 +122,7 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "fill disk",
                                                                    "flip bits",
                                                                    "wipe data",
+                                                                   "old copy of a store",
                                                                    "wipe meta",
                                                                    "kill host",
                                                                    "power cut host",
@@ -137,7 +142,8 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "way back",
                                                                    "old checkpoint",
                                                                    "export",
-                                                                   "recover meta"});
+                                                                   "recover meta",
+                                                                   "accept old metadata"});
 static_assert(kIngredientNames.size() == kIngredientCount);
 
 class Ingredients {

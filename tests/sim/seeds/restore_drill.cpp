@@ -47,10 +47,12 @@ void RestoreDrill::perform() {
   const bool restores = is_group && shape_.has(Ingredient::Restore);
   const bool goes_back = shape_.has(Ingredient::WayBack) && has_old();
   const bool exports = shape_.has(Ingredient::Export);
-  if (!recovers && !restores && !goes_back && !exports) return;
+  const bool accepts = shape_.has(Ingredient::AcceptOldMetadata);
+  if (!recovers && !restores && !goes_back && !exports && !accepts) return;
   cluster_.hold_after_restore(metaserver::PlanOptions().hold_after_restore);
   const bool is_restored = (recovers ? recover() : leave_alone()) && (!restores || restore_in_place()) &&
-                           (!goes_back || go_back_and_forth()) && (!exports || restore_export());
+                           (!goes_back || go_back_and_forth()) && (!accepts || accept_old_metadata()) &&
+                           (!exports || restore_export());
   if (is_restored && ask("checkpoint.accept")) (void)regroup();
   journal_.troubled_until = world_.now() + kFaultFeltFor;
 }
@@ -102,6 +104,28 @@ bool RestoreDrill::regroup() {
 
 bool RestoreDrill::restore_in_place() {
   met_.set(Ingredient::Restore);
+  meta_operator_.restore_in_place();
+  return start_anew();
+}
+
+/// runbook.md, "The metadata is older than the data". It is older by one start, and by what was done in the background.
+bool RestoreDrill::accept_old_metadata() {
+  cluster_.meta().kill();
+  const SimProcess::Backup backup = cluster_.meta().back_up();
+  cluster_.start(cluster_.meta());
+  if (!world_.run_until([&] { return cluster_.healthy(); }, kSettlesWithin)) return true;
+  met_.set(Ingredient::AcceptOldMetadata);
+  cluster_.meta().kill();
+  cluster_.meta().put_back(backup);
+  const bool is_one_away = random_.one_in(2);
+  if (is_one_away) cluster_.data(static_cast<Slot>(random_.below(cluster_.slot_count()))).kill();
+  journal_.restore_metadata();
+  cluster_.start(cluster_.meta());
+  if (!ask("ring.accept_old_metadata")) return false;
+  if (!is_one_away) return true;
+  // "So when all are back, take the three steps above."
+  cluster_.start_all();
+  world_.run_for(std::chrono::milliseconds(random_.below(5'000)));
   meta_operator_.restore_in_place();
   return start_anew();
 }

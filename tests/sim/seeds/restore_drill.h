@@ -1,6 +1,7 @@
 // Takes the metadata away, and brings it back in the ways of the manual: `mend meta recover`, an old checkpoint and the
-// way back, an export on a new disk. None of them may change anything, which the audit after it has to find out.
-// Servers are killed meanwhile, and files are read and written under the old checkpoint.
+// way back, an old directory that is accepted, an export on a new disk. None of them may change anything, which the
+// audit after it has to find out. Servers are killed meanwhile, and files are read and written under the old
+// checkpoint.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +37,7 @@ class RestoreDrill {
   bool leave_alone();
   bool go_back_and_forth();
   bool restore_in_place();
+  bool accept_old_metadata();
   bool restore_export();
   bool regroup();
   /// Answers the checkpoint from before.

@@ -82,6 +82,7 @@ Shape shape_of(std::uint64_t seed) {
   if (random.one_in(2)) drawn.set(Ingredient::SmallPages, false);
   if (drawn.has(Ingredient::SmallPages)) shape.page_size = random.between(3, 12);
   if (drawn.has(Ingredient::UpgradeFrom17)) drawn.set(Ingredient::Upgrade, false);
+  if (!drawn.has(Ingredient::UpgradeFrom17)) drawn.set(Ingredient::LateFinish, false);
   return shape;
 }
 

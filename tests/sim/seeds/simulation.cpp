@@ -160,7 +160,7 @@ class Run {
     all.add(drill_.met());
     for (const Ingredient given :
          {Ingredient::LargeFiles, Ingredient::Group, Ingredient::FullDisks, Ingredient::OneWriteCopy,
-          Ingredient::UpgradeFrom17, Ingredient::LostMessages, Ingredient::SmallPages})
+          Ingredient::UpgradeFrom17, Ingredient::LateFinish, Ingredient::LostMessages, Ingredient::SmallPages})
       all.set(given, shape_.has(given));
     all.set(Ingredient::Upgrade, shape_.has(Ingredient::Upgrade) || shape_.has(Ingredient::UpgradeFrom17));
     all.set(Ingredient::Versions, undoer_ && undoer_->has_made_versions());
@@ -205,7 +205,7 @@ class Run {
     do {
       begin_settling();
       if (!becomes_whole()) return;
-    } while (faults_.strike_at_rest());
+    } while (faults_.strike_at_rest() || faults_.finish_upgrade());
     journal_.good_copy_may_be_away = false;
     if (journal_.excused.contains("ENOSPC") && journal_.full_disk_at < Time(0))
       journal_.fail("a write met ENOSPC, but no disk was ever full");
@@ -356,6 +356,7 @@ class Run {
     note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
     if (undoer_) co_await undoer_->check(filesystem);
     note(co_await find_wrong_sums(filesystem));
+    if (undoer_) co_await undoer_->check_expiry(env.loop, filesystem, deadline_);
     if (undoer_) co_await undoer_->clear(filesystem);
     begin_settling();
     std::set<InodeNumber> inodes = other_inodes();

@@ -65,6 +65,7 @@ Task<void> Snapshotter::work(Env& env, client::Options mount) {
     }
     co_await sleep_for(env.loop, std::chrono::milliseconds(env.random.below(2000)));
   }
+  if (options_.has_schedule) co_await check_expiry(env.loop, *filesystem);
   if (options_.has_schedule) co_await set_schedule(env.loop, *filesystem, 0);
   co_await filesystem->unmount(env.loop.now() + 5s);
   is_done_ = true;
@@ -77,6 +78,18 @@ Task<void> Snapshotter::set_schedule(Loop& loop, client::Filesystem& filesystem,
     const Result<protocol::FolderReply> set = co_await filesystem.ask_folder(request);
     if (set.ok()) co_return;
     co_await sleep_for(loop, 1s);
+  }
+}
+
+/// undo.md: a schedule "keeps the first one of each of the last so many" hours, and "reserves one more than it keeps".
+Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem) {
+  for (const Time deadline = loop.now() + kSettlesWithin / 2; journal_.failure.empty(); co_await sleep_for(loop, 1s)) {
+    const Result<protocol::FolderReply> all =
+        co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
+    const auto count = all.ok() ? std::ranges::count(all->snapshots, true, &protocol::SnapshotInfo::is_scheduled) : 0;
+    if (count > 0 && count <= kScheduledKept + 1) co_return;
+    if (loop.now() >= deadline)
+      journal_.fail(fmt::format("a schedule of {} snapshots has {} although all is well", kScheduledKept, count));
   }
 }
 
@@ -163,8 +176,10 @@ Task<void> Snapshotter::take(client::Filesystem& filesystem) {
   const Time begun = journal_.now();
   const Result<protocol::FolderReply> made = co_await filesystem.ask_folder(std::move(request));
   // undo.md: after a restart it is refused "until each mount has said what it writes".
-  if (!made.ok() && journal_.troubled_until < begun) journal_.fail("a snapshot is refused: " + made.error().message);
-  if (journal_.excuse(made.code() == ErrorCode::Busy, "a snapshot is refused")) co_return;
+  const bool is_refused = made.code() == ErrorCode::Busy;
+  if (!made.ok() && (journal_.troubled_until < begun || (is_refused && !journal_.is_leader_new(begun))))
+    journal_.fail("a snapshot is refused: " + made.error().message);
+  if (journal_.excuse(is_refused, "a snapshot is refused")) co_return;
   // Without an answer it may be there or not.
   kept.is_shown = made.ok() && !made->snapshots.at(0).is_pending;
   // undo.md: "Its moment is fixed", also while it is pending. Nothing that is written from now on is in it.

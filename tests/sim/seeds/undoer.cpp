@@ -240,6 +240,25 @@ Task<void> Undoer::check(client::Filesystem& filesystem) {
   if (!wrong.ok() || !wrong->empty()) journal_.fail("the trash: " + (wrong.ok() ? *wrong : wrong.error().message));
 }
 
+Task<void> Undoer::check_expiry(Loop& loop, client::Filesystem& filesystem, Time deadline) {
+  if (options_.kept_elsewhere > kSettlesWithin) co_return;
+  const auto is_due = [](const protocol::TrashEntry& entry) { return !entry.path.starts_with("/undo"); };
+  protocol::FolderRequest request = folder_request(UndoAction::ListTrash, "/");
+  while (journal_.failure.empty()) {
+    const Result<protocol::FolderReply> page = co_await filesystem.ask_folder(request);
+    if (!page.ok()) co_return journal_.fail("the trash cannot be listed: " + page.error().message);
+    const auto due = std::ranges::find_if(page->entries, is_due);
+    if (due == page->entries.end()) {
+      if (page->next.empty()) co_return;
+      request.after = page->next;
+    } else if (loop.now() >= deadline) {
+      journal_.fail(due->path + " stays in the trash, although its time is over");
+    } else {
+      co_await sleep_for(loop, 1s);
+    }
+  }
+}
+
 Task<void> Undoer::empty_trash(client::Filesystem& filesystem) {
   was_emptied_ = true;
   const Result<protocol::FolderReply> emptied =

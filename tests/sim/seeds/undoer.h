@@ -35,6 +35,8 @@ class Undoer {
   bool is_done() const { return is_done_; }
   /// Restores all that is deleted, and compares it. Requires: is_done().
   Task<void> check(client::Filesystem& filesystem);
+  /// All whose time is short must have left the trash by then.
+  Task<void> check_expiry(Loop& loop, client::Filesystem& filesystem, Time deadline);
   /// Deletes its folder, and empties the trash of everybody.
   Task<void> clear(client::Filesystem& filesystem);
   /// As somebody does who needs the space.

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "env/future.h"
 #include "rpc/members.h"
@@ -22,7 +23,7 @@ bool Upgrader::has_old_outsider() const {
 }
 
 Upgrader::Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, Level from,
-                   bool may_kill_users)
+                   bool may_kill_users, bool waits)
     : cluster_(cluster),
       users_(users),
       journal_(journal),
@@ -31,7 +32,8 @@ Upgrader::Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64
       from_(from),
       next_(static_cast<Level>(from + 1)),
       env_(cluster.world().process("upgrader").env()),
-      metaservers_(env_.loop, env_.network, cluster.meta_addresses()) {
+      metaservers_(env_.loop, env_.network, cluster.meta_addresses()),
+      waits_(waits) {
   cluster.world().set_release_hook([this](const SimProcess& process) { return release_for(process); });
 }
 
@@ -82,7 +84,13 @@ void Upgrader::go_forward() {
     for (std::size_t which = 0; which < users_.count(); ++which) users_.kill(which);
     users_.restart_dead();
   }
+  if (!waits_) scope_.spawn(finish());
+}
+
+bool Upgrader::finish_now() {
+  if (!std::exchange(waits_, false)) return false;
   scope_.spawn(finish());
+  return true;
 }
 
 void Upgrader::stop() {
@@ -118,7 +126,7 @@ void Upgrader::check_logs() {
 }
 
 bool Upgrader::is_done() {
-  if (phase_ != Phase::Finished) return false;
+  if (phase_ != Phase::Finished) return waits_;
   // A dataserver that was never adopted, or has left, hears nothing.
   const HolderTable lists = cluster_.lists();
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)

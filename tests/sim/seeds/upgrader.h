@@ -14,8 +14,10 @@ namespace mendfs::sim {
 class Upgrader {
  public:
   /// Before any server starts. Processes that are made later are of the next release, and so is the test itself.
-  /// `may_kill_users`: otherwise none of them is old.
-  Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, Level from, bool may_kill_users);
+  /// `may_kill_users`: otherwise none of them is old. `waits`: all become new, but the old level stays until
+  /// finish_now().
+  Upgrader(Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed, Level from, bool may_kill_users,
+           bool waits);
   Upgrader(const Upgrader&) = delete;
   Upgrader& operator=(const Upgrader&) = delete;
   ~Upgrader();
@@ -23,7 +25,9 @@ class Upgrader {
   void begin();
   /// Restarts all that is still old, at once.
   void stop();
-  /// All servers use the next level.
+  /// False: it has not waited.
+  bool finish_now();
+  /// All servers use the next level, or it waits.
   bool is_done();
   std::string describe() const;
 
@@ -49,6 +53,7 @@ class Upgrader {
   Env& env_;
   protocol::Metaservers metaservers_;
   enum class Phase { Founding, Mixed, Forward, Finished } phase_ = Phase::Founding;
+  bool waits_;
   bool is_stopped_ = false;
   std::uint64_t restart_count_ = 0;
   Time finished_at_{};
