@@ -31,11 +31,15 @@ constexpr Duration kRefusalMax = std::chrono::seconds(2);
 Result<void> read_group(ClusterView& view, const rpc::Struct& status) {
   for (const rpc::Struct& member : structs(status, "members")) {
     MENDFS_TRY(Address address, parse_address(text(member, "address")));
+    // A new one may be silent while it stores all names.
+    const bool is_new = !flag(member, "votes") && member.contains("silent_ms") &&
+                        std::chrono::milliseconds(number(member, "silent_ms")) < kAbsenceMax;
     view.members.push_back({.address = std::move(address),
                             .votes = flag(member, "votes"),
-                            .answers = member_answers(member) && !flag(member, "is_replaced"),
+                            .answers = (member_answers(member) || is_new) && !flag(member, "is_replaced"),
                             .leads = text(member, "address") == text(status, "leader")});
   }
+  view.are_members_changing = flag(status, "is_changing");
   return {};
 }
 

@@ -133,6 +133,7 @@ std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDi
     after.dataservers.push_back({.address = address, .host = address.host});
   }
   wait_for_votes(steps, view.members);
+  if (view.are_members_changing) steps.push_back({StepKind::Wait, "wait until the metaservers know who votes"});
   if (view.members.size() >= kGroupSize || view.members.size() + view.spares.size() < kGroupSize) return steps;
   if (after.hosts().size() >= kProtectedCopies) protect_root(steps, view);
   for (std::size_t i = 0; view.members.size() + i < kGroupSize; ++i) add_member(steps, view.spares[i]);
@@ -189,6 +190,9 @@ std::string describe_protection(const ClusterView& view) {
     gaps.push_back(fmt::format("The names of all files are on one disk of {}, and nothing works while that is off.",
                                view.members[0].address.host));
   if (view.members.size() == 2) gaps.emplace_back("There are two metaservers, and nothing works while one is off.");
+  const auto learner = std::ranges::find(view.members, false, &ClusterView::Metaserver::votes);
+  if (learner != view.members.end())
+    gaps.push_back(fmt::format("The metaserver {} does not vote yet.", to_string(learner->address)));
   if (view.write_min >= view.copies || view.write_min >= host_count)
     gaps.emplace_back(host_count == 1 ? "Writes wait while a disk is down." : "Writes wait while a host is off.");
   if (gaps.empty() && view.is_migrating)
@@ -196,6 +200,7 @@ std::string describe_protection(const ClusterView& view) {
   if (gaps.empty()) return "Any one host may be switched off.\n";
   if (!view.has_trash) gaps.emplace_back("Deleted files are gone at once.");
   std::string advice = fmt::format("Type: mend set --copies {} --write-min {} /", kProtectedCopies, kProtectedWriteMin);
+  if (learner != view.members.end()) advice = "Start it, and see: mend meta status";
   if (view.members.size() < kGroupSize)
     advice = "Start mendfs-metaserver on three hosts, and type there: mend host add";
   if (host_count < kGroupSize)

@@ -39,7 +39,8 @@ struct ClusterView {
   std::string filesystem;  // its ID; empty: it is not made yet
   std::vector<Dataserver> dataservers;
   std::vector<Metaserver> members;
-  std::vector<Address> spares;  // that answer
+  bool are_members_changing = false;  // no majority has `members` as they are here
+  std::vector<Address> spares;        // that answer
   // Of the root folder:
   std::uint64_t copies = 0;
   std::uint64_t write_min = 0;

@@ -140,6 +140,7 @@ Task<Result<Value>> GroupMethods::status(Parameters) {
   out["first"] = std::to_string(status.first);
   out["last"] = std::to_string(status.last);
   out["committed"] = std::to_string(status.commit);
+  out["is_changing"] = replica->configuration().index > status.commit;
   Array members;
   for (const raft::MemberStatus& member : status.members) {
     if (member.member.id == status.leader) out["leader"] = member.member.address;

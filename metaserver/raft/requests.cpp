@@ -74,7 +74,10 @@ Result<void> Raft::add_member(const MemberId& id, std::string address) {
   if (members.size() >= kMemberCountMax)
     return Error{ErrorCode::Refused, fmt::format("there are {} metaservers already; remove one first", members.size())};
   members.push_back({.id = id, .address = std::move(address)});
-  return change_members(std::move(members));
+  MENDFS_TRY_VOID(change_members(std::move(members)));
+  // It has just introduced itself. Who asks now must not take it for one that is down.
+  peers_[id] = {.heard = now_};
+  return {};
 }
 
 Result<void> Raft::remove_member(const MemberId& id) {

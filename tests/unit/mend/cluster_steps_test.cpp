@@ -54,6 +54,17 @@ TEST_CASE("the third host makes three metaservers and three copies", "[mend]") {
   CHECK(steps_to_add(cluster_of(5, 3), disks).empty());
 }
 
+TEST_CASE("a host has joined only when a majority knows that its metaserver votes", "[mend]") {
+  ClusterView view = cluster_of(3, 3);
+  const std::vector<HostDisk> disks{{{"h3", 2222}, "/a"}};
+  view.members[2].votes = false;
+  CHECK(steps_to_add(view, disks).at(0).kind == Wait);
+  view.members[2].votes = view.are_members_changing = true;
+  CHECK(steps_to_add(view, disks).at(0).kind == Wait);
+  view.are_members_changing = false;
+  CHECK(steps_to_add(view, disks).empty());
+}
+
 TEST_CASE("only a new filesystem gets a trash on one host", "[mend]") {
   ClusterView view = cluster_of(1, 1);
   const std::vector<HostDisk> disks{{{"h1", 2222}, "/a"}};
@@ -108,6 +119,8 @@ TEST_CASE("what is not protected is said", "[mend]") {
   CHECK_THAT(describe_protection(view), Contains("Writes wait") && Contains("mend set --copies 3"));
   view.copies = 3;
   CHECK_THAT(describe_protection(view), Contains("Any one host"));
+  view.members[2].votes = false;
+  CHECK_THAT(describe_protection(view), Contains("h3:1111 does not vote yet") && !Contains("Any one host"));
   view.members.resize(2);
   CHECK_THAT(describe_protection(view), Contains("two metaservers") && Contains("mend host add"));
 }

@@ -20,6 +20,7 @@ TEST_CASE("a new member votes once it has caught up", "[raft]") {
   OneMember member;
   member.lead();
   REQUIRE(member.raft.add_member(kNew, "m4:1111").ok());
+  CHECK(member.raft.status().members.back().silent_for == Duration(0));
   CHECK(member.raft.remove_member(kThird).code() == ErrorCode::Busy);
   member.settle();
   member.answer(kOther, 2);
