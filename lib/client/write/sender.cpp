@@ -78,12 +78,8 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
               [this, range](const std::string& reason) { return servers_.blame(servers_.slots_of(range), reason); });
   if (direct && direct->has(range)) {
     Result<protocol::WriteReply> reply = co_await direct->answer(range);
-    const HolderList& holders = direct->holders(range);
-    if (reply) on_all_copies_[holders.primary()].push_back({request.id.sequence, range, holders.number});
+    record_direct(delivery, direct->holders(range), reply);
     if (reply) co_return reply;
-    request.was_direct = true;
-    request.retry = reply.code() == ErrorCode::OutcomeUnknown;
-    delivery->may_be_stored = true;
   }
   // It may have got its id in the new session, and its layers before the file had a mark there.
   for (bool was_unmarked = false;;) {
@@ -140,6 +136,17 @@ Task<Result<protocol::WriteReply>> Sender::send(Delivery* delivery, std::shared_
     }
     co_await retry.pause();
   }
+}
+
+void Sender::record_direct(Delivery* delivery, const HolderList& holders, const Result<protocol::WriteReply>& reply) {
+  protocol::WriteRequest& request = delivery->request;
+  if (reply) {
+    on_all_copies_[holders.primary()].push_back({request.id.sequence, delivery->range, holders.number});
+    return;
+  }
+  request.was_direct = true;
+  request.retry = reply.code() == ErrorCode::OutcomeUnknown;
+  delivery->may_be_stored = true;
 }
 
 /// Whether bytes of the file may still be written in the new session is being looked up.

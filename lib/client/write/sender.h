@@ -87,6 +87,7 @@ class Sender {
   Task<Result<void>> look_for_freeze(File file) { return inodes_.look_for_freeze(std::move(file)); }
 
  private:
+  void record_direct(Delivery* delivery, const HolderList& holders, const Result<protocol::WriteReply>& reply);
   Task<void> await_new_session(File file, Retry* retry);
   Task<Error> find_new_place(const Delivery* delivery);
   void begin_anew(protocol::WriteRequest* request);
