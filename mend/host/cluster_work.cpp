@@ -27,6 +27,8 @@ constexpr Duration kLookAgainAfter = std::chrono::milliseconds(500);
 constexpr Duration kAbsenceMax = std::chrono::seconds(30);
 /// Another host may be taking the same step. That shows soon.
 constexpr Duration kRefusalMax = std::chrono::seconds(2);
+/// A member that is slow, or that a new leader has not heard yet, looks like one that is down.
+constexpr Duration kSilenceMax = std::chrono::seconds(10);
 
 Result<void> read_group(ClusterView& view, const rpc::Struct& status) {
   for (const rpc::Struct& member : structs(status, "members")) {
@@ -149,6 +151,13 @@ Task<Result<void>> take_step(Servers* servers, Step step) {
   co_return Result<void>();
 }
 
+/// The leader also refuses to change the group while a metaserver is merely slow.
+Duration patience_with(const Step& step, ErrorCode last_answer) {
+  const bool changes_group = step.kind == Step::Kind::AddMetaserver || step.kind == Step::Kind::Transfer ||
+                             step.kind == Step::Kind::RemoveMetaserver;
+  return last_answer == ErrorCode::Refused && !changes_group ? kRefusalMax : kAbsenceMax;
+}
+
 Task<Result<ClusterView>> look_patiently(Servers* servers) {
   const Time deadline = servers->loop().now() + kAbsenceMax;
   for (;;) {
@@ -203,17 +212,26 @@ Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
 Task<Result<ClusterView>> carry_out(Servers* servers, StepPlanner plan) {
   std::string said;
   Time since = servers->loop().now();
+  Time silence_deadline = Time::max();
   Result<void> taken;
   for (;;) {
     MENDFS_CO_TRY(ClusterView view, co_await look_patiently(servers));
-    MENDFS_CO_TRY(const std::vector<Step> steps, plan(view));
-    if (steps.empty()) co_return view;
-    const Step& step = steps.front();
+    const Result<std::vector<Step>> steps = plan(view);
+    if (!steps.ok()) {
+      silence_deadline = std::min<Time>(silence_deadline, servers->loop().now() + kSilenceMax);
+      const bool all_answer = std::ranges::all_of(view.members, &ClusterView::Metaserver::answers);
+      if (all_answer || servers->loop().now() >= silence_deadline) co_return steps.error();
+      co_await sleep_for(servers->loop(), kLookAgainAfter);
+      continue;
+    }
+    silence_deadline = Time::max();
+    if (steps->empty()) co_return view;
+    const Step& step = steps->front();
     if (std::exchange(said, step.words) != step.words) {
       say_now(step.words + "\n");
       since = servers->loop().now();
     } else if (step.kind != Step::Kind::Wait) {
-      const Duration patience = taken.code() == ErrorCode::Refused ? kRefusalMax : kAbsenceMax;
+      const Duration patience = patience_with(step, taken.code());
       if (servers->loop().now() > since + patience)
         co_return taken.ok() ? Error(ErrorCode::Refused, "this step has no effect: " + said) : taken.error();
     }

@@ -27,7 +27,9 @@ Task<Outcome> add_host(Servers* servers) {
 }
 
 Task<Result<std::string>> take_host_out(Servers* servers, HostRemoval removal) {
-  MENDFS_CO_TRY(const ClusterView before, co_await look_at_cluster(servers));
+  // Without steps it only looks, and waits for an election: the host may just have died.
+  StepPlanner no_steps = [](const ClusterView&) { return Result<std::vector<Step>>(std::vector<Step>()); };
+  MENDFS_CO_TRY(const ClusterView before, co_await carry_out(servers, std::move(no_steps)));
   MENDFS_CO_TRY(const LeavingHost host, find_host(before, removal.name));
   if (removal.is_dry_run) {
     MENDFS_CO_TRY(const std::vector<Step> steps, steps_to_remove(before, host));
