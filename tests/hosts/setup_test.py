@@ -32,7 +32,12 @@ class Setup(InstalledScenario):
         eventually(lambda: machine.attempt("mend status").returncode == 0, "all is well", LONG_DEADLINE)
 
     def metaservers(self, machine):
-        members = json.loads(machine.type("mend meta status --json"))["members"]
+        """Those that vote, by the first answer of a leader."""
+        def status_of_leader():
+            status = json.loads(machine.attempt("mend meta status --json").stdout or "{}")
+            return status.get("role") == "leader" and status
+        members = eventually(status_of_leader, "a metaserver leads")["members"]
+        eventually(lambda: machine.attempt("mend meta status").returncode == 0, "all metaservers follow")
         return sorted(member["address"] for member in members if member["votes"])
 
     def test_six_commands_and_each_host_off(self):
@@ -67,7 +72,8 @@ class Setup(InstalledScenario):
         # One that has joined before there were three learns of them while it is mounted.
         eventually(lambda: "h3:1111" in early.path("/etc/mendfs/metaservers").read_text(), "it knows h3")
         early.type(f"umount {MNT}")
-        eventually(lambda: json.loads(cl.type("mend set --json /"))["following"] == 0, "all is migrated")
+        eventually(lambda: json.loads(cl.attempt("mend set --json /").stdout or "{}").get("following") == 0,
+                   "all is migrated")
         for machine in (h1, h2, h3):
             self.until_well(cl)
             load = self.load_on(cl, machine.name)
@@ -141,7 +147,7 @@ class Setup(InstalledScenario):
         self.lose_metadata(h1)
         eventually(lambda: "h2:2222" in h1.attempt("mend status").stdout, "h1 tells of the real filesystem")
         self.until_well(h1)
-        self.assertEqual(self.metaservers(h1), ["h1:1111", "h2:1111", "h3:1111"])
+        eventually(lambda: self.metaservers(h1) == ["h1:1111", "h2:1111", "h3:1111"], "its new directory votes")
         self.assertEqual(h1.type(f"mount -t mendfs h1:/ {MNT} && cat {MNT}/file"), "kept\n")
 
     def test_the_only_metaserver_waits_for_a_restore_with_a_blank_directory(self):
@@ -202,7 +208,7 @@ class Setup(InstalledScenario):
         self.refused(h4, "mend key rotate --finish", "has a key that this host lacks")
         for machine in (h4, cl):
             machine.type(f"mend join {token}")
-        h1.type(f"mount -t mendfs h2:/ {MNT} -o timeout=2")
+        h1.type(f"mount -t mendfs h2:/ {MNT} -o timeout=8")  # ends the second mkdir; the first must not need it
         self.refused(h3, "mend key rotate --finish", r"lack the new key: h1 \(a mount or gateway\)\.")
         h1.type(f"mkdir {MNT}/before")
         self.assertIn("lack the new one: h1", h3.type("mend key rotate --finish --force"))

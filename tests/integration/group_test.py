@@ -1,6 +1,7 @@
 """Three metaservers that keep the same names: one may die, hang or lose its disk at any moment."""
 
 import hashlib
+import itertools
 import signal
 import subprocess
 import xmlrpc.client
@@ -21,13 +22,46 @@ while True:
 """
 
 
+def is_refused(method, *arguments):
+    try:
+        method(*arguments)
+    except xmlrpc.client.Fault:
+        return True
+    return False
+
+
 class Group(Scenario):
+    """On a busy machine another member may be elected at any moment."""
+
     def group(self, **options):
         return self.cluster(metaservers=3, **options)
 
     def mend(self, system, *arguments):
         command = [BIN / "mend", "meta", *arguments, "--metaserver", system.leader().port]
         return subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=DEADLINE)
+
+    def mend_until_done(self, system, *arguments):
+        """The leader refuses to change the group while a member is slow."""
+        def output():
+            done = self.mend(system, *arguments)
+            if done.returncode != 0:
+                raise subprocess.SubprocessError(done.stderr)
+            return done.stdout
+        return eventually(output, f"mend meta {arguments[0]} is done")
+
+    def follower(self, system):
+        leader = system.leader()
+        return next(server for server in system.metaservers if server is not leader)
+
+    def at_leader(self, system, method, *arguments, among=None):
+        """The answer to surfstore.`method`. Only a call that has changed nothing is made again."""
+        def answer():
+            try:
+                return [getattr(system.leader(among).rpc.surfstore, method)(*arguments)]
+            except xmlrpc.client.Fault as fault:
+                self.assertIn("this server does not lead", fault.faultString)
+                raise
+        return eventually(answer, f"a leader answers {method}")[0]
 
     def check_files(self, system, maker):
         """All that the maker has said is there, and right."""
@@ -78,7 +112,7 @@ class Group(Scenario):
     def test_a_member_that_lost_its_disk_gets_everything_anew(self):
         system = self.group()
         (system.mnt / "before").write_text("kept")
-        lost = next(server for server in system.metaservers if server is not system.leader())
+        lost = self.follower(system)
         lost.kill()
         lost.wipe()
         lost.start(wait=False)
@@ -102,44 +136,56 @@ class Group(Scenario):
                             system.directory / f"metaserver{i}.log", system.directory, port, store)
             system.metaservers.append(server)
             server.start(wait=False)
-            eventually(lambda port=port: self.mend(system, "add", port).returncode == 0, "it is added")
+
+            def is_added(port=port):
+                done = self.mend(system, "add", port)
+                return done.returncode == 0 or "is a member already" in done.stderr  # by a try that was cut short
+            eventually(is_added, "it is added")
             eventually(lambda: self.mend(system, "status").returncode == 0, "it votes")
         first = system.metaserver
-        self.assertEqual(self.mend(system, "transfer", system.metaservers[1].port).returncode, 0)
+        self.mend_until_done(system, "transfer", system.metaservers[1].port)
+        # The mount was given only the first one, and hears of the others from it.
+        before = len(maker.said())
+        eventually(lambda: len(maker.said()) > before + 10, "the mount has found the next leader")
         first.kill()
         before = len(maker.said())
         eventually(lambda: len(maker.said()) > before + 10, "files are made without the first one")
         self.check_files(system, maker)
-        done = self.mend(system, "remove", first.port)
-        self.assertEqual((done.returncode, done.stdout), (0, f"127.0.0.1:{first.port} is no member any more\n"))
+        self.assertEqual(self.mend_until_done(system, "remove", first.port),
+                         f"127.0.0.1:{first.port} is no member any more\n")
 
     def test_clients_of_another_kind_find_versions_and_hash_lists(self):
         system = self.cluster(metaservers=5, dataservers=0, mount=False)
-        leader = system.leader()
-        store = leader.rpc.surfstore
-        self.assertTrue(store.updatefile("a", 3, ["x", "y"]))
-        self.assertFalse(store.updatefile("a", 3, ["z"]))
-        self.assertFalse(store.updatefile("a", 5, ["z"]))
-        self.assertTrue(store.updatefile("a", 4, ["0"]))
-        self.assertTrue(store.updatefile("b", 1, [1, -2]))
-        self.assertEqual(store.getfileinfomap(), {"a": [4, ["0"]], "b": [1, [1, -2]]})
-        follower = next(server for server in system.metaservers if server is not leader)
-        self.assertEqual((follower.rpc.surfstore.isLeader(), follower.rpc.surfstore.isleader()), (False, False))
-        for method, arguments in (("updatefile", ("a", 5, [])), ("getfileinfomap", ())):
-            with self.assertRaises(xmlrpc.client.Fault):
-                getattr(follower.rpc.surfstore, method)(*arguments)
+        self.assertTrue(self.at_leader(system, "updatefile", "a", 3, ["x", "y"]))
+        self.assertFalse(self.at_leader(system, "updatefile", "a", 3, ["z"]))
+        self.assertFalse(self.at_leader(system, "updatefile", "a", 5, ["z"]))
+        self.assertTrue(self.at_leader(system, "updatefile", "a", 4, ["0"]))
+        self.assertTrue(self.at_leader(system, "updatefile", "b", 1, [1, -2]))
+        self.assertEqual(self.at_leader(system, "getfileinfomap"), {"a": [4, ["0"]], "b": [1, [1, -2]]})
+        # During an election a call waits and is done, so each try has a name of its own.
+        names = (f"try{i}" for i in itertools.count())
+
+        def refusal():
+            server, name = self.follower(system), next(names)
+            calls = server.rpc.surfstore
+            return ((calls.isLeader(), calls.isleader()) == (False, False) and is_refused(calls.updatefile, name, 1, [])
+                    and is_refused(calls.getfileinfomap) and (server, name))
+        follower, refused_name = eventually(refusal, "a follower refuses what is the leader's")
+        self.assertNotIn(refused_name, self.at_leader(system, "getfileinfomap"))
         eventually(lambda: follower.rpc.surfstore.tester_getversion("a") == 4, "a follower knows the version")
         self.assertEqual(follower.rpc.surfstore.tester_getversion("none"), 0)
         block = b"some\0bytes"
         digest = hashlib.sha256(block).hexdigest()
         self.assertTrue(follower.rpc.surfstore.putblock(xmlrpc.client.Binary(block)))
         self.assertEqual(follower.rpc.surfstore.getblock(digest).data, block)
+        leader = system.leader()
+        store = leader.rpc.surfstore
         self.assertEqual(store.hasblocks([digest, "0" * 64]), [digest])
 
         self.assertTrue(store.crash() and store.crash() and store.isCrashed())
         self.assertFalse(store.isLeader())
         others = [server for server in system.metaservers if server is not leader]
-        self.assertTrue(system.leader(among=others).rpc.surfstore.updatefile("a", 5, ["w"]))
+        self.assertTrue(self.at_leader(system, "updatefile", "a", 5, ["w"], among=others))
         self.assertEqual(store.tester_getversion("a"), 4)
         self.assertTrue(store.restore() and not store.isCrashed())
         eventually(lambda: store.tester_getversion("a") == 5, "the one that seemed dead learns of it")
@@ -149,8 +195,8 @@ class Group(Scenario):
         config = system.directory / "cluster.conf"
         # Before that a directory may be blank, and belongs to nobody.
         eventually(lambda: self.mend(system, "status").returncode == 0, "all metaservers follow")
-        follower = next(server for server in system.metaservers if server is not system.leader())
-        self.assertTrue(system.leader().rpc.surfstore.updatefile("a", 1, []))
+        follower = self.follower(system)
+        self.assertTrue(self.at_leader(system, "updatefile", "a", 1, []))
         eventually(lambda: follower.rpc.surfstore.tester_getversion("a") == 1, "the follower has the log")
         follower.kill()
         directory = ["--dir", follower.store, "--listen", system.ports.take()]
@@ -164,9 +210,12 @@ class Group(Scenario):
         wrong.write_text("M: 2\nmetadata0: 5001\nmetadata1: 5001\n")
         self.assertIn("line 3: 127.0.0.1:5001 is named twice", self.refusal([BIN / "metaserver", "--config", wrong, 0])[1])
         alone = self.cluster(mount=False)
-        done = self.mend(system, "add", alone.metaserver.port)
-        self.assertEqual(done.returncode, 1)
-        self.assertIn("has a filesystem of its own", done.stderr)
+
+        def is_turned_away():
+            done = self.mend(system, "add", alone.metaserver.port)
+            self.assertNotEqual(done.returncode, 0)
+            return done.returncode == 1 and "has a filesystem of its own" in done.stderr
+        eventually(is_turned_away, "a metaserver with a filesystem of its own is refused")
         follower.start()
         eventually(lambda: self.mend(system, "status").returncode == 0, "the group is as before")
 

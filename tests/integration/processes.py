@@ -137,7 +137,7 @@ class Server(Process):
 
 
 def http_status(port, path, host="127.0.0.1"):
-    connection = http.client.HTTPConnection(host, port, timeout=2)
+    connection = http.client.HTTPConnection(host, port, timeout=DEADLINE)
     try:
         connection.request("GET", path)
         return connection.getresponse().status

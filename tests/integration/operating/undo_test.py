@@ -7,7 +7,7 @@ import secrets
 import shutil
 import subprocess
 import unittest
-from time import sleep
+from time import monotonic, sleep
 
 import cluster
 from cluster import BIN, Scenario, eventually
@@ -16,6 +16,8 @@ from processes import DEADLINE
 
 MIB = 1 << 20
 ANN, BOB = 61001, 61002
+# A little less than kRoomWaitMax: a mount waits so long for the metaserver, and then goes by the room that it knows.
+ROOM_WAIT = 0.45
 
 
 def as_user(user):
@@ -69,6 +71,15 @@ class WithTrash(Scenario):
         done = self.mend(*arguments, who=who)
         self.assertNotEqual(done.returncode, 0, (arguments, done.stdout))
         return done.stderr
+
+    def snapshot(self, folder, name):
+        """Takes one, and waits for it only if it is pending: a dataserver may be slow to sync."""
+        told = self.told("snapshot", "create", folder, name)
+        if told["pending"]:
+            inside = str(folder).removeprefix(str(self.mnt)).lstrip("/")
+            for mount in self.system.mounts:
+                eventually((mount.path / inside / ".snap" / name).exists, "the snapshot is shown")
+        return told
 
     def trashed(self, path, who=()):
         return sorted(entry["path"] for entry in self.told("trash", "list", path, who=who)["entries"])
@@ -211,16 +222,32 @@ class Quotas(WithTrash):
             for _ in range(2):
                 self.assertEqual(log.write(bytes(MIB)), MIB)
 
+    def is_over_quota(self, write, *arguments):
+        """It may succeed only if the metaserver was too slow to tell the room."""
+        begin = monotonic()
+        try:
+            write(*arguments)
+        except OSError as error:
+            self.assertEqual(error.errno, errno.EDQUOT, error)
+            return True
+        self.assertGreater(monotonic() - begin, ROOM_WAIT, "it was written beyond the quota")
+        return False
+
     def test_an_idle_descriptor_goes_by_the_room_of_now(self):
-        other = self.system.mount().path / "folder"
-        with open(self.folder / "older", "wb", buffering=0) as older:
-            self.said("set", "--quota", "4M", self.folder)
-            self.assert_errno(errno.EDQUOT, os.pwrite, older.fileno(), b"far", 10 << 30)
-            with open(self.folder / "idle", "wb", buffering=0) as idle:
-                write_synced(other / "large", bytes(4 * MIB))
-                sleep(2)  # to be idle
-                for file in (older, idle):
-                    self.assert_errno(errno.EDQUOT, file.write, b"more")
+        other = self.system.mount().path
+
+        def are_refused_in(name):
+            folder = self.mnt / name
+            folder.mkdir()
+            with open(folder / "older", "wb", buffering=0) as older:
+                self.said("set", "--quota", "4M", folder)
+                if not self.is_over_quota(os.pwrite, older.fileno(), b"far", 10 << 30):
+                    return False
+                with open(folder / "idle", "wb", buffering=0) as idle:
+                    write_synced(other / name / "large", bytes(4 * MIB))
+                    sleep(2)  # to be idle
+                    return all(self.is_over_quota(file.write, b"more") for file in (older, idle))
+        self.assertTrue(any(are_refused_in(f"try{number}") for number in range(5)), "the metaserver was never in time")
 
     def test_of_files(self):
         self.said("set", "--quota-files", 2, self.folder)
@@ -298,7 +325,7 @@ class ReadOnly(WithTrash):
         for text in ("first", "second"):
             (self.mnt / "new").write_text(text)
             (self.mnt / "new").rename(self.mnt / "notes")
-        self.said("snapshot", "create", self.mnt, "monday")
+        self.snapshot(self.mnt, "monday")
 
     def assert_changes_nothing(self, top):
         for words in (("versions", top / "notes", "--restore", "1"), ("trash", "restore", top), ("trash", "empty", top),

@@ -7,6 +7,7 @@ import errno
 import json
 import os
 import pathlib
+import re
 import subprocess
 
 import cluster
@@ -19,6 +20,8 @@ from processes import DEADLINE, Mount, Server
 # With the programs of the last release, these are the new ones.
 OLD, NEW = (pathlib.Path(os.environ["MENDFS_OLD_BIN"]), BIN) if "MENDFS_OLD_BIN" in os.environ else (BIN, BIN / "next")
 LEVEL_MAGIC = b"\xff\xff\xff\xffLv\xfe"
+# What mend says during an election, or while a server is slow.
+PASSING = re.compile("does not answer|does not lead|no metaserver")
 
 
 def install(process, release):
@@ -39,16 +42,31 @@ class Upgrade(Scenario):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
-    def refused(self, *arguments):
-        done = self.mend(*arguments)
-        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
-        return done.stderr
+    def finish(self, code, *options):
+        """`mend upgrade finish` ends with that code, once a leader has heard all servers."""
+        def answered():
+            done = self.mend("upgrade", "finish", *options)
+            return not PASSING.search(done.stderr) and done
+        done = eventually(answered, "all servers answer")
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done
 
     def state(self):
-        return json.loads(self.mend("upgrade", "status", "--json").stdout)
+        """One that does not answer in time has no version."""
+        def complete():
+            state = json.loads(self.mend("upgrade", "status", "--json").stdout)
+            return "programs" in state and all(one["answers"] for one in state["programs"]) and state
+        return eventually(complete, "all programs answer")
 
-    def until_safe(self):
-        eventually(lambda: self.mend("upgrade", "status").returncode == 0, "the next host may be restarted")
+    def until_safe(self, release=NEW):
+        """What `mend upgrade status` says then."""
+        def page():
+            done = self.mend("upgrade", "status", release=release)
+            return done.returncode == 0 and done.stdout
+        return eventually(page, "the next host may be restarted")
+
+    def newest_levels(self):
+        return {(one["kind"], one["newest_level"]) for one in self.state()["programs"]}
 
     def restart(self, servers, release):
         for server in servers:
@@ -120,8 +138,8 @@ class Upgrade(Scenario):
         self.filled = self.look(OLD)
         self.until_safe()
         level = self.state()["level"]
-        self.assertIn("No upgrade is under way", self.done("upgrade", "status", release=OLD))
-        self.assertIn("nothing to finish", self.done("upgrade", "finish"))
+        self.assertIn("No upgrade is under way", self.until_safe(OLD))
+        self.assertIn("nothing to finish", self.finish(0).stdout)
 
         new_mount = self.mount("new", NEW)
         new_mount.start()
@@ -135,9 +153,9 @@ class Upgrade(Scenario):
             self.assert_as_filled(release)
 
         bring_hosts_to(NEW, hosts[:1])
-        self.assertIn("the next host may be restarted", eventually(lambda: self.mend("status").stdout.partition(
-            "\nupgrade ")[2], "mend status tells of the upgrade"))
-        refusal = self.refused("upgrade", "finish", "--force")
+        eventually(lambda: "the next host may be restarted" in self.mend("status").stdout.partition("\nupgrade ")[2],
+                   "mend status tells of the upgrade")
+        refusal = self.finish(1, "--force").stderr
         for number, host in enumerate(hosts):
             for server in host:
                 self.assertEqual(f":{server.port} runs" in refusal, number > 0, refusal)
@@ -150,27 +168,30 @@ class Upgrade(Scenario):
                          system.directory, port, None)
         self.addCleanup(gateway.kill)
         gateway.start()
-        self.assertEqual({(one["kind"], one["newest_level"] - level) for one in self.state()["programs"]},
+        eventually(lambda: ("gateway", level) in self.newest_levels(), "the gateway has a session")
+        self.assertEqual({(kind, newest - level) for kind, newest in self.newest_levels()},
                          {("metaserver", 1), ("dataserver", 1), ("mount", 1), ("mount", 0), ("gateway", 0)})
-        refusal = self.refused("upgrade", "finish")
+        refusal = self.finish(1).stderr
         self.assertIn(f"{old_mount.path} runs", refusal)
         self.assertIn("the gateway", refusal)
-        self.assertIn("Now mount anew", self.done("upgrade", "status"))
+        self.assertIn("Now mount anew", self.until_safe())
         self.assertNotIn(str(new_mount.path), refusal)
         self.assertEqual([server.name for server in system.servers if self.stores_level(server, level + 1)], [])
         gateway.terminate()
         install(gateway, NEW)
         gateway.start()
+        eventually(lambda: ("gateway", level) not in self.newest_levels(), "the session of the old gateway is over")
         self.assert_unharmed(loads.pop(0))
 
-        finished = json.loads(self.done("upgrade", "finish", "--force", "--json"))
+        finished = json.loads(self.finish(0, "--force", "--json").stdout)
         self.assertEqual((finished["level"], len(finished["shut_out"])), (level + 1, 1))
         self.assertEqual({one["newest_level"] for one in self.state()["programs"]}, {level + 1})
         self.assert_errno(errno.EIO, os.mkdir, old_mount.path / "too-late")
-        self.assertIn("install the newer version", old_mount.log.read_text())
+        eventually(lambda: "install the newer version" in old_mount.log.read_text(), "the old mount says why")
         loads[0].go_on(10)
         if OLD == BIN:  # only the next release of the tests marks all that it stores
-            self.assertEqual([server.name for server in system.servers if not self.stores_level(server, level + 1)], [])
+            for server in system.servers:
+                eventually(lambda server=server: self.stores_level(server, level + 1), f"{server.name} has the level")
         self.done("du", new_mount.path / "of-old")
         self.done("du", "/of-old")
 
@@ -179,7 +200,12 @@ class Upgrade(Scenario):
             server.kill()
             install(server, OLD)
             self.assertIn("install the newer version", self.refusal(server.command)[1])
-        self.assertIn("does not answer", self.refused("upgrade", "status"))
+
+        def misses_them():
+            done = self.mend("upgrade", "status")
+            self.assertNotEqual(done.returncode, 0, done.stdout)
+            return done.returncode == 1 and "does not answer" in done.stderr
+        eventually(misses_them, "a leader misses the first host")
         for server in hosts[0]:
             install(server, NEW)
             server.start(wait=False)
@@ -243,8 +269,8 @@ class Upgrade(Scenario):
         level = self.state()["level"]
         name = self.done("checkpoint", "create").split()[0]
         self.restart(system.servers, NEW)
-        self.assertIn("mend upgrade finish", self.done("upgrade", "status"))
-        self.done("upgrade", "finish")
+        self.assertIn("mend upgrade finish", self.until_safe())
+        self.finish(0)
         self.done("checkpoint", "restore", name)
         self.until_safe()
         self.assertEqual(self.state()["level"], level + 1)

@@ -1,5 +1,6 @@
 """The tools say no when they must: of one file, of the whole filesystem, and of what is lost."""
 
+import contextlib
 import errno
 import json
 import os
@@ -127,6 +128,19 @@ class OneFile(WithMend):
             self.assertEqual((code, output), (1, ""))
             self.assertIn("that the metadata lacks", complaint)
 
+    def read_until_mended(self, name, count):
+        """A mount drops the checks for a server that is silent for some seconds. Only another read makes up for them:
+        that of a new mount, which has nothing in its caches."""
+        def read_and_wait(deadline):
+            with open(self.system.mount().path / name, "rb", buffering=0) as file:
+                while file.read(4 * MIB):
+                    pass
+            eventually(lambda: sum(int(server.rpc.node.status()["blocks_mended"]) for server in self.system.dataservers)
+                       == count, "all damaged copies are mended", deadline)
+        with contextlib.suppress(AssertionError):
+            return read_and_wait(DEADLINE / 2)
+        return read_and_wait(DEADLINE)
+
     def test_a_read_checks_the_other_copies_of_large_blocks(self):
         for size, block_size in (("64K", 64 << 10), ("1M", MIB)):
             (self.system.mnt / size).mkdir()
@@ -135,11 +149,7 @@ class OneFile(WithMend):
             self.write(name, os.urandom(MIB) * 48)
             for number in range(16):
                 self.damage(f"/{name}", number * 3 * MIB // block_size, number % 3)
-            with open(self.system.mount().path / name, "rb", buffering=0) as file:
-                while file.read(4 * MIB):
-                    pass
-            eventually(lambda: sum(int(server.rpc.node.status()["blocks_mended"]) for server in self.system.dataservers)
-                       == (16 if size == "64K" else 32), "all damaged copies are mended")
+            self.read_until_mended(name, 16 if size == "64K" else 32)
 
     def test_a_locked_file_is_listed_under_its_present_name(self):
         user = self.user(self.system, f"""
@@ -167,6 +177,8 @@ class Losses(WithMend):
         for server in self.system.dataservers:
             server.wipe()
         self.system.restart_servers()
+        # They find that out group by group, and declare-lost gives up only those of which it is known.
+        eventually(lambda: all(held["no_source"] for held in self.system.status()["lists"]), "nobody has the blocks")
 
     def test_a_file_without_a_good_copy_is_listed_until_it_is_deleted_or_written_anew(self):
         self.system = self.cluster(options=["noauto_cache"])
@@ -258,7 +270,6 @@ class Losses(WithMend):
         self.system = self.cluster(dataservers=2)
         self.write("file", os.urandom(5000))
         self.wipe_all()
-        eventually(lambda: all(held["no_source"] for held in self.system.status()["lists"]), "nobody has the blocks")
         code, output, _ = self.mend("scrub", "--wait")
         self.assertEqual((code, output.count("not all was checked: it is still catching up")), (1, 2), output)
 
@@ -299,12 +310,7 @@ class Losses(WithMend):
         self.write("rewritten", bytes(5000))
         self.write("empty", b"")
         self.assertEqual(self.mend("declare-lost", "--yes")[0], 1, "nothing is lost")
-        for server in self.system.dataservers:
-            server.kill()
-        for server in self.system.dataservers:
-            server.wipe()
-        self.system.restart_servers()
-        eventually(lambda: all(held["no_source"] for held in self.system.status()["lists"]), "nobody has the blocks")
+        self.wipe_all()
         self.wait_for(1, "701 files cannot be read")
         self.assertEqual(self.mend("declare-lost")[0], 1)
         self.assertEqual(self.system.status()["lost_ranges"], [])
@@ -359,11 +365,7 @@ class Losses(WithMend):
         self.system = self.cluster(dataservers=2)
         for content in (b"first", b"second"):
             self.write("file", content)
-            for server in self.system.dataservers:
-                server.kill()
-            for server in self.system.dataservers:
-                server.wipe()
-            self.system.restart_servers()
+            self.wipe_all()
             eventually(lambda: self.mend("declare-lost", "--yes")[0] == 0, "the blocks are given up")
             eventually(self.system.is_whole, "the servers go on")
             self.assertFalse(self.system.metaserver.rpc.ring.health(0)["verdict"]["is_well"])
