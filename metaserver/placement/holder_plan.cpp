@@ -57,6 +57,16 @@ bool awaits_a_holder(const RingLook& look, const HolderList& list) {
   });
 }
 
+/// It claims nothing of the range, though its store is not new: that is an old copy. If the copy is from before it
+/// left the list and came back, only another primary can replace what it has too much.
+bool has_outdated_primary(const RingLook& look, const HolderList& list) {
+  const SlotView& view = look.watch.view(list.primary());
+  if (!view.reachable || view.last->identity.generation != look.ring.slots[list.primary()].generation) return false;
+  return std::ranges::any_of(view.last->ranges, [&](const protocol::RangeProgress& held) {
+    return held.range == list.range && held.list == list.number && !held.complete && !held.behind;
+  });
+}
+
 }  // namespace
 
 std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const RingWatch& watch, Time now) {
@@ -103,6 +113,9 @@ std::optional<std::vector<Slot>> HolderPlan::next_holders(RingLook& look, const 
   if (auto holders = without_failed(look, list)) return holders;
   if (auto holders = with_replacements(look, list)) return holders;
   if (auto holders = without_given_up(look, list)) return holders;
+  // Primaries::order() then puts such a source first.
+  const auto is_well = [&](Slot slot) { return look.is_well(slot); };
+  if (has_outdated_primary(look, list) && std::ranges::any_of(sources_of(look, list), is_well)) return list.slots();
   if (!look.is_whole(list)) return without_overbooked(look, list);  // one filling at a time
   if (list.holders.size() > list.copy_count) return without(list.slots(), {look.leaver(list.range)});
   return with_one_more(look, list);

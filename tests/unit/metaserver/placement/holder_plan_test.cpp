@@ -77,6 +77,15 @@ TEST_CASE("of two servers that cannot reach each other one leaves, and after a s
   }
 }
 
+TEST_CASE("a primary whose store is an old copy makes way for a complete holder", "[plan]") {
+  HolderModel model(3, 2, 2);
+  model.run(5s);
+  REQUIRE(model.holders(0) == std::vector<Slot>{0, 1});
+  model.servers[0].to_fetch[Range{0}] = 100;
+  CHECK(model.run(10s) == 1);
+  CHECK(model.holders(0) == std::vector<Slot>{1, 0});
+}
+
 TEST_CASE("the last complete holder stays, whatever happens to it", "[plan]") {
   HolderModel model(3, 2, 1);
   model.servers[0].state = Condition::Dead;
