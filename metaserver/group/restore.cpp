@@ -16,6 +16,7 @@
 #include "metaserver/group/import.h"
 #include "metaserver/group/way_back.h"
 #include "metaserver/namespace/namespace.h"
+#include "metaserver/namespace/records/state_keys.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -90,7 +91,13 @@ Task<Result<CheckpointFacts>> facts_of_checkpoint(Env& env, std::string name) {
   CheckpointFacts facts;
   if (cluster) facts.cluster = cluster->cluster;
   MENDFS_CO_TRY(facts.epoch, names.epoch());
+  // The start of a leader changes nothing, and belongs to the epoch that follows it.
+  MENDFS_CO_TRY(const std::optional<std::string> start, kv->get(keys::start_index()));
   facts.index = names.applied_index();
+  if (start) {
+    MENDFS_CO_TRY(const std::uint64_t index, unpack<std::uint64_t>(*start));
+    facts.index = index - 1;
+  }
   co_return facts;
 }
 

@@ -152,6 +152,12 @@ void Namespace::skip(std::uint64_t index, bool is_start) {
   MENDFS_ASSERT(index == applied_index_ + 1);
   applied_index_ = index;
   if (!is_start) return;
+  // A start may end before its epoch begins. What a power cut took had numbers from the first one on.
+  if (level_ >= 18) {
+    const Result<std::optional<std::string>> first = state_.get(keys::start_index());
+    // The epoch meets the same damage, and reports it.
+    if (!first.ok() || first->has_value()) return;
+  }
   state_.put_record(keys::start_index(), index);
   state_.accept();
 }

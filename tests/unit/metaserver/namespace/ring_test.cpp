@@ -85,6 +85,17 @@ TEST_CASE_METHOD(NamespaceFixture, "of earlier epochs what the next one began be
   CHECK(*names->has_kept(names->applied_index() + 1, first + 5));
 }
 
+TEST_CASE_METHOD(NamespaceFixture, "what a power cut took is not kept, however many starts follow", "[namespace]") {
+  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
+  const std::uint64_t lost = names->applied_index() + 1;
+  names->skip(lost, true);
+  names->skip(lost + 1, true);
+  const std::uint64_t before = epoch++;
+  REQUIRE(apply(StartEpoch{}).code == ErrorCode::Ok);
+  CHECK(*names->has_kept(lost - 1, before));
+  CHECK_FALSE(*names->has_kept(lost, before));
+}
+
 TEST_CASE_METHOD(NamespaceFixture, "terms rise for every start of a dataserver and stay for that start",
                  "[namespace]") {
   const auto grant = [&](Slot slot, Uuid start) {
