@@ -111,9 +111,10 @@ Task<void> Operator::until_followed() {
       kept_ = Kept{rpc::number(*members, "copies"), rpc::number(*members, "block_size")};
       co_return;
     }
-    if (members != nullptr && !rpc::list(*members, "waiting").empty())
-      env_.log.debug("a file is kept as before: {}",
-                     rpc::text(*rpc::list(*members, "waiting").front().get<rpc::Struct>(), "reason"));
+    if (members != nullptr && !rpc::list(*members, "waiting").empty()) {
+      waits_for_ = rpc::text(*rpc::list(*members, "waiting").front().get<rpc::Struct>(), "reason");
+      env_.log.debug("a file is kept as before: {}", waits_for_);
+    }
     co_await sleep_for(env_.loop, 1s);
   }
 }

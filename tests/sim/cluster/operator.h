@@ -43,6 +43,8 @@ class Operator {
     std::uint64_t block_size = 0;
   };
   const std::optional<Kept>& kept() const { return kept_; }
+  /// A file that is to follow waits for that, as `mend set` says.
+  bool is_told_to_finish_upgrade() const { return waits_for_.find("upgrade finish") != std::string::npos; }
   /// With the same values. Requires: kept().
   void set_again() {
     const Kept kept = *std::exchange(kept_, std::nullopt);
@@ -70,6 +72,7 @@ class Operator {
   protocol::Metaservers metaservers_;
   bool is_busy_ = false;
   std::optional<Kept> kept_;
+  std::string waits_for_;  // the last reason why a file was kept as before
   Scope scope_;
 };
 

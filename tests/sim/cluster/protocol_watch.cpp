@@ -86,7 +86,9 @@ void ProtocolWatch::see_server(Slot slot) {
                   [&](const auto& known) { return std::ranges::count(superblock.fenced, known.first) == 0; });
     for (const SessionId& session : superblock.fenced) saved.fenced.emplace(session, cluster_.world().now());
   }
-  if (superblock.leader.epoch > std::exchange(epoch_, std::max(epoch_, superblock.leader.epoch)))
+  // A leader serves only when half of the dataservers have accepted it, which can be long after the first has.
+  if (superblock.leader.epoch > std::exchange(saved_[slot].epoch, superblock.leader.epoch) &&
+      superblock.leader.epoch > 1)
     journal_.new_leader_at = cluster_.world().now();
   ServerView view;
   view.slot = slot;

@@ -269,6 +269,7 @@ void FaultPlan::perform(Ingredient fault) {
 
 bool FaultPlan::has_settled() {
   meta_operator_.accept();
+  if (operator_.is_told_to_finish_upgrade()) (void)finish_upgrade();
   if (meta_operator_.is_busy() || !operator_.switch_off_left()) return false;
   if (!operator_.is_busy() && !operator_.kept()) operator_.await_followers();
   return !operator_.is_busy() && (!upgrader_ || upgrader_->is_done());
@@ -489,6 +490,7 @@ void FaultPlan::back_up_victim() {
   if (!active_) return;
   SimProcess& process = cluster_.data(victim_);
   log_.debug("copy the directory of {}", process.name());
+  journal_.troubled_until = Time::max();
   // Of a copy from a running server the manual promises less.
   process.kill();
   backup_.emplace(victim_, process.back_up());

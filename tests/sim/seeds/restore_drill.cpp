@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "client/base/prepared_write.h"
@@ -53,8 +54,16 @@ void RestoreDrill::perform() {
   const bool is_restored = (recovers ? recover() : leave_alone()) && (!restores || restore_in_place()) &&
                            (!goes_back || go_back_and_forth()) && (!accepts || accept_old_metadata()) &&
                            (!exports || restore_export());
-  if (is_restored && ask("checkpoint.accept")) (void)regroup();
+  has_accepted_ = is_restored && ask("checkpoint.accept");
+  if (has_accepted_) (void)regroup();
   journal_.troubled_until = world_.now() + kFaultFeltFor;
+}
+
+void RestoreDrill::accept_again() {
+  if (!shape_.has(Ingredient::LateFinish) || cluster_.member_count() == 1 || !has_accepted_) return;
+  meta_operator_.accept_again();
+  if (!world_.run_until([&] { return !meta_operator_.is_busy(); }, kSettlesWithin))
+    journal_.fail("the restore cannot be accepted again");
 }
 
 /// It goes with a wiped directory.
@@ -117,7 +126,12 @@ bool RestoreDrill::accept_old_metadata() {
   met_.set(Ingredient::AcceptOldMetadata);
   cluster_.meta().kill();
   cluster_.meta().put_back(backup);
-  const bool is_one_away = random_.one_in(2);
+  // Half of those that hold something must answer.
+  const HolderTable lists = cluster_.lists();
+  std::set<Slot> holders;
+  for (const auto& [range, list] : lists.lists())
+    for (const Holder& holder : list.holders) holders.insert(holder.slot);
+  const bool is_one_away = random_.one_in(2) && holders.size() > 1;
   if (is_one_away) cluster_.data(static_cast<Slot>(random_.below(cluster_.slot_count()))).kill();
   journal_.restore_metadata();
   cluster_.start(cluster_.meta());

@@ -24,6 +24,8 @@ class RestoreDrill {
   void begin();
   /// What the seed has drawn. Fails the run if a step does not work. Requires: nobody writes, and all is whole.
   void perform();
+  /// After the upgrade is finished. At level 17 only the metaserver that was asked knows that a restore was accepted.
+  void accept_again();
   /// The old checkpoint is restored and accepted, if the seed has drawn that. Afterwards no oracle knows the names.
   /// Requires: as perform().
   bool go_back_for_good();
@@ -61,6 +63,7 @@ class RestoreDrill {
   MetaOperator meta_operator_;
   std::string old_;  // the name of a checkpoint; empty: none was made
   Ingredients met_;
+  bool has_accepted_ = false;
   Scope scope_;
 };
 

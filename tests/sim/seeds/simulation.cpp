@@ -206,6 +206,7 @@ class Run {
       begin_settling();
       if (!becomes_whole()) return;
     } while (faults_.strike_at_rest() || faults_.finish_upgrade());
+    drill_.accept_again();
     journal_.good_copy_may_be_away = false;
     if (journal_.excused.contains("ENOSPC") && journal_.full_disk_at < Time(0))
       journal_.fail("a write met ENOSPC, but no disk was ever full");
