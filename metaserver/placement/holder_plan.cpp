@@ -60,6 +60,8 @@ bool awaits_a_holder(const RingLook& look, const HolderList& list) {
 /// It claims nothing of the range, though its store is not new: that is an old copy. If the copy is from before it
 /// left the list and came back, only another primary can replace what it has too much.
 bool has_outdated_primary(const RingLook& look, const HolderList& list) {
+  const auto came_with_primary = [&](const Holder& holder) { return holder.since == list.holders.front().since; };
+  if (std::ranges::all_of(list.holders, came_with_primary)) return false;  // so it has never left
   const SlotView& view = look.watch.view(list.primary());
   if (!view.reachable || view.last->identity.generation != look.ring.slots[list.primary()].generation) return false;
   return std::ranges::any_of(view.last->ranges, [&](const protocol::RangeProgress& held) {

@@ -82,6 +82,10 @@ TEST_CASE("a primary whose store is an old copy makes way for a complete holder"
   model.run(5s);
   REQUIRE(model.holders(0) == std::vector<Slot>{0, 1});
   model.servers[0].to_fetch[Range{0}] = 100;
+  CHECK(model.run(10s) == 0);
+  HolderList returned = *model.lists.find(Range{0});
+  returned.holders.front().since = returned.number = 50;
+  REQUIRE(model.lists.update(std::move(returned)));
   CHECK(model.run(10s) == 1);
   CHECK(model.holders(0) == std::vector<Slot>{1, 0});
 }
