@@ -29,6 +29,8 @@ def install(process, release):
 
 
 class Upgrade(Scenario):
+    maxDiff = None
+
     def setUp(self):
         self.assertTrue((NEW / "mend").exists(), "the next release is missing: scripts/build next_programs")
 
