@@ -86,10 +86,13 @@ void ProtocolWatch::see_server(Slot slot) {
                   [&](const auto& known) { return std::ranges::count(superblock.fenced, known.first) == 0; });
     for (const SessionId& session : superblock.fenced) saved.fenced.emplace(session, cluster_.world().now());
   }
-  // A leader serves only when half of the dataservers have accepted it, which can be long after the first has.
-  if (superblock.leader.epoch > std::exchange(saved_[slot].epoch, superblock.leader.epoch) &&
-      superblock.leader.epoch > 1)
-    journal_.new_leader_at = cluster_.world().now();
+  if (const std::uint64_t epoch = superblock.leader.epoch; epoch > saved_[slot].epoch) {
+    // fault-model.md: a leader "serves once half of them answer". Those that come later make it no newer.
+    const auto before = std::ranges::count_if(saved_, [&](const auto& one) { return one.second.epoch >= epoch; });
+    if (epoch > 1 && 2 * static_cast<std::size_t>(before) < saved_.size())
+      journal_.new_leader_at = cluster_.world().now();
+    saved_[slot].epoch = epoch;
+  }
   ServerView view;
   view.slot = slot;
   view.life = cluster_.start_count(slot);
