@@ -107,6 +107,7 @@ class Rebuild::Impl {
   std::vector<Range> lost_now_;         // that nobody is complete for them is known and accepted
   std::set<Range> kept_;                // a coroutine sees to each
   std::map<Range, Progress> progress_;  // of ranges being made complete
+  std::map<Range, bool> unsaved_;       // complete, but not after a restart yet; and whether it was only behind
   std::map<Slot, Cuts> cuts_;
   Scope scope_;
 };
@@ -181,6 +182,11 @@ std::vector<protocol::RangeProgress> Rebuild::Impl::progress() const {
     told.complete = completeness == Completeness::Complete;
     told.behind = completeness == Completeness::Behind && !node_.has_returned(range);
     told.no_source = completeness == Completeness::NoSource;
+    // On this word the metaserver takes the range from another holder.
+    if (const auto unsaved = unsaved_.find(range); unsaved != unsaved_.end() && told.complete) {
+      told.complete = false;
+      told.behind = unsaved->second;
+    }
     auto found = progress_.find(range);
     if (found != progress_.end() && !told.complete) {
       const Progress& now = found->second;
@@ -368,7 +374,9 @@ Task<bool> Rebuild::Impl::finish(Range range, Lack lack, std::optional<std::uint
   state.lost_below = *lost_below;
   state.returned = false;
   node_.set_no_source(range, false);
+  unsaved_[range] = lack.is_behind && !lack.is_returned;
   Result<void> saved = co_await node_.set_completeness(range, Completeness::Complete);
+  unsaved_.erase(range);
   if (!saved) co_return false;
   env_.log.info("a range is complete range={} blocks_pulled={}", number_of(range), progress_[range].pulled);
   co_return true;

@@ -125,7 +125,6 @@ Task<Result<void>> Node::set_completeness(Range range, Completeness completeness
   if (state == nullptr) co_return Error{ErrorCode::Internal, "completeness of a range that this server does not hold"};
   const bool complete = completeness == Completeness::Complete || completeness == Completeness::Behind;
   if (!complete && state->complete) {
-    // Less is true at once; more only when it is durable.
     state->complete = false;
     changed.notify_all();
   }

@@ -29,6 +29,28 @@ TEST_CASE("an emptied dataserver fills itself again", "[rebuild]") {
     CHECK(ring.server(1).store->watermark(range) > Version{});
 }
 
+TEST_CASE("a dataserver says that a range is complete only when a restart would find it so", "[rebuild]") {
+  Ring ring;
+  attach_rebuild(ring);
+  REQUIRE(ring.become_ready());
+  write_files(ring, 1, 12);
+  wipe(ring, 1);
+  ring.start(1, false);
+  ring.process(1).disk().set_latency(20ms, 40ms);
+  std::optional<Range> told;
+  REQUIRE(ring.world.run_until([&] {
+    if (!ring.server(1).attached) return false;
+    for (const RangeProgress& progress : rebuild_of(ring, 1).progress())
+      if (progress.complete) told = progress.range;
+    return told.has_value();
+  }));
+  ring.process(1).power_cut();
+  Result<store::Superblock> saved = store::load_superblock(ring.process(1).disk());
+  REQUIRE(saved.ok());
+  REQUIRE(saved->range_state(*told) != nullptr);
+  CHECK(saved->range_state(*told)->complete);
+}
+
 /// As a client does for fallocate: `count` blocks of zeros of the primary of `first`.
 void punch(Ring& ring, InodeNumber inode, BlockIndex first, std::uint32_t count) {
   WriteRequest request = ring.write_request(ring.file(inode), first, std::string(kBlock, 'x'));
