@@ -58,9 +58,12 @@ Result<void> ReplicaSet::check_ready() const {
   if (peers_.size() + 1 < write_min_)
     return Error{ErrorCode::Unavailable,
                  "waiting for " + std::to_string(write_min_) + " replicas of this placement group"};
-  for (const auto& peer : peers_)
-    if (!peer->handshake.was_done())
-      return Error{ErrorCode::Unavailable, "waiting for the handshake with " + peer->name()};
+  for (const auto& peer : peers_) {
+    if (peer->handshake.was_done()) continue;
+    if (peer->handshake.lacks_space())
+      return Error{ErrorCode::NoSpace, "a disk is too full to get in step with " + peer->name()};
+    return Error{ErrorCode::Unavailable, "waiting for the handshake with " + peer->name()};
+  }
   return {};
 }
 

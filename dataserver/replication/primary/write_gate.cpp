@@ -33,6 +33,8 @@ Result<void> WriteGate::check_ready() const {
   MENDFS_TRY_VOID(check_not_closed());
   if (term_ == 0) return Error{ErrorCode::Unavailable, "no confirmed term yet"};
   MENDFS_TRY_VOID(licence_.check_granted(node_.env.loop.now()));
+  if (node_.completeness(range_) == Completeness::Behind && node_.is_full())
+    return Error{ErrorCode::NoSpace, "the disk of this dataserver is full, and it has to catch up"};
   MENDFS_TRY_VOID(replicas_.check_ready());
   switch (node_.completeness(range_)) {
     case Completeness::Complete:

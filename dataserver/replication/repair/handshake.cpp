@@ -40,6 +40,7 @@ Task<void> Handshake::run(std::uint64_t term) {
     if (!is_current() && !connected) connected.emplace(channel);
     if (channel.is_up() && !is_current()) {
       Result<void> shaken = co_await shake(term);
+      lacks_space_ = shaken.code() == ErrorCode::NoSpace;
       if (!shaken) {
         node_.env.log.debug("handshake not done slot={} term={} reason=\"{}\"", holder_, term, shaken.error().message);
         co_await sleep_for(node_.env.loop, again_after);
@@ -47,6 +48,7 @@ Task<void> Handshake::run(std::uint64_t term) {
       }
       continue;
     }
+    lacks_space_ = false;
     again_after = kAgainAfterFirst;
     on_change_();
     Future<Unit> change = channel.changed().next();

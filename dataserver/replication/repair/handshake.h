@@ -31,6 +31,8 @@ class Handshake {
   bool was_done() const { return done_; }
   /// It has been done with the store that is connected now.
   bool is_current() const;
+  /// The last try failed because this server or the holder has no room for what the other one has.
+  bool lacks_space() const { return lacks_space_; }
   /// What the holder said when asked last.
   bool holder_is_complete() const { return done_ && reply_.complete; }
 
@@ -52,6 +54,7 @@ class Handshake {
   std::function<void()> on_change_;
   std::function<void(const Run&)> on_pulled_;
   bool done_ = false;
+  bool lacks_space_ = false;
   protocol::HandshakeReply reply_;
   std::set<Same> theirs_;  // what the holder has, during a handshake
   Scope scope_;

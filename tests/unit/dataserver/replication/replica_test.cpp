@@ -361,6 +361,24 @@ TEST_CASE("a write to a copy that turns out to be full is told of it, and gets t
   CHECK(ring.read(1, 5, 0)->bytes == filled(kBlock, 'b'));
 }
 
+TEST_CASE("a write is refused while a copy has no room for what a restarted primary has", "[replica]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  REQUIRE(ring.write(5, 0, filled(kBlock, 'a')).ok());
+  sim::SimDisk& disk = ring.process(1).disk();
+  const std::uint64_t capacity = disk.capacity();
+  disk.set_capacity(disk.space()->total_bytes - disk.space()->free_bytes);
+  const SentWrite write(ring, 5, 0, filled(kBlock, 'b'));
+  ring.world.run_for(500ms);
+  ring.kill(0);
+  ring.start(0);
+  ring.world.run_for(5s);
+  CHECK(ring.write(5, 3, filled(kBlock, 'c')).code() == ErrorCode::NoSpace);
+  disk.set_capacity(capacity);
+  REQUIRE(ring.world.run_until([&] { return ring.write(5, 6, filled(kBlock, 'd')).ok(); }));
+  CHECK(ring.read(1, 5, 0)->bytes == filled(kBlock, 'b'));
+}
+
 TEST_CASE("a write waits for a copy that went away while its disk was full", "[replica]") {
   Ring ring;
   REQUIRE(ring.become_ready());
