@@ -225,6 +225,8 @@ Task<void> MetaServer::Parts::on_stream(std::shared_ptr<FrameStream> stream) {
   if (is_open) co_await member->peers().serve(std::move(stream));
 }
 
+bool MetaServer::is_serving() const { return parts_->is_serving(); }
+
 bool MetaServer::fence_enforced(std::uint64_t number) const {
   return parts_->is_serving() && parts_->service->fence_enforced(number);
 }

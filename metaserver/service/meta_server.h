@@ -74,6 +74,8 @@ class MetaServer {
   /// Takes no more calls, syncs the log, and makes a checkpoint if it is quick.
   Task<void> stop();
 
+  /// Whether it leads, and answers mounts.
+  bool is_serving() const;
   /// Whether no dataserver takes writes any more of a session that was fenced under this number or a lower one.
   bool fence_enforced(std::uint64_t number) const;
   /// The answer to ring.status, for a caller in this process. An error unless it leads.

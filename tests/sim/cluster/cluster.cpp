@@ -201,6 +201,11 @@ HolderTable Cluster::lists() {
   return newest;
 }
 
+void Cluster::grow_disks() {
+  for (Slot slot = 0; slot < slot_count(); ++slot)
+    if (seats_[slot].disk_size < Seat::kLargeDisk) data(slot).disk().set_capacity(seats_[slot].disk_size *= 2);
+}
+
 Placement Cluster::placement() {
   Placement placement;
   placement.lists = lists();

@@ -76,6 +76,8 @@ class Cluster {
   store::BlockStore* store(Slot slot);
 
   const Seat& seat(Slot slot) const { return seats_[slot]; }
+  /// Makes each small disk twice as large, while its dataserver runs.
+  void grow_disks();
   /// Those with a dataserver that is not retired, and these dataservers.
   std::vector<std::size_t> hosts() const;
   std::vector<Slot> slots_on(std::size_t host) const;

@@ -71,6 +71,10 @@ void ProtocolWatch::see_metaserver(std::size_t member) {
   Cluster::MetaHost* host = cluster_.meta_host(member);
   const std::uint64_t newest = invariants_.newest_fence();
   if (host != nullptr && newest > 0 && host->server().fence_enforced(newest)) invariants_.see_enforced(newest);
+  if (host == nullptr || !host->server().is_serving())
+    serving_.erase(member);
+  else if (serving_.insert(member).second && std::exchange(has_had_leader_, true))
+    journal_.new_leader_at = cluster_.world().now();
 }
 
 void ProtocolWatch::see_server(Slot slot) {
@@ -85,13 +89,6 @@ void ProtocolWatch::see_server(Slot slot) {
     std::erase_if(saved.fenced,
                   [&](const auto& known) { return std::ranges::count(superblock.fenced, known.first) == 0; });
     for (const SessionId& session : superblock.fenced) saved.fenced.emplace(session, cluster_.world().now());
-  }
-  if (const std::uint64_t epoch = superblock.leader.epoch; epoch > saved_[slot].epoch) {
-    // fault-model.md: a leader "serves once half of them answer". Those that come later make it no newer.
-    const auto before = std::ranges::count_if(saved_, [&](const auto& one) { return one.second.epoch >= epoch; });
-    if (epoch > 1 && 2 * static_cast<std::size_t>(before) < saved_.size())
-      journal_.new_leader_at = cluster_.world().now();
-    saved_[slot].epoch = epoch;
   }
   ServerView view;
   view.slot = slot;

@@ -44,7 +44,6 @@ class ProtocolWatch {
     Stored stored;
     std::map<SessionId, Time> fenced;  // since when its store knows that
     std::uint64_t fence = 0;
-    std::uint64_t epoch = 0;
     std::pair<std::uint64_t, std::uint64_t> save;  // the start of the dataserver, and the number of the save
     std::vector<RangeView> ranges;
     std::optional<std::uint64_t> term_of_copy;
@@ -65,6 +64,8 @@ class ProtocolWatch {
   Journal& journal_;
   Invariants invariants_;
   std::map<Slot, Saved> saved_;
+  std::set<std::size_t> serving_;  // metaservers
+  bool has_had_leader_ = false;
   std::vector<Message> sent_;                                              // in this event
   std::map<std::pair<std::uint64_t, std::uint64_t>, Question> questions_;  // by connection and id
 };

@@ -120,7 +120,7 @@ struct Journal {
   Time former_holder_at{-1};
   /// These dataservers have an old copy of their store, and no heartbeat has told them yet.
   std::set<Slot> old_copies;
-  /// When dataservers first heard of the present leader, if it is not the first one.
+  /// When the present leader began to serve, if it is not the first one.
   Time new_leader_at{-1};
   bool has_wrong_clock = false;  // at some time
   /// When a disk last had so little room that a write may be refused, and that the trash gives way. -1: never.

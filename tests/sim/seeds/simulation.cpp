@@ -225,13 +225,19 @@ class Run {
     for (Time room_due = world_.now() + kRoomMadeEvery; journal_.failure.empty();) {
       if (faults_.has_settled() && cluster_.healthy()) break;
       // copies.md: a migration needs room.
-      const bool lacks_room = journal_.has_migrated && world_.now() >= room_due && full_percent_ > kFullPercent / 4;
+      const bool is_waiting = journal_.has_migrated && world_.now() >= room_due;
+      const bool lacks_room = is_waiting && full_percent_ > kFullPercent / 4;
       if (world_.now() >= deadline_) {
         journal_.fail("the cluster does not become whole: " + cluster_.describe());
       } else if (shape_.is_full && (lacks_room || cluster_.is_drain_short())) {
         if (lacks_room) full_percent_ -= kFullPercent / 4;
         perform("making room", &Run::make_room);
         room_due = world_.now() + kRoomMadeEvery;
+      } else if (shape_.is_full && is_waiting && journal_.short_disk_at + 1s > world_.now() && !has_grown_) {
+        // Nothing is left to delete, and a disk is still short of space.
+        has_grown_ = true;
+        cluster_.grow_disks();
+        begin_settling();
       } else {
         world_.run_for(50ms);
       }
@@ -554,6 +560,7 @@ class Run {
   std::set<InodeNumber> lost_;  // with their creation
   Time deadline_{};             // see kSettlesWithin
   std::uint64_t full_percent_ = kFullPercent;
+  bool has_grown_ = false;  // the disks
 };
 
 }  // namespace

@@ -19,6 +19,7 @@ using SnapshotAction = protocol::FolderRequest::Action;
 constexpr std::size_t kSnapshotsKeptMax = 3;
 constexpr std::size_t kSnapshotClonesMax = 3;
 constexpr std::uint32_t kScheduledKept = 2;
+constexpr auto kPendingAwaitedIfFull = 30s;
 constexpr const char* kSnapshotIsGone = "it is gone";
 constexpr std::uint64_t kSnapshotReadSize = std::uint64_t{128} * 1024;
 /// A number in a snapshot ends as that of the inode did.
@@ -284,6 +285,10 @@ Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
     const Result<protocol::FolderReply> all =
         co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
     if (all.ok() && std::ranges::none_of(all->snapshots, &protocol::SnapshotInfo::is_pending)) break;
+    // undo.md: "So it is while one is too full to catch up".
+    const bool is_overdue = loop.now() >= deadline - kSettlesWithin + kPendingAwaitedIfFull;
+    if (journal_.excuse(all.ok() && is_overdue && journal_.was_disk_full(loop.now()), "a snapshot waits for space"))
+      break;
     if (loop.now() >= deadline) {
       journal_.fail(all.ok() ? "a snapshot is pending although all is well" : all.error().message);
       break;

@@ -242,7 +242,12 @@ Task<void> Undoer::check(client::Filesystem& filesystem) {
 
 Task<void> Undoer::check_expiry(Loop& loop, client::Filesystem& filesystem, Time deadline) {
   if (options_.kept_elsewhere > kSettlesWithin) co_return;
-  const auto is_due = [](const protocol::TrashEntry& entry) { return !entry.path.starts_with("/undo"); };
+  const auto is_due = [this](const protocol::TrashEntry& entry) {
+    // undo.md: "If the clock was set back between a folder's files and the folder itself".
+    const bool is_prolonged =
+        S_ISDIR(entry.mode) && journal_.has_wrong_clock && Duration(entry.until - entry.time) > options_.kept_elsewhere;
+    return !entry.path.starts_with("/undo") && !is_prolonged;
+  };
   protocol::FolderRequest request = folder_request(UndoAction::ListTrash, "/");
   while (journal_.failure.empty()) {
     const Result<protocol::FolderReply> page = co_await filesystem.ask_folder(request);
