@@ -380,7 +380,8 @@ Result<std::optional<std::uint64_t>> RunReader::extent_above(InodeNumber inode, 
         continue;
       }
       const StoredRun part = part_of(*run, run->first, run->first + visible);
-      const std::uint64_t last_size = run->kind == RunKind::Data ? part.own_last_size() : part.block_size();
+      // Of a lost block only the first byte is sure. More would outvote those who know the size.
+      const std::uint64_t last_size = run->kind == RunKind::Data ? part.own_last_size() : 1;
       const std::uint64_t stored_end = blocks_of(key, part).last() * part.block_size() + last_size;
       extent = std::max(extent, std::min(limit, stored_end));
       break;
