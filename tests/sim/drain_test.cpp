@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
+#include "block/placement.h"
 #include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
@@ -116,6 +117,32 @@ TEST_CASE("a dataserver may leave once no file has as many copies as there are d
   scenario.until_answered();
   scenario.keep(4);
   CHECK(scenario.human.kept()->copies == 4);
+  CHECK(scenario.read("file") == std::string(kSize, 'a'));
+}
+
+TEST_CASE("a damaged write that was never acknowledged takes nothing from the other copies", "[drain]") {
+  const std::size_t place = GENERATE(0, 1);
+  Scenario scenario(1, 3);
+  scenario.make_synced("file", 'a');
+  const protocol::Attributes file = *run(scenario.world, scenario.filesystem->lookup(kRootInode, "file"));
+  const auto holders = [&] { return scenario.cluster.lists().find(range_of(0, file.layout))->slots(); };
+  const BlockRun written{0, 3, 1};
+  const BlockRun unwritten{30, 3, 1};
+  const Slot damaged = holders().at(place);
+  store::BlockStore& store = *scenario.cluster.store(damaged);
+  std::vector<Run> stray = run(scenario.world, store.fetch(file.data(), written))->runs;
+  stray.at(0).header.version.count += 100;
+  for (const BlockRun& block : {written, unwritten}) {
+    stray[0].header.blocks = block;
+    REQUIRE(store.append(stray, store::SpaceUse::Copies).ok());
+    REQUIRE(run(scenario.world, store.damage(file.data(), block, store::DamageMode::Flip, 1)).ok());
+  }
+  scenario.human.drain(damaged);
+  REQUIRE(scenario.leaves(damaged, 60s));
+  for (const Slot slot : holders()) {
+    CHECK(scenario.cluster.store(slot)->find(file.data(), written)->front().state == store::BlockState::Data);
+    CHECK(scenario.cluster.store(slot)->find(file.data(), unwritten)->front().state == store::BlockState::Absent);
+  }
   CHECK(scenario.read("file") == std::string(kSize, 'a'));
 }
 

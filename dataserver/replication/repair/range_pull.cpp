@@ -19,6 +19,8 @@ constexpr std::uint64_t kBatchSizeMax = 2u << 20;
 constexpr std::size_t kBatchRunsMax = 256;
 /// With kBatchSizeMax: 8 MiB in flight, whatever there is to pull.
 constexpr std::size_t kBatchesInFlight = 4;
+/// So many damaged runs wait for a holder that does not answer, while the rest is pulled.
+constexpr std::size_t kDamagedWaitingMax = 1u << 16;
 
 /// What one fetch may ask for at most of a run, from its block `begin` on.
 RunHeader fetchable_part(const RunHeader& whole, std::uint32_t begin) {
@@ -26,6 +28,14 @@ RunHeader fetchable_part(const RunHeader& whole, std::uint32_t begin) {
   part.blocks.first = whole.blocks.at(begin);
   part.blocks.count = std::min(whole.blocks.count - begin, page_size(protocol::FetchRequest::kBlocksMax));
   return part;
+}
+
+/// Requires: the blocks come in order.
+void add_block(std::vector<BlockRun>& runs, BlockIndex block, std::uint32_t step) {
+  if (!runs.empty() && runs.back().at(runs.back().count) == block)
+    ++runs.back().count;
+  else
+    runs.push_back({block, step, 1});
 }
 
 }  // namespace
@@ -42,6 +52,15 @@ void RangePull::Batch::add(RunHeader header) {
 }
 
 Task<Result<bool>> RangePull::step() {
+  const auto can_go_on = [this] { return !is_all_listed_ && damaged_.size() < kDamagedWaitingMax; };
+  if (can_go_on()) MENDFS_CO_TRY_VOID(co_await pull_page());
+  if (!awaits_a_holder_ || !can_go_on()) MENDFS_CO_TRY_VOID(co_await settle_damaged());
+  if (awaits_a_holder_ && !can_go_on())
+    co_return Error{ErrorCode::Unavailable, "the source is damaged, and another holder does not answer"};
+  co_return std::exchange(is_all_listed_, false);
+}
+
+Task<Result<void>> RangePull::pull_page() {
   protocol::ListRequest request;
   request.lists = node_.list_number(range_);
   request.range = range_;
@@ -72,10 +91,9 @@ Task<Result<bool>> RangePull::step() {
     on_listed_(run);
   }
   cursor_ = page.cursor;
-  if (!only_cuts_ || !page.end) co_return page.end;
-  only_cuts_ = false;
-  cursor_ = 0;
-  co_return false;
+  is_all_listed_ = page.end && !only_cuts_;
+  if (page.end && std::exchange(only_cuts_, false)) cursor_ = 0;
+  co_return Result<void>();
 }
 
 void RangePull::skip_cuts(const CutsHeard& heard) {
@@ -97,6 +115,7 @@ Result<void> RangePull::record_answer(const protocol::ListReply& reply) {
     blocks_listed_ = 0;
     source_was_complete_ = true;
     without_copy_.clear();
+    damaged_.clear();
     return Error{ErrorCode::Unavailable, "the source of a rebuild has become another store"};
   }
   generation_ = reply.generation;
@@ -157,42 +176,50 @@ Result<bool> RangePull::is_lacking(const RunHeader& header) const {
 }
 
 Task<Result<void>> RangePull::pull_batch(Batch batch) {
-  protocol::FetchRequest request;
-  request.lists = node_.list_number(range_);
-  request.range = range_;
-  for (const RunHeader& header : batch.headers) request.parts.push_back({header.inode, header.blocks});
-  const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
-  auto answer = co_await node_.channel(source_).call(std::move(request), std::vector<Buffer>(), deadline);
-  if (!answer) co_return answer.error();
-  // What was listed may be gone by now. If the source has lost it, it is no complete source any more. If it was cut
-  // off, the cut must be known here, or a reader that has not heard of it would get zeros.
-  source_was_complete_ = source_was_complete_ && answer->reply.complete;
-  MENDFS_CO_TRY_VOID(record_cuts(answer->reply.cuts));
-  Result<std::vector<Run>> runs = take_runs(node_, range_, std::move(answer->reply.runs), answer->data);
-  if (!runs) co_return runs.error();
-  MENDFS_CO_TRY_VOID(verify_runs(*runs));
-  Result<void> stored = store_runs(*runs);
-  if (!stored) co_return stored;
-  for (const Run& run : *runs) {
+  std::vector<protocol::FetchPart> parts;
+  for (const RunHeader& header : batch.headers) parts.push_back({header.inode, header.blocks});
+  std::vector<Run> runs;
+  MENDFS_CO_TRY(const protocol::FetchReply reply, co_await fetch(source_, std::move(parts), &runs));
+  // What was listed may be gone by now. If the source has lost it, it is no complete source any more.
+  source_was_complete_ = source_was_complete_ && reply.complete;
+  MENDFS_CO_TRY_VOID(store_runs(runs));
+  for (const Run& run : runs) {
     blocks_pulled_ += run.header.blocks.count;
     on_pulled_(run);
   }
-  for (const protocol::FetchMiss& miss : answer->reply.misses) {
-    if (miss.state != protocol::BlockState::Bad) continue;
-    Result<void> marked = mark_lost(batch, miss);
-    if (!marked) co_return marked;
-  }
+  for (const protocol::FetchMiss& miss : reply.misses)
+    if (miss.state == protocol::BlockState::Bad) MENDFS_CO_TRY_VOID(note_damaged(batch, miss));
   co_return Result<void>();
 }
 
-Result<void> RangePull::mark_lost(const Batch& batch, const protocol::FetchMiss& miss) {
+/// The runs go to `runs`, verified and not stored yet.
+Task<Result<protocol::FetchReply>> RangePull::fetch(Slot holder, std::vector<protocol::FetchPart> parts,
+                                                    std::vector<Run>* runs) {
+  protocol::FetchRequest request;
+  request.lists = node_.list_number(range_);
+  request.range = range_;
+  request.parts = std::move(parts);
+  const Time deadline = node_.env.loop.now() + timing::kPeerCallTimeout;
+  auto answer = co_await node_.channel(holder).call(std::move(request), std::vector<Buffer>(), deadline);
+  if (!answer) co_return answer.error();
+  // If blocks were cut off, the cut must be known here, or a reader that has not heard of it would get zeros.
+  MENDFS_CO_TRY_VOID(record_cuts(answer->reply.cuts));
+  MENDFS_CO_TRY(std::vector<Run> taken, take_runs(node_, range_, std::move(answer->reply.runs), answer->data));
+  MENDFS_CO_TRY_VOID(verify_runs(taken));
+  *runs = std::move(taken);
+  co_return std::move(answer->reply);
+}
+
+Result<void> RangePull::note_damaged(const Batch& batch, const protocol::FetchMiss& miss) {
   auto listed = std::find_if(batch.headers.begin(), batch.headers.end(), [&](const RunHeader& header) {
     return header.inode == miss.part.inode && header.version == miss.version &&
            header.blocks.contains(miss.part.blocks.first);
   });
   if (listed == batch.headers.end()) return {};
-  std::vector<Run> lost;
-  std::uint32_t lost_count = 0;
+  const bool keeps_older = unverifiable_ == Unverifiable::KeepOlder;
+  // It has all that was ever acknowledged. A lost block here would hide that, also in the layers below.
+  if (keeps_older && node_.is_complete(range_)) return {};
+  std::vector<BlockRun> lacking;
   for (std::uint32_t i = 0; i < miss.part.blocks.count; ++i) {
     const BlockIndex block = miss.part.blocks.at(i);
     if (!listed->blocks.contains(block)) return {};
@@ -201,24 +228,84 @@ Result<void> RangePull::mark_lost(const Batch& batch, const protocol::FetchMiss&
     const bool has_as_new = own.front().version >= listed->version && own.front().cut >= listed->cut;
     if (has_as_new && own.front().state != store::BlockState::Lost) continue;
     note_without_copy(listed->inode, miss.part.blocks);
-    if (has_as_new || (has_some && unverifiable_ == Unverifiable::KeepOlder)) continue;
-    ++lost_count;
-    if (!lost.empty() && lost.back().header.blocks.at(lost.back().header.blocks.count) == block) {
-      ++lost.back().header.blocks.count;
-      continue;
-    }
-    Run run;
-    run.header = *listed;
-    run.header.kind = RunKind::Lost;
-    run.header.last_size = 0;
-    run.header.copy = node_.copy_of(range_, node_.slot());
-    run.header.blocks = {block, listed->blocks.step, 1};
-    lost.push_back(std::move(run));
+    if (!has_as_new && !(has_some && keeps_older)) add_block(lacking, block, listed->blocks.step);
   }
-  if (lost.empty()) return {};
+  for (const BlockRun& blocks : lacking) damaged_.emplace_back(*listed).blocks = blocks;
+  return {};
+}
+
+/// A mark of loss has the version of the damaged run, so it replaces older copies wherever it gets to. Therefore it is
+/// made only when all other holders have answered. Until then the run stays in `damaged_`.
+Task<Result<void>> RangePull::settle_damaged() {
+  std::set<Slot> silent;
+  std::vector<RunHeader> waiting;
+  for (const RunHeader& damaged : damaged_) {
+    if (!node_.holds(range_)) co_return Error{ErrorCode::Unavailable, "this dataserver holds the range no more"};
+    std::set<BlockIndex> open;
+    for (std::uint32_t i = 0; i < damaged.blocks.count; ++i) open.insert(damaged.blocks.at(i));
+    for (const Slot holder : node_.other_holders(range_)) {
+      if (holder == source_ || open.empty() || silent.contains(holder)) continue;
+      const Result<void> taken = co_await take_from(holder, damaged.inode, damaged.blocks, &open);
+      if (taken.code() == ErrorCode::Unavailable || taken.code() == ErrorCode::OutcomeUnknown)
+        silent.insert(holder);
+      else if (!taken && taken.code() != ErrorCode::Malformed)
+        co_return taken;
+    }
+    if (!node_.holds(range_) || open.empty()) continue;
+    if (silent.empty()) MENDFS_CO_TRY_VOID(mark_lost(damaged, open));
+    if (!silent.empty()) waiting.push_back(damaged);
+  }
+  damaged_ = std::move(waiting);
+  awaits_a_holder_ = !damaged_.empty();
+  co_return Result<void>();
+}
+
+/// If the holder is complete, stores what it has of the blocks. Those that it has intact, or never had, leave `open`.
+Task<Result<void>> RangePull::take_from(Slot holder, InodeNumber inode, BlockRun asked, std::set<BlockIndex>* open) {
+  std::vector<protocol::FetchPart> parts;
+  parts.push_back({inode, asked});
+  std::vector<Run> runs;
+  MENDFS_CO_TRY(const protocol::FetchReply reply, co_await fetch(holder, std::move(parts), &runs));
+  if (!reply.complete) co_return Result<void>();
+  std::erase_if(runs, [&](const Run& run) { return run.header.inode != inode || run.header.kind == RunKind::Lost; });
+  MENDFS_CO_TRY_VOID(store_runs(runs));
+  const auto close = [open](const BlockRun& blocks) {
+    rare_branch<"pull: another holder stands in for blocks that are damaged at the source">();
+    for (auto block = open->lower_bound(blocks.first); block != open->end() && blocks.contains(*block);)
+      block = open->erase(block);
+  };
+  for (const Run& run : runs) {
+    blocks_pulled_ += run.header.blocks.count;
+    close(run.header.blocks);
+  }
+  for (const protocol::FetchMiss& miss : reply.misses)
+    if (miss.state == protocol::BlockState::Absent) close(miss.part.blocks);
+  co_return Result<void>();
+}
+
+Result<void> RangePull::mark_lost(const RunHeader& damaged, const std::set<BlockIndex>& blocks) {
+  std::vector<BlockRun> runs;
+  std::uint32_t count = 0;
+  for (const BlockIndex block : blocks) {
+    // It may have come since.
+    MENDFS_TRY(std::vector<store::Piece> own, node_.store.find(damaged.inode, {block, damaged.blocks.step, 1}));
+    if (own.front().version >= damaged.version && own.front().cut >= damaged.cut) continue;
+    add_block(runs, block, damaged.blocks.step);
+    ++count;
+  }
+  if (runs.empty()) return {};
+  std::vector<Run> lost;
+  for (const BlockRun& run : runs) {
+    RunHeader& header = lost.emplace_back().header;
+    header = damaged;
+    header.kind = RunKind::Lost;
+    header.last_size = 0;
+    header.copy = node_.copy_of(range_, node_.slot());
+    header.blocks = run;
+  }
   node_.env.log.error(
       "blocks are lost unless another holder has them: the source is damaged inode={} first={} blocks={} source={}",
-      listed->inode, lost.front().header.blocks.first, lost_count, source_);
+      damaged.inode, runs.front().first, count, source_);
   rare_branch<"pull: blocks that are damaged at the source are marked lost">();
   return store_runs(lost);
 }

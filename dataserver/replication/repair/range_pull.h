@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -20,9 +21,11 @@ namespace mendfs::replication {
 
 class RangePull {
  public:
+  /// What becomes of a block that the source knows and cannot verify, unless this server has it or newer. What another
+  /// complete holder has of it comes first, even if that is older or nothing: then the write was never acknowledged.
   enum class Unverifiable {
-    MarkLost,   // what the source knows and cannot verify becomes lost here, unless this server has it or newer
-    KeepOlder,  // the same, but an older block here stays
+    MarkLost,   // it becomes lost here
+    KeepOlder,  // the same, but an older block here stays, and a server that is complete marks nothing
   };
 
   RangePull(Node& node, Range range, Slot source, Version above, Unverifiable unverifiable)
@@ -84,12 +87,17 @@ class RangePull {
     void add(RunHeader header);
   };
 
+  Task<Result<void>> pull_page();
   Result<void> record_answer(const protocol::ListReply& reply);
   Result<void> record_cuts(const std::vector<protocol::CutRecord>& cuts) const;
   Result<std::vector<Batch>> lacking(const std::vector<RunSummary>& listed);
   Result<bool> is_lacking(const RunHeader& header) const;
   Task<Result<void>> pull_batch(Batch batch);
-  Result<void> mark_lost(const Batch& batch, const protocol::FetchMiss& miss);
+  Task<Result<protocol::FetchReply>> fetch(Slot holder, std::vector<protocol::FetchPart> parts, std::vector<Run>* runs);
+  Result<void> note_damaged(const Batch& batch, const protocol::FetchMiss& miss);
+  Task<Result<void>> settle_damaged();
+  Task<Result<void>> take_from(Slot holder, InodeNumber inode, BlockRun asked, std::set<BlockIndex>* open);
+  Result<void> mark_lost(const RunHeader& damaged, const std::set<BlockIndex>& blocks);
   void note_without_copy(InodeNumber inode, const BlockRun& blocks);
   Result<void> store_runs(const std::vector<Run>& runs) const;
 
@@ -112,7 +120,10 @@ class RangePull {
   std::uint64_t lost_below_ = 0;
   bool source_was_complete_ = true;
   bool source_is_rebuilding_ = false;
+  bool is_all_listed_ = false;
   std::vector<protocol::FetchPart> without_copy_;
+  std::vector<RunHeader> damaged_;  // at the source; the other holders have yet to be asked
+  bool awaits_a_holder_ = false;    // it did not answer about these
   std::uint64_t blocks_listed_ = 0;
   std::uint64_t blocks_pulled_ = 0;
   std::uint64_t blocks_total_ = 0;
