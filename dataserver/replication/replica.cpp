@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/rare.h"
 #include "dataserver/replication/base/incoming.h"
 #include "dataserver/replication/base/licence.h"
 #include "dataserver/replication/base/write_window.h"
@@ -36,7 +37,9 @@ class Replica::Impl {
   }
   ~Impl() { node.store.set_flush_blob({}); }
 
+  ServedTask<AuditRequest> audit(AuditRequest request, Caller caller);
   ServedTask<RepairRequest> repair(RepairRequest request, Caller caller);
+  Task<Result<void>> mend_former_layers(FileRef file, std::vector<BlockRun> runs, Finder finder);
   ServedTask<SyncRequest> sync(SyncRequest request, Caller caller);
   ServedTask<ForwardRequest> forward(ForwardRequest request, Buffer data, Caller caller);
   Result<store::Position> store_forwarded(const ForwardRequest& request, std::vector<Run> runs);
@@ -211,8 +214,8 @@ ServedTask<ReadRequest> Replica::serve(ReadRequest request, Buffer, Caller calle
   impl_->node.store.clients().record();
   return impl_->reader.read(std::move(request), caller.role);
 }
-ServedTask<AuditRequest> Replica::serve(AuditRequest request, Buffer, Caller) {
-  return impl_->reader.audit(std::move(request));
+ServedTask<AuditRequest> Replica::serve(AuditRequest request, Buffer, Caller caller) {
+  return impl_->audit(std::move(request), caller);
 }
 ServedTask<MapRequest> Replica::serve(MapRequest request, Buffer, Caller) {
   return impl_->reader.map(std::move(request));
@@ -263,6 +266,42 @@ ServedTask<OfferRequest> Replica::serve(OfferRequest request, Buffer data, Calle
 
 Error Replica::on_error(const Error& error) { return impl_->node.answer_for(error); }
 
+ServedTask<AuditRequest> Replica::Impl::audit(AuditRequest request, Caller caller) {
+  std::vector<AuditFile> files = request.files;
+  Result<Served<AuditRequest>> answer = co_await reader.audit(std::move(request));
+  for (std::size_t i = 0; answer && i < files.size(); ++i) {
+    if (answer->reply.files[i].is_known) continue;
+    // Of blocks that this server does not hold, there is nothing to check.
+    (void)co_await mend_former_layers(std::move(files[i].file), std::move(files[i].blocks), finder_of(caller));
+  }
+  co_return answer;
+}
+
+/// The file was cut, or has other layers than when it was read. So the reader cannot compare these blocks any more, and
+/// does not ask again. But most of them are still in use: this server verifies them by itself.
+Task<Result<void>> Replica::Impl::mend_former_layers(FileRef file, std::vector<BlockRun> runs, Finder finder) {
+  MENDFS_CO_TRY_VOID(node.check_file(file));
+  for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer) {
+    const InodeNumber number = file.number_of(layer);
+    MENDFS_CO_TRY(const store::FileCuts known, node.store.cuts(number));
+    if (known.deleted) continue;
+    for (const BlockRun& blocks : runs) {
+      MENDFS_CO_TRY_VOID(node.check_blocks(file, blocks));
+      const Result<std::vector<store::ReadPiece>> pieces =
+          co_await node.store.read(number, blocks, store::ReadWhat::VerifiedDigests);
+      if (!pieces) node.stop_if_store_failed(pieces.error());
+      if (!pieces) co_return pieces.error();
+      for (const store::ReadPiece& piece : *pieces) {
+        if (piece.state != BlockState::Bad && piece.state != BlockState::Lost) continue;
+        rare_branch<"repair: a file has changed since a damaged block of it was read">();
+        MENDFS_CO_TRY(const Range range, node.check_blocks(file, piece.blocks));
+        MENDFS_CO_TRY_VOID(co_await repairer.repair(number, range, piece.blocks, finder));
+      }
+    }
+  }
+  co_return Result<void>();
+}
+
 ServedTask<RepairRequest> Replica::Impl::repair(RepairRequest request, Caller caller) {
   MENDFS_CO_TRY_VOID(node.check_file(request.file));
   std::uint64_t block_count = 0;
@@ -271,9 +310,12 @@ ServedTask<RepairRequest> Replica::Impl::repair(RepairRequest request, Caller ca
     block_count += blocks.count;
   }
   if (block_count > Repairer::kBlocksMax) co_return Error{ErrorCode::Malformed, "too many blocks to repair at once"};
-  MENDFS_CO_TRY_VOID(node.admit_cuts(request.file));
-  Served<RepairRequest> answer;
   const Finder finder = finder_of(caller);
+  const Result<void> admitted = node.admit_cuts(request.file);
+  if (admitted.code() == ErrorCode::Stale || admitted.code() == ErrorCode::StaleHandle)
+    MENDFS_CO_TRY_VOID(co_await mend_former_layers(request.file, request.blocks, finder));
+  if (!admitted) co_return admitted.error();
+  Served<RepairRequest> answer;
   for (const BlockRun& blocks : request.blocks) {
     MENDFS_CO_TRY(const std::uint64_t repaired, co_await repairer.repair_layers(request.file, blocks, finder));
     answer.reply.repaired += repaired;

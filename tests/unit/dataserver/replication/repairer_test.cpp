@@ -32,6 +32,32 @@ TEST_CASE("repair mends a flipped bit from the other copy, once", "[repairer]") 
   }
 }
 
+TEST_CASE("a damaged block is mended although its file has changed since it was read", "[repairer]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'a')).ok());
+  REQUIRE(sim::run(ring.world, ring.server(1).store->damage(5, {3, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  const FileRef as_read = ring.file(5);
+  CutRecord cut;
+  cut.inode = 5;
+  cut.cuts.add({1, std::uint64_t{5} * kBlock});
+  for (Slot slot : {0u, 1u}) REQUIRE(ring.server(slot).store->add_cuts(cut).ok());
+  SECTION("before the copies are compared") {
+    AuditRequest request;
+    request.files.push_back({as_read, {{0, 3, 3}}});
+    const auto answer = sim::run(ring.world, ring.channel(1).call(request, std::vector<Buffer>(), ring.soon()));
+    REQUIRE(answer.ok());
+    CHECK_FALSE(answer->reply.files.at(0).is_known);
+  }
+  SECTION("before the repair is asked for") {
+    const RepairRequest request{as_read, {{0, 3, 3}}};
+    const auto answer = sim::run(ring.world, ring.channel(1).call(request, std::vector<Buffer>(), ring.soon()));
+    CHECK(answer.code() == ErrorCode::Stale);
+  }
+  const auto own = sim::run(ring.world, ring.server(1).store->read(5, {3, 3, 1}, store::ReadWhat::VerifiedDigests));
+  CHECK(own->front().state == BlockState::Data);
+}
+
 TEST_CASE("a block that is bad on both copies stays bad and is not invented", "[repairer]") {
   Ring ring;
   REQUIRE(ring.become_ready());
