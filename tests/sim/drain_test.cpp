@@ -146,4 +146,22 @@ TEST_CASE("a damaged write that was never acknowledged takes nothing from the ot
   CHECK(scenario.read("file") == std::string(kSize, 'a'));
 }
 
+TEST_CASE("the only good copy comes back with a dataserver that was removed during a move", "[drain]") {
+  Scenario scenario(1, 3);
+  Cluster& cluster = scenario.cluster;
+  scenario.make_synced("file", 'a');
+  const protocol::Attributes file = *run(scenario.world, scenario.filesystem->lookup(kRootInode, "file"));
+  const auto holders = [&] { return cluster.lists().find(range_of(0, file.layout))->slots(); };
+  const Slot damaged = holders().at(0);
+  const Slot good = holders().at(1);
+  REQUIRE(run(scenario.world, cluster.store(damaged)->damage(file.data(), {0, 3, 1}, store::DamageMode::Flip, 1)).ok());
+  cluster.data(good).loop().set_paused(true);
+  scenario.human.drain(damaged);
+  scenario.world.run_for(20s);
+  REQUIRE(std::ranges::count(holders(), good) == 0);
+  cluster.data(good).loop().set_paused(false);
+  REQUIRE(scenario.leaves(damaged, 120s));
+  CHECK(scenario.read("file") == std::string(kSize, 'a'));
+}
+
 }  // namespace mendfs::sim

@@ -184,7 +184,11 @@ void FaultPlan::strike() {
   if (!enabled(fault)) return;
   perform(fault);
   journal_.troubled_until = Time::max();
-  journal_.good_copy_may_be_away = has_flipped_ && (has_drained_other_ || replaces_soon());
+  // replica-states.md: a server that is down for 3 s is removed if "`--write-min` other replicas remain". During a move
+  // they do, as the new replica counts. Then the damaged copy may be the only one that is left to fill it.
+  const auto has_struck = [this](Ingredient kind) { return counts_[static_cast<std::size_t>(kind)] > 0; };
+  const bool may_move = !drained_.empty() || has_struck(Ingredient::AddServer) || has_struck(Ingredient::AddHost);
+  journal_.good_copy_may_be_away = has_flipped_ && (may_move || replaces_soon());
 }
 
 void FaultPlan::perform(Ingredient fault) {
