@@ -333,8 +333,9 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     if (request.size) MENDFS_CO_TRY_VOID(co_await held_.freeze(request.inode));
     outcome = co_await truncates_.submit(request, &may_be_cut);
   } else if constexpr (std::is_same_v<Request, CloneRequest>) {
-    MENDFS_CO_TRY_VOID(co_await held_.check(request.source));
-    outcome = co_await clones_.submit(request);
+    const Result<void> usable = co_await held_.check(request.source);
+    Task<Result<Outcome>> cloning = usable.ok() ? clones_.submit(request) : clones_.refuse(request, usable.error());
+    outcome = co_await std::move(cloning);
   } else {
     Command::Body body = request;
     outcome = co_await submitter_.submit(std::move(body));

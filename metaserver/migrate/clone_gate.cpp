@@ -15,10 +15,29 @@ constexpr Duration kMarksGoWithin = 4 * timing::kUnmarkAfter;
 constexpr Duration kMarksLookEvery = std::chrono::milliseconds(10);
 /// By then the holders have synced by themselves.
 constexpr Duration kSyncedAfter = 2 * timing::kDataSyncEvery;
+/// No file has this content_change.
+constexpr std::uint64_t kNoChange = UINT64_MAX;
 
 }  // namespace
 
 Task<Result<Outcome>> CloneGate::submit(protocol::CloneRequest request) {
+  const Result<protocol::CloneRequest> prepared = co_await prepare(request);
+  if (!prepared.ok()) co_return co_await refuse(request, prepared.error());
+  Command::Body body = *prepared;
+  co_return co_await submitter_.submit(std::move(body));
+}
+
+Task<Result<Outcome>> CloneGate::refuse(protocol::CloneRequest request, Error why) {
+  if (why.code == ErrorCode::Unavailable) co_return why;  // the mount asks again
+  // So the command is refused, and its reply is kept like any other.
+  request.source_change = kNoChange;
+  Command::Body body = request;
+  MENDFS_CO_TRY(Outcome outcome, co_await submitter_.submit(std::move(body)));
+  if (outcome.repeated || outcome.code != ErrorCode::Busy) co_return outcome;
+  co_return why;
+}
+
+Task<Result<protocol::CloneRequest>> CloneGate::prepare(protocol::CloneRequest request) {
   if (protocol::is_in_snapshot(request.source)) {
     // Nobody has that one open for writing.
     MENDFS_CO_TRY(const SeenInode seen, submitter_.checked(names_.see(request.source)));
@@ -47,8 +66,7 @@ Task<Result<Outcome>> CloneGate::submit(protocol::CloneRequest request) {
         co_await settler_.sync_holders(source.attributes.layout, timing::kMetaCallTimeout / 2, absent);
     if (!synced.ok()) co_return Error{ErrorCode::Busy, "a dataserver does not say that it has synced it: try again"};
   }
-  Command::Body body = request;
-  co_return co_await submitter_.submit(std::move(body));
+  co_return request;
 }
 
 }  // namespace mendfs::metaserver
