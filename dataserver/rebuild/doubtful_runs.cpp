@@ -32,8 +32,7 @@ void add_requests(std::vector<WriteAnewRequest>& requests, const WriteAnewReques
       RunHeader part = run;
       part.blocks.first = run.blocks.at(begin);
       part.blocks.count = std::min(run.blocks.count - begin, room);
-      if (begin + part.blocks.count < run.blocks.count && part.kind == RunKind::Data)
-        part.last_size = part.layout.block_size;
+      if (begin + part.blocks.count < run.blocks.count && part.last_size != 0) part.last_size = part.layout.block_size;
       begin += part.blocks.count;
       room -= part.blocks.count;
       requests.back().runs.push_back({std::move(part), {}});

@@ -26,8 +26,7 @@ Result<std::uint64_t> find_first_gap(StoreParts& parts, InodeNumber inode, const
 
     unit = run.first + visible;
     const std::uint64_t last = begin_of(unit - 1);
-    const std::uint64_t last_size =
-        run.kind == RunKind::Data ? part_of(run, run.first, unit).own_last_size() : block_size;
+    const std::uint64_t last_size = run.last_size != 0 ? part_of(run, run.first, unit).own_last_size() : block_size;
     const std::uint64_t end = std::min(limit, last + last_size);
     if (end < last + block_size) return std::max(from, end);
   }

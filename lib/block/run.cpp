@@ -21,6 +21,9 @@ Result<void> check_run(const RunHeader& header, std::size_t digest_count) {
   if (header.kind == RunKind::Data) {
     if (header.last_size == 0 || header.last_size > header.layout.block_size) return malformed("last block");
     if (digest_count != blocks.count) return malformed("digest count");
+  } else if (header.kind == RunKind::Lost) {
+    // From level 18 on it may say where its bytes ended. A file's size is found from that.
+    if (header.last_size > header.layout.block_size || digest_count != 0) return malformed("lost data");
   } else if (header.last_size != 0 || digest_count != 0) {
     return malformed("a hole with data");
   }

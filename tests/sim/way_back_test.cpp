@@ -787,4 +787,21 @@ TEST_CASE_METHOD(Restores, "a file of which the dataservers know more is neither
   CHECK(run(world, truncating("base", 10)).code() == ErrorCode::Io);
 }
 
+TEST_CASE_METHOD(LayeredFiles, "a restore does not make a file longer whose last block has no good copy just then",
+                 "[way_back]") {
+  change("base", kSize, "end");
+  const std::vector<Slot> slots = holders("base", kSize / kBlock);
+  cluster.data(slots.front()).kill();
+  damage_top("base", kSize / kBlock, slots.back(), store::DamageMode::Flip);
+  world.run_for(2s);
+  human.drain(slots.front());
+  world.run_for(40s);
+  REQUIRE(content("base") == kUnreadable);
+  restore(make_checkpoint());
+  CHECK(attributes("base").size == kSize + 3);
+  cluster.start(cluster.data(slots.front()));
+  world.run_for(20s);
+  CHECK(content("base") == base + "end");
+}
+
 }  // namespace mendfs::sim::way_back_test

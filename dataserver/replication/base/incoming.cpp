@@ -49,10 +49,10 @@ Run part_of(const Run& run, std::uint32_t begin, std::uint32_t end) {
   Run part;
   part.header = run.header;
   part.header.blocks = {run.header.blocks.at(begin), run.header.blocks.step, end - begin};
-  if (run.header.kind != RunKind::Data) return part;
   const std::uint32_t block_size = run.header.layout.block_size;
   const bool has_last = end == run.header.blocks.count;
-  if (!has_last) part.header.last_size = block_size;
+  if (!has_last && run.header.last_size != 0) part.header.last_size = block_size;
+  if (run.header.kind != RunKind::Data) return part;
   part.digests.assign(run.digests.begin() + begin, run.digests.begin() + end);
   part.data = run.data.slice(std::size_t{begin} * block_size, part.header.data_size());
   return part;

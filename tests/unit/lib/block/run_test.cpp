@@ -32,6 +32,9 @@ TEST_CASE("possible runs pass", "[run]") {
   hole.kind = RunKind::Hole;
   hole.last_size = 0;
   CHECK(check_run(hole, 0).ok());
+  RunHeader lost = good_run();
+  lost.kind = RunKind::Lost;
+  CHECK(check_run(lost, 0).ok());
   RunHeader last = good_run();
   last.blocks = {.first = kFileSizeMax / 512, .step = 3, .count = 1};
   CHECK(check_run(last, 1).ok());
@@ -70,7 +73,13 @@ TEST_CASE("impossible runs are Malformed", "[run]") {
          r.last_size = 0;
        },
        4},
-      {"lost data", [](RunHeader& r) { r.kind = RunKind::Lost; }, 0},
+      {"lost data with digests", [](RunHeader& r) { r.kind = RunKind::Lost; }},
+      {"a lost block too long",
+       [](RunHeader& r) {
+         r.kind = RunKind::Lost;
+         r.last_size = 513;
+       },
+       0},
   };
   for (const Case& c : cases) {
     INFO(c.name);
