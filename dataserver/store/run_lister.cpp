@@ -205,15 +205,26 @@ Result<Listed> RunLister::list_indexed_dead(Listed listed, InodeNumber from) {
 
 Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord damage) {
   const Position begin = damage.position;
-  if (!unreadable_.contains(begin)) {
+  const Position end = begin + damage.size;
+  if (!unreadable_.contains({begin, end})) {
     rare_branch<"store: a listing meets a damaged record">();
     parts_.env.log.error("{} of {} is damaged at byte {}: {} bytes are no records",
                          segment_file_name(segment_of(begin)), parts_.options.name, offset_of(begin), damage.size);
-    MENDFS_CO_TRY(unreadable_[begin], co_await find_indexed(begin, begin + damage.size));
+    Unreadable found;
+    MENDFS_CO_TRY(found.runs, co_await find_indexed(begin, end));
+    MENDFS_CO_TRY(found.cut_files, co_await find_indexed_cuts(begin, end));
+    unreadable_[{begin, end}] = std::move(found);
     // What was replaced before the walk came to it is not among these.
     parts_.moved_end = parts_.log.end();
   }
-  for (const IndexedRun& indexed : unreadable_[begin]) {
+  const Unreadable& known = unreadable_.at({begin, end});
+  // A cut hides runs from the listing. Whoever lacks both would say that these blocks were never written.
+  for (const InodeNumber inode : known.cut_files) {
+    if (!request->range) break;
+    MENDFS_CO_TRY(const CutEntry* const entry, parts_.checked(parts_.cuts->get(inode)));
+    request->listed.cuts.push_back(entry->record_of(inode));
+  }
+  for (const IndexedRun& indexed : known.runs) {
     if (!request->wants(indexed.run)) continue;
     MENDFS_CO_TRY(const std::vector<StoredRun> current,
                   parts_.checked(parts_.index->overlapping(indexed.key, indexed.run.first, indexed.run.end())));
@@ -246,6 +257,28 @@ Task<Result<std::vector<RunLister::IndexedRun>>> RunLister::find_indexed(Positio
     };
     MENDFS_CO_TRY_VOID(parts_.complete_index());
     MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->scan(cursor, keys::end_of(keys::kRun), visit)));
+    more = seen == page_size(kEntriesPerStep);
+    cursor = last + '\0';
+    if (more) co_await sleep_for(parts_.env.loop, std::chrono::milliseconds(1));
+  }
+  co_return found;
+}
+
+/// The same for files whose newest record of cuts lies there.
+Task<Result<std::vector<InodeNumber>>> RunLister::find_indexed_cuts(Position begin, Position end) {
+  std::vector<InodeNumber> found;
+  std::string cursor(1, keys::kCuts);
+  for (bool more = true; more;) {
+    std::size_t seen = 0;
+    std::string last;
+    const auto visit = [&](std::string_view entry_key, std::string_view value) {
+      const std::optional<InodeNumber> inode = keys::number_of<InodeNumber>(entry_key);
+      const Result<CutEntry> entry = unpack<CutEntry>(value);
+      last = entry_key;
+      if (inode && entry && entry->position >= begin && entry->position < end) found.push_back(*inode);
+      return ++seen < page_size(kEntriesPerStep);
+    };
+    MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->scan(cursor, keys::end_of(keys::kCuts), visit)));
     more = seen == page_size(kEntriesPerStep);
     cursor = last + '\0';
     if (more) co_await sleep_for(parts_.env.loop, std::chrono::milliseconds(1));

@@ -3,10 +3,12 @@
 //
 // Runs whose record head is damaged cannot be listed from their segment; the index knows that they exist, so they are
 // listed as lost: whoever asks learns that there is something, and nobody takes them for blocks never written.
+// Cuts whose record is damaged are listed from the index, too.
 #pragma once
 
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "dataserver/store/block_store.h"
@@ -63,10 +65,16 @@ class RunLister {
     StoredRun run;
   };
   Task<Result<std::vector<IndexedRun>>> find_indexed(Position begin, Position end);
+  Task<Result<std::vector<InodeNumber>>> find_indexed_cuts(Position begin, Position end);
+  struct Unreadable {
+    std::vector<IndexedRun> runs;
+    std::vector<InodeNumber> cut_files;
+  };
 
   StoreParts& parts_;
-  // What the index had, when first asked, of each damaged position: later it can only have less.
-  std::map<Position, std::vector<IndexedRun>> unreadable_;
+  // What the index had, when first asked, of each damaged place: later it can only have less. By begin and end, since
+  // damage spreads to the records behind it.
+  std::map<std::pair<Position, Position>, Unreadable> unreadable_;
 };
 
 }  // namespace mendfs::store

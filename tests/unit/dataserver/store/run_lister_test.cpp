@@ -75,4 +75,35 @@ TEST_CASE("blocks that are overwritten while their range is listed are not left 
   CHECK(overtaken > 0);
 }
 
+TEST_CASE("damage that spreads to the next record hides no run from a listing", "[store]") {
+  StoreFixture fixture;
+  fixture.store->superblock().ring = 1;
+  std::vector<Position> ends;
+  for (std::uint32_t i = 0; i < 5; ++i) ends.push_back(fixture.append({.first = i * 6, .version = {1, i + 1}}));
+  fixture.flush();
+  for (std::uint32_t damaged = 1; damaged <= 3; ++damaged) {
+    REQUIRE(fixture.process.disk().flip_bit(fixture.segments().front(), offset_of(ends[damaged - 1]), 0));
+    const Listed listed = fixture.list(Range{0});
+    REQUIRE(listed.runs.size() == 5);
+    CHECK(listed.runs[damaged].header.kind == RunKind::Lost);
+    CHECK(listed.runs[damaged + 1].header.kind == RunKind::Data);
+  }
+}
+
+TEST_CASE("a cut whose record is damaged is listed", "[store]") {
+  StoreFixture fixture;
+  fixture.store->superblock().ring = 1;
+  const Position begin = fixture.append({.version = {1, 1}});
+  CutList cuts;
+  cuts.add({1, 0});
+  REQUIRE(fixture.store->add_cuts({7, cuts}));
+  fixture.flush();
+  REQUIRE(fixture.process.disk().flip_bit(fixture.segments().front(), offset_of(begin), 0));
+  const Listed listed = fixture.list(Range{0});
+  CHECK(listed.runs.empty());
+  REQUIRE(listed.cuts.size() == 1);
+  CHECK(listed.cuts.front().inode == 7);
+  CHECK(listed.cuts.front().cuts == cuts);
+}
+
 }  // namespace mendfs::store::test
