@@ -40,6 +40,7 @@ struct Cluster {
     HolderPosition holder;
     holder.slot = slot;
     holder.boot = servers[slot].boot;
+    holder.generation = servers[slot].generation;
     holder.position = position;
     return holder;
   }
@@ -268,6 +269,24 @@ TEST_CASE("a synced write that is not durable on a holder is noticed", "[invaria
   cluster.acknowledge(cluster.write(false), {kTerm, 2}, 101);
   CHECK(cluster.is_well());
   cluster.acknowledge(cluster.write(true), {kTerm, 2}, 101);
+  CHECK(cluster.fails(invariant::kSyncedIsDurable));
+}
+
+TEST_CASE("a synced write is judged by the store that answered, if that was replaced since", "[invariants]") {
+  Cluster cluster;
+  cluster.hold(0, {kTerm, 2});
+  protocol::WriteReply reply{{kTerm, 2}, {cluster.place(0, 100), cluster.place(1, 100)}, {}};
+  ServerView& emptied = cluster.servers[1];
+  emptied.generation = {9, 9};
+  emptied.term = 0;
+  emptied.position = emptied.durable = 10;
+  emptied.ranges.clear();
+  cluster.step(1);
+  cluster.invariants.see(Answered{0, Time(1), Time(2)}, cluster.write(true), reply);
+  CHECK(cluster.is_well());
+  SECTION("the store before had not synced it") { reply.holders[1].position = 101; }
+  SECTION("the new store has not synced it") { reply.holders[1] = cluster.place(1, 100); }
+  cluster.invariants.see(Answered{0, Time(1), Time(2)}, cluster.write(true), reply);
   CHECK(cluster.fails(invariant::kSyncedIsDurable));
 }
 

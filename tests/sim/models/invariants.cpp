@@ -39,7 +39,10 @@ void Invariants::see(const ServerView& now) {
     forget_unsynced(before, now);
     server.unsynced.clear();
     server.answered_cuts.clear();
-    if (before.generation != now.generation) server.shaken.clear();
+    if (before.generation != now.generation) {
+      server.shaken.clear();
+      server.replaced[before.generation] = before.durable;
+    }
   }
   newest_fence_ = std::max(newest_fence_, now.fence);
   check_term(now);
@@ -181,7 +184,8 @@ void Invariants::see(const Answered& answered, const WriteRequest& request, cons
   if (!request.retry) check_cuts(answered, request.file);
   std::map<Slot, HolderPosition> holders;
   for (const HolderPosition& holder : reply.holders) {
-    if (request.durable) check_synced(holder);
+    const bool was_true = holder.slot != answered.by && was_synced_in_replaced_store(holder);
+    if (request.durable && !was_true) check_synced(holder);
     holders.emplace(holder.slot, holder);
   }
   commit(request.file, request.parts, reply.version, holders);
@@ -263,6 +267,15 @@ bool Invariants::is_deleted(InodeNumber inode, const BlockRun& blocks) const {
     const std::optional<Held> held = look_(server.first, inode, blocks);
     return held && held->cuts.deleted;
   });
+}
+
+/// A primary passes on what another holder has answered. That store may have been replaced since, and is then rebuilt
+/// (fault-model.md, "Its disk is wiped or replaced, or an old backup comes back").
+bool Invariants::was_synced_in_replaced_store(const HolderPosition& holder) const {
+  const auto server = servers_.find(holder.slot);
+  if (server == servers_.end()) return false;
+  const auto replaced = server->second.replaced.find(holder.generation);
+  return replaced != server->second.replaced.end() && holder.position <= replaced->second;
 }
 
 void Invariants::check_synced(const HolderPosition& holder) {

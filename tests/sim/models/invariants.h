@@ -157,6 +157,7 @@ class Invariants {
   };
   struct Server {
     ServerView view;
+    std::map<Generation, store::Position> replaced;  // how far the stores had synced that were wiped or put back
     std::vector<Unsynced> unsynced;
     std::map<Range, std::uint64_t> shaken;                                // the last handshake's term
     std::map<InodeNumber, std::pair<std::uint64_t, Time>> answered_cuts;  // and since when
@@ -174,6 +175,7 @@ class Invariants {
   void check_given(Range range, Version version, const Given& given);
   void check_copy(Slot slot, Range range, InodeNumber inode, const BlockRun& blocks);
   bool is_deleted(InodeNumber inode, const BlockRun& blocks) const;
+  bool was_synced_in_replaced_store(const protocol::HolderPosition& holder) const;
   void check_synced(const protocol::HolderPosition& holder);
   void check_cuts(const Answered& answered, const protocol::FileRef& file);
 
