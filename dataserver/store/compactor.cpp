@@ -195,7 +195,10 @@ bool Compactor::is_worth_emptying(SegmentNumber number, const SegmentSummary& su
   if (const auto stuck = stuck_.find(number); stuck != stuck_.end() && stuck->second == summary.kept_bytes())
     return false;
   const std::uint64_t kept = number <= unsure_until_ ? summary.live_bytes : summary.kept_bytes();
-  return static_cast<double>(kept) <= static_cast<double>(summary.size) * live_max_;
+  const auto overhead = overhead_.find(number);
+  const std::uint64_t size =
+      summary.size - (overhead == overhead_.end() ? 0 : std::min(summary.size, overhead->second));
+  return static_cast<double>(kept) <= static_cast<double>(size) * live_max_;
 }
 
 void Compactor::look_at_space() {
@@ -245,6 +248,7 @@ Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
     if (!done) co_return done.error();
     if (*done) {
       stuck_.erase(number);
+      overhead_.erase(number);
       flusher_.retire(number);
       const std::uint64_t size = parts_.segments.at(number).size;
       emptied = {emptied.count + 1, emptied.dead_bytes + size - std::min(size, live_bytes)};
@@ -321,13 +325,33 @@ Task<Result<bool>> Compactor::empty_segment(SegmentNumber number) {
   co_return true;
 }
 
+template <class Write>
+Result<void> Compactor::append_moved(Write write) {
+  const auto uncounted_in = [this](SegmentNumber number) -> std::uint64_t {
+    const auto found = parts_.segments.all().find(number);
+    if (found == parts_.segments.all().end()) return 0;
+    return found->second.size - std::min(found->second.size, found->second.kept_bytes());
+  };
+  const SegmentNumber newest = segment_of(parts_.log.end());
+  const std::uint64_t before = uncounted_in(newest);
+  MENDFS_TRY_VOID(write());
+  parts_.moved_end = parts_.log.end();
+  const SegmentNumber number = segment_of(parts_.moved_end);
+  const std::uint64_t after = uncounted_in(number);
+  overhead_[number] += number == newest ? after - std::min(after, before) : after;
+  return {};
+}
+
 /// What many records said of a few files each is one record afterwards.
 Task<Result<void>> Compactor::move_deletions(std::vector<InodeNumber> inodes) {
   Stretch stretch(parts_.env.loop);
   for (std::size_t begin = 0; begin < inodes.size(); begin += kDeletionsMax) {
     const auto some = std::span(inodes).subspan(begin, std::min(kDeletionsMax, inodes.size() - begin));
-    MENDFS_CO_TRY_VOID(parts_.write_deletions(some));
-    parts_.moved_end = parts_.log.end();
+    const auto write = [&]() -> Result<void> {
+      MENDFS_TRY_VOID(parts_.write_deletions(some));
+      return {};
+    };
+    MENDFS_CO_TRY_VOID(append_moved(write));
     if (!stretch.is_over()) continue;
     co_await rest(pause());
     MENDFS_CO_TRY_VOID(parts_.usable());
@@ -360,9 +384,11 @@ Task<Result<bool>> Compactor::move_run(std::shared_ptr<File> file, FoundRecord r
     moved.data = loaded.data;
     RecordBatch batch;
     batch.add(moved);
-    MENDFS_CO_TRY_VOID(parts_.write(batch, room_.use(batch.size())));
-    parts_.moved_end = parts_.log.end();
-    MENDFS_CO_TRY_VOID(parts_.index_run(moved.header, batch.position(0), batch.meta_size(0)));
+    const auto write = [&]() -> Result<void> {
+      MENDFS_TRY_VOID(parts_.write(batch, room_.use(batch.size())));
+      return parts_.index_run(moved.header, batch.position(0), batch.meta_size(0));
+    };
+    MENDFS_CO_TRY_VOID(append_moved(write));
   }
 }
 
@@ -371,16 +397,14 @@ Result<void> Compactor::move_cuts(const FoundRecord& record) {
   if (!stored) return stored.error();
   MENDFS_TRY(const CutEntry* const found, parts_.checked(parts_.cuts->get(stored->inode)));
   if (found->position != record.position) return {};
-  MENDFS_TRY_VOID(parts_.write_cuts(stored->inode, *found));
-  parts_.moved_end = parts_.log.end();
-  return {};
+  return append_moved([&] { return parts_.write_cuts(stored->inode, *found); });
 }
 
 Result<void> Compactor::move_dead(const FoundRecord& record) {
   MENDFS_TRY(const NumberPage stored, decode_dead(record.prefix, record.head));
   MENDFS_TRY(const DeadEntry* const found, parts_.checked(parts_.cuts->dead().page_of(stored.first())));
   if (found->position != record.position) return {};
-  return parts_.write_dead(found->numbers);
+  return append_moved([&] { return parts_.write_dead(found->numbers); });
 }
 
 /// From the index. A page that is all dead never has news, so nothing else would write it again.

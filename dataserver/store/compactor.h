@@ -58,6 +58,9 @@ class Compactor {
   bool is_worth_emptying(SegmentNumber number, const SegmentSummary& summary) const;
   std::vector<SegmentNumber> worth_emptying() const;
   Task<Result<bool>> empty_segment(SegmentNumber number);
+  /// `write` appends one record that is moved, and puts it into the index.
+  template <class Write>
+  Result<void> append_moved(Write write);
   Task<Result<bool>> move_run(std::shared_ptr<File> file, FoundRecord record);
   Result<void> move_cuts(const FoundRecord& record);
   Result<void> move_dead(const FoundRecord& record);
@@ -77,6 +80,9 @@ class Compactor {
   SegmentNumber unsure_until_ = 0;
   /// With live records that cannot be read, and their kept bytes then. Repairs and deletions make these fewer.
   std::map<SegmentNumber, std::uint64_t> stuck_;
+  /// What moves have written into a segment beyond what counts there: sync points, and fields of newer levels. The next
+  /// move would write as much again. If it counted as a gain, the same records would be moved for ever.
+  std::map<SegmentNumber, std::uint64_t> overhead_;
 };
 
 }  // namespace mendfs::store

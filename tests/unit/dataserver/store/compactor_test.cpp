@@ -33,6 +33,28 @@ TEST_CASE("on a full disk deleting a fifth of what is there makes room again", "
   CHECK(fixture.read(0, 8).front().state == BlockState::Data);
 }
 
+TEST_CASE("on a full disk compaction does not move for ever what is larger than it counts", "[store]") {
+  StoreFixture fixture;
+  fixture.store.reset();
+  fixture.options.reserve_size = 128u << 10;
+  fixture.open();
+  constexpr InodeNumber kFiles = 2000;
+  for (InodeNumber inode = 1; inode <= kFiles; ++inode) {
+    // Its size is counted as at level 17, which has no truncates.
+    protocol::CutRecord record{inode, {}, false};
+    record.truncate = protocol::Truncate{1, inode, 100};
+    REQUIRE(fixture.store->add_cuts(record));
+  }
+  fixture.flush();
+  sim::SimDisk& disk = fixture.process.disk();
+  disk.set_capacity(disk.space()->total_bytes - disk.space()->free_bytes + (160u << 10));
+  fixture.world.run_for(5s);
+  const Position end = fixture.store->position();
+  fixture.world.run_for(5s);
+  REQUIRE(fixture.store->position() == end);
+  CHECK(fixture.list(Range{0}).cuts.size() == kFiles);
+}
+
 TEST_CASE("compaction leaves the last of a disk that others have filled to deletions", "[store]") {
   StoreFixture fixture;
   fixture.store.reset();
