@@ -84,12 +84,19 @@ Task<void> Snapshotter::set_schedule(Loop& loop, client::Filesystem& filesystem,
 
 /// undo.md: a schedule "keeps the first one of each of the last so many" hours, and "reserves one more than it keeps".
 Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem) {
-  for (const Time deadline = loop.now() + kSettlesWithin / 2; journal_.failure.empty(); co_await sleep_for(loop, 1s)) {
+  for (const Time begun = loop.now(); journal_.failure.empty(); co_await sleep_for(loop, 1s)) {
     const Result<protocol::FolderReply> all =
         co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
     const auto count = all.ok() ? std::ranges::count(all->snapshots, true, &protocol::SnapshotInfo::is_scheduled) : 0;
     if (count > 0 && count <= kScheduledKept + 1) co_return;
-    if (loop.now() >= deadline)
+    // undo.md: a snapshot is pending while a dataserver "is too full to catch up". Such ones "do not count yet".
+    const auto is_shown = [](const auto& snapshot) { return snapshot.is_scheduled && !snapshot.is_pending; };
+    const bool are_others_pending = count > 0 && std::ranges::count_if(all->snapshots, is_shown) <= kScheduledKept + 1;
+    const bool is_overdue = loop.now() >= begun + kPendingAwaitedIfFull;
+    if (journal_.excuse(are_others_pending && is_overdue && journal_.was_disk_full(loop.now()),
+                        "a snapshot waits for space"))
+      co_return;
+    if (loop.now() >= begun + kSettlesWithin / 2)
       journal_.fail(fmt::format("a schedule of {} snapshots has {} although all is well", kScheduledKept, count));
   }
 }
