@@ -102,8 +102,10 @@ protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring
     request.heard_clock = last->clock;
     request.heard_synced = last->log_synced;
   }
+  // One that has left is not asked what it knows, and may be back with an older store than the one that answered last.
+  const bool is_known = slots_[slot].last && !ring.cluster.addresses[slot].empty();
+  const std::uint64_t lists_known = is_known ? slots_[slot].last->lists_synced : 0;
   // A dataserver that knows of none may not know those of number 0 either.
-  const std::uint64_t lists_known = slots_[slot].last ? slots_[slot].last->lists_synced : 0;
   request.lists = lists_known == 0 ? ring.lists->all() : ring.lists->above(lists_known);
   if (slots_[slot].last) {
     for (const Range range : slots_[slot].last->left)

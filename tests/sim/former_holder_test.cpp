@@ -65,6 +65,24 @@ TEST_CASE("a former holder frees nothing before the holders have its good copy",
   CHECK(scenario.world.run_until([&] { return scenario.human.switch_off_left(); }, 60s));
 }
 
+TEST_CASE("an old copy of a dataserver that has left hands over and frees what it has", "[former_holder]") {
+  Stranded scenario;
+  Cluster& cluster = scenario.cluster;
+  const SimProcess::Backup backup = cluster.data(kAway).back_up();
+  const auto is_empty = [&] { return scenario.store_of(kAway).superblock().ranges.empty(); };
+  scenario.human.drain(kAway);
+  scenario.world.run_for(30s);
+  REQUIRE(is_empty());
+  REQUIRE(cluster.data(kAway).log().contains("can be stopped"));
+
+  cluster.data(kAway).kill();
+  cluster.data(kAway).put_back(backup);
+  cluster.start(cluster.data(kAway));
+  scenario.world.run_for(20s);
+  CHECK(is_empty());
+  CHECK(cluster.data(kAway).log().contains("until it has handed over what it holds"));
+}
+
 TEST_CASE("the older copy of a holder that was away does not stand in for a damaged one", "[former_holder]") {
   Stranded scenario(1);
   scenario.cluster.data(kAway).kill();
