@@ -37,12 +37,13 @@ void Operator::set_redundancy(std::uint32_t copies, std::uint32_t block_size) { 
 
 /// The answer to the last attempt; a refusal is an answer.
 Task<Result<rpc::Value>> Operator::ask(std::string method, std::vector<rpc::Value> parameters) {
+  env_.log.info("{} is asked", method);
   for (;;) {
     std::string name = method;
     std::vector<rpc::Value> copy = parameters;
     const Result<rpc::Value> answer = co_await metaservers_.call(std::move(name), std::move(copy), 10s);
     if (answer.ok()) co_return answer;
-    env_.log.debug("{}: {}", method, answer.error().message);
+    env_.log.info("{}: {}", method, answer.error().message);
     const bool is_final = answer.code() == ErrorCode::Refused || answer.code() == ErrorCode::InvalidArgument;
     if (is_final) co_return answer;
     co_await sleep_for(env_.loop, 1s);
@@ -111,9 +112,10 @@ Task<void> Operator::until_followed() {
       kept_ = Kept{rpc::number(*members, "copies"), rpc::number(*members, "block_size")};
       co_return;
     }
+    if (members != nullptr) env_.log.info("{} files have yet to follow", rpc::number(*members, "following"));
     if (members != nullptr && !rpc::list(*members, "waiting").empty()) {
       waits_for_ = rpc::text(*rpc::list(*members, "waiting").front().get<rpc::Struct>(), "reason");
-      env_.log.debug("a file is kept as before: {}", waits_for_);
+      env_.log.info("a file is kept as before: {}", waits_for_);
     }
     co_await sleep_for(env_.loop, 1s);
   }

@@ -43,6 +43,8 @@ class FaultPlan {
   void stop();
   /// Dataservers have come and gone as they were to, and files have followed.
   bool has_settled();
+  /// For a verdict: what has_settled() still waits for, each with a comma behind it.
+  std::string describe_waiting();
   /// The next of the faults that had to wait. False: there is none. Requires: has_settled(), and all is whole.
   bool strike_at_rest();
   /// Of an upgrade that has waited until now. False: there is none.

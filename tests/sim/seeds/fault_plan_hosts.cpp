@@ -1,11 +1,47 @@
 // The part of the fault plan in which whole hosts fail, and hosts and dataservers come and go.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
+#include "dataserver/rebuild/taken_lists.h"
 #include "tests/sim/seeds/fault_plan.h"
 #include "tests/sim/seeds/host_audit.h"
 
 namespace mendfs::sim {
+namespace {
+
+/// An operator logs each answer that makes it wait.
+std::string describe_busy(SimProcess& human) {
+  const auto& lines = human.log().lines();
+  return fmt::format("the {} is busy ({}), ", human.name(), lines.empty() ? "no answer yet" : lines.back().text);
+}
+
+/// What keeps Operator::switch_off_left() waiting for this dataserver.
+std::string describe_leaving(Cluster& cluster, Slot slot, const HolderTable& lists) {
+  store::BlockStore* const store = cluster.store(slot);
+  if (store == nullptr) return "";
+  std::vector<std::uint32_t> kept;
+  for (const store::RangeState& state : store->superblock().ranges) {
+    const HolderList* const list = lists.find(state.range);
+    if (list == nullptr || !list->has(slot)) kept.push_back(static_cast<std::uint32_t>(state.range));
+  }
+  if (kept.empty()) return "";
+  return fmt::format("the operator waits for {} to free the ranges {} (it knows that it has left {} of them), ",
+                     cluster.data(slot).name(), fmt::join(kept, " "), rebuild::left_ranges(store->superblock()).size());
+}
+
+}  // namespace
+
+std::string FaultPlan::describe_waiting() {
+  std::string text;
+  if (meta_operator_.is_busy()) text += describe_busy(world_.process("meta operator"));
+  if (operator_.is_busy()) text += describe_busy(world_.process("operator"));
+  const HolderTable lists = cluster_.lists();
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) text += describe_leaving(cluster_, slot, lists);
+  if (upgrader_ && !upgrader_->is_done()) text += "the upgrade is not done, ";
+  return text;
+}
 
 void FaultPlan::allow_host_faults() {
   allow(Ingredient::AddHost);

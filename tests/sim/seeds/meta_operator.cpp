@@ -34,6 +34,7 @@ Task<void> MetaOperator::accept_when_served() {
   for (;;) {
     const Result<rpc::Value> accepted = co_await metaservers_.call("checkpoint.accept", {}, 10s);
     if (accepted.ok()) break;
+    env_.log.info("the restore is not accepted: {}", accepted.error().message);
     co_await sleep_for(env_.loop, 1s);
   }
   is_busy_ = false;
@@ -64,7 +65,7 @@ Task<void> MetaOperator::until_membership_is(std::size_t member, bool is_member)
     std::string method = is_member ? "meta.add" : "meta.remove";
     const Result<rpc::Value> answer = co_await metaservers_.call(std::move(method), std::move(parameters), 10s);
     if (answer.ok()) co_return;
-    env_.log.debug("the group is not changed: {}", answer.error().message);
+    env_.log.info("the group is not changed: {}", answer.error().message);
     if (answer.error().message.find(is_member ? "a member already" : "is no member") != std::string::npos) co_return;
     if (answer.error().message.find("the leader cannot be removed") != std::string::npos) {
       std::vector<rpc::Value> other;

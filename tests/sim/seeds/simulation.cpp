@@ -228,7 +228,7 @@ class Run {
       const bool is_waiting = journal_.has_migrated && world_.now() >= room_due;
       const bool lacks_room = is_waiting && full_percent_ > kFullPercent / 4;
       if (world_.now() >= deadline_) {
-        journal_.fail("the cluster does not become whole: " + cluster_.describe());
+        journal_.fail("the cluster does not become whole: " + faults_.describe_waiting() + cluster_.describe());
       } else if (shape_.is_full && (lacks_room || cluster_.is_drain_short())) {
         if (lacks_room) full_percent_ -= kFullPercent / 4;
         perform("making room", &Run::make_room);
