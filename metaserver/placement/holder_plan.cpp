@@ -57,13 +57,15 @@ bool awaits_a_holder(const RingLook& look, const HolderList& list) {
   });
 }
 
-/// It claims nothing of the range, though its store is not new: that is an old copy. If the copy is from before it
-/// left the list and came back, only another primary can replace what it has too much.
+/// It claims nothing of the range, so its store may be an old copy. If the copy is from before it left the list and
+/// came back, only another primary can replace what it has too much. The generation does not tell: a copy from before
+/// the disk was replaced looks like a new store.
 bool has_outdated_primary(const RingLook& look, const HolderList& list) {
   const auto came_with_primary = [&](const Holder& holder) { return holder.since == list.holders.front().since; };
-  if (std::ranges::all_of(list.holders, came_with_primary)) return false;  // so it has never left
+  // So it has never left. Fewer holders may have come in together.
+  if (list.holders.size() >= list.copy_count && std::ranges::all_of(list.holders, came_with_primary)) return false;
   const SlotView& view = look.watch.view(list.primary());
-  if (!view.reachable || view.last->identity.generation != look.ring.slots[list.primary()].generation) return false;
+  if (!view.reachable) return false;
   return std::ranges::any_of(view.last->ranges, [&](const protocol::RangeProgress& held) {
     return held.range == list.range && held.list == list.number && !held.complete && !held.behind;
   });

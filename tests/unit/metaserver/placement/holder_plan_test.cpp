@@ -86,8 +86,22 @@ TEST_CASE("a primary whose store is an old copy makes way for a complete holder"
   HolderList returned = *model.lists.find(Range{0});
   returned.holders.front().since = returned.number = 50;
   REQUIRE(model.lists.update(std::move(returned)));
+  SECTION("of its present store") {}
+  SECTION("of the store before that") { model.ring.slots[0].generation = {2, 1}; }
   CHECK(model.run(10s) == 1);
   CHECK(model.holders(0) == std::vector<Slot>{1, 0});
+}
+
+TEST_CASE("an old copy also makes way if all who are left in the list came in with it", "[plan]") {
+  HolderModel model(3, 3, 2);
+  model.run(5s);
+  model.servers[0].to_fetch[Range{0}] = 100;
+  HolderList returned = *model.lists.find(Range{0});
+  returned.number = 50;
+  returned.holders = {{.slot = 0, .since = 50}, {.slot = 1, .since = 50}};
+  REQUIRE(model.lists.update(std::move(returned)));
+  model.run(10s);
+  CHECK(model.holders(0).front() == 1);
 }
 
 TEST_CASE("the last complete holder stays, whatever happens to it", "[plan]") {
