@@ -34,6 +34,12 @@ Result<void> check_source(const Node& node, const Licence& licence, std::uint64_
   return node.is_complete(range) ? licence.check_was_granted() : Result<void>();
 }
 
+/// For those who only ask where bytes are. The view through the layers heeds cuts that a full store cannot record.
+Result<void> admit_cuts_to_look(Node& node, const protocol::FileRef& file) {
+  const Result<void> admitted = node.admit_cuts(file);
+  return admitted.code() == ErrorCode::NoSpace ? Result<void>() : admitted;
+}
+
 /// The range was declared lost when some layer of the file was there.
 bool has_lost(const Node& node, const protocol::FileRef& file, Range range) {
   for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer)
@@ -252,7 +258,7 @@ protocol::ServedTask<MapRequest> Reader::map(MapRequest request) {
   for (const Range range : node_.ranges()) {
     if (ring_index(range) != ring_index(layout.ring)) continue;
     const BlockIndex first = share_of(request.first, layout.slot_count, range, layout).first;
-    MENDFS_CO_TRY_VOID(node_.admit_cuts(request.file));
+    MENDFS_CO_TRY_VOID(admit_cuts_to_look(node_, request.file));
     const auto is_complete = [&] { return completeness_for(protocol::Role::Client, range) == Completeness::Complete; };
     const bool was_complete = is_complete();
     Result<store::DataBlocks> found = co_await list_layers(node_, &request.file, first, request.with_holes);
@@ -261,7 +267,7 @@ protocol::ServedTask<MapRequest> Reader::map(MapRequest request) {
       co_return found.error();
     }
     // The file may have been moved while the index was loaded, and looks empty then.
-    MENDFS_CO_TRY_VOID(node_.admit_cuts(request.file));
+    MENDFS_CO_TRY_VOID(admit_cuts_to_look(node_, request.file));
     // The store waits for nothing once it looks, so what it has not found is absent if the range is complete now.
     // Between two layers it has waited, so with those the range must have been complete before, too.
     if (is_complete() && (was_complete || request.file.below.empty()) && !has_lost(node_, request.file, range))
@@ -273,7 +279,7 @@ protocol::ServedTask<MapRequest> Reader::map(MapRequest request) {
 Result<std::uint64_t> Reader::extent(const protocol::FileRef& file) {
   MENDFS_TRY_VOID(node_.check_file(file));
   // A cut that this server has not heard of ends its data too. What it knows better, the metaserver will ask again.
-  const Result<void> admitted = node_.admit_cuts(file);
+  const Result<void> admitted = admit_cuts_to_look(node_, file);
   MENDFS_TRY(const store::FileCuts known, node_.store.cuts(file.inode));
   const bool is_elsewhere = known.moved_to.number != 0 || (!file.below.empty() && !known.deleted);
   if (!admitted && (is_elsewhere || (admitted.code() != ErrorCode::Stale && admitted.code() != ErrorCode::StaleHandle)))

@@ -30,6 +30,13 @@ BlockIndex end_at(std::uint64_t limit, BlockIndex first, const Layout& layout) {
   return end <= first ? first : first + (end - first + layout.slot_count - 1) / layout.slot_count * layout.slot_count;
 }
 
+/// `limit`, or less if the layer has cuts that a full store could not record. All its runs are older than those.
+Result<std::uint64_t> with_unrecorded_cuts(const Node& node, const FileRef& file, std::uint32_t layer,
+                                           std::uint64_t limit) {
+  MENDFS_TRY(const store::FileCuts known, node.store.cuts(file.number_of(layer)));
+  return std::min(limit, file.cuts_of(layer).limit_for(known.cuts.number()));
+}
+
 /// Of `spans`, what is not in `taken`. `on_both(span, index in taken)` is told of the rest. All are in order.
 template <class OnBoth>
 std::vector<ClassSpan> without(const std::vector<ClassSpan>& spans, const std::vector<ClassSpan>& taken,
@@ -108,9 +115,10 @@ Task<Result<LayerSpans>> walk_layers(Node& node, const FileRef* file, BlockIndex
   std::uint64_t limit = kEndless;
   for (std::uint32_t layer = 0; layer < file->layer_count(); ++layer) {
     limit = file->limit_of(layer, limit);
-    const BlockIndex end = end_at(limit, first, file->layout);
-    if (end == first) break;
+    if (end_at(limit, first, file->layout) == first) break;
     MENDFS_CO_TRY(const store::DataBlocks own, co_await node.store.list_data(file->number_of(layer), first, step));
+    MENDFS_CO_TRY(const std::uint64_t own_limit, with_unrecorded_cuts(node, *file, layer, limit));
+    const BlockIndex end = end_at(own_limit, first, file->layout);
     if (own.known_until < end) all.known_until = std::min(all.known_until, own.known_until);
     all.data = joined(all.data, without(spans_before(own.runs, end), all.holes, [](const ClassSpan&, std::size_t) {}));
     all.holes = joined(all.holes, spans_before(own.holes, end));
@@ -218,7 +226,8 @@ Result<std::uint64_t> extent_of_layers(const Node& node, const FileRef& file) {
       if (limit <= extent) break;
       MENDFS_TRY(const std::optional<std::uint64_t> own,
                  node.store.extent_above(file.number_of(layer), file.layout, extent, runs_max));
-      if (own) extent = std::min(*own, limit);
+      MENDFS_TRY(const std::uint64_t own_limit, with_unrecorded_cuts(node, file, layer, limit));
+      if (own) extent = std::max(extent, std::min(*own, own_limit));
       is_known = is_known && own;
     }
     if (is_known) return extent;
@@ -238,8 +247,10 @@ Result<std::uint64_t> first_gap_of_layers(const Node& node, const FileRef& file,
     for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer) {
       limit = file.limit_of(layer, limit);
       if (limit <= gap || gap > kFileSizeMax) break;
+      MENDFS_TRY(const std::uint64_t own_limit, with_unrecorded_cuts(node, file, layer, limit));
+      if (own_limit <= gap) continue;
       MENDFS_TRY(const std::uint64_t own, node.store.first_gap(file.number_of(layer), layout, range, gap));
-      gap = own <= limit ? own : in_range(limit);
+      gap = own <= own_limit ? own : in_range(own_limit);
     }
     if (gap == before || file.below.empty()) return gap;
   }

@@ -50,4 +50,25 @@ TEST_CASE("a store without a free byte serves a file whose truncation it cannot 
   }
 }
 
+TEST_CASE("a store without a free byte says where the bytes are after a truncation it cannot record", "[replica]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'a')).ok());
+  ring.process(0).disk().set_capacity(0);
+  FileRef file = ring.file(5);
+  file.cuts.add({1, 3 * kBlock + 10});
+
+  const Result<std::vector<std::uint64_t>> sizes = ring.server(0).replica->extents({file});
+  REQUIRE(sizes.ok());
+  CHECK(sizes->front() == 3 * kBlock + 10);
+  const Result<std::uint64_t> gap = ring.server(0).replica->first_gap(file, 3 * kBlock);
+  REQUIRE(gap.ok());
+  CHECK(*gap == 3 * kBlock + 10);
+  auto map = sim::run(ring.world, ring.channel(0).call(MapRequest{file, 0}, std::vector<Buffer>(), ring.soon()));
+  REQUIRE(map.ok());
+  REQUIRE(map->reply.ranges.front().range == Range{0});
+  CHECK(map->reply.ranges.front().data == std::vector<BlockRun>{{0, 3, 2}});
+  CHECK(ring.server(0).store->cuts(5)->cuts.number() == 0);
+}
+
 }  // namespace mendfs::test
