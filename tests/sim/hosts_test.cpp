@@ -28,7 +28,7 @@ struct Hosts {
     return run(world, ballast.fill(machine.loop(), *filesystem, 2, percent, SIZE_MAX));
   }
   std::string misplaced(std::uint64_t copies) {
-    return run(world, find_misplaced(machine.loop(), cluster, {}, copies));
+    return run(world, find_misplaced(machine.loop(), cluster, {}, {copies}));
   }
   /// Whether all can be read while this host is off.
   bool survives_without(std::size_t host) {

@@ -140,7 +140,6 @@ class FaultPlan {
   Duration furthest_ahead_{};        // of any clock
   bool active_ = false;
   bool has_flipped_ = false;
-  bool has_drained_other_ = false;  // than the victim
   std::array<std::uint64_t, kIngredientCount> counts_{};
   /// For each second in which the dataservers have run undisturbed, what was settled of each file before it.
   std::deque<std::vector<FileModel::Mark>> settled_;

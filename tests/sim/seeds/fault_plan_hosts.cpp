@@ -166,7 +166,6 @@ void FaultPlan::drain(std::vector<Slot> slots, Ingredient fault) {
   count(fault);
   for (const Slot slot : slots) {
     log_.debug("drain {}", cluster_.data(slot).name());
-    has_drained_other_ = has_drained_other_ || slot != victim_;
     drained_.insert(slot);
   }
   operator_.drain(std::move(slots));

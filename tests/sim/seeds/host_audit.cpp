@@ -8,13 +8,13 @@
 
 namespace mendfs::sim {
 
-Task<std::string> find_misplaced(Loop& loop, Cluster& cluster, std::set<std::uint32_t> used, std::uint64_t copy_count,
-                                 Duration patience) {
+Task<std::string> find_misplaced(Loop& loop, Cluster& cluster, std::set<std::uint32_t> used,
+                                 std::set<std::uint64_t> copy_counts, Duration patience) {
   const Time deadline = loop.now() + patience;
   for (;;) {
     const Placement placement = cluster.placement();
-    std::set<std::uint32_t> wanted = cluster.rings_for_new_files(copy_count);
-    wanted.insert(used.begin(), used.end());
+    std::set<std::uint32_t> wanted = used;
+    for (const std::uint64_t count : copy_counts) wanted.merge(cluster.rings_for_new_files(count));
     std::string wrong = find_shared_host(placement);
     if (wrong.empty()) wrong = find_unused_ring(placement, wanted);
     if (wrong.empty() && !cluster.healthy()) wrong = "the moves do not end: " + cluster.describe();

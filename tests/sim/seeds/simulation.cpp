@@ -379,7 +379,20 @@ class Run {
     note(co_await drop_orphans(env, cluster_, filesystem, lost_, has_migrated_in_between()));
     co_await check_merges(env, filesystem, inodes);
     std::set<std::uint32_t> rings = co_await check_leftovers(env, filesystem, std::move(inodes));
-    note(co_await find_misplaced(env.loop, cluster_, std::move(rings), copies, patience()));
+    std::set<std::uint64_t> copy_counts = co_await copies_of_moved_folders(filesystem);
+    copy_counts.insert(copies);
+    note(co_await find_misplaced(env.loop, cluster_, std::move(rings), std::move(copy_counts), patience()));
+  }
+
+  /// copies.md: what "is moved in from another folder keeps its setting". New files in such a folder need rings, too.
+  Task<std::set<std::uint64_t>> copies_of_moved_folders(client::Filesystem& filesystem) {
+    std::set<std::uint64_t> counts;
+    const std::set<InodeNumber> nodes = users_.names().nodes();
+    for (const InodeNumber inode : nodes) {
+      const Result<protocol::Attributes> found = co_await filesystem.get_attributes(inode);
+      if (found.ok() && S_ISDIR(found->mode)) counts.insert(found->layout.copy_count);
+    }
+    co_return counts;
   }
 
   /// fault-model.md, "Nobody reads the damaged block": a scrub has it repaired.
