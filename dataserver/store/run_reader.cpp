@@ -85,7 +85,7 @@ RunHeader part_header(const RunHeader& whole, const StoredRun& part) {
   RunHeader header = whole;
   header.blocks.first = whole.blocks.at(part.skip);
   header.blocks.count = part.count;
-  if (whole.kind == RunKind::Data) header.last_size = part.own_last_size();
+  if (whole.last_size != 0) header.last_size = part.own_last_size();
   return header;
 }
 
@@ -380,8 +380,8 @@ Result<std::optional<std::uint64_t>> RunReader::extent_above(InodeNumber inode, 
         continue;
       }
       const StoredRun part = part_of(*run, run->first, run->first + visible);
-      // Of a lost block only the first byte is sure. More would outvote those who know the size.
-      const std::uint64_t last_size = run->kind == RunKind::Data ? part.own_last_size() : 1;
+      // If a lost block does not say how long it was, only its first byte is sure. More would outvote those who know.
+      const std::uint64_t last_size = run->last_size != 0 ? part.own_last_size() : 1;
       const std::uint64_t stored_end = blocks_of(key, part).last() * part.block_size() + last_size;
       extent = std::max(extent, std::min(limit, stored_end));
       break;

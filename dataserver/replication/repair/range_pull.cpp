@@ -5,6 +5,7 @@
 
 #include "base/page_size.h"
 #include "base/rare.h"
+#include "base/release.h"
 #include "block/placement.h"
 #include "dataserver/replication/base/damage_log.h"
 #include "dataserver/replication/base/incoming.h"
@@ -27,6 +28,7 @@ RunHeader fetchable_part(const RunHeader& whole, std::uint32_t begin) {
   RunHeader part = whole;
   part.blocks.first = whole.blocks.at(begin);
   part.blocks.count = std::min(whole.blocks.count - begin, page_size(protocol::FetchRequest::kBlocksMax));
+  if (begin + part.blocks.count < whole.blocks.count && whole.last_size != 0) part.last_size = whole.layout.block_size;
   return part;
 }
 
@@ -36,6 +38,16 @@ void add_block(std::vector<BlockRun>& runs, BlockIndex block, std::uint32_t step
     ++runs.back().count;
   else
     runs.push_back({block, step, 1});
+}
+
+/// The lost run for some blocks of `whole`. From level 18 on it says how long the last one was, since the size of a
+/// file may be found from that.
+RunHeader lost_part(RunHeader whole, const BlockRun& blocks) {
+  if (level_in_use() < 18) whole.last_size = 0;
+  if (whole.last_size != 0 && blocks.last() != whole.blocks.last()) whole.last_size = whole.layout.block_size;
+  whole.kind = RunKind::Lost;
+  whole.blocks = blocks;
+  return whole;
 }
 
 }  // namespace
@@ -230,7 +242,7 @@ Result<void> RangePull::note_damaged(const Batch& batch, const protocol::FetchMi
     note_without_copy(listed->inode, miss.part.blocks);
     if (!has_as_new && !(has_some && keeps_older)) add_block(lacking, block, listed->blocks.step);
   }
-  for (const BlockRun& blocks : lacking) damaged_.emplace_back(*listed).blocks = blocks;
+  for (const BlockRun& blocks : lacking) damaged_.push_back(lost_part(*listed, blocks));
   return {};
 }
 
@@ -297,11 +309,8 @@ Result<void> RangePull::mark_lost(const RunHeader& damaged, const std::set<Block
   std::vector<Run> lost;
   for (const BlockRun& run : runs) {
     RunHeader& header = lost.emplace_back().header;
-    header = damaged;
-    header.kind = RunKind::Lost;
-    header.last_size = 0;
+    header = lost_part(damaged, run);
     header.copy = node_.copy_of(range_, node_.slot());
-    header.blocks = run;
   }
   node_.env.log.error(
       "blocks are lost unless another holder has them: the source is damaged inode={} first={} blocks={} source={}",
