@@ -31,9 +31,11 @@ Task<Result<Outcome>> CloneGate::refuse(protocol::CloneRequest request, Error wh
   if (why.code == ErrorCode::Unavailable) co_return why;  // the mount asks again
   // So the command is refused, and its reply is kept like any other.
   request.source_change = kNoChange;
+  if (protocol::is_in_snapshot(request.source))
+    if (const Result<SeenInode> seen = submitter_.checked(names_.see(request.source))) request.source = seen->holder;
   Command::Body body = request;
   MENDFS_CO_TRY(Outcome outcome, co_await submitter_.submit(std::move(body)));
-  if (outcome.repeated || outcome.code != ErrorCode::Busy) co_return outcome;
+  if (outcome.repeated) co_return outcome;
   co_return why;
 }
 
