@@ -4,6 +4,7 @@
 #include <string>
 
 #include "protocol/meta/clone.h"
+#include "protocol/meta/session.h"
 #include "tests/sim/cluster/layered_files.h"
 
 namespace mendfs::sim {
@@ -99,6 +100,37 @@ TEST_CASE_METHOD(LayeredFiles, "a clone does not overtake the close of its sourc
     filesystem->release(source);
     sync_and_close(*filesystem, target);
   }
+}
+
+TEST_CASE_METHOD(LayeredFiles, "a clone that was refused is not made by another attempt of that call", "[layers]") {
+  Network& network = cluster.new_client().env().network;
+  const auto send = [&](const auto& request) {
+    const Result<std::string> reply = run(
+        world, rpc::call_packed(network, cluster.meta_address(), request.kMethod, pack(request), world.now() + 10s));
+    REQUIRE(reply.ok());
+    return unpack<protocol::MetaReply>(*reply)->code;
+  };
+  filesystem->release(make("clone"));
+  world.run_for(12s);
+  change("base", 0, base);
+  protocol::OpenSessionRequest opening;
+  opening.call.session = {1, 2};
+  opening.release = own_release();
+  opening.level = kLevel;
+  REQUIRE(send(opening) == ErrorCode::Ok);
+  protocol::CloneRequest request;
+  request.call = {opening.call.session, 1, 1};
+  request.inode = attributes("clone").inode;
+  request.source = attributes("base").inode;
+
+  cluster.data(0).kill();
+  REQUIRE(send(request) == ErrorCode::Busy);
+  cluster.start_all();
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 5s));
+  CHECK(send(request) == ErrorCode::Busy);
+  CHECK(attributes("clone").size == 0);
+  ++request.call.sequence;
+  CHECK(send(request) == ErrorCode::Ok);
 }
 
 TEST_CASE_METHOD(LayeredFiles, "8: a holder that has lost a block of the top does not pass off the older one",
