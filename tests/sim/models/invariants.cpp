@@ -199,17 +199,23 @@ void Invariants::see(const Answered& answered, const WriteRequest& request, cons
        reply.holders});
 }
 
+/// copies.md: with a lower minimum, writes "go on without" a dataserver that dies. One that is back must catch up.
+bool Invariants::has_left(Slot slot, const Taken& taken, const HolderTable& known) const {
+  const auto shows_it = [&](const HolderList* list) {
+    return list != nullptr && list->number > taken.lists && (!list->has(slot) || list->find(slot)->since > taken.lists);
+  };
+  return shows_it(lists_.find(taken.range)) || shows_it(known.find(taken.range));
+}
+
 void Invariants::see_fsync(InodeNumber inode, Time since, const HolderTable& lists) {
   const auto writes = taken_.extract(inode);
   if (writes.empty()) return;
   for (const Taken& taken : writes.mapped()) {
-    const HolderList* const list = lists_.find(taken.range);
-    if (taken.asked < since || list == nullptr || list->number > taken.lists) continue;
-    if (const HolderList* known = lists.find(taken.range); known != nullptr && known->number > taken.lists) continue;
+    if (taken.asked < since || lists_.find(taken.range) == nullptr) continue;
     for (const HolderPosition& holder : taken.holders) {
       const ServerView& view = servers_[holder.slot].view;
       if (view.boot != holder.boot || view.generation != holder.generation || view.durable >= holder.position) continue;
-      if (is_deleted(taken.number, {0, 1, 1})) continue;
+      if (is_deleted(taken.number, {0, 1, 1}) || has_left(holder.slot, taken, lists)) continue;
       fail(invariant::kFsyncIsOnAllHolders, fmt::format("data{} took a write of file {} at {}, and has synced up to {}",
                                                         holder.slot, inode, holder.position, view.durable));
     }

@@ -177,6 +177,7 @@ class Invariants {
   };
 
   bool has_all(Slot slot, const RangeView& held) const;
+  bool has_left(Slot slot, const Taken& taken, const HolderTable& known) const;
   bool have_all_taken(Range range, std::uint64_t term, const std::map<Slot, protocol::HolderPosition>& holders) const;
   void check_term(const ServerView& now);
   void check_versions(const ServerView& now, const ServerView& before);

@@ -127,6 +127,9 @@ void FaultPlan::stop() {
     // undo.md: what was deleted meanwhile "stays until that date has come".
     process->loop().set_clock_skew(furthest_ahead_);
   }
+  // These need a whole cluster, which is rare amid the faults.
+  for (const Ingredient fault : {Ingredient::WipeMeta, Ingredient::RejoinMeta})
+    if (enabled(fault) && !struck().has(fault)) at_rest_.push_back(fault);
   meta_operator_.accept();
   mend_disks();
   cluster_.start_all();
