@@ -155,7 +155,7 @@ mendfs_library(posix lib/env/posix LAYERS system disk sockets network
   DEPENDS mendfs_env mendfs_block spdlog::spdlog Boost::headers OpenSSL::SSL PkgConfig::uring Threads::Threads)
 mendfs_library(kv lib/kv DEPENDS mendfs_posix PkgConfig::rocksdb)
 mendfs_library(redis lib/redis DEPENDS mendfs_env ${HIREDIS_LIBRARY})
-mendfs_library(rpc lib/rpc DEPENDS mendfs_env ${XMLRPC_LIBRARY} ${XMLRPC_UTIL_LIBRARY})
+mendfs_library(rpc lib/rpc DEPENDS mendfs_env ${XMLRPC_LIBRARY} ${XMLRPC_UTIL_LIBRARY} nlohmann_json::nlohmann_json)
 mendfs_library(protocol lib/protocol LAYERS common meta block control DEPENDS mendfs_block mendfs_rpc)
 mendfs_library(client lib/client LAYERS base session cache state read write ops DEPENDS mendfs_protocol)
 mendfs_library(cli lib/cli DEPENDS mendfs_env CLI11::CLI11)

@@ -2,26 +2,19 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <chrono>
 #include <utility>
 
 #include "env/future.h"
 #include "protocol/common/fields.h"
 #include "rpc/client.h"
+#include "rpc/json.h"
 
 namespace mendfs::gateway {
 namespace {
 
 /// Dataservers seldom move.
 constexpr Duration kAddressesKept = std::chrono::seconds(1);
-
-Json number_or_text(const std::string& text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool is_number = error == std::errc() && end == text.data() + text.size() && number > INT32_MAX;
-  return is_number ? Json(number) : Json(text);
-}
 
 WallTime time_in(const Json& status) {
   const Json time = member_of(status, "time_ns");
@@ -30,34 +23,17 @@ WallTime time_in(const Json& status) {
 
 }  // namespace
 
-Json to_json(const rpc::Value& value) {
-  if (const auto* number = value.get<std::int64_t>()) return *number;
-  if (const auto* flag = value.get<bool>()) return *flag;
-  if (const auto* real = value.get<double>()) return *real;
-  if (const auto* text = value.get<std::string>()) return number_or_text(*text);
-  if (const auto* bytes = value.get<rpc::Bytes>()) return bytes->bytes;
-  Json content;
-  if (const auto* array = value.get<rpc::Array>()) {
-    content = Json::array();
-    for (const rpc::Value& element : *array) content.push_back(to_json(element));
-  } else if (const auto* members = value.get<rpc::Struct>()) {
-    content = Json::object();
-    for (const auto& [name, member] : *members) content[name] = to_json(member);
-  }
-  return content;
-}
-
 Task<Result<Json>> Cluster::ask_at(Address server, std::string method, std::vector<rpc::Value> parameters) {
   const Result<rpc::Value> answer = co_await rpc::call(network_, std::move(server), std::move(method),
                                                        std::move(parameters), loop_.now() + kAnswerWaitMax);
   if (!answer) co_return answer.error();
-  co_return to_json(*answer);
+  co_return rpc::to_json(*answer, rpc::LargeIntegers::AsNumbers);
 }
 
 Task<Result<Json>> Cluster::ask_metaserver(std::string method, std::vector<rpc::Value> parameters, Duration wait_max) {
   const Result<rpc::Value> answer = co_await metaservers_.call(std::move(method), std::move(parameters), wait_max);
   if (!answer) co_return answer.error();
-  co_return to_json(*answer);
+  co_return rpc::to_json(*answer, rpc::LargeIntegers::AsNumbers);
 }
 
 Task<Result<protocol::UserTable>> Cluster::users(std::string known_edition) {

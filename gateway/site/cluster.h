@@ -20,9 +20,6 @@ namespace mendfs::gateway {
 /// As long as scripts/status waits.
 constexpr Duration kAnswerWaitMax = std::chrono::seconds(2);
 
-/// Integers beyond 32 bits, which XML-RPC carries as text, become numbers again.
-Json to_json(const rpc::Value& value);
-
 class Cluster {
  public:
   Cluster(Loop& loop, Network& network, std::vector<Address> metaservers)

@@ -5,27 +5,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-struct JsonMaker {
-  Json operator()(const rpc::Bytes& bytes) const { return bytes.bytes; }
-  Json operator()(const rpc::Array& array) const {
-    Json json = Json::array();
-    for (const rpc::Value& value : array) json.push_back(to_json(value));
-    return json;
-  }
-  Json operator()(const rpc::Struct& members) const {
-    Json json = Json::object();
-    for (const auto& [name, value] : members) json[name] = to_json(value);
-    return json;
-  }
-  template <class Plain>
-  Json operator()(const Plain& plain) const {
-    return plain;
-  }
-};
-
 }  // namespace
-
-Json to_json(const rpc::Value& value) { return std::visit(JsonMaker{}, value.any()); }
 
 Result<rpc::Struct> members_of(const Result<rpc::Value>& answer) {
   if (!answer.ok()) return answer.error();

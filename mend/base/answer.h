@@ -5,6 +5,8 @@
 #include <string>
 
 #include "base/error.h"
+#include "rpc/answer.h"
+#include "rpc/json.h"
 #include "rpc/members.h"
 #include "rpc/value.h"
 
@@ -16,6 +18,7 @@ using rpc::number;
 using rpc::real;
 using rpc::structs;
 using rpc::text;
+using rpc::to_json;
 
 /// The struct that a method answers. Anything else is an error, and never an empty one.
 Result<rpc::Struct> members_of(const Result<rpc::Value>& answer);
@@ -24,7 +27,6 @@ const rpc::Struct& part_of(const rpc::Struct& members, const std::string& name);
 
 /// "1 change", "3 changes".
 std::string count_of(std::uint64_t count, const std::string& one, const std::string& several);
-nlohmann::ordered_json to_json(const rpc::Value& value);
 /// In lines, with one at the end. Bytes that are not UTF-8 are shown as U+FFFD.
 std::string print(const nlohmann::ordered_json& json);
 /// The same in one line.
