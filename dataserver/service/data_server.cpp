@@ -58,7 +58,9 @@ struct Service {
   Scrubber scrubber;
 };
 
-constexpr const char* kStopped = "taken out by node.stop: node.start takes it in again\n";
+HttpReply stopped_reply() {
+  return {503, "text/plain", "taken out by node.stop: node.start takes it in again\n", Reason::TakenOut};
+}
 
 HttpReply text_reply(unsigned status, std::string body) {
   HttpReply reply;
@@ -132,7 +134,7 @@ Task<void> DataServer::Parts::on_stream(std::shared_ptr<FrameStream> stream) {
 Task<HttpReply> DataServer::Parts::answer_stopped(HttpRequest request, Rights rights) {
   const Result<rpc::Call> call = rpc::parse_call(request.body);
   if (request.target != rpc::kTarget || !call || call->method != "node.start" || rights != Rights::All)
-    co_return text_reply(503, kStopped);
+    co_return stopped_reply();
   is_stopped = false;
   scope.spawn(reopen());
   HttpReply reply;

@@ -47,6 +47,9 @@ Task<Result<protocol::UserTable>> Cluster::users(std::string known_edition) {
 
 /// The metaserver hears of these once a second; the dataserver knows them now.
 Task<Json> Cluster::refresh(Json slot, ClockLook metaserver) {
+  // A metaserver of 1.0.0 only quotes what the dataserver has said.
+  if (!slot.contains("taken_out"))
+    slot["taken_out"] = received_reason("", text_in(slot, "trouble")) == Reason::TakenOut;
   if (text_in(slot, "state") == "down") co_return slot;
   Result<Address> address = parse_address(text_in(slot, "address"));
   if (!address) co_return slot;

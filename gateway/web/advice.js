@@ -7,7 +7,7 @@ export const serverName = (slot) => `dataserver ${slot.slot}`;
 export const nodeId = (slot) => `node${slot.slot + 1}`;
 export const nameOfNode = (id) => serverName({ slot: Number(id.slice("node".length)) - 1 });
 
-export const isOut = (slot) => slot.state === "down" && (slot.trouble ?? "").includes("node.start");
+export const isOut = (slot) => slot.state === "down" && slot.taken_out === true;
 
 /** Of a group: one that says nothing, or has never said anything. */
 export const isSilent = (member) => !member.is_self && (member.silent_ms ?? Infinity) > 3000;

@@ -7,6 +7,8 @@ namespace mendfs {
 
 Error::Error() = default;
 Error::Error(ErrorCode its_code, std::string sentence) : code(its_code), message(std::move(sentence)) {}
+Error::Error(ErrorCode its_code, Reason its_reason, std::string sentence)
+    : code(its_code), reason(its_reason), message(std::move(sentence)) {}
 Error::Error(const char* sentence, ErrorCode its_code) : code(its_code), message(sentence) {}
 Error::Error(const Error& other) = default;
 Error::Error(Error&& other) noexcept = default;

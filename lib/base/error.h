@@ -13,6 +13,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/reason.h"
+
 namespace mendfs {
 
 /// The number of each code is part of the wire protocol (docs/internals/protocol.md): append, never renumber.
@@ -60,6 +62,7 @@ std::string_view to_string(ErrorCode code);
 struct Error {
   Error();
   Error(ErrorCode its_code, std::string sentence);
+  Error(ErrorCode its_code, Reason its_reason, std::string sentence);
   template <std::size_t kSize>
   Error(ErrorCode its_code, const char (&sentence)[kSize]) : Error(sentence, its_code) {}
   Error(const Error& other);
@@ -69,6 +72,7 @@ struct Error {
   ~Error();
 
   ErrorCode code = ErrorCode::Internal;
+  Reason reason = Reason::None;
   std::string message;
 
  private:
@@ -122,6 +126,7 @@ class [[nodiscard]] Result {
     return error_;
   }
   ErrorCode code() const { return ok_ ? ErrorCode::Ok : error_.code; }
+  Reason reason() const { return ok_ ? Reason::None : error_.reason; }
 
  private:
   T* checked() {
@@ -162,6 +167,7 @@ class [[nodiscard]] Result<void> {
   /// Requires: !ok().
   const Error& error() const { return *error_; }
   ErrorCode code() const { return ok() ? ErrorCode::Ok : error_->code; }
+  Reason reason() const { return ok() ? Reason::None : error_->reason; }
 
  private:
   std::optional<Error> error_;

@@ -38,10 +38,14 @@ struct HttpRequest {
   std::string body;
 };
 
+/// The header field that names HttpReply::reason.
+constexpr const char* kReasonField = "Mendfs-Reason";
+
 struct HttpReply {
   unsigned status = 200;
   std::string content_type = "text/xml";
   std::string body;
+  Reason reason = Reason::None;  // with status 403 or 503, post() gives it to the caller
 };
 
 struct Frame {

@@ -307,7 +307,7 @@ rocksdb::Options options_for(const RocksOptions& wanted) {
 
 Error open_error(const rocksdb::Status& status, const std::string& path) {
   Error error = error_from(status, "opening the key-value store " + path);
-  const bool locked = status.IsIOError() && error.message.find("LOCK") != std::string::npos;
+  const bool locked = status.IsIOError() && status.ToString().find("/LOCK") != std::string::npos;
   if (locked) error = {ErrorCode::Busy, path + " is open in another process"};
   // A store always has all its files; RocksDB calls it an I/O error or a wrong argument when one is not there.
   const bool incomplete = status.IsPathNotFound() || status.IsInvalidArgument();

@@ -52,13 +52,15 @@ Array describe_signature(const std::string& signature) {
 }
 
 Error no_such_method(const std::string& name) {
-  return {ErrorCode::NotFound, "there is no method '" + name + "': system.listMethods lists those there are"};
+  return {ErrorCode::NotFound, Reason::NoSuchMethod,
+          "there is no method '" + name + "': system.listMethods lists those there are"};
 }
 
 Error no_rights(const std::string& name) {
-  return {ErrorCode::NotPermitted, "'" + name +
-                                       "' is for those who have the filesystem's key: root, the servers' user "
-                                       "and the group of the key's file"};
+  return {ErrorCode::NotPermitted, Reason::NoRights,
+          "'" + name +
+              "' is for those who have the filesystem's key: root, the servers' user "
+              "and the group of the key's file"};
 }
 
 using Methods = std::map<std::string, Method>;

@@ -137,6 +137,16 @@ std::string made_clean(std::string text) {
   return text;
 }
 
+/// XML-RPC allows a fault no third member. So its reason follows it in a comment, which other parsers skip.
+constexpr std::string_view kReasonComment = "<!-- reason: ";
+
+std::string_view reason_name_in(std::string_view fault) {
+  const std::size_t comment = fault.rfind(kReasonComment);
+  if (comment == std::string_view::npos) return {};
+  fault.remove_prefix(comment + kReasonComment.size());
+  return fault.substr(0, fault.find(' '));
+}
+
 XmlValue write_value(const Value& value);
 
 /// The library fails only when memory is short or it is given nonsense.
@@ -361,7 +371,7 @@ std::string write_fault(const Error& error) {
   xmlrpc_env_set_fault(fault, static_cast<int>(error.code), message.c_str());
   xmlrpc_serialize_fault(env, text.block(), fault);
   MENDFS_ASSERT(!env.failed());
-  return text.text();
+  return text.text().append(kReasonComment).append(name_of(error.reason)).append(" -->\r\n");
 }
 
 Result<Value> parse_reply(std::string_view xml) {
@@ -380,7 +390,7 @@ Result<Value> parse_reply(std::string_view xml) {
   const bool is_ours =
       fault_code > 0 && fault_code <= std::numeric_limits<std::uint8_t>::max() && to_string(code) != "Unknown";
   if (!is_ours) return Error{ErrorCode::Malformed, std::string("a fault that is not of mendfs: ") + fault_text};
-  return Error{code, fault_text};
+  return Error{code, received_reason(reason_name_in(xml), fault_text), fault_text};
 }
 
 }  // namespace mendfs::rpc

@@ -23,7 +23,7 @@ std::string write_call(const Call& call);
 Result<Call> parse_call(std::string_view xml);
 
 std::string write_reply(const Value& value);
-/// The fault code is the ErrorCode's number.
+/// The fault code is the ErrorCode's number. The Reason travels too.
 std::string write_fault(const Error& error);
 /// The value, or the fault as an Error; Malformed for anything else.
 Result<Value> parse_reply(std::string_view xml);

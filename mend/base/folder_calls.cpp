@@ -108,7 +108,7 @@ Task<Result<FolderReply>> ask_folder(Servers* servers, Target target, FolderRequ
   }
   const ErrorCode code = reply.code();
   if (code == ErrorCode::Ok || code == ErrorCode::Unavailable || code == ErrorCode::NotSupported) co_return reply;
-  if (!target.is_in_mount && reply.error().message.find("those who have the filesystem's key") != std::string::npos)
+  if (!target.is_in_mount && reply.reason() == Reason::NoRights)
     co_return Error{code, "a path from the root needs the filesystem's key; without it, name a path in a mount"};
   if (code == ErrorCode::OutcomeUnknown)
     co_return Error{code, reply.error().message + "; some of it may be done: see mend " + lister + " list"};

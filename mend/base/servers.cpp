@@ -23,10 +23,6 @@ constexpr Duration kAskTimeout = 2s;
 constexpr Duration kLeaderTimeout = 15s;
 constexpr Duration kDataserverTimeout = 30s;
 
-bool lacks_method(const Error& error) {
-  return error.code == ErrorCode::NotFound && error.message.starts_with("there is no method '");
-}
-
 Error older_version(const std::string& server) {
   return {ErrorCode::NotSupported,
           fmt::format("the server at {} runs an older version of mendfs than this mend: restart the servers with the "
@@ -37,10 +33,6 @@ Error older_version(const std::string& server) {
 /// The server has answered, and the answer is no.
 bool is_declined(const Result<rpc::Value>& answer) {
   return answer.code() == ErrorCode::Refused || answer.code() == ErrorCode::NotSupported;
-}
-
-bool wants_key(const Result<rpc::Value>& answer) {
-  return !answer.ok() && answer.error().message.find("it wants the filesystem's key") != std::string::npos;
 }
 
 /// What the metaservers say while none of them serves.
@@ -82,9 +74,9 @@ Task<Result<rpc::Value>> Servers::call(Address server, std::string method, std::
   MENDFS_CO_TRY(const std::string reply,
                 co_await network_.post(server, rpc::kTarget, rpc::write_call(called), deadline));
   Result<rpc::Value> answer = rpc::parse_reply(reply);
-  if (!answer.ok() && lacks_method(answer.error())) co_return older_version(to_string(server));
+  if (answer.reason() == Reason::NoSuchMethod) co_return older_version(to_string(server));
   // A fault may have any code; what came before it is known to be of the network.
-  if (!answer.ok()) co_return Error{ErrorCode::Refused, answer.error().message};
+  if (!answer.ok()) co_return Error{ErrorCode::Refused, answer.reason(), answer.error().message};
   co_return answer;
 }
 
@@ -105,7 +97,7 @@ Task<Result<rpc::Value>> Servers::call_metaserver(std::string method, std::vecto
   }
   if (search == protocol::Search::Found) timeout = std::max(timeout, kLeaderTimeout);
   Result<rpc::Value> answer = co_await call(able.front(), method, parameters, timeout);
-  if (election.winner && wants_key(answer))
+  if (election.winner && answer.reason() == Reason::NoKey)
     co_return Error{ErrorCode::NotPermitted,
                     fmt::format("the metaserver at {} leads, and this user lacks the key to ask it from here: ask on "
                                 "its host, or as root or a member of the group mendfs",
@@ -160,7 +152,7 @@ Task<Result<protocol::CheckReply>> Servers::check(std::string address, protocol:
   const std::size_t count = request.parts.size();
   Result<protocol::CheckReply> reply = co_await protocol::call_control<protocol::CheckRequest>(
       network_, std::move(server), std::move(request), loop_.now() + kDataserverTimeout);
-  if (!reply.ok() && lacks_method(reply.error())) co_return older_version(address);
+  if (reply.reason() == Reason::NoSuchMethod) co_return older_version(address);
   if (reply.ok() && !protocol::goes_on(*reply, count))
     co_return Error{ErrorCode::Malformed, "its answer makes no sense"};
   co_return reply;

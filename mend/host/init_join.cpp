@@ -145,7 +145,7 @@ Task<Result<Grant>> fetch_key(PosixWorld* world, Token token) {
   const Result<std::string> answer =
       co_await network->post(token.server, kGrantTarget, host_name(), world->loop().now() + kFetchMax);
   if (answer.ok()) co_return Grant::parse(*answer);
-  if (answer.error().message.ends_with(kHasAnotherKey))
+  if (answer.reason() == Reason::WrongKey)
     co_return Error(ErrorCode::Refused,
                     fmt::format("{0} does not take this token: it is older than an hour, was revoked, or is for an "
                                 "earlier key. Make another one on {0} with: mend token",

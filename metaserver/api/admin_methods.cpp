@@ -98,6 +98,7 @@ Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
   out["writable"] = record.granted_term != 0 && record.confirmed_term == record.granted_term && view.reachable;
   out["generation"] = to_string(record.generation);
   if (!view.trouble.empty()) out["trouble"] = view.trouble;
+  out["taken_out"] = view.is_taken_out;
   if (const std::optional<Slot> helper = calls_.helper_of(slot)) out["called_through"] = *helper;
   return out;
 }

@@ -36,7 +36,7 @@ Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& v
   server.slot = slot;
   server.address = ring.cluster.addresses[slot];
   server.answers = view.reachable;
-  server.is_taken_out = view.trouble.find("node.start") != std::string::npos;
+  server.is_taken_out = view.is_taken_out;
   server.takes_writes = record.granted_term != 0 && record.confirmed_term == record.granted_term;
   server.is_leaving = ring.leaving.contains(slot);
   server.host = std::move(host);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "env/nobody_listens.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -48,6 +47,7 @@ void RingWatch::heard(Slot slot, protocol::HeartbeatReply reply, Time now) {
   if (!view.reachable) view.since = now;
   view.reachable = true;
   view.refuses = false;
+  view.is_taken_out = false;
   view.answered = now;
   view.trouble.clear();
   // Writes go on from here, so the next loss needs a declaration of its own, however soon it comes.
@@ -60,7 +60,8 @@ void RingWatch::missed(Slot slot, const Error& error, Time now) {
   SlotView& view = slots_[slot];
   if (view.reachable) view.since = now;
   view.reachable = false;
-  view.refuses = is_nobody_listening(error);
+  view.refuses = error.reason == Reason::NobodyListens;
+  view.is_taken_out = error.reason == Reason::TakenOut;
   view.trouble = error.message;
 }
 

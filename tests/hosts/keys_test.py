@@ -47,6 +47,7 @@ class Keys(HostScenario):
         # Nobody else gets in, and each hears why.
         other = system.key_file("other", secrets.token_hex(32))
         self.assertIn("it has another key", self.refused_mount(system, ["--key", other]))
+        # The mend of 1.0.0 looks for these words.
         self.assertIn("it wants the filesystem's key", self.refused_mount(system, []))
         with system.network["c"].inside():
             for name, port in (("m", META_PORT), ("d0", DATA_PORT)):

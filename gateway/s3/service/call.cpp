@@ -27,7 +27,7 @@ Task<Result<std::string>> Call::read_text() {
 Task<Result<Object>> Call::open_object() {
   MENDFS_CO_TRY_VOID(check_version(head.parameter("versionId")));
   Result<Key> key = key_of(head.bucket, head.key);
-  if (!key) co_return fault(kNoSuchKey, failure_of(key.error()).sentence);
+  if (!key) co_return fault(kNoSuchKey, key.error().message);
   co_return co_await versions.open(std::move(*key), head.parameter("versionId"));
 }
 

@@ -33,7 +33,7 @@ Outcome store_body(Call* call, Key key, Payload payload, NewObject wish) {
 Task<Result<Object>> open_source(Call* call, ObjectName name) {
   MENDFS_CO_TRY_VOID(co_await find_bucket(call->tree, name.bucket));
   Result<Key> key = key_of(name.bucket, name.key);
-  if (!key) co_return fault(kNoSuchKey, failure_of(key.error()).sentence);
+  if (!key) co_return fault(kNoSuchKey, key.error().message);
   MENDFS_CO_TRY(Object source, co_await call->versions.open(std::move(*key), name.version_id));
   MENDFS_CO_TRY(const bool is_known, call->condition("x-amz-copy-source-").is_known(source.validators()));
   if (is_known) co_return fault(kPreconditionFailed, "the source has not changed");

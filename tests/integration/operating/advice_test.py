@@ -46,6 +46,17 @@ class Advice(Scenario):
             self.assertIn("1 block with no good copy", complaint)
             self.assertNotIn("mend heal", complaint)
 
+    def test_a_dataserver_that_was_taken_out(self):
+        system = self.cluster(dataservers=2)
+        with xmlrpc.client.ServerProxy(f"http://127.0.0.1:{system.dataservers[1].port}/RPC2") as dataserver:
+            dataserver.node.stop()
+            eventually(lambda: "Dataserver 1 was taken out" in mend(system.metaserver.port, "status")[1], "it is seen")
+            slots = system.status()["slots"]
+            self.assertEqual([slot["taken_out"] for slot in slots], [False, True])
+            self.assertIn("node.start", slots[1]["trouble"], "programs of 1.0.0 look for this word")
+            dataserver.node.start()
+        eventually(lambda: not system.status()["slots"][1]["taken_out"], "it is back")
+
     def test_a_metaserver_of_an_older_version(self):
         class Older:
             def _dispatch(self, method, _):

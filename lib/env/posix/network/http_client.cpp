@@ -15,7 +15,6 @@
 #include <utility>
 
 #include "env/future.h"
-#include "env/nobody_listens.h"
 #include "env/posix/network/frame_connection.h"
 #include "env/posix/network/http_format.h"
 #include "env/posix/sockets/key_keeper.h"
@@ -34,11 +33,18 @@ constexpr std::size_t kRequestsMax = 256;
 /// Idle connections kept for each server.
 constexpr std::size_t kKeptMax = 16;
 
-Error unavailable(const Address& server, std::string reason) {
+Error unavailable(const Address& server, std::string why, Reason reason = Reason::None) {
   // A body for people ends its line; this becomes a part of a sentence.
-  while (!reason.empty() && reason.back() == '\n') reason.pop_back();
-  return {ErrorCode::Unavailable, fmt::format("{} does not answer: {}", to_string(server), reason)};
+  while (!why.empty() && why.back() == '\n') why.pop_back();
+  return {ErrorCode::Unavailable, reason, fmt::format("{} does not answer: {}", to_string(server), why)};
 }
+
+Error turned_away(const Address& server, const http::response<http::string_body>& reply) {
+  const auto name = reply[kReasonField];
+  return unavailable(server, reply.body(), received_reason({name.data(), name.size()}, reply.body()));
+}
+
+Error nobody_listens() { return {ErrorCode::Unavailable, Reason::NobodyListens, "nobody listens there"}; }
 
 Error outcome_unknown(const Address& server, const std::string& reason) {
   return {ErrorCode::OutcomeUnknown, fmt::format("{} gave no answer: {}", to_string(server), reason)};
@@ -202,7 +208,7 @@ Task<HttpClient::Exchanged> HttpClient::exchange(OwnedConnection connection, con
   if (reply.keep_alive()) keep(server, std::move(connection));
   const bool is_refused = reply.result() == http::status::forbidden;  // for want of a key
   if (is_refused || reply.result() == http::status::service_unavailable)
-    co_return Exchanged{unavailable(server, reply.body())};
+    co_return Exchanged{turned_away(server, reply)};
   if (reply.result() != http::status::ok)
     co_return Exchanged{Error{ErrorCode::Malformed, fmt::format("{} answers HTTP status {}: is it a mendfs server?",
                                                                 to_string(server), reply.result_int())}};
@@ -219,7 +225,7 @@ Task<Result<std::shared_ptr<FrameStream>>> HttpClient::connect(Address server, T
   const error_code error = co_await connection->receive(&parser, deadline);
   if (error == asio::error::timed_out) co_return unavailable(server, "the time is up");
   if (error) co_return unavailable(server, error.message());
-  if (parser.get().result() == http::status::forbidden) co_return unavailable(server, parser.get().body());
+  if (parser.get().result() == http::status::forbidden) co_return turned_away(server, parser.get());
   if (parser.get().result() != http::status::switching_protocols)
     co_return Error{ErrorCode::Malformed, fmt::format("{} does not speak the block protocol", to_string(server))};
   if (parser.get()[kMemoryField] != kMemoryTaken) shared = nullptr;
@@ -238,9 +244,9 @@ Task<Result<OwnedConnection>> HttpClient::open(Address server, Time deadline) {
   }
   Result<Wire> wire = co_await connect_by_tcp(endpoints, TlsSide::Connects, deadline);
   // The old key has ended there, and this process is about to hear so.
-  if (!wire.ok() && tls_ && tls_->key().lines().has_new && wire.error().message == kHasAnotherKey)
+  if (wire.reason() == Reason::WrongKey && tls_ && tls_->key().lines().has_new)
     wire = co_await connect_by_tcp(endpoints, TlsSide::ConnectsWithNewKey, deadline);
-  if (!wire.ok()) co_return unavailable(server, wire.error().message);
+  if (!wire.ok()) co_return unavailable(server, wire.error().message, wire.reason());
   co_return OwnedConnection(start_connection(loop_, std::move(*wire)));
 }
 
@@ -265,13 +271,12 @@ Task<Result<Wire>> HttpClient::connect_by_tcp(std::vector<Tcp::endpoint> endpoin
     connecting->socket.close(ignored);
     co_return Error(ErrorCode::Unavailable, "the time is up");
   }
-  if (*done == asio::error::connection_refused) co_return Error(ErrorCode::Unavailable, std::string(kNobodyListens));
+  if (*done == asio::error::connection_refused) co_return nobody_listens();
   if (*done) co_return Error(ErrorCode::Unavailable, done->message());
 
   // TCP connects a port that nobody listens on with itself when the kernel happens to choose it as the source.
   error_code error;
-  if (connecting->socket.local_endpoint(error) == connecting->socket.remote_endpoint(error))
-    co_return Error(ErrorCode::Unavailable, std::string(kNobodyListens));
+  if (connecting->socket.local_endpoint(error) == connecting->socket.remote_endpoint(error)) co_return nobody_listens();
   Socket socket(std::move(connecting->socket));
   if (!tls_) co_return Wire(std::move(socket));
   co_return co_await seal(&loop_, tls_.get(), side, std::move(socket), deadline);

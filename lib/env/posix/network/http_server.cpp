@@ -102,6 +102,7 @@ std::string write_reply(const HttpReply& reply, const ReplyForm& form, WallTime 
   text.append("\r\nContent-Type: ").append(reply.content_type);
   text.append("\r\nContent-Length: ").append(std::to_string(reply.body.size())).append("\r\n");
   if (status == http::status::method_not_allowed) text.append("Allow: POST\r\n");  // only XML-RPC refuses methods
+  if (reply.reason != Reason::None) text.append(kReasonField).append(": ").append(name_of(reply.reason)).append("\r\n");
   if (form.is_for_guest) text.append(kGuestField).append(": yes\r\n");
   if (keeper != nullptr) text.append(kKeysField).append(": ").append(keeper->own_text()).append("\r\n");
   if (!form.keeps_alive) text.append("Connection: close\r\n");

@@ -25,8 +25,9 @@ std::string make_refusal() {
   const std::string reason = fmt::format(
       "it wants the filesystem's key: run mend join, copy {} from a host that has it, or use --key\n", kKeyFile);
   return fmt::format(
-      "HTTP/1.1 403 Forbidden\r\nContent-Type: text/plain\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{}",
-      reason.size(), reason);
+      "HTTP/1.1 403 Forbidden\r\nContent-Type: text/plain\r\nConnection: close\r\n{}: {}\r\n"
+      "Content-Length: {}\r\n\r\n{}",
+      kReasonField, name_of(Reason::NoKey), reason.size(), reason);
 }
 
 /// Whether who connected to `own` came by the address `open`.
@@ -73,7 +74,7 @@ Task<std::optional<Admission::Admitted>> Admission::admit(Socket socket) {
     if (wire.ok()) {
       const bool has_key = tls_->key().lines().find(wire->secret_name()) != nullptr;
       admitted.emplace(Admitted{std::move(*wire), has_key ? Rights::All : Rights::None});
-    } else if (wire.error().message != kHasHungUp) {  // as all do who have found the leader elsewhere
+    } else if (wire.reason() != Reason::HungUp) {  // as all do who have found the leader elsewhere
       report(peer, wire.error().message);
     }
     co_return admitted;

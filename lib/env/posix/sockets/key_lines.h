@@ -15,8 +15,6 @@ namespace mendfs {
 /// What programs use if no other file is named.
 constexpr const char* kKeyFile = "/etc/mendfs/key";
 constexpr std::size_t kKeySize = 32;
-/// How the error of a Network ends when the server knows nothing of the secret that it was shown.
-constexpr std::string_view kHasAnotherKey = "it has another key: every host needs the same file (--key)";
 
 /// A pre-shared key of TLS.
 struct SharedSecret {

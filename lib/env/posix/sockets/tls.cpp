@@ -91,25 +91,25 @@ BIO* make_sink(std::string* target) {
 }
 
 /// What the last call's error means to whoever set the two sides up.
-std::string explain_failure() {
+Error explain_failure() {
   switch (ERR_GET_REASON(ERR_peek_error())) {
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_HTTP_REQUEST:
-      return "it uses no key: start it with the one that this program has (--key)";
+      return {ErrorCode::Unavailable, "it uses no key: start it with the one that this program has (--key)"};
     case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
     case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
     case SSL_R_NO_SHARED_CIPHER:
     case SSL_R_BINDER_DOES_NOT_VERIFY:
-      return std::string(kHasAnotherKey);
+      return {ErrorCode::Unavailable, Reason::WrongKey, "it has another key: every host needs the same file (--key)"};
     case 0:
-      return std::string(kHasHungUp);
+      return {ErrorCode::Unavailable, Reason::HungUp, "the connection ended while the keys were compared"};
     default:
       break;
   }
   // The other side chooses the number of an alert, so OpenSSL may have no name for the reason.
   std::array<char, 256> reason{};
   ERR_error_string_n(ERR_peek_error(), reason.data(), reason.size());
-  return std::string("the keys could not be compared: ") + reason.data();
+  return {ErrorCode::Unavailable, std::string("the keys could not be compared: ") + reason.data()};
 }
 
 }  // namespace
@@ -199,14 +199,15 @@ TlsSession::Step TlsSession::introduce() {
     const bool is_sent = sealed_.empty() || send_sealed(error);
     if (!is_sent && error == asio::error::would_block) return Step::MustWrite;
     // Also of a failure the other side hears why.
-    if (!failure_.empty()) return Step::Failed;
+    if (!introduced_.ok()) return Step::Failed;
     if (SSL_is_init_finished(session_) == 1) return Step::Done;
     ERR_clear_error();
     const int result = SSL_do_handshake(session_);
     const bool must_read = result != 1 && SSL_get_error(session_, result) == SSL_ERROR_WANT_READ;
     if (must_read && sealed_.empty()) return Step::MustRead;
-    if (!is_sent || (result != 1 && !must_read)) failure_ = explain_failure();
-    if (result == 1 && SSL_session_reused(session_) != 1) failure_ = "it has shown no key";
+    if (!is_sent || (result != 1 && !must_read)) introduced_ = explain_failure();
+    if (result == 1 && SSL_session_reused(session_) != 1)
+      introduced_ = Error(ErrorCode::Unavailable, "it has shown no key");
   }
 }
 

@@ -61,9 +61,6 @@ struct Access {
   bool is_always_sealed = false;        // it shows its key also to servers of its own machine
 };
 
-/// TlsSession::failure(), if the other side has only gone.
-constexpr std::string_view kHasHungUp = "the connection ended while the keys were compared";
-
 enum class TlsSide { Connects, ConnectsWithNewKey, Accepts };
 
 /// One connection. Reads from the socket, and writes to it, what is sealed; never waits. Outlived by its context.
@@ -80,7 +77,7 @@ class TlsSession {
   /// The next step of the introduction, which comes first: what to wait for.
   Step introduce();
   /// Why introduce() failed, as the end of a sentence about the other side.
-  const std::string& failure() const { return failure_; }
+  const Error& failure() const { return introduced_.error(); }
   /// After the introduction: the name of the key, or of the token, that both sides have proved.
   const std::string& secret_name() const { return secret_name_; }
 
@@ -107,7 +104,7 @@ class TlsSession {
   ino_t socket_inode_;
   ssl_st* session_;
   std::string secret_name_;
-  std::string failure_;
+  Result<void> introduced_;
   bool has_more_ = true;         // it may have come with the last word of the introduction
   std::string sealed_;           // to be sent
   std::size_t sealed_sent_ = 0;  // of it

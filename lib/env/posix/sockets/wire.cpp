@@ -48,7 +48,7 @@ Task<Result<Wire>> seal(PosixLoop* loop, TlsContext* tls, TlsSide side, Socket s
   while (true) {
     const TlsSession::Step step = session->introduce();
     if (step == TlsSession::Step::Done) co_return Wire(std::move(socket), std::move(session));
-    if (step == TlsSession::Step::Failed) co_return Error{ErrorCode::Unavailable, session->failure()};
+    if (step == TlsSession::Step::Failed) co_return session->failure();
     const Socket::wait_type what = step == TlsSession::Step::MustRead ? Socket::wait_read : Socket::wait_write;
     const bool in_time = co_await until_ready(loop, &socket, what, deadline);
     if (!in_time) co_return Error{ErrorCode::Unavailable, "the time is up"};

@@ -62,6 +62,18 @@ TEST_CASE_METHOD(TableFixture, "errors of handlers and unknown methods arrive as
   CHECK(unknown.error().message.find("'no.such'") != std::string::npos);
 }
 
+TEST_CASE_METHOD(TableFixture, "refusals have their reason, and the words that programs of 1.0.0 look for", "[rpc]") {
+  const Error unknown = ask("no.such").error();
+  CHECK(unknown.reason == Reason::NoSuchMethod);
+  CHECK_THAT(unknown.message, Catch::StartsWith("there is no method '"));
+
+  const MethodTable table;
+  const Error refused =
+      parse_reply(sim::run(world, table.answer(write_call({"system.calls", {}}), Rights::Public))).error();
+  CHECK(refused.reason == Reason::NoRights);
+  CHECK_THAT(refused.message, Catch::Contains("those who have the filesystem's key"));
+}
+
 TEST_CASE_METHOD(TableFixture, "the table tells its methods, signatures and help", "[rpc]") {
   CHECK(ask("system.listMethods").value() ==
         Value(Array{Value("add_one"), Value("reverse"), Value("system.calls"), Value("system.listMethods"),

@@ -77,6 +77,26 @@ TEST_CASE("a fault is its error again, and its sentence is clean text", "[rpc]")
   CHECK(fault.error().message == "no file <b> 'x?'");
 }
 
+TEST_CASE("a fault keeps its reason, whatever its sentence says", "[rpc]") {
+  for (int number = 0; number < static_cast<int>(Reason::FirstOfS3); ++number) {
+    const Error sent(ErrorCode::NotFound, static_cast<Reason>(number), "there is no method '<!-- reason: NoKey -->'");
+    const Result<Value> fault = parse_reply(write_fault(sent));
+    CHECK(fault.reason() == sent.reason);
+    CHECK(fault.error().message == sent.message);
+  }
+  CHECK(received_reason("OfALaterVersion", "there is no method 'x'") == Reason::None);
+}
+
+TEST_CASE("a fault of 1.0.0 gets its reason from its sentence", "[rpc]") {
+  const auto reason_of = [](const std::string& sentence) {
+    const std::string fault = write_fault({ErrorCode::NotFound, sentence});
+    return parse_reply(fault.substr(0, fault.find("<!--"))).reason();
+  };
+  CHECK(reason_of("there is no method 'x': system.listMethods lists those there are") == Reason::NoSuchMethod);
+  CHECK(reason_of("'x' is for those who have the filesystem's key: root") == Reason::NoRights);
+  CHECK(reason_of("there is no such file") == Reason::None);
+}
+
 TEST_CASE("faults of other programs are Malformed", "[rpc]") {
   for (const std::string code : {"-32601", "0", "200", "99999"}) {
     const std::string xml = "<methodResponse><fault><value><struct><member><name>faultCode</name><value><int>" + code +

@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "env/nobody_listens.h"
 #include "metaserver/placement/holder_plan.h"
 #include "metaserver/placement/primaries.h"
 
@@ -123,7 +122,7 @@ class HolderModel {
     }
     if (plan.not_to_be_called().contains(slot)) return;
     if (server.state == Server::State::Dead)
-      return watch_.missed(slot, {ErrorCode::Unavailable, "host: " + std::string(kNobodyListens)}, now);
+      return watch_.missed(slot, {ErrorCode::Unavailable, Reason::NobodyListens, "nobody listens there"}, now);
     protocol::HeartbeatReply reply;
     reply.identity.generation = {1, slot + 1};
     reply.start_id = {2, slot + 1};

@@ -62,6 +62,15 @@ Result<std::string> decoded(const std::string& head, const std::string& body, st
   return decode_in_pieces({std::move(payload), signer ? *signer : Signer()}, body, piece_size);
 }
 
+TEST_CASE("a fault has its status and its code apart from its sentence", "[s3]") {
+  const Error error = fault(kNoSuchBucket, "There is none.");
+  CHECK(error.message == "There is none.");
+  CHECK(failure_of(error).status == 404);
+  CHECK(failure_of(error).code == "NoSuchBucket");
+  CHECK(failure_of({ErrorCode::Refused, "S3 404 NoSuchKey is a file's name"}).status == 500);
+  CHECK(failure_of({ErrorCode::Unavailable, Reason::TakenOut, "away"}).status == 503);
+}
+
 TEST_CASE("a signature holds for its request and its time alone", "[s3]") {
   CHECK(code_of(signer_of(kExampleGet)) == "ok");
   CHECK(code_of(signer_of(with(kExampleGet, "test.txt", "%74est.txt"), 900)) == "ok");

@@ -31,6 +31,7 @@ class EchoServer final : public ConnectionHandler {
     if (request.target == "/never") co_await sleep_for(loop_, 1h);
     HttpReply reply;
     if (request.target == "/busy") reply.status = 503;
+    if (request.target == "/out") reply = {503, "text/plain", "", Reason::TakenOut};
     if (request.target == "/missing") reply.status = 404;
     reply.body = std::move(request.body);
     co_return reply;
@@ -222,6 +223,14 @@ TEST_CASE_METHOD(NetworkFixture, "a request without an answer by its deadline ha
   CHECK(post("/never", "x", 20ms).code() == ErrorCode::OutcomeUnknown);
 }
 
+TEST_CASE_METHOD(NetworkFixture, "a server that turns a request away gives its reason", "[posix]") {
+  CHECK(post("/out", "in any words").reason() == Reason::TakenOut);
+  CHECK(post("/busy", "in any words").reason() == Reason::None);
+  // Servers of 1.0.0 have only these sentences.
+  CHECK(post("/busy", "taken out by node.stop: node.start takes it in again\n").reason() == Reason::TakenOut);
+  CHECK(post("/busy", "it wants the filesystem's key: run mend join").reason() == Reason::NoKey);
+}
+
 TEST_CASE_METHOD(NetworkFixture, "where nobody listens is Unavailable, and a restarted server is found", "[posix]") {
   CHECK(post("/", "1").ok());  // leaves a kept connection
   const std::uint16_t port = address().port;
@@ -231,6 +240,7 @@ TEST_CASE_METHOD(NetworkFixture, "where nobody listens is Unavailable, and a res
   // The kept connection ended before this one, so the loop knows of both.
   CHECK(receive(*stream).code() == ErrorCode::Unavailable);
   CHECK(run_to_end(loop, network.post(gone, "/", "2", soon())).code() == ErrorCode::Unavailable);
+  CHECK(run_to_end(loop, network.post(gone, "/", "2", soon())).reason() == Reason::NobodyListens);
   CHECK(run_to_end(loop, network.connect(gone, soon())).code() == ErrorCode::Unavailable);
   listener = must_listen(network, server, port);
   CHECK(post("/", "3").value() == "3");

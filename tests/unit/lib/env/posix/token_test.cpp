@@ -109,7 +109,7 @@ TEST_CASE_METHOD(KeyedServer, "a token fetches the key, and does nothing else", 
     REQUIRE_FALSE(post(*network, "/RPC2").ok());
     REQUIRE(TokenFolder(key_file).remove(record).ok());
     CHECK_FALSE(post(*network, kGrantTarget).ok());
-    CHECK(post(shown, kGrantTarget).error().message.ends_with(kHasAnotherKey));
+    CHECK(post(shown, kGrantTarget).reason() == Reason::WrongKey);
   }
   SECTION("not from a folder in which others can make one") {
     ::chmod((key_file + ".tokens").c_str(), 0777);
@@ -152,7 +152,7 @@ TEST_CASE_METHOD(KeyedServer, "the old key ends with its connections, and stays 
     CHECK(read_whole(key_file).value() == kBoth.only_last().text());
   }
   start(kBoth);  // as if it could not write the file
-  CHECK(post(kOnlyOld, "/RPC2").error().message.ends_with(kHasAnotherKey));
+  CHECK(post(kOnlyOld, "/RPC2").reason() == Reason::WrongKey);
   CHECK(post(kBoth, "/RPC2").ok());
 }
 
