@@ -52,7 +52,7 @@ void AdminMethods::add_to(rpc::MethodTable& methods) {
 }
 
 Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
-  const SlotView& view = map_.watch()->view(slot);
+  const SlotView& view = leading_.map.watch()->view(slot);
   const SlotRecord& record = ring.slots[slot];
   std::uint64_t left = 0;
   std::uint64_t rate = 0;
@@ -86,7 +86,7 @@ Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
   out["slot"] = slot;
   out["address"] = ring.cluster.addresses[slot];
   out["state"] = !view.reachable ? "down" : complete ? "up" : "rebuilding";
-  out["since_ms"] = milliseconds(loop_.now() - view.since);
+  out["since_ms"] = milliseconds(leading_.loop.now() - view.since);
   out["blocks_left"] = left;
   out["blocks_per_second"] = rate;
   if (left > 0 && rate > 0) out["eta_s"] = left / rate;
@@ -105,7 +105,7 @@ Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
 
 Array AdminMethods::describe_lists(const RingState& ring) const {
   std::set<std::uint32_t> in_pools;
-  if (const Result<std::vector<PoolRecord>> pools = submitter_.checked(names_.pools()); pools.ok())
+  if (const Result<std::vector<PoolRecord>> pools = leading_.names.pools(); pools.ok())
     for (const PoolRecord& pool : *pools)
       for (const PoolRecord::Ring& one : pool.rings) in_pools.insert(ring_index(one.number));
   Array lists;
@@ -114,12 +114,12 @@ Array AdminMethods::describe_lists(const RingState& ring) const {
     Array complete;
     for (const Slot slot : list.slots()) {
       holders.emplace_back(slot);
-      if (map_.watch()->is_source(slot, list, ring)) complete.emplace_back(slot);
+      if (leading_.map.watch()->is_source(slot, list, ring)) complete.emplace_back(slot);
     }
     lists.emplace_back(Struct{{"range", static_cast<std::uint32_t>(range)},
                               {"copies", list.copy_count},
                               {"write_min", list.write_min},
-                              {"no_source", map_.watch()->is_without_source(range, ring)},
+                              {"no_source", leading_.map.watch()->is_without_source(range, ring)},
                               {"takes_files", in_pools.contains(ring_index(range))},
                               {"holders", std::move(holders)},
                               {"complete", std::move(complete)}});
@@ -128,10 +128,10 @@ Array AdminMethods::describe_lists(const RingState& ring) const {
 }
 
 Result<Struct> AdminMethods::describe_ring() {
-  MENDFS_TRY(const SharedRing ring, map_.state());
-  MENDFS_TRY(const std::vector<OpenSessionInfo> open, submitter_.checked(names_.open_sessions()));
-  MENDFS_TRY(const std::uint64_t inodes, submitter_.checked(names_.inode_count()));
-  MENDFS_TRY(const std::vector<PendingRecovery> sizes, submitter_.checked(names_.recoveries(0, kSizesCounted)));
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
+  MENDFS_TRY(const std::vector<OpenSessionInfo> open, leading_.names.open_sessions());
+  MENDFS_TRY(const std::uint64_t inodes, leading_.names.inode_count());
+  MENDFS_TRY(const std::vector<PendingRecovery> sizes, leading_.names.recoveries(0, kSizesCounted));
   Array slots;
   Array lost;
   const std::vector<std::string> hosts = ring ? host_names(*ring) : std::vector<std::string>();
@@ -163,21 +163,21 @@ Result<Struct> AdminMethods::describe_ring() {
   out["cluster"] = ring ? to_string(ring->cluster.cluster) : std::string();
   out["drain_space_missing"] = ring ? health_.drain_space_missing(*ring) : 0;
   out["inodes"] = inodes;
-  MENDFS_TRY(const bool are_counted, submitter_.checked(names_.are_names_counted()));
+  MENDFS_TRY(const bool are_counted, leading_.names.are_names_counted());
   if (ring && are_counted) {
-    MENDFS_TRY(const FolderRecord root, submitter_.checked(names_.folder(kRootInode)));
+    MENDFS_TRY(const FolderRecord root, leading_.names.folder(kRootInode));
     out["sums"] = Struct{{"bytes", root.sums.bytes()}, {"files", root.sums.files}, {"folders", root.sums.directories}};
   }
-  MENDFS_TRY(const TrashReach reach, submitter_.checked(trash_reach(names_, map_, loop_.wall_now())));
-  MENDFS_TRY(out["trash"], submitter_.checked(describe_trash(names_, reach)));
-  MENDFS_TRY(out["snapshots"], submitter_.checked(health_.describe_snapshots()));
+  MENDFS_TRY(const TrashReach reach, trash_reach(leading_.names, leading_.map, leading_.loop.wall_now()));
+  MENDFS_TRY(out["trash"], describe_trash(leading_.names, reach));
+  MENDFS_TRY(out["snapshots"], health_.describe_snapshots());
   out["sizes_pending"] = std::uint64_t{sizes.size()};
   out["cuts_pending"] = std::uint64_t{cuts_.pending_count()};
-  out["epoch"] = incarnation_.epoch;
-  out["index"] = member_.applied();
-  out["durable_index"] = member_.durable();
-  out["time_ns"] = loop_.wall_now();
-  out["read_only"] = read_only_.reason();
+  out["epoch"] = leading_.incarnation.epoch;
+  out["index"] = leading_.member.applied();
+  out["durable_index"] = leading_.member.durable();
+  out["time_ns"] = leading_.loop.wall_now();
+  out["read_only"] = leading_.read_only.reason();
   return out;
 }
 
@@ -200,12 +200,12 @@ Task<Result<Value>> AdminMethods::status_with_verdict(Parameters parameters) {
 std::string AdminMethods::health() const {
   std::size_t up = 0;
   std::size_t count = 0;
-  if (const RingWatch* watch = map_.watch()) {
+  if (const RingWatch* watch = leading_.map.watch()) {
     count = watch->slot_count();
     for (Slot slot = 0; slot < count; ++slot) up += watch->view(slot).reachable ? 1U : 0U;
   }
   return fmt::format("ok role=metaserver epoch={} dataservers={} reachable={} sessions={} read_only={}\n",
-                     incarnation_.epoch, count, up, sessions_.open_count(), read_only_.is_on());
+                     leading_.incarnation.epoch, count, up, sessions_.open_count(), leading_.read_only.is_on());
 }
 
 }  // namespace mendfs::metaserver

@@ -4,16 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "env/loop.h"
 #include "metaserver/api/health_methods.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/cut_teller.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/session_keeper.h"
 #include "rpc/method_table.h"
 
@@ -21,20 +15,8 @@ namespace mendfs::metaserver {
 
 class AdminMethods {
  public:
-  AdminMethods(Loop& loop, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
-               const ReadOnlyMode& read_only, ClusterMap& map, SlotCalls& calls, CutTeller& cuts,
-               SessionKeeper& sessions, HealthMethods& health)
-      : loop_(loop),
-        member_(member),
-        names_(names),
-        submitter_(submitter),
-        incarnation_(incarnation),
-        read_only_(read_only),
-        map_(map),
-        calls_(calls),
-        cuts_(cuts),
-        sessions_(sessions),
-        health_(health) {}
+  AdminMethods(Leading& leading, SlotCalls& calls, CutTeller& cuts, SessionKeeper& sessions, HealthMethods& health)
+      : leading_(leading), calls_(calls), cuts_(cuts), sessions_(sessions), health_(health) {}
 
   void add_to(rpc::MethodTable& methods);
   /// The text of /health.
@@ -54,13 +36,7 @@ class AdminMethods {
   rpc::Struct describe_slot(Slot slot, const RingState& ring) const;
   rpc::Array describe_lists(const RingState& ring) const;
 
-  Loop& loop_;
-  Member& member_;
-  Namespace& names_;
-  Submitter& submitter_;
-  const Incarnation& incarnation_;
-  const ReadOnlyMode& read_only_;
-  ClusterMap& map_;
+  Leading& leading_;
   SlotCalls& calls_;
   CutTeller& cuts_;
   SessionKeeper& sessions_;

@@ -35,35 +35,35 @@ void ExportMethods::add_to(rpc::MethodTable& methods) {
 
 Task<Result<rpc::Value>> ExportMethods::begin() {
   // Outdated names would bear the time of now, and take the place of the export that is needed.
-  MENDFS_CO_TRY_VOID(read_only_.check());
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, member_.names().cluster());
+  MENDFS_CO_TRY_VOID(leading_.read_only.check());
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading_.names.cluster());
   if (!cluster)
     co_return Error{ErrorCode::NotFound, "this metaserver has no names yet: its first mount makes the filesystem"};
   protocol::ExportHead head;
   head.cluster = cluster->cluster;
-  head.time = env_.loop.wall_now();
-  head.index = member_.applied();
-  MENDFS_CO_TRY(head.inode_count, member_.names().inode_count());
+  head.time = leading_.loop.wall_now();
+  head.index = leading_.member.applied();
+  MENDFS_CO_TRY(head.inode_count, leading_.names.inode_count());
   Export begun;
-  MENDFS_CO_TRY(begun.view, member_.view_state());
+  MENDFS_CO_TRY(begun.view, leading_.member.view_state());
   begun.bytes = begun.writer.begin(head);
   // It has no change that a power cut could take back.
-  MENDFS_CO_TRY_VOID(co_await member_.sync(head.index));
+  MENDFS_CO_TRY_VOID(co_await leading_.member.sync(head.index));
   // Those whose callers were killed must not keep a new one out.
   const auto last_asked = [](const auto& entry) { return entry.second.asked; };
   if (exports_.size() >= kExportsMax) exports_.erase(std::ranges::min_element(exports_, std::less<>(), last_asked));
-  const std::string id = to_string(Uuid{env_.random.next(), env_.random.next()});
-  begun.asked = env_.loop.now();
+  const std::string id = to_string(Uuid{leading_.env.random.next(), leading_.env.random.next()});
+  begun.asked = leading_.loop.now();
   exports_.emplace(id, std::move(begun));
   scope_.spawn(forget_when_idle(id));
-  env_.log.info("the metadata is exported index={}", head.index);
+  leading_.env.log.info("the metadata is exported index={}", head.index);
   co_return rpc::Value(id);
 }
 
 Task<Result<rpc::Value>> ExportMethods::read(std::vector<rpc::Value> parameters) {
   MENDFS_CO_TRY(const std::string id, rpc::as_text(parameters, 0, "id"));
   MENDFS_CO_TRY(const std::uint64_t offset, rpc::as_integer(parameters, 1, "offset"));
-  co_await turn_for_long(env_.loop);
+  co_await turn_for_long(leading_.loop);
   const auto found = exports_.find(id);
   if (found == exports_.end())
     co_return Error{ErrorCode::NotFound,
@@ -72,7 +72,7 @@ Task<Result<rpc::Value>> ExportMethods::read(std::vector<rpc::Value> parameters)
   Export& out = found->second;
   if (offset < out.offset || offset - out.offset > out.bytes.size())
     co_return Error{ErrorCode::InvalidArgument, "an export is read in order: go on behind the bytes that you have"};
-  out.asked = env_.loop.now();
+  out.asked = leading_.loop.now();
   out.bytes.erase(0, offset - std::exchange(out.offset, offset));
   if (out.view && out.bytes.size() < kExportPieceSize) {
     const Result<protocol::StatePiece> piece = protocol::read_state_piece(*out.view, out.next_key, kExportPieceSize);
@@ -96,8 +96,8 @@ Task<Result<rpc::Value>> ExportMethods::read(std::vector<rpc::Value> parameters)
 Task<void> ExportMethods::forget_when_idle(std::string id) {
   for (auto found = exports_.find(id); found != exports_.end(); found = exports_.find(id)) {
     const Time end = found->second.asked + kExportIdleMax;
-    if (env_.loop.now() >= end) break;
-    co_await sleep_until(env_.loop, end);
+    if (leading_.loop.now() >= end) break;
+    co_await sleep_until(leading_.loop, end);
   }
   exports_.erase(id);
 }

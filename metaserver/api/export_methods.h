@@ -8,10 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/group/member.h"
+#include "metaserver/cluster/leading.h"
 #include "protocol/control/export_file.h"
 #include "rpc/method_table.h"
 
@@ -20,8 +18,7 @@ namespace mendfs::metaserver {
 class ExportMethods {
  public:
   /// Somebody listens to `member` for as long as this lives, so its store stays.
-  ExportMethods(Env& env, Member& member, const ReadOnlyMode& read_only)
-      : env_(env), member_(member), read_only_(read_only) {}
+  explicit ExportMethods(Leading& leading) : leading_(leading) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -39,9 +36,7 @@ class ExportMethods {
   Task<Result<rpc::Value>> read(std::vector<rpc::Value> parameters);
   Task<void> forget_when_idle(std::string id);
 
-  Env& env_;
-  Member& member_;
-  const ReadOnlyMode& read_only_;
+  Leading& leading_;
   std::map<std::string, Export> exports_;
   Scope scope_;  // last: its coroutines use all of the above
 };

@@ -45,33 +45,33 @@ void FolderMethods::add_to(rpc::MethodTable& methods) {
 Task<std::string> FolderMethods::serve(std::string packed) {
   Result<FolderRequest> request = unpack<FolderRequest>(packed);
   if (!request.ok()) co_return protocol::pack_answer(request.error());
-  const Result<FolderReply> reply = submitter_.checked(co_await answer(std::move(*request)));
+  const Result<FolderReply> reply = co_await answer(std::move(*request));
   co_return protocol::pack_answer(reply);
 }
 
 FolderMethods::Answer FolderMethods::answer(FolderRequest request) {
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, names_.cluster());
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading_.names.cluster());
   if (!cluster) co_return Error{ErrorCode::NotFound, "there is no filesystem yet: the first mount makes it"};
   if (request.path.size() > protocol::kPathSizeMax)
     co_return Error{ErrorCode::NameTooLong, "a path has at most 4096 bytes"};
   std::optional<Mutex::Lock> turn;
   if (!request.only_reads()) {
     if (!request.is_about_snapshots()) turn.emplace(co_await editor_.turn());
-    MENDFS_CO_TRY_VOID(read_only_.check());
+    MENDFS_CO_TRY_VOID(leading_.read_only.check());
   }
   if (protocol::is_in_snapshot(request.top)) co_return within_snapshot();
-  MENDFS_CO_TRY(Subject subject, Subject::of(names_, request));
+  MENDFS_CO_TRY(Subject subject, Subject::of(leading_.names, request));
   const InodeNumber reached = subject.found() ? subject.found()->inode : 0;
   if (protocol::is_in_snapshot(reached) || (subject.base().ok() && protocol::is_in_snapshot(*subject.base())))
     co_return within_snapshot();
   MENDFS_CO_TRY(FolderReply reply, co_await act(subject, std::move(request)));
   reply.path = subject.path_text().substr(0, protocol::kPathSizeMax);
-  MENDFS_CO_TRY(const EarlyExpiries early, names_.early_expiries());
+  MENDFS_CO_TRY(const EarlyExpiries early, leading_.names.early_expiries());
   reply.incomplete_until = early.incomplete_until;
   const std::optional<protocol::Attributes>& found = subject.found();
   const Result<InodeNumber> folder = found && S_ISDIR(found->mode) ? found->inode : subject.base();
   if (folder.ok()) {
-    MENDFS_CO_TRY(const Duration retention, names_.retention(*folder));
+    MENDFS_CO_TRY(const Duration retention, leading_.names.retention(*folder));
     reply.trash = retention.count();
   }
   co_return reply;
@@ -96,13 +96,13 @@ FolderMethods::Answer FolderMethods::measure(Subject& subject) {
   if (S_ISDIR(found->mode)) MENDFS_CO_TRY_VOID(subject.check(*found, protocol::kMayRead | protocol::kMaySearch));
   co_await delegations_.until_summed(found->inode);
   if (!S_ISDIR(found->mode)) {
-    MENDFS_CO_TRY(const protocol::Attributes file, names_.attributes(found->inode));
+    MENDFS_CO_TRY(const protocol::Attributes file, leading_.names.attributes(found->inode));
     reply.amount = {S_ISREG(file.mode) ? file.size : 0, 1, 0};
     co_return reply;
   }
-  MENDFS_CO_TRY(const bool are_counted, names_.are_names_counted());
+  MENDFS_CO_TRY(const bool are_counted, leading_.names.are_names_counted());
   if (!are_counted) co_return Error{ErrorCode::Busy, "the files are still being counted: try again in a minute"};
-  MENDFS_CO_TRY(const FolderRecord folder, names_.folder(found->inode));
+  MENDFS_CO_TRY(const FolderRecord folder, leading_.names.folder(found->inode));
   reply.amount = {folder.sums.bytes(), folder.sums.files, folder.sums.directories};
   reply.quota_bytes = folder.quota_bytes;
   reply.quota_files = folder.quota_files;
@@ -115,8 +115,7 @@ FolderMethods::Answer FolderMethods::set(Subject& subject, protocol::FolderSetti
   if (!found) co_return nothing_there();
   if (settings.quota_bytes) co_await delegations_.until_summed(found->inode);
   Command::Body body = SetFolder{found->inode, settings};
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
-  MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
   co_return co_await measure(subject);
 }
 
@@ -128,7 +127,7 @@ Task<void> FolderMethods::learn_sizes(std::vector<protocol::TrashEntry>& entries
   // The list is worth more than the sizes that a dead mount owes.
   (void)co_await delegations_.until_reported(std::move(owed), {});
   for (protocol::TrashEntry& entry : entries) {
-    const Result<protocol::Attributes> now = names_.attributes(entry.inode);
+    const Result<protocol::Attributes> now = leading_.names.attributes(entry.inode);
     if (!now.ok()) continue;
     entry.size = now->size;
     entry.mtime = now->mtime;
@@ -140,16 +139,16 @@ FolderMethods::Answer FolderMethods::list_trash(Subject& subject, std::string af
   MENDFS_CO_TRY_VOID(search.begin_at(after));
   FolderReply page;
   std::size_t size = 0;
-  const Time end = loop_.now() + kPageTakesMax;
+  const Time end = leading_.loop.now() + kPageTakesMax;
   while (!search.is_done() && page.next.empty()) {
-    co_await turn_for_long(loop_);
+    co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
     for (const Trashed& one : found) {
       if (one.entry.is_restored || add_to_page(page, size, describe(subject, one))) continue;
       page.next = one.cursor;
       break;
     }
-    if (page.next.empty() && !search.is_done() && loop_.now() > end) page.next = search.cursor();
+    if (page.next.empty() && !search.is_done() && leading_.loop.now() > end) page.next = search.cursor();
   }
   co_await learn_sizes(page.entries);
   co_return page;

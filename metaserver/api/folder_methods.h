@@ -6,9 +6,7 @@
 #include <vector>
 
 #include "env/task.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/sessions/delegations.h"
 #include "metaserver/snapshots/snapshot_answers.h"
 #include "metaserver/undo/trash_editor.h"
@@ -19,15 +17,8 @@ namespace mendfs::metaserver {
 
 class FolderMethods {
  public:
-  FolderMethods(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, const ReadOnlyMode& read_only,
-                Delegations& delegations, SnapshotAnswers& snapshots)
-      : loop_(loop),
-        names_(names),
-        submitter_(submitter),
-        read_only_(read_only),
-        delegations_(delegations),
-        snapshots_(snapshots),
-        editor_(loop, submitter, feed) {}
+  FolderMethods(Leading& leading, Delegations& delegations, SnapshotAnswers& snapshots)
+      : leading_(leading), delegations_(delegations), snapshots_(snapshots), editor_(leading) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -48,10 +39,7 @@ class FolderMethods {
   /// Of files that were deleted before their makers had reported them.
   Task<void> learn_sizes(std::vector<protocol::TrashEntry>& entries);
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
-  const ReadOnlyMode& read_only_;
+  Leading& leading_;
   Delegations& delegations_;
   SnapshotAnswers& snapshots_;
   TrashEditor editor_;

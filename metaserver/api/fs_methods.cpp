@@ -1,7 +1,9 @@
 #include "metaserver/api/fs_methods.h"
 
 #include <algorithm>
+#include <string>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "env/future.h"
@@ -155,8 +157,8 @@ Task<std::string> FsMethods::serve(std::string packed) {
   const std::vector<InodeNumber> limited = request.ok() ? limited_in(*request) : std::vector<InodeNumber>();
   if (!request.ok()) {
     outcome = request.error();
-  } else if (submitter_.failure()) {
-    outcome = Error{ErrorCode::Unavailable, "the metaserver has stopped: " + submitter_.failure()->message};
+  } else if (leading_.submitter.failure()) {
+    outcome = Error{ErrorCode::Unavailable, "the metaserver has stopped: " + leading_.submitter.failure()->message};
   } else if (!std::is_same_v<Request, OpenSessionRequest> && !sessions_.is_open(request->call.session)) {
     outcome = Error{ErrorCode::Refused, "this session has ended or never began: mount anew"};
   } else {
@@ -164,13 +166,13 @@ Task<std::string> FsMethods::serve(std::string packed) {
   }
   MetaReply reply;
   reply.code = outcome.code();
-  reply.epoch = incarnation_.epoch;
+  reply.epoch = leading_.incarnation.epoch;
   // A blank directory may stand in for the real one, and mounts take no answer below an epoch that they have heard.
   if (outcome.code() == ErrorCode::Refused || outcome.code() == ErrorCode::Unavailable) {
-    const Result<std::optional<ClusterRecord>> cluster = names_.cluster();
+    const Result<std::optional<ClusterRecord>> cluster = leading_.names.cluster();
     if (cluster.ok() && !cluster->has_value()) reply.epoch = 1;
   }
-  reply.as_of = names_.applied_index();
+  reply.as_of = leading_.names.applied_index();
   if (outcome.ok()) {
     reply.code = outcome->code;
     reply.message = std::move(outcome->message);
@@ -186,17 +188,17 @@ Task<std::string> FsMethods::serve(std::string packed) {
   } else {
     reply.message = outcome.error().message;
   }
-  reply.durable = member_.durable();
+  reply.durable = leading_.member.durable();
   reply.lists = lists_.newest_told();
-  reply.time = loop_.wall_now();
-  if (const Result<SnapshotTotals> totals = submitter_.checked(names_.snapshot_totals()); totals.ok())
+  reply.time = leading_.loop.wall_now();
+  if (const Result<SnapshotTotals> totals = leading_.names.snapshot_totals(); totals.ok())
     reply.newest_freeze = totals->newest_freeze;
   if (sessions_.is_open(session)) {
-    Audience& audience = feed_.audience();
+    Audience& audience = leading_.feed.audience();
     reply.view = audience.view_of(session);
     // A kernel cannot be told to forget the name of a directory, so it keeps none of a ".snap".
-    reply.is_alone =
-        directory != 0 && !is_snapshots_directory(directory) && audience.is_alone(session, directory, loop_.now());
+    reply.is_alone = directory != 0 && !is_snapshots_directory(directory) &&
+                     audience.is_alone(session, directory, leading_.loop.now());
   }
   co_return pack(reply);
 }
@@ -215,26 +217,27 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     MENDFS_CO_TRY_VOID(co_await sessions_.close(request.call.session));
     co_return Outcome{};
   } else if constexpr (std::is_same_v<Request, ChangesRequest>) {
-    const ChangesRequest::Answer changes = co_await feed_.wait(std::move(request));
+    const ChangesRequest::Answer changes = co_await leading_.feed.wait(std::move(request));
     Outcome outcome;
     outcome.body = pack(changes);
     co_return outcome;
   } else if constexpr (std::is_same_v<Request, SyncMetaRequest>) {
     if (request.index > 0) {
-      MENDFS_CO_TRY(const bool is_kept, submitter_.checked(names_.has_kept(request.index, request.epoch)));
-      if (!is_kept || request.index > member_.applied())
+      MENDFS_CO_TRY(const bool is_kept, leading_.names.has_kept(request.index, request.epoch));
+      if (!is_kept || request.index > leading_.member.applied())
         co_return Error{ErrorCode::Stale, "this change was lost with the end of the log in a power cut"};
     }
-    MENDFS_CO_TRY_VOID(co_await submitter_.sync(request.index == 0 ? member_.applied() : request.index));
+    MENDFS_CO_TRY_VOID(
+        co_await leading_.submitter.sync(request.index == 0 ? leading_.member.applied() : request.index));
     co_return Outcome{};
   } else if constexpr (std::is_same_v<Request, OpenRequest>) {
     const Result<OpenRequest::Answer> found = read(request);
     if (!found.ok() || !is_change(request)) co_return co_await tell(std::move(request), found);
     const InodeNumber inode = request.inode;
     if (is_in_snapshot(inode)) co_return in_a_snapshot();
-    MENDFS_CO_TRY_VOID(read_only_.check());
+    MENDFS_CO_TRY_VOID(leading_.read_only.check());
     MENDFS_CO_TRY(const bool was_held, co_await held_.freeze(inode));
-    MENDFS_CO_TRY(const bool is_shared, submitter_.checked(names_.shares_bytes(inode)));
+    MENDFS_CO_TRY(const bool is_shared, leading_.names.shares_bytes(inode));
     if (was_held || is_shared || !found->attributes.below.empty())
       MENDFS_CO_TRY_VOID(co_await thaw_if_frozen(inode, is_shared));
     const Result<Outcome> opened = co_await change(std::move(request));
@@ -245,7 +248,7 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
     const Result<typename Request::Answer> news = co_await locks_.answer(std::move(request));
     co_return to_outcome(news);
   } else if constexpr (kIsOfLocks<Request>) {
-    MENDFS_CO_TRY_VOID(read_only_.check());
+    MENDFS_CO_TRY_VOID(leading_.read_only.check());
     co_return co_await locks_.change(std::move(request));
   } else if constexpr (std::is_same_v<Request, LookupRequest> || std::is_same_v<Request, ReadDirectoryRequest>) {
     co_return co_await look(std::move(request));
@@ -264,7 +267,7 @@ Task<Result<Outcome>> FsMethods::look(Request request) {
     auto reply = read(request);
     if constexpr (std::is_same_v<Request, ReadDirectoryRequest>) {
       if (reply.ok() && reply->entries.empty() && !reply->end) {
-        co_await turn_for_long(loop_);
+        co_await turn_for_long(leading_.loop);
         continue;
       }
     }
@@ -274,34 +277,34 @@ Task<Result<Outcome>> FsMethods::look(Request request) {
         if (delegations_.is_owed(attributes, session)) owed.push_back(attributes.inode);
     if (owed.empty()) co_return co_await tell(std::move(request), std::move(reply));
     // Whoever makes more files here reports them at once from now on, so that this comes to an end.
-    feed_.audience().tell(session, directory_of(request), names_.applied_index());
+    leading_.feed.audience().tell(session, directory_of(request), leading_.names.applied_index());
     MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(owed), session));
   }
 }
 
 template <class Request, class Reply>
 Task<Result<Outcome>> FsMethods::tell(Request request, Result<Reply> reply) {
-  const std::uint64_t as_of = names_.applied_index();
+  const std::uint64_t as_of = leading_.names.applied_index();
   std::vector<InodeNumber> inodes = named_by(request);
   if (reply.ok()) {
     for (const InodeNumber inode : told_by(request, *reply)) {
-      feed_.audience().tell(request.call.session, inode, as_of);
+      leading_.feed.audience().tell(request.call.session, inode, as_of);
       inodes.push_back(inode);
     }
   }
   if (std::ranges::any_of(inodes, is_in_snapshot)) {
-    feed_.audience().tell(request.call.session, kAllSnapshots, as_of);
+    leading_.feed.audience().tell(request.call.session, kAllSnapshots, as_of);
     inodes.push_back(kAllSnapshots);
   }
   Result<Outcome> outcome = to_outcome(reply);
   if (outcome.ok()) outcome->as_of = as_of;
-  co_await feed_.until_seen(request.call.session, std::move(inodes), as_of);
+  co_await leading_.feed.until_seen(request.call.session, std::move(inodes), as_of);
   co_return outcome;
 }
 
 template <class Request>
 Task<Result<Outcome>> FsMethods::change(Request request) {
-  MENDFS_CO_TRY_VOID(read_only_.check());
+  MENDFS_CO_TRY_VOID(leading_.read_only.check());
   if (std::ranges::any_of(named_by(request), is_in_snapshot)) co_return in_a_snapshot();
   if constexpr (std::is_same_v<Request, RemoveRequest> || std::is_base_of_v<RenameRequest, Request>) {
     bool is_snapshots = is_snapshots_name(request.parent, request.name);
@@ -309,7 +312,7 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
       is_snapshots = is_snapshots || is_snapshots_name(request.new_parent, request.new_name);
     if (is_snapshots) {
       // The first attempt may have taken a real one away.
-      MENDFS_CO_TRY(const std::optional<Outcome> before, submitter_.checked(names_.remembered(request.call)));
+      MENDFS_CO_TRY(const std::optional<Outcome> before, leading_.names.remembered(request.call));
       if (!before) co_return in_a_snapshot();
     }
   }
@@ -318,13 +321,13 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
   }
   if constexpr (std::is_same_v<Request, MakeRequest>) {
     // If others look into the directory, they would wait for the size.
-    const bool is_alone = feed_.audience().is_alone(request.call.session, request.parent, loop_.now());
+    const bool is_alone = leading_.feed.audience().is_alone(request.call.session, request.parent, leading_.loop.now());
     if (request.open_for_write && is_alone) request.mode |= kMayOweSize;
   }
   if constexpr (std::is_base_of_v<RenameRequest, Request>) {
     if (const InodeNumber moved = moved_into_quota(request); moved != 0) co_await delegations_.until_summed(moved);
   }
-  MENDFS_CO_TRY(std::optional<Outcome> known, submitter_.checked(names_.remembered(request.call)));
+  MENDFS_CO_TRY(std::optional<Outcome> known, leading_.names.remembered(request.call));
   Result<Outcome> outcome = Outcome{};
   bool may_be_cut = known.has_value();  // the first time that it was asked for
   if (known) {
@@ -338,13 +341,13 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
     outcome = co_await std::move(cloning);
   } else {
     Command::Body body = request;
-    outcome = co_await submitter_.submit(std::move(body));
+    outcome = co_await leading_.submitter.submit(std::move(body));
   }
   if (outcome.ok()) {
-    const std::uint64_t as_of = outcome->index != 0 ? outcome->index : names_.applied_index();
-    co_await feed_.until_seen(outcome->index, request.call.session, named_by(request));
+    const std::uint64_t as_of = outcome->index != 0 ? outcome->index : leading_.names.applied_index();
+    co_await leading_.feed.until_seen(outcome->index, request.call.session, named_by(request));
     // The answer, a refusal too, may tell of what somebody else has just done.
-    co_await feed_.until_seen(request.call.session, named_by(request), as_of);
+    co_await leading_.feed.until_seen(request.call.session, named_by(request), as_of);
   }
   if constexpr (std::is_same_v<Request, SetAttributesRequest>) {
     if (may_be_cut && request.size && outcome.ok() && outcome->code == ErrorCode::Ok) {
@@ -357,22 +360,21 @@ Task<Result<Outcome>> FsMethods::change(Request request) {
 
 bool FsMethods::is_snapshots_name(InodeNumber parent, const std::string& name) {
   if (name != kSnapshotsName) return false;
-  const Result<Attributes> found = submitter_.checked(names_.lookup(parent, name));
+  const Result<Attributes> found = leading_.names.lookup(parent, name);
   return found.ok() && is_in_snapshot(found->inode);
 }
 
 Task<Result<void>> FsMethods::thaw_if_frozen(InodeNumber inode, bool is_shared) {
-  MENDFS_CO_TRY(const InodeRecord file, submitter_.checked(names_.record(inode)));
+  MENDFS_CO_TRY(const InodeRecord file, leading_.names.record(inode));
   if (!file.layering.is_frozen && !is_shared) co_return Result<void>();
   Command::Body body = ThawFile{inode};
-  const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
-  co_return refusal_of(thawed);
+  co_return co_await leading_.commit(std::move(body));
 }
 
 std::vector<Room> FsMethods::rooms_above(const std::vector<InodeNumber>& inodes) {
   std::vector<Room> all;
   for (const InodeNumber inode : inodes) {
-    const Result<std::vector<Room>> rooms = submitter_.checked(names_.rooms(inode));
+    const Result<std::vector<Room>> rooms = leading_.names.rooms(inode);
     if (!rooms.ok()) continue;
     for (const Room& room : *rooms)
       if (std::ranges::count(all, room.directory, &Room::directory) == 0) all.push_back(room);
@@ -383,8 +385,60 @@ std::vector<Room> FsMethods::rooms_above(const std::vector<InodeNumber>& inodes)
 InodeNumber FsMethods::moved_into_quota(const RenameRequest& request) {
   if (request.parent == request.new_parent) return 0;
   if (rooms_above({request.parent, request.new_parent}).size() == rooms_above({request.parent}).size()) return 0;
-  const Result<Attributes> moved = submitter_.checked(names_.lookup(request.parent, request.name));
+  const Result<Attributes> moved = leading_.names.lookup(request.parent, request.name);
   return moved.ok() ? moved->inode : 0;
+}
+
+Result<Attributes> FsMethods::read(const LookupRequest& request) {
+  return leading_.names.lookup(request.parent, request.name);
+}
+
+Result<Attributes> FsMethods::read(const GetAttributesRequest& request) {
+  return leading_.names.attributes(request.inode);
+}
+
+Result<OpenRequest::Answer> FsMethods::read(const OpenRequest& request) {
+  if (sessions_.has_let_go(request.call.session, request.inode))
+    return Error{ErrorCode::StaleHandle, "this file was deleted"};
+  return leading_.names.open(request);
+}
+
+Result<ReadLinkReply> FsMethods::read(const ReadLinkRequest& request) {
+  MENDFS_TRY(std::string target, leading_.names.read_link(request.inode));
+  return ReadLinkReply{std::move(target)};
+}
+
+Result<ReadDirectoryReply> FsMethods::read(ReadDirectoryRequest& request) {
+  const std::uint32_t count = std::clamp(request.count_max, 1U, kDirectoryPageMax);
+  MENDFS_TRY(NamesRead page, leading_.names.read_directory(request.inode, request.cookie, count));
+  if (page.entries.empty()) request.cookie = page.next;
+  return ReadDirectoryReply{std::move(page.entries), page.parent, page.end};
+}
+
+Result<ChangedNamesRequest::Answer> FsMethods::read(const ChangedNamesRequest& request) {
+  // The feed has nothing of the names in a ".snap".
+  ChangedNamesRequest::Answer answer =
+      leading_.feed.changed_names(request.inode, is_in_snapshot(request.inode) ? FeedPosition() : request.since);
+  for (ChangedName& changed : answer.names) {
+    const Result<Attributes> found = leading_.names.lookup(request.inode, changed.name);
+    if (!found.ok() && found.code() != ErrorCode::NotFound) return found.error();
+    if (found.ok() && !is_in_snapshot(found->inode)) changed.mode = found->mode;
+  }
+  return answer;
+}
+
+Result<XattrReply> FsMethods::read(const GetXattrRequest& request) {
+  if (RedundancyKeeper::is_attribute(request.name)) {
+    MENDFS_TRY(std::string words, redundancy_.attribute(request.inode, request.name));
+    return XattrReply{std::move(words)};
+  }
+  MENDFS_TRY(std::string value, leading_.names.xattr(request.inode, request.name));
+  return XattrReply{std::move(value)};
+}
+
+Result<ListXattrReply> FsMethods::read(const ListXattrRequest& request) {
+  MENDFS_TRY(std::vector<std::string> names, leading_.names.xattr_names(request.inode));
+  return ListXattrReply{std::move(names)};
 }
 
 }  // namespace mendfs::metaserver

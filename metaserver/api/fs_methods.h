@@ -4,17 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "env/loop.h"
 #include "metaserver/api/mount_calls.h"
 #include "metaserver/cluster/cut_teller.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/list_publisher.h"
-#include "metaserver/commit/change_feed.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
 #include "metaserver/migrate/clone_gate.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/recovery/held_bytes.h"
 #include "metaserver/sessions/delegations.h"
@@ -31,18 +25,11 @@ namespace mendfs::metaserver {
 
 class FsMethods {
  public:
-  FsMethods(Loop& loop, Member& member, Namespace& names, Submitter& submitter, HeldBytes& held, ChangeFeed& feed,
-            const Incarnation& incarnation, const ReadOnlyMode& read_only, ListPublisher& lists, CutTeller& cuts,
-            LockKeeper& locks, SessionKeeper& sessions, Delegations& delegations, Truncates& truncates,
-            RedundancyKeeper& redundancy, CloneGate& clones, MountCalls& mounts)
-      : loop_(loop),
-        member_(member),
-        names_(names),
-        submitter_(submitter),
+  FsMethods(Leading& leading, HeldBytes& held, ListPublisher& lists, CutTeller& cuts, LockKeeper& locks,
+            SessionKeeper& sessions, Delegations& delegations, Truncates& truncates, RedundancyKeeper& redundancy,
+            CloneGate& clones, MountCalls& mounts)
+      : leading_(leading),
         held_(held),
-        feed_(feed),
-        incarnation_(incarnation),
-        read_only_(read_only),
         lists_(lists),
         cuts_(cuts),
         locks_(locks),
@@ -95,14 +82,8 @@ class FsMethods {
   Result<protocol::Nothing> read(const protocol::EndWaitRequest& request) { return locks_.read(request); }
   Result<protocol::RenewRequest::Answer> read(const protocol::RenewRequest& request) { return mounts_.renew(request); }
 
-  Loop& loop_;
-  Member& member_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   HeldBytes& held_;
-  ChangeFeed& feed_;
-  const Incarnation& incarnation_;
-  const ReadOnlyMode& read_only_;
   ListPublisher& lists_;
   CutTeller& cuts_;
   LockKeeper& locks_;

@@ -59,10 +59,12 @@ Task<Result<rpc::Value>> GateMethods::held() {
   out["is_held"] = gate_.is_closed();
   out["seconds_left"] = std::int64_t{std::chrono::ceil<std::chrono::seconds>(gate_.time_left()).count()};
   rpc::Array saved;
-  const Time deadline = env_.loop.now() + kWayBackComparedFor;
-  const std::vector<std::string> names = gate_.is_closed() ? saved_checkpoints(env_.disk) : std::vector<std::string>();
+  const Time deadline = leading_.loop.now() + kWayBackComparedFor;
+  const std::vector<std::string> names =
+      gate_.is_closed() ? saved_checkpoints(leading_.env.disk) : std::vector<std::string>();
   for (const std::string& name : names) {
-    const Result<OnlyInCheckpoint> only = co_await find_only_in_checkpoint(env_, names_, name, deadline);
+    const Result<OnlyInCheckpoint> only =
+        co_await find_only_in_checkpoint(leading_.env, leading_.names, name, deadline);
     saved.emplace_back(describe_saved(name, only));
   }
   out["saved"] = std::move(saved);

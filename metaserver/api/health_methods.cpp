@@ -144,32 +144,32 @@ void HealthMethods::add_to(rpc::MethodTable& methods) {
 }
 
 std::uint64_t HealthMethods::drain_space_missing(const RingState& ring) const {
-  const RingWatch& watch = *map_.watch();
+  const RingWatch& watch = *leading_.map.watch();
   if (ring.leaving.empty()) return 0;
   // Of one that is away it is not known what it could take, and its absence is a finding of its own.
   const auto is_known = [&](Slot slot) { return ring.leaving.contains(slot) || watch.view(slot).reachable; };
   if (!std::ranges::all_of(ring.holders(), is_known)) return 0;
-  const std::optional<std::uint64_t> missing = space_missing(plan_, ring, watch, env_.loop.now());
+  const std::optional<std::uint64_t> missing = space_missing(plan_, ring, watch, leading_.loop.now());
   return missing ? ((*missing >> 20) + 1) << 20 : 0;
 }
 
 Result<Health> HealthMethods::gather() {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   Health found;
-  found.read_only = read_only_.reason();
+  found.read_only = leading_.read_only.reason();
   if (gate_.is_closed()) found.restore_hours_left = std::chrono::ceil<std::chrono::hours>(gate_.time_left()).count();
-  if (const Result<DiskSpace> space = env_.disk.space(); space.ok()) found.free_bytes = space->free_bytes;
-  for (const raft::MemberStatus& member : member_.replica()->status().members) {
+  if (const Result<DiskSpace> space = leading_.env.disk.space(); space.ok()) found.free_bytes = space->free_bytes;
+  for (const raft::MemberStatus& member : leading_.member.replica()->status().members) {
     const bool answers = member.is_self || (member.silent_for && *member.silent_for < kMemberSilentAfter);
     found.metaservers.push_back({member.member.address, answers, member.member.votes, member.is_replaced});
   }
   if (!ring) return found;
   if (const std::optional<SnapshotBytes>& held = snapshots_.held()) found.held_by_snapshots = held->total;
   found.space_missing = drain_space_missing(*ring);
-  MENDFS_TRY(const TrashReach trash, submitter_.checked(trash_reach(names_, map_, env_.loop.wall_now())));
+  MENDFS_TRY(const TrashReach trash, trash_reach(leading_.names, leading_.map, leading_.loop.wall_now()));
   found.is_trash_short = trash.is_short();
   found.crowded = trash.crowded;
-  const RingWatch& watch = *map_.watch();
+  const RingWatch& watch = *leading_.map.watch();
   const std::vector<std::string> hosts = host_names(*ring);
   for (Slot slot = 0; slot < ring->slots.size(); ++slot)
     if (!ring->cluster.addresses[slot].empty())
@@ -187,10 +187,10 @@ Result<Health> HealthMethods::gather() {
 
 Task<Result<rpc::Struct>> HealthMethods::verdict(std::uint64_t seconds) {
   const std::chrono::seconds wait(static_cast<std::int64_t>(std::min(seconds, kCountWaitSecondsMax)));
-  const Time deadline = env_.loop.now() + wait;
+  const Time deadline = leading_.loop.now() + wait;
   const DamageSurvey::Count count = co_await survey_.count(deadline);
   // The verdict does not depend on it.
-  co_await snapshots_.count(std::min(deadline, env_.loop.now() + std::chrono::seconds(1)));
+  co_await snapshots_.count(std::min(deadline, leading_.loop.now() + std::chrono::seconds(1)));
   MENDFS_CO_TRY(Health found, gather());
   found.unreadable_files = count.files;
   found.unreadable_in_trash = count.in_trash;
@@ -202,7 +202,7 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
   std::optional<TreeWalk> walk;
   if (parameters.empty()) {
     MENDFS_CO_TRY(const bool has_suspects, co_await survey_.look_for_suspects());
-    if (has_suspects) walk.emplace(names_, TreeWalk::Snapshots::Walked);
+    if (has_suspects) walk.emplace(leading_.names, TreeWalk::Snapshots::Walked);
   } else {
     MENDFS_CO_TRY(const std::uint64_t next, rpc::as_integer(parameters, 0, "next"));
     auto kept = walks_.extract(next);
@@ -219,7 +219,7 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
   page["next"] = "";
   if (walk && !walk->is_done()) {
     // No other leader has given this number.
-    const std::uint64_t next = (incarnation_.epoch << kEpochShift) + ++last_walk_;
+    const std::uint64_t next = (leading_.incarnation.epoch << kEpochShift) + ++last_walk_;
     if (walks_.size() >= kWalksMax) walks_.erase(walks_.begin());
     walks_.emplace(next, std::move(*walk));
     page["next"] = std::to_string(next);
@@ -228,8 +228,8 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
 }
 
 Task<Result<void>> HealthMethods::list_page(TreeWalk* walk, rpc::Array* listed) {
-  co_await turn_for_long(env_.loop);
-  const Result<std::vector<TreeWalk::Entry>> entries = submitter_.checked(walk->next());
+  co_await turn_for_long(leading_.loop);
+  const Result<std::vector<TreeWalk::Entry>> entries = walk->next();
   if (entries.code() == ErrorCode::StaleHandle) co_return Result<void>();
   if (!entries.ok()) co_return entries.error();
   std::vector<protocol::Attributes> files;
@@ -254,19 +254,19 @@ Task<Result<rpc::Value>> HealthMethods::damaged_trash(Parameters parameters) {
   rpc::Array listed;
   for (std::size_t i = 0; goes_on && i < page_size(kPagesForOneAnswer) && listed.size() < page_size(kDamagedListedMax);
        ++i) {
-    co_await turn_for_long(env_.loop);
+    co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY(const std::vector<TrashRecord> entries,
-                  submitter_.checked(names_.trash_after(after, page_size(kTrashExaminedAtOnce))));
+                  leading_.names.trash_after(after, page_size(kTrashExaminedAtOnce)));
     goes_on = !entries.empty();
     std::vector<protocol::Attributes> files;
     for (const TrashRecord& entry : entries) {
       after = entry.id;
-      MENDFS_CO_TRY(files.emplace_back(), submitter_.checked(names_.attributes(entry.inode)));
+      MENDFS_CO_TRY(files.emplace_back(), leading_.names.attributes(entry.inode));
     }
     MENDFS_CO_TRY(const std::vector<Harm> harms, co_await survey_.examine(files));
     for (std::size_t k = 0; k < harms.size(); ++k)
       if (harms[k] != Harm::None)
-        listed.emplace_back(describe_harmed(former_path(names_, entries[k]), files[k], harms[k]));
+        listed.emplace_back(describe_harmed(former_path(leading_.names, entries[k]), files[k], harms[k]));
   }
   rpc::Struct page;
   page["files"] = std::move(listed);
@@ -312,17 +312,17 @@ Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
   LossTallies tallies;
   bool is_done = false;
   for (std::size_t i = 0; i < page_size(kPagesForOneAnswer) && !is_done; ++i) {
-    co_await turn_for_long(env_.loop);
-    MENDFS_CO_TRY(const SharedRing ring, map_.state());
+    co_await turn_for_long(leading_.loop);
+    MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> files,
-                  submitter_.checked(names_.inodes(after, page_size(kFilesSimulatedAtOnce))));
+                  leading_.names.inodes(after, page_size(kFilesSimulatedAtOnce)));
     is_done = !ring || files.empty();
     if (is_done) break;
     after = files.back().inode;
     const Topology topology(*ring);
     for (const protocol::Attributes& file : files) {
-      MENDFS_CO_TRY(const bool has_a_path, submitter_.checked(names_.has_a_path(file)));
-      if (has_a_path) tally_loss(file, gone, *ring, topology, *map_.watch(), tallies);
+      MENDFS_CO_TRY(const bool has_a_path, leading_.names.has_a_path(file));
+      if (has_a_path) tally_loss(file, gone, *ring, topology, *leading_.map.watch(), tallies);
     }
   }
   rpc::Array kinds;

@@ -5,17 +5,11 @@
 #include <map>
 #include <vector>
 
-#include "env/env.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/commit/restore_gate.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
 #include "metaserver/health/block_paths.h"
 #include "metaserver/health/damage_survey.h"
 #include "metaserver/health/verdict.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/tree_walk.h"
 #include "metaserver/placement/plan_options.h"
 #include "metaserver/snapshots/snapshot_space.h"
@@ -25,21 +19,8 @@ namespace mendfs::metaserver {
 
 class HealthMethods {
  public:
-  HealthMethods(Env& env, Member& member, Namespace& names, Submitter& submitter, const RestoreGate& gate,
-                const Incarnation& incarnation, const ReadOnlyMode& read_only, ClusterMap& map, const PlanOptions& plan,
-                SnapshotSpace& snapshots)
-      : env_(env),
-        member_(member),
-        names_(names),
-        submitter_(submitter),
-        gate_(gate),
-        incarnation_(incarnation),
-        read_only_(read_only),
-        map_(map),
-        plan_(plan),
-        snapshots_(snapshots),
-        survey_(env, names, submitter, map),
-        block_paths_(env, names, submitter, map) {}
+  HealthMethods(Leading& leading, const RestoreGate& gate, const PlanOptions& plan, SnapshotSpace& snapshots)
+      : leading_(leading), gate_(gate), plan_(plan), snapshots_(snapshots), survey_(leading), block_paths_(leading) {}
 
   void add_to(rpc::MethodTable& methods);
   /// For ring.health. Waits so long at most for a new count of the files that cannot be read.
@@ -59,14 +40,8 @@ class HealthMethods {
   Result<Health> gather();
   Task<Result<void>> list_page(TreeWalk* walk, rpc::Array* listed);
 
-  Env& env_;
-  Member& member_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   const RestoreGate& gate_;
-  const Incarnation& incarnation_;
-  const ReadOnlyMode& read_only_;
-  ClusterMap& map_;
   const PlanOptions plan_;
   SnapshotSpace& snapshots_;
   DamageSurvey survey_;

@@ -50,7 +50,7 @@ Result<void> LoadMethods::keep(protocol::LoadReport report) {
     return Error{ErrorCode::Malformed, "a report of the load has too many users, or a name that is too long"};
   if (heard_.size() > 2 * sessions_.open_count())
     std::erase_if(heard_, [this](const auto& entry) { return !sessions_.is_open(entry.first); });
-  heard_[session] = {std::move(report), env_.loop.now()};
+  heard_[session] = {std::move(report), leading_.loop.now()};
   return {};
 }
 
@@ -58,37 +58,38 @@ Task<std::optional<ServerCounts>> LoadMethods::ask(std::string address) {
   Result<Address> server = parse_address(address);
   if (!server.ok()) co_return std::nullopt;
   std::vector<rpc::Value> none;
-  const Result<rpc::Value> answer = co_await rpc::call(env_.network, std::move(*server), "node.calls", std::move(none),
-                                                       env_.loop.now() + timing::kHeartbeatTimeout);
+  const Result<rpc::Value> answer =
+      co_await rpc::call(leading_.env.network, std::move(*server), "node.calls", std::move(none),
+                         leading_.loop.now() + timing::kHeartbeatTimeout);
   const rpc::Struct* calls = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
   if (calls == nullptr) co_return std::nullopt;
-  co_return ServerCounts{amounts_of_calls(*calls), env_.loop.now()};
+  co_return ServerCounts{amounts_of_calls(*calls), leading_.loop.now()};
 }
 
 Task<Result<LoadMethods::Look>> LoadMethods::look() {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   std::vector<Task<std::optional<ServerCounts>>> questions;
   for (Slot slot = 0; ring && slot < ring->slots.size(); ++slot)
     questions.push_back(ask(ring->cluster.addresses[slot]));
-  const std::vector<std::optional<ServerCounts>> answers = co_await all_of(env_.loop, std::move(questions));
+  const std::vector<std::optional<ServerCounts>> answers = co_await all_of(leading_.loop, std::move(questions));
   Look found;
   for (Slot slot = 0; slot < answers.size(); ++slot)
     if (const std::optional<ServerCounts>& answer = answers[slot]) found.counts[slot] = *answer;
-  found.time = env_.loop.now();
+  found.time = leading_.loop.now();
   co_return found;
 }
 
 /// Afterwards there are two, and the newer one is fresh.
 Task<Result<void>> LoadMethods::renew_looks() {
   const Mutex::Lock turn = co_await turn_.lock();
-  if (!newer_ || env_.loop.now() > newer_->time + kLooksApartMax) {
+  if (!newer_ || leading_.loop.now() > newer_->time + kLooksApartMax) {
     MENDFS_CO_TRY(Look first, co_await look());
     older_.reset();
     newer_ = std::move(first);
   }
   const Time due = newer_->time + kLooksApartMin;
-  if (older_ && env_.loop.now() < due) co_return Result<void>();
-  co_await sleep_until(env_.loop, due);
+  if (older_ && leading_.loop.now() < due) co_return Result<void>();
+  co_await sleep_until(leading_.loop, due);
   MENDFS_CO_TRY(Look next, co_await look());
   older_ = std::exchange(newer_, std::move(next));
   co_return Result<void>();
@@ -96,7 +97,7 @@ Task<Result<void>> LoadMethods::renew_looks() {
 
 /// Requires: renew_looks().
 Result<std::vector<ServerLoad>> LoadMethods::servers() {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   std::vector<ServerLoad> loads;
   if (!ring) return loads;
   const std::vector<std::string> hosts = host_names(*ring);
@@ -106,7 +107,7 @@ Result<std::vector<ServerLoad>> LoadMethods::servers() {
   };
   for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
     if (ring->cluster.addresses[slot].empty()) continue;
-    const SlotView& view = map_.watch()->view(slot);
+    const SlotView& view = leading_.map.watch()->view(slot);
     loads.push_back({.slot = slot,
                      .address = ring->cluster.addresses[slot],
                      .host = hosts[slot],
@@ -120,7 +121,7 @@ Result<std::vector<ServerLoad>> LoadMethods::servers() {
 Task<Result<rpc::Value>> LoadMethods::status() {
   MENDFS_CO_TRY_VOID(co_await renew_looks());
   MENDFS_CO_TRY(const std::vector<ServerLoad> dataservers, servers());
-  MENDFS_CO_TRY(std::vector<OpenSessionInfo> open, names_.open_sessions());
+  MENDFS_CO_TRY(std::vector<OpenSessionInfo> open, leading_.names.open_sessions());
   std::ranges::sort(open, std::less<>(), &OpenSessionInfo::client_name);
   std::vector<ClientLoad> clients;
   for (OpenSessionInfo& session : open) {
@@ -130,10 +131,10 @@ Task<Result<rpc::Value>> LoadMethods::status() {
     const auto heard = heard_.find(session.session);
     if (heard == heard_.end()) continue;
     client.report = &heard->second.report;
-    client.age = env_.loop.now() - heard->second.time;
+    client.age = leading_.loop.now() - heard->second.time;
   }
   rpc::Struct answer = describe_load(clients, dataservers);
-  answer["time_ns"] = env_.loop.wall_now();
+  answer["time_ns"] = leading_.loop.wall_now();
   co_return rpc::Value(std::move(answer));
 }
 

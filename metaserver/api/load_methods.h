@@ -7,11 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "env/env.h"
 #include "env/mutex.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/health/load_table.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/session_keeper.h"
 #include "rpc/method_table.h"
 
@@ -19,8 +17,8 @@ namespace mendfs::metaserver {
 
 class LoadMethods {
  public:
-  LoadMethods(Env& env, Namespace& names, ClusterMap& map, const SessionKeeper& sessions)
-      : env_(env), names_(names), map_(map), sessions_(sessions), turn_(env.loop) {}
+  LoadMethods(Leading& leading, const SessionKeeper& sessions)
+      : leading_(leading), sessions_(sessions), turn_(leading.loop) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -43,9 +41,7 @@ class LoadMethods {
   Task<std::optional<ServerCounts>> ask(std::string address);
   Result<std::vector<ServerLoad>> servers();
 
-  Env& env_;
-  Namespace& names_;
-  ClusterMap& map_;
+  Leading& leading_;
   const SessionKeeper& sessions_;
   std::map<SessionId, Heard> heard_;
   std::optional<Look> older_;

@@ -72,9 +72,9 @@ Task<Result<std::map<InodeNumber, std::string>>> LockMethods::paths_of(std::vect
   std::map<InodeNumber, std::string> paths;
   std::set<InodeNumber> unnamed;
   for (const InodeNumber inode : inodes) {
-    MENDFS_CO_TRY(paths[inode], submitter_.checked(names_.path_of_locked(inode)));
+    MENDFS_CO_TRY(paths[inode], leading_.names.path_of_locked(inode));
     if (!paths[inode].empty()) continue;
-    const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(inode));
+    const Result<protocol::Attributes> file = leading_.names.attributes(inode);
     if (file.ok() && file->link_count > 0) unnamed.insert(inode);
   }
   if (unnamed.empty()) co_return paths;
@@ -88,14 +88,14 @@ Task<Result<Value>> LockMethods::list(Parameters parameters) {
   if (!parameters.empty()) {
     MENDFS_CO_TRY(after, rpc::as_integer(parameters, 0, "after"));
   }
-  MENDFS_CO_TRY(const std::vector<OpenSessionInfo> open, submitter_.checked(names_.open_sessions()));
+  MENDFS_CO_TRY(const std::vector<OpenSessionInfo> open, leading_.names.open_sessions());
   std::map<SessionId, std::string> clients;
   for (const OpenSessionInfo& session : open) clients[session.session] = session.client_name;
-  const WallTime now = loop_.wall_now();
+  const WallTime now = leading_.loop.wall_now();
   Array entries;
   // To some files there is only the right to append, which is not listed.
   while (entries.empty()) {
-    MENDFS_CO_TRY(const std::vector<InodeNumber> inodes, submitter_.checked(names_.locked_files(after, kFilesMax)));
+    MENDFS_CO_TRY(const std::vector<InodeNumber> inodes, leading_.names.locked_files(after, kFilesMax));
     if (inodes.empty()) break;
     after = inodes.back();
     (void)co_await delegations_.until_locks_are_known(inodes, SessionId());
@@ -125,15 +125,15 @@ Task<Result<Value>> LockMethods::break_locks(Parameters parameters) {
   InodeNumber inode = 0;
   const Result<std::string> path = rpc::as_text(parameters, 0, "file");
   if (path.ok() && path->starts_with('/')) {
-    MENDFS_CO_TRY(const protocol::Attributes attributes, submitter_.checked(names_.resolve(*path)));
+    MENDFS_CO_TRY(const protocol::Attributes attributes, leading_.names.resolve(*path));
     inode = attributes.inode;
   } else {
     MENDFS_CO_TRY(inode, rpc::as_integer(parameters, 0, "file"));
   }
   std::vector<InodeNumber> inodes{inode};
   (void)co_await delegations_.until_locks_are_known(std::move(inodes), SessionId());
-  const WallTime asked = loop_.wall_now();
-  const Time deadline = loop_.now() + kBreakMax;
+  const WallTime asked = leading_.loop.wall_now();
+  const Time deadline = leading_.loop.now() + kBreakMax;
   std::optional<std::size_t> count;
   MENDFS_CO_TRY_VOID(locks_.break_locks(inode));
   for (;;) {
@@ -142,11 +142,11 @@ Task<Result<Value>> LockMethods::break_locks(Parameters parameters) {
         std::count_if(locks.begin(), locks.end(), [&](const FileLock& lock) { return lock.since <= asked; }));
     if (!count) count = left;
     if (left == 0) co_return Value(std::uint64_t{*count});
-    if (loop_.now() >= deadline)
+    if (leading_.loop.now() >= deadline)
       co_return Error{ErrorCode::Unavailable,
                       "a mount has not given its lock up yet: it does so as soon as it is heard of again, or its locks "
                       "end with its session"};
-    co_await sleep_for(loop_, kBreakLookEvery);
+    co_await sleep_for(leading_.loop, kBreakLookEvery);
   }
 }
 

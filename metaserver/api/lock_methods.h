@@ -5,10 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "env/loop.h"
 #include "metaserver/api/path_finder.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/sessions/delegations.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "rpc/method_table.h"
@@ -17,9 +15,8 @@ namespace mendfs::metaserver {
 
 class LockMethods {
  public:
-  LockMethods(Loop& loop, Namespace& names, Submitter& submitter, LockKeeper& locks, Delegations& delegations,
-              PathFinder& paths)
-      : loop_(loop), names_(names), submitter_(submitter), locks_(locks), delegations_(delegations), paths_(paths) {}
+  LockMethods(Leading& leading, LockKeeper& locks, Delegations& delegations, PathFinder& paths)
+      : leading_(leading), locks_(locks), delegations_(delegations), paths_(paths) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -29,9 +26,7 @@ class LockMethods {
   Task<Result<rpc::Value>> break_locks(Parameters parameters);
   Task<Result<std::map<InodeNumber, std::string>>> paths_of(std::vector<InodeNumber> inodes);
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   LockKeeper& locks_;
   Delegations& delegations_;
   PathFinder& paths_;

@@ -39,19 +39,21 @@ Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest req
   if (request.level < kPromisedLevel) request.release = {};
   if (request.release.version.size() > kVersionSizeMax) co_return Error{ErrorCode::Malformed, "a version is too long"};
   // A filesystem that is still to be made may get any level that this program knows.
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> made, submitter_.checked(names_.cluster()));
-  const Level level = made ? names_.level() : std::clamp(request.release.oldest, names_.level(), newest_level());
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> made, leading_.names.cluster());
+  const Level level =
+      made ? leading_.names.level() : std::clamp(request.release.oldest, leading_.names.level(), newest_level());
   MENDFS_CO_TRY_VOID(check_release("this client", request.release, level));
   if (request.call.session.is_zero()) co_return Error{ErrorCode::Malformed, "a session has an id that is not zero"};
   if (request.client_name.size() > kPathSizeMax) co_return Error{ErrorCode::Malformed, "a client's name is too long"};
   ClusterCreator::FirstMount first{
       .addresses = std::move(request.addresses), .root_uid = request.root_uid, .root_gid = request.root_gid};
   MENDFS_CO_TRY_VOID(co_await creator_.ensure_cluster(std::move(first)));
-  MENDFS_CO_TRY_VOID(check_release("this client", request.release, names_.level()));
-  if (request.level < names_.level()) co_return Error{ErrorCode::Unavailable, "the filesystem has a higher level"};
+  MENDFS_CO_TRY_VOID(check_release("this client", request.release, leading_.names.level()));
+  if (request.level < leading_.names.level())
+    co_return Error{ErrorCode::Unavailable, "the filesystem has a higher level"};
   MENDFS_CO_TRY_VOID(co_await sessions_.open(request.call.session, std::move(request.client_name), request.follows,
                                              std::move(request.release)));
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, submitter_.checked(names_.cluster()));
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading_.names.cluster());
   MENDFS_ASSERT(cluster.has_value());
   OpenSessionRequest::Answer answer;
   answer.cluster = cluster->cluster;
@@ -62,27 +64,28 @@ Task<Result<OpenSessionRequest::Answer>> MountCalls::open(OpenSessionRequest req
 
 Result<StatFsReply> MountCalls::stat_fs(const StatFsRequest& request) {
   StatFsReply reply;
-  MENDFS_TRY(reply.inode_count, submitter_.checked(names_.inode_count()));
+  MENDFS_TRY(reply.inode_count, leading_.names.inode_count());
   MENDFS_TRY(const std::optional<Space> space, space_.measure());
   if (space) {
     // After a restore the trash may not give its space back.
     Space shown = *space;
     if (!gate_.is_closed()) {
-      MENDFS_TRY(shown, submitter_.checked(without_trash(names_, *space)));
+      MENDFS_TRY(shown, without_trash(leading_.names, *space));
     }
     reply.free_bytes = shown.free;
     reply.total_bytes = shown.used + shown.free;
   }
   if (request.at == 0) return reply;
-  const Result<std::vector<Ancestor>> quotas = submitter_.checked(names_.quotas(request.at));
+  const Result<std::vector<Ancestor>> quotas = leading_.names.quotas(request.at);
   if (quotas.ok())
     for (auto above = quotas->rbegin(); above != quotas->rend(); ++above) limit_by_quota(reply, above->folder);
   return reply;
 }
 
 Result<RenewRequest::Answer> MountCalls::renew(const RenewRequest& request) {
-  MENDFS_TRY(const Release release, submitter_.checked(names_.release_of(request.call.session)));
-  if (release.newest < names_.level()) return check_release("this client", release, names_.level()).error();
+  MENDFS_TRY(const Release release, leading_.names.release_of(request.call.session));
+  if (release.newest < leading_.names.level())
+    return check_release("this client", release, leading_.names.level()).error();
   RenewRequest::Answer answer;
   const Duration left = sessions_.lease_left(request.call.session);
   MENDFS_TRY(answer.unlinked, sessions_.renew(request.call.session, request.not_open));

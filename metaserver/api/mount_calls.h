@@ -3,10 +3,9 @@
 
 #include "env/task.h"
 #include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/list_publisher.h"
 #include "metaserver/commit/restore_gate.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/cluster_creator.h"
 #include "metaserver/placement/space_meter.h"
 #include "metaserver/sessions/lock_keeper.h"
@@ -18,11 +17,9 @@ namespace mendfs::metaserver {
 
 class MountCalls {
  public:
-  MountCalls(Namespace& names, Submitter& submitter, const RestoreGate& gate, Heartbeats& heartbeats,
-             ListPublisher& lists, ClusterCreator& creator, SpaceMeter& space, LockKeeper& locks,
-             SessionKeeper& sessions)
-      : names_(names),
-        submitter_(submitter),
+  MountCalls(Leading& leading, const RestoreGate& gate, Heartbeats& heartbeats, ListPublisher& lists,
+             ClusterCreator& creator, SpaceMeter& space, LockKeeper& locks, SessionKeeper& sessions)
+      : leading_(leading),
         gate_(gate),
         heartbeats_(heartbeats),
         lists_(lists),
@@ -39,8 +36,7 @@ class MountCalls {
   Result<protocol::StatFsReply> stat_fs(const protocol::StatFsRequest& request);
 
  private:
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   const RestoreGate& gate_;
   Heartbeats& heartbeats_;
   ListPublisher& lists_;

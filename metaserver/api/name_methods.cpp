@@ -98,10 +98,10 @@ void NameMethods::add_to(rpc::MethodTable& methods) {
 
 Task<Result<protocol::Attributes>> NameMethods::resolve(Parameters parameters) {
   MENDFS_CO_TRY(const std::string path, rpc::as_text(parameters, 0, "path"));
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, submitter_.checked(names_.cluster()));
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading_.names.cluster());
   if (!cluster) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   for (;;) {
-    Result<protocol::Attributes> found = submitter_.checked(names_.resolve(path));
+    Result<protocol::Attributes> found = leading_.names.resolve(path);
     if (!found.ok() || !delegations_.is_owed(*found, {})) co_return found;
     std::vector<InodeNumber> owed{found->inode};
     MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(owed), {}));
@@ -120,12 +120,12 @@ Task<Result<Value>> NameMethods::list(Parameters parameters) {
     MENDFS_CO_TRY(cookie, rpc::as_integer(parameters, 1, "cookie"));
   }
   const auto read = [&] {
-    return submitter_.checked(names_.read_directory(attributes.inode, cookie, protocol::kDirectoryPageMax));
+    return leading_.names.read_directory(attributes.inode, cookie, protocol::kDirectoryPageMax);
   };
   MENDFS_CO_TRY(NamesRead page, read());
   while (page.entries.empty() && !page.end) {
     cookie = page.next;
-    co_await turn_for_long(loop_);
+    co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY(page, read());
   }
   std::vector<InodeNumber> owed;
@@ -148,12 +148,11 @@ Task<Result<Value>> NameMethods::list(Parameters parameters) {
 Task<Result<Value>> NameMethods::locate(Parameters parameters) {
   MENDFS_CO_TRY(const protocol::Attributes attributes, co_await resolve(parameters));
   if (!S_ISREG(attributes.mode)) co_return Error{ErrorCode::InvalidArgument, "only files have blocks"};
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const Layout& layout = attributes.layout;
   Struct out = describe(attributes);
   out["data_number"] = attributes.data();
-  MENDFS_CO_TRY(const std::vector<std::uint64_t> references,
-                submitter_.checked(names_.layer_references(attributes.inode)));
+  MENDFS_CO_TRY(const std::vector<std::uint64_t> references, leading_.names.layer_references(attributes.inode));
   Array layers;
   for (std::size_t i = 0; i < std::min(attributes.below.size(), references.size()); ++i) {
     const Layer& layer = attributes.below[i];
@@ -189,7 +188,7 @@ Task<Result<Value>> NameMethods::locate(Parameters parameters) {
 
 Task<Result<Value>> NameMethods::read_link(Parameters parameters) {
   MENDFS_CO_TRY(const protocol::Attributes attributes, co_await resolve(parameters));
-  MENDFS_CO_TRY(const std::string target, submitter_.checked(names_.read_link(attributes.inode)));
+  MENDFS_CO_TRY(const std::string target, leading_.names.read_link(attributes.inode));
   co_return rpc::text_or_bytes(target);
 }
 

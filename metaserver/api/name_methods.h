@@ -5,9 +5,7 @@
 #include <vector>
 
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/sessions/delegations.h"
 #include "rpc/method_table.h"
 
@@ -15,8 +13,7 @@ namespace mendfs::metaserver {
 
 class NameMethods {
  public:
-  NameMethods(Loop& loop, Namespace& names, Submitter& submitter, ClusterMap& map, Delegations& delegations)
-      : loop_(loop), names_(names), submitter_(submitter), map_(map), delegations_(delegations) {}
+  NameMethods(Leading& leading, Delegations& delegations) : leading_(leading), delegations_(delegations) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -32,10 +29,7 @@ class NameMethods {
   /// Once its size is known.
   Task<Result<protocol::Attributes>> resolve(Parameters parameters);
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ClusterMap& map_;
+  Leading& leading_;
   Delegations& delegations_;
 };
 

@@ -28,7 +28,7 @@ void PathFinder::add_to(rpc::MethodTable& methods) {
 }
 
 bool PathFinder::is_right(InodeNumber inode, const std::string& path) {
-  const Result<protocol::Attributes> found = submitter_.checked(names_.resolve(path));
+  const Result<protocol::Attributes> found = leading_.names.resolve(path);
   return found.ok() && found->inode == inode;
 }
 
@@ -53,11 +53,12 @@ Task<std::map<InodeNumber, std::string>> PathFinder::find(std::set<InodeNumber> 
   for (const InodeNumber number : numbers) {
     const InodeNumber inode = inode_of(number);
     // A directory knows its way to the root.
-    if (const Result<std::string> path = names_.path_of(inode); path.ok() && !path->empty() && is_right(inode, *path))
+    if (const Result<std::string> path = leading_.names.path_of(inode);
+        path.ok() && !path->empty() && is_right(inode, *path))
       known_[inode] = *path;
     const auto known = known_.find(inode);
     const auto missing = missing_.find(inode);
-    const bool is_missing = missing != missing_.end() && loop_.now() < missing->second + kMissingFor;
+    const bool is_missing = missing != missing_.end() && leading_.loop.now() < missing->second + kMissingFor;
     if (!is_missing && (known == known_.end() || !is_right(inode, known->second))) wanted.insert(inode);
   }
   co_await search(wanted);
@@ -79,10 +80,10 @@ Task<void> PathFinder::search(std::set<InodeNumber> wanted) {
   if (known_.size() > kKnownMax) known_.clear();
   if (missing_.size() > kKnownMax) missing_.clear();
   if (moved_.size() > kKnownMax) moved_.clear();
-  const Time end = loop_.now() + kSearchMax;
-  TreeWalk walk(names_);
-  while (!wanted.empty() && !walk.is_done() && loop_.now() < end) {
-    Result<std::vector<TreeWalk::Entry>> found = submitter_.checked(walk.next());
+  const Time end = leading_.loop.now() + kSearchMax;
+  TreeWalk walk(leading_.names);
+  while (!wanted.empty() && !walk.is_done() && leading_.loop.now() < end) {
+    Result<std::vector<TreeWalk::Entry>> found = walk.next();
     if (found.ok())
       for (TreeWalk::Entry& entry : *found) {
         const InodeNumber inode = entry.attributes.inode;
@@ -95,9 +96,9 @@ Task<void> PathFinder::search(std::set<InodeNumber> wanted) {
         }
         if (is_wanted) known_[inode] = std::move(entry.path);
       }
-    co_await sleep_for(loop_, Duration(0));
+    co_await sleep_for(leading_.loop, Duration(0));
   }
-  for (const InodeNumber inode : wanted) missing_[inode] = loop_.now();
+  for (const InodeNumber inode : wanted) missing_[inode] = leading_.loop.now();
 }
 
 }  // namespace mendfs::metaserver

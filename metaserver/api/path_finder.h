@@ -7,18 +7,15 @@
 #include <string>
 #include <vector>
 
-#include "env/loop.h"
 #include "env/mutex.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::metaserver {
 
 class PathFinder {
  public:
-  PathFinder(Loop& loop, Namespace& names, Submitter& submitter)
-      : loop_(loop), names_(names), submitter_(submitter), turn_(loop) {}
+  explicit PathFinder(Leading& leading) : leading_(leading), turn_(leading.loop) {}
 
   void add_to(rpc::MethodTable& methods);
   /// By inode or data number. Without those that were not found within a moment.
@@ -33,9 +30,7 @@ class PathFinder {
   /// Of the file whose data has this number, as far as that is known.
   InodeNumber inode_of(InodeNumber number) const;
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   std::map<InodeNumber, InodeNumber> moved_;  // inodes by data numbers, of files whose bytes were moved
   std::map<InodeNumber, std::string> known_;  // some may have other names by now
   std::map<InodeNumber, Time> missing_;       // when they were searched for in vain

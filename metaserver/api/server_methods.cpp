@@ -107,9 +107,9 @@ Task<Result<rpc::Value>> ServerMethods::set_redundancy(Parameters parameters) {
   if (write_min != 0) wanted.write_min = write_min;
   if (block_size != 0) wanted.block_size = block_size;
   const bool is_question = copies == 0 && write_min == 0 && block_size == 0;
-  MENDFS_CO_TRY(const protocol::Attributes found, submitter_.checked(names_.resolve(path)));
+  MENDFS_CO_TRY(const protocol::Attributes found, leading_.names.resolve(path));
   Result<Redundancy> redundancy = redundancy_.of(found.inode);
-  if (!is_question) MENDFS_CO_TRY_VOID(read_only_.check());
+  if (!is_question) MENDFS_CO_TRY_VOID(leading_.read_only.check());
   if (!is_question) redundancy = co_await redundancy_.set(found.inode, std::move(wanted));
   if (!redundancy.ok()) co_return redundancy.error();
   MENDFS_CO_TRY(const Follower::Left left, co_await follower_.left_in(found.inode));

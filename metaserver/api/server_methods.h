@@ -4,10 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/migrate/follower.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/placement/server_keeper.h"
 #include "rpc/method_table.h"
@@ -16,14 +14,8 @@ namespace mendfs::metaserver {
 
 class ServerMethods {
  public:
-  ServerMethods(Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, ServerKeeper& servers,
-                RedundancyKeeper& redundancy, Follower& follower)
-      : names_(names),
-        submitter_(submitter),
-        read_only_(read_only),
-        servers_(servers),
-        redundancy_(redundancy),
-        follower_(follower) {}
+  ServerMethods(Leading& leading, ServerKeeper& servers, RedundancyKeeper& redundancy, Follower& follower)
+      : leading_(leading), servers_(servers), redundancy_(redundancy), follower_(follower) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -38,9 +30,7 @@ class ServerMethods {
   Task<Result<rpc::Value>> replace_server(Parameters parameters);
   Task<Result<rpc::Value>> set_redundancy(Parameters parameters);
 
-  Namespace& names_;
-  Submitter& submitter_;
-  const ReadOnlyMode& read_only_;
+  Leading& leading_;
   ServerKeeper& servers_;
   RedundancyKeeper& redundancy_;
   Follower& follower_;

@@ -71,8 +71,8 @@ void UpgradeMethods::add_to(rpc::MethodTable& methods) {
 /// What a dataserver said a moment ago may be of the process before a restart.
 Task<void> UpgradeMethods::until_dataservers_answer(Time asked) {
   const auto is_awaited = [this, asked] {
-    const RingWatch* watch = map_.watch();
-    const Result<SharedRing> ring = map_.state();
+    const RingWatch* watch = leading_.map.watch();
+    const Result<SharedRing> ring = leading_.map.state();
     if (watch == nullptr || !ring.ok()) return false;
     for (Slot slot = 0; slot < watch->slot_count(); ++slot) {
       const SlotView& view = watch->view(slot);
@@ -81,15 +81,15 @@ Task<void> UpgradeMethods::until_dataservers_answer(Time asked) {
     return false;
   };
   const Time end = asked + timing::kHeartbeatEvery + timing::kHeartbeatTimeout;
-  while (is_awaited() && loop_.now() < end) co_await sleep_for(loop_, kUpgradeLookEvery);
+  while (is_awaited() && leading_.loop.now() < end) co_await sleep_for(leading_.loop, kUpgradeLookEvery);
 }
 
 Result<std::vector<Participant>> UpgradeMethods::dataservers(Time asked) {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   std::vector<Participant> found;
   for (Slot slot = 0; ring && slot < ring->slots.size(); ++slot) {
     if (ring->cluster.addresses[slot].empty()) continue;
-    const SlotView& view = map_.watch()->view(slot);
+    const SlotView& view = leading_.map.watch()->view(slot);
     Participant& one = found.emplace_back(Participant{.kind = "dataserver", .name = ring->cluster.addresses[slot]});
     one.answers = view.reachable && view.answered >= asked;
     one.trouble = view.trouble;
@@ -101,7 +101,7 @@ Result<std::vector<Participant>> UpgradeMethods::dataservers(Time asked) {
 }
 
 Result<std::vector<Participant>> UpgradeMethods::clients() {
-  MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, submitter_.checked(member_.names().open_sessions()));
+  MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, leading_.names.open_sessions());
   std::vector<Participant> found;
   found.reserve(sessions.size());
   for (const OpenSessionInfo& open : sessions)
@@ -110,14 +110,14 @@ Result<std::vector<Participant>> UpgradeMethods::clients() {
 }
 
 Task<Result<UpgradeState>> UpgradeMethods::survey() {
-  const Time asked = loop_.now();
-  const LogIndex applied = member_.applied();
+  const Time asked = leading_.loop.now();
+  const LogIndex applied = leading_.member.applied();
   heartbeats_.look_now();
-  const std::vector<raft::Introduction> met = co_await member_.meet_others();
+  const std::vector<raft::Introduction> met = co_await leading_.member.meet_others();
   co_await until_dataservers_answer(asked);
   UpgradeState state;
-  state.level = member_.names().level();
-  for (const raft::Member& member : member_.replica()->configuration().members) {
+  state.level = leading_.names.level();
+  for (const raft::Member& member : leading_.member.replica()->configuration().members) {
     Participant one{.kind = "metaserver", .name = member.address};
     const auto answer = std::ranges::find(met, member.id, &raft::Introduction::id);
     one.answers = answer != met.end();
@@ -137,9 +137,9 @@ Task<Result<UpgradeState>> UpgradeMethods::survey() {
 
 /// Without some host, there is no majority of metaservers, or too few dataservers are left for a leader or a write.
 Result<bool> UpgradeMethods::do_calls_wait_for_a_restart() {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   std::vector<std::string> voters;
-  for (const raft::Member& member : member_.replica()->configuration().members)
+  for (const raft::Member& member : leading_.member.replica()->configuration().members)
     if (member.votes) voters.push_back(member.address.substr(0, member.address.rfind(':')));
   if (2 * most_on_one_host(voters) >= voters.size()) return true;
   if (!ring) return false;
@@ -183,26 +183,26 @@ Task<Result<rpc::Value>> UpgradeMethods::status() {
 Task<Result<rpc::Value>> UpgradeMethods::finish(std::vector<rpc::Value> parameters) {
   const bool* force = parameters.empty() ? nullptr : parameters[0].get<bool>();
   if (!parameters.empty() && force == nullptr) co_return Error{ErrorCode::InvalidArgument, "force is True or False"};
-  MENDFS_CO_TRY_VOID(read_only_.check());
+  MENDFS_CO_TRY_VOID(leading_.read_only.check());
   MENDFS_CO_TRY(const UpgradeState state, co_await survey());
   const Level next = state.next_level();
   if (next > state.level) {
     MENDFS_CO_TRY_VOID(state.check_finish(force != nullptr && *force));
-    MENDFS_CO_TRY_VOID(co_await submitter_.raise_level(next));
+    MENDFS_CO_TRY_VOID(co_await leading_.submitter.raise_level(next));
     heartbeats_.call_all_now();
-    co_await until_dataservers_answer(loop_.now());
+    co_await until_dataservers_answer(leading_.loop.now());
   }
   std::set<std::string> old = old_clients(state.participants, next);
   // They get no new lease. Until the last one is over they rely on their locks and caches, and until its fence holds
   // they can write.
   bool is_fenced = false;
-  for (const Time end = loop_.now() + 2 * timing::kSessionLease; !is_fenced && loop_.now() < end;) {
+  for (const Time end = leading_.loop.now() + 2 * timing::kSessionLease; !is_fenced && leading_.loop.now() < end;) {
     MENDFS_CO_TRY(const std::vector<Participant> open, clients());
     const std::set<std::string> left = old_clients(open, next);
     old.insert(left.begin(), left.end());
-    MENDFS_CO_TRY(const std::vector<protocol::Fence> fences, submitter_.checked(member_.names().fences_above(0)));
-    is_fenced = left.empty() && (fences.empty() || map_.fence_enforced(fences.back().number));
-    if (!is_fenced) co_await sleep_for(loop_, timing::kSessionLookEvery);
+    MENDFS_CO_TRY(const std::vector<protocol::Fence> fences, leading_.names.fences_above(0));
+    is_fenced = left.empty() && (fences.empty() || leading_.map.fence_enforced(fences.back().number));
+    if (!is_fenced) co_await sleep_for(leading_.loop, timing::kSessionLookEvery);
   }
   rpc::Array names;
   for (const std::string& name : old) names.emplace_back(rpc::text_or_bytes(name));

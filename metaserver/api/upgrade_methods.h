@@ -4,13 +4,9 @@
 
 #include <vector>
 
-#include "env/loop.h"
 #include "metaserver/api/health_methods.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/heartbeats.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/health/upgrade_state.h"
 #include "rpc/method_table.h"
 
@@ -18,15 +14,8 @@ namespace mendfs::metaserver {
 
 class UpgradeMethods {
  public:
-  UpgradeMethods(Loop& loop, Member& member, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map,
-                 Heartbeats& heartbeats, HealthMethods& health)
-      : loop_(loop),
-        member_(member),
-        submitter_(submitter),
-        read_only_(read_only),
-        map_(map),
-        heartbeats_(heartbeats),
-        health_(health) {}
+  UpgradeMethods(Leading& leading, Heartbeats& heartbeats, HealthMethods& health)
+      : leading_(leading), heartbeats_(heartbeats), health_(health) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -40,11 +29,7 @@ class UpgradeMethods {
   Result<std::vector<Participant>> clients();
   Result<bool> do_calls_wait_for_a_restart();
 
-  Loop& loop_;
-  Member& member_;
-  Submitter& submitter_;
-  const ReadOnlyMode& read_only_;
-  ClusterMap& map_;
+  Leading& leading_;
   Heartbeats& heartbeats_;
   HealthMethods& health_;
 };

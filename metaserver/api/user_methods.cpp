@@ -75,19 +75,19 @@ void UserMethods::add_to(rpc::MethodTable& methods) {
 
 Task<Result<rpc::Value>> UserMethods::change(UserChange what, Parameters parameters) {
   MENDFS_CO_TRY(Command::Body body, user_change_in(what, parameters));
-  MENDFS_CO_TRY_VOID(read_only_.check());
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
+  MENDFS_CO_TRY_VOID(leading_.read_only.check());
+  const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  co_await sleep_until(loop_, told_at_ + protocol::kUserTableLease);
+  co_await sleep_until(leading_.loop, told_at_ + protocol::kUserTableLease);
   // A home may have been made.
   std::vector<InodeNumber> changed;
-  co_await feed_.until_seen(outcome->index, SessionId{}, std::move(changed));
+  co_await leading_.feed.until_seen(outcome->index, SessionId{}, std::move(changed));
   MENDFS_CO_TRY(const protocol::UserRecord user, unpack<protocol::UserRecord>(outcome->body));
   co_return describe_user(user);
 }
 
 Task<Result<rpc::Value>> UserMethods::list() {
-  MENDFS_CO_TRY(const protocol::UserTable table, submitter_.checked(names_.users("")));
+  MENDFS_CO_TRY(const protocol::UserTable table, leading_.names.users(""));
   rpc::Array users;
   if (table.users)
     for (const protocol::UserRecord& user : *table.users) users.push_back(describe_user(user));
@@ -96,8 +96,8 @@ Task<Result<rpc::Value>> UserMethods::list() {
 
 Task<Result<rpc::Value>> UserMethods::tell_table(Parameters parameters) {
   MENDFS_CO_TRY(const std::string edition, rpc::as_text(parameters, 0, "edition"));
-  MENDFS_CO_TRY(const protocol::UserTable table, submitter_.checked(names_.users(edition)));
-  told_at_ = loop_.now();
+  MENDFS_CO_TRY(const protocol::UserTable table, leading_.names.users(edition));
+  told_at_ = leading_.loop.now();
   co_return rpc::Value(rpc::Bytes{pack(table)});
 }
 

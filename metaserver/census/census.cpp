@@ -33,64 +33,62 @@ bool has_holders(const Layout& layout, const HolderTable& lists) {
 }  // namespace
 
 Result<void> Census::check_ready() const {
-  MENDFS_TRY(const SharedRing ring, parts_.map.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   for (const auto& [range, list] : ring->lists->lists()) {
     for (const Holder& holder : list.holders) {
-      if (!parts_.map.watch()->view(holder.slot).reachable)
+      if (!leading_.map.watch()->view(holder.slot).reachable)
         return Error{ErrorCode::Unavailable, fmt::format("dataserver {} does not answer", holder.slot)};
-      if (!parts_.map.watch()->is_source(holder.slot, list, *ring))
+      if (!leading_.map.watch()->is_source(holder.slot, list, *ring))
         return Error{ErrorCode::Unavailable, fmt::format("dataserver {} is being rebuilt", holder.slot)};
     }
   }
   // Until then one of them may be writing a file whose creation was lost.
-  MENDFS_TRY(const bool are_back, parts_.submitter.checked(parts_.names.are_marks_back()));
+  MENDFS_TRY(const bool are_back, leading_.names.are_marks_back());
   if (!are_back) return Error{ErrorCode::Unavailable, "not all mounts have called since the metaserver started"};
   return {};
 }
 
 Task<Result<void>> Census::take() {
-  MENDFS_CO_TRY(const CensusRecord before, parts_.submitter.checked(parts_.names.census()));
+  MENDFS_CO_TRY(const CensusRecord before, leading_.names.census());
   restored_at_ = before.restored_at;
   MENDFS_CO_TRY_VOID(co_await patiently(&Census::read_numbers));
   while (page_ < numbers_.end) MENDFS_CO_TRY_VOID(co_await patiently(&Census::settle_page));
   while (!unmeasured_.empty()) MENDFS_CO_TRY_VOID(co_await patiently(&Census::measure_orphans));
   MENDFS_CO_TRY_VOID(co_await trash_orphans());
   Command::Body body = EndCensus{result_};
-  const Result<Outcome> ended = co_await parts_.submitter.submit(std::move(body));
-  MENDFS_CO_TRY_VOID(refusal_of(ended));
-  parts_.env.log.info("a census has ended inodes={} dead={} orphans={}", result_.inodes, result_.dead,
-                      result_.orphans.files);
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
+  leading_.env.log.info("a census has ended inodes={} dead={} orphans={}", result_.inodes, result_.dead,
+                        result_.orphans.files);
   co_return Result<void>();
 }
 
 Task<Result<void>> Census::patiently(Step step) {
-  const Time deadline = parts_.env.loop.now() + kCensusPatience;
+  const Time deadline = leading_.loop.now() + kCensusPatience;
   for (;;) {
-    MENDFS_CO_TRY_VOID(parts_.read_only.check());
-    MENDFS_CO_TRY(const CensusRecord record, parts_.submitter.checked(parts_.names.census()));
+    MENDFS_CO_TRY_VOID(leading_.read_only.check());
+    MENDFS_CO_TRY(const CensusRecord record, leading_.names.census());
     if (record.restored_at != restored_at_) co_return Error{ErrorCode::Busy, "old metadata was accepted meanwhile"};
     Result<void> done = check_ready();
     if (done.ok()) done = co_await (this->*step)();
     waits_for_ = done.ok() ? std::string() : done.error().message;
-    if (done.ok() || parts_.submitter.failure() || parts_.env.loop.now() >= deadline) co_return done;
-    co_await sleep_for(parts_.env.loop, kCensusAgainAfter);
+    if (done.ok() || leading_.submitter.failure() || leading_.loop.now() >= deadline) co_return done;
+    co_await sleep_for(leading_.loop, kCensusAgainAfter);
   }
 }
 
 Task<Result<void>> Census::read_numbers() {
-  Submitter& submitter = parts_.submitter;
-  MENDFS_CO_TRY(NumberWalk walk, submitter.checked(NumberWalk::begin(parts_.names)));
-  const std::uint64_t index = parts_.names.applied_index();
-  result_.epoch = parts_.incarnation.epoch;
+  MENDFS_CO_TRY(NumberWalk walk, NumberWalk::begin(leading_.names));
+  const std::uint64_t index = leading_.names.applied_index();
+  result_.epoch = leading_.incarnation.epoch;
   while (!walk.is_done()) {
-    MENDFS_CO_TRY_VOID(submitter.checked(walk.step()));
-    co_await turn_for_long(parts_.env.loop);
+    MENDFS_CO_TRY_VOID(walk.step());
+    co_await turn_for_long(leading_.loop);
   }
   numbers_ = walk.take();
   result_.given_up = numbers_.given_up;
   result_.inodes = numbers_.inode_count;
   // A power cut must not bring back an inode whose number dataservers know as dead.
-  co_return co_await submitter.sync(index);
+  co_return co_await leading_.submitter.sync(index);
 }
 
 template <class Request>
@@ -100,9 +98,8 @@ Task<Result<std::vector<typename Request::Reply>>> Census::ask_holders(SharedRin
   request.cluster = ring->cluster.cluster;
   std::vector<Task<Result<Reply>>> questions;
   questions.reserve(holders.size());
-  for (const Slot slot : holders)
-    questions.push_back(parts_.calls.call<Request>(slot, request, timing::kControlTimeout));
-  std::vector<Result<Reply>> answers = co_await all_of(parts_.env.loop, std::move(questions));
+  for (const Slot slot : holders) questions.push_back(calls_.call<Request>(slot, request, timing::kControlTimeout));
+  std::vector<Result<Reply>> answers = co_await all_of(leading_.loop, std::move(questions));
   std::vector<Reply> replies;
   replies.reserve(answers.size());
   for (const Slot slot : holders) {
@@ -112,7 +109,7 @@ Task<Result<std::vector<typename Request::Reply>>> Census::ask_holders(SharedRin
     replies.push_back(std::move(*answer));
   }
   // Blocks may have gone from one that answered late to one that answered early.
-  MENDFS_CO_TRY(const SharedRing now, parts_.map.state());
+  MENDFS_CO_TRY(const SharedRing now, leading_.map.state());
   if (now->lists->newest() != ring->lists->newest()) {
     rare_branch<"census: the holders change while they are asked">();
     co_return Error{ErrorCode::Unavailable, "blocks are being moved between the dataservers"};
@@ -121,9 +118,9 @@ Task<Result<std::vector<typename Request::Reply>>> Census::ask_holders(SharedRin
 }
 
 Task<Result<void>> Census::settle_page() {
-  MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   protocol::SurveyRequest survey;
-  survey.start = parts_.incarnation.start;
+  survey.start = leading_.incarnation.start;
   survey.lists = ring->lists->newest();
   survey.in_use = numbers_.data.page_of(page_);
   survey.from = page_;
@@ -142,10 +139,10 @@ Task<Result<void>> Census::settle_page() {
   }
 
   protocol::DeadRequest verdict;
-  verdict.start = parts_.incarnation.start;
+  verdict.start = leading_.incarnation.start;
   verdict.dead = findings.dead(numbers_);
   // The metadata from before a restore finds its files by the records of these numbers. A page has only one epoch.
-  if (!verdict.dead.empty() && !parts_.gate.holds(page_ + 1)) {
+  if (!verdict.dead.empty() && !gate_.holds(page_ + 1)) {
     MENDFS_CO_TRY(const std::vector<protocol::DeadReply> replies, co_await ask_holders(ring, std::move(verdict)));
     std::uint64_t news = 0;
     for (const protocol::DeadReply& reply : replies) news = std::max(news, reply.news);
@@ -158,7 +155,7 @@ Task<Result<void>> Census::settle_page() {
 
 /// A holder without a block of it may know a cut, and would answer Stale for ever.
 Task<Result<void>> Census::measure_orphans() {
-  MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const std::size_t first = unmeasured_.size() - std::min(unmeasured_.size(), page_size(kOrphansAtOnce));
   protocol::KnownCutsRequest question;
   for (std::size_t i = first; i < unmeasured_.size(); ++i) question.inodes.push_back(unmeasured_[i].number);
@@ -194,20 +191,19 @@ Task<Result<void>> Census::trash_orphans() {
   if (orphans_.empty()) co_return Result<void>();
   rare_branch<"census: data without a file goes to the trash">();
   OrphanCount& count = result_.orphans;
-  MENDFS_CO_TRY(const FolderRecord root, parts_.submitter.checked(parts_.names.folder(kRootInode)));
-  count.is_held = is_unusual(count, numbers_.inode_count, root.sums.bytes(), parts_.options);
-  parts_.env.log.warn("data that no file has goes to /lost+found in the trash files={} bytes={} held={}", count.files,
-                      count.bytes, count.is_held);
+  MENDFS_CO_TRY(const FolderRecord root, leading_.names.folder(kRootInode));
+  count.is_held = is_unusual(count, numbers_.inode_count, root.sums.bytes(), options_);
+  leading_.env.log.warn("data that no file has goes to /lost+found in the trash files={} bytes={} held={}", count.files,
+                        count.bytes, count.is_held);
   while (!orphans_.empty()) {
-    MENDFS_CO_TRY_VOID(parts_.read_only.check());
+    MENDFS_CO_TRY_VOID(leading_.read_only.check());
     TrashOrphans command;
-    command.keep = count.is_held ? TrashOrphans::kHeld : parts_.options.keep.count();
+    command.keep = count.is_held ? TrashOrphans::kHeld : options_.keep.count();
     for (; !orphans_.empty() && command.found.size() < page_size(kOrphansAtOnce); orphans_.pop_back())
       command.found.push_back(std::move(orphans_.back()));
     Command::Body body = std::move(command);
-    const Result<Outcome> outcome = co_await parts_.submitter.submit(std::move(body));
-    MENDFS_CO_TRY_VOID(refusal_of(outcome));
-    co_await turn_for_long(parts_.env.loop);
+    MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
+    co_await turn_for_long(leading_.loop);
   }
   co_return Result<void>();
 }

@@ -6,33 +6,19 @@
 #include <string>
 #include <vector>
 
-#include "env/env.h"
 #include "env/task.h"
 #include "metaserver/census/census_rules.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/read_only_mode.h"
 #include "metaserver/commit/restore_gate.h"
-#include "metaserver/commit/submitter.h"
 #include "metaserver/namespace/number_walk.h"
 
 namespace mendfs::metaserver {
 
 class Census {
  public:
-  struct Parts {
-    Env& env;
-    Namespace& names;
-    Submitter& submitter;
-    const RestoreGate& gate;
-    const Incarnation& incarnation;
-    const ReadOnlyMode& read_only;
-    ClusterMap& map;
-    SlotCalls& calls;
-    CensusOptions options;
-  };
-  explicit Census(const Parts& parts) : parts_(parts) {}
+  Census(Leading& leading, const RestoreGate& gate, SlotCalls& calls, const CensusOptions& options)
+      : leading_(leading), gate_(gate), calls_(calls), options_(options) {}
 
   /// Once. It waits for half a minute for what is missing, and then gives up with the reason.
   Task<Result<void>> take();
@@ -52,7 +38,10 @@ class Census {
   template <class Request>
   Task<Result<std::vector<typename Request::Reply>>> ask_holders(SharedRing ring, Request request);
 
-  const Parts& parts_;
+  Leading& leading_;
+  const RestoreGate& gate_;
+  SlotCalls& calls_;
+  const CensusOptions options_;
   WallTime restored_at_ = 0;
   std::string waits_for_;
   Numbers numbers_;

@@ -25,40 +25,40 @@ void CensusKeeper::add_to(rpc::MethodTable& methods) {
 }
 
 Task<void> CensusKeeper::run() {
-  Loop& loop = parts_.env.loop;
+  Loop& loop = leading_.loop;
   last_at_ = loop.now();
-  while (!parts_.submitter.failure()) {
+  while (!leading_.submitter.failure()) {
     if (!is_asked_) {
       auto asked = asked_.next();
-      (void)co_await asked.until(loop.now() + parts_.options.look_every);
+      (void)co_await asked.until(loop.now() + options_.look_every);
     }
     if (!std::exchange(is_asked_, false)) {
-      const Result<bool> due = parts_.submitter.checked(is_due());
+      const Result<bool> due = is_due();
       if (!due.ok() || !*due) continue;
     }
     trouble_.clear();
-    const Result<void> taken = co_await running_.emplace(parts_).take();
+    const Result<void> taken = co_await running_.emplace(leading_, gate_, calls_, options_).take();
     running_.reset();
     last_at_ = loop.now();
     if (taken.ok()) continue;
     trouble_ = taken.error().message;
-    parts_.env.log.warn("a census has not come to its end, and is taken again later reason=\"{}\"", trouble_);
+    leading_.env.log.warn("a census has not come to its end, and is taken again later reason=\"{}\"", trouble_);
   }
 }
 
 Result<bool> CensusKeeper::is_due() {
-  if (parts_.read_only.is_on() || parts_.map.watch() == nullptr) return false;
-  MENDFS_TRY(const CensusRecord record, parts_.names.census());
-  MENDFS_TRY(const std::int64_t given_up, parts_.names.numbers_given_up());
+  if (leading_.read_only.is_on() || leading_.map.watch() == nullptr) return false;
+  MENDFS_TRY(const CensusRecord record, leading_.names.census());
+  MENDFS_TRY(const std::int64_t given_up, leading_.names.numbers_given_up());
   CensusFacts facts;
   facts.given_up = given_up - record.last.given_up;
   facts.is_quiet = std::exchange(given_up_seen_, given_up) == given_up;
-  MENDFS_TRY(facts.inodes, parts_.names.inode_count());
-  facts.is_new_epoch = parts_.incarnation.epoch > std::max<std::uint64_t>(record.last.epoch, 1);
-  facts.since_last = parts_.env.loop.now() - last_at_;
-  if (parts_.gate.is_closed() || !is_census_due(facts, parts_.options)) return false;
-  if (!trouble_.empty() && facts.since_last < parts_.options.every_if_many) return false;
-  return Census(parts_).check_ready().ok();
+  MENDFS_TRY(facts.inodes, leading_.names.inode_count());
+  facts.is_new_epoch = leading_.incarnation.epoch > std::max<std::uint64_t>(record.last.epoch, 1);
+  facts.since_last = leading_.loop.now() - last_at_;
+  if (gate_.is_closed() || !is_census_due(facts, options_)) return false;
+  if (!trouble_.empty() && facts.since_last < options_.every_if_many) return false;
+  return Census(leading_, gate_, calls_, options_).check_ready().ok();
 }
 
 Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
@@ -66,10 +66,10 @@ Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
   if (!parameters.empty()) {
     MENDFS_CO_TRY(is_forced, rpc::as_bool(parameters, 0, "force"));
   }
-  MENDFS_CO_TRY_VOID(parts_.read_only.check());
-  MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
+  MENDFS_CO_TRY_VOID(leading_.read_only.check());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   if (!ring) co_return Error{ErrorCode::NotFound, "there is no filesystem yet: the first mount makes it"};
-  if (!is_forced && parts_.gate.is_closed())
+  if (!is_forced && gate_.is_closed())
     co_return Error{ErrorCode::Busy,
                     "the metadata was restored less than a week ago. A census puts the data of all newer files into "
                     "the trash. If the restore was the right one: mend checkpoint accept. To look at that data "
@@ -80,13 +80,13 @@ Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
 }
 
 Task<Result<rpc::Value>> CensusKeeper::status() {
-  MENDFS_CO_TRY(const CensusRecord record, parts_.submitter.checked(parts_.names.census()));
-  MENDFS_CO_TRY(const std::int64_t given_up, parts_.submitter.checked(parts_.names.numbers_given_up()));
+  MENDFS_CO_TRY(const CensusRecord record, leading_.names.census());
+  MENDFS_CO_TRY(const std::int64_t given_up, leading_.names.numbers_given_up());
   rpc::Struct out;
   out["running"] = is_asked_ || running_.has_value();
   out["waits_for"] = running_ ? running_->waits_for() : std::string();
   out["trouble"] = is_asked_ ? std::string() : trouble_;
-  out["paused_until_ns"] = parts_.gate.is_closed() ? parts_.env.loop.wall_now() + parts_.gate.time_left().count() : 0;
+  out["paused_until_ns"] = gate_.is_closed() ? leading_.loop.wall_now() + gate_.time_left().count() : 0;
   out["count"] = record.count;
   out["deleted_since"] = std::max<std::int64_t>(given_up - record.last.given_up, 0);
   out["ended_ns"] = record.ended_at;

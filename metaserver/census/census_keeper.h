@@ -15,7 +15,8 @@ namespace mendfs::metaserver {
 
 class CensusKeeper {
  public:
-  explicit CensusKeeper(const Census::Parts& parts) : parts_(parts), asked_(parts.env.loop) {}
+  CensusKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, const CensusOptions& options)
+      : leading_(leading), gate_(gate), calls_(calls), options_(options), asked_(leading.loop) {}
 
   void start() { scope_.spawn(run()); }
   void add_to(rpc::MethodTable& methods);
@@ -27,7 +28,10 @@ class CensusKeeper {
   Task<Result<rpc::Value>> ask(Parameters parameters);
   Task<Result<rpc::Value>> status();
 
-  const Census::Parts parts_;
+  Leading& leading_;
+  const RestoreGate& gate_;
+  SlotCalls& calls_;
+  const CensusOptions options_;
   std::optional<Census> running_;
   bool is_asked_ = false;
   Signal asked_;

@@ -9,7 +9,7 @@ namespace mendfs::metaserver {
 
 Result<SharedRing> ClusterMap::state() {
   if (state_ && version_ == submitter_.cluster_version()) return state_;
-  MENDFS_TRY(SharedRing ring, submitter_.checked(read()));
+  MENDFS_TRY(SharedRing ring, read());
   if (!ring) return ring;
   // Of dataservers that were never called nothing is known, and people may ask.
   if (!watch_) watch_ = std::make_unique<RingWatch>(ring->slots.size(), loop_.now());

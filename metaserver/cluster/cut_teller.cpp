@@ -20,23 +20,23 @@ constexpr auto kSweepPause = std::chrono::milliseconds(100);
 }  // namespace
 
 Task<void> CutTeller::run() {
-  while (map_.watch() == nullptr) (void)co_await map_.changed().next();
+  while (leading_.map.watch() == nullptr) (void)co_await leading_.map.changed().next();
   scope_.spawn(sweep(Kind::Cut));
   scope_.spawn(sweep(Kind::Deletion));
   scope_.spawn(finish());
-  while (!submitter_.failure() && refresh_holders().ok()) {
+  while (!leading_.submitter.failure() && refresh_holders().ok()) {
     auto work = work_.next();
-    const std::set<Slot> due = board_.due(loop_.now());
+    const std::set<Slot> due = board_.due(leading_.loop.now());
     for (const Slot slot : due)
       if (calling_.insert(slot).second) scope_.spawn(tell(slot));
-    (void)co_await work.until(loop_.now() + timing::kHeartbeatEvery);
+    (void)co_await work.until(leading_.loop.now() + timing::kHeartbeatEvery);
   }
 }
 
 /// Goes round and round through the namespace's queue. What waits for a dataserver that is away must not keep the space
 /// of other files from being freed.
 Task<void> CutTeller::sweep(Kind kind) {
-  for (InodeNumber after = 0; !submitter_.failure();) {
+  for (InodeNumber after = 0; !leading_.submitter.failure();) {
     if (board_.size() > kPendingMax / 2) board_.drop_waiting_for(failing_);
     bool has_news = false;
     if (board_.size() < kPendingMax) {
@@ -46,19 +46,19 @@ Task<void> CutTeller::sweep(Kind kind) {
       after = page->size() < page_size(CutBoard::kBatchMax) ? 0 : page->back().inode;
     }
     const bool is_in_hurry = after != 0 && has_news && failing_.empty();
-    co_await sleep_for(loop_, is_in_hurry ? Duration(kSweepPause) : Duration(timing::kHeartbeatEvery));
+    co_await sleep_for(leading_.loop, is_in_hurry ? Duration(kSweepPause) : Duration(timing::kHeartbeatEvery));
   }
 }
 
 Result<std::vector<PendingCuts>> CutTeller::queued(Kind kind, InodeNumber after, std::size_t count_max) {
-  return submitter_.checked(kind == Kind::Cut ? names_.unacknowledged_cuts(after, count_max)
-                                              : names_.deletions(after, count_max));
+  return kind == Kind::Cut ? leading_.names.unacknowledged_cuts(after, count_max)
+                           : leading_.names.deletions(after, count_max);
 }
 
 bool CutTeller::add(const PendingCuts& file) {
   // A deleted snapshot stays hidden, and keeps its bytes, until the dataservers have heard of that.
   if (file.record.deleted && gate_.holds(file.inode)) {
-    const Result<std::optional<SnapshotRecord>> snapshot = submitter_.checked(names_.snapshot(file.inode));
+    const Result<std::optional<SnapshotRecord>> snapshot = leading_.names.snapshot(file.inode);
     if (!snapshot.ok() || (*snapshot && (*snapshot)->state == SnapshotState::Hidden)) {
       rare_branch<"gate: a deleted snapshot keeps its bytes">();
       return false;
@@ -87,7 +87,7 @@ void CutTeller::tell_deletion(InodeNumber inode) {
 }
 
 Result<void> CutTeller::refresh_holders() {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   if (ring == ring_) return {};
   ring_ = ring;
   board_.set_holders(*ring->lists);
@@ -106,25 +106,25 @@ Task<Result<protocol::CutsReply>> CutTeller::send(Slot slot, std::vector<protoco
   std::uint64_t truncated_at = 0;
   for (const protocol::CutRecord& record : records)
     if (record.truncate) truncated_at = std::max(truncated_at, record.truncate->index);
-  if (truncated_at > 0) MENDFS_CO_TRY_VOID(co_await submitter_.sync(truncated_at));
+  if (truncated_at > 0) MENDFS_CO_TRY_VOID(co_await leading_.submitter.sync(truncated_at));
   protocol::CutsRequest request{
-      .cluster = ring_->cluster.cluster, .start = incarnation_.start, .records = std::move(records)};
+      .cluster = ring_->cluster.cluster, .start = leading_.incarnation.start, .records = std::move(records)};
   co_return co_await calls_.call<protocol::CutsRequest>(slot, std::move(request), timing::kControlTimeout);
 }
 
 Task<void> CutTeller::tell(Slot slot) {
-  const Time next_try = loop_.now() + timing::kHeartbeatEvery;
+  const Time next_try = leading_.loop.now() + timing::kHeartbeatEvery;
   const CutBoard::Batch batch = board_.next_batch(slot);
   MENDFS_ASSERT(!batch.records.empty());
   const Result<protocol::CutsReply> told = co_await send(slot, batch.records);
-  if (submitter_.failure() || !refresh_holders().ok()) co_return;
+  if (leading_.submitter.failure() || !refresh_holders().ok()) co_return;
   if (told.ok() && board_.acknowledge(slot, told->start_id, batch)) {
     failing_.erase(slot);
     recorded_.notify_all();
   } else {
     failing_.insert(slot);
     if (told.code() == ErrorCode::NoSpace) co_await tell_deletions(slot, batch.through);
-    co_await sleep_until(loop_, next_try);
+    co_await sleep_until(leading_.loop, next_try);
   }
   calling_.erase(slot);
   work_.notify_all();
@@ -145,10 +145,10 @@ Task<void> CutTeller::tell_deletions(Slot slot, std::uint64_t behind) {
 
 /// A record stays on the board until the namespace has dropped it: else it would be taken from there again.
 Task<void> CutTeller::finish() {
-  while (!submitter_.failure() && refresh_holders().ok()) {
+  while (!leading_.submitter.failure() && refresh_holders().ok()) {
     // Also after a while: those that lack something may be no holders any more.
     auto recorded = recorded_.next();
-    const Time next_look = loop_.now() + timing::kHeartbeatEvery;
+    const Time next_look = leading_.loop.now() + timing::kHeartbeatEvery;
     const std::vector<CutBoard::Item> done = board_.done();
     std::vector<Task<Result<Outcome>>> commands;
     commands.reserve(done.size());
@@ -156,9 +156,9 @@ Task<void> CutTeller::finish() {
       Command::Body body =
           AcknowledgeCuts{.inode = item.inode, .number = item.record.cuts.number(), .truncated_at = item.truncated_at};
       if (item.record.deleted) body = ForgetInode{.inode = item.inode};
-      commands.push_back(submitter_.submit(std::move(body)));
+      commands.push_back(leading_.submitter.submit(std::move(body)));
     }
-    (void)co_await all_of(loop_, std::move(commands));
+    (void)co_await all_of(leading_.loop, std::move(commands));
     for (const CutBoard::Item& item : done) board_.remove(item);
     (void)co_await recorded.until(next_look);
   }
@@ -171,20 +171,21 @@ Result<bool> CutTeller::is_cut_awaited(InodeNumber inode) {
 
 /// A move is recorded as the deletion of the old bytes. It is queued under the number of the new ones.
 Result<bool> CutTeller::is_move_awaited(InodeNumber inode) {
-  MENDFS_TRY(const InodeNumber copy, submitter_.checked(names_.untold_move(inode)));
+  MENDFS_TRY(const InodeNumber copy, leading_.names.untold_move(inode));
   if (copy == 0) return false;
   MENDFS_TRY(const std::optional<PendingCuts> old, take(Kind::Deletion, copy));
   if (!old || board_.is_at_holders(old->record.inode)) return false;
   const std::set<Slot>& holders = board_.holders_of(ring_index(old->layout.ring));
-  return std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return map_.watch()->view(slot).reachable; });
+  return std::all_of(holders.begin(), holders.end(),
+                     [this](Slot slot) { return leading_.map.watch()->view(slot).reachable; });
 }
 
 Task<Result<void>> CutTeller::until_moved(InodeNumber inode) {
-  const Result<InodeNumber> copy = submitter_.checked(names_.untold_move(inode));
+  const Result<InodeNumber> copy = leading_.names.untold_move(inode);
   if (!copy.ok() || *copy == 0) co_return Result<void>();
-  const Time deadline = loop_.now() + timing::kMetaCallTimeout * 4 / 5;
+  const Time deadline = leading_.loop.now() + timing::kMetaCallTimeout * 4 / 5;
   // A power cut must not take the move back once somebody has written to the new place.
-  MENDFS_CO_TRY_VOID(co_await submitter_.sync(member_.applied()));
+  MENDFS_CO_TRY_VOID(co_await leading_.submitter.sync(leading_.member.applied()));
   const bool is_told = co_await until_not(&CutTeller::is_move_awaited, inode, deadline);
   if (is_told) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable,
@@ -192,12 +193,12 @@ Task<Result<void>> CutTeller::until_moved(InodeNumber inode) {
 }
 
 Task<bool> CutTeller::until_not(Question question, InodeNumber inode, Time deadline) {
-  while (!submitter_.failure()) {
+  while (!leading_.submitter.failure()) {
     const Result<bool> pending = (this->*question)(inode);
     if (!pending.ok() || !*pending) co_return true;
-    if (loop_.now() >= deadline) co_return false;
+    if (leading_.loop.now() >= deadline) co_return false;
     auto recorded = recorded_.next();
-    (void)co_await recorded.until(std::min(deadline, loop_.now() + timing::kHeartbeatEvery));
+    (void)co_await recorded.until(std::min(deadline, leading_.loop.now() + timing::kHeartbeatEvery));
   }
   co_return false;
 }

@@ -7,33 +7,18 @@
 #include <vector>
 
 #include "env/future.h"
-#include "env/loop.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/cut_board.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
-#include "metaserver/commit/incarnation.h"
 #include "metaserver/commit/restore_gate.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
-#include "metaserver/namespace/namespace.h"
 #include "protocol/control/control_call.h"
 
 namespace mendfs::metaserver {
 
 class CutTeller {
  public:
-  CutTeller(Loop& loop, Member& member, Namespace& names, Submitter& submitter, const RestoreGate& gate,
-            const Incarnation& incarnation, ClusterMap& map, SlotCalls& calls)
-      : loop_(loop),
-        member_(member),
-        names_(names),
-        submitter_(submitter),
-        gate_(gate),
-        incarnation_(incarnation),
-        map_(map),
-        calls_(calls),
-        work_(loop),
-        recorded_(loop) {}
+  CutTeller(Leading& leading, const RestoreGate& gate, SlotCalls& calls)
+      : leading_(leading), gate_(gate), calls_(calls), work_(leading.loop), recorded_(leading.loop) {}
 
   void start() { scope_.spawn(run()); }
   /// The file may have been cut, or deleted: its holders hear of that now. Without this they do a little later.
@@ -67,13 +52,8 @@ class CutTeller {
   Result<bool> is_cut_awaited(InodeNumber inode);
   Result<bool> is_move_awaited(InodeNumber inode);
 
-  Loop& loop_;
-  Member& member_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   const RestoreGate& gate_;
-  const Incarnation& incarnation_;
-  ClusterMap& map_;
   SlotCalls& calls_;
   CutBoard board_;
   SharedRing ring_;  // as the board knows it

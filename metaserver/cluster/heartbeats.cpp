@@ -42,18 +42,18 @@ std::string addresses_of_group(Member& own, std::string addresses) {
 }  // namespace
 
 Result<void> Heartbeats::start() {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   if (!ring) return {};
-  MENDFS_ASSERT(win_over_ && !incarnation_.start.is_zero());
+  MENDFS_ASSERT(win_over_ && !leading_.incarnation.start.is_zero());
   // The one before a metaserver that is alone had ended when this one began. Among several it may have called until
   // now.
-  if (!member_.is_alone()) map_.restart_watch();
+  if (!leading_.member.is_alone()) leading_.map.restart_watch();
   call_new_servers();
   return {};
 }
 
 Heartbeats::Basis Heartbeats::basis() {
-  return {submitter_.cluster_version(), news_, addresses_of_group(member_, incarnation_.self)};
+  return {leading_.submitter.cluster_version(), news_, addresses_of_group(leading_.member, leading_.incarnation.self)};
 }
 
 void Heartbeats::call_all_now() {
@@ -62,25 +62,25 @@ void Heartbeats::call_all_now() {
 }
 
 void Heartbeats::call_new_servers() {
-  while (called_count_ < map_.watch()->slot_count()) scope_.spawn(keep_calling(called_count_++));
+  while (called_count_ < leading_.map.watch()->slot_count()) scope_.spawn(keep_calling(called_count_++));
 }
 
 Task<void> Heartbeats::keep_calling(Slot slot) {
   int rounds = 0;
   std::string address;
   while (true) {
-    const Result<SharedRing> ring = map_.state();
+    const Result<SharedRing> ring = leading_.map.state();
     if (!ring.ok()) co_return;
     const std::string last = std::exchange(address, (*ring)->cluster.addresses[slot]);
     if (address.empty()) co_return co_await say_goodbye(slot, last);
-    const Time begun = env_.loop.now();
+    const Time begun = leading_.loop.now();
     bool progress = false;
     if (!not_called_.contains(slot)) progress = co_await call_once(slot);
-    if (submitter_.failure()) co_return;
+    if (leading_.submitter.failure()) co_return;
     if (progress && ++rounds < kRoundsAtOnce) continue;
     rounds = 0;
     const Time next = next_call(slot, begun);
-    if (next > env_.loop.now()) (void)co_await poke_.next().until(next);
+    if (next > leading_.loop.now()) (void)co_await poke_.next().until(next);
   }
 }
 
@@ -90,20 +90,20 @@ Task<void> Heartbeats::say_goodbye(Slot slot, std::string address) {
   Result<Address> server = parse_address(address);
   if (!request.ok() || !server.ok()) co_return;
   (void)co_await protocol::call_control<protocol::HeartbeatRequest>(
-      env_.network, std::move(*server), std::move(*request), env_.loop.now() + timing::kHeartbeatTimeout);
+      leading_.env.network, std::move(*server), std::move(*request), leading_.loop.now() + timing::kHeartbeatTimeout);
 }
 
 /// A dataserver that has just gone may be starting again, and others wait for it.
 Time Heartbeats::next_call(Slot slot, Time last) const {
-  const SlotView& view = map_.watch()->view(slot);
-  const bool is_just_gone = view.refuses && env_.loop.now() < view.since + timing::kHeartbeatEvery;
-  return is_just_gone || not_called_.contains(slot) ? env_.loop.now() + kLookAgainAfter
+  const SlotView& view = leading_.map.watch()->view(slot);
+  const bool is_just_gone = view.refuses && leading_.loop.now() < view.since + timing::kHeartbeatEvery;
+  return is_just_gone || not_called_.contains(slot) ? leading_.loop.now() + kLookAgainAfter
                                                     : last + timing::kHeartbeatEvery;
 }
 
 void Heartbeats::look_now() {
-  if (env_.loop.now() < looked_at_ + kLookAgainAfter) return;
-  looked_at_ = env_.loop.now();
+  if (leading_.loop.now() < looked_at_ + kLookAgainAfter) return;
+  looked_at_ = leading_.loop.now();
   poke_.notify_all();
 }
 
@@ -115,7 +115,7 @@ Task<bool> Heartbeats::call_once(Slot slot) {
   settled_.erase(slot);
   Result<protocol::HeartbeatRequest> request = make_heartbeat(slot);
   if (!request.ok()) co_return false;
-  const bool is_first_call = !map_.watch()->view(slot).last;
+  const bool is_first_call = !leading_.map.watch()->view(slot).last;
   protocol::HeartbeatRequest sent = *request;
   Result<protocol::HeartbeatReply> reply =
       co_await calls_.call<protocol::HeartbeatRequest>(slot, std::move(sent), timing::kHeartbeatTimeout);
@@ -125,18 +125,18 @@ Task<bool> Heartbeats::call_once(Slot slot) {
     co_return false;
   }
   (void)record_reply(slot, std::move(*reply));
-  if (is_first_call) stale_.compare_with_told(slot, map_.watch()->view(slot).last->durable_index);
+  if (is_first_call) stale_.compare_with_told(slot, leading_.map.watch()->view(slot).last->durable_index);
   co_return co_await handle_heartbeat(slot, &*request, std::move(made_on));
 }
 
 /// Whatever is not as before is left to a whole heartbeat, at once.
 Task<bool> Heartbeats::call_short(Slot slot) {
-  const SlotView& view = map_.watch()->view(slot);
+  const SlotView& view = leading_.map.watch()->view(slot);
   MENDFS_ASSERT(view.reachable && view.last);
-  const Result<InodeNumber> inode_high = submitter_.checked(names_.inode_high());
+  const Result<InodeNumber> inode_high = leading_.names.inode_high();
   if (!inode_high.ok()) co_return false;
-  const protocol::ShortHeartbeatRequest request{.start = incarnation_.start,
-                                                .durable_index = member_.durable(),
+  const protocol::ShortHeartbeatRequest request{.start = leading_.incarnation.start,
+                                                .durable_index = leading_.member.durable(),
                                                 .inode_high = *inode_high,
                                                 .heard_start = view.last->start_id,
                                                 .heard_clock = view.last->clock};
@@ -151,67 +151,69 @@ Task<bool> Heartbeats::call_short(Slot slot) {
 
 /// Whether it is news.
 bool Heartbeats::record_reply(Slot slot, protocol::HeartbeatReply reply) {
-  const Result<SharedRing> ring = map_.state();
-  const SlotView& view = map_.watch()->view(slot);
+  const Result<SharedRing> ring = leading_.map.state();
+  const SlotView& view = leading_.map.watch()->view(slot);
   if (ring.ok() && !view.reachable)
-    env_.log.info("a dataserver answers slot={} address={}", slot, (*ring)->cluster.addresses[slot]);
+    leading_.env.log.info("a dataserver answers slot={} address={}", slot, (*ring)->cluster.addresses[slot]);
   const bool is_news = !view.reachable || without_counters(*view.last) != without_counters(reply);
   if (is_news) ++news_;
   // Whoever blocks writes may have to leave the lists.
-  if (is_news || reply.writes_blocked > 0) map_.changed().notify_all();
-  map_.watch()->heard(slot, std::move(reply), env_.loop.now());
+  if (is_news || reply.writes_blocked > 0) leading_.map.changed().notify_all();
+  leading_.map.watch()->heard(slot, std::move(reply), leading_.loop.now());
   return is_news;
 }
 
 void Heartbeats::record_silence(Slot slot, const Error& error) {
-  const Result<SharedRing> ring = map_.state();
-  const SlotView& view = map_.watch()->view(slot);
+  const Result<SharedRing> ring = leading_.map.state();
+  const SlotView& view = leading_.map.watch()->view(slot);
   if (ring.ok() && (view.reachable || view.trouble.empty())) {
-    env_.log.warn("a dataserver does not answer slot={} address={} error=\"{}\"", slot,
-                  (*ring)->cluster.addresses[slot], error.message);
+    leading_.env.log.warn("a dataserver does not answer slot={} address={} error=\"{}\"", slot,
+                          (*ring)->cluster.addresses[slot], error.message);
     ++news_;
   }
-  map_.watch()->missed(slot, error, env_.loop.now());
-  if (env_.loop.now() < view.since + kJustSilent) map_.changed().notify_all();
+  leading_.map.watch()->missed(slot, error, leading_.loop.now());
+  if (leading_.loop.now() < view.since + kJustSilent) leading_.map.changed().notify_all();
 }
 
 Result<protocol::HeartbeatRequest> Heartbeats::make_heartbeat(Slot slot) {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   MENDFS_ASSERT(ring && slot < ring->slots.size());
   HeartbeatFacts facts;
-  facts.metaserver = addresses_of_group(member_, incarnation_.self);
-  facts.epoch = incarnation_.epoch;
-  facts.start = incarnation_.start;
-  facts.place = incarnation_.place;
+  facts.metaserver = addresses_of_group(leading_.member, leading_.incarnation.self);
+  facts.epoch = leading_.incarnation.epoch;
+  facts.start = leading_.incarnation.start;
+  facts.place = leading_.incarnation.place;
   // The first call of this start tells no more than it began with, so the answer shows what others have told.
-  facts.durable_index = map_.watch()->view(slot).last ? member_.durable() : incarnation_.recovered;
-  MENDFS_TRY(facts.inode_high, submitter_.checked(names_.inode_high()));
-  MENDFS_TRY(facts.fences, submitter_.checked(names_.fences_above(map_.watch()->fence_known(slot))));
+  facts.durable_index =
+      leading_.map.watch()->view(slot).last ? leading_.member.durable() : leading_.incarnation.recovered;
+  MENDFS_TRY(facts.inode_high, leading_.names.inode_high());
+  MENDFS_TRY(facts.fences, leading_.names.fences_above(leading_.map.watch()->fence_known(slot)));
   // An emptied store need not know every session that ever was; those fenced longest ago have given up.
   if (facts.fences.size() > kFencesPerCall)
     facts.fences.erase(facts.fences.begin(), facts.fences.end() - kFencesPerCall);
-  return map_.watch()->heartbeat(slot, *ring, std::move(facts));
+  return leading_.map.watch()->heartbeat(slot, *ring, std::move(facts));
 }
 
 /// Logs what the reply makes necessary. Whether the dataserver waits for what the next call will say.
 Task<bool> Heartbeats::handle_heartbeat(Slot slot, const protocol::HeartbeatRequest* request, Basis made_on) {
-  const Result<SharedRing> ring = map_.state();
+  const Result<SharedRing> ring = leading_.map.state();
   if (!ring.ok()) co_return false;
-  MENDFS_ASSERT(request->slot == slot && map_.watch()->view(slot).reachable);
-  const protocol::HeartbeatReply& reply = *map_.watch()->view(slot).last;
+  MENDFS_ASSERT(request->slot == slot && leading_.map.watch()->view(slot).reachable);
+  const protocol::HeartbeatReply& reply = *leading_.map.watch()->view(slot).last;
   const bool waits_for_more = reply.start_id != request->heard_start || reply.lists_synced < (*ring)->lists->newest();
   // A reply to what is no longer true decides nothing.
   if (request->confirmed_generation != (*ring)->slots[slot].generation) co_return true;
-  std::optional<Command::Body> step = map_.watch()->next_step(slot, **ring);
+  std::optional<Command::Body> step = leading_.map.watch()->next_step(slot, **ring);
   if (!step && !waits_for_more) settled_[slot] = std::move(made_on);
   if (!step) co_return waits_for_more;
   if (std::holds_alternative<ConfirmGeneration>(*step))
-    env_.log.info("a new store is complete and takes the place of the one before slot={} generation={}", slot,
-                  to_string(reply.identity.generation));
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(*step));
-  map_.changed().notify_all();
+    leading_.env.log.info("a new store is complete and takes the place of the one before slot={} generation={}", slot,
+                          to_string(reply.identity.generation));
+  const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(*step));
+  leading_.map.changed().notify_all();
   const Result<void> refused = refusal_of(outcome);
-  if (!refused.ok()) env_.log.warn("a dataserver cannot go on slot={} error=\"{}\"", slot, refused.error().message);
+  if (!refused.ok())
+    leading_.env.log.warn("a dataserver cannot go on slot={} error=\"{}\"", slot, refused.error().message);
   co_return refused.ok();
 }
 

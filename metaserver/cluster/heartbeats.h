@@ -13,31 +13,17 @@
 #include <string>
 #include <utility>
 
-#include "env/env.h"
 #include "env/future.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
 #include "metaserver/cluster/stale_metadata.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
-#include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
 
 class Heartbeats {
  public:
-  Heartbeats(Env& env, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
-             ClusterMap& map, SlotCalls& calls, StaleMetadata& stale)
-      : env_(env),
-        member_(member),
-        names_(names),
-        submitter_(submitter),
-        incarnation_(incarnation),
-        map_(map),
-        calls_(calls),
-        stale_(stale),
-        poke_(env.loop) {}
+  Heartbeats(Leading& leading, SlotCalls& calls, StaleMetadata& stale)
+      : leading_(leading), calls_(calls), stale_(stale), poke_(leading.loop) {}
 
   /// `win_over`: called when a dataserver obeys another start of a metaserver; whether it obeys this one afterwards.
   void on_disobeyed(std::function<Task<bool>(Slot)> win_over) { win_over_ = std::move(win_over); }
@@ -77,12 +63,7 @@ class Heartbeats {
   Result<protocol::HeartbeatRequest> make_heartbeat(Slot slot);
   Task<bool> handle_heartbeat(Slot slot, const protocol::HeartbeatRequest* request, Basis made_on);
 
-  Env& env_;
-  Member& member_;
-  Namespace& names_;
-  Submitter& submitter_;
-  const Incarnation& incarnation_;
-  ClusterMap& map_;
+  Leading& leading_;
   SlotCalls& calls_;
   StaleMetadata& stale_;
   std::function<Task<bool>(Slot)> win_over_;

@@ -12,13 +12,13 @@
 namespace mendfs::metaserver {
 
 Result<void> ListPublisher::start() {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   if (ring) newest_told_ = ring->lists->newest();
   return {};
 }
 
 Result<protocol::RingInfo> ListPublisher::info(std::optional<std::uint64_t> lists_known, std::uint64_t digest) {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   protocol::RingInfo info;
   if (!ring) return info;
   info.number = ring->cluster.ring;
@@ -27,7 +27,7 @@ Result<protocol::RingInfo> ListPublisher::info(std::optional<std::uint64_t> list
     info.slots.push_back({.address = ring->cluster.addresses[slot],
                           .term = ring->slots[slot].confirmed_term,
                           .generation = ring->slots[slot].generation,
-                          .reachable = map_.watch()->view(slot).reachable});
+                          .reachable = leading_.map.watch()->view(slot).reachable});
   }
   const std::uint64_t newest = newest_published(*ring);
   info.lists = lists_known ? ring->lists->above(*lists_known) : ring->lists->all();
@@ -43,7 +43,7 @@ std::uint64_t ListPublisher::digest_of_slots(const RingState& ring) {
   for (Slot slot = 0; slot < ring.slots.size(); ++slot) {
     const SlotRecord& record = ring.slots[slot];
     const std::array<std::uint64_t, 4> numbers{record.confirmed_term, record.generation.high, record.generation.low,
-                                               map_.watch()->view(slot).reachable ? 1u : 0u};
+                                               leading_.map.watch()->view(slot).reachable ? 1u : 0u};
     digest = checksum64(std::as_bytes(std::span(numbers)), digest);
     digest = checksum64(bytes_of(ring.cluster.addresses[slot]), digest);
   }
@@ -51,25 +51,26 @@ std::uint64_t ListPublisher::digest_of_slots(const RingState& ring) {
 }
 
 std::uint64_t ListPublisher::newest_published(const RingState& ring) {
-  if (std::exchange(newest_list_, ring.lists->newest()) != ring.lists->newest()) newest_list_since_ = loop_.now();
+  if (std::exchange(newest_list_, ring.lists->newest()) != ring.lists->newest())
+    newest_list_since_ = leading_.loop.now();
   std::uint64_t known = ring.lists->newest();
-  if (loop_.now() >= newest_list_since_ + timing::kHeartbeatEvery) return known;
+  if (leading_.loop.now() >= newest_list_since_ + timing::kHeartbeatEvery) return known;
   for (const Slot slot : ring.holders()) {
-    const SlotView& view = map_.watch()->view(slot);
+    const SlotView& view = leading_.map.watch()->view(slot);
     if (view.reachable) known = std::min(known, view.last->lists_synced);
   }
   return known;
 }
 
 Task<void> ListPublisher::until_published(std::uint64_t lists_known) {
-  const Time deadline = loop_.now() + timing::kListsLookEvery;
+  const Time deadline = leading_.loop.now() + timing::kListsLookEvery;
   for (;;) {
-    const Result<SharedRing> ring = map_.state();
+    const Result<SharedRing> ring = leading_.map.state();
     const Result<protocol::RingInfo> told = info(lists_known);
     if (!ring.ok() || !*ring || !told.ok()) co_return;
     for (const HolderList& list : told->lists) lists_known = std::max(lists_known, list.number);
     if (lists_known >= (*ring)->lists->newest()) co_return;
-    auto changed = map_.changed().next();
+    auto changed = leading_.map.changed().next();
     if (!co_await changed.until(deadline)) co_return;
   }
 }

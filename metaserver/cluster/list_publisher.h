@@ -5,16 +5,15 @@
 #include <cstdint>
 #include <optional>
 
-#include "env/loop.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "protocol/meta/session.h"
 
 namespace mendfs::metaserver {
 
 class ListPublisher {
  public:
-  ListPublisher(Loop& loop, ClusterMap& map) : loop_(loop), map_(map) {}
+  explicit ListPublisher(Leading& leading) : leading_(leading) {}
 
   /// When this metaserver begins to lead: the one before it may have told all lists there are.
   Result<void> start();
@@ -31,8 +30,7 @@ class ListPublisher {
   std::uint64_t digest_of_slots(const RingState& ring);
   std::uint64_t newest_published(const RingState& ring);
 
-  Loop& loop_;
-  ClusterMap& map_;
+  Leading& leading_;
   std::uint64_t newest_list_ = 0;
   Time newest_list_since_{};
   std::uint64_t newest_told_ = 0;

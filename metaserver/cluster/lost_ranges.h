@@ -4,18 +4,15 @@
 
 #include <vector>
 
-#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/heartbeats.h"
-#include "metaserver/commit/submitter.h"
+#include "metaserver/cluster/leading.h"
 
 namespace mendfs::metaserver {
 
 class LostRanges {
  public:
-  LostRanges(Env& env, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats)
-      : env_(env), submitter_(submitter), map_(map), heartbeats_(heartbeats) {}
+  LostRanges(Leading& leading, Heartbeats& heartbeats) : leading_(leading), heartbeats_(heartbeats) {}
 
   /// From now on it declares those lost that RingWatch::newly_lost() names.
   void start() { scope_.spawn(run()); }
@@ -25,9 +22,7 @@ class LostRanges {
  private:
   Task<void> run();
 
-  Env& env_;
-  Submitter& submitter_;
-  ClusterMap& map_;
+  Leading& leading_;
   Heartbeats& heartbeats_;
   Scope scope_;  // last: its coroutines use all of the above
 };

@@ -20,7 +20,7 @@ std::optional<Slot> SlotCalls::helper_of(Slot slot) const {
 /// Who did not answer the last direct call is called through another one first.
 Task<Result<std::string>> SlotCalls::exchange(Slot slot, std::string method, std::string packed, Duration wait) {
   // A leader that was stopped for a while commands nobody before it knows that it still leads.
-  MENDFS_CO_TRY_VOID(co_await member_.confirm_leading());
+  MENDFS_CO_TRY_VOID(co_await leading_.member.confirm_leading());
   if (const std::optional<Slot> helper = choose_helper(slot)) {
     if (!std::exchange(ways_[slot].is_tried, true)) scope_.spawn(try_direct_way(slot));
     Result<std::string> answer = co_await call_through(*helper, slot, method, packed, wait);
@@ -31,10 +31,10 @@ Task<Result<std::string>> SlotCalls::exchange(Slot slot, std::string method, std
 }
 
 Task<Result<std::string>> SlotCalls::call_directly(Slot slot, std::string method, std::string packed, Duration wait) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   MENDFS_CO_TRY(Address address, parse_address(ring->cluster.addresses.at(slot)));
-  Result<std::string> answer = co_await rpc::call_packed(env_.network, std::move(address), std::move(method),
-                                                         std::move(packed), env_.loop.now() + wait);
+  Result<std::string> answer = co_await rpc::call_packed(leading_.env.network, std::move(address), std::move(method),
+                                                         std::move(packed), leading_.loop.now() + wait);
   Way& way = ways_[slot];
   way.is_open = !is_silence(answer);
   if (way.is_open) way.helper.reset();
@@ -43,7 +43,7 @@ Task<Result<std::string>> SlotCalls::call_directly(Slot slot, std::string method
 
 Task<Result<std::string>> SlotCalls::call_through(Slot helper, Slot slot, std::string method, std::string packed,
                                                   Duration wait) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   if (ring->cluster.addresses.at(helper).empty()) {
     ways_.erase(helper);
     co_return Error{ErrorCode::Unavailable, "the dataserver that passed calls on has left"};
@@ -51,13 +51,13 @@ Task<Result<std::string>> SlotCalls::call_through(Slot helper, Slot slot, std::s
   MENDFS_CO_TRY(Address address, parse_address(ring->cluster.addresses.at(helper)));
   protocol::PassOnRequest request;
   request.cluster = ring->cluster.cluster;
-  request.start = incarnation_.start;
+  request.start = leading_.incarnation.start;
   request.to = slot;
   request.method = std::move(method);
   request.packed = std::move(packed);
   request.wait_ms = static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(wait).count());
   Result<protocol::PassOnReply> reply = co_await protocol::call_control<protocol::PassOnRequest>(
-      env_.network, std::move(address), std::move(request), env_.loop.now() + wait);
+      leading_.env.network, std::move(address), std::move(request), leading_.loop.now() + wait);
   // Whatever the helper says itself, the dataserver has not answered.
   if (!reply.ok()) co_return Error{ErrorCode::Unavailable, reply.error().message};
   co_return std::move(reply->answer);

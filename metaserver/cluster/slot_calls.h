@@ -10,19 +10,15 @@
 #include <utility>
 
 #include "block/types.h"
-#include "env/env.h"
 #include "env/future.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/group/member.h"
+#include "metaserver/cluster/leading.h"
 #include "protocol/control/control_call.h"
 
 namespace mendfs::metaserver {
 
 class SlotCalls {
  public:
-  SlotCalls(Env& env, Member& member, const Incarnation& incarnation, ClusterMap& map)
-      : env_(env), member_(member), incarnation_(incarnation), map_(map) {}
+  explicit SlotCalls(Leading& leading) : leading_(leading) {}
 
   /// One attempt: as protocol::call_control(). Requires: there is a ring.
   template <class Request>
@@ -48,10 +44,7 @@ class SlotCalls {
   Task<void> try_direct_way(Slot slot);
   std::optional<Slot> choose_helper(Slot slot) const;
 
-  Env& env_;
-  Member& member_;
-  const Incarnation& incarnation_;
-  ClusterMap& map_;
+  Leading& leading_;
   std::map<Slot, Way> ways_;
   Scope scope_;  // last: its coroutines use all of the above
 };

@@ -11,7 +11,7 @@
 namespace mendfs::metaserver {
 
 Task<Result<void>> SlotMover::announced(std::string address) {
-  const Result<SharedRing> ring = map_.state();
+  const Result<SharedRing> ring = leading_.map.state();
   if (!ring.ok()) co_return ring.error();
   if (!*ring) co_return Error{ErrorCode::NotFound, "this metaserver has no filesystem yet: the first mount makes it"};
   const std::vector<std::string>& known = (*ring)->cluster.addresses;
@@ -44,7 +44,7 @@ Task<Result<void>> SlotMover::move(Slot slot, std::string address) {
 }
 
 Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) {
-  const Result<SharedRing> ring = map_.state();
+  const Result<SharedRing> ring = leading_.map.state();
   if (!ring.ok()) co_return ring.error();
   if (!*ring) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   if (move.slot >= (*ring)->slots.size())
@@ -65,15 +65,14 @@ Task<Result<void>> SlotMover::move(SlotMove move, protocol::ReserveReply found) 
   const SlotView present = co_await look_at(move.slot, before);
   MENDFS_CO_TRY_VOID(check_move(move, **ring, present, found));
   Command::Body body = MoveSlot{.slot = move.slot, .address = move.address};
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
-  MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  env_.log.info("a dataserver has moved slot={} address={} before={}", move.slot, move.address, before);
+  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  leading_.env.log.info("a dataserver has moved slot={} address={} before={}", move.slot, move.address, before);
   heartbeats_.call_all_now();
   co_return Result<void>();
 }
 
 Task<SlotView> SlotMover::look_at(Slot slot, std::string address) {
-  if (heartbeats_.have_begun()) co_return map_.watch()->view(slot);
+  if (heartbeats_.have_begun()) co_return leading_.map.watch()->view(slot);
   const Result<protocol::ReserveReply> found = co_await ask(std::move(address));
   SlotView view;
   view.reachable = found.ok();
@@ -89,13 +88,13 @@ std::vector<std::string> SlotMover::announced_addresses() const {
 }
 
 Task<Result<protocol::ReserveReply>> SlotMover::ask(std::string address) {
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, submitter_.checked(names_.cluster()));
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading_.names.cluster());
   if (!cluster) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   MENDFS_CO_TRY(Address server, parse_address(address));
   protocol::ReserveRequest request;
   request.cluster = cluster->cluster;
   Result<protocol::ReserveReply> found = co_await protocol::call_control<protocol::ReserveRequest>(
-      env_.network, std::move(server), std::move(request), env_.loop.now() + timing::kHeartbeatTimeout);
+      leading_.env.network, std::move(server), std::move(request), leading_.loop.now() + timing::kHeartbeatTimeout);
   if (found.code() == ErrorCode::NotFound)
     co_return Error{ErrorCode::Refused, fmt::format("the server at {} is no dataserver", address)};
   if (!found.ok())

@@ -6,20 +6,16 @@
 #include <string>
 #include <vector>
 
-#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_move.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
 
 class SlotMover {
  public:
-  SlotMover(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats)
-      : env_(env), names_(names), submitter_(submitter), map_(map), heartbeats_(heartbeats) {}
+  SlotMover(Leading& leading, Heartbeats& heartbeats) : leading_(leading), heartbeats_(heartbeats) {}
 
   /// A dataserver says that it is at this address, host:port: it is called there from now on if its store proves that
   /// it is one of the ring. NotFound: it is none of ours. This also works while the metaserver waits for the
@@ -35,10 +31,7 @@ class SlotMover {
   Task<Result<void>> move(SlotMove move, protocol::ReserveReply found);
   Task<Result<protocol::ReserveReply>> ask(std::string address);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ClusterMap& map_;
+  Leading& leading_;
   Heartbeats& heartbeats_;
   std::map<Slot, std::string> announced_;
 };

@@ -4,15 +4,9 @@
 
 #include <algorithm>
 
-#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/standing.h"
-#include "metaserver/commit/change_feed.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
 
@@ -24,20 +18,12 @@ constexpr const char* kOldMetadataAdvice =
 
 class StaleMetadata {
  public:
-  StaleMetadata(Env& env, Namespace& names, Submitter& submitter, ChangeFeed& feed, Incarnation& incarnation,
-                ReadOnlyMode& read_only, ClusterMap& map)
-      : env_(env),
-        names_(names),
-        submitter_(submitter),
-        feed_(feed),
-        incarnation_(incarnation),
-        read_only_(read_only),
-        map_(map) {}
+  explicit StaleMetadata(Leading& leading) : leading_(leading) {}
 
   /// Before anything else.
   Result<void> load();
   /// Whether a dataserver that was told of this change knows more than this metadata.
-  bool is_behind(LogIndex told) const { return told > std::max(incarnation_.recovered, accepted_loss_); }
+  bool is_behind(LogIndex told) const { return told > std::max(leading_.incarnation.recovered, accepted_loss_); }
   /// A dataserver was told of this change: from now on clients may change nothing if this metadata is behind it.
   void compare_with_told(Slot slot, LogIndex told);
   /// Goes on with it, in a new epoch: new inodes get numbers that no file had. `poll`: of all dataservers.
@@ -48,13 +34,7 @@ class StaleMetadata {
  private:
   Task<Result<void>> log_loss(LogIndex told, bool is_late);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ChangeFeed& feed_;
-  Incarnation& incarnation_;
-  ReadOnlyMode& read_only_;
-  ClusterMap& map_;
+  Leading& leading_;
   LogIndex accepted_loss_ = 0;  // old metadata was accepted, although dataservers were told of changes up to this one
 };
 

@@ -25,7 +25,7 @@ RestoreGate::RestoreGate(Env& env, Namespace& names, Submitter& submitter, const
       accepted_here_(accepted_here(env.disk)) {}
 
 InodeNumber RestoreGate::last_held() const {
-  const Result<RestoreRecord> last = submitter_.checked(names_.last_restore());
+  const Result<RestoreRecord> last = names_.last_restore();
   if (!last.ok()) return UINT64_MAX - 1;
   // A restore begins an epoch above all that any dataserver knows.
   return last->epoch <= accepted_here_ ? 0 : last->epoch << kEpochShift;
@@ -35,20 +35,20 @@ bool RestoreGate::holds_inode(InodeNumber inode) const {
   if (holds(inode)) return true;
   if (!is_closed()) return false;
   // A census gives old data a new inode.
-  const Result<protocol::Attributes> found = submitter_.checked(names_.attributes(inode));
+  const Result<protocol::Attributes> found = names_.attributes(inode);
   return !found.ok() || holds(found->data());
 }
 
 bool RestoreGate::holds_step(const TidyLayer& step) const {
   if (!is_closed()) return read_only_.is_on();
-  const Result<protocol::Attributes> layer = submitter_.checked(names_.attributes(step.layer));
+  const Result<protocol::Attributes> layer = names_.attributes(step.layer);
   if (!layer.ok() || holds(layer->data())) return true;
   // A deletion takes the layers below along, if nobody else lies on them when it is applied.
   return step.step == LayerStep::Delete && !layer->below.empty() && holds(layer->below.back().number);
 }
 
 Duration RestoreGate::time_left() const {
-  const Result<RestoreRecord> last = submitter_.checked(names_.last_restore());
+  const Result<RestoreRecord> last = names_.last_restore();
   if (!last.ok()) return closed_for_;
   if (last->epoch <= accepted_here_) return Duration::zero();
   return clock_.left(closed_for_, {Series::Epochs, last->epoch, last->time});
@@ -56,7 +56,7 @@ Duration RestoreGate::time_left() const {
 
 Task<Result<void>> RestoreGate::open() {
   MENDFS_CO_TRY_VOID(read_only_.check());
-  MENDFS_CO_TRY(const RestoreRecord last, submitter_.checked(names_.last_restore()));
+  MENDFS_CO_TRY(const RestoreRecord last, names_.last_restore());
   if (last.epoch == 0) co_return Result<void>();
   if (names_.level() >= AcceptRestore::kSince) {
     Command::Body body = AcceptRestore{};
@@ -73,7 +73,7 @@ Task<Result<void>> RestoreGate::open() {
 Task<void> RestoreGate::run() {
   while (!submitter_.failure()) {
     co_await sleep_for(env_.loop, kGateLookEvery);
-    const Result<RestoreRecord> last = submitter_.checked(names_.last_restore());
+    const Result<RestoreRecord> last = names_.last_restore();
     if (!last.ok() || last->epoch == 0 || time_left() > Duration::zero()) continue;
     // What only this metaserver knows is logged as soon as the level allows it.
     if (is_closed() || names_.level() >= AcceptRestore::kSince) {

@@ -23,14 +23,14 @@ Duration RunningClock::left(Duration duration, const Moment& since) const {
 }
 
 Task<void> RunningClock::run() {
-  Result<RunningTime> logged = submitter_.checked(names_.running_time());
+  Result<RunningTime> logged = names_.running_time();
   if (!logged.ok()) co_return;
   time_ = std::move(*logged);
   scope_.spawn(keep_logging());
   for (Time last = loop_.now(); !submitter_.failure();) {
     const Time now = loop_.now();
     const Duration step = std::min<Duration>(now - std::exchange(last, now), kCountedStepMax);
-    const Result<TimeMark> mark = submitter_.checked(names_.time_mark(Duration(time_.ran) + step));
+    const Result<TimeMark> mark = names_.time_mark(Duration(time_.ran) + step);
     if (mark.ok()) time_.advance(*mark);
     co_await sleep_for(loop_, kCountEvery);
   }
@@ -41,7 +41,7 @@ Task<void> RunningClock::keep_logging() {
     co_await sleep_for(loop_, pause);
     if (read_only_.is_on() || names_.level() < LogRunningTime::kSince) continue;
     // Only the trash has times for which minutes matter.
-    const Result<TrashTotals> trash = submitter_.checked(names_.trash_totals());
+    const Result<TrashTotals> trash = names_.trash_totals();
     if (pause < kTimeLoggedEvery && trash.ok() && trash->count == 0) continue;
     Command::Body body = LogRunningTime{time_.ran};
     // If it fails, the next one makes up for it.

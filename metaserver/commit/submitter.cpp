@@ -67,7 +67,13 @@ bool must_be_durable_first(const Command::Body& body) {
 Submitter::Submitter(Loop& loop, Member& member, ChangeFeed& feed, raft::Term term)
     : loop_(loop), member_(member), feed_(feed), term_(term), news_(loop) {
   member_.listen(this);
+  member_.names().on_failure([this](const Error& error) { fail(error); });
   scope_.spawn(run());
+}
+
+Submitter::~Submitter() {
+  member_.names().on_failure(nullptr);
+  member_.listen(nullptr);
 }
 
 Error Submitter::unavailable() const {

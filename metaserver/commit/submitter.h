@@ -38,7 +38,7 @@ class Submitter final : private Member::Listener {
   /// `term`: in which this metaserver leads. All three outlive it.
   Submitter(Loop& loop, Member& member, ChangeFeed& feed, raft::Term term);
   Submitter(const Submitter&) = delete;
-  ~Submitter() override { member_.listen(nullptr); }
+  ~Submitter() override;
 
   /// Of this start: goes into every command.
   void set_epoch(std::uint64_t epoch) { epoch_ = epoch; }
@@ -58,12 +58,6 @@ class Submitter final : private Member::Listener {
 
   /// The server cannot go on. The first error counts.
   void fail(Error error) { member_.fail(std::move(error)); }
-  /// Reports an error of the store behind a read, and passes the result on.
-  template <class T>
-  Result<T> checked(Result<T> result) {
-    if (result.code() == ErrorCode::Corruption || result.code() == ErrorCode::Io) fail(result.error());
-    return result;
-  }
   const std::optional<Error>& failure() const { return member_.failure(); }
 
  private:

@@ -80,13 +80,14 @@ const char* name_of(BlockPaths::KeptIn kept_in) {
 
 Task<std::vector<std::optional<BlockPaths::Owner>>> BlockPaths::find(std::vector<Place> places) {
   const Mutex::Lock turn = co_await turn_.lock();
-  std::erase_if(known_, [this](const auto& known) { return env_.loop.now() >= known.second.since + kOwnerKnownFor; });
+  std::erase_if(known_,
+                [this](const auto& known) { return leading_.loop.now() >= known.second.since + kOwnerKnownFor; });
   std::set<Place> wanted;
   for (const Place& place : std::set<Place>(places.begin(), places.end())) {
     const auto known = known_.find(place);
     if (place.count == 0 || (known != known_.end() && still_holds(known->second))) continue;
     wanted.insert(place);
-    known_[place] = Known{std::nullopt, env_.loop.now()};
+    known_[place] = Known{std::nullopt, leading_.loop.now()};
   }
   co_await search(std::move(wanted));
   std::vector<std::optional<Owner>> owners;
@@ -100,7 +101,7 @@ bool BlockPaths::still_holds(const Known& known) {
   const Owner& owner = *known.owner;
   const bool is_in_trash = owner.kept_in == KeptIn::Trash;
   const Result<protocol::Attributes> now =
-      submitter_.checked(is_in_trash ? names_.attributes(owner.file.inode) : names_.resolve(owner.path));
+      is_in_trash ? leading_.names.attributes(owner.file.inode) : leading_.names.resolve(owner.path);
   return now.ok() && has_same_bytes(*now, owner.file) && (!is_in_trash || now->link_count == 0);
 }
 
@@ -108,53 +109,55 @@ Task<void> BlockPaths::search(std::set<Place> wanted) {
   for (const KeptIn kept_in : {KeptIn::File, KeptIn::Snapshot, KeptIn::Trash}) {
     if (wanted.empty()) break;
     Candidates candidates = nobody_for(wanted);
-    const Time now = env_.loop.now();
-    if (kept_in == KeptIn::File) co_await search_tree(TreeWalk(names_), kept_in, &candidates, now + kTreeSearchMax);
+    const Time now = leading_.loop.now();
+    if (kept_in == KeptIn::File)
+      co_await search_tree(TreeWalk(leading_.names), kept_in, &candidates, now + kTreeSearchMax);
     if (kept_in == KeptIn::Snapshot) co_await search_snapshots(&candidates, now + kOtherSearchMax);
     if (kept_in == KeptIn::Trash) co_await search_trash(&candidates, now + kOtherSearchMax);
-    co_await choose(std::move(candidates), &wanted, env_.loop.now() + kHoldersAskedMax);
+    co_await choose(std::move(candidates), &wanted, leading_.loop.now() + kHoldersAskedMax);
   }
 }
 
 Task<void> BlockPaths::search_tree(TreeWalk walk, KeptIn kept_in, Candidates* candidates, Time end) {
-  while (!walk.is_done() && env_.loop.now() < end && !are_all_tops(*candidates)) {
-    const Result<std::vector<TreeWalk::Entry>> entries = submitter_.checked(walk.next());
+  while (!walk.is_done() && leading_.loop.now() < end && !are_all_tops(*candidates)) {
+    const Result<std::vector<TreeWalk::Entry>> entries = walk.next();
     if (entries.ok())
       for (const TreeWalk::Entry& entry : *entries)
         for (std::vector<Owner>* list : lists_for(entry.attributes, *candidates))
           list->push_back({kept_in, entry.path, entry.attributes});
-    co_await sleep_for(env_.loop, Duration(0));
+    co_await sleep_for(leading_.loop, Duration(0));
   }
 }
 
 /// The oldest first: of those that lie on a layer, it has written least over that.
 Task<void> BlockPaths::search_snapshots(Candidates* candidates, Time end) {
-  for (SnapshotId after = 0; env_.loop.now() < end;) {
-    const Result<std::map<SnapshotId, SnapshotRecord>> next = submitter_.checked(names_.snapshots(after, 1));
+  for (SnapshotId after = 0; leading_.loop.now() < end;) {
+    const Result<std::map<SnapshotId, SnapshotRecord>> next = leading_.names.snapshots(after, 1);
     if (!next.ok() || next->empty()) break;
     const SnapshotRecord& snapshot = next->begin()->second;
     after = snapshot.id;
-    const Result<std::string> folder = names_.path_of(snapshot.folder);
-    const Result<protocol::Attributes> top = submitter_.checked(names_.directory_in(snapshot, snapshot.folder));
+    const Result<std::string> folder = leading_.names.path_of(snapshot.folder);
+    const Result<protocol::Attributes> top = leading_.names.directory_in(snapshot, snapshot.folder);
     if (!folder.ok() || !top.ok()) continue;
-    TreeWalk walk(names_, top->inode, *folder + "/" + std::string(protocol::kSnapshotsName) + "/" + snapshot.name);
+    TreeWalk walk(leading_.names, top->inode,
+                  *folder + "/" + std::string(protocol::kSnapshotsName) + "/" + snapshot.name);
     co_await search_tree(std::move(walk), KeptIn::Snapshot, candidates, end);
   }
 }
 
 Task<void> BlockPaths::search_trash(Candidates* candidates, Time end) {
-  for (std::uint64_t after = 0; env_.loop.now() < end && !are_all_tops(*candidates);) {
+  for (std::uint64_t after = 0; leading_.loop.now() < end && !are_all_tops(*candidates);) {
     const Result<std::vector<TrashRecord>> entries =
-        submitter_.checked(names_.trash_after(after, page_size(kRecordsSearchedAtOnce)));
+        leading_.names.trash_after(after, page_size(kRecordsSearchedAtOnce));
     if (!entries.ok() || entries->empty()) break;
     after = entries->back().id;
     for (const TrashRecord& entry : *entries) {
-      const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(entry.inode));
+      const Result<protocol::Attributes> file = leading_.names.attributes(entry.inode);
       if (!file.ok()) continue;
       for (std::vector<Owner>* list : lists_for(*file, *candidates))
-        list->push_back({KeptIn::Trash, former_path(names_, entry), *file});
+        list->push_back({KeptIn::Trash, former_path(leading_.names, entry), *file});
     }
-    co_await sleep_for(env_.loop, Duration(0));
+    co_await sleep_for(leading_.loop, Duration(0));
   }
 }
 
@@ -179,10 +182,10 @@ Task<bool> BlockPaths::has(protocol::Attributes file, Place place, Time deadline
   const auto below = std::ranges::find(file.below, place.number, &Layer::number);
   if (below == file.below.end() || place.first > kFileSizeMax / file.layout.block_size) co_return false;
   const auto layer = static_cast<std::uint32_t>(below - file.below.begin() + 1);
-  const Result<SharedRing> ring = map_.state();
+  const Result<SharedRing> ring = leading_.map.state();
   const HolderList* list = ring.ok() && *ring ? (*ring)->lists->find(range_of(place.first, file.layout)) : nullptr;
-  if (list == nullptr || env_.loop.now() >= deadline) co_return true;
-  const std::vector<Slot> holders = readable_holders(*list, *map_.watch());
+  if (list == nullptr || leading_.loop.now() >= deadline) co_return true;
+  const std::vector<Slot> holders = readable_holders(*list, *leading_.map.watch());
   if (holders.empty()) co_return true;
   const Result<Address> server = parse_address((*ring)->cluster.addresses[holders.front()]);
   if (!server.ok()) co_return true;
@@ -190,8 +193,8 @@ Task<bool> BlockPaths::has(protocol::Attributes file, Place place, Time deadline
   const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(place.count, protocol::kUnmendedSpan));
   protocol::CheckRequest request;
   request.parts.push_back({file.data(), file.layout, {place.first, file.layout.slot_count, count}, false, file.below});
-  const Result<protocol::CheckReply> reply =
-      co_await protocol::call_control<protocol::CheckRequest>(env_.network, *server, std::move(request), deadline);
+  const Result<protocol::CheckReply> reply = co_await protocol::call_control<protocol::CheckRequest>(
+      leading_.env.network, *server, std::move(request), deadline);
   if (!reply.ok() || !protocol::goes_on(*reply, 1)) co_return true;
   co_return std::ranges::any_of(reply->parts.front().runs, [layer](const protocol::CheckedRun& run) {
     return run.state == protocol::BlockState::Unknown ||

@@ -12,11 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "env/env.h"
 #include "env/mutex.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/namespace/tree_walk.h"
 
 namespace mendfs::metaserver {
@@ -26,8 +23,7 @@ std::string former_path(Namespace& names, const TrashRecord& entry);
 
 class BlockPaths {
  public:
-  BlockPaths(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map)
-      : env_(env), names_(names), submitter_(submitter), map_(map), turn_(env.loop) {}
+  explicit BlockPaths(Leading& leading) : leading_(leading), turn_(leading.loop) {}
 
   /// Blocks that follow each other in a column.
   struct Place {
@@ -69,10 +65,7 @@ class BlockPaths {
   /// True if no holder tells: rather a warning too many.
   Task<bool> has(protocol::Attributes file, Place place, Time deadline);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ClusterMap& map_;
+  Leading& leading_;
   std::map<Place, Known> known_;
   Mutex turn_;  // one search at a time
 };

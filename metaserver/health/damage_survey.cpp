@@ -74,12 +74,13 @@ std::vector<Slot> readable_holders(const HolderList& list, const RingWatch& watc
 
 Task<DamageSurvey::Count> DamageSurvey::count(Time deadline) {
   // A count that runs or rests hears of no new damage.
-  const Duration patience = std::clamp<Duration>(deadline - env_.loop.now(), kLookPatienceMin, timing::kControlTimeout);
+  const Duration patience =
+      std::clamp<Duration>(deadline - leading_.loop.now(), kLookPatienceMin, timing::kControlTimeout);
   const Result<bool> looked = co_await look(patience);
   // One that runs may have passed what has just happened.
   const std::uint64_t wanted = wanted_ = begun_ + 1;
   if (!std::exchange(is_counting_, true)) scope_.spawn(run_counts());
-  while (ended_ < wanted && env_.loop.now() < deadline) {
+  while (ended_ < wanted && leading_.loop.now() < deadline) {
     auto counted = counted_.next();
     (void)co_await counted.until(deadline);
   }
@@ -98,7 +99,7 @@ Task<DamageSurvey::Count> DamageSurvey::count(Time deadline) {
 /// Since the last count. The next one may be long in coming.
 std::uint64_t DamageSurvey::count_restored() {
   return static_cast<std::uint64_t>(std::ranges::count_if(trashed_.some, [this](InodeNumber inode) {
-    const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(inode));
+    const Result<protocol::Attributes> file = leading_.names.attributes(inode);
     return file.ok() && file->link_count > 0;
   }));
 }
@@ -114,7 +115,7 @@ Task<void> DamageSurvey::run_counts() {
     trashed_so_far_ = Trashed();
     ++ended_;
     counted_.notify_all();
-    co_await sleep_for(env_.loop, kRestForEachFile * static_cast<std::int64_t>(files_walked_));
+    co_await sleep_for(leading_.loop, kRestForEachFile * static_cast<std::int64_t>(files_walked_));
   }
   is_counting_ = false;
 }
@@ -123,16 +124,16 @@ Task<Result<void>> DamageSurvey::count_all() {
   files_walked_ = 0;
   MENDFS_CO_TRY(const bool has_suspects, co_await look(timing::kControlTimeout));
   const std::uint64_t news = news_;
-  if (!has_suspects && (losses_.empty() || env_.loop.now() < losses_rest_until_)) {
+  if (!has_suspects && (losses_.empty() || leading_.loop.now() < losses_rest_until_)) {
     news_counted_ = news;
     co_return Result<void>();
   }
   std::set<InodeNumber> gone;
   for (const auto& [number, places] : unmended_) gone.insert(number);
   for (InodeNumber after = 0;;) {
-    co_await turn_for_long(env_.loop);
+    co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY(std::vector<protocol::Attributes> files,
-                  submitter_.checked(names_.inodes(after, page_size(kFilesSurveyedAtOnce))));
+                  leading_.names.inodes(after, page_size(kFilesSurveyedAtOnce)));
     if (files.empty()) break;
     after = files.back().inode;
     files_walked_ += files.size();
@@ -142,7 +143,7 @@ Task<Result<void>> DamageSurvey::count_all() {
   for (const InodeNumber number : gone) unmended_.erase(number);
   news_counted_ = news;
   if (found_so_far_ == 0 && trashed_so_far_.count == 0 && news == news_)
-    losses_rest_until_ = env_.loop.now() + kHarmlessLossesRest;
+    losses_rest_until_ = leading_.loop.now() + kHarmlessLossesRest;
   co_return Result<void>();
 }
 
@@ -150,10 +151,10 @@ Task<Result<void>> DamageSurvey::count_page(std::vector<protocol::Attributes> fi
   std::vector<protocol::Attributes> kept;
   std::set<InodeNumber> in_trash;
   for (protocol::Attributes& file : files) {
-    MENDFS_CO_TRY(const bool has_a_path, submitter_.checked(names_.has_a_path(file)));
+    MENDFS_CO_TRY(const bool has_a_path, leading_.names.has_a_path(file));
     // A layer is no file to count, but only it shows all its blocks, and whether their damage is mended.
     if (!has_a_path && !protocol::is_layer(file.mode)) {
-      MENDFS_CO_TRY(const InodeRecord record, submitter_.checked(names_.record(file.inode)));
+      MENDFS_CO_TRY(const InodeRecord record, leading_.names.record(file.inode));
       if (record.trash_count == 0) continue;
       in_trash.insert(file.inode);
     }
@@ -176,7 +177,7 @@ Task<Result<bool>> DamageSurvey::look_for_suspects() {
 }
 
 Task<Result<bool>> DamageSurvey::look(Duration patience) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   if (!ring) co_return false;
   Losses losses;
   for (const LostRange& lost : ring->cluster.lost) losses.emplace_back(lost.range, lost.inode_high, lost.later_cuts);
@@ -186,12 +187,13 @@ Task<Result<bool>> DamageSurvey::look(Duration patience) {
     ++news_;
   }
   bool has_suspects = false;
-  for (const auto& [range, list] : ring->lists->lists()) has_suspects |= readable_holders(list, *map_.watch()).empty();
+  for (const auto& [range, list] : ring->lists->lists())
+    has_suspects |= readable_holders(list, *leading_.map.watch()).empty();
   std::vector<Task<Result<void>>> questions;
   for (const Slot slot : ring->holders())
-    if (map_.watch()->view(slot).reachable)
-      questions.push_back(ask_for_unmended(slot, ring->cluster.addresses[slot], env_.loop.now() + patience));
-  const std::vector<Result<void>> answers = co_await all_of(env_.loop, std::move(questions));
+    if (leading_.map.watch()->view(slot).reachable)
+      questions.push_back(ask_for_unmended(slot, ring->cluster.addresses[slot], leading_.loop.now() + patience));
+  const std::vector<Result<void>> answers = co_await all_of(leading_.loop, std::move(questions));
   for (const Result<void>& answer : answers)
     if (!answer.ok()) co_return answer.error();
   co_return has_suspects || !unmended_.empty();
@@ -200,11 +202,11 @@ Task<Result<bool>> DamageSurvey::look(Duration patience) {
 Task<Result<void>> DamageSurvey::ask_for_unmended(Slot slot, std::string address, Time deadline) {
   MENDFS_CO_TRY(Address server, parse_address(address));
   // What was dropped while it was away may have been damage of its own.
-  const Time since = map_.watch()->view(slot).since;
+  const Time since = leading_.map.watch()->view(slot).since;
   protocol::UnmendedRequest request;
   request.after = heard_[slot].since == since ? heard_[slot].last : 0;
-  const Result<protocol::UnmendedReply> reply =
-      co_await protocol::call_control<protocol::UnmendedRequest>(env_.network, std::move(server), request, deadline);
+  const Result<protocol::UnmendedReply> reply = co_await protocol::call_control<protocol::UnmendedRequest>(
+      leading_.env.network, std::move(server), request, deadline);
   if (!reply.ok()) co_return does_not_say(slot, reply.error());
   for (const protocol::Unmended& place : reply->places) unmended_[place.inode][place.first] = ++news_;
   heard_[slot] = Heard{since, reply->last};
@@ -218,7 +220,7 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
   const std::uint64_t block_count = (file.size + layout.block_size - 1) / layout.block_size;
   const auto holders_of = [&](Range range) {
     const HolderList* list = ring.lists->find(range);
-    return list == nullptr ? std::vector<Slot>() : readable_holders(*list, *map_.watch());
+    return list == nullptr ? std::vector<Slot>() : readable_holders(*list, *leading_.map.watch());
   };
   const auto doubt = [&](BlockIndex begin, BlockIndex end, InodeNumber damaged) {
     Doubt& added = doubts.emplace_back();
@@ -257,7 +259,7 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
 
 Task<Result<std::vector<Harm>>> DamageSurvey::examine(std::vector<protocol::Attributes> files) {
   std::vector<Harm> harms(files.size(), Harm::None);
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   std::vector<Doubt> doubts;
   for (std::size_t i = 0; ring && i < files.size(); ++i)
     if (S_ISREG(files[i].mode)) harms[i] = suspect(files[i], i, *ring, doubts);
@@ -293,7 +295,7 @@ Task<Result<void>> DamageSurvey::ask_holders(std::vector<Doubt>* doubts, const R
   questions.reserve(requests.size());
   for (const auto& [slot, request] : requests)
     questions.push_back(ask_holder(slot, ring->cluster.addresses[slot], request));
-  std::vector<Result<protocol::CheckReply>> replies = co_await all_of(env_.loop, std::move(questions));
+  std::vector<Result<protocol::CheckReply>> replies = co_await all_of(leading_.loop, std::move(questions));
   std::map<Slot, std::vector<protocol::CheckedPart>::iterator> next;
   auto reply = replies.begin();
   for (const auto& [slot, request] : requests) {
@@ -313,7 +315,7 @@ Task<Result<protocol::CheckReply>> DamageSurvey::ask_holder(Slot slot, std::stri
   MENDFS_CO_TRY(Address server, parse_address(address));
   const std::size_t count = request.parts.size();
   Result<protocol::CheckReply> reply = co_await protocol::call_control<protocol::CheckRequest>(
-      env_.network, std::move(server), std::move(request), env_.loop.now() + timing::kControlTimeout);
+      leading_.env.network, std::move(server), std::move(request), leading_.loop.now() + timing::kControlTimeout);
   if (reply.ok() && !protocol::goes_on(*reply, count)) reply = Error{ErrorCode::Malformed, "its answer makes no sense"};
   if (!reply.ok()) co_return does_not_say(slot, reply.error());
   co_return reply;

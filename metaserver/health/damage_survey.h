@@ -12,11 +12,8 @@
 #include <tuple>
 #include <vector>
 
-#include "env/env.h"
 #include "env/future.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "protocol/control/check_blocks.h"
 
 namespace mendfs::metaserver {
@@ -33,8 +30,7 @@ std::vector<Slot> readable_holders(const HolderList& list, const RingWatch& watc
 
 class DamageSurvey {
  public:
-  DamageSurvey(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map)
-      : env_(env), names_(names), submitter_(submitter), map_(map), counted_(env.loop) {}
+  explicit DamageSurvey(Leading& leading) : leading_(leading), counted_(leading.loop) {}
 
   struct Count {
     std::uint64_t files = 0;
@@ -75,10 +71,7 @@ class DamageSurvey {
   Task<Result<void>> ask_holders(std::vector<Doubt>* doubts, const RingState* ring);
   Task<Result<protocol::CheckReply>> ask_holder(Slot slot, std::string address, protocol::CheckRequest request);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ClusterMap& map_;
+  Leading& leading_;
   std::map<Slot, Heard> heard_;
   std::map<InodeNumber, std::map<BlockIndex, std::uint64_t>> unmended_;  // by data number; news_ when last heard of
   Losses losses_;

@@ -24,7 +24,7 @@ Task<Result<Outcome>> CloneGate::submit(protocol::CloneRequest request) {
   const Result<protocol::CloneRequest> prepared = co_await prepare(request);
   if (!prepared.ok()) co_return co_await refuse(request, prepared.error());
   Command::Body body = *prepared;
-  co_return co_await submitter_.submit(std::move(body));
+  co_return co_await leading_.submitter.submit(std::move(body));
 }
 
 Task<Result<Outcome>> CloneGate::refuse(protocol::CloneRequest request, Error why) {
@@ -32,9 +32,9 @@ Task<Result<Outcome>> CloneGate::refuse(protocol::CloneRequest request, Error wh
   // So the command is refused, and its reply is kept like any other.
   request.source_change = kNoChange;
   if (protocol::is_in_snapshot(request.source))
-    if (const Result<SeenInode> seen = submitter_.checked(names_.see(request.source))) request.source = seen->holder;
+    if (const Result<SeenInode> seen = leading_.names.see(request.source)) request.source = seen->holder;
   Command::Body body = request;
-  MENDFS_CO_TRY(Outcome outcome, co_await submitter_.submit(std::move(body)));
+  MENDFS_CO_TRY(Outcome outcome, co_await leading_.submitter.submit(std::move(body)));
   if (outcome.repeated) co_return outcome;
   co_return why;
 }
@@ -42,17 +42,17 @@ Task<Result<Outcome>> CloneGate::refuse(protocol::CloneRequest request, Error wh
 Task<Result<protocol::CloneRequest>> CloneGate::prepare(protocol::CloneRequest request) {
   if (protocol::is_in_snapshot(request.source)) {
     // Nobody has that one open for writing.
-    MENDFS_CO_TRY(const SeenInode seen, submitter_.checked(names_.see(request.source)));
+    MENDFS_CO_TRY(const SeenInode seen, leading_.names.see(request.source));
     request.source = seen.holder;
     request.size = std::min(request.size, seen.record.attributes.size);
   }
-  const Time deadline = loop_.now() + kMarksGoWithin;
-  MENDFS_CO_TRY(InodeRecord source, submitter_.checked(names_.record(request.source)));
-  while (!source.writers.empty() && loop_.now() < deadline) {
-    co_await sleep_for(loop_, kMarksLookEvery);
-    MENDFS_CO_TRY(source, submitter_.checked(names_.record(request.source)));
+  const Time deadline = leading_.loop.now() + kMarksGoWithin;
+  MENDFS_CO_TRY(InodeRecord source, leading_.names.record(request.source));
+  while (!source.writers.empty() && leading_.loop.now() < deadline) {
+    co_await sleep_for(leading_.loop, kMarksLookEvery);
+    MENDFS_CO_TRY(source, leading_.names.record(request.source));
   }
-  MENDFS_CO_TRY(const bool are_marks_back, submitter_.checked(names_.are_marks_back()));
+  MENDFS_CO_TRY(const bool are_marks_back, leading_.names.are_marks_back());
   if (!are_marks_back) {
     rare_branch<"clone: a mount has not said yet what it writes">();
     co_return Error{ErrorCode::Busy, "the metaserver has restarted, and a mount has not said yet what it writes"};
@@ -62,7 +62,7 @@ Task<Result<protocol::CloneRequest>> CloneGate::prepare(protocol::CloneRequest r
   if (!request.source_change) request.source_change = source.attributes.content_change;
   if (source.is_file() && source.writers.empty()) {
     // A wrong clock can make it look old, so the holders sync in any case. The clock only excuses those that are away.
-    const bool is_fresh = source.attributes.ctime > loop_.wall_now() - kSyncedAfter.count();
+    const bool is_fresh = source.attributes.ctime > leading_.loop.wall_now() - kSyncedAfter.count();
     const auto absent = is_fresh ? LayerSettler::Absent::Fail : LayerSettler::Absent::AreLeftOut;
     const Result<void> synced =
         co_await settler_.sync_holders(source.attributes.layout, timing::kMetaCallTimeout / 2, absent);

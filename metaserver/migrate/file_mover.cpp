@@ -56,20 +56,13 @@ class OpenHandle {
 
 }  // namespace
 
-FileMover::FileMover(Env& env, Namespace& names, Submitter& submitter, const Incarnation& incarnation, CutTeller& cuts,
-                     SessionKeeper& sessions)
-    : env_(env),
-      names_(names),
-      submitter_(submitter),
-      incarnation_(incarnation),
-      cuts_(cuts),
-      sessions_(sessions),
-      mounting_(env.loop) {}
+FileMover::FileMover(Leading& leading, CutTeller& cuts, SessionKeeper& sessions)
+    : leading_(leading), cuts_(cuts), sessions_(sessions), mounting_(leading.loop) {}
 
 FileMover::~FileMover() = default;
 
 Task<void> FileMover::begin() {
-  const Result<std::vector<OpenSessionInfo>> open = submitter_.checked(names_.open_sessions());
+  const Result<std::vector<OpenSessionInfo>> open = leading_.names.open_sessions();
   if (!open.ok()) co_return;
   bool may_write = false;
   for (const OpenSessionInfo& session : *open) {
@@ -79,21 +72,21 @@ Task<void> FileMover::begin() {
       may_write = true;
   }
   // A power cut may have taken the news that they have files open for writing. By then they have said it again.
-  if (may_write) co_await sleep_for(env_.loop, timing::kSessionLease + timing::kSessionRenew);
+  if (may_write) co_await sleep_for(leading_.loop, timing::kSessionLease + timing::kSessionRenew);
 }
 
 Task<Result<void>> FileMover::mount() {
   const Mutex::Lock lock = co_await mounting_.lock();
   if (filesystem_ != nullptr) co_return Result<void>();
   client::Options options;
-  MENDFS_CO_TRY(Address self, parse_address(incarnation_.self));
+  MENDFS_CO_TRY(Address self, parse_address(leading_.incarnation.self));
   options.metaservers.push_back(std::move(self));
   options.client_name = kMoverName;
   options.timeout = kMoverPatience;
   options.noatime = true;
   options.audit = false;
-  auto filesystem =
-      std::make_unique<client::Filesystem>(env_.loop, env_.network, env_.random, env_.log, std::move(options));
+  auto filesystem = std::make_unique<client::Filesystem>(leading_.loop, leading_.env.network, leading_.env.random,
+                                                         leading_.env.log, std::move(options));
   MENDFS_CO_TRY_VOID(co_await filesystem->mount());
   filesystem_ = std::move(filesystem);
   co_return Result<void>();
@@ -101,7 +94,7 @@ Task<Result<void>> FileMover::mount() {
 
 Task<void> FileMover::rest() {
   if (filesystem_ == nullptr) co_return;
-  co_await filesystem_->unmount(env_.loop.now() + timing::kUnmountDrain);
+  co_await filesystem_->unmount(leading_.loop.now() + timing::kUnmountDrain);
   filesystem_.reset();
 }
 
@@ -109,22 +102,22 @@ Task<Result<std::uint64_t>> FileMover::used_size(protocol::Attributes file) {
   if (!protocol::may_have_holes(file.mode)) co_return file.size;
   MENDFS_CO_TRY_VOID(co_await mount());
   // A new mount is not connected yet, and counts as data what no dataserver tells it of.
-  const Time deadline = env_.loop.now() + timing::kConnectTimeout;
+  const Time deadline = leading_.loop.now() + timing::kConnectTimeout;
   for (;;) {
     const std::uint64_t used = co_await filesystem_->used_size(file);
-    if (used < file.size || env_.loop.now() >= deadline) co_return used;
-    co_await sleep_for(env_.loop, timing::kListsLookEvery);
+    if (used < file.size || leading_.loop.now() >= deadline) co_return used;
+    co_await sleep_for(leading_.loop, timing::kListsLookEvery);
   }
 }
 
 Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring) {
-  MENDFS_CO_TRY(const std::vector<SessionId> writers, submitter_.checked(names_.writers(inode)));
+  MENDFS_CO_TRY(const std::vector<SessionId> writers, leading_.names.writers(inode));
   if (!writers.empty()) co_return Error{ErrorCode::Busy, "it is open for writing"};
-  MENDFS_CO_TRY(const protocol::Attributes before, submitter_.checked(names_.attributes(inode)));
+  MENDFS_CO_TRY(const protocol::Attributes before, leading_.names.attributes(inode));
   MENDFS_CO_TRY_VOID(co_await mount());
   Command::Body body = MakeCopy{.of = inode, .ring = ring};
   // Else a power cut may leave bytes on dataservers that nobody knows.
-  const Result<Outcome> made = co_await submitter_.submit_durable(std::move(body));
+  const Result<Outcome> made = co_await leading_.submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(made));
   MENDFS_CO_TRY(const protocol::Attributes target, unpack<protocol::Attributes>(made->body));
   OpenFlags writing;
@@ -134,8 +127,7 @@ Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring) {
   const OpenHandle handle(*filesystem_, opened.handle);
   MENDFS_CO_TRY_VOID(co_await copy(inode, opened.handle));
   body = MoveData{.inode = inode, .copy = target.inode, .change = before.change};
-  const Result<Outcome> moved = co_await submitter_.submit(std::move(body));
-  const Result<void> refused = refusal_of(moved);
+  const Result<void> refused = co_await leading_.commit(std::move(body));
   if (refused.code() == ErrorCode::Stale) co_return Error{ErrorCode::Busy, refused.error().message};
   if (!refused.ok()) co_return refused;
   sessions_.forget_orphan(target.inode);
@@ -180,7 +172,7 @@ Task<Result<void>> FileMover::merge_stretch(HandleId from, HandleId to, std::uin
     const auto size = static_cast<std::uint32_t>(std::min(moved_piece_size(to), end - begin));
     MENDFS_CO_TRY(Buffer bytes, co_await filesystem_->read(from, begin, size));
     if (bytes.size() != size) co_return Error{ErrorCode::Internal, "a layer has an end"};
-    co_await turn_for_long(env_.loop);
+    co_await turn_for_long(leading_.loop);
     client::PreparedWrite piece = client::prepare_write(begin, std::move(bytes), client::block_size_of(to));
     MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));
     begin += size;
@@ -218,7 +210,7 @@ Task<Result<void>> FileMover::copy_data(HandleId from, HandleId to, Zeros zeros)
       const std::uint64_t offset = std::exchange(at, at + bytes.size());
       // The dataservers are asked again: the hole may go on for terabytes.
       if (zeros == Zeros::AreHoles && is_only_zeros(bytes.view())) break;
-      co_await turn_for_long(env_.loop);
+      co_await turn_for_long(leading_.loop);
       client::PreparedWrite piece = client::prepare_write(offset, std::move(bytes), client::block_size_of(to));
       MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));
     }
@@ -235,13 +227,13 @@ Task<Result<void>> FileMover::copy_strays(HandleId from, HandleId to, std::uint6
       const auto size = static_cast<std::uint32_t>(std::min(moved_piece_size(to), end - at));
       const std::uint64_t offset = std::exchange(at, at + size);
       MENDFS_CO_TRY(Buffer bytes, co_await filesystem_->read_stored(from, offset, size));
-      co_await turn_for_long(env_.loop);
+      co_await turn_for_long(leading_.loop);
       // A map is coarse, and a restore takes the end of the data for the size.
       bytes = bytes.slice(0, size_without_last_zeros(bytes.view()));
       if (bytes.empty()) continue;
       rare_branch<"migration: strays are copied">();
       // Before that level MoveData refuses such a copy, or cuts it off.
-      if (names_.level() < 18)
+      if (leading_.names.level() < 18)
         co_return Error{ErrorCode::Busy,
                         "a mount that was cut off has written beyond its end; it follows after mend upgrade finish"};
       client::PreparedWrite piece = client::prepare_write(offset, std::move(bytes), client::block_size_of(to));

@@ -6,12 +6,9 @@
 #include <functional>
 #include <memory>
 
-#include "env/env.h"
 #include "env/mutex.h"
 #include "metaserver/cluster/cut_teller.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/sessions/session_keeper.h"
 
 // Not included: whoever includes this header would get the client with it.
@@ -24,8 +21,7 @@ namespace mendfs::metaserver {
 
 class FileMover {
  public:
-  FileMover(Env& env, Namespace& names, Submitter& submitter, const Incarnation& incarnation, CutTeller& cuts,
-            SessionKeeper& sessions);
+  FileMover(Leading& leading, CutTeller& cuts, SessionKeeper& sessions);
   ~FileMover();
 
   /// Before anything else. What a start before this one was copying is given free.
@@ -50,10 +46,7 @@ class FileMover {
   Task<Result<void>> copy_data(client::HandleId from, client::HandleId to, Zeros zeros);
   Task<Result<void>> copy_strays(client::HandleId from, client::HandleId to, std::uint64_t end_of_file);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  const Incarnation& incarnation_;
+  Leading& leading_;
   CutTeller& cuts_;
   SessionKeeper& sessions_;
   Mutex mounting_;

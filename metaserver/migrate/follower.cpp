@@ -37,12 +37,12 @@ constexpr std::uint64_t kSpaceKeptFree = 20;  // one part in so many
 
 Task<void> Follower::run() {
   co_await mover_.begin();
-  while (!submitter_.failure()) {
+  while (!leading_.submitter.failure()) {
     bool may_have_more = false;
-    if (!read_only_.is_on() && map_.watch() != nullptr) may_have_more = co_await follow_all();
+    if (!leading_.read_only.is_on() && leading_.map.watch() != nullptr) may_have_more = co_await follow_all();
     if (may_have_more) continue;
     co_await mover_.rest();
-    co_await sleep_for(loop_, kFollowEvery);
+    co_await sleep_for(leading_.loop, kFollowEvery);
   }
 }
 
@@ -50,12 +50,12 @@ Task<void> Follower::run() {
 Task<bool> Follower::follow_all() {
   bool have_some_followed = false;
   for (InodeNumber after = 0;;) {
-    const Result<Folders> folders = submitter_.checked(names_.following(after, page_size(kFoldersAtOnce)));
+    const Result<Folders> folders = leading_.names.following(after, page_size(kFoldersAtOnce));
     if (!folders.ok() || folders->empty()) co_return have_some_followed;
     std::vector<Task<bool>> all;
     all.reserve(folders->size());
     for (const auto& [folder, record] : *folders) all.push_back(follow(folder, record));
-    const std::vector<bool> have_followed = co_await all_of(loop_, std::move(all));
+    const std::vector<bool> have_followed = co_await all_of(leading_.loop, std::move(all));
     have_some_followed = have_some_followed || std::ranges::count(have_followed, true) > 0;
     after = folders->rbegin()->first;
   }
@@ -79,13 +79,13 @@ Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
   } else {
     const std::map<InodeNumber, Waiting> files = folders_[folder].files;
     for (const auto& [inode, file] : files)
-      if (loop_.now() >= file.next) co_await begin_file(folder, inode, file.name);
+      if (leading_.loop.now() >= file.next) co_await begin_file(folder, inode, file.name);
     co_await until_files_are_tried(folder);
   }
   if (!folders_[folder].files.empty()) co_return false;
   folders_.erase(folder);
   Command::Body body = EndFollowing{.folder = folder, .since = since};
-  const Result<Outcome> ended = co_await submitter_.submit(std::move(body));
+  const Result<Outcome> ended = co_await leading_.submitter.submit(std::move(body));
   co_return refusal_of(ended).ok();
 }
 
@@ -93,9 +93,9 @@ Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<Redundancy> be
   for (std::uint64_t cookie = 0;;) {
     {
       const std::optional<Places::Guard> turn = co_await turns_.take(Time::max());
-      co_await turn_for_long(loop_);
+      co_await turn_for_long(leading_.loop);
     }
-    MENDFS_CO_TRY(const NamesRead page, submitter_.checked(names_.read_directory(folder, cookie, kNamesAtOnce)));
+    MENDFS_CO_TRY(const NamesRead page, leading_.names.read_directory(folder, cookie, kNamesAtOnce));
     for (const protocol::Dentry& entry : page.entries) {
       const protocol::Attributes& found = entry.attributes;
       if (S_ISDIR(found.mode)) MENDFS_CO_TRY_VOID(co_await follow_as_folder(folder, found.inode, before));
@@ -133,8 +133,8 @@ Task<void> Follower::begin_file(InodeNumber folder, InodeNumber inode, std::stri
   }
   const std::optional<Places::Guard> turn = co_await turns_.take(Time::max());
   // What people have asked goes first.
-  co_await turn_for_long(loop_);
-  const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(inode));
+  co_await turn_for_long(leading_.loop);
+  const Result<protocol::Attributes> file = leading_.names.attributes(inode);
   const std::uint64_t size = file.ok() ? file->size : 0;
   while (!may_begin(inode, size)) (void)co_await moved_.next();
   MENDFS_ASSERT(!moving_.contains(inode));
@@ -151,9 +151,9 @@ bool Follower::may_begin(InodeNumber inode, std::uint64_t size) const {
 
 Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::string name) {
   Result<void> moved = co_await until_safe();
-  const Time begun = loop_.now();
+  const Time begun = leading_.loop.now();
   if (moved.ok() && is_to_follow(folder, inode)) moved = co_await move(folder, inode);
-  record_attempt(folder, inode, std::move(name), moved, loop_.now() - begun);
+  record_attempt(folder, inode, std::move(name), moved, leading_.loop.now() - begun);
   MENDFS_ASSERT(moving_.contains(inode) && folders_[folder].moving_count > 0);
   moving_size_ -= moving_.extract(inode).mapped();
   --folders_[folder].moving_count;
@@ -165,7 +165,7 @@ void Follower::record_attempt(InodeNumber folder, InodeNumber inode, std::string
                               Duration taken) {
   std::map<InodeNumber, Waiting>& files = folders_[folder].files;
   // The copy may be gone, too: then the file is still there.
-  if (moved.ok() || submitter_.checked(names_.attributes(inode)).code() == ErrorCode::StaleHandle) {
+  if (moved.ok() || leading_.names.attributes(inode).code() == ErrorCode::StaleHandle) {
     files.erase(inode);
     return;
   }
@@ -173,7 +173,7 @@ void Follower::record_attempt(InodeNumber folder, InodeNumber inode, std::string
   file.name = std::move(name);
   file.reason = moved.error().message;
   file.pause = std::max(std::clamp(2 * file.pause, kFirstPause, kLastPause), kPausePerAttempt * taken);
-  file.next = loop_.now() + file.pause;
+  file.next = leading_.loop.now() + file.pause;
 }
 
 Task<void> Follower::until_files_are_tried(InodeNumber folder) {
@@ -187,15 +187,15 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
     const std::uint64_t needed = size + moving_size_ - moving_.at(inode);
     if (space && space->free < needed + (space->free + space->used) / kSpaceKeptFree)
       return std::optional<RingNumber>();
-    MENDFS_TRY(const SharedRing ring, map_.state());
-    MENDFS_TRY(const protocol::Attributes directory, submitter_.checked(names_.attributes(folder)));
-    MENDFS_TRY(const Redundancy setting, submitter_.checked(names_.setting_of(directory.layout)));
-    MENDFS_TRY(const std::vector<PoolRecord> pools, submitter_.checked(names_.pools()));
+    MENDFS_TRY(const SharedRing ring, leading_.map.state());
+    MENDFS_TRY(const protocol::Attributes directory, leading_.names.attributes(folder));
+    MENDFS_TRY(const Redundancy setting, leading_.names.setting_of(directory.layout));
+    MENDFS_TRY(const std::vector<PoolRecord> pools, leading_.names.pools());
     const auto pool = std::ranges::find(pools, setting, &PoolRecord::setting);
     if (!space || pool == pools.end()) return std::optional<RingNumber>(directory.layout.ring);
-    return ring_with_room(*pool, *ring->lists, DiskUse(*ring, *map_.watch()), inode, size);
+    return ring_with_room(*pool, *ring->lists, DiskUse(*ring, *leading_.map.watch()), inode, size);
   };
-  MENDFS_CO_TRY(const protocol::Attributes file, submitter_.checked(names_.attributes(inode)));
+  MENDFS_CO_TRY(const protocol::Attributes file, leading_.names.attributes(inode));
   MENDFS_CO_TRY(std::optional<RingNumber> chosen, choose_ring(file.size));
   if (!chosen) {
     MENDFS_CO_TRY(const std::uint64_t used, co_await mover_.used_size(file));
@@ -213,41 +213,40 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
 /// Dataservers record a move under the file's top. A checkpoint may not know an empty one that is newer than a
 /// snapshot, and then its snapshots could not follow the bytes.
 Task<Result<void>> Follower::leave_bytes_to_snapshots(InodeNumber inode) {
-  MENDFS_CO_TRY(const InodeRecord file, submitter_.checked(names_.record(inode)));
-  MENDFS_CO_TRY(const bool is_shared, submitter_.checked(names_.shares_bytes(inode)));
+  MENDFS_CO_TRY(const InodeRecord file, leading_.names.record(inode));
+  MENDFS_CO_TRY(const bool is_shared, leading_.names.shares_bytes(inode));
   if (!file.layering.is_frozen || !is_shared) co_return Result<void>();
-  MENDFS_CO_TRY(const auto oldest, submitter_.checked(names_.snapshots(0, 1)));
+  MENDFS_CO_TRY(const auto oldest, leading_.names.snapshots(0, 1));
   if (oldest.empty() || oldest.begin()->first > file.attributes.data()) co_return Result<void>();
   rare_branch<"migration: an empty top is newer than a snapshot">();
   Command::Body body = ThawFile{inode};
-  const Result<Outcome> thawed = co_await submitter_.submit(std::move(body));
-  co_return refusal_of(thawed);
+  co_return co_await leading_.commit(std::move(body));
 }
 
 /// Whoever opens a file for writing that was just moved waits until every dataserver has heard of it. And nobody may
 /// be writing that the metadata does not know.
 Task<Result<void>> Follower::until_safe() {
   for (;;) {
-    MENDFS_CO_TRY_VOID(read_only_.check());
-    MENDFS_CO_TRY(const SharedRing ring, map_.state());
+    MENDFS_CO_TRY_VOID(leading_.read_only.check());
+    MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
     const std::set<Slot> holders = ring->holders();
-    const bool all_answer =
-        std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return map_.watch()->view(slot).reachable; });
+    const bool all_answer = std::all_of(holders.begin(), holders.end(),
+                                        [this](Slot slot) { return leading_.map.watch()->view(slot).reachable; });
     if (all_answer && sessions_.are_lapsed_fenced()) co_return Result<void>();
-    auto changed = map_.changed().next();
-    (void)co_await changed.until(loop_.now() + timing::kHeartbeatEvery);
+    auto changed = leading_.map.changed().next();
+    (void)co_await changed.until(leading_.loop.now() + timing::kHeartbeatEvery);
   }
 }
 
 Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
   Left left;
-  const Result<std::string> top = submitter_.checked(names_.path_of(folder));
+  const Result<std::string> top = leading_.names.path_of(folder);
   if (!top.ok()) co_return left;  // a file
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(const Folders folders, submitter_.checked(names_.following(after, page_size(kFoldersAtOnce))));
+    MENDFS_CO_TRY(const Folders folders, leading_.names.following(after, page_size(kFoldersAtOnce)));
     if (folders.empty()) co_return left;
     for (const auto& [inode, record] : folders) {
-      const Result<std::string> path = submitter_.checked(names_.path_of(inode));
+      const Result<std::string> path = leading_.names.path_of(inode);
       if (!path.ok() || !(*path + "/").starts_with(*top + "/")) continue;
       ++left.folder_count;
       const auto known = folders_.find(inode);
@@ -256,7 +255,7 @@ Task<Result<Follower::Left>> Follower::left_in(InodeNumber folder) {
         left.files.push_back({*path + "/" + file.name, file.reason});
     }
     after = folders.rbegin()->first;
-    co_await turn_for_long(loop_);
+    co_await turn_for_long(leading_.loop);
   }
 }
 

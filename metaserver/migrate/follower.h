@@ -11,14 +11,10 @@
 #include <vector>
 
 #include "env/future.h"
-#include "env/loop.h"
 #include "env/places.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/migrate/file_mover.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/redundancy.h"
 #include "metaserver/placement/space_meter.h"
 #include "metaserver/recovery/held_bytes.h"
@@ -28,20 +24,16 @@ namespace mendfs::metaserver {
 
 class Follower {
  public:
-  Follower(Loop& loop, Namespace& names, Submitter& submitter, HeldBytes& held, const ReadOnlyMode& read_only,
-           ClusterMap& map, SpaceMeter& space, SessionKeeper& sessions, RedundancyKeeper& redundancy, FileMover& mover)
-      : loop_(loop),
-        names_(names),
-        submitter_(submitter),
+  Follower(Leading& leading, HeldBytes& held, SpaceMeter& space, SessionKeeper& sessions, RedundancyKeeper& redundancy,
+           FileMover& mover)
+      : leading_(leading),
         held_(held),
-        read_only_(read_only),
-        map_(map),
         space_(space),
         sessions_(sessions),
         redundancy_(redundancy),
         mover_(mover),
-        turns_(loop, 1),
-        moved_(loop) {}
+        turns_(leading.loop, 1),
+        moved_(leading.loop) {}
 
   /// Once clients may ask: it is one of them.
   void start() { scope_.spawn(run()); }
@@ -91,12 +83,8 @@ class Follower {
   Task<Result<void>> leave_bytes_to_snapshots(InodeNumber inode);
   Task<Result<void>> until_safe();
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   HeldBytes& held_;
-  const ReadOnlyMode& read_only_;
-  ClusterMap& map_;
   SpaceMeter& space_;
   SessionKeeper& sessions_;
   RedundancyKeeper& redundancy_;

@@ -60,7 +60,7 @@ struct LayerHolders::Tally {
 
 template <class Request>
 Task<Result<typename Request::Reply>> LayerHolders::ask_primary(Range range, Request request) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const HolderList* const list = ring->lists->find(range);
   if (list == nullptr || list->holders.empty()) co_return Error{ErrorCode::Unavailable, "nobody holds the layers"};
   co_return co_await calls_.call<Request>(list->primary(), std::move(request), kPiecePatience);
@@ -70,7 +70,7 @@ Task<Result<void>> LayerHolders::count_some(Tally* tally) {
   std::vector<Task<Result<void>>> columns;
   for (std::uint32_t column = 0; column < tally->next.size(); ++column)
     if (tally->next[column] < tally->block_count) columns.push_back(count_in_column(tally, column));
-  const std::vector<Result<void>> counted = co_await all_of(loop_, std::move(columns));
+  const std::vector<Result<void>> counted = co_await all_of(leading_.loop, std::move(columns));
   co_return first_failure(counted);
 }
 
@@ -128,7 +128,7 @@ Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::Merge
   next.reserve(layers.layout.slot_count);
   for (BlockIndex first = 0; first < layers.layout.slot_count; ++first) next.emplace_back(first);
   protocol::MergePieceRequest request;
-  request.start = incarnation_.start;
+  request.start = leading_.incarnation.start;
   request.layers = std::move(layers);
   request.way = way;
   MENDFS_CO_TRY(const Rooms before, rooms(request.layers.layout, {}));
@@ -136,7 +136,7 @@ Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::Merge
     if (std::ranges::none_of(next, [](const auto& first) { return first.has_value(); })) co_return Result<void>();
     if (way != protocol::MergeWay::DropHidden)
       MENDFS_CO_TRY_VOID(check_room_since(before, request.layers.layout, moved));
-    MENDFS_CO_TRY(const SharedRing ring, map_.state());
+    MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
     request.cluster = ring->cluster.cluster;
     request.layers.lists = ring->lists->newest();
     std::vector<Task<Result<void>>> pieces;
@@ -145,7 +145,7 @@ Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::Merge
       request.first = *first;
       pieces.push_back(merge_piece(request, &first));
     }
-    const std::vector<Result<void>> merged = co_await all_of(loop_, std::move(pieces));
+    const std::vector<Result<void>> merged = co_await all_of(leading_.loop, std::move(pieces));
     MENDFS_CO_TRY_VOID(first_failure(merged));
   }
 }
@@ -174,7 +174,7 @@ Result<void> LayerHolders::check_room_since(const Rooms& before, const Layout& l
 }
 
 Result<LayerHolders::Rooms> LayerHolders::rooms(const Layout& layout, const std::vector<std::uint64_t>& more) {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   const double with_digests = 1 + static_cast<double>(sizeof(Digest)) / layout.block_size;
   std::map<Slot, double> taken;
   for (const Range range : all_ranges(layout)) {
@@ -183,7 +183,7 @@ Result<LayerHolders::Rooms> LayerHolders::rooms(const Layout& layout, const std:
     const double bytes = more.empty() ? 0 : static_cast<double>(more[column_of(range)]) * with_digests;
     for (const Holder& holder : list->holders) taken[holder.slot] += bytes;
   }
-  const DiskUse use(*ring, *map_.watch());
+  const DiskUse use(*ring, *leading_.map.watch());
   Rooms all;
   for (const auto& [slot, bytes] : taken) all[slot] = {use.free(slot) - bytes, use.size(slot), bytes};
   return all;

@@ -6,18 +6,15 @@
 #include <map>
 #include <vector>
 
-#include "env/loop.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
-#include "metaserver/commit/incarnation.h"
 #include "protocol/control/merge.h"
 
 namespace mendfs::metaserver {
 
 class LayerHolders {
  public:
-  LayerHolders(Loop& loop, const Incarnation& incarnation, ClusterMap& map, SlotCalls& calls)
-      : loop_(loop), incarnation_(incarnation), map_(map), calls_(calls) {}
+  LayerHolders(Leading& leading, SlotCalls& calls) : leading_(leading), calls_(calls) {}
 
   // `pair`: a layer and the one below it. `end`: where their bytes end.
 
@@ -54,9 +51,7 @@ class LayerHolders {
   template <class Request>
   Task<Result<typename Request::Reply>> ask_primary(Range range, Request request);
 
-  Loop& loop_;
-  const Incarnation& incarnation_;
-  ClusterMap& map_;
+  Leading& leading_;
   SlotCalls& calls_;
 };
 

@@ -31,22 +31,22 @@ bool dataservers_merge() { return level_in_use() >= 18; }
 }  // namespace
 
 Task<void> LayerKeeper::run() {
-  for (InodeNumber after = 0; !submitter_.failure();) {
+  for (InodeNumber after = 0; !leading_.submitter.failure();) {
     auto merged = merged_.next();
-    if (!read_only_.is_on() && map_.watch() != nullptr) {
+    if (!leading_.read_only.is_on() && leading_.map.watch() != nullptr) {
       Result<std::vector<TidyLayer>> page =
-          submitter_.checked(names_.untidy_layers(after, page_size(kLayersAtOnce), env_.loop.wall_now()));
+          leading_.names.untidy_layers(after, page_size(kLayersAtOnce), leading_.loop.wall_now());
       if (!page.ok()) co_return;
       after = page->size() < page_size(kLayersAtOnce) ? 0 : page->back().layer;
       co_await tidy(std::move(*page));
     }
     if (!is_merging_ && after == 0) co_await mover_.rest();
-    (void)co_await merged.until(env_.loop.now() + (after == 0 ? kTidyEvery : kTidyPause));
+    (void)co_await merged.until(leading_.loop.now() + (after == 0 ? kTidyEvery : kTidyPause));
   }
 }
 
 Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
-  const Time now = env_.loop.now();
+  const Time now = leading_.loop.now();
   std::erase_if(pauses_, [now](const auto& pause) { return now >= pause.second.end + kLastMergePause; });
   if (page.empty()) co_return;
   const bool is_all_safe = is_safe();
@@ -57,7 +57,7 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
     const bool is_left = next.step == LayerStep::Leave && !(dataservers_merge() && stack_over(next.layer));
     if (!is_left && !may_touch(next, is_all_safe)) continue;
     if (is_left || next.step == LayerStep::Delete || next.step == LayerStep::Collapse) {
-      commands.push_back(submitter_.submit(next));
+      commands.push_back(leading_.submitter.submit(next));
     } else if (is_all_safe && is_due(next) && !is_merging_) {
       std::optional<LayerStack> stack = stack_over(next.layer);
       if (!stack || gate_.holds(stack->whole.number_of(stack->depth - 1))) continue;
@@ -66,16 +66,17 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
       scope_.spawn(work_on(next, std::move(*stack)));
     }
   }
-  (void)co_await all_of(env_.loop, std::move(commands));
+  (void)co_await all_of(leading_.loop, std::move(commands));
 }
 
 /// Nobody is writing that the metadata does not know, and all dataservers can hear what is done.
 bool LayerKeeper::is_safe() {
-  const Result<SharedRing> ring = map_.state();
-  const Result<bool> are_marks_back = submitter_.checked(names_.are_marks_back());
+  const Result<SharedRing> ring = leading_.map.state();
+  const Result<bool> are_marks_back = leading_.names.are_marks_back();
   if (!ring.ok() || !are_marks_back.ok() || !*are_marks_back || !sessions_.are_lapsed_fenced()) return false;
   const std::set<Slot> holders = (*ring)->holders();
-  return std::all_of(holders.begin(), holders.end(), [this](Slot slot) { return map_.watch()->view(slot).reachable; });
+  return std::all_of(holders.begin(), holders.end(),
+                     [this](Slot slot) { return leading_.map.watch()->view(slot).reachable; });
 }
 
 /// Nothing of a layer is changed or freed without this.
@@ -85,7 +86,7 @@ bool LayerKeeper::may_touch(const TidyLayer& next, bool is_all_safe) const {
 }
 
 bool LayerKeeper::is_due(const TidyLayer& next) {
-  const Time now = env_.loop.now();
+  const Time now = leading_.loop.now();
   const auto pause = pauses_.find(next.layer);
   if (pause != pauses_.end() && pause->second.step == next.step) return now >= pause->second.end;
   if (next.step != LayerStep::Wait) return true;
@@ -94,7 +95,7 @@ bool LayerKeeper::is_due(const TidyLayer& next) {
 }
 
 std::optional<LayerStack> LayerKeeper::stack_over(InodeNumber layer) {
-  Result<std::optional<LayerStack>> stack = submitter_.checked(names_.stack_over(layer));
+  Result<std::optional<LayerStack>> stack = leading_.names.stack_over(layer);
   if (!stack.ok()) return std::nullopt;
   return std::move(*stack);
 }
@@ -104,25 +105,26 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
   Pause pause = pauses_[step.layer];
   pauses_.erase(step.layer);
   Result<void> done = Error{ErrorCode::Unavailable, "it is not merged yet"};
-  if (step.step == LayerStep::Merge && env_.loop.now() >= pause.next_merge) {
+  if (step.step == LayerStep::Merge && leading_.loop.now() >= pause.next_merge) {
     done = co_await try_merge(&step, std::move(stack));
     pause.between_merges = std::clamp(2 * pause.between_merges, kFirstMergePause, kLastMergePause);
-    pause.next_merge = env_.loop.now() + pause.between_merges;
+    pause.next_merge = leading_.loop.now() + pause.between_merges;
     if (!done.ok() && done.code() != ErrorCode::StaleHandle)
-      env_.log.info("layers are merged later layer={} reason=\"{}\"", step.layer, done.error().message);
+      leading_.env.log.info("layers are merged later layer={} reason=\"{}\"", step.layer, done.error().message);
   }
   pause.step = step.step;
   pause.end = pause.next_merge;
   // That needs no room, and is all that a merge would have freed.
   if (!done.ok() && dataservers_merge()) {
-    const Time begun = env_.loop.now();
+    const Time begun = leading_.loop.now();
     const Result<void> dropped = co_await drop_hidden(step.layer);
-    const Time now = env_.loop.now();
+    const Time now = leading_.loop.now();
     const Time next_drop = now + std::max(kDropEvery, kPausesPerDrop * (now - begun));
     pause.end = step.step == LayerStep::Merge ? std::min(pause.next_merge, next_drop) : next_drop;
-    if (dropped.ok() && step.step == LayerStep::Leave) (void)co_await submitter_.submit(step);
+    if (dropped.ok() && step.step == LayerStep::Leave) (void)co_await leading_.submitter.submit(step);
     if (!dropped.ok() && dropped.code() != ErrorCode::StaleHandle)
-      env_.log.info("hidden blocks are dropped later layer={} reason=\"{}\"", step.layer, dropped.error().message);
+      leading_.env.log.info("hidden blocks are dropped later layer={} reason=\"{}\"", step.layer,
+                            dropped.error().message);
   }
   if (!done.ok()) pauses_[step.layer] = pause;
   MENDFS_ASSERT(is_merging_);
@@ -145,7 +147,7 @@ Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
     rare_branch<"merge: a server goes away just before it">();
     co_return Error{ErrorCode::Unavailable, "a server is away"};
   }
-  const Result<Outcome> begun = co_await submitter_.submit(*step);
+  const Result<Outcome> begun = co_await leading_.submitter.submit(*step);
   MENDFS_CO_TRY_VOID(refusal_of(begun));
   MENDFS_CO_TRY(const EndMerge layers, unpack<EndMerge>(begun->body));
   step->layer = layers.lower;
@@ -153,7 +155,7 @@ Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
 }
 
 Task<Result<void>> LayerKeeper::merge(EndMerge layers) {
-  MENDFS_CO_TRY(const protocol::Attributes upper, submitter_.checked(names_.attributes(layers.upper)));
+  MENDFS_CO_TRY(const protocol::Attributes upper, leading_.names.attributes(layers.upper));
   MENDFS_CO_TRY(const std::uint64_t end, co_await settler_.settle(upper));
   if (dataservers_merge()) {
     protocol::FileRef pair = protocol::ref_of(upper);
@@ -165,8 +167,7 @@ Task<Result<void>> LayerKeeper::merge(EndMerge layers) {
     std::function<bool()> may_go_on = [this, layout = upper.layout] { return holders_.has_room_to_go_on(layout); };
     MENDFS_CO_TRY_VOID(co_await mover_.merge(layers, end, std::move(may_go_on)));
   }
-  const Result<Outcome> ended = co_await submitter_.submit(layers);
-  co_return refusal_of(ended);
+  co_return co_await leading_.commit(layers);
 }
 
 Task<Result<void>> LayerKeeper::drop_hidden(InodeNumber layer) {

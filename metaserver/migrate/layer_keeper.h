@@ -6,16 +6,12 @@
 #include <map>
 #include <optional>
 
-#include "env/env.h"
 #include "env/future.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/commit/restore_gate.h"
-#include "metaserver/commit/submitter.h"
 #include "metaserver/migrate/file_mover.h"
 #include "metaserver/migrate/layer_holders.h"
 #include "metaserver/migrate/layer_settler.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/session_keeper.h"
 
 namespace mendfs::metaserver {
@@ -23,20 +19,15 @@ namespace mendfs::metaserver {
 class LayerKeeper {
  public:
   /// Nobody else uses `mover`.
-  LayerKeeper(Env& env, Namespace& names, Submitter& submitter, const RestoreGate& gate, const Incarnation& incarnation,
-              const ReadOnlyMode& read_only, ClusterMap& map, SlotCalls& calls, SessionKeeper& sessions,
+  LayerKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, SessionKeeper& sessions,
               LayerSettler& settler, FileMover& mover)
-      : env_(env),
-        names_(names),
-        submitter_(submitter),
+      : leading_(leading),
         gate_(gate),
-        read_only_(read_only),
-        map_(map),
         sessions_(sessions),
         settler_(settler),
         mover_(mover),
-        holders_(env.loop, incarnation, map, calls),
-        merged_(env.loop) {}
+        holders_(leading, calls),
+        merged_(leading.loop) {}
 
   /// Once clients may ask, and a restore is over.
   void start() { scope_.spawn(run()); }
@@ -62,12 +53,8 @@ class LayerKeeper {
   Task<Result<void>> merge(EndMerge layers);
   Task<Result<void>> drop_hidden(InodeNumber layer);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   const RestoreGate& gate_;
-  const ReadOnlyMode& read_only_;
-  ClusterMap& map_;
   SessionKeeper& sessions_;
   LayerSettler& settler_;
   FileMover& mover_;

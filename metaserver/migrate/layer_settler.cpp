@@ -22,10 +22,9 @@ Error not_settled() { return {ErrorCode::Unavailable, "the holders of the file a
 }  // namespace
 
 Task<void> LayerSettler::run() {
-  for (InodeNumber after = 0; !submitter_.failure();) {
+  for (InodeNumber after = 0; !leading_.submitter.failure();) {
     auto work = work_.next();
-    Result<std::vector<InodeRecord>> page =
-        submitter_.checked(names_.unsettled_copies(after, page_size(kCopiesSettledAtOnce)));
+    Result<std::vector<InodeRecord>> page = leading_.names.unsettled_copies(after, page_size(kCopiesSettledAtOnce));
     if (!page.ok()) co_return;
     after = page->size() < page_size(kCopiesSettledAtOnce) ? 0 : page->back().inode();
     // Each ring goes on by itself, so a dataserver that is away delays only its own files.
@@ -33,7 +32,7 @@ Task<void> LayerSettler::run() {
     for (InodeRecord& copy : *page) by_ring[copy.attributes.layout.ring].push_back(std::move(copy));
     for (auto& [ring, copies] : by_ring)
       if (settling_.insert(ring).second) scope_.spawn(settle_copies(ring, std::move(copies)));
-    (void)co_await work.until(loop_.now() + timing::kHeartbeatEvery);
+    (void)co_await work.until(leading_.loop.now() + timing::kHeartbeatEvery);
   }
 }
 
@@ -55,8 +54,8 @@ Task<void> LayerSettler::settle_copies(RingNumber ring, std::vector<InodeRecord>
     std::vector<Task<Result<Outcome>>> commands;
     commands.reserve(copies.size());
     for (std::size_t i = 0; i < copies.size(); ++i)
-      commands.push_back(submitter_.submit(SettleCopy{copies[i].inode(), recovered_size(sizes[i])}));
-    const std::vector<Result<Outcome>> outcomes = co_await all_of(loop_, std::move(commands));
+      commands.push_back(leading_.submitter.submit(SettleCopy{copies[i].inode(), recovered_size(sizes[i])}));
+    const std::vector<Result<Outcome>> outcomes = co_await all_of(leading_.loop, std::move(commands));
     settled_.notify_all();
     if (outcomes.front().ok()) work_.notify_all();
   }
@@ -72,7 +71,7 @@ Task<Result<std::uint64_t>> LayerSettler::settle(protocol::Attributes layer) {
 }
 
 Task<Result<std::uint64_t>> LayerSettler::extent(protocol::FileRef file) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const Layout layout = file.layout;
   file.lists = ring->lists->newest();
   protocol::ExtentsRequest question{.cluster = ring->cluster.cluster, .files = {}};
@@ -88,19 +87,19 @@ Task<Result<std::uint64_t>> LayerSettler::extent(protocol::FileRef file) {
 }
 
 Task<Result<void>> LayerSettler::tell(protocol::FileRef file) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   protocol::CutsRequest news{
-      .cluster = ring->cluster.cluster, .start = incarnation_.start, .records = protocol::records_of(file)};
+      .cluster = ring->cluster.cluster, .start = leading_.incarnation.start, .records = protocol::records_of(file)};
   MENDFS_CO_TRY_VOID(co_await ask_holders(ring, file.layout, std::move(news), timing::kControlTimeout));
   co_return Result<void>();
 }
 
 Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files, std::vector<DeadWritersFile>* sizes) {
   MENDFS_ASSERT(!files.empty() && files.size() == sizes->size());
-  if (map_.watch() == nullptr) co_return not_settled();
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  if (leading_.map.watch() == nullptr) co_return not_settled();
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const Layout layout = files.front().layout;
-  protocol::CutsRequest seals{.cluster = ring->cluster.cluster, .start = incarnation_.start, .records = {}};
+  protocol::CutsRequest seals{.cluster = ring->cluster.cluster, .start = leading_.incarnation.start, .records = {}};
   for (protocol::FileRef& file : files) {
     file.owner = 0;
     file.lists = ring->lists->newest();
@@ -127,7 +126,7 @@ Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files
     }
   }
   // A holder that has come in meanwhile was not told.
-  MENDFS_CO_TRY(const SharedRing now, map_.state());
+  MENDFS_CO_TRY(const SharedRing now, leading_.map.state());
   for (const Range range : all_ranges(layout)) {
     const HolderList* const list = now->lists->find(range);
     if (list == nullptr || list->number > ring->lists->newest()) {
@@ -139,22 +138,23 @@ Task<Result<void>> LayerSettler::settle_all(std::vector<protocol::FileRef> files
 }
 
 Task<Result<void>> LayerSettler::sync_holders(Layout layout, Duration patience, Absent absent) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
-  protocol::CutsRequest nothing{.cluster = ring->cluster.cluster, .start = incarnation_.start, .records = {}};
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
+  protocol::CutsRequest nothing{.cluster = ring->cluster.cluster, .start = leading_.incarnation.start, .records = {}};
   MENDFS_CO_TRY_VOID(co_await ask_holders(ring, layout, std::move(nothing), patience, absent));
   co_return Result<void>();
 }
 
 Task<Result<void>> LayerSettler::sync_all() {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
-  const auto is_there = [this](Slot slot) { return map_.watch()->view(slot).reachable; };
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
+  const auto is_there = [this](Slot slot) { return leading_.map.watch()->view(slot).reachable; };
   for (const auto& entry : ring->lists->lists())
     if (!entry.second.holders.empty() && std::ranges::none_of(entry.second.slots(), is_there)) co_return not_settled();
-  const protocol::CutsRequest nothing{.cluster = ring->cluster.cluster, .start = incarnation_.start, .records = {}};
+  const protocol::CutsRequest nothing{
+      .cluster = ring->cluster.cluster, .start = leading_.incarnation.start, .records = {}};
   std::vector<Task<Result<protocol::CutsReply>>> questions;
   for (const Slot slot : ring->holders())
     if (is_there(slot)) questions.push_back(calls_.call<protocol::CutsRequest>(slot, nothing, timing::kControlTimeout));
-  const std::vector<Result<protocol::CutsReply>> answers = co_await all_of(loop_, std::move(questions));
+  const std::vector<Result<protocol::CutsReply>> answers = co_await all_of(leading_.loop, std::move(questions));
   for (const Result<protocol::CutsReply>& answer : answers)
     if (!answer.ok()) co_return Error{ErrorCode::Unavailable, answer.error().message};
   co_return Result<void>();
@@ -170,12 +170,12 @@ Task<Result<std::vector<typename Request::Reply>>> LayerSettler::ask_holders(Sha
     const HolderList* const list = ring->lists->find(range);
     if (list == nullptr) co_return not_settled();
     for (const Holder& holder : list->holders)
-      if (absent == Absent::Fail || map_.watch()->view(holder.slot).reachable) holders.insert(holder.slot);
+      if (absent == Absent::Fail || leading_.map.watch()->view(holder.slot).reachable) holders.insert(holder.slot);
   }
   std::vector<Task<Result<Reply>>> questions;
   questions.reserve(holders.size());
   for (const Slot slot : holders) questions.push_back(calls_.call<Request>(slot, request, patience));
-  std::vector<Result<Reply>> answers = co_await all_of(loop_, std::move(questions));
+  std::vector<Result<Reply>> answers = co_await all_of(leading_.loop, std::move(questions));
   std::vector<Reply> replies;
   for (Result<Reply>& answer : answers) {
     if (!answer.ok()) co_return Error{ErrorCode::Unavailable, answer.error().message};

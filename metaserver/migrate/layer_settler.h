@@ -11,28 +11,16 @@
 #include <vector>
 
 #include "env/future.h"
-#include "env/loop.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/recovered_size.h"
 
 namespace mendfs::metaserver {
 
 class LayerSettler {
  public:
-  LayerSettler(Loop& loop, Namespace& names, Submitter& submitter, const Incarnation& incarnation, ClusterMap& map,
-               SlotCalls& calls)
-      : loop_(loop),
-        names_(names),
-        submitter_(submitter),
-        incarnation_(incarnation),
-        map_(map),
-        calls_(calls),
-        work_(loop),
-        settled_(loop) {}
+  LayerSettler(Leading& leading, SlotCalls& calls)
+      : leading_(leading), calls_(calls), work_(leading.loop), settled_(leading.loop) {}
 
   void start() { scope_.spawn(run()); }
   /// Frozen copies were made: they are seen to now, and not within a second.
@@ -61,11 +49,7 @@ class LayerSettler {
   Task<Result<std::vector<typename Request::Reply>>> ask_holders(SharedRing ring, Layout layout, Request request,
                                                                  Duration patience, Absent absent = Absent::Fail);
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
-  const Incarnation& incarnation_;
-  ClusterMap& map_;
+  Leading& leading_;
   SlotCalls& calls_;
   std::set<RingNumber> settling_;
   Signal work_;

@@ -26,7 +26,7 @@ Result<std::vector<std::pair<std::string, Record>>> trash_records_in(State& stat
     if (readable) found.emplace_back(key, std::move(*record));
     return readable && found.size() < count_max;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a trash that cannot be read"};
+  if (!readable) return state.damaged("the metadata store holds a trash that cannot be read");
   return found;
 }
 

@@ -15,7 +15,7 @@ Result<std::vector<std::uint64_t>> Namespace::layer_references(InodeNumber inode
   for (InodeNumber next = record.layering.below; next != 0;) {
     // Not with all the layers below each: a file may have hundreds.
     MENDFS_TRY(const std::optional<InodeRecord> layer, state_.get_record<InodeRecord>(keys::inode(next)));
-    if (!layer) return Error{ErrorCode::Corruption, "the metadata store lacks a layer that it names"};
+    if (!layer) return state_.damaged("the metadata store lacks a layer that it names");
     counts.push_back(layer->layering.references);
     next = layer->layering.below;
   }

@@ -110,6 +110,9 @@ class Namespace {
 
   /// Corruption, with a sentence, for a store of another format. An empty store is an empty namespace at index 0.
   Result<void> load();
+  /// See State. Whoever finds that the answers of two reads contradict each other calls damaged().
+  void on_failure(State::FailureListener listener) { state_.on_failure(std::move(listener)); }
+  Error damaged(std::string sentence) const { return state_.damaged(std::move(sentence)); }
   /// Of the last command applied, committed or not.
   std::uint64_t applied_index() const { return applied_index_; }
   /// The filesystem's, as of that command. The next one is applied at this level, however new the program is.

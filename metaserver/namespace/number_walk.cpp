@@ -61,6 +61,7 @@ InodeNumber Numbers::next_given_page(InodeNumber first) const {
 
 Result<NumberWalk> NumberWalk::begin(Namespace& names) {
   NumberWalk walk;
+  walk.names_ = &names;
   Numbers& numbers = walk.numbers_;
   MENDFS_TRY(walk.view_, names.view());
   MENDFS_TRY(numbers.given_up, names.numbers_given_up());
@@ -76,7 +77,7 @@ Result<void> NumberWalk::step() {
   std::size_t count = 0;
   bool is_readable = true;
   const std::string end = keys::after_prefix(std::string(1, keys::kInodeTag));
-  MENDFS_TRY_VOID(view_->scan(keys::inode(next_), end, [&](std::string_view key, std::string_view value) {
+  const Result<void> read = view_->scan(keys::inode(next_), end, [&](std::string_view key, std::string_view value) {
     const Result<InodeRecord> record = unpack<InodeRecord>(value);
     is_readable = record.ok() && key == keys::inode(record->inode());
     if (!is_readable) return false;
@@ -85,8 +86,9 @@ Result<void> NumberWalk::step() {
     if (record->deleting) --numbers_.given_up;
     next_ = record->inode() + 1;
     return ++count < page_size(kInodesInStep);
-  }));
-  if (!is_readable) return Error{ErrorCode::Corruption, "the metadata store holds an inode that cannot be read"};
+  });
+  if (!read.ok()) return names_->damaged(read.error().message);
+  if (!is_readable) return names_->damaged("the metadata store holds an inode that cannot be read");
   if (count < page_size(kInodesInStep)) view_.reset();
   return {};
 }

@@ -49,6 +49,7 @@ class NumberWalk {
   Numbers take() { return std::move(numbers_); }
 
  private:
+  const Namespace* names_ = nullptr;
   std::unique_ptr<KvView> view_;
   InodeNumber next_ = 0;
   Numbers numbers_;

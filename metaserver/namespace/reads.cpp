@@ -167,13 +167,14 @@ Result<bool> Namespace::has_kept(std::uint64_t index, std::uint64_t epoch) {
   MENDFS_TRY(const std::optional<std::string> own, state_.get(keys::epoch(epoch)));
   if (!own) return false;
   // What the next epoch found when it began was there to stay.
-  Result<std::uint64_t> next_began = Error{ErrorCode::Corruption, "the metadata store lacks the beginning of an epoch"};
+  std::optional<Result<std::uint64_t>> next_began;
   MENDFS_TRY_VOID(state_.scan(keys::epoch(epoch + 1), keys::after_prefix(std::string(1, keys::kEpochTag)),
                               [&](std::string_view, std::string_view value) {
                                 next_began = unpack<std::uint64_t>(value);
                                 return false;
                               }));
-  MENDFS_TRY(const std::uint64_t began, next_began);
+  if (!next_began) return state_.damaged("the metadata store lacks the beginning of an epoch");
+  MENDFS_TRY(const std::uint64_t began, *next_began);
   return index < began;
 }
 
@@ -194,7 +195,7 @@ Result<std::vector<protocol::Attributes>> Namespace::inodes(InodeNumber after, s
     if (readable && !record->deleting) records.push_back(std::move(*record));
     return readable && records.size() < count_max;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds an inode that cannot be read"};
+  if (!readable) return state_.damaged("the metadata store holds an inode that cannot be read");
   std::vector<protocol::Attributes> found;
   found.reserve(records.size());
   // Others wait for so many at once.
@@ -246,7 +247,7 @@ Result<std::map<Slot, LeavingRecord>> Namespace::leaving() {
     if (readable) found[static_cast<Slot>(keys::big_endian_at(key, key.size() - 8))] = *record;
     return readable;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a dataserver that cannot be read"};
+  if (!readable) return state_.damaged("the metadata store holds a dataserver that cannot be read");
   return leaving_.emplace(std::move(found));
 }
 
@@ -270,7 +271,7 @@ Result<std::vector<OpenSessionInfo>> Namespace::open_sessions() {
     }
     return true;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a session that cannot be read"};
+  if (!readable) return state_.damaged("the metadata store holds a session that cannot be read");
   return sessions;
 }
 
@@ -295,7 +296,7 @@ Result<std::vector<LeftOpenInfo>> Namespace::left_open() {
     if (readable) all.push_back({keys::session_at(key, 1), record->since, std::move(record->inodes)});
     return readable;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a list of files that cannot be read"};
+  if (!readable) return state_.damaged("the metadata store holds a list of files that cannot be read");
   return all;
 }
 
@@ -310,7 +311,7 @@ Result<std::vector<protocol::Fence>> Namespace::fences_above(std::uint64_t numbe
     if (readable) fences.push_back({keys::big_endian_at(key, 1), *session});
     return readable;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a fence that cannot be read"};
+  if (!readable) return state_.damaged("the metadata store holds a fence that cannot be read");
   return fences;
 }
 
@@ -353,7 +354,7 @@ Result<std::map<InodeNumber, FollowingRecord>> Namespace::following(InodeNumber 
     if (readable) folders[keys::big_endian_at(key, 1)] = std::move(*record);
     return readable && folders.size() < count_max;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a setting that cannot be read"};
+  if (!readable) return state_.damaged("the metadata store holds a setting that cannot be read");
   return folders;
 }
 

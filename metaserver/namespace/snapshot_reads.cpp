@@ -63,7 +63,7 @@ Result<std::map<std::uint64_t, Record>> numbered_records(State& state, char tag,
                              }));
   std::map<std::uint64_t, Record> records;
   for (const auto& [number, value] : found) {
-    MENDFS_TRY(records[number], unpack_saved<Record>(value));
+    MENDFS_TRY(records[number], unpack_saved<Record>(state, value));
   }
   return records;
 }
@@ -90,8 +90,8 @@ Result<std::vector<SavedFile>> Namespace::saved_files(const std::string& after, 
   MENDFS_TRY_VOID(state_.scan(after.empty() ? prefix : after + '\0', keys::after_prefix(prefix), collect));
   std::vector<SavedFile> files;
   for (const auto& [key, value] : records) {
-    MENDFS_TRY(const SavedRecord saved, unpack_saved<SavedRecord>(value));
-    MENDFS_TRY(const SavedBytes bytes, unpack_saved<SavedBytes>(saved.value));
+    MENDFS_TRY(const SavedRecord saved, unpack_saved<SavedRecord>(state_, value));
+    MENDFS_TRY(const SavedBytes bytes, unpack_saved<SavedBytes>(state_, saved.value));
     MENDFS_TRY(std::vector<SnapshotId> ids, snapshots_in(state_, saved.cover));
     files.push_back({key, keys::big_endian_at(key, prefix.size()), bytes.holder, std::move(ids)});
   }

@@ -38,7 +38,7 @@ Result<std::vector<UserRecord>> load_users(State& state) {
   const std::string prefix = keys::user("");
   MENDFS_TRY_VOID(state.scan(prefix, keys::after_prefix(prefix), [&](std::string_view, std::string_view value) {
     Result<UserRecord> user = unpack<UserRecord>(value);
-    if (!user.ok()) readable = Error{ErrorCode::Corruption, "the metadata store holds a user that cannot be read"};
+    if (!user.ok()) readable = state.damaged("the metadata store holds a user that cannot be read");
     if (user.ok()) users.push_back(std::move(*user));
     return user.ok();
   }));

@@ -31,7 +31,7 @@ Result<std::map<std::string, VersionRecord>> Namespace::versions() {
   const std::string prefix(1, keys::kVersionTag);
   MENDFS_TRY_VOID(state_.scan(prefix, keys::after_prefix(prefix), [&](std::string_view key, std::string_view value) {
     Result<VersionRecord> record = unpack<VersionRecord>(value);
-    if (!record.ok()) readable = Error{ErrorCode::Corruption, "the metadata store holds a record that cannot be read"};
+    if (!record.ok()) readable = state_.damaged("the metadata store holds a record that cannot be read");
     if (record.ok()) versions.emplace(key.substr(1), std::move(*record));
     return record.ok();
   }));

@@ -18,7 +18,7 @@ Task<Result<void>> ClusterCreator::ensure_cluster(FirstMount mount) {
     MENDFS_CO_TRY(named, normalise_addresses(mount.addresses));
   }
   while (true) {
-    const Result<SharedRing> ring = map_.state();
+    const Result<SharedRing> ring = leading_.map.state();
     if (!ring.ok()) co_return ring.error();
     if (*ring) {
       if (named.empty()) co_return Result<void>();
@@ -47,7 +47,7 @@ Task<Result<void>> ClusterCreator::ensure_cluster(FirstMount mount) {
 /// Replaces addresses at which dataservers have been.
 Result<void> ClusterCreator::follow_moves(const std::vector<std::string>& ring, std::vector<std::string>& named) {
   for (Slot slot = 0; slot < std::min(ring.size(), named.size()); ++slot) {
-    MENDFS_TRY(const FormerAddresses former, submitter_.checked(names_.former_addresses(slot)));
+    MENDFS_TRY(const FormerAddresses former, leading_.names.former_addresses(slot));
     const auto& known = former.addresses;
     if (std::find(known.begin(), known.end(), named[slot]) != known.end()) named[slot] = ring[slot];
   }
@@ -58,11 +58,11 @@ Task<void> ClusterCreator::run_creation(FirstMount mount) {
   creation_ = co_await create(std::move(mount));
   creating_ = false;
   attempt_ended_.notify_all();
-  map_.changed().notify_all();
+  leading_.map.changed().notify_all();
 }
 
 Task<Result<void>> ClusterCreator::create(FirstMount mount) {
-  MENDFS_ASSERT(creating_ && map_.watch() == nullptr);
+  MENDFS_ASSERT(creating_ && leading_.map.watch() == nullptr);
   MakeCluster command;
   command.block_size = redundancy_.block_size;
   command.copy_count = redundancy_.copy_count;
@@ -72,9 +72,9 @@ Task<Result<void>> ClusterCreator::create(FirstMount mount) {
                     fmt::format("the metaserver was started with --copies {}, which needs as many dataservers, and the "
                                 "mount names {}",
                                 command.copy_count, mount.addresses.size())};
-  if (proposed_cluster_.is_zero()) proposed_cluster_ = {env_.random.next(), env_.random.next()};
+  if (proposed_cluster_.is_zero()) proposed_cluster_ = {leading_.env.random.next(), leading_.env.random.next()};
   command.cluster = proposed_cluster_;
-  command.name_seed = env_.random.next();
+  command.name_seed = leading_.env.random.next();
   command.root_uid = mount.root_uid;
   command.root_gid = mount.root_gid;
   std::vector<std::string> addresses = mount.addresses;
@@ -90,36 +90,36 @@ Task<Result<void>> ClusterCreator::create(FirstMount mount) {
   }
   for (const Candidate& candidate : *candidates)
     MENDFS_CO_TRY_VOID(check_release("dataserver " + candidate.address, candidate.identity->release, level));
-  MENDFS_CO_TRY_VOID(co_await submitter_.raise_level(level));
+  MENDFS_CO_TRY_VOID(co_await leading_.submitter.raise_level(level));
   command.pool = first_pool(options_, redundancy_, told);
-  env_.log.info("a new filesystem is made cluster={} dataservers={}", to_string(command.cluster), command.slots.size());
+  leading_.env.log.info("a new filesystem is made cluster={} dataservers={}", to_string(command.cluster),
+                        command.slots.size());
   Command::Body body = std::move(command);
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
-  MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
   MENDFS_CO_TRY_VOID(heartbeats_.start());
-  co_await until_adopted(env_.loop.now() + timing::kHeartbeatTimeout);
+  co_await until_adopted(leading_.loop.now() + timing::kHeartbeatTimeout);
   co_return Result<void>();
 }
 
 Task<Result<std::vector<Candidate>>> ClusterCreator::reserve_all(std::vector<std::string> addresses,
                                                                  ClusterId cluster) {
-  const Time deadline = env_.loop.now() + timing::kRingCreationMax;
+  const Time deadline = leading_.loop.now() + timing::kRingCreationMax;
   std::vector<Candidate> candidates;
   candidates.reserve(addresses.size());
   for (std::string& address : addresses)
     candidates.push_back({.address = std::move(address), .identity = {}, .refusal = {}});
   while (true) {
     std::vector<Task<bool>> calls;
-    const Time until = std::min(deadline, env_.loop.now() + timing::kHeartbeatEvery);
+    const Time until = std::min(deadline, leading_.loop.now() + timing::kHeartbeatEvery);
     for (Candidate& candidate : candidates) {
       if (!candidate.identity) calls.push_back(reserve_one(&candidate, cluster, until));
     }
-    (void)co_await all_of(env_.loop, std::move(calls));
+    (void)co_await all_of(leading_.loop, std::move(calls));
     const Result<void> fit = check_candidates(candidates);
     if (fit.ok()) co_return candidates;
-    if (fit.code() != ErrorCode::Unavailable || env_.loop.now() + timing::kReserveEvery >= deadline)
+    if (fit.code() != ErrorCode::Unavailable || leading_.loop.now() + timing::kReserveEvery >= deadline)
       co_return fit.error();
-    co_await sleep_for(env_.loop, timing::kReserveEvery);
+    co_await sleep_for(leading_.loop, timing::kReserveEvery);
   }
 }
 
@@ -129,11 +129,12 @@ Task<bool> ClusterCreator::reserve_one(Candidate* candidate, ClusterId cluster, 
   request.level = newest_level();
   const Result<Address> address = parse_address(candidate->address);
   Result<protocol::ReserveReply> reply =
-      co_await protocol::call_control<protocol::ReserveRequest>(env_.network, *address, request, deadline);
+      co_await protocol::call_control<protocol::ReserveRequest>(leading_.env.network, *address, request, deadline);
   // The level is not chosen yet, and a dataserver of the release before knows only the lower one.
   if (reply.code() == ErrorCode::Refused && level_in_use() < request.level) {
     request.level = level_in_use();
-    reply = co_await protocol::call_control<protocol::ReserveRequest>(env_.network, *address, request, deadline);
+    reply =
+        co_await protocol::call_control<protocol::ReserveRequest>(leading_.env.network, *address, request, deadline);
   }
   if (reply.ok()) {
     candidate->identity = reply->identity;
@@ -146,15 +147,15 @@ Task<bool> ClusterCreator::reserve_one(Candidate* candidate, ClusterId cluster, 
 
 /// So that a first mount does not begin with a second of waiting.
 Task<void> ClusterCreator::until_adopted(Time deadline) {
-  while (env_.loop.now() < deadline) {
-    const Result<SharedRing> ring = map_.state();
+  while (leading_.loop.now() < deadline) {
+    const Result<SharedRing> ring = leading_.map.state();
     if (!ring.ok()) co_return;
     bool ready = true;
-    for (Slot slot = 0; slot < map_.watch()->slot_count(); ++slot) {
-      ready = ready && map_.watch()->view(slot).reachable && (*ring)->slots[slot].confirmed_term != 0;
+    for (Slot slot = 0; slot < leading_.map.watch()->slot_count(); ++slot) {
+      ready = ready && leading_.map.watch()->view(slot).reachable && (*ring)->slots[slot].confirmed_term != 0;
     }
     if (ready) co_return;
-    (void)co_await map_.changed().next().until(deadline);
+    (void)co_await leading_.map.changed().next().until(deadline);
   }
 }
 

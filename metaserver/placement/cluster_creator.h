@@ -6,13 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "env/env.h"
 #include "env/future.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/ring_creation.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/plan_options.h"
 
 namespace mendfs::metaserver {
@@ -20,16 +17,12 @@ namespace mendfs::metaserver {
 class ClusterCreator {
  public:
   /// `redundancy`: of the new filesystem.
-  ClusterCreator(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats,
-                 Redundancy redundancy, const PlanOptions& options)
-      : env_(env),
-        names_(names),
-        submitter_(submitter),
-        map_(map),
+  ClusterCreator(Leading& leading, Heartbeats& heartbeats, Redundancy redundancy, const PlanOptions& options)
+      : leading_(leading),
         heartbeats_(heartbeats),
         redundancy_(redundancy),
         options_(options),
-        attempt_ended_(env.loop) {}
+        attempt_ended_(leading.loop) {}
 
   struct FirstMount {
     std::vector<std::string> addresses;
@@ -47,10 +40,7 @@ class ClusterCreator {
   Task<bool> reserve_one(Candidate* candidate, ClusterId cluster, Time deadline);
   Task<void> until_adopted(Time deadline);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ClusterMap& map_;
+  Leading& leading_;
   Heartbeats& heartbeats_;
   Redundancy redundancy_;
   const PlanOptions options_;

@@ -42,15 +42,15 @@ void HolderKeeper::start(const PlanOptions& options) {
 }
 
 Task<void> HolderKeeper::run() {
-  Time awake_at = env_.loop.now();
-  while (!submitter_.failure()) {
-    auto changed = map_.changed().next();
-    (void)co_await changed.until(env_.loop.now() + kDecideEvery);
-    const Time before = std::exchange(awake_at, env_.loop.now());
+  Time awake_at = leading_.loop.now();
+  while (!leading_.submitter.failure()) {
+    auto changed = leading_.map.changed().next();
+    (void)co_await changed.until(leading_.loop.now() + kDecideEvery);
+    const Time before = std::exchange(awake_at, leading_.loop.now());
     // This process stood still, and everybody seems to be silent: they are asked first.
-    if (awake_at - before > timing::kHeartbeatEvery) co_await sleep_for(env_.loop, timing::kHeartbeatEvery);
-    if (read_only_.is_on() || map_.watch() == nullptr) continue;
-    const Result<SharedRing> ring = map_.state();
+    if (awake_at - before > timing::kHeartbeatEvery) co_await sleep_for(leading_.loop, timing::kHeartbeatEvery);
+    if (leading_.read_only.is_on() || leading_.map.watch() == nullptr) continue;
+    const Result<SharedRing> ring = leading_.map.state();
     if (!ring.ok() || !*ring) continue;
     heartbeats_.call_new_servers();
     if (!co_await change_lists(&**ring)) co_await let_go(&**ring);
@@ -58,38 +58,38 @@ Task<void> HolderKeeper::run() {
 }
 
 Task<bool> HolderKeeper::change_lists(const RingState* ring) {
-  SetHolders command{plan_->next(*ring, *map_.watch(), env_.loop.now())};
+  SetHolders command{plan_->next(*ring, *leading_.map.watch(), leading_.loop.now())};
   heartbeats_.do_not_call(plan_->not_to_be_called());
   if (command.changes.empty())
-    if (auto change = primary_plan_.next(*ring, *map_.watch(), env_.loop.now())) command.changes.push_back(*change);
+    if (auto change = primary_plan_.next(*ring, *leading_.map.watch(), leading_.loop.now()))
+      command.changes.push_back(*change);
   if (command.changes.empty()) co_return false;
   primary_plan_.restart();
   const std::vector<SetHolders::Change> changes = command.changes;
   for (const SetHolders::Change& change : changes)
     MENDFS_ASSERT(ring->lists->find(change.range) != nullptr && !change.holders.empty());
   Command::Body body = std::move(command);
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
-  const Result<void> refused = refusal_of(outcome);
+  const Result<void> refused = co_await leading_.commit_durable(std::move(body));
   if (!refused.ok()) {
-    env_.log.warn("lists of holders stay as they are error=\"{}\"", refused.error().message);
+    leading_.env.log.warn("lists of holders stay as they are error=\"{}\"", refused.error().message);
     co_return true;
   }
   for (const SetHolders::Change& change : changes)
-    env_.log.info("a placement group has other replicas range={} before=\"{}\" now=\"{}\"",
-                  static_cast<std::uint32_t>(change.range), fmt::join(ring->lists->find(change.range)->slots(), " "),
-                  fmt::join(change.holders, " "));
+    leading_.env.log.info("a placement group has other replicas range={} before=\"{}\" now=\"{}\"",
+                          static_cast<std::uint32_t>(change.range),
+                          fmt::join(ring->lists->find(change.range)->slots(), " "), fmt::join(change.holders, " "));
   heartbeats_.call_all_now();
   co_return true;
 }
 
 Task<void> HolderKeeper::let_go(const RingState* ring) {
   for (const auto& [slot, leaving] : ring->leaving) {
-    if (!ring->lists->ranges_of(slot).empty() || !are_all_whole(*ring, *map_.watch())) continue;
-    if (is_handing_over(map_.watch()->view(slot), *ring)) continue;
+    if (!ring->lists->ranges_of(slot).empty() || !are_all_whole(*ring, *leading_.map.watch())) continue;
+    if (is_handing_over(leading_.map.watch()->view(slot), *ring)) continue;
     Command::Body body = RemoveServer{.slot = slot};
-    const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
+    const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
     if (!refusal_of(outcome).ok()) continue;
-    env_.log.info("a dataserver is empty and has left slot={} address={}", slot, ring->cluster.addresses[slot]);
+    leading_.env.log.info("a dataserver is empty and has left slot={} address={}", slot, ring->cluster.addresses[slot]);
     // They know it after a restore of older metadata.
     heartbeats_.call_all_now();
   }

@@ -4,12 +4,9 @@
 #include <optional>
 #include <vector>
 
-#include "env/env.h"
 #include "env/future.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/heartbeats.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/placement/holder_plan.h"
 #include "metaserver/placement/primaries.h"
 
@@ -17,8 +14,7 @@ namespace mendfs::metaserver {
 
 class HolderKeeper {
  public:
-  HolderKeeper(Env& env, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map, Heartbeats& heartbeats)
-      : env_(env), submitter_(submitter), read_only_(read_only), map_(map), heartbeats_(heartbeats) {}
+  HolderKeeper(Leading& leading, Heartbeats& heartbeats) : leading_(leading), heartbeats_(heartbeats) {}
 
   void start(const PlanOptions& options);
 
@@ -27,10 +23,7 @@ class HolderKeeper {
   Task<bool> change_lists(const RingState* ring);
   Task<void> let_go(const RingState* ring);
 
-  Env& env_;
-  Submitter& submitter_;
-  const ReadOnlyMode& read_only_;
-  ClusterMap& map_;
+  Leading& leading_;
   Heartbeats& heartbeats_;
   std::optional<HolderPlan> plan_;
   PrimaryPlan primary_plan_;

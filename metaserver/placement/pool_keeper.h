@@ -3,13 +3,10 @@
 
 #include <vector>
 
-#include "env/env.h"
 #include "env/mutex.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/heartbeats.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/placement/pool_plan.h"
 
 namespace mendfs::metaserver {
@@ -17,16 +14,8 @@ namespace mendfs::metaserver {
 class PoolKeeper {
  public:
   /// `copies_mutex`: that of the ServerKeeper.
-  PoolKeeper(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, ClusterMap& map,
-             Heartbeats& heartbeats, Mutex& copies_mutex, const PlanOptions& options)
-      : env_(env),
-        names_(names),
-        submitter_(submitter),
-        read_only_(read_only),
-        map_(map),
-        heartbeats_(heartbeats),
-        copies_mutex_(copies_mutex),
-        plan_(options) {}
+  PoolKeeper(Leading& leading, Heartbeats& heartbeats, Mutex& copies_mutex, const PlanOptions& options)
+      : leading_(leading), heartbeats_(heartbeats), copies_mutex_(copies_mutex), plan_(options) {}
 
   /// Not before a restore has found where the files are now: their rings would seem to be empty.
   void start();
@@ -43,11 +32,7 @@ class PoolKeeper {
   Task<Result<void>> grow(Redundancy setting);
   Task<Result<void>> carry_out(Command::Body command);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  const ReadOnlyMode& read_only_;
-  ClusterMap& map_;
+  Leading& leading_;
   Heartbeats& heartbeats_;
   Mutex& copies_mutex_;
   PoolPlan plan_;

@@ -51,7 +51,7 @@ std::string survival_text(const char* unit, std::size_t for_reading, std::size_t
 }  // namespace
 
 Result<Protection> RedundancyKeeper::protection_by(const Redundancy& redundancy) {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   const Topology topology(*ring);
   const std::uint32_t copies = redundancy.copy_count;
   const std::size_t hosts = topology.host_count();
@@ -69,18 +69,18 @@ Result<Protection> RedundancyKeeper::protection_by(const Redundancy& redundancy)
 }
 
 Result<Redundancy> RedundancyKeeper::of(InodeNumber inode) {
-  MENDFS_TRY(const protocol::Attributes attributes, submitter_.checked(names_.attributes(inode)));
+  MENDFS_TRY(const protocol::Attributes attributes, leading_.names.attributes(inode));
   if (!S_ISREG(attributes.mode) && !S_ISDIR(attributes.mode)) return wrong("only files and folders have copies");
-  return submitter_.checked(names_.setting_of(attributes.layout));
+  return leading_.names.setting_of(attributes.layout);
 }
 
 Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted) {
   const Mutex::Lock lock = co_await copies_mutex_.lock();
   MENDFS_CO_TRY(const Redundancy present, of(folder));
-  MENDFS_CO_TRY(const protocol::Attributes attributes, submitter_.checked(names_.attributes(folder)));
+  MENDFS_CO_TRY(const protocol::Attributes attributes, leading_.names.attributes(folder));
   if (!S_ISDIR(attributes.mode))
     co_return wrong("a file is kept as its folder says: set the folder, and its files are migrated");
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   MENDFS_CO_TRY(const Redundancy next, check(present, wanted, servers_for_new_rings(*ring).size()));
   MENDFS_CO_TRY_VOID(co_await pools_.ensure_pool(next));
   Command::Body body = SetRedundancy{.directory = folder,
@@ -88,10 +88,10 @@ Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted
                                      .copy_count = next.copy_count,
                                      .write_min = next.write_min,
                                      .servers = {}};
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   std::vector<InodeNumber> changed(1, folder);
-  co_await feed_.until_seen(outcome->index, SessionId{}, std::move(changed));
+  co_await leading_.feed.until_seen(outcome->index, SessionId{}, std::move(changed));
   co_return next;
 }
 

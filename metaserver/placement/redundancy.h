@@ -8,10 +8,7 @@
 
 #include "env/mutex.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/change_feed.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/placement/pool_keeper.h"
 
 namespace mendfs::metaserver {
@@ -25,9 +22,8 @@ struct Protection {
 class RedundancyKeeper {
  public:
   /// `copies_mutex`: that of the ServerKeeper.
-  RedundancyKeeper(Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map, PoolKeeper& pools,
-                   Mutex& copies_mutex)
-      : names_(names), submitter_(submitter), feed_(feed), map_(map), pools_(pools), copies_mutex_(copies_mutex) {}
+  RedundancyKeeper(Leading& leading, PoolKeeper& pools, Mutex& copies_mutex)
+      : leading_(leading), pools_(pools), copies_mutex_(copies_mutex) {}
 
   /// Of a file, as it is kept now; of a folder, as it is set.
   Result<Redundancy> of(InodeNumber inode);
@@ -48,10 +44,7 @@ class RedundancyKeeper {
   Task<Result<Outcome>> set_attribute(protocol::SetXattrRequest request);
 
  private:
-  Namespace& names_;
-  Submitter& submitter_;
-  ChangeFeed& feed_;
-  ClusterMap& map_;
+  Leading& leading_;
   PoolKeeper& pools_;
   Mutex& copies_mutex_;
 };

@@ -72,7 +72,7 @@ std::string space_in_words(std::uint64_t bytes) {
 }  // namespace
 
 Result<RingState> ServerKeeper::state() {
-  MENDFS_TRY(const SharedRing ring, map_.state());
+  MENDFS_TRY(const SharedRing ring, leading_.map.state());
   if (!ring) return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   return *ring;
 }
@@ -101,17 +101,17 @@ Task<Result<Slot>> ServerKeeper::join(std::string address, std::optional<Slot> j
   Result<Slot> joined = joined_before.value_or(0);
   if (!joined_before) joined = co_await admit(address);
   if (!joined.ok()) co_return joined;
-  const Time deadline = env_.loop.now() + timing::kRingCreationMax;
+  const Time deadline = leading_.loop.now() + timing::kRingCreationMax;
   for (;;) {
     MENDFS_CO_TRY(const RingState ring, state());
     MENDFS_ASSERT(*joined < ring.slots.size());
     if (ring.slots[*joined].confirmed_term != 0) co_return joined;
-    if (env_.loop.now() >= deadline)
+    if (leading_.loop.now() >= deadline)
       co_return Error{
           ErrorCode::Unavailable,
           fmt::format("dataserver {} at {} has joined, and does not answer any more: new files use it once it does",
                       *joined, address)};
-    auto changed = map_.changed().next();
+    auto changed = leading_.map.changed().next();
     (void)co_await changed.until(deadline);
   }
 }
@@ -127,17 +127,17 @@ Task<Result<Slot>> ServerKeeper::admit(std::string address) {
   protocol::ReserveRequest request;
   request.cluster = before.cluster.cluster;
   const Result<protocol::ReserveReply> found = co_await protocol::call_control<protocol::ReserveRequest>(
-      env_.network, std::move(server), std::move(request), env_.loop.now() + timing::kHeartbeatTimeout);
+      leading_.env.network, std::move(server), std::move(request), leading_.loop.now() + timing::kHeartbeatTimeout);
   if (found.code() == ErrorCode::NotFound) co_return refused(fmt::format("the server at {} is no dataserver", address));
   if (!found.ok()) co_return Error{found.code(), fmt::format("no dataserver joins: {}", found.error().message)};
   MENDFS_CO_TRY_VOID(check_new_server(address, found->identity, before));
 
   Command::Body body =
       AddServer{{.address = address, .generation = found->identity.generation, .location = found->location}};
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
+  const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   MENDFS_CO_TRY(const SlotReply reply, unpack<SlotReply>(outcome->body));
-  env_.log.info("a dataserver joins slot={} address={}", reply.slot, address);
+  leading_.env.log.info("a dataserver joins slot={} address={}", reply.slot, address);
   co_return reply.slot;
 }
 
@@ -146,15 +146,15 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   MENDFS_CO_TRY(const RingState ring, state());
   const auto has_more = [&](const auto& known) { return known.second.copy_count > server_count; };
   if (std::none_of(ring.lists->lists().begin(), ring.lists->lists().end(), has_more)) co_return Result<void>();
-  MENDFS_CO_TRY(const TrashTotals trash, submitter_.checked(names_.trash_totals()));
+  MENDFS_CO_TRY(const TrashTotals trash, leading_.names.trash_totals());
   std::uint32_t copies_in_trash = 0;
   for (InodeNumber after = 0;;) {
     MENDFS_CO_TRY(const std::vector<protocol::Attributes> inodes,
-                  submitter_.checked(names_.inodes(after, page_size(kInodesAtOnce))));
+                  leading_.names.inodes(after, page_size(kInodesAtOnce)));
     if (inodes.empty()) break;
     for (const protocol::Attributes& found : inodes) {
       if (!S_ISREG(found.mode) && !S_ISDIR(found.mode)) continue;
-      MENDFS_CO_TRY(const Redundancy setting, submitter_.checked(names_.setting_of(found.layout)));
+      MENDFS_CO_TRY(const Redundancy setting, leading_.names.setting_of(found.layout));
       const std::uint32_t copies = setting.copy_count;
       if (copies <= server_count) continue;
       // Told last: nobody should empty the trash in vain.
@@ -162,7 +162,7 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
         copies_in_trash = std::max(copies_in_trash, copies);
         continue;
       }
-      const Result<std::string> path = S_ISDIR(found.mode) ? names_.path_of(found.inode) : Error{};
+      const Result<std::string> path = S_ISDIR(found.mode) ? leading_.names.path_of(found.inode) : Error{};
       const std::string what = path.ok() ? fmt::format("the folder {}/", *path) : fmt::format("inode {}", found.inode);
       co_return refused(fmt::format(
           "{} needs {} dataserver{} for its copies, and {} would be left. Add one first (mend server add HOST:PORT), "
@@ -171,7 +171,7 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
           what, copies, copies == 1 ? "" : "s", server_count));
     }
     after = inodes.back().inode;
-    co_await turn_for_long(env_.loop);
+    co_await turn_for_long(leading_.loop);
   }
   if (copies_in_trash > 0)
     co_return refused(fmt::format(
@@ -185,18 +185,18 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
 
 /// A new leader knows nothing yet of the disks. And one of `slots` may have died since its last heartbeat.
 Task<void> ServerKeeper::until_all_called(std::vector<Slot> slots) {
-  const Time asked = env_.loop.now();
+  const Time asked = leading_.loop.now();
   const Time deadline = asked + timing::kHeartbeatTimeout + timing::kHeartbeatEvery;
   const auto is_known = [&](Slot slot) {
-    const SlotView& view = map_.watch()->view(slot);
+    const SlotView& view = leading_.map.watch()->view(slot);
     const bool is_doubted = view.reachable && view.answered <= asked && std::ranges::count(slots, slot) > 0;
     return view.was_called() && !is_doubted;
   };
   heartbeats_.look_now();
-  while (env_.loop.now() < deadline) {
-    const Result<SharedRing> ring = map_.state();
+  while (leading_.loop.now() < deadline) {
+    const Result<SharedRing> ring = leading_.map.state();
     if (!ring.ok() || !*ring || std::ranges::all_of((*ring)->holders(), is_known)) co_return;
-    co_await sleep_for(env_.loop, kLookAtCallsEvery);
+    co_await sleep_for(leading_.loop, kLookAtCallsEvery);
   }
 }
 
@@ -206,9 +206,10 @@ Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
     MENDFS_ASSERT(server.is_leaving && server.slot < ring.slots.size() && server.heir != server.slot);
     ring.leaving[server.slot] = {.heir = server.heir};
   }
-  const std::optional<std::uint64_t> missing = space_missing(options_, ring, *map_.watch(), env_.loop.now());
+  const std::optional<std::uint64_t> missing =
+      space_missing(options_, ring, *leading_.map.watch(), leading_.loop.now());
   if (!missing) return {};
-  MENDFS_TRY(const TrashTotals trash, submitter_.checked(names_.trash_totals()));
+  MENDFS_TRY(const TrashTotals trash, leading_.names.trash_totals());
   return refused(
       fmt::format("the disks of the others are too full, and {} of space is missing. Delete files{}, or add a "
                   "dataserver first: mend server add HOST:PORT",
@@ -224,7 +225,7 @@ Task<Result<void>> ServerKeeper::drain(std::vector<Slot> slots) {
   bool is_one_more = false;
   for (const Slot slot : slots) {
     std::erase(others, slot);
-    const SlotView& view = map_.watch()->view(slot);
+    const SlotView& view = leading_.map.watch()->view(slot);
     const bool is_away = !view.reachable && view.was_called();
     const auto known = ring.leaving.find(slot);
     is_one_more = is_one_more || known == ring.leaving.end();
@@ -253,18 +254,18 @@ Task<Result<void>> ServerKeeper::keep(std::vector<Slot> slots) {
   // Holders say a moment later that they are complete under a list that has just changed.
   for (int tries = 0; tries < kTriesToStop; ++tries) {
     MENDFS_CO_TRY(const RingState ring, state());
-    if (SetHolders command{without_half_made(ring, *map_.watch(), slots)}; !command.changes.empty()) {
+    if (SetHolders command{without_half_made(ring, *leading_.map.watch(), slots)}; !command.changes.empty()) {
       rare_branch<"drain: it is stopped with copies half made">();
       Command::Body dropping = std::move(command);
       (void)co_await log(std::move(dropping));
     }
-    MENDFS_CO_TRY(const SharedRing after, map_.state());
+    MENDFS_CO_TRY(const SharedRing after, leading_.map.state());
     const auto is_moving = [&](const auto& known) {
       const auto is_holder = [&](Slot slot) { return known.second.has(slot); };
       return known.second.holders.size() > known.second.copy_count && std::ranges::any_of(slots, is_holder);
     };
     if (std::ranges::none_of(after->lists->lists(), is_moving)) break;
-    co_await sleep_for(env_.loop, timing::kListsLookEvery);
+    co_await sleep_for(leading_.loop, timing::kListsLookEvery);
   }
   co_return Result<void>();
 }
@@ -292,9 +293,8 @@ Task<Result<Slot>> ServerKeeper::replace(Slot slot, std::string address) {
 }
 
 Task<Result<void>> ServerKeeper::log(Command::Body command) {
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(command));
-  MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  map_.changed().notify_all();
+  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(command)));
+  leading_.map.changed().notify_all();
   heartbeats_.call_all_now();
   co_return Result<void>();
 }

@@ -5,13 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "env/env.h"
 #include "env/mutex.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/heartbeats.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/placement/pool_keeper.h"
 
 namespace mendfs::metaserver {
@@ -20,16 +17,9 @@ class ServerKeeper {
  public:
   /// `copies_mutex`: held by whoever compares the copies of files with the number of dataservers, until what follows is
   /// logged.
-  ServerKeeper(Env& env, Namespace& names, Submitter& submitter, ClusterMap& map, Heartbeats& heartbeats,
-               PoolKeeper& pools, Mutex& copies_mutex, const PlanOptions& options)
-      : env_(env),
-        names_(names),
-        submitter_(submitter),
-        map_(map),
-        heartbeats_(heartbeats),
-        pools_(pools),
-        copies_mutex_(copies_mutex),
-        options_(options) {}
+  ServerKeeper(Leading& leading, Heartbeats& heartbeats, PoolKeeper& pools, Mutex& copies_mutex,
+               const PlanOptions& options)
+      : leading_(leading), heartbeats_(heartbeats), pools_(pools), copies_mutex_(copies_mutex), options_(options) {}
 
   /// The dataserver at this address, host:port, joins: new files use it from now on.
   Task<Result<Slot>> add(std::string address);
@@ -51,10 +41,7 @@ class ServerKeeper {
   Result<RingState> state();
   Result<RingState> state_with(const std::vector<Slot>& slots);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ClusterMap& map_;
+  Leading& leading_;
   Heartbeats& heartbeats_;
   PoolKeeper& pools_;
   Mutex& copies_mutex_;

@@ -22,9 +22,9 @@ bool HeldBytes::is_held(const Result<protocol::Attributes>& file) const {
 
 Task<Result<void>> HeldBytes::check(InodeNumber inode) {
   if (!gate_.is_closed()) co_return Result<void>();
-  const Result<protocol::Attributes> before = submitter_.checked(names_.attributes(inode));
+  const Result<protocol::Attributes> before = leading_.names.attributes(inode);
   if (!is_held(before)) co_return Result<void>();
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   if (ring->lists->has_ended(range_at(0, before->layout.ring)))
     co_return Error{ErrorCode::StaleHandle, "the file was deleted after the checkpoint"};
   std::set<Slot> holders;
@@ -36,13 +36,13 @@ Task<Result<void>> HeldBytes::check(InodeNumber inode) {
   request.inodes.push_back(before->data());
   std::vector<Task<Result<protocol::KnownCutsReply>>> questions;
   for (const Slot slot : holders) {
-    const SlotView& view = map_.watch()->view(slot);
+    const SlotView& view = leading_.map.watch()->view(slot);
     if (view.reachable || !view.was_called())
       questions.push_back(calls_.call<protocol::KnownCutsRequest>(slot, request, timing::kHeartbeatTimeout));
   }
-  const std::vector<Result<protocol::KnownCutsReply>> answers = co_await all_of(loop_, std::move(questions));
+  const std::vector<Result<protocol::KnownCutsReply>> answers = co_await all_of(leading_.loop, std::move(questions));
 
-  const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(inode));
+  const Result<protocol::Attributes> file = leading_.names.attributes(inode);
   if (!is_held(file)) co_return Result<void>();
   bool is_answered = false;
   for (const Result<protocol::KnownCutsReply>& answer : answers) {
@@ -62,21 +62,21 @@ Task<Result<void>> HeldBytes::check(InodeNumber inode) {
 
 /// Nobody writes the top meanwhile. After a restore each mount opens its files again, and that leads here.
 Task<Result<bool>> HeldBytes::freeze(InodeNumber inode) {
-  if (!gate_.is_closed() || !is_held(submitter_.checked(names_.attributes(inode)))) co_return false;
+  if (!gate_.is_closed() || !is_held(leading_.names.attributes(inode))) co_return false;
   MENDFS_CO_TRY_VOID(co_await check(inode));
-  const Result<InodeRecord> file = submitter_.checked(names_.record(inode));
+  const Result<InodeRecord> file = leading_.names.record(inode);
   if (!file.ok() || !is_held(file->attributes)) co_return true;
   const protocol::Attributes& old = file->attributes;
   TakePlace frozen{.inode = inode, .place = {0, old.layout}, .below = old.below};
   frozen.below.insert(frozen.below.begin(), Layer{old.data(), old.cuts, kEndless});
   std::vector<Task<Result<Outcome>>> commands;
-  commands.push_back(submitter_.submit(std::move(frozen)));
+  commands.push_back(leading_.submitter.submit(std::move(frozen)));
   // No file with a write mark may count as having an empty top.
   if (size_is_unsure(*file)) {
     rare_branch<"gate: a file with a writer is frozen">();
-    commands.push_back(submitter_.submit(ThawFile{inode}));
+    commands.push_back(leading_.submitter.submit(ThawFile{inode}));
   }
-  const std::vector<Result<Outcome>> outcomes = co_await all_of(loop_, std::move(commands));
+  const std::vector<Result<Outcome>> outcomes = co_await all_of(leading_.loop, std::move(commands));
   for (const Result<Outcome>& outcome : outcomes) MENDFS_CO_TRY_VOID(refusal_of(outcome));
   co_return true;
 }

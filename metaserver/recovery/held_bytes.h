@@ -2,13 +2,10 @@
 // one stays as it is: a snapshot or a clone of the metadata from before the restore may lie on it. Loop thread only.
 #pragma once
 
-#include "env/loop.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
 #include "metaserver/commit/restore_gate.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
 
@@ -16,9 +13,8 @@ namespace mendfs::metaserver {
 /// accepted without them. Unavailable: none of its holders answers.
 class HeldBytes {
  public:
-  HeldBytes(Loop& loop, Namespace& names, Submitter& submitter, const RestoreGate& gate, ClusterMap& map,
-            SlotCalls& calls)
-      : loop_(loop), names_(names), submitter_(submitter), gate_(gate), map_(map), calls_(calls) {}
+  HeldBytes(Leading& leading, const RestoreGate& gate, SlotCalls& calls)
+      : leading_(leading), gate_(gate), calls_(calls) {}
 
   /// Before a file is cloned. A new seal would make its outdated bytes look good. Also for a number in a snapshot.
   Task<Result<void>> check(InodeNumber inode);
@@ -28,11 +24,8 @@ class HeldBytes {
  private:
   bool is_held(const Result<protocol::Attributes>& file) const;
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   const RestoreGate& gate_;
-  ClusterMap& map_;
   SlotCalls& calls_;
 };
 

@@ -35,29 +35,29 @@ bool has_answers(const Poll& poll, Answers wanted) {
 }  // namespace
 
 Task<Result<void>> Leadership::take(std::function<void(std::string)> waiting) {
-  const Time begun = env_.loop.now();
+  const Time begun = leading_.loop.now();
   for (;;) {
     const Result<Poll> polled = co_await poll(Over::KnownLeader);
     if (!polled.ok()) co_return polled.error();
     const Standing standing = polled->standing();
     if (standing == Standing::Leads) co_return lead();
     if (standing == Standing::OldBackup) {
-      read_only_.turn_on(fmt::format(
+      leading_.read_only.turn_on(fmt::format(
           "metadata older than data: the dataservers were led by the metaserver at {} last, of which this one does not "
           "know all; its directory is a copy or an old backup. {}",
           polled->other_leader()->address, kOldMetadataAdvice));
-      env_.log.error("{}", read_only_.reason());
+      leading_.env.log.error("{}", leading_.read_only.reason());
       co_return Result<void>();
     }
     if (standing == Standing::Rival) {
       const protocol::Leader rival = *polled->other_leader();
-      if (env_.loop.now() >= begun + timing::kRivalWait) co_return led_by(rival);
+      if (leading_.loop.now() >= begun + timing::kRivalWait) co_return led_by(rival);
       waiting(fmt::format("the metaserver at {} was alive a moment ago", rival.address));
     } else {
       waiting(fmt::format("{} of {} dataservers answer, and half of them must accept this metaserver first",
                           polled->answer_count(), polled->answers.size()));
     }
-    co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
+    co_await sleep_for(leading_.loop, timing::kLeadAgainAfter);
   }
 }
 
@@ -69,9 +69,11 @@ Result<void> Leadership::lead() {
 }
 
 Task<Result<void>> Leadership::accept_old_metadata(Answers wanted, std::vector<std::string> named) {
-  if (!read_only_.is_on()) co_return Error{ErrorCode::InvalidArgument, "this metadata is not older than the data"};
+  if (!leading_.read_only.is_on())
+    co_return Error{ErrorCode::InvalidArgument, "this metadata is not older than the data"};
   // Before they hear from this start what is older than what they know.
-  MENDFS_CO_TRY(std::set<Slot> present, co_await take_newer_ring(env_, submitter_, map_, wanted, std::move(named)));
+  MENDFS_CO_TRY(std::set<Slot> present,
+                co_await take_newer_ring(leading_.env, leading_.submitter, leading_.map, wanted, std::move(named)));
   const Result<Poll> polled = co_await poll(Over::AnyDeadLeader, present);
   if (!polled.ok()) co_return polled.error();
   if (polled->standing() == Standing::Rival) co_return led_by(*polled->other_leader());
@@ -85,7 +87,7 @@ Task<Result<void>> Leadership::accept_old_metadata(Answers wanted, std::vector<s
 }
 
 Task<Result<Poll>> Leadership::poll(Over over, std::set<Slot> present) {
-  const Result<SharedRing> ring = map_.state();
+  const Result<SharedRing> ring = leading_.map.state();
   if (!ring.ok()) co_return ring.error();
   Poll polled;
   if (!*ring) co_return polled;
@@ -96,8 +98,8 @@ Task<Result<Poll>> Leadership::poll(Over over, std::set<Slot> present) {
     known = refused_groups_.size();
     std::vector<Task<std::optional<protocol::LeadReply>>> questions;
     for (const Slot slot : present) questions.push_back(ask(slot, (*ring)->cluster.cluster, over));
-    polled.answers = co_await all_of(env_.loop, std::move(questions));
-    if (is_refused(member_.group())) co_return group_is_refused();
+    polled.answers = co_await all_of(leading_.loop, std::move(questions));
+    if (is_refused(leading_.member.group())) co_return group_is_refused();
   }
   if (over == Over::KnownLeader) co_return polled;
   MENDFS_ASSERT(polled.answers.size() == present.size());
@@ -108,20 +110,21 @@ Task<Result<Poll>> Leadership::poll(Over over, std::set<Slot> present) {
 }
 
 protocol::LeadRequest Leadership::make_request(ClusterId cluster) const {
-  MENDFS_ASSERT(incarnation_.epoch > 0 && !incarnation_.start.is_zero());  // zero stands for nobody
+  MENDFS_ASSERT(leading_.incarnation.epoch > 0 && !leading_.incarnation.start.is_zero());  // zero stands for nobody
   protocol::LeadRequest request;
   request.cluster = cluster;
-  request.caller = {incarnation_.epoch, incarnation_.start, incarnation_.self, incarnation_.place, member_.group()};
+  request.caller = {leading_.incarnation.epoch, leading_.incarnation.start, leading_.incarnation.self,
+                    leading_.incarnation.place, leading_.member.group()};
   request.refused_groups.assign(refused_groups_.begin(), refused_groups_.end());
-  request.is_elected = member_.replica()->configuration().voter_count() > 1;
+  request.is_elected = leading_.member.replica()->configuration().voter_count() > 1;
   return request;
 }
 
 /// What only the dataservers can tell a metaserver that has lost its newest metadata.
 Task<void> Leadership::keep_telling() {
   for (;;) {
-    co_await sleep_for(env_.loop, timing::kHeartbeatEvery);
-    const Result<SharedRing> ring = map_.state();
+    co_await sleep_for(leading_.loop, timing::kHeartbeatEvery);
+    const Result<SharedRing> ring = leading_.map.state();
     if (!ring.ok()) co_return;
     if (!*ring) continue;
     protocol::LeadRequest request = make_request((*ring)->cluster.cluster);
@@ -133,18 +136,18 @@ Task<void> Leadership::keep_telling() {
     }
     std::vector<Task<bool>> calls;
     for (Slot slot = 0; slot < request.stores.size(); ++slot) {
-      const SlotView& view = map_.watch()->view(slot);
+      const SlotView& view = leading_.map.watch()->view(slot);
       if (!(*ring)->cluster.addresses[slot].empty() && view.reachable && told_[slot] != view.last->start_id)
         calls.push_back(tell(slot, request));
     }
-    (void)co_await all_of(env_.loop, std::move(calls));
+    (void)co_await all_of(leading_.loop, std::move(calls));
   }
 }
 
 /// Whether it has heard.
 Task<bool> Leadership::tell(Slot slot, protocol::LeadRequest request) {
   MENDFS_ASSERT(is_leading_);  // dataservers keep the stores that it names
-  const Uuid start_id = map_.watch()->view(slot).last->start_id;
+  const Uuid start_id = leading_.map.watch()->view(slot).last->start_id;
   const Result<protocol::LeadReply> reply =
       co_await calls_.call<protocol::LeadRequest>(slot, std::move(request), timing::kHeartbeatTimeout);
   const bool has_heard = reply.ok() && reply->is_obeyed;
@@ -155,7 +158,7 @@ Task<bool> Leadership::tell(Slot slot, protocol::LeadRequest request) {
 Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cluster, Over over) {
   protocol::LeadRequest request = make_request(cluster);
   // Those that do not answer an elected leader in time are won over later: mounts wait for it.
-  const Duration wait = member_.is_alone() ? Duration(timing::kHeartbeatTimeout) : Duration(kElectedWait);
+  const Duration wait = leading_.member.is_alone() ? Duration(timing::kHeartbeatTimeout) : Duration(kElectedWait);
   std::optional<protocol::LeadReply> answer;
   // A question and a request. But between them, a late request of a killed start can change whom it obeys.
   constexpr int kRoundsMax = 5;
@@ -165,11 +168,11 @@ Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cl
     if (!reply.ok()) co_return std::nullopt;
     answer = std::move(*reply);
     // This metadata is older than the last upgrade.
-    const Result<void> raised = co_await submitter_.raise_level(answer->level);
-    if (raised.code() == ErrorCode::Refused) submitter_.fail(raised.error());
+    const Result<void> raised = co_await leading_.submitter.raise_level(answer->level);
+    if (raised.code() == ErrorCode::Refused) leading_.submitter.fail(raised.error());
     if (!raised.ok()) co_return std::nullopt;
     refused_groups_.insert(answer->refused_groups.begin(), answer->refused_groups.end());
-    if (answer->is_obeyed || answer->is_calling || is_refused(member_.group())) break;
+    if (answer->is_obeyed || answer->is_calling || is_refused(leading_.member.group())) break;
     // It was away when its group was given up, and with it all that only that group knew.
     if (over == Over::KnownLeader && is_refused(answer->leader.group) && stale_.is_behind(answer->durable_index)) {
       const Result<void> accepted = co_await stale_.accept_loss(answer->durable_index);
@@ -183,11 +186,11 @@ Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cl
 
 /// A dataserver that was away when this start began to lead obeys it now. If it obeys a later one, so may the others.
 Task<bool> Leadership::win_over(Slot slot) {
-  const Result<SharedRing> ring = map_.state();
+  const Result<SharedRing> ring = leading_.map.state();
   if (!ring.ok() || !*ring) co_return false;
   const std::optional<protocol::LeadReply> answer = co_await ask(slot, (*ring)->cluster.cluster, Over::KnownLeader);
-  if (is_refused(member_.group())) {
-    submitter_.fail(group_is_refused());
+  if (is_refused(leading_.member.group())) {
+    leading_.submitter.fail(group_is_refused());
     co_return false;
   }
   if (!answer || answer->is_obeyed) co_return answer.has_value();
@@ -199,9 +202,9 @@ Task<bool> Leadership::win_over(Slot slot) {
   stale_.compare_with_told(slot, answer->durable_index);
   const Result<Poll> polled = co_await poll(Over::KnownLeader);
   // Among the members of a group the dataservers do not decide.
-  if (!member_.is_alone()) co_return false;
+  if (!leading_.member.is_alone()) co_return false;
   if (polled.ok() && 2 * polled->disobeying_count() >= polled->answers.size())
-    submitter_.fail(led_by(*polled->other_leader()));
+    leading_.submitter.fail(led_by(*polled->other_leader()));
   co_return false;
 }
 
@@ -209,13 +212,13 @@ Task<bool> Leadership::win_over(Slot slot) {
 bool Leadership::is_successor(const protocol::LeadReply& reply) {
   if (stale_.is_behind(reply.durable_index)) return false;
   if (is_refused(reply.leader.group)) return true;
-  const Result<std::optional<Uuid>> known = names_.start_of(reply.leader.epoch);
+  const Result<std::optional<Uuid>> known = leading_.names.start_of(reply.leader.epoch);
   return (known.ok() && *known == reply.leader.start) || is_given_up(reply.leader);
 }
 
 /// It led before old metadata was accepted.
 bool Leadership::is_given_up(const protocol::Leader& leader) {
-  const Result<AcceptedLoss> accepted = names_.accepted_loss();
+  const Result<AcceptedLoss> accepted = leading_.names.accepted_loss();
   return accepted.ok() && leader.epoch < accepted->epoch;
 }
 

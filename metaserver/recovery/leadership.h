@@ -9,35 +9,20 @@
 #include <utility>
 #include <vector>
 
-#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
 #include "metaserver/cluster/stale_metadata.h"
 #include "metaserver/cluster/standing.h"
-#include "metaserver/commit/incarnation.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/recovery/newer_ring.h"
 
 namespace mendfs::metaserver {
 
 class Leadership {
  public:
-  Leadership(Env& env, Member& member, Namespace& names, Submitter& submitter, const Incarnation& incarnation,
-             ReadOnlyMode& read_only, ClusterMap& map, SlotCalls& calls, StaleMetadata& stale, Heartbeats& heartbeats)
-      : env_(env),
-        member_(member),
-        names_(names),
-        submitter_(submitter),
-        incarnation_(incarnation),
-        read_only_(read_only),
-        map_(map),
-        calls_(calls),
-        stale_(stale) {
+  Leadership(Leading& leading, SlotCalls& calls, StaleMetadata& stale, Heartbeats& heartbeats)
+      : leading_(leading), calls_(calls), stale_(stale) {
     heartbeats.on_disobeyed([this](Slot slot) { return win_over(slot); });
   }
 
@@ -68,13 +53,7 @@ class Leadership {
   bool is_given_up(const protocol::Leader& leader);
   Result<void> lead();
 
-  Env& env_;
-  Member& member_;
-  Namespace& names_;
-  Submitter& submitter_;
-  const Incarnation& incarnation_;
-  ReadOnlyMode& read_only_;
-  ClusterMap& map_;
+  Leading& leading_;
   SlotCalls& calls_;
   StaleMetadata& stale_;
   std::function<Result<void>()> begin_;

@@ -38,22 +38,22 @@ CutList without_seal(const CutList& all) {
 }  // namespace
 
 Task<Result<void>> NewerData::take() {
-  if (map_.watch() == nullptr) co_return Result<void>();  // there is no data yet
-  MENDFS_CO_TRY(last_given_, submitter_.checked(names_.last_given()));
+  if (leading_.map.watch() == nullptr) co_return Result<void>();  // there is no data yet
+  MENDFS_CO_TRY(last_given_, leading_.names.last_given());
   MENDFS_CO_TRY_VOID(co_await read_untold());
   MENDFS_CO_TRY_VOID(co_await drop_deleted_snapshots());
-  TreeWalk walk(names_);
+  TreeWalk walk(leading_.names);
   Files files;
   std::uint64_t compared = 0;
   while (!walk.is_done()) {
-    MENDFS_CO_TRY(std::vector<TreeWalk::Entry> found, submitter_.checked(walk.next()));
+    MENDFS_CO_TRY(std::vector<TreeWalk::Entry> found, walk.next());
     for (TreeWalk::Entry& entry : found) {
       if (!S_ISREG(entry.attributes.mode)) continue;
       MENDFS_CO_TRY(KnownFile file, known_file(std::move(entry)));
       files.push_back(std::move(file));
     }
     if (files.size() < page_size(kFilesAtOnce) && !walk.is_done()) {
-      co_await sleep_for(env_.loop, Duration(0));
+      co_await sleep_for(leading_.loop, Duration(0));
       continue;
     }
     say_(fmt::format("{} files were compared with their data so far", compared));
@@ -62,15 +62,16 @@ Task<Result<void>> NewerData::take() {
   }
   MENDFS_CO_TRY_VOID(co_await compare_trash());
   MENDFS_CO_TRY_VOID(co_await compare_nameless());
-  env_.log.warn("the metadata fits the data again files={} deleted={} changed={}", compared, deleted_, changed_);
-  co_return co_await submitter_.sync(member_.applied());
+  leading_.env.log.warn("the metadata fits the data again files={} deleted={} changed={}", compared, deleted_,
+                        changed_);
+  co_return co_await leading_.submitter.sync(leading_.member.applied());
 }
 
 Result<NewerData::KnownFile> NewerData::known_file(TreeWalk::Entry entry) {
   KnownFile file;
   file.entry = std::move(entry);
   if (file.entry.attributes.below.empty()) return file;
-  MENDFS_TRY(const InodeRecord record, submitter_.checked(names_.record(file.entry.attributes.inode)));
+  MENDFS_TRY(const InodeRecord record, leading_.names.record(file.entry.attributes.inode));
   file.had_empty_top = record.layering.is_frozen;
   return file;
 }
@@ -79,15 +80,14 @@ Result<NewerData::KnownFile> NewerData::known_file(TreeWalk::Entry entry) {
 Task<Result<void>> NewerData::read_untold() {
   for (const auto queue : {&Namespace::unacknowledged_cuts, &Namespace::deletions}) {
     for (InodeNumber after = 0;;) {
-      MENDFS_CO_TRY(const std::vector<PendingCuts> page,
-                    submitter_.checked((names_.*queue)(after, page_size(kFilesAtOnce))));
+      MENDFS_CO_TRY(const std::vector<PendingCuts> page, (leading_.names.*queue)(after, page_size(kFilesAtOnce)));
       if (page.empty()) break;
       after = page.back().inode;
       for (const PendingCuts& file : page) {
         if (!file.record.deleted || file.record.moved_to.number != 0) add_known(untold_, file.record);
         if (file.truncated_at != 0 && !file.record.truncate) add_known(untold_, file.before.back());
       }
-      co_await turn_for_long(env_.loop);
+      co_await turn_for_long(leading_.loop);
     }
   }
   co_return Result<void>();
@@ -97,7 +97,7 @@ Task<Result<void>> NewerData::read_untold() {
 Task<Result<void>> NewerData::drop_deleted_snapshots() {
   using Snapshots = std::map<SnapshotId, SnapshotRecord>;
   for (SnapshotId after = 0;;) {
-    MENDFS_CO_TRY(const Snapshots page, submitter_.checked(names_.snapshots(after, page_size(kFilesAtOnce))));
+    MENDFS_CO_TRY(const Snapshots page, leading_.names.snapshots(after, page_size(kFilesAtOnce)));
     if (page.empty()) co_return Result<void>();
     after = page.rbegin()->first;
     std::set<InodeNumber> ids;
@@ -109,7 +109,7 @@ Task<Result<void>> NewerData::drop_deleted_snapshots() {
       if (!known.at(id).deleted) continue;
       if (!snapshot.is_deleted()) {
         rare_branch<"restore: a snapshot was deleted after the checkpoint">();
-        env_.log.warn("a snapshot was deleted after the checkpoint name={}", snapshot.name);
+        leading_.env.log.warn("a snapshot was deleted after the checkpoint name={}", snapshot.name);
       }
       // Those that it is past are refused.
       for (const AdvanceSnapshot::Step step : {AdvanceSnapshot::Step::Hide, AdvanceSnapshot::Step::Release})
@@ -122,14 +122,13 @@ Task<Result<void>> NewerData::drop_deleted_snapshots() {
 /// Its files may have expired since, or have been restored and changed.
 Task<Result<void>> NewerData::compare_trash() {
   for (std::uint64_t after = 0;;) {
-    MENDFS_CO_TRY(const std::vector<TrashRecord> entries,
-                  submitter_.checked(names_.trash_after(after, page_size(kFilesAtOnce))));
+    MENDFS_CO_TRY(const std::vector<TrashRecord> entries, leading_.names.trash_after(after, page_size(kFilesAtOnce)));
     if (entries.empty()) co_return Result<void>();
     after = entries.back().id;
     Files files;
     for (const TrashRecord& trashed : entries) {
       TreeWalk::Entry entry;
-      MENDFS_CO_TRY(entry.attributes, submitter_.checked(names_.attributes(trashed.inode)));
+      MENDFS_CO_TRY(entry.attributes, leading_.names.attributes(trashed.inode));
       if (!S_ISREG(entry.attributes.mode)) continue;
       MENDFS_CO_TRY(KnownFile file, known_file(std::move(entry)));
       file.trash_id = trashed.id;
@@ -142,14 +141,13 @@ Task<Result<void>> NewerData::compare_trash() {
 /// Those that are only open, and frozen copies: they may have been cloned since, and their layers merged.
 Task<Result<void>> NewerData::compare_nameless() {
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(std::vector<protocol::Attributes> page,
-                  submitter_.checked(names_.inodes(after, page_size(kFilesAtOnce))));
+    MENDFS_CO_TRY(std::vector<protocol::Attributes> page, leading_.names.inodes(after, page_size(kFilesAtOnce)));
     if (page.empty()) co_return Result<void>();
     after = page.back().inode;
     Files files;
     for (protocol::Attributes& attributes : page) {
       if (attributes.link_count > 0 || !S_ISREG(attributes.mode) || protocol::is_layer(attributes.mode)) continue;
-      MENDFS_CO_TRY(const InodeRecord record, submitter_.checked(names_.record(attributes.inode)));
+      MENDFS_CO_TRY(const InodeRecord record, leading_.names.record(attributes.inode));
       if (record.trash_count > 0) continue;
       KnownFile& file = files.emplace_back();
       file.entry.attributes = std::move(attributes);
@@ -157,7 +155,7 @@ Task<Result<void>> NewerData::compare_nameless() {
       file.is_only_in_snapshots = record.snapshots.is_held;
     }
     MENDFS_CO_TRY_VOID(co_await compare(std::move(files)));
-    co_await turn_for_long(env_.loop);
+    co_await turn_for_long(leading_.loop);
   }
 }
 
@@ -183,7 +181,7 @@ Task<Result<void>> NewerData::compare_together(Files files) {
 }
 
 Task<Result<void>> NewerData::find_bytes(Files* files) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   std::vector<KnownFile*> open;
   for (KnownFile& file : *files) open.push_back(&file);
   KnownRecords known;
@@ -230,7 +228,7 @@ protocol::Attributes NewerData::as_truncated(const KnownFile& file, const KnownR
 
 /// One that this metadata has may have been followed by another one, which only absent dataservers know.
 bool NewerData::is_news(const protocol::Truncate& truncate) {
-  const Result<bool> is_kept = submitter_.checked(names_.has_kept(truncate.index, truncate.epoch));
+  const Result<bool> is_kept = leading_.names.has_kept(truncate.index, truncate.epoch);
   return is_kept.ok() && !*is_kept;
 }
 
@@ -241,14 +239,14 @@ Task<Result<void>> NewerData::find_former_bytes(Files* files) {
   for (KnownFile& file : *files) {
     const protocol::Attributes& old = file.entry.attributes;
     if (!file.is_moved() && !file.now.is_deleted) continue;
-    const Result<InodeRecord> record = submitter_.checked(names_.record(old.inode));
+    const Result<InodeRecord> record = leading_.names.record(old.inode);
     if (record.ok() && record->snapshots.is_held && !file.now.is_deleted) {
       // Only snapshots have it. Its newer top is from a restored checkpoint in which it still had a name.
       rare_branch<"restore: bytes that only snapshots have were moved">();
       only_in_snapshots.insert(old.inode);
     } else {
       // An empty file is written without a new layer.
-      const Result<bool> is_shared = submitter_.checked(names_.shares_bytes(old.inode));
+      const Result<bool> is_shared = leading_.names.shares_bytes(old.inode);
       if (old.size == 0 || !is_shared.ok() || !*is_shared) continue;
     }
     protocol::Attributes& alone = bytes.emplace_back().entry.attributes = old;
@@ -270,7 +268,7 @@ Task<Result<void>> NewerData::find_former_bytes(Files* files) {
 }
 
 Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, KnownRecords* known) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   for (auto next = numbers.begin(); next != numbers.end();) {
     protocol::KnownCutsRequest request{.cluster = ring->cluster.cluster, .inodes = {}};
     for (; next != numbers.end() && request.inodes.size() < page_size(protocol::KnownCutsRequest::kCountMax); ++next) {
@@ -306,8 +304,8 @@ Task<Result<NewerData::Files>> NewerData::drop_deleted(Files files) {
   }
   deleted_ += gone.size();
   for (const std::string& path : gone)
-    env_.log.warn("a file was deleted after the checkpoint, and its data is gone path={}", path);
-  MENDFS_CO_TRY_VOID(co_await add_gone_files(env_.disk, std::move(gone)));
+    leading_.env.log.warn("a file was deleted after the checkpoint, and its data is gone path={}", path);
+  MENDFS_CO_TRY_VOID(co_await add_gone_files(leading_.env.disk, std::move(gone)));
   MENDFS_CO_TRY_VOID(co_await submit_all(std::move(changes)));
   co_return left;
 }
@@ -319,7 +317,7 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
     const protocol::FileRef& now = file.now.file;
     const bool is_thawed = file.had_empty_top && file.may_be_written;
     if (!file.former && !is_thawed && !has_other_layers(old, now)) continue;
-    const Result<InodeRecord> record = submitter_.checked(names_.record(old.inode));
+    const Result<InodeRecord> record = leading_.names.record(old.inode);
     if (file.is_moved() && record.ok() && is_migration_copy(*record)) {
       // Its bytes became those of the file, and have moved on with that. If it followed them, its deletion would free
       // them.
@@ -338,8 +336,9 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
     }
     // It is not migrated back unasked: the gate holds its present copies, and the disks may have no room for more.
     if (change.place.layout.copy_count < old.layout.copy_count && file.entry.parent != 0)
-      env_.log.warn("a file was migrated after the checkpoint: mend set gives it its copies again copies={} path={}",
-                    now.layout.copy_count, file.entry.path);
+      leading_.env.log.warn(
+          "a file was migrated after the checkpoint: mend set gives it its copies again copies={} path={}",
+          now.layout.copy_count, file.entry.path);
     if (file.former) {
       rare_branch<"restore: snapshots keep the former bytes of a file">();
       change.former = file.former->below;
@@ -350,7 +349,7 @@ Task<Result<void>> NewerData::take_places(const Files* files) {
     if (!file.now.is_deleted && !file.is_only_in_snapshots && (file.is_moved() || cuts.number() > old.cuts.number()))
       change.data = {.inode = old.inode, .cuts = std::move(cuts), .size = file.now.least_size};
     std::optional<TakeData> behind;
-    if (names_.level() < 18) behind = std::exchange(change.data, std::nullopt);
+    if (leading_.names.level() < 18) behind = std::exchange(change.data, std::nullopt);
     changes.emplace_back(std::move(change));
     if (behind) changes.emplace_back(std::move(*behind));
     if (changes.size() >= kLoggedAtOnce) MENDFS_CO_TRY_VOID(co_await submit_all(std::exchange(changes, {})));
@@ -370,11 +369,11 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
            without_seal(file.now.file.cuts).number() <= old.cuts.number();
   };
   std::stable_partition(files.begin(), files.end(), has_strays);
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   protocol::ExtentsRequest request{.cluster = ring->cluster.cluster, .files = {}};
   for (const KnownFile& file : files) {
     // Its layers may have been sealed a moment ago. One without a name may be gone.
-    const Result<protocol::Attributes> taken = submitter_.checked(names_.attributes(file.entry.attributes.inode));
+    const Result<protocol::Attributes> taken = leading_.names.attributes(file.entry.attributes.inode);
     protocol::FileRef& asked = request.files.emplace_back(taken.ok() ? protocol::ref_of(*taken) : file.now.file);
     if (!file.is_frozen()) asked.cuts = file.now.file.cuts;
     if (!taken.ok()) asked.below.clear();
@@ -411,12 +410,12 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
 template <class Request>
 Task<Result<std::vector<typename Request::Reply>>> NewerData::ask_all(Request request) {
   using Answer = Result<std::optional<typename Request::Reply>>;
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   std::vector<Task<Answer>> questions;
   // Those that have left for good never answer.
   for (const Slot slot : ring->holders())
     if (!absent_.contains(slot)) questions.push_back(ask(slot, request));
-  std::vector<Answer> answers = co_await all_of(env_.loop, std::move(questions));
+  std::vector<Answer> answers = co_await all_of(leading_.loop, std::move(questions));
   std::vector<typename Request::Reply> replies;
   for (Answer& answer : answers) {
     if (!answer.ok()) co_return answer.error();
@@ -430,8 +429,8 @@ Task<Result<std::vector<typename Request::Reply>>> NewerData::ask_all(Request re
 template <class Request>
 Task<Result<std::optional<typename Request::Reply>>> NewerData::ask(Slot slot, Request request) {
   using Reply = typename Request::Reply;
-  while (!submitter_.failure()) {
-    MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  while (!leading_.submitter.failure()) {
+    MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
     if (!ring->holders().contains(slot)) {
       rare_branch<"restore: a dataserver is replaced while it is asked">();
       co_return std::optional<Reply>();
@@ -440,15 +439,15 @@ Task<Result<std::optional<typename Request::Reply>>> NewerData::ask(Slot slot, R
     Result<Reply> reply = co_await calls_.call<Request>(slot, std::move(copy), timing::kControlTimeout);
     if (reply.ok()) co_return std::optional<Reply>(std::move(*reply));
     say_(fmt::format("dataserver {} must answer first: {}", slot, reply.error().message));
-    co_await sleep_for(env_.loop, timing::kLeadAgainAfter);
+    co_await sleep_for(leading_.loop, timing::kLeadAgainAfter);
   }
-  co_return *submitter_.failure();
+  co_return *leading_.submitter.failure();
 }
 
 Task<Result<void>> NewerData::submit_all(std::vector<Command::Body> changes) {
   std::vector<Task<Result<Outcome>>> commands;
-  for (Command::Body& change : changes) commands.push_back(submitter_.submit(std::move(change)));
-  const std::vector<Result<Outcome>> outcomes = co_await all_of(env_.loop, std::move(commands));
+  for (Command::Body& change : changes) commands.push_back(leading_.submitter.submit(std::move(change)));
+  const std::vector<Result<Outcome>> outcomes = co_await all_of(leading_.loop, std::move(commands));
   for (const Result<Outcome>& outcome : outcomes)
     if (!outcome.ok()) co_return outcome.error();
   co_return Result<void>();

@@ -12,13 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/tree_walk.h"
 #include "metaserver/recovery/newest_layers.h"
 
@@ -27,16 +23,8 @@ namespace mendfs::metaserver {
 class NewerData {
  public:
   /// `said`: how far it is, or for which dataserver it waits; a part of a sentence. `absent`: these are not asked.
-  NewerData(Env& env, Member& member, Namespace& names, Submitter& submitter, ClusterMap& map, SlotCalls& calls,
-            std::function<void(std::string)> said, std::set<Slot> absent)
-      : env_(env),
-        member_(member),
-        names_(names),
-        submitter_(submitter),
-        map_(map),
-        calls_(calls),
-        say_(std::move(said)),
-        absent_(std::move(absent)) {}
+  NewerData(Leading& leading, SlotCalls& calls, std::function<void(std::string)> said, std::set<Slot> absent)
+      : leading_(leading), calls_(calls), say_(std::move(said)), absent_(std::move(absent)) {}
 
   /// Goes through all files and logs what is news. Ends when all dataservers have answered for all of them. The paths
   /// of deleted files are listed (gone_files.h). May be done again. Requires: nobody else changes files.
@@ -80,11 +68,7 @@ class NewerData {
   Task<Result<std::optional<typename Request::Reply>>> ask(Slot slot, Request request);
   Task<Result<void>> submit_all(std::vector<Command::Body> changes);
 
-  Env& env_;
-  Member& member_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ClusterMap& map_;
+  Leading& leading_;
   SlotCalls& calls_;
   std::function<void(std::string)> say_;
   std::set<Slot> absent_;

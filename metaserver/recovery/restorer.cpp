@@ -12,46 +12,46 @@ namespace mendfs::metaserver {
 
 /// Whoever restores a checkpoint, or recovers a group, wants to go on with it: that needs no second word.
 Task<Result<void>> Restorer::restore(std::string place, Waiting waiting) {
-  const bool is_recovery = parts_.member.is_recovering();
+  const bool is_recovery = leading_.member.is_recovering();
   const std::string what = is_recovery ? "a new group begins" : "a checkpoint is being restored";
   Answers wanted = is_recovery ? Answers::MoreThanHalf : Answers::All;
-  if (is_accepting(parts_.env.disk)) wanted = Answers::Half;
+  if (is_accepting(leading_.env.disk)) wanted = Answers::Half;
   Waiting say = [waiting, what](const std::string& news) { waiting(what + ": " + news); };
-  Time unrivalled = parts_.env.loop.now();
-  MENDFS_CO_TRY(const std::vector<std::string> dataservers, named_dataservers(parts_.env.disk));
-  parts_.read_only.turn_on(what);
-  while (parts_.read_only.is_on()) {
-    std::vector<std::string> named = parts_.slot_mover.announced_addresses();
+  Time unrivalled = leading_.loop.now();
+  MENDFS_CO_TRY(const std::vector<std::string> dataservers, named_dataservers(leading_.env.disk));
+  leading_.read_only.turn_on(what);
+  while (leading_.read_only.is_on()) {
+    std::vector<std::string> named = slot_mover_.announced_addresses();
     named.insert(named.end(), dataservers.begin(), dataservers.end());
     if (!is_recovery) {
-      const Result<void> alone = co_await until_no_leader_is_heard(parts_.env, parts_.map, place, named);
-      if (alone.code() == ErrorCode::Refused) MENDFS_CO_TRY_VOID(co_await refuse_restore(parts_.env.disk));
+      const Result<void> alone = co_await until_no_leader_is_heard(leading_.env, leading_.map, place, named);
+      if (alone.code() == ErrorCode::Refused) MENDFS_CO_TRY_VOID(co_await refuse_restore(leading_.env.disk));
       if (!alone.ok()) co_return alone.error();
     }
-    const Result<void> accepted = co_await parts_.leadership.accept_old_metadata(wanted, std::move(named));
+    const Result<void> accepted = co_await leadership_.accept_old_metadata(wanted, std::move(named));
     if (accepted.ok()) break;
     if (accepted.code() == ErrorCode::Unavailable) {
-      unrivalled = parts_.env.loop.now();
+      unrivalled = leading_.loop.now();
     } else if (accepted.code() != ErrorCode::Refused) {
       co_return accepted;
-    } else if (parts_.env.loop.now() >= unrivalled + timing::kRivalWait) {
+    } else if (leading_.loop.now() >= unrivalled + timing::kRivalWait) {
       // Until now, the other one may have ended a moment ago, or a dataserver may have just started.
-      if (!is_recovery) MENDFS_CO_TRY_VOID(co_await refuse_restore(parts_.env.disk));
+      if (!is_recovery) MENDFS_CO_TRY_VOID(co_await refuse_restore(leading_.env.disk));
       co_return accepted;
     }
     say(accepted.error().message);
-    co_await sleep_for(parts_.env.loop, timing::kLeadAgainAfter);
+    co_await sleep_for(leading_.loop, timing::kLeadAgainAfter);
   }
   MENDFS_CO_TRY_VOID(co_await take_newer_data(std::move(say)));
-  co_return co_await parts_.member.end_restore();
+  co_return co_await leading_.member.end_restore();
 }
 
 Task<Result<void>> Restorer::accept_old_metadata() {
   if (is_accepting_) co_return Error{ErrorCode::Busy, "the metadata is being compared with the data already: wait"};
-  if (!parts_.read_only.is_on())
+  if (!leading_.read_only.is_on())
     co_return Error{ErrorCode::InvalidArgument, "this metadata is not older than the data"};
   is_accepting_ = true;
-  auto [promise, future] = make_promise<Result<void>>(parts_.env.loop);
+  auto [promise, future] = make_promise<Result<void>>(leading_.loop);
   scope_.spawn(answer_when_accepted(promise));
   co_return co_await future;
 }
@@ -64,59 +64,57 @@ Task<void> Restorer::answer_when_accepted(Promise<Result<void>> answer) {
 
 Task<Result<void>> Restorer::accept() {
   // Else a start in the middle would serve files that were not compared. In a group the log tells the next leader.
-  const bool is_noted = parts_.member.is_alone();
-  if (is_noted) MENDFS_CO_TRY_VOID(co_await note_accepting(parts_.env.disk));
-  std::vector<std::string> named = parts_.slot_mover.announced_addresses();
-  const Result<void> accepted = co_await parts_.leadership.accept_old_metadata(Answers::Half, std::move(named));
+  const bool is_noted = leading_.member.is_alone();
+  if (is_noted) MENDFS_CO_TRY_VOID(co_await note_accepting(leading_.env.disk));
+  std::vector<std::string> named = slot_mover_.announced_addresses();
+  const Result<void> accepted = co_await leadership_.accept_old_metadata(Answers::Half, std::move(named));
   if (accepted.ok()) {
-    parts_.read_only.turn_on("old metadata was accepted, and is being compared with the data");
+    leading_.read_only.turn_on("old metadata was accepted, and is being compared with the data");
     Waiting say = [this](const std::string& news) {
-      parts_.read_only.turn_on("old metadata was accepted, and is being compared with the data: " + news);
+      leading_.read_only.turn_on("old metadata was accepted, and is being compared with the data: " + news);
     };
     MENDFS_CO_TRY_VOID(co_await take_newer_data(std::move(say)));
-    parts_.read_only.turn_off();
+    leading_.read_only.turn_off();
   }
-  if (is_noted) MENDFS_CO_TRY_VOID(co_await forget_restore(parts_.env.disk));
+  if (is_noted) MENDFS_CO_TRY_VOID(co_await forget_restore(leading_.env.disk));
   co_return accepted;
 }
 
 Task<Result<void>> Restorer::take_newer_data(Waiting waiting) {
-  NewerData newer_data(parts_.env, parts_.member, parts_.member.names(), parts_.submitter, parts_.map, parts_.calls,
-                       std::move(waiting), parts_.leadership.absent());
+  NewerData newer_data(leading_, calls_, std::move(waiting), leadership_.absent());
   MENDFS_CO_TRY_VOID(co_await newer_data.take());
-  if (parts_.member.names().level() >= EndRestore::kSince) {
+  if (leading_.names.level() >= EndRestore::kSince) {
     Command::Body body = EndRestore{};
-    const Result<Outcome> ended = co_await parts_.submitter.submit_durable(std::move(body));
-    MENDFS_CO_TRY_VOID(refusal_of(ended));
+    MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
   }
   const Result<void> replaced = co_await replace_ended_pools();
   // All that is there can be served, and the PoolKeeper tries again.
   if (!replaced.ok())
-    parts_.env.log.warn("the rings for new files are made later error=\"{}\"", replaced.error().message);
+    leading_.env.log.warn("the rings for new files are made later error=\"{}\"", replaced.error().message);
   co_return Result<void>();
 }
 
 /// All rings of a restored pool may have ended since the checkpoint. No file can be made until it has new ones.
 Task<Result<void>> Restorer::replace_ended_pools() {
-  const Mutex::Lock lock = co_await parts_.copies_mutex.lock();
-  MENDFS_CO_TRY(const PoolState state, PoolState::read(parts_.member.names()));
+  const Mutex::Lock lock = co_await copies_mutex_.lock();
+  MENDFS_CO_TRY(const PoolState state, PoolState::read(leading_.names));
   for (const auto& ring : state.rings) {
     const bool is_named = !ring.use || ring.use->directories > 0;
     if (!ring.record.has_ended || !is_named || state.pool_of(ring.record.setting()) != nullptr) continue;
     MENDFS_CO_TRY_VOID(co_await until_all_are_called());
-    MENDFS_CO_TRY_VOID(co_await parts_.pools.ensure_pool(ring.record.setting()));
+    MENDFS_CO_TRY_VOID(co_await pools_.ensure_pool(ring.record.setting()));
   }
   co_return Result<void>();
 }
 
 /// Until each dataserver has told its room, or has had its time to do so.
 Task<Result<void>> Restorer::until_all_are_called() {
-  const Time end = parts_.env.loop.now() + timing::kHeartbeatTimeout;
-  MENDFS_CO_TRY(const SharedRing ring, parts_.map.state());
+  const Time end = leading_.loop.now() + timing::kHeartbeatTimeout;
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
     if (ring->cluster.addresses[slot].empty()) continue;
-    while (!parts_.map.watch()->view(slot).was_called() && parts_.env.loop.now() < end) {
-      auto changed = parts_.map.changed().next();
+    while (!leading_.map.watch()->view(slot).was_called() && leading_.loop.now() < end) {
+      auto changed = leading_.map.changed().next();
       (void)co_await changed.until(end);
     }
   }

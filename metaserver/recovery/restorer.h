@@ -5,15 +5,11 @@
 #include <functional>
 #include <string>
 
-#include "env/env.h"
 #include "env/future.h"
 #include "env/mutex.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
 #include "metaserver/cluster/slot_mover.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
 #include "metaserver/placement/pool_keeper.h"
 #include "metaserver/recovery/leadership.h"
 
@@ -21,21 +17,16 @@ namespace mendfs::metaserver {
 
 class Restorer {
  public:
-  struct Parts {
-    Env& env;
-    Member& member;
-    Submitter& submitter;
-    ReadOnlyMode& read_only;
-    ClusterMap& map;
-    SlotCalls& calls;
-    const SlotMover& slot_mover;
-    Leadership& leadership;
-    PoolKeeper& pools;
-    Mutex& copies_mutex;
-  };
   /// Is told for what it waits: a part of a sentence.
   using Waiting = std::function<void(std::string)>;
-  explicit Restorer(const Parts& parts) : parts_(parts) {}
+  Restorer(Leading& leading, SlotCalls& calls, const SlotMover& slot_mover, Leadership& leadership, PoolKeeper& pools,
+           Mutex& copies_mutex)
+      : leading_(leading),
+        calls_(calls),
+        slot_mover_(slot_mover),
+        leadership_(leadership),
+        pools_(pools),
+        copies_mutex_(copies_mutex) {}
 
   /// Before clients may ask, in a start that Member::restored_over() marks. `place`: as in Incarnation.
   Task<Result<void>> restore(std::string place, Waiting waiting);
@@ -49,7 +40,12 @@ class Restorer {
   Task<Result<void>> replace_ended_pools();
   Task<Result<void>> until_all_are_called();
 
-  const Parts parts_;
+  Leading& leading_;
+  SlotCalls& calls_;
+  const SlotMover& slot_mover_;
+  Leadership& leadership_;
+  PoolKeeper& pools_;
+  Mutex& copies_mutex_;
   bool is_accepting_ = false;
   Scope scope_;  // last: its coroutine uses all of the above
 };

@@ -40,63 +40,57 @@ namespace mendfs::metaserver {
 /// In the order in which each uses those before it.
 struct LeaderService::Parts {
   Parts(Env& env, Member& member, raft::Term term, const Options& options)
-      : names(member.names()),
-        incarnation{.self = options.self, .place = options.place},
-        feed(env.loop),
-        submitter(env.loop, member, feed, term),
-        clock(env.loop, names, submitter, read_only),
-        gate(env, names, submitter, read_only, clock, options.plan.hold_after_restore),
-        map(env.loop, names, submitter),
-        calls(env, member, incarnation, map),
-        stale(env, names, submitter, feed, incarnation, read_only, map),
-        heartbeats(env, member, names, submitter, incarnation, map, calls, stale),
-        lists(env.loop, map),
-        lost(env, submitter, map, heartbeats),
-        slot_mover(env, names, submitter, map, heartbeats),
-        cuts(env.loop, member, names, submitter, gate, incarnation, map, calls),
-        space(map),
-        creator(env, names, submitter, map, heartbeats, options.redundancy, options.plan),
-        holders(env, submitter, read_only, map, heartbeats),
+      : leading(env, member, term, {.self = options.self, .place = options.place}),
+        clock(env.loop, leading.names, leading.submitter, leading.read_only),
+        gate(env, leading.names, leading.submitter, leading.read_only, clock, options.plan.hold_after_restore),
+        calls(leading),
+        stale(leading),
+        heartbeats(leading, calls, stale),
+        lists(leading),
+        lost(leading, heartbeats),
+        slot_mover(leading, heartbeats),
+        cuts(leading, gate, calls),
+        space(leading.map),
+        creator(leading, heartbeats, options.redundancy, options.plan),
+        holders(leading, heartbeats),
         copies_mutex(env.loop),
-        pools(env, names, submitter, read_only, map, heartbeats, copies_mutex, options.plan),
-        servers(env, names, submitter, map, heartbeats, pools, copies_mutex, options.plan),
-        redundancy(names, submitter, feed, map, pools, copies_mutex),
-        leadership(env, member, names, submitter, incarnation, read_only, map, calls, stale, heartbeats),
-        restorer({env, member, submitter, read_only, map, calls, slot_mover, leadership, pools, copies_mutex}),
-        held(env.loop, names, submitter, gate, map, calls),
-        delegations(env.loop, names, submitter, feed, read_only),
-        locks(env.loop, names, submitter, feed, map, delegations),
-        sessions(env, names, submitter, gate, feed, map, calls, heartbeats, space, cuts, locks, clock,
-                 options.keep_left_open),
-        truncates(env.loop, member, names, submitter, feed, cuts),
-        trash(env, names, submitter, gate, read_only, clock, map, options.plan),
-        census({env, names, submitter, gate, incarnation, read_only, map, calls, options.plan.census}),
-        mover(env, names, submitter, incarnation, cuts, sessions),
-        follower(env.loop, names, submitter, held, read_only, map, space, sessions, redundancy, mover),
-        settler(env.loop, names, submitter, incarnation, map, calls),
-        merger(env, names, submitter, incarnation, cuts, sessions),
-        layers(env, names, submitter, gate, incarnation, read_only, map, calls, sessions, settler, merger),
-        clones(env.loop, names, submitter, settler),
-        snapshots(env, names, submitter, feed, read_only, map, sessions, delegations, settler),
-        scheduler(env, names, submitter, read_only, clock, snapshots),
-        snapshot_space(env.loop, names, submitter, map, calls),
-        snapshot_answers(env.loop, names, snapshots, scheduler, snapshot_space),
-        mounts(names, submitter, gate, heartbeats, lists, creator, space, locks, sessions),
-        paths(env.loop, names, submitter),
-        health(env, member, names, submitter, gate, incarnation, read_only, map, options.plan, snapshot_space),
-        fs_methods(env.loop, member, names, submitter, held, feed, incarnation, read_only, lists, cuts, locks, sessions,
-                   delegations, truncates, redundancy, clones, mounts),
-        folder_methods(env.loop, names, submitter, feed, read_only, delegations, snapshot_answers),
-        name_methods(env.loop, names, submitter, map, delegations),
-        admin_methods(env.loop, member, names, submitter, incarnation, read_only, map, calls, cuts, sessions, health),
+        pools(leading, heartbeats, copies_mutex, options.plan),
+        servers(leading, heartbeats, pools, copies_mutex, options.plan),
+        redundancy(leading, pools, copies_mutex),
+        leadership(leading, calls, stale, heartbeats),
+        restorer(leading, calls, slot_mover, leadership, pools, copies_mutex),
+        held(leading, gate, calls),
+        delegations(leading),
+        locks(leading, delegations),
+        sessions(leading, gate, calls, heartbeats, space, cuts, locks, clock, options.keep_left_open),
+        truncates(leading, cuts),
+        trash(leading, gate, clock, options.plan),
+        census(leading, gate, calls, options.plan.census),
+        mover(leading, cuts, sessions),
+        follower(leading, held, space, sessions, redundancy, mover),
+        settler(leading, calls),
+        merger(leading, cuts, sessions),
+        layers(leading, gate, calls, sessions, settler, merger),
+        clones(leading, settler),
+        snapshots(leading, sessions, delegations, settler),
+        scheduler(leading, clock, snapshots),
+        snapshot_space(leading, calls),
+        snapshot_answers(leading, snapshots, scheduler, snapshot_space),
+        mounts(leading, gate, heartbeats, lists, creator, space, locks, sessions),
+        paths(leading),
+        health(leading, gate, options.plan, snapshot_space),
+        fs_methods(leading, held, lists, cuts, locks, sessions, delegations, truncates, redundancy, clones, mounts),
+        folder_methods(leading, delegations, snapshot_answers),
+        name_methods(leading, delegations),
+        admin_methods(leading, calls, cuts, sessions, health),
         ring_methods(lost, slot_mover, restorer),
-        gate_methods(env, names, gate),
-        server_methods(names, submitter, read_only, servers, redundancy, follower),
-        export_methods(env, member, read_only),
-        load_methods(env, names, map, sessions),
-        upgrade_methods(env.loop, member, submitter, read_only, map, heartbeats, health),
-        user_methods(env.loop, names, submitter, feed, read_only),
-        lock_methods(env.loop, names, submitter, locks, delegations, paths) {
+        gate_methods(leading, gate),
+        server_methods(leading, servers, redundancy, follower),
+        export_methods(leading),
+        load_methods(leading, sessions),
+        upgrade_methods(leading, heartbeats, health),
+        user_methods(leading),
+        lock_methods(leading, locks, delegations, paths) {
     methods.measure(env.loop);
     fs_methods.add_to(methods);
     folder_methods.add_to(methods);
@@ -115,14 +109,9 @@ struct LeaderService::Parts {
     census.add_to(methods);
   }
 
-  Namespace& names;
-  Incarnation incarnation;
-  ReadOnlyMode read_only;
-  ChangeFeed feed;
-  Submitter submitter;
+  Leading leading;
   RunningClock clock;
   RestoreGate gate;
-  ClusterMap map;
   SlotCalls calls;
   StaleMetadata stale;
   Heartbeats heartbeats;
@@ -219,8 +208,8 @@ Task<void> LeaderService::begin() {
   }
   if (begun.ok()) {
     is_serving_ = true;
-    env_.log.info("the metaserver serves address={} epoch={} index={}", options_.self, parts_->incarnation.epoch,
-                  member_.applied());
+    env_.log.info("the metaserver serves address={} epoch={} index={}", options_.self,
+                  parts_->leading.incarnation.epoch, member_.applied());
     options_.on_serving();
     parts_->clock.start();
     parts_->gate.start();
@@ -239,23 +228,23 @@ Task<void> LeaderService::begin() {
 
 /// Nothing is served before the new epoch is on the device: inode numbers are made of it.
 Task<Result<void>> LeaderService::begin_epoch() {
-  Incarnation& incarnation = parts_->incarnation;
-  MENDFS_CO_TRY(const std::uint64_t last_epoch, parts_->names.epoch());
+  Incarnation& incarnation = parts_->leading.incarnation;
+  MENDFS_CO_TRY(const std::uint64_t last_epoch, parts_->leading.names.epoch());
   incarnation.epoch = std::max(last_epoch, member_.restored_over()) + 1;
   incarnation.recovered = member_.applied();
   incarnation.start = {env_.random.next(), env_.random.next()};
-  parts_->submitter.set_epoch(incarnation.epoch);
-  parts_->feed.begin(incarnation.epoch, member_.applied());
+  parts_->leading.submitter.set_epoch(incarnation.epoch);
+  parts_->leading.feed.begin(incarnation.epoch, member_.applied());
   MENDFS_CO_TRY_VOID(member_.check_level());
   // A blank directory may stand in for one that is not mounted, and running mounts would believe a higher level.
-  const Level level = parts_->names.level() == kFirstLevel ? oldest_level() : parts_->names.level();
+  const Level level = parts_->leading.names.level() == kFirstLevel ? oldest_level() : parts_->leading.names.level();
   // Only a metaserver that is alone answers before it syncs.
   const bool is_log_whole = !member_.is_alone() && member_.restored_over() == 0;
   Command::Body body = BeginEpoch{.start = incarnation.start, .level = level, .is_log_whole = is_log_whole};
-  const Result<Outcome> begun = co_await parts_->submitter.submit_durable(std::move(body));
+  const Result<Outcome> begun = co_await parts_->leading.submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(begun));
   MENDFS_CO_TRY_VOID(parts_->stale.load());
-  MENDFS_CO_TRY_VOID(parts_->map.state());
+  MENDFS_CO_TRY_VOID(parts_->leading.map.state());
   MENDFS_CO_TRY_VOID(parts_->sessions.load());
   MENDFS_CO_TRY_VOID(parts_->locks.load());
   parts_->leadership.on_leading([this]() -> Result<void> {
@@ -270,9 +259,9 @@ Task<Result<void>> LeaderService::begin_epoch() {
   });
   Restorer::Waiting waiting = [this](std::string reason) { waits_for_ = std::move(reason); };
   if (member_.restored_over() > 0) co_return co_await parts_->restorer.restore(options_.place, std::move(waiting));
-  MENDFS_CO_TRY(const RestoreRecord last_restore, parts_->names.last_restore());
+  MENDFS_CO_TRY(const RestoreRecord last_restore, parts_->leading.names.last_restore());
   if (last_restore.is_unfinished)
-    parts_->read_only.turn_on(
+    parts_->leading.read_only.turn_on(
         "old metadata was accepted, and the leader changed before all files were compared with the data: call "
         "ring.accept_old_metadata again");
   co_return co_await parts_->leadership.take(std::move(waiting));
@@ -284,7 +273,7 @@ Task<std::string> LeaderService::submit(std::string packed) {
   const bool is_known = command.ok() && (std::holds_alternative<UpdateVersion>(command->body) ||
                                          std::holds_alternative<KeepBytes>(command->body));
   if (!is_known) co_return pack(reply);
-  Result<Outcome> outcome = co_await parts_->submitter.submit_durable(std::move(command->body));
+  Result<Outcome> outcome = co_await parts_->leading.submitter.submit_durable(std::move(command->body));
   if (outcome.ok())
     reply = {.code = outcome->code, .message = std::move(outcome->message), .body = std::move(outcome->body)};
   else
@@ -310,6 +299,6 @@ Result<rpc::Struct> LeaderService::status() { return parts_->admin_methods.descr
 
 const CallTable& LeaderService::calls() const { return parts_->methods.calls(); }
 
-bool LeaderService::fence_enforced(std::uint64_t number) const { return parts_->map.fence_enforced(number); }
+bool LeaderService::fence_enforced(std::uint64_t number) const { return parts_->leading.map.fence_enforced(number); }
 
 }  // namespace mendfs::metaserver

@@ -21,9 +21,9 @@ constexpr Duration kRecallWaitMax = 3 * timing::kChangesWaitMax;
 std::vector<SessionId> Delegations::holders(InodeNumber inode, Right right, const SessionId& asking) {
   std::vector<SessionId> sessions;
   if (right == Right::Size) {
-    Result<std::vector<SessionId>> writers = submitter_.checked(names_.writers(inode));
+    Result<std::vector<SessionId>> writers = leading_.names.writers(inode);
     if (writers.ok()) sessions = std::move(*writers);
-  } else if (const Result<protocol::FileLocks> locks = submitter_.checked(names_.locks(inode)); locks.ok()) {
+  } else if (const Result<protocol::FileLocks> locks = leading_.names.locks(inode); locks.ok()) {
     const auto kind = right == Right::Append ? protocol::LockKind::Append : protocol::LockKind::Delegation;
     for (const protocol::FileLock& lock : *locks)
       if (lock.owner.kind == kind) sessions.push_back(lock.owner.session);
@@ -34,18 +34,18 @@ std::vector<SessionId> Delegations::holders(InodeNumber inode, Right right, cons
 
 bool Delegations::is_held(InodeNumber inode, Right right, const SessionId& asking) {
   if (right != Right::Size) return !holders(inode, right, asking).empty();
-  if (read_only_.is_on()) return false;  // nobody could report it
-  const Result<bool> owed = submitter_.checked(names_.is_size_owed(inode, asking));
+  if (leading_.read_only.is_on()) return false;  // nobody could report it
+  const Result<bool> owed = leading_.names.is_size_owed(inode, asking);
   return owed.ok() && *owed;
 }
 
 bool Delegations::recall(InodeNumber inode, Right right, const SessionId& asking) {
-  if (read_only_.is_on() || !is_held(inode, right, asking)) return false;
+  if (leading_.read_only.is_on() || !is_held(inode, right, asking)) return false;
   bool has_asked = false;
   for (const SessionId& holder : holders(inode, right, asking)) {
-    const Result<bool> is_open = submitter_.checked(names_.is_open(holder));
+    const Result<bool> is_open = leading_.names.is_open(holder);
     if (!is_open.ok() || !*is_open) continue;
-    feed_.recall(holder, {inode, right});
+    leading_.feed.recall(holder, {inode, right});
     has_asked = true;
   }
   return has_asked;
@@ -55,12 +55,12 @@ Task<bool> Delegations::until_returned(std::vector<InodeNumber> inodes, Right ri
   for (Time next_recall{};;) {
     while (!inodes.empty() && !is_held(inodes.back(), right, asking)) inodes.pop_back();
     if (inodes.empty()) co_return true;
-    if (loop_.now() >= next_recall) {
+    if (leading_.loop.now() >= next_recall) {
       for (const InodeNumber inode : inodes) (void)recall(inode, right, asking);
-      next_recall = loop_.now() + kRecallEvery;
+      next_recall = leading_.loop.now() + kRecallEvery;
     }
-    if (loop_.now() >= deadline) co_return false;
-    co_await feed_.until_changed(std::min(deadline, next_recall));
+    if (leading_.loop.now() >= deadline) co_return false;
+    co_await leading_.feed.until_changed(std::min(deadline, next_recall));
   }
 }
 
@@ -69,32 +69,33 @@ bool Delegations::is_owed(const protocol::Attributes& attributes, const SessionI
 }
 
 Task<Result<void>> Delegations::until_reported(std::vector<InodeNumber> inodes, SessionId asking) {
-  const Time deadline = loop_.now() + timing::kMetaCallTimeout * 4 / 5;
+  const Time deadline = leading_.loop.now() + timing::kMetaCallTimeout * 4 / 5;
   const bool are_reported = co_await until_returned(std::move(inodes), Right::Size, asking, deadline);
   if (are_reported) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable, "another mount has made the file and does not say how long it is"};
 }
 
 bool Delegations::has_owed_size(InodeNumber inode) {
-  const Result<protocol::Attributes> found = submitter_.checked(names_.attributes(inode));
+  const Result<protocol::Attributes> found = leading_.names.attributes(inode);
   if (!found.ok() || !S_ISDIR(found->mode)) return found.ok() && is_owed(*found, {});
-  const Result<FolderRecord> folder = submitter_.checked(names_.folder(inode));
+  const Result<FolderRecord> folder = leading_.names.folder(inode);
   return folder.ok() && folder->sums.owed > 0;
 }
 
 Task<void> Delegations::until_summed(InodeNumber inode) {
-  const Time deadline = loop_.now() + 4 * timing::kUnmarkAfter;
-  while (loop_.now() < deadline && has_owed_size(inode)) co_await feed_.until_changed(deadline);
+  const Time deadline = leading_.loop.now() + 4 * timing::kUnmarkAfter;
+  while (leading_.loop.now() < deadline && has_owed_size(inode)) co_await leading_.feed.until_changed(deadline);
 }
 
 Task<bool> Delegations::until_locks_are_known(std::vector<InodeNumber> inodes, SessionId asking) {
   // Counted from a holder's last sign of life, so that a dead one is waited for once.
-  Time deadline = loop_.now();
+  Time deadline = leading_.loop.now();
   for (const InodeNumber inode : inodes) {
     for (const SessionId& holder : holders(inode, Right::Locks, asking)) {
-      const Result<bool> is_open = submitter_.checked(names_.is_open(holder));
+      const Result<bool> is_open = leading_.names.is_open(holder);
       if (!is_open.ok() || !*is_open) continue;
-      deadline = std::max(deadline, feed_.audience().last_asked(holder).value_or(loop_.now()) + kRecallWaitMax);
+      deadline = std::max(deadline,
+                          leading_.feed.audience().last_asked(holder).value_or(leading_.loop.now()) + kRecallWaitMax);
     }
   }
   co_return co_await until_returned(std::move(inodes), Right::Locks, asking, deadline);

@@ -6,12 +6,8 @@
 #include <optional>
 #include <vector>
 
-#include "env/loop.h"
 #include "env/task.h"
-#include "metaserver/commit/change_feed.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "protocol/meta/delegation.h"
 #include "protocol/meta/meta.h"
 
@@ -22,8 +18,7 @@ class Delegations {
   /// A recall may have been lost, or have overtaken the answer by which the holder knows of its right.
   static constexpr Duration kRecallEvery = std::chrono::milliseconds(100);
 
-  Delegations(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, const ReadOnlyMode& read_only)
-      : loop_(loop), names_(names), submitter_(submitter), feed_(feed), read_only_(read_only) {}
+  explicit Delegations(Leading& leading) : leading_(leading) {}
 
   /// Asks for the right back if another session than `asking` has it. False: there is nobody to ask.
   bool recall(InodeNumber inode, protocol::Right right, const SessionId& asking);
@@ -46,11 +41,7 @@ class Delegations {
   std::vector<SessionId> holders(InodeNumber inode, protocol::Right right, const SessionId& asking);
   Task<bool> until_returned(std::vector<InodeNumber> inodes, protocol::Right right, SessionId asking, Time deadline);
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ChangeFeed& feed_;
-  const ReadOnlyMode& read_only_;
+  Leading& leading_;
 };
 
 }  // namespace mendfs::metaserver

@@ -25,11 +25,11 @@ constexpr auto kTurnMax = std::chrono::seconds(1);
 /// A question that waits, for as long as it lives.
 struct LockKeeper::Question {
   Question(LockKeeper& owner, const AwaitLockRequest& request, const FileLock& wanted)
-      : keeper(owner), place(keeper.queue_.enter(request.inode, wanted, request.wait, keeper.loop_.now())) {}
+      : keeper(owner), place(keeper.queue_.enter(request.inode, wanted, request.wait, keeper.leading_.loop.now())) {}
   Question(const Question&) = delete;
   Question& operator=(const Question&) = delete;
   ~Question() {
-    if (keeper.queue_.pause(place, keeper.loop_.now())) keeper.sleepers_.erase(place);
+    if (keeper.queue_.pause(place, keeper.leading_.loop.now())) keeper.sleepers_.erase(place);
   }
 
   LockKeeper& keeper;
@@ -37,8 +37,8 @@ struct LockKeeper::Question {
 };
 
 Result<void> LockKeeper::load() {
-  MENDFS_TRY(const std::vector<SessionId> sessions, submitter_.checked(names_.sessions_with_locks()));
-  MENDFS_TRY(const std::vector<protocol::Fence> fences, submitter_.checked(names_.fences_above(0)));
+  MENDFS_TRY(const std::vector<SessionId> sessions, leading_.names.sessions_with_locks());
+  MENDFS_TRY(const std::vector<protocol::Fence> fences, leading_.names.fences_above(0));
   for (const protocol::Fence& fence : fences)
     if (std::find(sessions.begin(), sessions.end(), fence.session) != sessions.end())
       record_lapse(fence.session, fence.number);
@@ -46,9 +46,9 @@ Result<void> LockKeeper::load() {
 }
 
 Task<void> LockKeeper::run() {
-  while (!submitter_.failure()) {
+  while (!leading_.submitter.failure()) {
     (void)co_await end_lapsed();
-    co_await sleep_for(loop_, kLookEvery);
+    co_await sleep_for(leading_.loop, kLookEvery);
   }
 }
 
@@ -56,12 +56,11 @@ Task<void> LockKeeper::run() {
 Task<Result<void>> LockKeeper::end_lapsed() {
   const std::map<SessionId, std::uint64_t> lapsed = lapsed_;
   for (const auto& [session, fence] : lapsed) {
-    if (!map_.fence_enforced(fence)) continue;
-    MENDFS_CO_TRY(const bool is_unsure, submitter_.checked(names_.has_unsure_locked_file(session)));
+    if (!leading_.map.fence_enforced(fence)) continue;
+    MENDFS_CO_TRY(const bool is_unsure, leading_.names.has_unsure_locked_file(session));
     if (is_unsure) continue;
     Command::Body command = EndLocks{.session = session};
-    const Result<Outcome> ended = co_await submitter_.submit(std::move(command));
-    MENDFS_CO_TRY_VOID(refusal_of(ended));
+    MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(command)));
     record_end(session);
   }
   co_return Result<void>();
@@ -74,14 +73,14 @@ void LockKeeper::record_end(const SessionId& session) {
 
 Task<Result<Outcome>> LockKeeper::change(protocol::ClaimLocksRequest request) {
   Command::Body body = std::move(request);
-  co_return co_await submitter_.submit(std::move(body));
+  co_return co_await leading_.submitter.submit(std::move(body));
 }
 
 Task<Result<Outcome>> LockKeeper::change(protocol::UnlockRequest request) {
   const InodeNumber inode = request.inode;
   const bool hands_over = request.owner.kind == LockKind::Delegation;
   Command::Body body = std::move(request);
-  Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
+  Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
   wake(inode);
   if (hands_over) wake_all(inode);  // who still waits may be in a deadlock, which nobody could see before
   co_return outcome;
@@ -97,8 +96,8 @@ Task<Result<bool>> LockKeeper::has_to_wait(protocol::LockRequest request) {
     const bool are_known = co_await delegations_.until_locks_are_known(std::move(inodes), request.call.session);
     co_return !are_known;
   }
-  if (!queue_.is_others_turn(request.inode, wanted, loop_.now())) co_return false;
-  MENDFS_CO_TRY(const std::optional<Outcome> known, submitter_.checked(names_.remembered(request.call)));
+  if (!queue_.is_others_turn(request.inode, wanted, leading_.loop.now())) co_return false;
+  MENDFS_CO_TRY(const std::optional<Outcome> known, leading_.names.remembered(request.call));
   co_return !known;
 }
 
@@ -112,7 +111,7 @@ Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
   }
   MENDFS_ASSERT(!request.call.session.is_zero());  // the owner of the lock
   Command::Body body = request;
-  Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
+  Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
   if (!outcome.ok() || outcome->code != ErrorCode::Ok) co_return outcome;
   // The state knows the result; the rest is as of this moment.
   protocol::LockRequest::Answer reply;
@@ -125,9 +124,9 @@ Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
     // It may have been exclusive before, and be shared now.
     wake(request.inode);
     if (!is_of_process(granted.owner.kind)) wake_all(request.inode);  // they have to recall it
-    MENDFS_CO_TRY(reply.attributes, submitter_.checked(names_.attributes(request.inode)));
+    MENDFS_CO_TRY(reply.attributes, leading_.names.attributes(request.inode));
     reply.is_changed_elsewhere =
-        feed_.is_changed_elsewhere(request.call.session, request.inode, request.known_epoch, request.known);
+        leading_.feed.is_changed_elsewhere(request.call.session, request.inode, request.known_epoch, request.known);
   }
   outcome->body = pack(reply);
   co_return outcome;
@@ -135,13 +134,13 @@ Task<Result<Outcome>> LockKeeper::change(protocol::LockRequest request) {
 
 Task<Result<AwaitLockRequest::Answer>> LockKeeper::answer(AwaitLockRequest request) {
   using News = AwaitLockRequest::News;
-  const Time deadline = loop_.now() + kQuestionMax;
+  const Time deadline = leading_.loop.now() + kQuestionMax;
   FileLock wanted = request.lock;
   wanted.owner.session = request.call.session;
-  wanted.since = loop_.wall_now();
+  wanted.since = leading_.loop.wall_now();
   const Question question(*this, request, wanted);
   const auto right = wanted.owner.kind == LockKind::Append ? protocol::Right::Append : protocol::Right::Locks;
-  while (loop_.now() < deadline && !queue_.has_ended(question.place)) {
+  while (leading_.loop.now() < deadline && !queue_.has_ended(question.place)) {
     // The owner has it by now, through another question.
     if (!queue_.has(question.place)) co_return AwaitLockRequest::Answer{News::Free};
     MENDFS_CO_TRY(const bool is_free, is_ready(request.inode, question.place, wanted));
@@ -152,12 +151,12 @@ Task<Result<AwaitLockRequest::Answer>> LockKeeper::answer(AwaitLockRequest reque
     MENDFS_CO_TRY(const bool is_deadlock,
                   queue_.is_deadlock(request.inode, wanted, [this](InodeNumber inode) { return locks_on(inode); }));
     if (is_deadlock) {
-      (void)queue_.end(request.call.session, request.wait, loop_.now());
+      (void)queue_.end(request.call.session, request.wait, leading_.loop.now());
       co_return AwaitLockRequest::Answer{News::Deadlock};
     }
     const bool has_recalled = delegations_.recall(request.inode, right, request.call.session);
-    const Time until = has_recalled ? std::min(deadline, loop_.now() + Delegations::kRecallEvery) : deadline;
-    auto woken = sleepers_.try_emplace(question.place, loop_).first->second.next();
+    const Time until = has_recalled ? std::min(deadline, leading_.loop.now() + Delegations::kRecallEvery) : deadline;
+    auto woken = sleepers_.try_emplace(question.place, leading_.loop).first->second.next();
     (void)co_await woken.until(until);
   }
   co_return AwaitLockRequest::Answer{News::StillTaken};
@@ -165,12 +164,12 @@ Task<Result<AwaitLockRequest::Answer>> LockKeeper::answer(AwaitLockRequest reque
 
 /// Should the one who was told that the lock is free not take it, the next one is told.
 Task<void> LockKeeper::pass_on(InodeNumber inode) {
-  co_await sleep_for(loop_, kTurnMax);
+  co_await sleep_for(leading_.loop, kTurnMax);
   wake(inode);
 }
 
 Result<bool> LockKeeper::is_ready(InodeNumber inode, LockQueue::Place place, const FileLock& wanted) {
-  if (queue_.is_others_turn(inode, wanted, loop_.now())) return false;
+  if (queue_.is_others_turn(inode, wanted, leading_.loop.now())) return false;
   MENDFS_TRY(FileLocks locks, locks_on(inode));
   const std::vector<LockQueue::Place> ready = queue_.ready(inode, std::move(locks));
   return std::find(ready.begin(), ready.end(), place) != ready.end();
@@ -193,7 +192,7 @@ void LockKeeper::wake_at(LockQueue::Place place) {
 }
 
 Result<protocol::Nothing> LockKeeper::read(const protocol::EndWaitRequest& request) {
-  if (const auto place = queue_.end(request.call.session, request.wait, loop_.now())) wake_at(*place);
+  if (const auto place = queue_.end(request.call.session, request.wait, leading_.loop.now())) wake_at(*place);
   return protocol::Nothing{};
 }
 
@@ -216,7 +215,7 @@ Result<FileLocks> LockKeeper::locks_of_processes(InodeNumber inode) {
 
 Result<void> LockKeeper::break_locks(InodeNumber inode) {
   MENDFS_TRY(const FileLocks locks, locks_of_processes(inode));
-  if (!locks.empty()) broken_[inode] = loop_.wall_now();
+  if (!locks.empty()) broken_[inode] = leading_.loop.wall_now();
   return {};
 }
 

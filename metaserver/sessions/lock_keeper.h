@@ -9,11 +9,7 @@
 #include <vector>
 
 #include "env/future.h"
-#include "env/loop.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/change_feed.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/sessions/delegations.h"
 #include "metaserver/sessions/lock_queue.h"
 #include "protocol/meta/locks.h"
@@ -22,9 +18,7 @@ namespace mendfs::metaserver {
 
 class LockKeeper {
  public:
-  LockKeeper(Loop& loop, Namespace& names, Submitter& submitter, ChangeFeed& feed, ClusterMap& map,
-             Delegations& delegations)
-      : loop_(loop), names_(names), submitter_(submitter), feed_(feed), map_(map), delegations_(delegations) {}
+  LockKeeper(Leading& leading, Delegations& delegations) : leading_(leading), delegations_(delegations) {}
 
   /// Finds the sessions that lapsed and still have locks.
   Result<void> load();
@@ -59,18 +53,14 @@ class LockKeeper {
   Task<void> run();
   Task<Result<void>> end_lapsed();
   Task<void> pass_on(InodeNumber inode);
-  Result<FileLocks> locks_on(InodeNumber inode) { return submitter_.checked(names_.locks(inode)); }
+  Result<FileLocks> locks_on(InodeNumber inode) { return leading_.names.locks(inode); }
   Result<bool> is_ready(InodeNumber inode, LockQueue::Place place, const FileLock& wanted);
   Task<Result<bool>> has_to_wait(protocol::LockRequest request);
   void wake(InodeNumber inode);
   void wake_all(InodeNumber inode);
   void wake_at(LockQueue::Place place);
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ChangeFeed& feed_;
-  ClusterMap& map_;
+  Leading& leading_;
   Delegations& delegations_;
   LockQueue queue_;
   std::map<LockQueue::Place, Signal> sleepers_;

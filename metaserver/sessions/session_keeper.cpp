@@ -28,11 +28,11 @@ std::set<Slot> holders_of_file(const Layout& layout, const HolderTable& lists) {
 }  // namespace
 
 Result<void> SessionKeeper::load() {
-  MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, submitter_.checked(names_.open_sessions()));
-  for (const OpenSessionInfo& session : sessions) leases_.open(session.session, env_.loop.now());
-  MENDFS_TRY(const std::vector<protocol::Fence> fences, submitter_.checked(names_.fences_above(0)));
+  MENDFS_TRY(const std::vector<OpenSessionInfo> sessions, leading_.names.open_sessions());
+  for (const OpenSessionInfo& session : sessions) leases_.open(session.session, leading_.loop.now());
+  MENDFS_TRY(const std::vector<protocol::Fence> fences, leading_.names.fences_above(0));
   if (!fences.empty()) newest_fence_ = fences.back().number;
-  MENDFS_TRY(const std::vector<LeftOpenInfo> left_open, submitter_.checked(names_.left_open()));
+  MENDFS_TRY(const std::vector<LeftOpenInfo> left_open, leading_.names.left_open());
   for (const LeftOpenInfo& left : left_open) {
     const auto own = std::ranges::find(fences, left.session, &protocol::Fence::session);
     keep_left_open(left, own == fences.end() ? newest_fence_ : own->number);
@@ -41,9 +41,9 @@ Result<void> SessionKeeper::load() {
 }
 
 void SessionKeeper::start() {
-  leases_.renew_all(env_.loop.now());
-  for (const SessionId& session : leases_.all()) feed_.audience().expect(session, env_.loop.now());
-  started_at_ = awake_at_ = env_.loop.now();
+  leases_.renew_all(leading_.loop.now());
+  for (const SessionId& session : leases_.all()) leading_.feed.audience().expect(session, leading_.loop.now());
+  started_at_ = awake_at_ = leading_.loop.now();
   scope_.spawn(watch_time());
   scope_.spawn(run());
 }
@@ -52,9 +52,8 @@ Task<Result<void>> SessionKeeper::open(SessionId session, std::string client_nam
   MENDFS_ASSERT(!session.is_zero());  // zero stands for the metaserver itself
   Command::Body body = OpenSession{
       .session = session, .client_name = std::move(client_name), .follows = follows, .release = std::move(release)};
-  const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
-  MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  leases_.open(session, env_.loop.now());
+  MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
+  leases_.open(session, leading_.loop.now());
   // Should it lapse before it could answer, they are kept for the next one.
   (void)poll_.ask(session, left_open_.end(follows));
   co_return Result<void>();
@@ -62,32 +61,30 @@ Task<Result<void>> SessionKeeper::open(SessionId session, std::string client_nam
 
 Task<Result<void>> SessionKeeper::close(SessionId session) {
   Command::Body body = CloseSession{.session = session};
-  const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
-  MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   leases_.end(session);
   poll_.end_session(session);
   asked_up_to_.erase(session);
   locks_.record_end(session);
-  feed_.audience().end(session);
+  leading_.feed.audience().end(session);
   co_return Result<void>();
 }
 
 Result<std::vector<InodeNumber>> SessionKeeper::renew(const SessionId& session,
                                                       const std::vector<InodeNumber>& not_open) {
-  if (!leases_.renew(session, env_.loop.now()))
+  if (!leases_.renew(session, leading_.loop.now()))
     return Error{ErrorCode::Refused, "this session has ended: it did not renew in time, or was closed"};
   poll_.answer(session, not_open);
   InodeNumber& after = asked_up_to_[session];
   after = std::max(after, gate_.last_held());
-  MENDFS_TRY(const std::vector<InodeNumber> orphans,
-             submitter_.checked(names_.orphans(after, page_size(kOrphansPerRenewal))));
+  MENDFS_TRY(const std::vector<InodeNumber> orphans, leading_.names.orphans(after, page_size(kOrphansPerRenewal)));
   after = orphans.size() < page_size(kOrphansPerRenewal) ? 0 : orphans.back();
   return poll_.ask(session, orphans);
 }
 
 Task<void> SessionKeeper::watch_time() {
-  while (!submitter_.failure()) {
-    co_await sleep_for(env_.loop, timing::kSessionLookEvery);
+  while (!leading_.submitter.failure()) {
+    co_await sleep_for(leading_.loop, timing::kSessionLookEvery);
     notice_standstill();
   }
 }
@@ -95,46 +92,46 @@ Task<void> SessionKeeper::watch_time() {
 /// A process that stood still (stopped, starved, its machine asleep) has heard no renewal, though all may have been
 /// sent: nobody is fenced for that.
 void SessionKeeper::notice_standstill() {
-  const Time now = env_.loop.now();
+  const Time now = leading_.loop.now();
   if (now - awake_at_ > timing::kSessionRenew) {
     rare_branch<"fence: the metaserver has stood still">();
-    env_.log.warn("the metaserver stood still: every session gets a full lease for_ms={}",
-                  std::chrono::duration_cast<std::chrono::milliseconds>(now - awake_at_).count());
+    leading_.env.log.warn("the metaserver stood still: every session gets a full lease for_ms={}",
+                          std::chrono::duration_cast<std::chrono::milliseconds>(now - awake_at_).count());
     leases_.renew_all(now);
   }
   awake_at_ = now;
 }
 
 Task<void> SessionKeeper::run() {
-  while (!submitter_.failure()) {
+  while (!leading_.submitter.failure()) {
     co_await end_lapsed();
     recover_sizes();
     co_await give_up_left_open();
     co_await delete_orphans();
-    co_await sleep_for(env_.loop, timing::kSessionLookEvery);
+    co_await sleep_for(leading_.loop, timing::kSessionLookEvery);
   }
 }
 
 Task<void> SessionKeeper::end_lapsed() {
   notice_standstill();
-  const std::vector<SessionId> lapsed = leases_.lapsed(env_.loop.now());
+  const std::vector<SessionId> lapsed = leases_.lapsed(leading_.loop.now());
   for (const SessionId& session : lapsed) {
-    LeftOpenInfo left{.session = session, .since = env_.loop.wall_now(), .inodes = may_have_open(session)};
+    LeftOpenInfo left{.session = session, .since = leading_.loop.wall_now(), .inodes = may_have_open(session)};
     Command::Body body = FenceSession{.session = session, .left_open = left.inodes};
-    const Result<Outcome> outcome = co_await submitter_.submit_durable(std::move(body));
+    const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
     if (!outcome.ok()) co_return;
     if (outcome->code == ErrorCode::Ok) {
       const Result<FenceReply> fence = unpack<FenceReply>(outcome->body);
       if (fence.ok()) newest_fence_ = std::max(newest_fence_, fence->number);
       if (fence.ok()) locks_.record_lapse(session, fence->number);
-      env_.log.warn("a session has lapsed and is fenced session={} fence={} left_open={}", to_string(session),
-                    newest_fence_, left.inodes.size());
+      leading_.env.log.warn("a session has lapsed and is fenced session={} fence={} left_open={}", to_string(session),
+                            newest_fence_, left.inodes.size());
     }
     keep_left_open(left, newest_fence_);
     leases_.end(session);
     poll_.end_session(session);
     asked_up_to_.erase(session);
-    feed_.audience().lapse(session);
+    leading_.feed.audience().lapse(session);
     heartbeats_.call_all_now();
   }
 }
@@ -144,13 +141,12 @@ std::vector<InodeNumber> SessionKeeper::may_have_open(const SessionId& session) 
   std::vector<InodeNumber> found;
   std::vector<InodeNumber> orphans;
   for (InodeNumber after = 0; found.size() < kOrphansPerRenewal; after = orphans.back()) {
-    Result<std::vector<InodeNumber>> next =
-        submitter_.checked(names_.orphans(after, page_size(kOrphansPerRenewal - found.size())));
+    Result<std::vector<InodeNumber>> next = leading_.names.orphans(after, page_size(kOrphansPerRenewal - found.size()));
     if (!next.ok() || next->empty()) break;
     orphans = std::move(*next);
     std::copy_if(orphans.begin(), orphans.end(), std::back_inserter(found), [&](InodeNumber inode) {
       if (poll_.has_let_go(session, inode)) return false;
-      return poll_.may_have_open(session, inode) || feed_.audience().may_know(session, inode);
+      return poll_.may_have_open(session, inode) || leading_.feed.audience().may_know(session, inode);
     });
   }
   return found;
@@ -160,7 +156,7 @@ void SessionKeeper::keep_left_open(const LeftOpenInfo& left, std::uint64_t fence
   LeftOpen::Files files{
       .since = left.since, .fence = fence, .size = 0, .inodes = {left.inodes.begin(), left.inodes.end()}};
   for (const InodeNumber inode : left.inodes) {
-    const Result<protocol::Attributes> attributes = submitter_.checked(names_.attributes(inode));
+    const Result<protocol::Attributes> attributes = leading_.names.attributes(inode);
     if (attributes.ok()) files.size += attributes->size;
   }
   left_open_.keep(left.session, std::move(files));
@@ -179,7 +175,7 @@ Task<void> SessionKeeper::give_up_left_open() {
   for (const SessionId& session : sessions) {
     rare_branch<"fence: files that a lapsed mount left open are given up">();
     Command::Body body = FenceSession{.session = session, .left_open = {}};
-    const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
+    const Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
     if (!outcome.ok()) co_return;
     (void)left_open_.end(session);
   }
@@ -189,8 +185,8 @@ Task<void> SessionKeeper::give_up_left_open() {
 /// a dataserver that is away delays only its own files.
 void SessionKeeper::recover_sizes() {
   Result<std::vector<PendingRecovery>> pending =
-      submitter_.checked(names_.recoveries(recovered_up_to_, page_size(kRecoveriesAtOnce)));
-  if (!pending.ok() || map_.watch() == nullptr) return;
+      leading_.names.recoveries(recovered_up_to_, page_size(kRecoveriesAtOnce));
+  if (!pending.ok() || leading_.map.watch() == nullptr) return;
   recovered_up_to_ = pending->size() < page_size(kRecoveriesAtOnce) ? 0 : pending->back().inode;
   std::map<RingNumber, std::vector<PendingRecovery>> by_ring;
   for (PendingRecovery& recovery : *pending) by_ring[recovery.file.layout.ring].push_back(std::move(recovery));
@@ -205,14 +201,14 @@ Task<void> SessionKeeper::recover_ring(RingNumber number, std::vector<PendingRec
 
 /// Of files of one ring.
 Task<void> SessionKeeper::ask_for_sizes(std::vector<PendingRecovery> pending) {
-  const Result<SharedRing> ring = map_.state();
+  const Result<SharedRing> ring = leading_.map.state();
   if (!ring.ok()) co_return;
   std::vector<PendingRecovery> ready;
   std::vector<DeadWritersFile> files;
   protocol::ExtentsRequest request;
   request.cluster = (*ring)->cluster.cluster;
   for (const PendingRecovery& recovery : pending) {
-    if (!map_.fence_enforced(recovery.fence)) continue;
+    if (!leading_.map.fence_enforced(recovery.fence)) continue;
     const Result<DeadWritersFile> file = known_of(recovery.inode);
     if (!file.ok()) continue;
     ready.push_back(recovery);
@@ -232,7 +228,7 @@ Task<void> SessionKeeper::ask_for_sizes(std::vector<PendingRecovery> pending) {
   questions.reserve(holders.size());
   for (const Slot slot : holders)
     questions.push_back(calls_.call<protocol::ExtentsRequest>(slot, request, timing::kControlTimeout));
-  const std::vector<Result<protocol::ExtentsReply>> answers = co_await all_of(env_.loop, std::move(questions));
+  const std::vector<Result<protocol::ExtentsReply>> answers = co_await all_of(leading_.loop, std::move(questions));
   for (const Result<protocol::ExtentsReply>& answer : answers) {
     // Until then the known sizes count.
     if (!answer.ok() || answer->sizes.size() != files.size() || answer->gaps.size() != files.size()) co_return;
@@ -248,21 +244,21 @@ Task<void> SessionKeeper::ask_for_sizes(std::vector<PendingRecovery> pending) {
     const bool has_strays = files[i].stored_end > size;
     // Those of an append are cut off, unless others write the file. A power cut may have taken their marks, which they
     // have set again by then.
-    const bool is_early = env_.loop.now() < started_at_ + timing::kSessionLease + timing::kSessionRenew;
+    const bool is_early = leading_.loop.now() < started_at_ + timing::kSessionLease + timing::kSessionRenew;
     if (has_strays && files[i].was_appended && is_early) continue;
     Command::Body body = RecoverSize{.inode = ready[i].inode,
                                      .cut = ready[i].file.cuts.number(),
                                      .fence = ready[i].fence,
                                      .size = size,
                                      .has_strays = has_strays};
-    const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
+    const Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
     if (!outcome.ok()) co_return;
   }
 }
 
 Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
-  MENDFS_TRY(const protocol::Attributes attributes, submitter_.checked(names_.attributes(inode)));
-  MENDFS_TRY(const protocol::FileLocks locks, submitter_.checked(names_.locks(inode)));
+  MENDFS_TRY(const protocol::Attributes attributes, leading_.names.attributes(inode));
+  MENDFS_TRY(const protocol::FileLocks locks, leading_.names.locks(inode));
   DeadWritersFile file;
   file.reported = attributes.size;
   file.block_size = attributes.layout.block_size;
@@ -276,10 +272,10 @@ Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
 
 Task<void> SessionKeeper::delete_orphans() {
   // A lapsed session may have one open until its fence holds.
-  if (!map_.fence_enforced(newest_fence_)) co_return;
+  if (!leading_.map.fence_enforced(newest_fence_)) co_return;
   deleted_up_to_ = std::max(deleted_up_to_, gate_.last_held());
   const Result<std::vector<InodeNumber>> orphans =
-      submitter_.checked(names_.orphans(deleted_up_to_, page_size(kOrphansPerRenewal)));
+      leading_.names.orphans(deleted_up_to_, page_size(kOrphansPerRenewal));
   if (!orphans.ok()) co_return;
   deleted_up_to_ = orphans->size() < page_size(kOrphansPerRenewal) ? 0 : orphans->back();
   const std::vector<SessionId> sessions = leases_.all();
@@ -288,10 +284,10 @@ Task<void> SessionKeeper::delete_orphans() {
   for (const InodeNumber inode : *orphans) {
     if (!poll_.all_let_go(sessions, inode) || left_open_.has(inode) || gate_.holds_inode(inode)) continue;
     free.push_back(inode);
-    commands.push_back(submitter_.submit(DeleteInode{.inode = inode}));
+    commands.push_back(leading_.submitter.submit(DeleteInode{.inode = inode}));
   }
   if (commands.empty()) co_return;
-  (void)co_await all_of(env_.loop, std::move(commands));
+  (void)co_await all_of(leading_.loop, std::move(commands));
   // Not before they are gone: a renewal in between would ask anew, about what nobody answers for any more.
   for (const InodeNumber inode : free) {
     poll_.forget_inode(inode);

@@ -7,17 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "env/env.h"
 #include "env/future.h"
-#include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/cluster/heartbeats.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
-#include "metaserver/commit/change_feed.h"
 #include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/running_clock.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/space_meter.h"
 #include "metaserver/sessions/leases.h"
 #include "metaserver/sessions/left_open.h"
@@ -30,15 +26,10 @@ namespace mendfs::metaserver {
 class SessionKeeper {
  public:
   /// `keep_left_open`: files without a name are kept so long for a client that has lapsed with them open.
-  SessionKeeper(Env& env, Namespace& names, Submitter& submitter, const RestoreGate& gate, ChangeFeed& feed,
-                ClusterMap& map, SlotCalls& calls, Heartbeats& heartbeats, SpaceMeter& space, CutTeller& cuts,
-                LockKeeper& locks, const RunningClock& clock, Duration keep_left_open)
-      : env_(env),
-        names_(names),
-        submitter_(submitter),
+  SessionKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, Heartbeats& heartbeats, SpaceMeter& space,
+                CutTeller& cuts, LockKeeper& locks, const RunningClock& clock, Duration keep_left_open)
+      : leading_(leading),
         gate_(gate),
-        feed_(feed),
-        map_(map),
         calls_(calls),
         heartbeats_(heartbeats),
         space_(space),
@@ -64,10 +55,10 @@ class SessionKeeper {
   bool has_let_go(const SessionId& session, InodeNumber inode) const { return poll_.has_let_go(session, inode); }
 
   /// Whether no session that has lapsed can write any more.
-  bool are_lapsed_fenced() const { return map_.fence_enforced(newest_fence_); }
+  bool are_lapsed_fenced() const { return leading_.map.fence_enforced(newest_fence_); }
 
   std::size_t open_count() const { return leases_.count(); }
-  Duration lease_left(const SessionId& session) const { return leases_.left(session, env_.loop.now()); }
+  Duration lease_left(const SessionId& session) const { return leases_.left(session, leading_.loop.now()); }
 
  private:
   Task<void> run();
@@ -83,12 +74,8 @@ class SessionKeeper {
   Result<DeadWritersFile> known_of(InodeNumber inode);
   Task<void> delete_orphans();
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   const RestoreGate& gate_;
-  ChangeFeed& feed_;
-  ClusterMap& map_;
   SlotCalls& calls_;
   Heartbeats& heartbeats_;
   SpaceMeter& space_;

@@ -15,10 +15,10 @@ using protocol::SetAttributesRequest;
 /// A metaserver that is alone answers before it syncs, so a power cut may have taken sizes. Mounts report them again
 /// before they claim their locks. A truncate before that would find nothing to cut off, and the bytes would come back.
 Result<bool> Truncates::may_lack_sizes(const SessionId& asking) {
-  if (!member_.is_alone()) return false;
-  MENDFS_TRY(const std::vector<SessionId> sessions, submitter_.checked(names_.sessions_to_claim()));
+  if (!leading_.member.is_alone()) return false;
+  MENDFS_TRY(const std::vector<SessionId> sessions, leading_.names.sessions_to_claim());
   for (const SessionId& session : sessions) {
-    MENDFS_TRY(const bool is_open, submitter_.checked(names_.is_open(session)));
+    MENDFS_TRY(const bool is_open, leading_.names.is_open(session));
     // Who asks knows its own sizes.
     if (is_open && session != asking) return true;
   }
@@ -26,11 +26,11 @@ Result<bool> Truncates::may_lack_sizes(const SessionId& asking) {
 }
 
 Task<Result<void>> Truncates::until_sizes_are_back(SessionId asking) {
-  const Time deadline = loop_.now() + timing::kMetaCallTimeout * 4 / 5;
-  while (loop_.now() < deadline) {
+  const Time deadline = leading_.loop.now() + timing::kMetaCallTimeout * 4 / 5;
+  while (leading_.loop.now() < deadline) {
     MENDFS_CO_TRY(const bool may_lack, may_lack_sizes(asking));
     if (!may_lack) co_return Result<void>();
-    co_await feed_.until_changed(deadline);
+    co_await leading_.feed.until_changed(deadline);
   }
   co_return Error{ErrorCode::Unavailable,
                   "the metaserver has restarted, and another mount has not said yet what it had written"};
@@ -39,16 +39,16 @@ Task<Result<void>> Truncates::until_sizes_are_back(SessionId asking) {
 /// A change of size that cuts nothing off does not wait for a sync of the log.
 Task<Result<Outcome>> Truncates::submit(SetAttributesRequest request, bool* may_be_cut) {
   if (request.size) MENDFS_CO_TRY_VOID(co_await until_sizes_are_back(request.call.session));
-  const Result<bool> needs_cut = submitter_.checked(names_.needs_cut(request));
+  const Result<bool> needs_cut = leading_.names.needs_cut(request);
   *may_be_cut = needs_cut.ok() && *needs_cut;
   SetAttributes command{request, *may_be_cut};
   Command::Body body = command;
-  const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
+  const Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
   if (command.may_cut || !outcome.ok() || outcome->code != ErrorCode::Unavailable) co_return outcome;
   // The file has grown meanwhile.
   *may_be_cut = command.may_cut = true;
   body = command;
-  co_return co_await submitter_.submit(std::move(body));
+  co_return co_await leading_.submitter.submit(std::move(body));
 }
 
 /// Another session that is writing may still write under the old cut number, so all its holders must know the new one
@@ -57,12 +57,12 @@ Task<Result<void>> Truncates::until_safe(SetAttributesRequest request, Attribute
   MENDFS_ASSERT(request.size.has_value());
   if (attributes.cuts.number() == 0) co_return Result<void>();
   cuts_.tell_cut(request.inode);
-  MENDFS_CO_TRY(const std::vector<SessionId> writers, submitter_.checked(names_.writers(request.inode)));
+  MENDFS_CO_TRY(const std::vector<SessionId> writers, leading_.names.writers(request.inode));
   const bool alone = std::all_of(writers.begin(), writers.end(),
                                  [&](const SessionId& writer) { return writer == request.call.session; });
   if (alone) co_return Result<void>();
   // Before the mount gives this attempt up and asks again: the connections of those would all stay.
-  const bool is_told = co_await cuts_.until_told(request.inode, loop_.now() + timing::kMetaCallTimeout * 4 / 5);
+  const bool is_told = co_await cuts_.until_told(request.inode, leading_.loop.now() + timing::kMetaCallTimeout * 4 / 5);
   if (is_told) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable,
                   "another mount writes the file, and a dataserver that is away must hear of its new size first"};

@@ -1,20 +1,15 @@
 // Changes of attributes, and what one that sets a size has to wait for, before and after. Loop thread only.
 #pragma once
 
-#include "env/loop.h"
 #include "metaserver/cluster/cut_teller.h"
-#include "metaserver/commit/change_feed.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/group/member.h"
-#include "metaserver/namespace/namespace.h"
+#include "metaserver/cluster/leading.h"
 #include "protocol/meta/meta.h"
 
 namespace mendfs::metaserver {
 
 class Truncates {
  public:
-  Truncates(Loop& loop, Member& member, Namespace& names, Submitter& submitter, ChangeFeed& feed, CutTeller& cuts)
-      : loop_(loop), member_(member), names_(names), submitter_(submitter), feed_(feed), cuts_(cuts) {}
+  Truncates(Leading& leading, CutTeller& cuts) : leading_(leading), cuts_(cuts) {}
 
   /// Logs the change, and says whether it may have cut bytes off. Unavailable: the mount has to ask again.
   Task<Result<Outcome>> submit(protocol::SetAttributesRequest request, bool* may_be_cut);
@@ -25,11 +20,7 @@ class Truncates {
   Result<bool> may_lack_sizes(const SessionId& asking);
   Task<Result<void>> until_sizes_are_back(SessionId asking);
 
-  Loop& loop_;
-  Member& member_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ChangeFeed& feed_;
+  Leading& leading_;
   CutTeller& cuts_;
 };
 

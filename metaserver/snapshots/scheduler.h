@@ -2,27 +2,17 @@
 // is due. One goes only if the running time agrees. Loop thread only.
 #pragma once
 
-#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/commit/running_clock.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/snapshots/snapshot_keeper.h"
 
 namespace mendfs::metaserver {
 
 class Scheduler {
  public:
-  Scheduler(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only, const RunningClock& clock,
-            SnapshotKeeper& keeper)
-      : env_(env),
-        names_(names),
-        submitter_(submitter),
-        read_only_(read_only),
-        clock_(clock),
-        keeper_(keeper),
-        turn_(env.loop) {}
+  Scheduler(Leading& leading, const RunningClock& clock, SnapshotKeeper& keeper)
+      : leading_(leading), clock_(clock), keeper_(keeper), turn_(leading.loop) {}
 
   void start() { scope_.spawn(run()); }
   /// If a snapshot is due then, it is taken before the answer.
@@ -36,10 +26,7 @@ class Scheduler {
   Task<Result<void>> follow(InodeNumber folder);
   Result<std::vector<SnapshotRecord>> scheduled_of(InodeNumber folder);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  const ReadOnlyMode& read_only_;
+  Leading& leading_;
   const RunningClock& clock_;
   SnapshotKeeper& keeper_;
   Time next_expiry_ = Time::max();  // of those that only the running time still keeps

@@ -69,7 +69,7 @@ SnapshotAnswers::Answer SnapshotAnswers::answer(Subject& subject, FolderRequest 
   else if (!subject.is_admin())
     co_return Error{ErrorCode::AccessDenied, "only administrators take, schedule and delete snapshots"};
   MENDFS_CO_TRY(FolderReply reply, co_await act(subject, *folder, std::move(request)));
-  MENDFS_CO_TRY(reply.schedule, names_.schedule(folder->inode));
+  MENDFS_CO_TRY(reply.schedule, leading_.names.schedule(folder->inode));
   co_return reply;
 }
 
@@ -83,7 +83,7 @@ SnapshotAnswers::Answer SnapshotAnswers::act(Subject& subject, protocol::Attribu
 }
 
 Result<SnapshotRecord> SnapshotAnswers::named(InodeNumber folder, const std::string& name) {
-  MENDFS_TRY(std::vector<SnapshotRecord> all, names_.snapshots_with(folder));
+  MENDFS_TRY(std::vector<SnapshotRecord> all, leading_.names.snapshots_with(folder));
   const auto found = std::ranges::find(all, name, &SnapshotRecord::name);
   if (found != all.end()) return std::move(*found);
   return Error{ErrorCode::NotFound,
@@ -96,7 +96,7 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
   if (!after.empty() && std::from_chars(after.data(), end, last).ptr != end)
     co_return Error{ErrorCode::InvalidArgument, "no page of the snapshots begins there"};
   if (after.empty()) co_await space_.count_now(kSpaceCountTakesMax);
-  MENDFS_CO_TRY(const std::vector<SnapshotRecord> with_folder, names_.snapshots_with(folder));
+  MENDFS_CO_TRY(const std::vector<SnapshotRecord> with_folder, leading_.names.snapshots_with(folder));
   std::set<SnapshotId> ids;
   for (const SnapshotRecord& snapshot : with_folder) ids.insert(snapshot.id);
   FolderReply page;
@@ -104,7 +104,7 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
   if (held && subject.is_admin()) page.held_by_snapshots = held->total;
   for (std::size_t size = 0;;) {
     using Some = std::map<SnapshotId, SnapshotRecord>;
-    MENDFS_CO_TRY(const Some some, names_.snapshots(last, page_size(kLookedAtInTurn)));
+    MENDFS_CO_TRY(const Some some, leading_.names.snapshots(last, page_size(kLookedAtInTurn)));
     for (const auto& entry : some) {
       if (size >= kSnapshotPageBytes) {
         page.next = std::to_string(last);
@@ -116,33 +116,33 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
       if (info) size += pack(page.snapshots.emplace_back(std::move(*info))).size();
     }
     if (some.size() < page_size(kLookedAtInTurn)) co_return page;
-    co_await turn_for_long(loop_);
+    co_await turn_for_long(leading_.loop);
   }
 }
 
 SnapshotAnswers::Answer SnapshotAnswers::compare(Subject& subject, protocol::Attributes folder, FolderRequest request) {
   TreeDiff::Pair top;
   MENDFS_CO_TRY(const SnapshotRecord first, named(folder.inode, request.snapshot));
-  MENDFS_CO_TRY(top.before, names_.directory_in(first, folder.inode));
+  MENDFS_CO_TRY(top.before, leading_.names.directory_in(first, folder.inode));
   top.after = folder;
   if (!request.later_snapshot.empty()) {
     MENDFS_CO_TRY(const SnapshotRecord second, named(folder.inode, request.later_snapshot));
-    MENDFS_CO_TRY(top.after, names_.directory_in(second, folder.inode));
+    MENDFS_CO_TRY(top.after, leading_.names.directory_in(second, folder.inode));
     if (second.id == first.id) co_return FolderReply();
   }
   TreeDiff diff(subject);
   MENDFS_CO_TRY_VOID(diff.begin(std::move(top), request.after));
   FolderReply page;
   std::size_t size = 0;
-  const Time end = loop_.now() + kSnapshotPageTakesMax;
+  const Time end = leading_.loop.now() + kSnapshotPageTakesMax;
   for (std::size_t count = 1; !diff.is_done(); ++count) {
     MENDFS_CO_TRY(std::optional<protocol::PathChange> change, diff.next());
     if (change) size += pack(page.changes.emplace_back(std::move(*change))).size();
-    if (size >= kSnapshotPageBytes || (loop_.now() > end && diff.cursor() != request.after)) {
+    if (size >= kSnapshotPageBytes || (leading_.loop.now() > end && diff.cursor() != request.after)) {
       page.next = diff.cursor();
       break;
     }
-    if (count % page_size(kLookedAtInTurn) == 0) co_await turn_for_long(loop_);
+    if (count % page_size(kLookedAtInTurn) == 0) co_await turn_for_long(leading_.loop);
   }
   page.left = diff.passed_over();
   co_return page;

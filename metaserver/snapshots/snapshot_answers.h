@@ -5,6 +5,7 @@
 #include <string>
 
 #include "env/task.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/snapshots/scheduler.h"
 #include "metaserver/snapshots/snapshot_keeper.h"
 #include "metaserver/snapshots/snapshot_space.h"
@@ -15,8 +16,8 @@ namespace mendfs::metaserver {
 
 class SnapshotAnswers {
  public:
-  SnapshotAnswers(Loop& loop, Namespace& names, SnapshotKeeper& keeper, Scheduler& scheduler, SnapshotSpace& space)
-      : loop_(loop), names_(names), keeper_(keeper), scheduler_(scheduler), space_(space) {}
+  SnapshotAnswers(Leading& leading, SnapshotKeeper& keeper, Scheduler& scheduler, SnapshotSpace& space)
+      : leading_(leading), keeper_(keeper), scheduler_(scheduler), space_(space) {}
 
   using Answer = Task<Result<protocol::FolderReply>>;
   /// Requires: request.is_about_snapshots().
@@ -32,8 +33,7 @@ class SnapshotAnswers {
   /// Of those that have the folder.
   Result<SnapshotRecord> named(InodeNumber folder, const std::string& name);
 
-  Loop& loop_;
-  Namespace& names_;
+  Leading& leading_;
   SnapshotKeeper& keeper_;
   Scheduler& scheduler_;
   SnapshotSpace& space_;

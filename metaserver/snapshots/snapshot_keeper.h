@@ -5,14 +5,9 @@
 #include <map>
 #include <string>
 
-#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/change_feed.h"
-#include "metaserver/commit/read_only_mode.h"
-#include "metaserver/commit/submitter.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/migrate/layer_settler.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/sessions/delegations.h"
 #include "metaserver/sessions/session_keeper.h"
 
@@ -20,19 +15,13 @@ namespace mendfs::metaserver {
 
 class SnapshotKeeper {
  public:
-  SnapshotKeeper(Env& env, Namespace& names, Submitter& submitter, ChangeFeed& feed, const ReadOnlyMode& read_only,
-                 ClusterMap& map, SessionKeeper& sessions, Delegations& delegations, LayerSettler& settler)
-      : env_(env),
-        names_(names),
-        submitter_(submitter),
-        feed_(feed),
-        read_only_(read_only),
-        map_(map),
+  SnapshotKeeper(Leading& leading, SessionKeeper& sessions, Delegations& delegations, LayerSettler& settler)
+      : leading_(leading),
         sessions_(sessions),
         delegations_(delegations),
         settler_(settler),
-        work_(env.loop),
-        advanced_(env.loop) {}
+        work_(leading.loop),
+        advanced_(leading.loop) {}
 
   /// Once clients may ask, and a restore is over.
   void start();
@@ -53,12 +42,7 @@ class SnapshotKeeper {
   Result<bool> may_release(SnapshotId id);
   Task<void> until_mounts_know();
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ChangeFeed& feed_;
-  const ReadOnlyMode& read_only_;
-  ClusterMap& map_;
+  Leading& leading_;
   SessionKeeper& sessions_;
   Delegations& delegations_;
   LayerSettler& settler_;

@@ -37,23 +37,23 @@ Task<void> SnapshotSpace::count(Time deadline) {
 
 Task<void> SnapshotSpace::count_now(Duration patience) {
   if (last_took_ < patience) rests_until_ = Time::min();
-  return count(loop_.now() + patience);
+  return count(leading_.loop.now() + patience);
 }
 
 void SnapshotSpace::begin_count() {
-  const Result<SnapshotTotals> totals = submitter_.checked(names_.snapshot_totals());
+  const Result<SnapshotTotals> totals = leading_.names.snapshot_totals();
   if (!totals.ok() || is_counting_) return;
   if (totals->count == 0) held_ = SnapshotBytes();
-  if (totals->count == 0 || loop_.now() < rests_until_) return;
+  if (totals->count == 0 || leading_.loop.now() < rests_until_) return;
   is_counting_ = true;
   scope_.spawn(run());
 }
 
 Task<void> SnapshotSpace::run() {
-  const Time begun = loop_.now();
+  const Time begun = leading_.loop.now();
   Result<SnapshotBytes> held = co_await count_all();
   if (held.ok()) held_ = std::move(*held);
-  const Time now = loop_.now();
+  const Time now = leading_.loop.now();
   last_took_ = now - begun;
   rests_until_ = now + kRestsPerCount * (last_took_ - kShortCount);
   is_old_at_ = now + kCountIsOldAfter;
@@ -63,8 +63,8 @@ Task<void> SnapshotSpace::run() {
 }
 
 Result<rpc::Struct> SnapshotSpace::describe() {
-  if (loop_.now() >= is_old_at_) begin_count();
-  MENDFS_TRY(const SnapshotTotals totals, names_.snapshot_totals());
+  if (leading_.loop.now() >= is_old_at_) begin_count();
+  MENDFS_TRY(const SnapshotTotals totals, leading_.names.snapshot_totals());
   rpc::Struct out{{"count", totals.count}};
   if (totals.count == 0) out["bytes"] = std::uint64_t{0};
   if (totals.count == 0 || !held_) return out;
@@ -74,9 +74,9 @@ Result<rpc::Struct> SnapshotSpace::describe() {
   rpc::Array largest;
   for (const auto& [id, bytes] : by_size) {
     if (largest.size() == kLargestNamed || bytes == 0) break;
-    MENDFS_TRY(const std::optional<SnapshotRecord> snapshot, names_.snapshot(id));
+    MENDFS_TRY(const std::optional<SnapshotRecord> snapshot, leading_.names.snapshot(id));
     if (!snapshot || snapshot->is_deleted()) continue;
-    const Result<std::string> path = names_.path_of(snapshot->folder);
+    const Result<std::string> path = leading_.names.path_of(snapshot->folder);
     if (!path.ok()) continue;
     largest.emplace_back(rpc::Struct{{"path", rpc::text_or_bytes(path->empty() ? "/" : *path)},
                                      {"name", rpc::text_or_bytes(snapshot->name)},
@@ -90,17 +90,15 @@ Task<Result<SnapshotBytes>> SnapshotSpace::count_all() {
   SnapshotBytes held;
   Families families;
   for (std::string after;;) {
-    MENDFS_CO_TRY(std::vector<SavedFile> page,
-                  submitter_.checked(names_.saved_files(after, page_size(kSavedFilesAtOnce))));
+    MENDFS_CO_TRY(std::vector<SavedFile> page, leading_.names.saved_files(after, page_size(kSavedFilesAtOnce)));
     if (page.empty()) break;
     after = page.back().key;
     for (SavedFile& saved : page) {
-      co_await turn_for_long(loop_);
-      const Result<protocol::Attributes> file = submitter_.checked(names_.attributes(saved.holder));
+      co_await turn_for_long(leading_.loop);
+      const Result<protocol::Attributes> file = leading_.names.attributes(saved.holder);
       // It was freed meanwhile.
       if (!file.ok() || saved.snapshots.empty() || file->size == 0) continue;
-      MENDFS_CO_TRY(const std::vector<std::uint64_t> references,
-                    submitter_.checked(names_.layer_references(saved.holder)));
+      MENDFS_CO_TRY(const std::vector<std::uint64_t> references, leading_.names.layer_references(saved.holder));
       const bool is_shared = std::ranges::any_of(references, [](std::uint64_t count) { return count > 1; });
       if (!is_shared && !protocol::may_have_holes(file->mode)) {
         held.add(saved.snapshots, file->size);
@@ -123,8 +121,8 @@ Task<Result<SnapshotBytes>> SnapshotSpace::count_all() {
 }
 
 Result<FileState> SnapshotSpace::state_of(InodeNumber inode, std::vector<SnapshotId> snapshots) {
-  MENDFS_TRY(const protocol::Attributes file, submitter_.checked(names_.attributes(inode)));
-  MENDFS_TRY(std::vector<std::uint64_t> references, submitter_.checked(names_.layer_references(inode)));
+  MENDFS_TRY(const protocol::Attributes file, leading_.names.attributes(inode));
+  MENDFS_TRY(std::vector<std::uint64_t> references, leading_.names.layer_references(inode));
   return FileState{protocol::ref_of(file), file.size, std::move(references), std::move(snapshots)};
 }
 
@@ -139,7 +137,7 @@ Task<Result<void>> SnapshotSpace::count_family(InodeNumber lowest, std::vector<S
   std::set<InodeNumber> numbers;
   std::uint64_t size = 0;
   for (auto& [inode, snapshots] : members) {
-    co_await turn_for_long(loop_);
+    co_await turn_for_long(leading_.loop);
     Result<FileState> state = state_of(inode, std::move(snapshots));
     if (!state.ok()) continue;
     const protocol::FileRef& file = state->layers;
@@ -160,7 +158,7 @@ Task<Result<void>> SnapshotSpace::count_family(InodeNumber lowest, std::vector<S
     std::vector<Task<Result<std::vector<protocol::BlockState>>>> questions;
     questions.reserve(sample.columns.size());
     for (const std::vector<BlockRun>& runs : sample.columns) questions.push_back(ask_column(number, layout, runs));
-    const auto answers = co_await all_of(loop_, std::move(questions));
+    const auto answers = co_await all_of(leading_.loop, std::move(questions));
     std::vector<protocol::BlockState>& blocks = found[number];
     for (const Result<std::vector<protocol::BlockState>>& answer : answers) {
       if (!answer.ok()) co_return answer.error();
@@ -174,7 +172,7 @@ Task<Result<void>> SnapshotSpace::count_family(InodeNumber lowest, std::vector<S
 /// From the index of any holder that knows them all.
 Task<Result<std::vector<protocol::BlockState>>> SnapshotSpace::ask_column(InodeNumber number, Layout layout,
                                                                           std::vector<BlockRun> runs) {
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const HolderList* const list = ring->lists->find(range_of(runs.front().first, layout));
   const std::vector<Slot> holders = list == nullptr ? std::vector<Slot>() : list->slots();
   protocol::CheckRequest request;
@@ -184,7 +182,7 @@ Task<Result<std::vector<protocol::BlockState>>> SnapshotSpace::ask_column(InodeN
     block_count += run.count;
   }
   for (const Slot slot : holders) {
-    if (!map_.watch()->view(slot).reachable) continue;
+    if (!leading_.map.watch()->view(slot).reachable) continue;
     const Result<protocol::CheckReply> reply =
         co_await calls_.call<protocol::CheckRequest>(slot, request, timing::kControlTimeout);
     if (!reply.ok()) continue;

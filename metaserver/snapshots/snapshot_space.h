@@ -9,11 +9,8 @@
 #include <vector>
 
 #include "env/future.h"
-#include "env/loop.h"
-#include "metaserver/cluster/cluster_map.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/snapshots/block_owners.h"
 #include "rpc/value.h"
 
@@ -21,8 +18,7 @@ namespace mendfs::metaserver {
 
 class SnapshotSpace {
  public:
-  SnapshotSpace(Loop& loop, Namespace& names, Submitter& submitter, ClusterMap& map, SlotCalls& calls)
-      : loop_(loop), names_(names), submitter_(submitter), map_(map), calls_(calls), counted_(loop) {}
+  SnapshotSpace(Leading& leading, SlotCalls& calls) : leading_(leading), calls_(calls), counted_(leading.loop) {}
 
   /// Counts anew, unless the last count was long and is recent. Waits for that until `deadline` at most.
   Task<void> count(Time deadline);
@@ -42,10 +38,7 @@ class SnapshotSpace {
   Task<Result<std::vector<protocol::BlockState>>> ask_column(InodeNumber number, Layout layout,
                                                              std::vector<BlockRun> runs);
 
-  Loop& loop_;
-  Namespace& names_;
-  Submitter& submitter_;
-  ClusterMap& map_;
+  Leading& leading_;
   SlotCalls& calls_;
   std::optional<SnapshotBytes> held_;
   bool is_counting_ = false;

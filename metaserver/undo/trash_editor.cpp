@@ -66,14 +66,14 @@ Result<void> add_candidates(Subject& subject, const std::vector<Trashed>& found,
 }  // namespace
 
 Task<Result<std::string>> TrashEditor::submit_seen(Command::Body body) {
-  Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
+  Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   last_index_ = outcome->index;
   std::vector<InodeNumber> changed;
   changed.reserve(outcome->touched.inodes.size());
   for (const protocol::Attributes& inode : outcome->touched.inodes) changed.push_back(inode.inode);
-  co_await feed_.until_seen(outcome->index, SessionId{}, std::move(changed));
-  co_await turn_for_long(loop_);
+  co_await leading_.feed.until_seen(outcome->index, SessionId{}, std::move(changed));
+  co_await turn_for_long(leading_.loop);
   co_return std::move(outcome->body);
 }
 
@@ -88,7 +88,7 @@ Task<Result<protocol::Amount>> TrashEditor::drop(Ids ids) {
     MENDFS_CO_TRY(const protocol::Amount amount, unpack<protocol::Amount>(packed));
     add_amount(dropped, amount);
   }
-  MENDFS_CO_TRY_VOID(co_await submitter_.sync(last_index_));
+  MENDFS_CO_TRY_VOID(co_await leading_.submitter.sync(last_index_));
   co_return dropped;
 }
 
@@ -102,7 +102,7 @@ Task<Result<void>> TrashEditor::find_candidates(Subject& subject, RestoreChoice&
     if (!versions.empty() || choice.only_counts()) co_return add_candidates(subject, versions, numbers, choice);
   }
   for (TrashSearch search(subject); !search.is_done();) {
-    co_await turn_for_long(loop_);
+    co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
     MENDFS_CO_TRY_VOID(add_candidates(subject, found, numbers, choice));
   }
@@ -111,7 +111,7 @@ Task<Result<void>> TrashEditor::find_candidates(Subject& subject, RestoreChoice&
 
 Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, RestorePlan& plan) {
   while (!choice.is_done()) {
-    co_await turn_for_long(loop_);
+    co_await turn_for_long(leading_.loop);
     const std::vector<RestoreChoice::Candidate> chosen = choice.next(all);
     for (const RestoreChoice::Candidate& one : chosen) {
       const Result<void> added = plan.add(one);
@@ -120,7 +120,7 @@ Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, Resto
     }
   }
   for (std::size_t count = 1; !plan.is_checked(); ++count) {
-    if (count % page_size(kEntriesInCommand) == 0) co_await turn_for_long(loop_);
+    if (count % page_size(kEntriesInCommand) == 0) co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY_VOID(plan.check_next_quota());
   }
   co_return Result<void>();
@@ -195,7 +195,7 @@ Task<Result<FolderReply>> TrashEditor::empty(Subject& subject) {
   FolderReply reply;
   Ids ids;
   for (TrashSearch search(subject); !search.is_done();) {
-    co_await turn_for_long(loop_);
+    co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
     for (const Trashed& one : found) {
       // Who needs space may not know of them.
@@ -240,7 +240,7 @@ Task<Result<void>> TrashEditor::restore_version(Subject& subject, protocol::Tras
   command.client = std::move(client);
   Command::Body body = std::move(command);
   MENDFS_CO_TRY_VOID(co_await submit_seen(std::move(body)));
-  co_return co_await submitter_.sync(last_index_);
+  co_return co_await leading_.submitter.sync(last_index_);
 }
 
 }  // namespace mendfs::metaserver

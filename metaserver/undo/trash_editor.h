@@ -12,8 +12,7 @@
 
 #include "env/mutex.h"
 #include "env/task.h"
-#include "metaserver/commit/change_feed.h"
-#include "metaserver/commit/submitter.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/undo/restore_plan.h"
 #include "metaserver/undo/subject.h"
 #include "metaserver/undo/trash_search.h"
@@ -22,8 +21,7 @@ namespace mendfs::metaserver {
 
 class TrashEditor {
  public:
-  TrashEditor(Loop& loop, Submitter& submitter, ChangeFeed& feed)
-      : loop_(loop), submitter_(submitter), feed_(feed), turn_(loop) {}
+  explicit TrashEditor(Leading& leading) : leading_(leading), turn_(leading.loop) {}
 
   /// Whoever has it makes the subject, and calls one of these.
   Task<Mutex::Lock> turn() { return turn_.lock(); }
@@ -47,9 +45,7 @@ class TrashEditor {
   /// The packed reply, once no mount has anything from before.
   Task<Result<std::string>> submit_seen(Command::Body body);
 
-  Loop& loop_;
-  Submitter& submitter_;
-  ChangeFeed& feed_;
+  Leading& leading_;
   Mutex turn_;
   std::uint64_t last_index_ = 0;
 };

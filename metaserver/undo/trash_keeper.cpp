@@ -41,58 +41,56 @@ Task<void> TrashKeeper::run() {
   std::vector<Step> steps = counting;
   steps.insert(steps.end(), {&TrashKeeper::make_room, &TrashKeeper::expire, &TrashKeeper::limit_count});
   bool was_ok = true;
-  while (!submitter_.failure()) {
+  while (!leading_.submitter.failure()) {
     Result<void> round;
     bool has_more = false;
     for (std::size_t i = 0; i < steps.size() && (i < counting.size() || may_drop()); ++i) {
       const Step step = steps[i];
-      const Result<bool> more = submitter_.checked(co_await (this->*step)());
+      const Result<bool> more = co_await (this->*step)();
       if (!more.ok()) round = more.error();
       has_more = has_more || (more.ok() && *more);
     }
     if (std::exchange(was_ok, round.ok()) && !round.ok())
-      env_.log.warn("the trash stays as it is error=\"{}\"", round.error().message);
+      leading_.env.log.warn("the trash stays as it is error=\"{}\"", round.error().message);
     if (has_more)
-      co_await turn_for_long(env_.loop);
+      co_await turn_for_long(leading_.loop);
     else
-      co_await sleep_for(env_.loop, kTrashLookEvery);
+      co_await sleep_for(leading_.loop, kTrashLookEvery);
   }
 }
 
-bool TrashKeeper::may_drop() const { return !read_only_.is_on() && map_.watch() != nullptr; }
+bool TrashKeeper::may_drop() const { return !leading_.read_only.is_on() && leading_.map.watch() != nullptr; }
 
-Task<Result<bool>> TrashKeeper::update_shares() { co_return shares_.update(env_.loop.now()); }
+Task<Result<bool>> TrashKeeper::update_shares() { co_return shares_.update(leading_.loop.now()); }
 
 Task<Result<bool>> TrashKeeper::count_names() {
-  if (read_only_.is_on() || map_.watch() == nullptr) co_return false;
-  MENDFS_CO_TRY(const bool are_counted, names_.are_names_counted());
+  if (leading_.read_only.is_on() || leading_.map.watch() == nullptr) co_return false;
+  MENDFS_CO_TRY(const bool are_counted, leading_.names.are_names_counted());
   if (are_counted) co_return false;
   Command::Body body = CountNames{.count_max = page_size(kNamesCountedAtOnce)};
-  const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
-  MENDFS_CO_TRY_VOID(refusal_of(outcome));
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   co_return true;
 }
 
 Task<Result<void>> TrashKeeper::drop(DropTrash command) {
   Command::Body body = std::move(command);
-  const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
-  co_return refusal_of(outcome);
+  co_return co_await leading_.commit(std::move(body));
 }
 
 Task<Result<bool>> TrashKeeper::expire() {
-  if (env_.loop.now() < next_pass_) co_return false;
+  if (leading_.loop.now() < next_pass_) co_return false;
   MENDFS_CO_TRY(const std::vector<std::uint64_t> due,
-                names_.trash_due(env_.loop.wall_now(), page_size(kDroppedAtOnce), expired_through_));
+                leading_.names.trash_due(leading_.loop.wall_now(), page_size(kDroppedAtOnce), expired_through_));
   DropTrash command;
   std::map<InodeNumber, std::uint64_t> dropped_from;
   for (const std::uint64_t id : due) {
-    MENDFS_CO_TRY(const std::optional<TrashRecord> entry, names_.trash_entry(id));
-    if (!entry) co_return Error{ErrorCode::Corruption, "the metadata store lacks an entry of the trash"};
+    MENDFS_CO_TRY(const std::optional<TrashRecord> entry, leading_.names.trash_entry(id));
+    if (!entry) co_return leading_.names.damaged("the metadata store lacks an entry of the trash");
     expired_through_ = {entry->until, id};
     const Duration keep(entry->until - std::max<WallTime>(entry->time, 0));
     bool goes = clock_.has_passed(keep, {Series::TrashEntries, id, entry->time}) && !gate_.holds_inode(entry->inode);
     if (goes && entry->is_directory) {
-      MENDFS_CO_TRY(const FolderRecord folder, names_.folder(entry->inode));
+      MENDFS_CO_TRY(const FolderRecord folder, leading_.names.folder(entry->inode));
       goes = folder.trash_count == dropped_from[entry->inode];
     }
     if (goes) {
@@ -105,16 +103,16 @@ Task<Result<bool>> TrashKeeper::expire() {
   const bool has_more = due.size() == page_size(kDroppedAtOnce);
   if (!has_more) {
     expired_through_ = {};
-    next_pass_ = env_.loop.now() + std::exchange(waiting_count_, 0) * kRestPerWaitingEntry;
+    next_pass_ = leading_.loop.now() + std::exchange(waiting_count_, 0) * kRestPerWaitingEntry;
   }
   if (!command.ids.empty()) MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
   co_return has_more;
 }
 
 Task<Result<bool>> TrashKeeper::limit_count() {
-  MENDFS_CO_TRY(const TrashTotals totals, names_.trash_totals());
+  MENDFS_CO_TRY(const TrashTotals totals, leading_.names.trash_totals());
   if (totals.count <= plan_.trash_count_max) co_return false;
-  shares_.begin(env_.loop.now());
+  shares_.begin(leading_.loop.now());
   if (!shares_.is_current()) co_return true;
   Turn turn;
   std::uint64_t most = 0;
@@ -131,7 +129,7 @@ Task<Result<bool>> TrashKeeper::limit_count() {
   for (const TrashRecord& entry : entries) {
     if (totals.count - command.ids.size() <= plan_.trash_count_max) break;
     turn.after = entry.id;
-    MENDFS_CO_TRY(const InodeRecord file, names_.record(entry.inode));
+    MENDFS_CO_TRY(const InodeRecord file, leading_.names.record(entry.inode));
     if (may_go_early(entry) && file.attributes.uid == turn.uid && !gate_.holds_inode(entry.inode))
       command.ids.push_back(entry.id);
   }
@@ -148,8 +146,8 @@ void TrashKeeper::end_doubt() {
 }
 
 SpaceWanted TrashKeeper::space_wanted(const RingState& ring) {
-  const Time now = env_.loop.now();
-  SpaceWanted wanted(ring, *map_.watch(), now - plan_.replace_after);
+  const Time now = leading_.loop.now();
+  SpaceWanted wanted(ring, *leading_.map.watch(), now - plan_.replace_after);
   if (wanted.lacking().empty()) end_doubt();
   for (const Freed& freed : freed_) {
     for (const auto& [slot, bytes] : freed.bytes) {
@@ -165,7 +163,7 @@ SpaceWanted TrashKeeper::space_wanted(const RingState& ring) {
 
 void TrashKeeper::look_again_if_due(const SpaceWanted& wanted) {
   const auto is_due = [&](const auto& lack) {
-    return env_.loop.now() >= passed_at_ + (wanted.is_full(lack.first) ? kPassAgainAfterIfFull : kPassAgainAfter);
+    return leading_.loop.now() >= passed_at_ + (wanted.is_full(lack.first) ? kPassAgainAfterIfFull : kPassAgainAfter);
   };
   if (std::exchange(has_passed_too_many_, false) || std::ranges::any_of(wanted.lacking(), is_due)) passed_.clear();
 }
@@ -204,11 +202,11 @@ Result<bool> TrashKeeper::frees_space(const InodeRecord& file, const RingState& 
     rare_branch<"trash: a file with several entries goes early">();
     has_passed_too_many_ = true;
   }
-  MENDFS_TRY(const std::vector<std::uint64_t> references, names_.layer_references(file.inode()));
+  MENDFS_TRY(const std::vector<std::uint64_t> references, leading_.names.layer_references(file.inode()));
   // All its bytes are those of others too, which may come next.
   if (file.layering.is_frozen && !references.empty() && references.front() > 1) return true;
   // The snapshot may be deleted soon, so the file goes, but no space is counted on.
-  MENDFS_TRY(const bool is_in_snapshot, names_.shares_bytes(file.inode()));
+  MENDFS_TRY(const bool is_in_snapshot, leading_.names.shares_bytes(file.inode()));
   if (is_in_snapshot) {
     rare_branch<"trash: a file that a snapshot has goes early">();
     return true;
@@ -229,16 +227,16 @@ Result<bool> TrashKeeper::frees_space(const InodeRecord& file, const RingState& 
 
 /// An owner's oldest files go that have bytes where space is wanted, and are not too small to help. The others stay.
 Task<Result<bool>> TrashKeeper::make_room() {
-  MENDFS_CO_TRY(const TrashTotals totals, names_.trash_totals());
+  MENDFS_CO_TRY(const TrashTotals totals, leading_.names.trash_totals());
   if (totals.count == 0) {
     end_doubt();
     co_return false;
   }
-  MENDFS_CO_TRY(const SharedRing ring, map_.state());
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   SpaceWanted wanted = space_wanted(*ring);
   if (std::exchange(passed_lists_, ring->lists->newest()) != ring->lists->newest()) passed_.clear();
   if (wanted.lacking().empty()) co_return false;
-  const Time now = env_.loop.now();
+  const Time now = leading_.loop.now();
   const bool may_wait = now < shares_.begin(now) + kSharesAwaitedIfFull || !wanted.is_any_full();
   if (!shares_.is_current() && may_wait) co_return true;
   const std::uint64_t small_kept = wanted.too_little() / std::max<std::size_t>(shares_.owners().size(), 1);
@@ -257,7 +255,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
   for (const TrashRecord& entry : entries) {
     if (turn.weights.total() < turn.rival - turn.rival / kTurnEndsBelowPart) break;
     for (const auto& lack : wanted.lacking()) passed[lack.first] = entry.id;
-    MENDFS_CO_TRY(const InodeRecord file, names_.record(entry.inode));
+    MENDFS_CO_TRY(const InodeRecord file, leading_.names.record(entry.inode));
     const std::uint64_t weight = weight_in_trash(file);
     if (!may_go_early(entry) || file.attributes.uid != turn.uid || weight < weight_min) continue;
     if (gate_.holds_inode(entry.inode)) {
@@ -271,7 +269,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
     if (turn.weights.small_below(small_kept) != weight_min) break;
   }
   if (!command.ids.empty()) {
-    if (freed_.empty()) env_.log.warn("files leave the trash early, since a disk is filling up");
+    if (freed_.empty()) leading_.env.log.warn("files leave the trash early, since a disk is filling up");
     MENDFS_CO_TRY_VOID(co_await drop(std::move(command)));
     MENDFS_ASSERT(freed_.empty() || freed_.back().at <= freed.at);
     freed_.push_back(std::move(freed));
@@ -280,7 +278,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
     std::uint64_t& through = passed_[{turn.uid, weight_min, slot}];
     through = std::max(through, id);
   }
-  passed_at_ = env_.loop.now();
+  passed_at_ = leading_.loop.now();
   co_return true;
 }
 

@@ -10,14 +10,10 @@
 #include <tuple>
 #include <vector>
 
-#include "env/env.h"
 #include "env/task.h"
-#include "metaserver/cluster/cluster_map.h"
-#include "metaserver/commit/read_only_mode.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/commit/restore_gate.h"
 #include "metaserver/commit/running_clock.h"
-#include "metaserver/commit/submitter.h"
-#include "metaserver/namespace/namespace.h"
 #include "metaserver/placement/plan_options.h"
 #include "metaserver/undo/space_wanted.h"
 #include "metaserver/undo/trash_shares.h"
@@ -26,17 +22,8 @@ namespace mendfs::metaserver {
 
 class TrashKeeper {
  public:
-  TrashKeeper(Env& env, Namespace& names, Submitter& submitter, const RestoreGate& gate, const ReadOnlyMode& read_only,
-              const RunningClock& clock, ClusterMap& map, const PlanOptions& plan)
-      : env_(env),
-        names_(names),
-        submitter_(submitter),
-        gate_(gate),
-        read_only_(read_only),
-        clock_(clock),
-        map_(map),
-        plan_(plan),
-        shares_(names) {}
+  TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan)
+      : leading_(leading), gate_(gate), clock_(clock), plan_(plan), shares_(leading.names) {}
 
   /// It also has the names of a filesystem of level 16 counted, without which there is no trash.
   void start() { scope_.spawn(run()); }
@@ -75,13 +62,9 @@ class TrashKeeper {
   Result<bool> frees_space(const InodeRecord& file, const RingState& ring, SpaceWanted& wanted, Freed& freed);
   Task<Result<void>> drop(DropTrash command);
 
-  Env& env_;
-  Namespace& names_;
-  Submitter& submitter_;
+  Leading& leading_;
   const RestoreGate& gate_;
-  const ReadOnlyMode& read_only_;
   const RunningClock& clock_;
-  ClusterMap& map_;
   const PlanOptions plan_;
   // One pass through the entries whose time is over by the wall clock.
   TrashEnd expired_through_;

@@ -28,7 +28,7 @@ std::string cursor_of(const TrashPlace& place, std::uint64_t id) {
 Result<void> add_trashed(Subject& subject, const Subject::Folder* parent, std::uint64_t id, std::string cursor,
                          std::vector<Trashed>& found) {
   MENDFS_TRY(std::optional<TrashRecord> entry, subject.names().trash_entry(id));
-  if (!entry) return Error{ErrorCode::Corruption, "the metadata store lacks an entry of the trash"};
+  if (!entry) return subject.names().damaged("the metadata store lacks an entry of the trash");
   MENDFS_TRY(protocol::Attributes inode, subject.names().attributes(entry->inode));
   if (subject.may_see(*parent, *entry, inode))
     found.push_back({std::move(*entry), std::move(inode), parent, std::move(cursor)});

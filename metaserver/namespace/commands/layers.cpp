@@ -79,7 +79,7 @@ Result<void> refer_to(Context& context, InodeRecord& record, InodeNumber layer, 
 Result<void> leave_layer(Context& context, InodeRecord& record) {
   if (record.layering.below == 0) return {};
   MENDFS_TRY(InodeRecord lower, load_inode_alone(context.state, std::exchange(record.layering.below, 0)));
-  if (lower.layering.references == 0) return Error{ErrorCode::Corruption, "the metadata store has not counted a file"};
+  if (lower.layering.references == 0) return context.state.damaged("the metadata store has not counted a file");
   --lower.layering.references;
   lower.layering.referrers ^= record.inode();
   store_inode(context.state, lower);

@@ -33,7 +33,7 @@ Result<std::vector<KeptReply>> replies_of(State& state, const SessionId& session
     if (is_whole) kept.push_back({std::string(key), std::move(*record)});
     return is_whole;
   }));
-  if (!is_whole) return Error{ErrorCode::Corruption, "a kept reply is damaged"};
+  if (!is_whole) return state.damaged("a kept reply is damaged");
   return kept;
 }
 

@@ -135,12 +135,12 @@ Result<void> release_snapshot(State& state, SnapshotRecord& snapshot) {
 Result<void> pass_on_saved(Context& context, const std::string& key) {
   State& state = context.state;
   MENDFS_TRY(const std::optional<SavedRecord> saved, state.get_record<SavedRecord>(key));
-  if (!saved) return Error{ErrorCode::Corruption, "the metadata store lacks a record of a snapshot"};
+  if (!saved) return context.state.damaged("the metadata store lacks a record of a snapshot");
   MENDFS_TRY(const bool is_kept, file_saved(state, key, *saved));
   if (is_kept) return {};
   state.remove(key);
   if (keys::saved_key(key).front() != keys::kBytesTag) return {};
-  MENDFS_TRY(const SavedBytes bytes, unpack_saved<SavedBytes>(saved->value));
+  MENDFS_TRY(const SavedBytes bytes, unpack_saved<SavedBytes>(context.state, saved->value));
   MENDFS_TRY(InodeRecord holder, load_named_inode(state, bytes.holder));
   holder.snapshots.is_held = false;
   store_inode(state, holder);

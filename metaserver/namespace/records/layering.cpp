@@ -15,8 +15,7 @@ Result<void> resolve_layers(State& state, InodeRecord& record) {
   std::uint64_t limit = record.layering.limit;
   for (InodeNumber next = record.deleting ? 0 : record.layering.below; next != 0;) {
     MENDFS_TRY(std::optional<InodeRecord> layer, state.get_record<InodeRecord>(keys::inode(next)));
-    if (!layer || below.size() == kDepthMax)
-      return Error{ErrorCode::Corruption, "the metadata store lacks a layer that it names"};
+    if (!layer || below.size() == kDepthMax) return state.damaged("the metadata store lacks a layer that it names");
     below.push_back({layer->attributes.data(), std::move(layer->attributes.cuts), limit});
     limit = layer->layering.limit;
     next = layer->layering.below;

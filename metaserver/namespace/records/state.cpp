@@ -14,15 +14,21 @@ bool is_kept_in_memory(std::string_view key) {
   return key.front() == keys::kSingleTag || key.front() == keys::kSessionTag;
 }
 
+}  // namespace
+
+Error State::failed(Error error) const {
+  if (on_failure_) on_failure_(error);
+  return error;
+}
+
 /// A store that has stopped for want of space has failed: taken for a refusal, what is logged already would be refused
 /// now and done after a restart.
 template <class T>
-Result<T> of_store(Result<T> result) {
-  if (result.code() != ErrorCode::NoSpace) return result;
-  return Error{ErrorCode::Io, result.error().message};
+Result<T> State::of_store(Result<T> result) const {
+  if (result.code() == ErrorCode::NoSpace) return failed({ErrorCode::Io, result.error().message});
+  if (result.code() == ErrorCode::Io || result.code() == ErrorCode::Corruption) return failed(result.error());
+  return result;
 }
-
-}  // namespace
 
 Result<std::optional<std::string>> State::get(const std::string& key) {
   if (auto found = command_.find(key); found != command_.end()) return found->second;

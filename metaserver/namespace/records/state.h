@@ -24,6 +24,12 @@ class State {
  public:
   explicit State(Kv& kv) : kv_(kv) {}
 
+  /// `listener` hears of each error of the store and of all damage, before the caller does. It may be null.
+  using FailureListener = std::function<void(const Error&)>;
+  void on_failure(FailureListener listener) { on_failure_ = std::move(listener); }
+  /// Makes the error for records that cannot be read or do not fit together, and tells the listener.
+  Error damaged(std::string sentence) const { return failed({ErrorCode::Corruption, std::move(sentence)}); }
+
   Result<std::optional<std::string>> get(const std::string& key);
   /// A record by its key; Corruption when the bytes are none.
   template <class T>
@@ -71,18 +77,22 @@ class State {
   std::unique_ptr<KvView> view() { return kv_.view(); }
 
  private:
+  Error failed(Error error) const;
+  template <class T>
+  Result<T> of_store(Result<T> result) const;
   Result<std::optional<std::string>> get_before(const std::string& key);
   template <class T>
-  static Result<std::optional<T>> record_in(const Result<std::optional<std::string>>& found) {
+  Result<std::optional<T>> record_in(const Result<std::optional<std::string>>& found) const {
     if (!found.ok()) return found.error();
     if (!*found) return std::optional<T>();
     Result<T> record = unpack<T>(**found);
-    if (record.code() == ErrorCode::Refused) return Error{ErrorCode::Corruption, record.error().message};
-    if (!record.ok()) return Error{ErrorCode::Corruption, "the metadata store holds a record that cannot be read"};
+    if (record.code() == ErrorCode::Refused) return damaged(record.error().message);
+    if (!record.ok()) return damaged("the metadata store holds a record that cannot be read");
     return std::optional<T>(std::move(*record));
   }
 
   Kv& kv_;
+  FailureListener on_failure_;
   Changes command_;
   Changes group_;
   std::size_t group_bytes_ = 0;                 // of what was accepted, replaced or not

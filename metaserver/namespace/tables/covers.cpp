@@ -43,7 +43,7 @@ Result<FolderSnapshots> load_folder_snapshots(State& state, InodeNumber director
 
 Result<SnapshotRecord> load_snapshot(State& state, SnapshotId id) {
   MENDFS_TRY(std::optional<SnapshotRecord> snapshot, state.get_record<SnapshotRecord>(keys::snapshot(id)));
-  if (!snapshot) return Error{ErrorCode::Corruption, "the metadata store lacks a snapshot that it names"};
+  if (!snapshot) return state.damaged("the metadata store lacks a snapshot that it names");
   return std::move(*snapshot);
 }
 

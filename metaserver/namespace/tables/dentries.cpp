@@ -60,7 +60,7 @@ Result<DirectoryPage> Dentries::page(std::uint64_t after, std::uint32_t count_ma
                      page.entries.push_back({std::string(key.substr(keys::kDentryNameOffset)), hash, record->inode});
                      return true;
                    }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a directory entry that cannot be read"};
+  if (!readable) return state_->damaged("the metadata store holds a directory entry that cannot be read");
   return page;
 }
 

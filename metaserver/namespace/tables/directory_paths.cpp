@@ -26,8 +26,7 @@ Result<std::string> DirectoryPaths::path_of(State& state, InodeNumber directory)
       break;
     }
     MENDFS_TRY(InodeRecord record, load_directory(state, at));
-    if (names.size() > kDirectoryDepthMax)
-      return Error{ErrorCode::Corruption, "the metadata store holds a circle of directories"};
+    if (names.size() > kDirectoryDepthMax) return state.damaged("the metadata store holds a circle of directories");
     names.push_back(std::move(record.name));
     at = record.parent;
   }

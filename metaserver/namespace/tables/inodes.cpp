@@ -19,7 +19,7 @@ namespace {
 Result<std::optional<InodeRecord>> find_inode(State& state, InodeNumber inode) {
   MENDFS_TRY(std::optional<InodeRecord> record, state.get_record<InodeRecord>(keys::inode(inode)));
   if (record && record->inode() != inode)
-    return Error{ErrorCode::Corruption, "the metadata store holds an inode under another one's number"};
+    return state.damaged("the metadata store holds an inode under another one's number");
   return record;
 }
 
@@ -46,7 +46,7 @@ Result<InodeRecord> load_named_inode(State& state, InodeNumber inode) {
 
 Result<InodeRecord> load_inode_alone(State& state, InodeNumber inode) {
   MENDFS_TRY(std::optional<InodeRecord> record, find_inode(state, inode));
-  if (!record) return Error{ErrorCode::Corruption, "the metadata store lacks an inode that it names"};
+  if (!record) return state.damaged("the metadata store lacks an inode that it names");
   return std::move(*record);
 }
 

@@ -103,8 +103,7 @@ Result<void> move_name(State& state, InodeRecord& record, InodeNumber directory,
 Result<std::vector<Ancestor>> folders_from(State& state, InodeNumber directory) {
   std::vector<Ancestor> folders;
   for (InodeNumber at = directory; at != 0; at = folders.back().folder.parent) {
-    if (folders.size() > kDirectoryDepthMax)
-      return Error{ErrorCode::Corruption, "the metadata store holds a circle of directories"};
+    if (folders.size() > kDirectoryDepthMax) return state.damaged("the metadata store holds a circle of directories");
     MENDFS_TRY(const FolderRecord folder, load_folder(state, at));
     folders.push_back({at, folder});
   }

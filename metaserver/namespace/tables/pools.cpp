@@ -63,7 +63,7 @@ Result<std::vector<PoolRecord>> load_pools(State& state) {
     if (readable) pools.push_back(std::move(*pool));
     return readable;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a pool of rings that cannot be read"};
+  if (!readable) return state.damaged("the metadata store holds a pool of rings that cannot be read");
   return pools;
 }
 

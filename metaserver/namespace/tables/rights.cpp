@@ -17,7 +17,7 @@ Result<std::optional<Acl>> find_acl(State& state, const InodeRecord& record, std
   MENDFS_TRY(const std::optional<std::string> value, find_xattr(state, record, std::string(name)));
   if (!value) return std::optional<Acl>();
   Result<Acl> acl = Acl::parse(*value);
-  if (!acl.ok()) return Error{ErrorCode::Corruption, "the metadata store holds an ACL that cannot be read"};
+  if (!acl.ok()) return state.damaged("the metadata store holds an ACL that cannot be read");
   return std::optional<Acl>(std::move(*acl));
 }
 

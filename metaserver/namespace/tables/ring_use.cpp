@@ -26,7 +26,7 @@ Result<void> change_use(State& state, const InodeRecord& record, bool enters) {
   const RingNumber ring = record.attributes.layout.ring;
   MENDFS_TRY(RingUse use, load_ring_use(state, ring));
   std::uint64_t& count = record.is_file() ? use.files : use.directories;
-  if (!enters && count == 0) return Error{ErrorCode::Corruption, "the metadata store has not counted an inode"};
+  if (!enters && count == 0) return state.damaged("the metadata store has not counted an inode");
   count = enters ? count + 1 : count - 1;
   state.put_record(keys::ring_use(ring_index(ring)), use);
   return {};
@@ -68,7 +68,7 @@ Body apply_body(Context& context, const CountInodes& command) {
     if (readable) page.push_back(std::move(*record));
     return readable && page.size() < command.count_max;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds an inode that cannot be read"};
+  if (!readable) return context.state.damaged("the metadata store holds an inode that cannot be read");
   state.put_record(keys::counted(), page.size() < command.count_max ? kAllCounted : page.back().inode());
   for (const InodeRecord& record : page) MENDFS_TRY_VOID(enter_ring(state, record));
   return done();

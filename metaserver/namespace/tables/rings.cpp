@@ -123,7 +123,7 @@ Result<HolderTable> load_lists(State& state) {
     if (readable) lists.update(std::move(*list));
     return readable;
   }));
-  if (!readable) return Error{ErrorCode::Corruption, "the metadata store holds a list of holders that cannot be read"};
+  if (!readable) return state.damaged("the metadata store holds a list of holders that cannot be read");
   return lists;
 }
 
@@ -134,7 +134,7 @@ Result<Layout> layout_for_new(State& state, const Layout& layout) {
     if (!ring || ring->successor == 0) return newest;
     MENDFS_TRY(const std::optional<RingRecord> successor,
                state.get_record<RingRecord>(keys::ring(ring_index(ring->successor))));
-    if (!successor) return Error{ErrorCode::Corruption, "the metadata store lacks a ring"};
+    if (!successor) return state.damaged("the metadata store lacks a ring");
     newest = layout_of(*successor);
   }
 }

@@ -128,7 +128,7 @@ Result<std::optional<SavedRecord>> find_saved(State& state, const std::string& k
                                return false;
                              }));
   if (!found) return std::optional<SavedRecord>();
-  MENDFS_TRY(SavedRecord saved, unpack_saved<SavedRecord>(*found));
+  MENDFS_TRY(SavedRecord saved, unpack_saved<SavedRecord>(state, *found));
   return std::optional<SavedRecord>(std::move(saved));
 }
 
@@ -142,7 +142,7 @@ Result<std::vector<SnapshotId>> snapshots_with_removed(State& state, InodeNumber
       }));
   Cover cover;
   for (const std::string& value : found) {
-    MENDFS_TRY(const SavedRecord saved, unpack_saved<SavedRecord>(value));
+    MENDFS_TRY(const SavedRecord saved, unpack_saved<SavedRecord>(state, value));
     cover.insert(cover.end(), saved.cover.begin(), saved.cover.end());
   }
   return snapshots_in(state, cover);

@@ -24,9 +24,9 @@ Result<std::vector<SnapshotId>> snapshots_with_removed(State& state, InodeNumber
 
 /// Of a saved record, or of its value.
 template <class Record>
-Result<Record> unpack_saved(std::string_view packed) {
+Result<Record> unpack_saved(const State& state, std::string_view packed) {
   Result<Record> record = unpack<Record>(packed);
-  if (!record.ok()) return Error{ErrorCode::Corruption, "the metadata store holds a snapshot that cannot be read"};
+  if (!record.ok()) return state.damaged("the metadata store holds a snapshot that cannot be read");
   return record;
 }
 

@@ -20,7 +20,7 @@ static_assert(SnapshotNumbers::kSlotCount << kSlotShift == protocol::kSnapshotsD
 
 Result<SnapshotNumbers> SnapshotNumbers::load(State& state) {
   MENDFS_TRY(auto pages, state.get_record<std::vector<std::uint64_t>>(keys::pages()));
-  return SnapshotNumbers(std::move(pages).value_or(std::vector<std::uint64_t>()));
+  return SnapshotNumbers(state, std::move(pages).value_or(std::vector<std::uint64_t>()));
 }
 
 Result<void> SnapshotNumbers::list_pages(State& state) {
@@ -43,7 +43,7 @@ Result<void> SnapshotNumbers::list_pages(State& state) {
 Result<InodeNumber> SnapshotNumbers::join(const Parts& parts) const {
   const auto page = std::ranges::lower_bound(pages_, parts.origin / kInodesInPage);
   if (page == pages_.end() || *page != parts.origin / kInodesInPage)
-    return Error{ErrorCode::Corruption, "the metadata store has an inode in a snapshot that is older"};
+    return state_->damaged("the metadata store has an inode in a snapshot that is older");
   return protocol::kAllSnapshots | parts.slot << kSlotShift | std::min(parts.depth, kDepthMax) << kDepthShift |
          static_cast<std::uint64_t>(page - pages_.begin()) << kPageShift | parts.origin % kInodesInPage;
 }

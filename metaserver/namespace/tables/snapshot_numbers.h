@@ -41,8 +41,9 @@ class SnapshotNumbers {
   std::optional<Parts> split(InodeNumber number) const;
 
  private:
-  explicit SnapshotNumbers(std::vector<std::uint64_t> pages) : pages_(std::move(pages)) {}
+  SnapshotNumbers(const State& state, std::vector<std::uint64_t> pages) : state_(&state), pages_(std::move(pages)) {}
 
+  const State* state_;
   std::vector<std::uint64_t> pages_;  // in their order
 };
 

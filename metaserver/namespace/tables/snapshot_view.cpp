@@ -60,8 +60,8 @@ Result<SeenInode> SnapshotView::see(InodeNumber origin, std::uint64_t depth) con
   } else {
     MENDFS_TRY(const std::optional<SavedRecord> saved, find_saved(*state_, keys::inode(origin), id_));
     if (!saved || saved->since >= id_) return snapshot_is_gone();
-    MENDFS_TRY(SavedInode old, unpack_saved<SavedInode>(saved->value));
-    MENDFS_TRY(seen.record, unpack_saved<InodeRecord>(old.record));
+    MENDFS_TRY(SavedInode old, unpack_saved<SavedInode>(*state_, saved->value));
+    MENDFS_TRY(seen.record, unpack_saved<InodeRecord>(*state_, old.record));
     seen.xattrs = std::move(old.xattrs);
   }
   if (seen.record.is_file()) MENDFS_TRY_VOID(find_bytes(seen, present));
@@ -78,7 +78,7 @@ Result<void> SnapshotView::find_bytes(SeenInode& seen, const std::optional<Inode
   if (!present || present->snapshots.bytes_at >= id_) {
     MENDFS_TRY(const std::optional<SavedRecord> saved, find_saved(*state_, keys::bytes_of_file(seen.origin), id_));
     if (!saved) return snapshot_is_gone();
-    MENDFS_TRY(const SavedBytes bytes, unpack_saved<SavedBytes>(saved->value));
+    MENDFS_TRY(const SavedBytes bytes, unpack_saved<SavedBytes>(*state_, saved->value));
     seen.holder = bytes.holder;
     seen.was_open = bytes.open_in == id_;
   }
@@ -117,7 +117,7 @@ Result<protocol::Attributes> SnapshotView::lookup(const std::string& name) const
   if (!dentry || dentry->born >= id_) {
     MENDFS_TRY(const std::optional<SavedRecord> saved, find_saved(*state_, key, id_));
     if (!saved || saved->since >= id_) return Error{ErrorCode::NotFound, "no such name"};
-    MENDFS_TRY(dentry, unpack_saved<DentryRecord>(saved->value));
+    MENDFS_TRY(dentry, unpack_saved<DentryRecord>(*state_, saved->value));
   }
   MENDFS_TRY(SeenInode found, see(dentry->inode, place_.depth + 1));
   return std::move(found.record.attributes);
@@ -133,12 +133,12 @@ Result<std::uint64_t> SnapshotView::add_names(std::uint64_t after, std::uint32_t
                                                                keys::kDentryHashOffset + 1, count_max, until));
   for (const auto& [key, value] : saved) {
     if (keys::saved_until(key) < id_) continue;
-    MENDFS_TRY(SavedRecord old, unpack_saved<SavedRecord>(value));
+    MENDFS_TRY(SavedRecord old, unpack_saved<SavedRecord>(*state_, value));
     all.push_back({std::string(keys::saved_key(key)), std::move(old.value)});
   }
   // Of all that have had one name, at most one was born before the snapshot and lost after it.
   for (const auto& [key, value] : all) {
-    MENDFS_TRY(const DentryRecord dentry, unpack_saved<DentryRecord>(value));
+    MENDFS_TRY(const DentryRecord dentry, unpack_saved<DentryRecord>(*state_, value));
     const std::uint64_t hash = keys::big_endian_at(key, keys::kDentryHashOffset);
     if (dentry.born < id_ && hash <= until) names.push_back({key.substr(keys::kDentryNameOffset), hash, dentry.inode});
   }

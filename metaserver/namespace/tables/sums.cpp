@@ -41,9 +41,9 @@ Difference difference_of(const Sums& sums) {
           static_cast<std::int64_t>(sums.directories), static_cast<std::int64_t>(sums.owed)};
 }
 
-Result<Sums> sums_of(const Difference& total) {
+Result<Sums> sums_of(const State& state, const Difference& total) {
   if (total.bytes < 0 || total.files < 0 || total.directories < 0 || total.owed < 0)
-    return Error{ErrorCode::Corruption, "the metadata store has not counted a file"};
+    return state.damaged("the metadata store has not counted a file");
   return Sums{static_cast<std::uint64_t>(total.bytes), static_cast<std::uint64_t>(total.bytes >> 64),
               static_cast<std::uint64_t>(total.files), static_cast<std::uint64_t>(total.directories),
               static_cast<std::uint64_t>(total.owed)};
@@ -155,7 +155,7 @@ Result<std::vector<Charged>> with_ancestors(State& state, const Charges& direct)
     InodeNumber at = directory;
     for (; at != 0 && !places.contains(at); at = all.back().folder.parent) {
       if (all.size() - first > kDirectoryDepthMax)
-        return Error{ErrorCode::Corruption, "the metadata store holds a circle of directories"};
+        return state.damaged("the metadata store holds a circle of directories");
       MENDFS_TRY(const FolderRecord folder, load_folder(state, at));
       all.push_back({at, folder, {}});
     }
@@ -217,7 +217,7 @@ Result<void> update_sums(Context& context, Quotas quotas) {
     if (quotas == Quotas::Obeyed) MENDFS_TRY_VOID(check_charge(folder, charge.asked));
     Difference total = difference_of(folder.sums);
     total.add(charge.all);
-    MENDFS_TRY(folder.sums, sums_of(total));
+    MENDFS_TRY(folder.sums, sums_of(state_, total));
     store_folder(state, directory, folder);
   }
   return {};
@@ -240,7 +240,7 @@ Body apply_body(Context& context, const CountNames& command) {
   for (const auto& [key, value] : page) {
     const Result<DentryRecord> dentry = unpack<DentryRecord>(value);
     if (!dentry.ok() || key.size() <= keys::kDentryNameOffset)
-      return Error{ErrorCode::Corruption, "the metadata store holds a directory entry that cannot be read"};
+      return context.state.damaged("the metadata store holds a directory entry that cannot be read");
     MENDFS_TRY(InodeRecord record, load_named_inode(state, dentry->inode));
     MENDFS_TRY_VOID(add_name(state, record, keys::big_endian_at(key, 1), key.substr(keys::kDentryNameOffset)));
     if (!record.is_directory()) store_inode(state, record);

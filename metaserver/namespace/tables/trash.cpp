@@ -42,12 +42,13 @@ Result<TrashedName> load_trashed_name(State& state, const std::string& key) {
 
 /// The number behind the tag, of the first key from this one on that has its tag. Requires: there is one.
 Result<std::uint64_t> first_number_from(State& state, const std::string& key) {
-  Result<std::uint64_t> number = Error{ErrorCode::Corruption, "the metadata store lacks an entry of the trash"};
+  std::optional<std::uint64_t> number;
   MENDFS_TRY_VOID(state.scan(key, keys::after_prefix(key.substr(0, 1)), [&](std::string_view found, std::string_view) {
     number = keys::big_endian_at(found, 1);
     return false;
   }));
-  return number;
+  if (!number) return state.damaged("the metadata store lacks an entry of the trash");
+  return *number;
 }
 
 Result<void> leave_totals(State& state, const TrashRecord& entry) {
