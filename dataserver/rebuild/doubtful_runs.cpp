@@ -66,7 +66,7 @@ Task<Result<void>> replace_doubtful_runs(Node& node, Range range) {
   for (std::uint64_t cursor = 0;;) {
     const HolderList* const list = node.list(range);
     if (list == nullptr || list->primary() == node.slot())
-      co_return Error{ErrorCode::Unavailable, "no other server is the range's primary"};
+      co_return Error{ErrorCode::Unavailable, "no other server is the placement group's primary"};
     WriteAnewRequest empty;
     empty.lists = list->number;
     empty.range = range;

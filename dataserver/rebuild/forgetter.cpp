@@ -61,7 +61,7 @@ Task<void> Forgetter::run() {
     if (ranges.empty()) continue;
     const Result<void> removed = co_await remove(std::move(ranges));
     if (removed) continue;
-    node_.env.log.warn("ranges that were left cannot be freed now reason=\"{}\"", removed.error().message);
+    node_.env.log.warn("removed replicas cannot be freed now reason=\"{}\"", removed.error().message);
     node_.stop_if_store_failed(removed.error());
     break;
   }
@@ -84,7 +84,7 @@ Task<Result<void>> Forgetter::remove(std::vector<Range> ranges) {
     freed.push_back(static_cast<std::uint32_t>(range));
   }
   MENDFS_CO_TRY_VOID(co_await store.save_superblock());
-  if (!freed.empty()) node_.env.log.info("freed what was held of ranges {}", fmt::join(freed, ", "));
+  if (!freed.empty()) node_.env.log.info("freed the removed replicas of placement groups {}", fmt::join(freed, ", "));
   // The next loss needs a consent of its own.
   if (left_ranges(store.superblock()).empty() && has_consent(node_))
     MENDFS_CO_TRY_VOID(node_.env.disk.remove_now(kGiveBackName));

@@ -86,7 +86,7 @@ Task<Result<Loss>> look_at_holder(Node& node, Range range, Slot holder) {
     const Time deadline = node.env.loop.now() + timing::kPeerCallTimeout;
     auto page = co_await node.channel(holder).call(request, std::vector<Buffer>(), deadline);
     if (!page) co_return page.error();
-    if (!page->reply.complete) co_return Error{ErrorCode::Unavailable, "a holder is not complete"};
+    if (!page->reply.complete) co_return Error{ErrorCode::Unavailable, "a replica is not complete"};
     for (const RunSummary& run : page->reply.runs) {
       if (run.header.kind != RunKind::Lost) continue;
       MENDFS_CO_TRY_VOID(replication::check_listed(node, range, run.header));
@@ -109,7 +109,7 @@ bool has_consent(Node& node) {
 Task<Result<HandOver>> hand_over(Node& node, Range range) {
   const HolderList* const known = node.list(range);
   if (known == nullptr || known->has(node.slot()) || known->holders.size() < known->copy_count)
-    co_return Error{ErrorCode::Unavailable, "the range has too few other holders"};
+    co_return Error{ErrorCode::Unavailable, "the placement group has too few other replicas"};
   const std::uint64_t list = known->number;
   const std::vector<Slot> holders = known->slots();
   Loss loss;
@@ -120,10 +120,11 @@ Task<Result<HandOver>> hand_over(Node& node, Range range) {
   if (has_missed_loss(node, range, loss)) {
     if (!has_consent(node)) co_return HandOver::NeedsConsent;
     MENDFS_CO_TRY_VOID(co_await offer_files(node, range, loss.first));
-    node.env.log.warn("the holders of a lost range have got what was left of it here range={}",
+    node.env.log.warn("the replicas of a lost placement group have got what was left of it here range={}",
                       static_cast<std::uint32_t>(range));
   }
-  if (node.list_number(range) != list) co_return Error{ErrorCode::Unavailable, "the range has other holders now"};
+  if (node.list_number(range) != list)
+    co_return Error{ErrorCode::Unavailable, "the placement group has other replicas now"};
   co_return HandOver::Done;
 }
 

@@ -135,7 +135,7 @@ Task<Result<void>> Rebuild::Impl::handle_heartbeat(protocol::HeartbeatRequest re
     superblock.boot = {env_.random.next(), env_.random.next()};
   if (!news.any() && !is_behind) co_return Result<void>();
   if (is_behind) {
-    env_.log.warn("this store has less than it had synced: the rest is fetched from the other holders");
+    env_.log.warn("this store has less than it had synced: the rest is fetched from the other replicas");
     for (store::RangeState& range : superblock.ranges) {
       range.behind = range.complete;
       range.lost_below = std::max(range.lost_below, superblock.above_terms_of(range));
@@ -143,7 +143,7 @@ Task<Result<void>> Rebuild::Impl::handle_heartbeat(protocol::HeartbeatRequest re
   }
   if (news.is_outdated) {
     rare_branch<"rebuild: a store is out of date">();
-    env_.log.warn("this store is out of date: all of it is compared with the other holders term={} confirmed_term={}",
+    env_.log.warn("this store is out of date: all of it is compared with the other replicas term={} confirmed_term={}",
                   superblock.term_granted, request.confirmed_term);
     for (store::RangeState& range : superblock.ranges) range.complete = false;
     // It takes no forwards until it has a new term. Only that tells the right store that it has missed some.
@@ -235,8 +235,8 @@ Task<void> Rebuild::Impl::keep_complete(Range range) {
 /// Until the range is complete, or lacks something else than before.
 Task<void> Rebuild::Impl::make_complete(Range range, Lack lack) {
   const Version above = lack.is_behind ? store_.watermark(range) : Version{};
-  env_.log.info("making a range complete range={} behind={} returned={} above={}.{}", number_of(range), lack.is_behind,
-                lack.is_returned, above.term, above.count);
+  env_.log.info("making a replica complete range={} behind={} returned={} above={}.{}", number_of(range),
+                lack.is_behind, lack.is_returned, above.term, above.count);
   progress_[range] = Progress{env_.loop.now()};
   Sources sources;
   Verdict verdict = Verdict::GoOn;
@@ -372,7 +372,8 @@ Task<bool> Rebuild::Impl::finish(Range range, Lack lack, std::optional<std::uint
   store::RangeState& state = *superblock.range_state(range);
   if (!lost_below) {
     rare_branch<"rebuild: no server had all of a range">();
-    env_.log.warn("no server had all of a range: bytes without an fsync may be lost range={}", number_of(range));
+    env_.log.warn("no server had all of a placement group: bytes without an fsync may be lost range={}",
+                  number_of(range));
     lost_below = state.lost_below;
     // Of what was written while this store was no holder, or another one was in its place, it knows nothing.
     if (!lack.is_behind || lack.is_returned) lost_below = std::max({*lost_below, superblock.term_granted, state.since});
@@ -384,7 +385,7 @@ Task<bool> Rebuild::Impl::finish(Range range, Lack lack, std::optional<std::uint
   Result<void> saved = co_await node_.set_completeness(range, Completeness::Complete);
   unsaved_.erase(range);
   if (!saved) co_return false;
-  env_.log.info("a range is complete range={} blocks_pulled={}", number_of(range), progress_[range].pulled);
+  env_.log.info("a replica is complete range={} blocks_pulled={}", number_of(range), progress_[range].pulled);
   co_return true;
 }
 

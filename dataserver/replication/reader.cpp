@@ -30,7 +30,7 @@ constexpr std::uint32_t kListRunsMax = 4096;
 
 Result<void> check_source(const Node& node, const Licence& licence, std::uint64_t lists, Range range) {
   MENDFS_TRY_VOID(node.check_lists(lists));
-  if (!node.holds(range)) return Error{ErrorCode::Unavailable, "this dataserver holds no copy of the range"};
+  if (!node.holds(range)) return Error{ErrorCode::Unavailable, "this dataserver holds no copy of the placement group"};
   return node.is_complete(range) ? licence.check_was_granted() : Result<void>();
 }
 

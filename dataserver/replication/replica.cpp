@@ -68,9 +68,9 @@ Finder finder_of(const Caller& caller) {
 /// A request from another dataserver, about a range that both hold and it is primary of.
 Result<void> check_primary(const Node& node, const Caller& caller, std::uint64_t lists, Range range) {
   MENDFS_TRY_VOID(node.check_lists(lists));
-  if (!node.holds(range)) return Error{ErrorCode::Refused, "a range that this server holds no copy of"};
+  if (!node.holds(range)) return Error{ErrorCode::Refused, "a placement group that this server holds no copy of"};
   if (caller.role != Role::Dataserver || caller.from_slot != node.list(range)->primary() || node.is_primary(range))
-    return Error{ErrorCode::Refused, "only the primary of a range may do that"};
+    return Error{ErrorCode::Refused, "only the primary of a placement group may do that"};
   return {};
 }
 
@@ -84,7 +84,7 @@ Result<void> check_confirmed(const Node& node) {
 Result<void> check_has_all(const Node& node, std::uint64_t lists, Range range) {
   MENDFS_TRY_VOID(node.check_lists(lists));
   MENDFS_TRY_VOID(node.check_knows_list(lists, range));
-  if (!node.holds(range)) return Error{ErrorCode::Unavailable, "this dataserver holds no copy of the range"};
+  if (!node.holds(range)) return Error{ErrorCode::Unavailable, "this dataserver holds no copy of the placement group"};
   const Completeness completeness = node.completeness(range);
   if (completeness == Completeness::Complete || completeness == Completeness::NoSource) return {};
   return Error{ErrorCode::Unavailable, "catching up with the other replicas"};
@@ -95,7 +95,7 @@ Result<void> check_anew(const Node& node, const Caller& caller, const WriteAnewR
   MENDFS_TRY_VOID(node.check_lists(request.lists));
   const HolderList* list = node.list(request.range);
   if (caller.role != Role::Dataserver || list == nullptr || !list->has(caller.from_slot))
-    return Error{ErrorCode::Refused, "only a holder of the range may do that"};
+    return Error{ErrorCode::Refused, "only a replica of the placement group may do that"};
   if (request.runs.empty()) return Error{ErrorCode::Malformed, "nothing to write anew"};
   std::uint64_t block_count = 0;
   for (const RunSummary& run : request.runs) {
@@ -164,7 +164,7 @@ Task<Result<MergePieceReply>> Replica::merge_piece(MergePieceRequest request) {
   const BlockRun first{request.first, request.layers.layout.slot_count, 1};
   MENDFS_CO_TRY(const Range range, impl_->node.check_blocks(request.layers, first));
   const std::shared_ptr<Primary> primary = impl_->primaries.find(range);
-  if (!primary) co_return Error{ErrorCode::Unavailable, "another dataserver is the primary of the range"};
+  if (!primary) co_return Error{ErrorCode::Unavailable, "another dataserver is the primary of the placement group"};
   co_return co_await primary->merger().merge_piece(std::move(request));
 }
 
@@ -188,7 +188,7 @@ Result<HelloReply> Replica::on_hello(const HelloRequest& request) {
   if (!self.adopted || !impl_->node.joined())
     return Error{ErrorCode::Unavailable, "this dataserver belongs to no cluster yet"};
   if (request.cluster != self.cluster) return Error{ErrorCode::Refused, "this dataserver belongs to another cluster"};
-  if (request.ring != self.ring) return Error{ErrorCode::Refused, "this dataserver is on another ring"};
+  if (request.ring != self.ring) return Error{ErrorCode::Refused, "this dataserver has another first stripe set"};
   if (request.to_slot != self.slot)
     return Error{ErrorCode::Refused,
                  "this is dataserver " + std::to_string(self.slot) + ", not " + std::to_string(request.to_slot)};
@@ -253,7 +253,7 @@ ServedTask<AskWriteRequest> Replica::serve(AskWriteRequest request, Buffer, Call
 ServedTask<WriteAnewRequest> Replica::serve(WriteAnewRequest request, Buffer, Caller caller) {
   MENDFS_CO_TRY_VOID(check_anew(impl_->node, caller, request));
   const std::shared_ptr<Primary> primary = impl_->primaries.find(request.range);
-  if (!primary) co_return Error{ErrorCode::Unavailable, "another dataserver is the primary of the range"};
+  if (!primary) co_return Error{ErrorCode::Unavailable, "another dataserver is the primary of the placement group"};
   MENDFS_CO_TRY_VOID(co_await primary->rollback().write_anew(std::move(request)));
   co_return Served<WriteAnewRequest>();
 }
@@ -409,7 +409,8 @@ ServedTask<HandshakeRequest> Replica::Impl::handshake(HandshakeRequest request, 
   }
   MENDFS_CO_TRY_VOID(check_primary(node, caller, request.lists, request.range));
   store::RangeState* state = node.store.superblock().range_state(request.range);
-  if (state == nullptr) co_return Error{ErrorCode::Unavailable, "this dataserver has no copy of the range yet"};
+  if (state == nullptr)
+    co_return Error{ErrorCode::Unavailable, "this dataserver has no copy of the placement group yet"};
   if (request.term < node.refused_below(request.range))
     co_return Error{ErrorCode::Refused, "a handshake of an earlier term"};
   MENDFS_CO_TRY_VOID(check_confirmed(node));
@@ -424,7 +425,8 @@ ServedTask<HandshakeRequest> Replica::Impl::handshake(HandshakeRequest request, 
   // The lists may have changed meanwhile, and with them the ranges that this server has.
   MENDFS_CO_TRY_VOID(check_primary(node, caller, request.lists, request.range));
   state = node.store.superblock().range_state(request.range);
-  if (state == nullptr) co_return Error{ErrorCode::Unavailable, "this dataserver has no copy of the range any more"};
+  if (state == nullptr)
+    co_return Error{ErrorCode::Unavailable, "this dataserver has no copy of the placement group any more"};
   const Completeness completeness = node.completeness(request.range);
   Served<HandshakeRequest> answer;
   answer.reply.watermark = node.store.watermark(request.range);

@@ -49,8 +49,8 @@ Result<void> check_shape(const OwnLine& line, const protocol::HeartbeatRequest& 
   };
   for (const HolderList& list : request.lists)
     if (!std::all_of(list.holders.begin(), list.holders.end(), can_be_called))
-      return refused("the metaserver names holders that there are not");
-  if (!is_there(request.slot)) return refused("the metaserver names a slot that there is not");
+      return refused("the metaserver names replicas on dataservers that do not exist");
+  if (!is_there(request.slot)) return refused("the metaserver names a server ID that does not exist");
   if (is_own(line, request.slot)) return {};
   return refused(fmt::format("this dataserver was started as number {}, the metaserver takes it for number {}",
                              line.index, request.slot));
@@ -163,7 +163,7 @@ Result<void> check_heartbeat(const store::Superblock& superblock, const OwnLine&
   }
   if (superblock.cluster != request.cluster) return belongs_to_other(superblock);
   if (superblock.ring != request.ring)
-    return refused(fmt::format("this dataserver is of ring {}, not {}", superblock.ring, request.ring));
+    return refused(fmt::format("the first stripe set of this dataserver is {}, not {}", superblock.ring, request.ring));
   // One that has joined has no number on its command line, and may be where another one was.
   if (superblock.slot != request.slot)
     return refused(fmt::format("this is dataserver {}, not {}", superblock.slot, request.slot));

@@ -50,12 +50,13 @@ void BlockMethods::add(rpc::MethodTable& table, const char* name, const char* si
 void BlockMethods::add_methods(rpc::MethodTable& table) {
   add(table, "file.list", "A:,A:s,A:si",
       "file.list([after inode [, count]]): the files of which blocks are here, each with inode and blocks, in the "
-      "order of their inodes. Here and in all calls of a dataserver, the inode of a file whose bytes were moved is its "
+      "order of their inodes. Here and in all calls of a dataserver, the inode of a file that was migrated is its "
       "data_number, as ns.locate of the metaserver tells it.",
       &BlockMethods::list_files);
   add(table, "block.list", "A:s,A:ss,A:ssi",
       "block.list(inode [, first block [, count]]): the blocks of a file that are here: block, state (data, hole, "
-      "lost, bad), copy, primary, version (term.count), cut, digest (SHA-256). Each is read and verified.",
+      "lost, bad), copy, primary, version (term.count), `cut` (the number of the last truncation before the write), "
+      "digest (SHA-256). Each is read and verified.",
       &BlockMethods::list_blocks);
   add(table, "block.get", "S:ss",
       "block.get(inode, block): this server's copy of a block, verified: data (base64), digest, version, state.",
@@ -63,7 +64,7 @@ void BlockMethods::add_methods(rpc::MethodTable& table) {
   add(table, "block.put", "S:ss6,S:ss6i,S:ss6S",
       "block.put(inode, block, data [, file]): writes a whole block, to all copies, and waits for them; to the block's "
       "primary only. The file's size is not changed. For a file of which nothing is here, give what ns.locate of the "
-      "metaserver says of it; its start slot will do where no folder has settings of its own.",
+      "metaserver says of it; its start column will do where no folder has settings of its own.",
       &BlockMethods::put);
   add(table, "block.remove", "S:ss,S:ssi,S:ssS",
       "block.remove(inode, block [, file]): writes a hole, on all copies; to the block's primary only. It reads as "
@@ -75,8 +76,8 @@ void BlockMethods::add_methods(rpc::MethodTable& table) {
       &BlockMethods::verify);
   add(table, "block.repair", "S:ss,S:ssi,S:ssS,S:ssSi",
       "block.repair(inode, block [, file [, count]]): looks at this server's copy and, if it is bad, missing or old, "
-      "fetches it "
-      "from another holder: repaired (how many blocks). file: as in block.put. count: of blocks in its column.",
+      "fetches it from another replica: repaired (how many blocks). file: as in block.put. count: of blocks in its "
+      "column.",
       &BlockMethods::repair);
   add(table, "block.corrupt", "S:sss,S:ssss",
       "block.corrupt(inode, block, mode [, seed]): really damages this server's copy, to see it mended. mode: flip (a "

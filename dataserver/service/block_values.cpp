@@ -69,7 +69,7 @@ Result<ToldFile> told_file(const std::vector<rpc::Value>& parameters, std::size_
     MENDFS_TRY(told.layout, protocol::read_layout(*located));
     return told;
   }
-  MENDFS_TRY(const std::uint64_t start, rpc::as_integer(parameters, index, "start slot"));
+  MENDFS_TRY(const std::uint64_t start, rpc::as_integer(parameters, index, "start column"));
   told.start = static_cast<std::uint32_t>(std::min<std::uint64_t>(start, kSlotCountMax));
   return told;
 }

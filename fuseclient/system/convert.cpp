@@ -130,7 +130,7 @@ Result<client::AllocateMode> to_allocate_mode(int mode) {
     case FALLOC_FL_ZERO_RANGE | FALLOC_FL_KEEP_SIZE:
       return client::AllocateMode::ZeroRangeKeepSize;
     default:
-      return Error{ErrorCode::NotSupported, "fallocate cannot collapse, insert or unshare ranges here"};
+      return Error{ErrorCode::NotSupported, "fallocate cannot collapse, insert or unshare byte ranges here"};
   }
 }
 

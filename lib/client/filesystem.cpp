@@ -38,7 +38,7 @@ Task<Result<void>> Filesystem::mount() {
   if (!answer) co_return answer.error();
   MENDFS_CO_TRY_VOID(co_await look_up_all(parts_->network, answer->ring, parts_->loop.now() + timing::kMountTimeout));
   if (answer->ring.slots.size() < 2)
-    co_return Error{ErrorCode::Malformed, "the metaserver named a ring of fewer than 2 servers"};
+    co_return Error{ErrorCode::Malformed, "the metaserver named fewer than 2 dataservers"};
   parts_->start(*answer);
   co_return Result<void>{};
 }

@@ -10,7 +10,7 @@ namespace mendfs::replication {
 Result<std::vector<Run>> take_runs(const Node& node, Range range, std::vector<RunSummary> summaries,
                                    const Buffer& data) {
   const std::uint32_t copy = node.copy_of(range, node.slot());
-  if (!node.holds(range)) return Error{ErrorCode::Refused, "runs of a range that this server does not hold"};
+  if (!node.holds(range)) return Error{ErrorCode::Refused, "runs of a placement group that this server does not hold"};
   std::vector<Run> runs;
   runs.reserve(summaries.size());
   std::size_t offset = 0;
@@ -19,7 +19,7 @@ Result<std::vector<Run>> take_runs(const Node& node, Range range, std::vector<Ru
     const Layout& layout = summary.header.layout;
     MENDFS_TRY_VOID(node.check_ring(layout));
     if (range_of(summary.header.blocks.first, layout) != range)
-      return Error{ErrorCode::Refused, "runs of another range"};
+      return Error{ErrorCode::Refused, "runs of another placement group"};
     const std::uint64_t size = summary.header.data_size();
     if (size > data.size() - offset) return Error{ErrorCode::Malformed, "fewer bytes than the runs name"};
     Run run{std::move(summary.header), std::move(summary.digests), data.slice(offset, size)};
@@ -35,7 +35,7 @@ Result<void> check_listed(const Node& node, Range range, const RunHeader& header
   MENDFS_TRY_VOID(check_run(header, header.kind == RunKind::Data ? header.blocks.count : 0));
   MENDFS_TRY_VOID(node.check_ring(header.layout));
   if (range_of(header.blocks.first, header.layout) == range) return {};
-  return Error{ErrorCode::Malformed, "runs of another range"};
+  return Error{ErrorCode::Malformed, "runs of another placement group"};
 }
 
 Result<void> verify_runs(const std::vector<Run>& runs) {

@@ -111,7 +111,7 @@ Result<MergePlan> plan_moves(const MergeWindow& window, const std::vector<MergeR
 
 Result<MergePlan> plan_merge(const MergeWindow& window, const std::vector<MergeView>& views, const Versions& versions) {
   const std::vector<MergeRow> rows = merge_rows(views);
-  if (rows.empty()) return Error{ErrorCode::Malformed, "a holder has not said which blocks it has"};
+  if (rows.empty()) return Error{ErrorCode::Malformed, "a replica has not said which blocks it has"};
   if (window.way == protocol::MergeWay::DropHidden) return plan_drops(window, rows, versions);
   return plan_moves(window, rows);
 }

@@ -122,7 +122,8 @@ void Node::set_no_source(Range range, bool no_source) {
 
 Task<Result<void>> Node::set_completeness(Range range, Completeness completeness) {
   store::RangeState* state = store.superblock().range_state(range);
-  if (state == nullptr) co_return Error{ErrorCode::Internal, "completeness of a range that this server does not hold"};
+  if (state == nullptr)
+    co_return Error{ErrorCode::Internal, "completeness of a placement group that this server does not hold"};
   const bool complete = completeness == Completeness::Complete || completeness == Completeness::Behind;
   if (!complete && state->complete) {
     state->complete = false;
@@ -163,11 +164,11 @@ Result<void> Node::check_ring(const Layout& layout) const {
   const HolderList* known = list(first);
   if (known == nullptr || column_count(first) != layout.slot_count)
     return Error{ErrorCode::Refused,
-                 fmt::format("this filesystem has no ring {} of {} columns", layout.ring, layout.slot_count)};
+                 fmt::format("this filesystem has no stripe set {} of {} columns", layout.ring, layout.slot_count)};
   // A ring whose files have all gone may keep fewer. Whoever still asks for one is to hear where it is now.
   if (known->copy_count > layout.copy_count)
-    return Error{ErrorCode::Refused,
-                 fmt::format("ring {} keeps {} copies, not {}", layout.ring, known->copy_count, layout.copy_count)};
+    return Error{ErrorCode::Refused, fmt::format("stripe set {} keeps {} copies, not {}", layout.ring,
+                                                 known->copy_count, layout.copy_count)};
   return {};
 }
 
@@ -187,14 +188,15 @@ Result<Range> Node::check_blocks(const protocol::FileRef& file, const BlockRun& 
   shape.version = {1, 1};
   MENDFS_TRY_VOID(check_run(shape, 0));
   const Range range = range_of(blocks.first, file.layout);
-  if (!holds(range)) return Error{ErrorCode::Unavailable, fmt::format("slot {} holds no copy of these blocks", slot())};
+  if (!holds(range))
+    return Error{ErrorCode::Unavailable, fmt::format("dataserver {} holds no copy of these blocks", slot())};
   return range;
 }
 
 Result<void> Node::admit_cuts(const protocol::FileRef& file) {
   CutList theirs;
   theirs.merge(file.cuts);
-  if (theirs != file.cuts) return Error{ErrorCode::Malformed, "a list of cuts that is out of order"};
+  if (theirs != file.cuts) return Error{ErrorCode::Malformed, "a truncation history that is out of order"};
   MENDFS_TRY(const store::FileCuts known, store.cuts(file.inode));
   if (known.moved_to.number != 0) return Error{ErrorCode::Stale, "the file's bytes were moved: fetch its inode anew"};
   if (known.deleted) return Error{ErrorCode::StaleHandle, "the file is deleted"};

@@ -77,14 +77,14 @@ Result<void> DirectWrites::check_promise(Range range, const PromisedVersion& pro
   const bool is_possible = version.term == node_.refused_below(range) && version.count <= last + kPromisesAheadMax &&
                            promise.committed < version;
   if (is_possible && !licence_.is_withdrawn(range, version)) return {};
-  return Error{ErrorCode::Unavailable, "this version is not promised to the client any more"};
+  return Error{ErrorCode::Unavailable, "this version is not reserved for the client any more"};
 }
 
 Result<void> DirectWrites::store_copy(const WriteRequest& request, Range range, const PromisedVersion& promise,
                                       Buffer data) {
   for (const WritePart& part : request.parts) {
     MENDFS_TRY(const Range held, node_.check_blocks(request.file, part.blocks));
-    if (held != range) return Error{ErrorCode::Malformed, "blocks of another range"};
+    if (held != range) return Error{ErrorCode::Malformed, "blocks of another placement group"};
   }
   MENDFS_TRY_VOID(node_.check_knows_list(request.file.lists, range));
   MENDFS_TRY_VOID(licence_.check_granted(node_.env.loop.now()));

@@ -77,7 +77,7 @@ Task<void> Forwarder::send(ForwardQueue::Message message) {
   if (answer.code() != ErrorCode::Unavailable && answer.code() != ErrorCode::OutcomeUnknown &&
       node_.env.loop.now() - warned_ >= timing::kBlockedLogEvery) {
     warned_ = node_.env.loop.now();
-    node_.env.log.warn("a holder refuses a forward slot={} code={} reason=\"{}\"", holder_, to_string(answer.code()),
+    node_.env.log.warn("a replica refuses a forward slot={} code={} reason=\"{}\"", holder_, to_string(answer.code()),
                        answer.error().message);
   }
   // Still in flight for the queue, so the order of its file is kept meanwhile. A connection that is down is waited for

@@ -56,7 +56,7 @@ bool is_unknown(const protocol::CheckedPart& part) {
   return std::ranges::count(part.runs, protocol::BlockState::Unknown, &protocol::CheckedRun::state) > 0;
 }
 
-Error being_rebuilt() { return {ErrorCode::Unavailable, "a holder is being rebuilt"}; }
+Error being_rebuilt() { return {ErrorCode::Unavailable, "a replica is being rebuilt"}; }
 
 /// Requires: it is a hole, or verified data.
 Run run_to_move(store::ReadPiece piece) {
@@ -131,7 +131,7 @@ Result<void> LayerMerger::check(const Job& job) const {
   // Other files go on: their drops may be what gives a holder room for it.
   for (std::uint32_t layer = 0; layer < job.layers.layer_count(); ++layer)
     if (std::ranges::count(under_way_, job.layers.number_of(layer), &UnderWay::value_type::second) > 0)
-      return Error{ErrorCode::Unavailable, "the last piece has not reached all holders"};
+      return Error{ErrorCode::Unavailable, "the last piece has not reached all replicas"};
   MENDFS_TRY_VOID(node_.admit_cuts(job.layers));
   // There an absent block reads as lost.
   const bool is_lost =
@@ -254,7 +254,7 @@ Task<Result<void>> LayerMerger::repair(const Job* job, BlockRun blocks) {
       repaired += answer->reply.repaired;
     }
   }
-  if (repaired == 0) co_return Error{ErrorCode::Unavailable, "the holders differ about a block"};
+  if (repaired == 0) co_return Error{ErrorCode::Unavailable, "the replicas differ about a block"};
   co_return Result<void>();
 }
 

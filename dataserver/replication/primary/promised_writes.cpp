@@ -96,7 +96,7 @@ Result<protocol::PromisedVersion> PromisedWrites::write(WriteRequest request, Ve
   const bool is_kept =
       is_possible && is_new && node_.is_complete(range_) &&
       (request.is_first ? promises_.use_first(writer, promised) : promises_.use(request.file.inode, writer, promised));
-  if (!is_kept) return Error{ErrorCode::Unavailable, "this version is not promised to the client any more"};
+  if (!is_kept) return Error{ErrorCode::Unavailable, "this version is not reserved for the client any more"};
   window_.forget_below(request.id.session, request.answered_below);
   std::shared_ptr<WriteOperation> operation = pending_.add(request.id);
   const std::vector<OldBlock> nothing_old(plan.runs.size());

@@ -21,7 +21,7 @@ Result<void> WriteGate::check_request(const protocol::WriteRequest& request) con
   MENDFS_TRY_VOID(node_.check_knows_list(request.file.lists, range_));
   for (const protocol::WritePart& part : request.parts) {
     MENDFS_TRY(const Range range, node_.check_blocks(request.file, part.blocks));
-    if (range != range_) return Error{ErrorCode::Malformed, "a write to blocks of several ranges"};
+    if (range != range_) return Error{ErrorCode::Malformed, "a write to blocks of several placement groups"};
   }
   MENDFS_TRY_VOID(licence_.check_session(request.id.session));
   // It comes late, over an older connection; what has been written since must stay.

@@ -68,7 +68,7 @@ Task<Result<bool>> RangePull::step() {
   if (can_go_on()) MENDFS_CO_TRY_VOID(co_await pull_page());
   if (!awaits_a_holder_ || !can_go_on()) MENDFS_CO_TRY_VOID(co_await settle_damaged());
   if (awaits_a_holder_ && !can_go_on())
-    co_return Error{ErrorCode::Unavailable, "the source is damaged, and another holder does not answer"};
+    co_return Error{ErrorCode::Unavailable, "the source is damaged, and another replica does not answer"};
   co_return std::exchange(is_all_listed_, false);
 }
 
@@ -252,7 +252,8 @@ Task<Result<void>> RangePull::settle_damaged() {
   std::set<Slot> silent;
   std::vector<RunHeader> waiting;
   for (const RunHeader& damaged : damaged_) {
-    if (!node_.holds(range_)) co_return Error{ErrorCode::Unavailable, "this dataserver holds the range no more"};
+    if (!node_.holds(range_))
+      co_return Error{ErrorCode::Unavailable, "this dataserver no longer holds the placement group"};
     std::set<BlockIndex> open;
     for (std::uint32_t i = 0; i < damaged.blocks.count; ++i) open.insert(damaged.blocks.at(i));
     for (const Slot holder : node_.other_holders(range_)) {
@@ -313,7 +314,7 @@ Result<void> RangePull::mark_lost(const RunHeader& damaged, const std::set<Block
     header.copy = node_.copy_of(range_, node_.slot());
   }
   node_.env.log.error(
-      "blocks are lost unless another holder has them: the source is damaged inode={} first={} blocks={} source={}",
+      "blocks are lost unless another replica has them: the source is damaged inode={} first={} blocks={} source={}",
       damaged.inode, runs.front().first, count, source_);
   rare_branch<"pull: blocks that are damaged at the source are marked lost">();
   return store_runs(lost);

@@ -109,7 +109,7 @@ Task<Result<void>> Repairer::repair_chunk(Range range, BlockRun blocks, DamageEv
     Result<std::vector<Run>> fetched = take_runs(node_, range, std::move(answer->reply.runs), answer->data);
     const Result<void> usable = fetched ? verify_runs(*fetched) : fetched.error();
     if (!usable) {
-      node_.env.log.warn("a holder sent runs that cannot be used slot={} inode={} reason=\"{}\"", holder, inode,
+      node_.env.log.warn("a replica sent runs that cannot be used slot={} inode={} reason=\"{}\"", holder, inode,
                          usable.error().message);
       outcome->all_answered = false;
       continue;

@@ -38,7 +38,7 @@ Result<const CutEntry*> CutTable::get(InodeNumber inode) {
   }
   if (value) {
     Result<CutEntry> stored = unpack<CutEntry>(*value);
-    if (!stored) return Error{ErrorCode::Corruption, "the index has an impossible entry of cuts"};
+    if (!stored) return Error{ErrorCode::Corruption, "the index has an impossible truncation history"};
     entry = std::move(*stored);
   }
   return &remember(inode, std::move(entry));
@@ -141,7 +141,7 @@ Result<CutTable::Entries> CutTable::stored(InodeNumber from, InodeNumber until) 
         if (is_sound) entries.emplace_back(*inode, std::move(*entry));
         return is_sound;
       }));
-  if (!is_sound) return Error{ErrorCode::Corruption, "the index has an impossible entry of cuts"};
+  if (!is_sound) return Error{ErrorCode::Corruption, "the index has an impossible truncation history"};
   return entries;
 }
 

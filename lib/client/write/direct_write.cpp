@@ -72,8 +72,8 @@ Task<Result<WriteReply>> DirectWrite::answer(Range range) {
         if (taken.range == range) stored = &taken;
     const bool is_primary = holder == part.holders.primary();
     if (stored == nullptr && answer.ok() && is_primary)
-      co_return Error{ErrorCode::Unavailable, "the primary has not kept the version that it had promised"};
-    if (stored == nullptr) co_return Error{ErrorCode::OutcomeUnknown, "not all holders have taken a direct write"};
+      co_return Error{ErrorCode::Unavailable, "the primary has not kept the version that it had reserved"};
+    if (stored == nullptr) co_return Error{ErrorCode::OutcomeUnknown, "not all replicas have taken a direct write"};
     all.holders.push_back(answer->position);
     if (is_primary) all.next = stored->next;
   }
