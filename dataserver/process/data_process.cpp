@@ -11,7 +11,7 @@
 namespace mendfs::dataserver {
 namespace {
 
-/// Each start saves the superblock, and serves nothing before.
+/// A dataserver must save its superblock before it serves, and needs this much room for that.
 constexpr std::uint64_t kRoomToStart = 128u << 10;
 
 }  // namespace

@@ -25,7 +25,7 @@ class DataProcess {
   DataProcess(Env& env, ProcessOptions options);
 
   Task<Result<void>> start();
-  /// Requires, as the next: it has started.
+  /// address() and failed() require that start() has succeeded.
   Address address() const { return server_->address(); }
   Task<Error> failed();
   Task<void> stop();

@@ -22,7 +22,7 @@ constexpr auto kRedisLookEvery = std::chrono::seconds(1);
 constexpr auto kRedisLockWait = std::chrono::seconds(1);
 constexpr auto kRedisAskAgainAfter = std::chrono::milliseconds(100);
 
-/// Nothing in it means anything to SCAN or CLIENT SETNAME.
+/// Replaces the characters that could have a special meaning in SCAN or CLIENT SETNAME.
 std::string plain_name(std::string name) {
   std::ranges::replace_if(
       name, [](unsigned char letter) { return std::isalnum(letter) == 0 && letter != '.'; }, '-');
@@ -110,7 +110,7 @@ Result<void> RedisStore::set_client_name() {
   return {};
 }
 
-/// False: it is to begin empty.
+/// Returns false if the store has to begin empty.
 Result<bool> RedisStore::has_store(const std::optional<Note>& note, const redis::ServerFacts& facts) {
   MENDFS_TRY(const redis::Reply about, redis_->call({"GET", keys_.about()}));
   if (about.text.empty()) {
@@ -120,7 +120,7 @@ Result<bool> RedisStore::has_store(const std::optional<Note>& note, const redis:
                              "If they are lost, move that directory away, and the dataserver is filled anew",
                              redis_->name(), directory_, as_one_line(note->address))};
   }
-  // What it has loaded may be an old dump.
+  // A Redis that has restarted may have loaded an old dump, unless it syncs each write.
   if (about.text.starts_with(facts.run_id) || (about.text.ends_with("durable") && facts.syncs_each_write)) return true;
   // Nobody has agreed to lose this store.
   if (note && !note->is_volatile)
@@ -133,7 +133,8 @@ Result<bool> RedisStore::has_store(const std::optional<Note>& note, const redis:
   return false;
 }
 
-/// A store that has been in use starts all the same: it can be read, and emptied.
+/// Only a new store is refused for lack of room. One that has been in use must start, so that it can be read and
+/// emptied.
 Result<void> RedisStore::check_room(std::uint64_t size, bool is_new) {
   MENDFS_TRY(const DiskSpace space, redis::space_of(*redis_));
   const std::uint64_t room = is_new ? space.free_bytes : space.total_bytes;
@@ -141,7 +142,7 @@ Result<void> RedisStore::check_room(std::uint64_t size, bool is_new) {
   std::string sentence =
       fmt::format("{} has room for {}, not for {}: raise its maxmemory by {}", redis_->name(), byte_size_text(room),
                   byte_size_text(size), byte_size_text((size - room) * 5 / 4 + kStoreSizeMin));
-  // What it uses wavers.
+  // The memory that Redis uses varies, so the advice leaves a margin.
   if (room >= kStoreSizeMin + kStoreSizeMin / 8)
     sentence += ", or pass --max-size " + byte_size_text(room - kStoreSizeMin / 8);
   if (is_new) return Error{ErrorCode::NoSpace, std::move(sentence)};
@@ -156,7 +157,7 @@ Result<void> RedisStore::take_over(const redis::ServerFacts& facts, bool is_ther
   }
   MENDFS_TRY(disk_, redis::RedisDisk::load(redis_, keys_, facts.run_id));
   const std::string about = fmt::format("{} {}", facts.run_id, options_.is_volatile ? "volatile" : "durable");
-  // A Redis that is full can still be read.
+  // A full Redis refuses writes but can still be read, so the key is set only if it differs.
   MENDFS_TRY(const redis::Reply known, redis_->call({"GET", keys_.about()}));
   if (known.text != about) MENDFS_TRY_VOID(redis_->call({"SET", keys_.about(), about}));
   return {};

@@ -16,7 +16,7 @@
 
 namespace mendfs::dataserver {
 
-/// A smaller store would be little but its reserve.
+/// A smaller store would consist mostly of its reserve.
 constexpr std::uint64_t kStoreSizeMin = 16u << 20;
 
 struct RedisOptions {
@@ -25,12 +25,12 @@ struct RedisOptions {
   bool is_volatile = false;
 };
 
-/// Refused if the store of this directory is in Redis.
+/// Fails with Refused if the store of this directory is in Redis.
 Result<void> check_not_in_redis(Disk& local, const std::string& directory);
 
 class RedisStore {
  public:
-  /// `env.disk` is the dataserver's `directory`, and outlives it. `self` names a store that is new.
+  /// `env.disk` is the dataserver's `directory`, and outlives this object. A new store is named after `self`.
   RedisStore(Env& env, RedisOptions options, std::string directory, const Address& self);
 
   /// `size` is what the store is to hold. A refusal has changed nothing.
@@ -42,7 +42,7 @@ class RedisStore {
   Task<Error> failed();
 
  private:
-  /// The file in the directory.
+  /// A file in the dataserver's directory keeps this note of where the store is.
   struct Note {
     std::string address;
     std::string name;  // of the store

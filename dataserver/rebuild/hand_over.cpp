@@ -16,11 +16,12 @@ namespace {
 using protocol::OfferRequest;
 using replication::Node;
 
-/// Of one offer, unless a single block is larger.
+/// One offer has at most this many bytes, unless a single block is larger.
 constexpr std::uint32_t kOfferSizeMax = 1U << 20;
 constexpr std::uint32_t kRunsOfferedAtOnce = 1024;
 
-/// To every holder: the one from which the others were filled does not know yet that its copy is damaged.
+/// Every holder gets the offer, because the one from which the others were filled does not know yet that its copy is
+/// damaged.
 Task<Result<void>> offer_to_all(Node& node, Range range, Run run) {
   for (const Slot holder : node.other_holders(range)) {
     OfferRequest request;
@@ -52,10 +53,10 @@ Task<Result<void>> offer_copies(Node& node, Range range, RunHeader lost) {
   co_return Result<void>();
 }
 
-/// LostRange::inode_high and later_cuts. A later loss is greater; zeros: there was none.
+/// A loss is named by LostRange::inode_high and later_cuts. A later loss compares greater, and zeros mean no loss.
 using Loss = std::pair<InodeNumber, std::uint64_t>;
 
-/// Only holders hear of a loss. If this server has, the others were filled with what it had.
+/// Only holders hear of a loss. If this server has heard of it, the others were already filled with what it had.
 bool has_missed_loss(Node& node, Range range, Loss loss) {
   const auto is_that_loss = [&](const protocol::LostRange& lost) {
     return lost.range == range && Loss(lost.inode_high, lost.later_cuts) >= loss;
@@ -64,7 +65,7 @@ bool has_missed_loss(Node& node, Range range, Loss loss) {
          std::ranges::none_of(node.store.superblock().lost, is_that_loss);
 }
 
-/// The holders of a range that was declared lost do not know what they lack.
+/// Offers all files up to `last`, because the holders of a range that was declared lost do not know what they lack.
 Task<Result<void>> offer_files(Node& node, Range range, InodeNumber last) {
   for (std::uint64_t cursor = 0;;) {
     MENDFS_CO_TRY(const store::Listed page,

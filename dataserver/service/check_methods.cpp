@@ -13,7 +13,7 @@
 namespace mendfs::dataserver {
 namespace {
 
-/// Of one call, in bytes that are read. A block that is only looked up counts as one of the smallest size.
+/// One call reads about this many bytes at most. A block that is only looked up counts as one of the smallest size.
 constexpr std::uint64_t kCheckWorkMax = 4u << 20;
 
 }  // namespace
@@ -62,7 +62,7 @@ Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart
   file.below = std::move(part.below);
   MENDFS_CO_TRY_VOID(node.check_file(file));
   MENDFS_CO_TRY(const Range range, node.check_blocks(file, part.blocks));
-  // Whoever becomes complete meanwhile was not when it looked.
+  // A replica that becomes complete during the read may have lacked blocks when they were looked up.
   const bool was_complete = node.is_complete(range);
 
   MENDFS_CO_TRY(const store::DataBlocks data, co_await replication::list_layers(node, &file, part.blocks.first, false));

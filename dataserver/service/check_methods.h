@@ -22,7 +22,7 @@ class CheckMethods {
   Task<std::string> answer_check(std::string packed);
   Task<std::string> answer_unmended(std::string packed);
   Task<Result<protocol::CheckReply>> check(std::string packed);
-  /// Takes what it has cost from `work_left`.
+  /// Subtracts the cost of the check from `work_left`.
   Task<Result<protocol::CheckedPart>> check_part(protocol::CheckPart part, std::uint64_t* work_left);
 
   Loop& loop_;

@@ -1,4 +1,4 @@
-// What a short heartbeat stands for (protocol/control/short_heartbeat.h). Pure.
+// Remembers the whole heartbeat that a short heartbeat stands for (protocol/control/short_heartbeat.h). Pure.
 #pragma once
 
 #include <cstdint>
@@ -12,9 +12,9 @@ namespace mendfs::dataserver {
 
 class LastHeartbeat {
  public:
-  /// A whole heartbeat has come. It may fail half way.
+  /// Call it when a whole heartbeat arrives, because handling that may fail half way.
   void clear() { request_.reset(); }
-  /// It was heeded, and is answered with this.
+  /// Remembers a whole heartbeat that was handled, and its reply.
   void keep(protocol::HeartbeatRequest request, const protocol::HeartbeatReply& reply) {
     // The metaserver names a reply by its clock. A late heartbeat must not pass for the one before it.
     if (reply.clock != clock_) request_ = std::move(request);
@@ -22,7 +22,7 @@ class LastHeartbeat {
     clock_ = reply.clock;
   }
 
-  /// The whole request that this one stands for; null: it stands for none. Call answered() afterwards.
+  /// Returns the whole request that `brief` stands for, or nullptr if there is none. Call answered() afterwards.
   const protocol::HeartbeatRequest* expand(const protocol::ShortHeartbeatRequest& brief) {
     if (!request_ || brief.start != request_->start || brief.heard_start != start_id_ || brief.heard_clock != clock_)
       return nullptr;

@@ -17,7 +17,7 @@ Result<void> check_mounted(const StorePlace& place, const Generation& generation
                            const protocol::HeartbeatRequest& request) {
   const std::string& was = request.known_location.mount;
   const std::string& is = place.location.mount;
-  // Whoever has copied the store here, or chosen another machine or directory, means it.
+  // An operator who has copied the store here, or chosen another machine or directory, has done so on purpose.
   const bool is_same_place = place.location.is_same_host(request.known_location) && lies_within(place.directory, was);
   const bool is_unmounted = !was.empty() && !is.empty() && was != is && lies_within(was, is);
   if (!is_same_place || !is_unmounted || generation == request.confirmed_generation || place.allows_unmounted)

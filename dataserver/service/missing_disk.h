@@ -16,7 +16,8 @@ struct StorePlace {
   bool allows_unmounted = false;
 };
 
-/// Refused, with how to go on, if the store of `generation` would take the place of one on a disk that is not mounted.
+/// Fails with Refused, and says how to go on, if the store of `generation` would take the place of one on a disk that
+/// is not mounted.
 Result<void> check_mounted(const StorePlace& place, const Generation& generation,
                            const protocol::HeartbeatRequest& request);
 

@@ -1,4 +1,4 @@
-// Where the bytes of a file that were written without a break end. Loop thread only.
+// Finds where the bytes of a file that were written without a break end. Loop thread only.
 #pragma once
 
 #include <cstdint>

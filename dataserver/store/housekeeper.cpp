@@ -6,9 +6,9 @@ namespace mendfs::store {
 namespace {
 
 constexpr auto kHousekeepingEvery = std::chrono::seconds(1);
-/// Or sooner, when this part of the allowance for dead bytes was written.
+/// Housekeeping also runs each time that this fraction of the allowance for dead bytes has been written.
 constexpr std::uint64_t kLooksPerAllowance = 8;
-/// A write that waits for a second counts as blocked.
+/// This stays below one second, after which a write counts as blocked.
 constexpr auto kWriterWaitMax = std::chrono::milliseconds(800);
 
 }  // namespace
@@ -62,7 +62,8 @@ Task<void> Housekeeper::run() {
   }
 }
 
-/// Compaction takes its time while the store is used. Only trimming shows that deletions have left it none.
+/// Trimming runs beside compaction, which goes slowly while the store is in use. Only trimming shows that deletions
+/// have made compaction urgent.
 Task<void> Housekeeper::trim_beside() {
   const Result<bool> trimmed = co_await trim_some();
   log_problem(trimmed ? Result<void>() : Result<void>(trimmed.error()), &trim_problem_);
@@ -92,7 +93,7 @@ Task<Result<void>> Housekeeper::compact_locked() {
   for (;;) {
     MENDFS_CO_TRY(const bool all_trimmed, co_await trim_some());
     MENDFS_CO_TRY(const Compactor::Emptied emptied, co_await compactor_.empty_segments());
-    // Also for those that a flush without space has left.
+    // This also frees the retired segments that an earlier flush has left for lack of space.
     if (flusher_.has_retired()) MENDFS_CO_TRY_VOID(co_await flusher_.flush());
     if (emptied.count > 0) keep_spare();
     dead_.on_freed(emptied.dead_bytes);
@@ -107,7 +108,7 @@ void Housekeeper::keep_spare() {
 
 void Housekeeper::log_problem(const Result<void>& done, std::string* last_problem) {
   std::string problem = done ? std::string() : done.error().message;
-  // On a full disk each round fails alike.
+  // On a full disk each round fails alike, so a problem is logged only once.
   if (!problem.empty() && problem != *last_problem)
     parts_.env.log.warn("housekeeping of {}: {}", parts_.options.name, problem);
   *last_problem = std::move(problem);

@@ -18,10 +18,10 @@ namespace mendfs::store {
 
 class Housekeeper {
  public:
-  /// All outlive it.
+  /// The arguments outlive this object.
   Housekeeper(StoreParts& parts, RunReader& reader, IndexFlusher& flusher);
 
-  /// Once the store is open.
+  /// Call it once the store is open.
   void start() { scope_.spawn(run()); }
   void on_appended(std::uint64_t size);
   void on_dropped(std::uint64_t size) {
@@ -29,7 +29,7 @@ class Housekeeper {
     compactor_.owe(size);
   }
 
-  // See BlockStore.
+  // BlockStore explains the methods below.
   Task<Result<void>> compact();
   bool is_behind() const { return dead_.must_writers_wait() && compacting_.is_locked(); }
   Task<void> until_caught_up();

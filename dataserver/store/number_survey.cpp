@@ -12,10 +12,10 @@
 namespace mendfs::store {
 namespace {
 
-/// Of one answer, which the metaserver waits for.
+/// These limit one answer, because the metaserver waits for it.
 constexpr auto kSurveyTakesMax = std::chrono::seconds(1);
 constexpr std::size_t kUnknownMax = 4096;
-/// A longer way counts as leading somewhere. It becomes shorter from its end with each census.
+/// A longer chain of moves is assumed to lead to bytes. Each census shortens it from its end.
 constexpr int kMovesFollowedMax = 64;
 
 Result<InodeNumber> next_with_key(StoreParts& parts, char letter, InodeNumber from, InodeNumber until) {
@@ -29,7 +29,7 @@ Result<InodeNumber> next_with_key(StoreParts& parts, char letter, InodeNumber fr
   return found;
 }
 
-/// Whether the bytes that were under this number may still be there, or somewhere else.
+/// Returns whether the bytes that were under this number may still be there, or somewhere else.
 Result<bool> may_have_bytes(StoreParts& parts, InodeNumber number) {
   for (int moves = 0; moves < kMovesFollowedMax; ++moves) {
     if (number == 0) return false;
@@ -44,7 +44,7 @@ Result<void> survey_cuts(StoreParts& parts, const NumberPage& in_use, InodeNumbe
                          protocol::SurveyReply& reply) {
   MENDFS_TRY(const CutTable::Entries entries, parts.checked(parts.cuts->stored(from, until)));
   for (const auto& [number, entry] : entries) {
-    // One that is dead already has not been swept yet.
+    // A number that is already dead has an entry only because its page has not been swept yet.
     if (in_use.contains(number) || reply.deleted.contains(number)) continue;
     if (entry.deleted) reply.deleted.add(number);
     for (const InodeNumber next : {entry.moved_to.number, entry.newest ? entry.newest->inode : 0}) {
@@ -55,7 +55,7 @@ Result<void> survey_cuts(StoreParts& parts, const NumberPage& in_use, InodeNumbe
   return {};
 }
 
-/// Requires: their cuts were surveyed.
+/// Requires: survey_cuts() has run for these numbers.
 Result<void> survey_runs(StoreParts& parts, const NumberPage& in_use, InodeNumber from, InodeNumber until,
                          protocol::SurveyReply& reply) {
   for (InodeNumber number = from;; ++number) {
@@ -91,7 +91,8 @@ Task<Result<protocol::SurveyReply>> survey_numbers(StoreParts& parts, NumberPage
     MENDFS_CO_TRY_VOID(parts.usable());
     MENDFS_CO_TRY_VOID(survey_cuts(parts, in_use, reply.next, step_end, reply));
     MENDFS_CO_TRY_VOID(survey_runs(parts, in_use, reply.next, step_end, reply));
-    // Runs last, and no further: a search passes all entries that were removed lately.
+    // Runs are searched last, and only up to the next cuts, because a search must step over all entries that were
+    // removed lately.
     MENDFS_CO_TRY(const InodeNumber with_cuts, next_with_key(parts, keys::kCuts, step_end, until));
     MENDFS_CO_TRY(reply.next, next_with_runs(parts, step_end, with_cuts));
     co_await turn_for_long(parts.env.loop);

@@ -1,4 +1,5 @@
-// What a store has under numbers that no file has: its answer to a census. From the index, with breaks.
+// Answers a census: finds what a store has under numbers that no file has. It reads only the index, and yields to the
+// loop between steps.
 #pragma once
 
 #include "block/number_page.h"
@@ -8,14 +9,14 @@
 
 namespace mendfs::store {
 
-/// So many numbers are looked at in one step.
+/// One step looks at this many numbers.
 constexpr InodeNumber kNumbersAtOnce = 512;
 
-/// As protocol::SurveyRequest says. Requires: `from` is in the page, and below `until`.
+/// Answers a protocol::SurveyRequest. Requires: `from` is in the page, and below `until`.
 Task<Result<protocol::SurveyReply>> survey_numbers(StoreParts& parts, NumberPage in_use, InodeNumber from,
                                                    InodeNumber until);
 
-/// The least number from `from` on of which the index has a run; `until`, if there is none before it.
+/// Returns the least number in [from, until) of which the index has a run, or `until` if there is none.
 Result<InodeNumber> next_with_runs(StoreParts& parts, InodeNumber from, InodeNumber until);
 
 }  // namespace mendfs::store

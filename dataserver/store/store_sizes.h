@@ -8,7 +8,7 @@
 
 namespace mendfs::store {
 
-/// Each is at most what the options say.
+/// No size exceeds the one in StoreOptions.
 struct StoreSizes {
   std::uint64_t reserve = 0;
   std::uint64_t segment = 0;
@@ -17,7 +17,8 @@ struct StoreSizes {
   std::uint64_t nearly_full = 0;     // above the reserve: room for what primaries have on its way
   std::uint64_t dead_allowance = 0;  // dead bytes beyond as many as there are live ones
 
-  /// Where the newest segment ends. Its dead bytes cannot be freed before, so it is small while the store is.
+  /// Returns the size at which the newest segment ends. Its dead bytes cannot be freed until then, so a small store has
+  /// small segments.
   std::uint64_t segment_for(std::uint64_t live_bytes) const;
 };
 

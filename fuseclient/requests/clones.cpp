@@ -11,7 +11,7 @@ namespace {
 
 using protocol::CloneIoctl;
 
-/// An errno could not say why, so a refusal is an answer.
+/// An errno could not say why a clone is refused, so the ioctl succeeds and carries the reason.
 Task<Result<CloneIoctl>> clone_or_refuse(client::Filesystem* filesystem, Uuid offer, client::HandleId target) {
   const Result<void> cloned = co_await filesystem->clone(offer, target);
   CloneIoctl answer;

@@ -1,4 +1,4 @@
-// Which truncates the kernel may not have taken in yet.
+// Tracks which truncates the kernel may not have taken in yet.
 //
 // The kernel learns the new size in the thread that asked for it, when that runs again. Until then it ignores a short
 // read, and shows zeros up to the old size (fs/fuse/dir.c, fuse_do_setattr()). On a busy machine that can take long.
@@ -24,11 +24,11 @@ namespace mendfs::fuse {
 
 class CutsUnderWay {
  public:
-  /// `run_time_of` as in process.h.
+  /// `run_time_of` works like the function of that name in process.h.
   explicit CutsUnderWay(std::function<std::optional<Duration>(pid_t)> run_time_of)
       : run_time_of_(std::move(run_time_of)) {}
 
-  /// The kernel asks for one at a time for each file.
+  /// Notes a truncate that the kernel asks for. It asks for one at a time for each file.
   void record_question(InodeNumber inode, std::uint64_t size, pid_t thread, Time now) {
     if (cuts_.size() >= sweep_at_) {
       std::erase_if(cuts_, [now](const auto& entry) { return entry.second.until <= now; });
@@ -36,14 +36,14 @@ class CutsUnderWay {
     }
     cuts_[inode] = {.size = size, .thread = thread};
   }
-  /// Whatever the answer was.
+  /// Notes that the truncate was answered, with success or not.
   void record_answer(InodeNumber inode, Time now) {
     if (const auto cut = cuts_.find(inode); cut != cuts_.end()) cut->second.until = now + kRunsWithin;
   }
-  /// write(2) has the lock of the file that the truncate had.
+  /// A write shows that the truncate is over, because write(2) takes the same lock of the file.
   void record_write(InodeNumber inode) { cuts_.erase(inode); }
 
-  /// As Hooks::may_miss_cut.
+  /// Implements Hooks::may_miss_cut.
   bool may_miss(InodeNumber inode, std::uint64_t size, Time now) {
     const auto found = cuts_.find(inode);
     if (found == cuts_.end()) return false;
@@ -57,7 +57,7 @@ class CutsUnderWay {
   }
 
  private:
-  /// It needs some microseconds.
+  /// The thread needs only some microseconds to store the size, so this is ample.
   static constexpr Duration kRunsFor = std::chrono::milliseconds(5);
   static constexpr Time kUnanswered = Time::max();
   struct Cut {

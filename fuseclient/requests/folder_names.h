@@ -1,9 +1,9 @@
-// Under which name the kernel has each folder.
+// Tracks under which name the kernel has each folder.
 //
-// It has a folder under one name only, and moves that when a lookup finds the folder elsewhere. From one parent to
-// another this takes the lock of all renames between folders (fs/dcache.c, __d_unalias()). So such a rename gets ESTALE
-// for a folder that another mount has moved, unless the old name is taken from the kernel first. Pure; loop thread
-// only.
+// The kernel has a folder under one name only, and moves that when a lookup finds the folder elsewhere. From one parent
+// to another this takes the lock of all renames between folders (fs/dcache.c, __d_unalias()). So such a rename gets
+// ESTALE for a folder that another mount has moved, unless the old name is taken from the kernel first. Pure; loop
+// thread only.
 #pragma once
 
 #include <compare>
@@ -25,13 +25,13 @@ class FolderNames {
     auto operator<=>(const Name&) const = default;
   };
 
-  /// The kernel is told of the folder, and counts that. "." and ".." are no names.
+  /// Notes that the kernel is told of the folder, which raises its lookup count. "." and ".." do not count as names.
   void record_entry(InodeNumber folder, const Name& name);
-  /// It has given up so many of these counts.
+  /// Notes that the kernel has lowered the folder's lookup count by `count`.
   void forget(InodeNumber folder, std::uint64_t count);
-  /// It has the name no more.
+  /// Notes that the kernel no longer has this name.
   void forget_name(const Name& name) { (void)take(name); }
-  /// It has renamed something, which may be no folder.
+  /// Notes a rename by the kernel. What was renamed need not be a folder.
   void record_rename(const Name& from, const Name& to, bool is_exchange);
 
   std::optional<Name> name_of(InodeNumber folder) const;
@@ -42,7 +42,7 @@ class FolderNames {
     std::optional<Name> name;
   };
 
-  /// The folder that had the name, or 0.
+  /// Removes the name. Returns the folder that had it, or 0.
   InodeNumber take(const Name& name);
   void give(InodeNumber folder, const Name& name);
 

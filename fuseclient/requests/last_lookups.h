@@ -1,4 +1,4 @@
-// Which lookups may be the second one of a rename that another mount has just done.
+// Finds out which lookups may be the second one of a rename that another mount has just done.
 //
 // For rename(a, b) the kernel looks up a, unless it still has it, and then b. If another mount renames a to b in
 // between, both lead to one file. The kernel takes them for two names of it, asks nobody, and reports success
@@ -24,11 +24,12 @@ class LastLookups {
     std::string name;
     InodeNumber inode = 0;
     bool has_one_name = false;
-    /// The kernel has had another name of it, for which it need not have asked.
+    /// The kernel had cached another name of the inode, and may have used that without a lookup.
     bool was_kept_under_other_name = false;
   };
 
-  /// The thread is about to be told this. Whether it may just have come to the same inode by another name.
+  /// Notes what the thread is about to be told. Returns whether it may just have come to the same inode by another
+  /// name.
   bool is_found_twice(pid_t thread, Found found) {
     Thread& known = thread_of(thread);
     const Found& last = known.last;
@@ -39,17 +40,18 @@ class LastLookups {
     known.last = std::move(found);
     return is_twice;
   }
-  /// The rename of the thread gets ESTALE.
+  /// Notes that the rename of the thread gets ESTALE.
   void record_refusal(pid_t thread) { thread_of(thread) = {.last = {}, .is_refused = true}; }
   bool is_second_attempt(pid_t thread) { return thread_of(thread).is_refused; }
-  /// The thread has found nothing under a name, or changes one: what it has found before is of no rename any more.
+  /// Call it when the thread finds nothing under a name, or changes a name. Its earlier lookups then belong to no
+  /// rename.
   void forget(pid_t thread) {
     threads_.erase(thread);
     older_.erase(thread);
   }
 
  private:
-  /// Nobody says when a thread has ended. It is forgotten after so many others, at the earliest.
+  /// Nobody says when a thread has ended. It is forgotten after this many other threads, at the earliest.
   static constexpr std::size_t kThreadsMax = 4096;
   struct Thread {
     Found last;

@@ -18,7 +18,7 @@ namespace {
 static_assert(FUSE_ROOT_ID == kRootInode);
 static_assert(offsetof(fuse_rename_in, newdir) == offsetof(fuse_rename2_in, newdir));
 
-/// Hidden names do not count: nobody may have made them.
+/// Hidden names do not count, because they can be there without any user having made them.
 Task<Result<bool>> has_no_names(client::Filesystem* filesystem) {
   constexpr std::uint32_t kFew = 16;
   MENDFS_CO_TRY(const protocol::ReadDirectoryReply page, co_await filesystem->read_directory(kRootInode, 0, kFew));

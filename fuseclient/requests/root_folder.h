@@ -17,20 +17,20 @@ class RootFolder {
  public:
   explicit RootFolder(InodeNumber inode = kRootInode) : inode_(inode) {}
 
-  /// The kernel's node of an inode, and the inode of a node. Any thread.
+  /// Turns an inode into the kernel's node, or a node into its inode. Any thread.
   InodeNumber swapped(InodeNumber number) const {
     if (number == kRootInode) return inode_;
     return number == inode_ ? kRootInode : number;
   }
-  /// A whole request, as it came from the kernel: the directories that it names become inodes.
+  /// Turns the nodes that a request names into inodes. The body of the request must follow its header in memory.
   void translate(fuse_in_header& request) const;
 
  private:
   InodeNumber inode_;
 };
 
-/// The folder of `options.subdir`. In a filesystem that has no names yet it is made, for this user. Otherwise a missing
-/// one is taken for a typing error.
+/// Finds the folder of `options.subdir`. In a filesystem that has no names yet it is made, for this user. Otherwise a
+/// missing one is taken for a typing error.
 Task<Result<RootFolder>> find_root_folder(client::Filesystem* filesystem, MountOptions options);
 
 }  // namespace mendfs::fuse

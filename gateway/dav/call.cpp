@@ -32,7 +32,7 @@ Reply refusal(unsigned status, std::string_view sentence, std::string_view condi
 }
 
 Reply refusal(const Error& error) {
-  // RFC 4331, section 6.
+  // RFC 4331, section 6, asks for this answer.
   if (error.code == ErrorCode::OverQuota) return refusal(507, error.message, "<D:quota-not-exceeded/>");
   return in_xml(error_reply(error));
 }
@@ -78,7 +78,7 @@ Task<Result<std::optional<XmlElement>>> Call::read_body(std::string root) {
   co_return std::optional(std::move(element));
 }
 
-/// What is not there, or not here, has no tag and no lock.
+/// A resource that does not exist, or lies outside /dav/, has no tag and no lock.
 Task<Result<bool>> Call::holds(const IfList* list) {
   const Result<Path> about = list->resource.empty() ? Result<Path>(path) : path_in(list->resource);
   std::string tag;

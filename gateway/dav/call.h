@@ -22,17 +22,17 @@ constexpr std::string_view kXmlHead = "<?xml version=\"1.0\" encoding=\"utf-8\"?
 constexpr const char* kXmlType = "application/xml; charset=utf-8";
 
 Reply xml_reply(unsigned status, std::string_view root, std::string_view content);
-/// `condition`: XML that names what has failed (RFC 4918, 16).
+/// `condition` is XML that names what has failed (RFC 4918, 16).
 Reply refusal(unsigned status, std::string_view sentence, std::string_view condition = "");
 Reply refusal(const Error& error);
-/// The same refusal as the other routes give, for clients of WebDAV.
+/// Turns a JSON refusal of the other routes into one for clients of WebDAV.
 Reply in_xml(Reply json_error);
 
-/// Folders end with a slash.
+/// The href of a folder ends with a slash.
 std::string href_of(const Path& path, bool is_folder);
-/// Of a URL, or its path. NotFound: it is not under kPrefix.
+/// Takes a whole URL, or only its path. Fails with NotFound if that is not under kPrefix.
 Result<Path> path_in(std::string_view url);
-/// The child of this name in kSpace. Null: there is none.
+/// Returns the child of this name in kSpace, or nullptr.
 const XmlElement* child_of(const XmlElement& element, std::string_view name);
 
 enum class Depth { Zero, One, Infinity };
@@ -50,26 +50,26 @@ class Call {
 
   std::optional<std::string> field(std::string_view name) const { return exchange.request().find(name); }
   Result<Depth> depth() const;
-  /// The root of the body, which must be this element of kSpace. Nothing: there is no body.
+  /// Returns the root element of the body, which must be `root` in kSpace. Returns nothing if there is no body.
   Task<Result<std::optional<XmlElement>>> read_body(std::string root);
 
-  /// Stale: the field If does not hold now. Comes before all below.
+  /// Fails with Stale if the field If does not hold now. Call it before the methods below.
   Task<Result<void>> check_if();
   const Tokens& tokens() const { return tokens_; }
-  /// Those of HTTP, and a tag that the field If has asked for: the metaserver decides these.
+  /// Returns the conditions of HTTP, with the ETag that the field If has asked for. The metaserver decides them.
   Condition condition() const;
 
-  /// A name is also a part of its folder, and takes along all below it.
+  /// A change of a name also changes its folder, and all that lies below the name.
   enum class Part { Content, Name };
-  /// 423, if a lock forbids to change this.
+  /// Returns a 423 reply if a lock forbids the change.
   std::optional<Reply> refuse_change(const Path& changed, Part part) const;
-  /// The same. If none does, new locks wait for the end of this call.
+  /// Works like refuse_change(). If the change is allowed, new locks wait for the end of this call.
   std::optional<Reply> begin_change(const Path& changed, Part part);
-  /// As Locks has paths.
+  /// Returns the path in the form that Locks uses.
   std::string lock_path(const Path& in_home) const;
-  /// Of the lock's root, or of the home if the root lies above that.
+  /// Returns the href of the lock's root, or of the home if the root lies above that.
   std::string root_href(const Lock& lock) const;
-  /// The element D:activelock.
+  /// Returns the element D:activelock.
   std::string describe(const Lock& lock) const;
 
  private:

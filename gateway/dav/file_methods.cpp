@@ -18,7 +18,8 @@ Reply no_parent() { return refusal(409, "The folder that this is to be in does n
 
 Reply new_name_is_taken() { return refusal(412, "The new name is taken."); }
 
-/// The time of change that the client wants the file to have, as ownCloud has introduced it. rclone compares by it.
+/// Returns the time of change that the client wants the file to have, as ownCloud has introduced it. rclone compares by
+/// it.
 Result<std::optional<WallTime>> wished_time(const Call& call) {
   constexpr std::int64_t kSecondsMax = 9'000'000'000;
   const std::optional<std::string> text = call.field("X-OC-Mtime");
@@ -32,7 +33,7 @@ Result<std::optional<WallTime>> wished_time(const Call& call) {
   return std::optional<WallTime>(seconds * 1'000'000'000);
 }
 
-/// Of a COPY or a MOVE.
+/// This is what a COPY or a MOVE asks for.
 struct Transfer {
   Path to;
   Tree::Replace replace = Tree::Replace::Yes;
@@ -95,7 +96,7 @@ Result<void> check_takes_all(const Call& call, const protocol::Attributes& found
 }  // namespace
 
 Answer answer_options(Call&) {
-  // Microsoft's programs write only where they see the second field.
+  // Microsoft's programs write only where they see the field MS-Author-Via.
   co_return Reply{200, {{"DAV", "1, 2"}, {"MS-Author-Via", "DAV"}}, ""}.with(
       "Allow", std::string(kMethodsOfAll) + ", PUT, MKCOL");
 }
@@ -126,9 +127,9 @@ Answer answer_put(Call& call) {
     request.mtime.emplace().time = *time;
     MENDFS_CO_TRY_VOID(co_await call.tree.in_time(call.tree.filesystem().set_attributes(request)));
   }
-  // A client that moves files here deletes its own next.
+  // The file must be durable, because a client that moves it here deletes its own copy next.
   MENDFS_CO_TRY_VOID(co_await call.home.uploads.sync(&draft));
-  // The body may have taken long.
+  // The conditions are checked again, because the body may have taken long.
   MENDFS_CO_TRY_VOID(co_await call.check_if());
   if (std::optional<Reply> locked = call.begin_change(call.path, part)) co_return std::move(*locked);
   MENDFS_CO_TRY(const Stored stored, co_await call.home.uploads.put(std::move(draft), call.path, call.condition()));
@@ -141,7 +142,7 @@ Answer answer_put(Call& call) {
 Answer answer_mkcol(Call& call) {
   MENDFS_CO_TRY(const std::size_t body_size, co_await call.exchange.read(Buffer::allocate(1)));
   if (body_size != 0) co_return refusal(415, "MKCOL takes no body.");
-  // Clients make sure of a folder in this way, also in one that they may not change.
+  // Clients send MKCOL to make sure that a folder exists, even inside a folder that they may not change.
   const Result<protocol::Attributes> found = co_await call.tree.find(call.path);
   if (!found) {
     if (std::optional<Reply> locked = call.begin_change(call.path, Call::Part::Name)) co_return std::move(*locked);

@@ -9,14 +9,14 @@
 namespace mendfs::gateway::dav {
 namespace {
 
-/// With the spaces behind it.
+/// If `text` begins with `word`, removes that and the spaces behind it.
 bool take_word(std::string_view& text, std::string_view word) {
   if (!equals_in_any_case(text.substr(0, word.size()), word)) return false;
   text = trimmed(text.substr(word.size()));
   return true;
 }
 
-/// What stands before `bracket`, which is taken too. A tag in quotes may have one in it.
+/// Returns what stands before `bracket`, and removes both from `text`. A tag in quotes may contain the bracket.
 std::optional<std::string> take_enclosed(std::string_view& text, char bracket) {
   const std::size_t end = text.find(bracket, text.starts_with('"') ? text.find('"', 1) : 0);
   if (end == 0 || end == std::string_view::npos) return std::nullopt;

@@ -16,7 +16,7 @@ struct IfTest {
   bool operator==(const IfTest&) const = default;
 };
 
-/// All tests of one list must hold, and one of the lists.
+/// A list holds if all its tests do. The field holds if one of its lists does.
 struct IfList {
   std::string resource;  // a URL or a path; empty: that of the request
   std::vector<IfTest> tests;
@@ -24,7 +24,7 @@ struct IfList {
 };
 
 constexpr std::size_t kIfListCountMax = 256;
-/// From one to kIfListCountMax lists, or Malformed.
+/// Returns from one to kIfListCountMax lists, or fails with Malformed.
 Result<std::vector<IfList>> parse_if(std::string_view field);
 
 }  // namespace mendfs::gateway::dav

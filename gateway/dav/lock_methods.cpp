@@ -12,13 +12,13 @@
 namespace mendfs::gateway::dav {
 namespace {
 
-/// Clients renew their locks. Those of one that has died are in the way for so long at most.
+/// Clients renew their locks, so those of a dead client are in the way for this long at most.
 constexpr std::uint64_t kLockSecondsMax = 3600;
 constexpr std::size_t kLockOwnerSizeMax = 1024;
 constexpr std::size_t kLockRootSizeMax = 4096;
 constexpr std::string_view kTokenIsOfOther = "<D:lock-token-matches-request-uri/>";
 
-/// The first wish in the field Timeout counts, as far as it is granted.
+/// The first value of the field Timeout counts, up to kLockSecondsMax.
 Time end_of_lock(Call& call) {
   constexpr std::string_view kUnit = "Second-";
   const std::string wish = call.field("Timeout").value_or("");
@@ -28,7 +28,7 @@ Time end_of_lock(Call& call) {
   return call.tree.loop().now() + std::chrono::seconds(std::clamp<std::uint64_t>(seconds, 1, kLockSecondsMax));
 }
 
-/// A UUID of version 4. It need not be secret, as it works for one account only.
+/// The token is a UUID of version 4. It need not be secret, as it works for one account only.
 std::string new_lock_token(Random& random) {
   const std::uint64_t high = random.next();
   const std::uint64_t low = random.next();
@@ -71,7 +71,7 @@ Reply renew_lock(Call& call) {
   return refusal(412, "You have no such lock on this.", kTokenIsOfOther);
 }
 
-/// A free name that is locked gets an empty file (RFC 4918, 7.3). Whether it was free.
+/// A free name that is locked gets an empty file (RFC 4918, 7.3). Returns whether the name was free.
 Task<Result<bool>> fill_locked_name(Call* call) {
   const Result<protocol::Attributes> found = co_await call->tree.find(call->path);
   if (found) co_return false;
@@ -90,7 +90,7 @@ Answer answer_lock(Call& call) {
   MENDFS_CO_TRY(const std::optional<XmlElement> info, co_await call.read_body("lockinfo"));
   if (!info) co_return renew_lock(call);
   MENDFS_CO_TRY(Lock lock, wished_lock(call, *info));
-  // Who may not write something may not keep others from it.
+  // Only a user who may write something may lock it.
   const Result<protocol::Attributes> found = co_await call.tree.find(call.path);
   if (found) {
     MENDFS_CO_TRY_VOID(co_await call.tree.check(*found, kMayWrite));

@@ -27,7 +27,7 @@ std::vector<const Lock*> Locks::within(std::string_view path, Reach reach) const
   return found;
 }
 
-/// Of several shared locks on one thing, any will do.
+/// If several shared locks cover a path, the token of any one of them will do.
 const Lock* Locks::in_the_way(std::string_view path, Reach reach, const Tokens& shown) const {
   const std::vector<const Lock*> locks = within(path, reach);
   std::vector<const Lock*> own;

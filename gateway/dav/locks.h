@@ -28,14 +28,14 @@ struct Lock {
   bool covers(std::string_view path) const { return is_deep ? path.starts_with(root) : path == root; }
 };
 
-/// What a request shows.
+/// These are the lock tokens that a request presents, and its account.
 struct Tokens {
   std::string account;
   std::set<std::string> tokens;
   bool open(const Lock& lock) const { return lock.account == account && tokens.contains(lock.token); }
 };
 
-/// Pointers to locks hold until the next wait, or change of the table.
+/// Pointers to locks are valid until the next co_await, or the next change of the table.
 class Locks {
  public:
   static constexpr std::size_t kCountMax = 10'000;
@@ -43,22 +43,22 @@ class Locks {
 
   explicit Locks(Loop& loop) : loop_(loop), change_ended_(loop) {}
 
-  /// Those that cover the path, the nearest first.
+  /// Returns the locks that cover the path, the nearest first.
   std::vector<const Lock*> on(std::string_view path) const;
   enum class Reach { Itself, WithAllBelow };
-  /// A lock that forbids to change this with these tokens. Null: none does.
+  /// Returns a lock that forbids a change of the path with these tokens, or nullptr.
   const Lock* in_the_way(std::string_view path, Reach reach, const Tokens& shown) const;
-  /// A lock beside which this one cannot be. Null: none.
+  /// Returns a lock that conflicts with `wanted`, or nullptr.
   const Lock* rival_of(const Lock& wanted) const;
 
-  /// Requires: it has no rival. NoSpace: there are too many.
+  /// Fails with NoSpace if there are too many locks. Requires: the lock has no rival.
   Result<void> add(Lock lock);
   void renew(const Lock& lock, Time end);
   void remove(const Lock& lock);
   enum class Root { Stays, Too };
   void remove_below(std::string_view path, Root root);
 
-  /// A change of a path that has passed the locks, and is not done yet. It lasts as long as this does.
+  /// While this object lives, a change of the path has passed the locks and is not done yet.
   class Change {
    public:
     Change(Locks& locks, std::string path);
@@ -69,7 +69,8 @@ class Locks {
     Locks& locks_;
     const std::uint64_t number_;
   };
-  /// Waits for those that have begun at, above or below the path. Who gets a new lock must see what they write.
+  /// Waits for the changes that have begun at, above or below the path. The owner of a new lock must see what they
+  /// write.
   Task<void> until_changed(std::string path);
 
  private:

@@ -10,10 +10,10 @@
 namespace mendfs::gateway::dav {
 namespace {
 
-/// The names come again for each file of a folder.
+/// The names are limited because the answer repeats them for each file of a folder.
 constexpr std::size_t kNamedCountMax = 256;
 constexpr std::size_t kNamedSizeMax = 32u << 10;
-/// It is copied into each property.
+/// xml:lang is limited because it is copied into each property.
 constexpr std::size_t kLanguageSizeMax = 64;
 
 constexpr std::string_view kLiveNames[] = {"resourcetype",  "getcontentlength",      "getcontenttype",
@@ -123,7 +123,7 @@ Result<std::vector<Patch>> parse_patches(const XmlElement& body) {
     for (const XmlElement& property : list->children) {
       if (patches.size() == kNamedCountMax) return too_many_properties();
       Patch& patch = patches.emplace_back(Patch{instruction.name == "remove", property});
-      // A value keeps the language that was said around it (RFC 4918, 4.3).
+      // A value inherits xml:lang from the elements around it (RFC 4918, 4.3).
       for (const XmlElement* around : {list, &instruction, &body}) {
         const XmlAttribute* language = language_of(*around);
         if (language == nullptr || language_of(patch.property) != nullptr) continue;

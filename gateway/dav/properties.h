@@ -13,33 +13,33 @@ namespace mendfs::gateway::dav {
 
 using Properties = std::vector<XmlElement>;
 
-/// Of the server, whether a file has it or not. No client can set it.
+/// Returns whether the server keeps this property, even if some file lacks it. No client can set it.
 bool is_live(const XmlElement& property);
 
-/// Whoever has a mount can store anything: what is not understood counts as none.
+/// Anybody with a mount can store any text, so text that cannot be parsed counts as no properties.
 Properties parse_properties(std::string_view stored);
 std::string write_properties(const Properties& properties);
 
-/// Of a PROPFIND.
+/// This is what a PROPFIND asks for.
 struct Question {
   bool wants_all = false;
   bool wants_values = true;
-  Properties named;  // also beside all
+  Properties named;  // may be given together with wants_all
 
   bool names(std::string_view live_name) const;
   bool needs_dead() const;
 };
-/// `body`: nothing if there is none.
+/// A request without a body asks for all properties.
 Result<Question> parse_question(const std::optional<XmlElement>& body);
 
 struct LiveProperty {
   std::string_view name;  // in the namespace DAV:
   std::string value;      // XML
 };
-/// The elements D:propstat for one file.
+/// Returns the elements D:propstat for one file.
 std::string answer_question(const Question& question, const std::vector<LiveProperty>& live, const Properties& dead);
 
-/// Of a PROPPATCH: one of its instructions.
+/// A patch is one instruction of a PROPPATCH.
 struct Patch {
   bool removes = false;
   XmlElement property;
@@ -51,7 +51,7 @@ enum class Patched {
   HasLive,  // so none was applied
   NoRoom,
 };
-/// The elements D:propstat.
+/// Returns the elements D:propstat.
 std::string answer_patches(const std::vector<Patch>& patches, Patched outcome);
 
 }  // namespace mendfs::gateway::dav

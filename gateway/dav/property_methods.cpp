@@ -37,7 +37,7 @@ Task<Result<protocol::Attributes>> find_shown(Call* call) {
   co_return Error{ErrorCode::AccessDenied, "this is neither a file nor a folder; no symbolic link is followed"};
 }
 
-/// The answer to a PROPFIND.
+/// Writes the answer to a PROPFIND.
 class Multistatus final : public PagedText {
  public:
   Multistatus(Call& call, Question question, protocol::Attributes top, bool with_members)
@@ -50,7 +50,7 @@ class Multistatus final : public PagedText {
     std::vector<Task<Result<std::string>>> responses;
     if (!std::exchange(has_begun_, true)) {
       page.text = fmt::format("{}<D:multistatus xmlns:D=\"DAV:\">\n", kXmlHead);
-      // They are not among all properties (RFC 4331).
+      // allprop does not include the quota properties (RFC 4331).
       if (question_.names("quota-available-bytes") || question_.names("quota-used-bytes")) {
         MENDFS_CO_TRY(space_, co_await call_.tree.in_time(call_.tree.filesystem().statfs(top_.inode)));
       }
@@ -120,7 +120,7 @@ class Multistatus final : public PagedText {
   std::optional<protocol::StatFsReply> space_;
 };
 
-/// All are in one extended attribute, so all patches take effect or none.
+/// All dead properties are in one extended attribute, so all patches take effect or none.
 Task<Result<Patched>> store_patches(Tree* tree, InodeNumber inode, const std::vector<Patch>* patches) {
   if (std::any_of(patches->begin(), patches->end(), [](const Patch& patch) { return is_live(patch.property); }))
     co_return Patched::HasLive;
@@ -163,7 +163,7 @@ Answer answer_proppatch(Call& call) {
   MENDFS_CO_TRY(const std::optional<XmlElement> body, co_await call.read_body("propertyupdate"));
   MENDFS_CO_TRY(const std::vector<Patch> patches, parse_patches(body.value_or(XmlElement())));
   MENDFS_CO_TRY(const protocol::Attributes found, co_await find_shown(&call));
-  // As for extended attributes in a mount (xattr(7)).
+  // The rights are the same as for extended attributes in a mount (xattr(7)).
   MENDFS_CO_TRY_VOID(co_await call.tree.check(found, kMayWrite));
   if (S_ISDIR(found.mode) && !may_take_name(call.tree.user(), found, found))
     co_return refusal(403, "Only its owner changes the properties of a sticky folder.");

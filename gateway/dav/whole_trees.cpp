@@ -12,12 +12,13 @@ namespace {
 
 constexpr std::uint32_t kMembersPerPage = 256;
 
-/// Still to be done, in a walk that goes down first.
+/// A depth-first walk has yet to visit this entry.
 struct Member {
   std::size_t depth = 0;  // of its folder, from where the walk began
   std::string name;
 
-  /// `path` is below that folder or at it, and its first `top_size` names are where the walk began.
+  /// Makes `path` name this entry. Requires: `path` is at or below the entry's folder, and its first `top_size` names
+  /// are where the walk began.
   void go_there(Path& path, std::size_t top_size) const {
     path.resize(top_size + depth);
     path.push_back(name);
@@ -41,7 +42,7 @@ Task<Result<void>> set_mode(Tree* tree, InodeNumber inode, std::uint32_t mode) {
   co_return Result<void>{};
 }
 
-/// Of a folder, without what is in it. Whether it is one.
+/// Copies a file, or a folder without its content. Returns whether it was a folder.
 Task<Result<bool>> copy_one(Home* home, Path from, Path to) {
   Tree& tree = home->tree;
   MENDFS_CO_TRY(const protocol::Attributes source, co_await tree.find(from));
@@ -58,7 +59,7 @@ Task<Result<bool>> copy_one(Home* home, Path from, Path to) {
     MENDFS_CO_TRY(const Stored stored, co_await home->uploads.put(std::move(draft), std::move(to), Condition()));
     made = stored.attributes;
   }
-  // Others get no right that they lack for the source, and a program stays one.
+  // Others get no right that they lack for the source, and a program stays executable.
   const std::uint32_t mode = (made.mode & ~077U) | (made.mode & source.mode & 066) | (source.mode & 0111);
   if (mode != made.mode) MENDFS_CO_TRY_VOID(co_await set_mode(&tree, made.inode, mode));
   Result<std::string> properties = co_await tree.in_time(tree.filesystem().get_xattr(source.inode, kPropertiesName));
@@ -129,7 +130,7 @@ Task<Result<bool>> move_whole(Tree& tree, Path from, Path to, Tree::Replace repl
   const bool is_in_the_way =
       code == ErrorCode::NotEmpty || code == ErrorCode::IsDirectory || code == ErrorCode::NotDirectory;
   if (!is_in_the_way || replace == Tree::Replace::No) co_return at_once;
-  // A source in something that is no folder is NotDirectory too.
+  // NotDirectory may also be about the source's path, and then nothing must be deleted.
   MENDFS_CO_TRY_VOID(co_await tree.find(from));
   const Result<void> removed = co_await remove_whole(tree, to, Condition());
   if (removed.code() == ErrorCode::NotFound) co_return at_once;

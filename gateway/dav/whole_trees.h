@@ -6,28 +6,29 @@
 
 namespace mendfs::gateway::dav {
 
-/// Holds the properties that clients have set, as the children of one element of XML.
+/// This extended attribute holds the properties that clients have set, as the children of one element of XML.
 constexpr const char* kPropertiesName = "user.mendfs.dav";
 
-/// Only files and folders are there for WebDAV, and no unfinished uploads.
+/// WebDAV shows only files and folders, and no unfinished uploads.
 bool is_shown(const protocol::Dentry& entry);
 
 /// What was deleted before an error stays deleted. NotEmpty: a folder has snapshots, or has got new names meanwhile.
 Task<Result<void>> remove_whole(Tree& tree, Path path, Condition condition,
                                 Tree::Removal removal = Tree::Removal::Undoable);
 
-/// As Tree::move(), but it replaces anything. Unless a rename can do that, what is there is deleted first, once all
-/// else is known to be right. Requires: neither path lies in the other.
+/// Works like Tree::move(), but it replaces anything. Unless a rename can do that, what is there is deleted first, once
+/// all else is known to be right. Requires: neither path lies in the other.
 Task<Result<bool>> move_whole(Tree& tree, Path from, Path to, Tree::Replace replace, Condition condition);
 
-/// A copy that is made out of sight. The caller moves it to its place, and then deletes the folder.
+/// A workshop is a folder in which a copy is made out of sight. The caller moves the copy to its place, and then
+/// deletes the folder.
 struct Workshop {
   Path folder;
-  Path copy;  // in it
+  Path copy;  // lies in `folder`
 };
-/// A new folder, which only the user can enter, beside `path`.
+/// Makes a new folder, which only the user can enter, beside `path`.
 Task<Result<Workshop>> open_workshop(Tree& tree, Path path);
-/// With modes and properties. `to` is not there yet, and does not lie in `from`.
+/// Copies modes and properties too. Requires: `to` is not there yet, and does not lie in `from`.
 Task<Result<void>> copy_whole(Home& home, Path from, Path to, bool with_members);
 
 }  // namespace mendfs::gateway::dav

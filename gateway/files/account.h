@@ -1,4 +1,4 @@
-// Who may use the gateway with a key of their own. Loop thread only.
+// An account lets somebody use the gateway with a key of their own. Loop thread only.
 #pragma once
 
 #include <string>
@@ -23,7 +23,7 @@ struct Account {
 class Accounts {
  public:
   virtual ~Accounts() = default;
-  /// NotFound: nobody has this key.
+  /// Fails with NotFound if nobody has this key.
   virtual Task<Result<Account>> find(std::string access_key) = 0;
   virtual Task<Result<std::vector<Account>>> all() = 0;
 };

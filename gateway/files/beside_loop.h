@@ -1,4 +1,4 @@
-// Work that would hold up the loop, as something to wait for. Loop thread only.
+// Lets a coroutine wait for work that would hold up the loop. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -13,7 +13,8 @@
 
 namespace mendfs::gateway {
 
-/// What `work` gives on another core. It owns all that it uses, since it goes on if the waiter is destroyed.
+/// Runs `work` on another core and returns its result. `work` must own all that it uses, since it goes on if the waiter
+/// is destroyed.
 template <class T>
 Task<T> beside_loop(Loop& loop, Threads& threads, std::function<T()> work) {
   auto done = make_promise<Unit>(loop);

@@ -13,7 +13,7 @@ class FileSource final : public ByteSource {
  public:
   FileSource(Tree& tree, OpenFile file, std::uint64_t offset, std::uint64_t size)
       : tree_(tree), file_(std::move(file)), offset_(offset), left_(size) {}
-  /// Busy: the file was truncated meanwhile.
+  /// Fails with Busy if the file was truncated meanwhile.
   Task<Result<std::size_t>> read(Buffer room) override;
   std::uint64_t size_min() const override { return left_; }
 

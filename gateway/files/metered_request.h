@@ -1,5 +1,5 @@
-// Counts one request for `mend top`, while this lives. The answer to a GET is read and the body of a PUT or POST is
-// written, each as it passes. The caller waits from the end of the request to the beginning of the answer.
+// Counts one request for `mend top`, while this lives. The answer to a GET counts as read and the body of a PUT or POST
+// as written, each as it passes. The waiting time runs from the end of the request to the beginning of the answer.
 #pragma once
 
 #include <optional>
@@ -12,7 +12,7 @@ namespace mendfs::gateway {
 
 class MeteredRequest final : private Exchange::Watcher {
  public:
-  /// All three outlive this.
+  /// The arguments outlive this object.
   MeteredRequest(const Loop& loop, client::LoadMeter& meter, Exchange& exchange, const protocol::LoadUser& user);
   MeteredRequest(const MeteredRequest&) = delete;
   MeteredRequest& operator=(const MeteredRequest&) = delete;

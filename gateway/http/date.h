@@ -9,11 +9,11 @@
 
 namespace mendfs::gateway {
 
-/// The second in which this time lies.
+/// Returns the second in which this time lies.
 std::int64_t second_of(WallTime time);
-/// "Sun, 06 Nov 1994 08:49:37 GMT".
+/// Writes a date such as "Sun, 06 Nov 1994 08:49:37 GMT".
 std::string write_date(std::int64_t second);
-/// Takes the two older forms too. Nothing: this is no date.
+/// Takes the two older forms too. Returns nothing if the text is no date.
 std::optional<std::int64_t> parse_date(const std::string& text);
 
 }  // namespace mendfs::gateway

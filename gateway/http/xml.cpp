@@ -17,14 +17,14 @@ namespace {
 constexpr std::size_t kXmlDepthMax = 64;
 constexpr std::size_t kMemoryPerByte = 32;
 constexpr std::size_t kMemoryForAll = 1u << 20;
-/// Between a namespace and a name, as Expat tells them. No name has one.
+/// Expat puts this between a namespace and a name. No name contains it.
 constexpr char kSpaceEnd = '\n';
-/// Its prefix is "xml", and cannot be another.
+/// This namespace always has the prefix "xml".
 constexpr std::string_view kSpaceOfXml = "http://www.w3.org/XML/1998/namespace";
 constexpr const char* kTooMuchMemory = "it has too many tags, or too long namespaces, for its size";
 
-/// Each name gets a copy of its namespace, in Expat too, so a short document can ask for gigabytes. Expat tells its
-/// allocator nothing of the parser.
+/// Each name gets a copy of its namespace, in Expat too, so a short document can ask for gigabytes. The budget is
+/// thread-local, because Expat does not tell its allocator which parser asks.
 thread_local std::size_t xml_memory_left = 0;
 
 bool take_xml_memory(std::size_t size) {
@@ -86,7 +86,7 @@ struct XmlBuilder {
 
 XmlBuilder& builder_at(void* data) { return *static_cast<XmlBuilder*>(data); }
 
-/// `around`: the namespace that it would have without a word; null: not known.
+/// `around` is the default namespace that the element would inherit, or nullptr if that is not known.
 void append_element(std::string& out, const XmlElement& element, const std::string* around) {
   const bool is_of_xml = element.space == kSpaceOfXml;
   const std::string tag = is_of_xml ? "xml:" + element.name : element.name;

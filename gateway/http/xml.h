@@ -23,18 +23,18 @@ struct XmlElement {
   std::vector<XmlAttribute> attributes;
   std::string tail;  // the text between its end and the next tag
 
-  /// The first one of this name, in whatever namespace. Null: there is none.
+  /// Returns the first child of this name in any namespace, or nullptr.
   const XmlElement* child(std::string_view its_name) const;
 };
 
-/// The root, with all text in UTF-8. Malformed: it is no XML, has a DOCTYPE (so no entities), nests deeper than 64
-/// levels, or would take more than 32 times its size in memory, and a MiB.
+/// Returns the root, with all text in UTF-8. Fails with Malformed if the document is no XML, has a DOCTYPE (so there
+/// are no entities), nests deeper than 64 levels, or would take more memory than 32 times its size plus 1 MiB.
 Result<XmlElement> parse_xml(std::string_view document);
 
-/// For content, and for attributes in double quotes. Bytes that XML cannot hold are written as \x01.
+/// Escapes text for content, and for attributes in double quotes. Bytes that XML cannot hold are written as \x01.
 std::string xml_text(std::string_view text);
 
-/// Without its tail. It declares all its namespaces, so it means the same wherever it stands.
+/// Writes the element without its tail. The text declares all its namespaces, so it means the same wherever it stands.
 std::string write_xml(const XmlElement& element);
 
 }  // namespace mendfs::gateway

@@ -72,7 +72,7 @@ void NumberPage::remove(const NumberPage& other) {
     for (; next != other.spans_.end() && next->first <= span.last; ++next) {
       if (next->first > from) left.push_back(span_between(from, next->first - 1U));
       from = std::max(from, next->last + InodeNumber{1});
-      // It may reach into the next span.
+      // The removed span may reach into our next one.
       if (next->last > span.last) break;
     }
     if (from <= span.last) left.push_back(span_between(from, span.last));

@@ -12,11 +12,11 @@ namespace mendfs {
 class NumberPage {
  public:
   static constexpr InodeNumber kSize = 1U << 16;
-  /// No number is given out from here on.
+  /// No number at or above this one is given out.
   static constexpr InodeNumber kNumbersEnd = InodeNumber{1} << 63;
   static constexpr InodeNumber first_of(InodeNumber number) { return number / kSize * kSize; }
 
-  /// Counted from the page's first number. Both ends belong to it.
+  /// A span counts from the page's first number, and includes both of its ends.
   struct Span {
     std::uint16_t first = 0;
     std::uint16_t last = 0;
@@ -29,25 +29,25 @@ class NumberPage {
   };
 
   NumberPage() = default;
-  /// An empty set, in the page of this number.
+  /// Makes an empty set, in the page of this number.
   explicit NumberPage(InodeNumber number) : first_(first_of(number)) {}
 
   InodeNumber first() const { return first_; }
   InodeNumber end() const { return first_ + kSize; }
-  /// In order, and with a gap between each two.
+  /// The spans are sorted, and no two of them touch.
   const std::vector<Span>& spans() const { return spans_; }
   bool empty() const { return spans_.empty(); }
   std::uint64_t count() const;
   bool contains(InodeNumber number) const { return next_outside(number) != number; }
-  /// The least number from this one on that is not in the set.
+  /// Returns the least number from this one on that is not in the set.
   InodeNumber next_outside(InodeNumber number) const;
-  /// To be asked of one that was unpacked, before anything else.
+  /// Check this before any other use of a page that was unpacked.
   bool is_sound() const;
 
   /// Numbers of other pages are left out.
   void add(InodeNumber first, InodeNumber last);
   void add(InodeNumber number) { add(number, number); }
-  // These two require the same page.
+  // These two require that `other` is of the same page.
   void add(const NumberPage& other);
   void remove(const NumberPage& other);
 

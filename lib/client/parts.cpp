@@ -70,7 +70,7 @@ MetaCache::Hooks Filesystem::Parts::cache_hooks() {
       .outlast_name = [this](InodeNumber parent, Span given) { (void)forgetting.begin(parent, given.until); }};
 }
 
-/// The session is kept from before start(), also when the mount then fails.
+/// These hooks can run before start(): the session is kept from its opening on, even if the mount then fails.
 MetaClient::Hooks Filesystem::Parts::meta_hooks() {
   MetaClient::Hooks from_meta;
   from_meta.is_open = [this](InodeNumber inode) { return handles.is_open(inode); };
@@ -137,7 +137,8 @@ std::vector<File> Filesystem::Parts::open_files() const {
 void Filesystem::Parts::follow(const protocol::RingInfo& ring) {
   const std::uint64_t known_lists = servers.lists()->newest();
   servers.follow(ring);
-  // Or un-synced bytes would rest on fewer and fewer copies as holders leave, until somebody calls fsync.
+  // Without this sync, un-synced bytes would rest on fewer and fewer copies as holders leave, until somebody calls
+  // fsync.
   if (servers.lists()->newest() != known_lists) syncer.sync_in_background(open_files());
 }
 
@@ -161,12 +162,12 @@ void Filesystem::Parts::on_recalls(const std::vector<protocol::Recall>& recalls)
 
 Task<Result<Opened>> Filesystem::Parts::open(InodeNumber inode, OpenFlags flags, Handles::Came came) {
   Result<Opened> opened = co_await handles.open(inode, flags, came);
-  // The kernel answers reads by itself: this is all that is heard of them.
+  // The kernel answers reads of kept pages by itself, so the open is the only occasion to check their copies.
   if (opened && opened->keep_cache && flags.read) kept_checks.check(inode);
   co_return opened;
 }
 
-/// Bytes of the file were given up.
+/// Runs when bytes of the file were given up.
 void Filesystem::Parts::on_loss(const File& file, const Error& error) {
   rollback.begin(file);
   const bool is_for_user = error.code == ErrorCode::NoSpace || error.code == ErrorCode::FileTooBig ||
@@ -188,7 +189,8 @@ Task<void> Filesystem::Parts::run_housekeeping() {
     const Time now = loop.now();
     inodes.forget([now](const OpenFile& file) {
       if (file.use().handle_count > 0 || file.writes().has_queued() || Reporter::is_busy(file)) return false;
-      // An fsync through another handle is for the bytes of closed ones too, while these may not be durable.
+      // An fsync through another handle also covers the bytes of closed ones, so the file is kept while these may not
+      // be durable.
       return file.unsynced().empty() || file.is_gone() || now - file.use().last_used > 2 * timing::kDataSyncEvery;
     });
     inodes.rooms.forget_unused();

@@ -39,9 +39,9 @@ struct Filesystem::Parts {
   Parts& operator=(const Parts&) = delete;
   ~Parts() { background.cancel_all(); }
 
-  /// The session is open.
+  /// Call it once the session is open.
   void start(const protocol::OpenSessionRequest::Answer& session);
-  /// Brings home what is queued and not reported, or drops it at the deadline.
+  /// Delivers what is queued and reports what is unreported. What is still queued at the deadline is dropped.
   Task<void> drain(Time deadline);
   Task<Result<Opened>> open(InodeNumber inode, OpenFlags flags, Handles::Came came);
 
@@ -53,7 +53,7 @@ struct Filesystem::Parts {
   bool is_started = false;
   std::uint64_t recall_count = 0;
 
-  // Each uses only those before it.
+  // Each part uses only those before it.
   Background background;
   WaitLog waits;
   Forgetting forgetting;

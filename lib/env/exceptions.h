@@ -24,7 +24,7 @@ inline Error error_from_exception(const std::exception& exception) {
   return {ErrorCode::Internal, std::string("this request met a bug of mendfs; please report it: ") + exception.what()};
 }
 
-/// What `task` gives. An exception in it ends the process, whoever would catch it.
+/// Returns the result of `task`. An exception in it ends the process, even if a caller would catch it.
 template <class T>
 Task<T> or_end_process(Task<T> task) {
   try {

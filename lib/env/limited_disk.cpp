@@ -45,7 +45,8 @@ class LimitedDisk::CountedFile final : public File {
   void start_writeback() override { file_->start_writeback(); }
 
  private:
-  /// `change` makes the file longer up to `end` at most. The file is asked: a change that fails may be half made.
+  /// `change` makes the file longer up to `end` at most. The size is read again afterwards, because a change that fails
+  /// may be half made.
   template <class Change>
   Result<void> resize(std::uint64_t end, const Change& change) {
     MENDFS_TRY(const std::uint64_t size, file_->size());

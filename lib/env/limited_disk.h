@@ -1,7 +1,7 @@
 // A part of a disk: it looks like a disk of a given size, and is full when either it or the disk below is.
 //
-// One directory may be written past it, by the key-value store. Its files count as used space, but nothing refuses
-// them: whoever keeps a reserve of free space keeps it for them too. Loop thread only.
+// The key-value store writes its directory without going through this disk. Its files count as used space, but nothing
+// refuses them: whoever keeps a reserve of free space keeps it for them too. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -18,15 +18,14 @@ class LimitedDisk final : public Disk {
   struct Options {
     std::uint64_t size = 0;
     std::string name;          // tells it from other parts of the same disk
-    std::string kv_directory;  // is written past it
+    std::string kv_directory;  // is not written through this disk
   };
   /// Counts what `below` has, which may be more than fits. `loop` and `below` outlive it, and it outlives its files.
   static Result<std::unique_ptr<LimitedDisk>> over(Loop& loop, Disk& below, Options options);
 
-  // Both in whole blocks, as du(1) counts.
-  /// Of the files that are written through it.
+  // Returns the size of the files that are written through this disk. Both sizes count whole blocks, as du(1) does.
   std::uint64_t file_bytes() const { return file_bytes_; }
-  /// Of the key-value store, as it was a moment ago.
+  /// Returns the size of the key-value store, as it was a moment ago.
   std::uint64_t kv_bytes();
 
   Result<std::unique_ptr<File>> open(const std::string& name, OpenMode mode) override;
@@ -37,7 +36,7 @@ class LimitedDisk final : public Disk {
   Result<void> make_directory(const std::string& name) override { return below_.make_directory(name); }
   Task<Result<void>> sync_directory(const std::string& directory) override { return below_.sync_directory(directory); }
   Result<DiskSpace> space() override;
-  /// Others can take only the space of the disk below.
+  /// Space is held on the disk below, because only there can others take it.
   Result<std::unique_ptr<HeldSpace>> hold(std::uint64_t size) override { return below_.hold(size); }
   std::string boot_id() override { return below_.boot_id(); }
 
@@ -46,7 +45,7 @@ class LimitedDisk final : public Disk {
   LimitedDisk(Loop& loop, Disk& below, Options options);
   Task<Result<void>> remove_counted(std::string name);
   Result<std::uint64_t> bytes_in(const std::string& directory);
-  /// 0 if there is no such file.
+  /// Returns 0 if there is no such file.
   Result<std::uint64_t> bytes_of_file(const std::string& name);
   void give_back(std::uint64_t bytes);
 

@@ -8,7 +8,7 @@
 
 namespace mendfs {
 
-/// Made of a directory, a loop and, if wanted, options.
+/// The constructor takes a directory, a loop and, if wanted, options.
 using DiskKvFactory = RocksKvFactory;
 using DiskKvOptions = RocksOptions;
 

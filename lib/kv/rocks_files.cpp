@@ -33,7 +33,7 @@ Result<void> remove_directory(const std::string& path) {
   return {};
 }
 
-/// By read and write: what the kernel copies may share its blocks with the original.
+/// Copies by read and write, because a copy that the kernel makes may share its blocks with the original.
 rocksdb::Status write_copy(const std::string& from, const std::string& to) {
   rocksdb::Env& env = *rocksdb::Env::Default();
   rocksdb::EnvOptions options;
@@ -55,7 +55,7 @@ rocksdb::Status write_copy(const std::string& from, const std::string& to) {
   return status.ok() ? target->Close() : status;
 }
 
-/// RocksDB has linked the tables, and copied all else.
+/// Replaces the hard links to tables with copies. RocksDB has already copied all other files.
 rocksdb::Status unshare_tables(const std::string& path, const rocksdb::Options& options) {
   rocksdb::Env& env = *rocksdb::Env::Default();
   std::vector<std::string> names;
@@ -109,7 +109,7 @@ Result<void> destroy_store(const std::string& path) {
   const std::string aside = path + kBeingDeleted;
   MENDFS_TRY_VOID(remove_directory(aside));
   if (env.FileExists(path).IsNotFound()) return {};
-  // One that was never opened has no such file, and a full disk may have no room for it.
+  // A store that was never opened has no LOCK file, and a full disk may have no room for it.
   if (env.FileExists(path + "/LOCK").ok()) {
     rocksdb::FileLock* lock = nullptr;
     const rocksdb::Status locked = env.LockFile(path + "/LOCK", &lock);

@@ -11,15 +11,15 @@
 
 namespace mendfs {
 
-/// An empty one.
+/// Makes an empty store.
 Result<void> make_store(const std::string& path, rocksdb::Options options);
-/// Fine if there is none. Busy: it is open.
+/// Succeeds if there is no such store. Fails with Busy if the store is open.
 Result<void> destroy_store(const std::string& path);
-/// What a crash has left of an earlier store of that name.
+/// Removes what a crash has left of an earlier store of that name.
 void remove_remains(const std::string& path);
-/// Requires: there is none at `to`.
+/// Requires: there is no store at `to`.
 Result<void> rename_store(const std::string& from, const std::string& to);
-/// What is only in memory stays there. `room`: the free space that a copy which shares nothing must leave.
+/// What is only in memory is not copied. A copy that shares nothing must leave `room` bytes free.
 Result<void> copy_store(rocksdb::DB& db, const std::string& path, Sharing sharing, std::uint64_t room);
 
 }  // namespace mendfs

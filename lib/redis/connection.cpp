@@ -11,7 +11,7 @@ namespace mendfs::redis {
 namespace {
 
 constexpr timeval kRedisConnectTimeout{2, 0};
-/// It may wait for a slow disk.
+/// Redis may have to wait for a slow disk.
 constexpr timeval kRedisAnswerTimeout{30, 0};
 
 struct FreeReply {
@@ -107,7 +107,8 @@ Result<void> Connection::transact(std::vector<Command> commands) {
   commands.insert(commands.begin(), Command{"MULTI"});
   commands.push_back({"EXEC"});
   MENDFS_TRY_VOID(call_all(commands));
-  // Not within the transaction: Redis syncs later, just before it answers, by the settings that it has then.
+  // The check cannot be part of the transaction: Redis syncs later, just before it answers, by the settings that it has
+  // then.
   return confirm();
 }
 

@@ -27,27 +27,27 @@ struct Reply {
 
 class Connection {
  public:
-  /// `password` may be empty. Io, with a sentence.
+  /// `password` may be empty. Fails with Io if Redis cannot be reached, or refuses the password.
   static Result<std::shared_ptr<Connection>> to(const Address& address, const std::string& password);
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
   ~Connection();
 
-  /// NoSpace: Redis is full. Unavailable: it is still loading its data. Otherwise Io.
+  /// Fails with NoSpace if Redis is full, with Unavailable if it is still loading its data, and otherwise with Io.
   Result<Reply> call(Command command);
-  /// In one round trip. Answers the first error, if there is one.
+  /// Sends all commands in one round trip. Returns the first error, if there is one.
   Result<std::vector<Reply>> call_all(const std::vector<Command>& commands);
-  /// All of them happen, or none. Then it confirms.
+  /// Runs the commands as one transaction, and then calls confirm().
   Result<void> transact(std::vector<Command> commands);
 
   /// `check` says whether Redis still has, and keeps, what it was given. What it uses outlives all calls of confirm().
   void set_check(std::function<Result<void>()> check) { check_ = std::move(check); }
-  /// Io: the check has failed, which breaks the connection.
+  /// Runs the check. If that fails, the result is Io and the connection is broken.
   Result<void> confirm();
 
-  /// Why it has broken, if it has.
+  /// Returns why the connection has broken, if it has.
   Result<void> usable() const;
-  /// "Redis at 127.0.0.1:6379", for sentences.
+  /// Returns a name for messages, such as "Redis at 127.0.0.1:6379".
   const std::string& name() const { return name_; }
 
  private:

@@ -78,7 +78,7 @@ Result<std::unique_ptr<File>> RedisDisk::open(const std::string& name, OpenMode 
 Task<Result<void>> RedisDisk::remove_later(std::string name) { co_return remove_now(name); }
 Task<Result<void>> RedisDisk::confirm() { co_return redis_->confirm(); }
 
-/// Without a transaction, which a full Redis would refuse.
+/// This uses no transaction, because a full Redis would refuse one.
 Result<void> RedisDisk::remove_now(const std::string& name) {
   const auto found = files_.find(name);
   if (found == files_.end()) return not_found(name);

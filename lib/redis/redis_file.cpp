@@ -9,7 +9,7 @@
 namespace mendfs::redis {
 namespace {
 
-/// With the header of a Redis string it fills one size class of the allocator.
+/// With the header of a Redis string, a chunk fills one size class of the allocator.
 constexpr std::uint64_t kChunkSize = (32u << 10) - 16;
 
 std::uint64_t chunks_in(std::uint64_t size) { return (size + kChunkSize - 1) / kChunkSize; }
@@ -34,7 +34,7 @@ class RedisFile final : public File {
       const std::uint64_t index = (offset + done) / kChunkSize;
       const std::uint64_t within = (offset + done) % kChunkSize;
       const std::uint64_t count = std::min(kChunkSize - within, bytes.size() - done);
-      // Whole at once: a string that grows takes twice its size.
+      // A new chunk gets its full size at once, because a string that grows takes twice its size.
       if (index >= chunks_in(file_->size) && within + count < kChunkSize)
         commands.push_back(set_range(index, kChunkSize - 1, std::string(1, '\0')));
       commands.push_back(set_range(index, within, bytes.substr(done, count)));
@@ -65,7 +65,7 @@ class RedisFile final : public File {
     MENDFS_TRY(const std::vector<Reply> replies, file_->redis->call_all(commands));
     Buffer buffer = Buffer::allocate(end - offset);
     std::byte* const out = buffer.writable().data();
-    // What no key has was never written, or is lost: then checksums tell.
+    // Bytes that no key has read as zeros. If they were lost, the store's checksums show that.
     std::memset(out, 0, buffer.size());
     std::uint64_t at = offset;
     for (const Reply& reply : replies) {
@@ -115,7 +115,7 @@ StoredFile::StoredFile(std::shared_ptr<Connection> connection, Keys its_keys, st
     : redis(std::move(connection)), keys(std::move(its_keys)), name(std::move(its_name)), number(its_number) {}
 
 StoredFile::~StoredFile() {
-  // What stays behind, the next start deletes.
+  // If this fails, the next start deletes the chunks.
   if (name.empty() && size > 0) (void)redis->call(delete_beyond(*this, 0));
 }
 

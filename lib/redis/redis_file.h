@@ -27,7 +27,7 @@ struct StoredFile {
   StoredFile& operator=(const StoredFile&) = delete;
   ~StoredFile();
 
-  /// Sets its entry: "number size".
+  /// Returns the command that sets the file's entry to "number size".
   Command entry(const std::string& under_name, std::uint64_t with_size) const;
 
   std::shared_ptr<Connection> redis;

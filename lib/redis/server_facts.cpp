@@ -10,10 +10,10 @@
 namespace mendfs::redis {
 namespace {
 
-/// Of its memory, for the buffers of its connections and its log.
+/// This part of the memory of Redis is left for the buffers of its connections and its log.
 constexpr std::uint64_t kBuffersMin = 8u << 20;
 constexpr std::uint64_t kBuffersPart = 16;
-/// Keys, and the rest of each file's last chunk.
+/// This part is left for keys, and for the unused rest of each file's last chunk.
 constexpr std::uint64_t kOverheadPart = 20;
 
 /// INFO answers lines of "name:value".
@@ -34,7 +34,7 @@ std::uint64_t calls_of(const Reply& statistics, const std::string& command) {
   return std::strtoull(field.substr(field.find('=') + 1).c_str(), nullptr, 10);
 }
 
-/// False too if CONFIG is forbidden.
+/// Also returns false if CONFIG is forbidden.
 Result<bool> always_syncs(Connection& redis) {
   const Result<std::vector<Reply>> settings =
       redis.call_all({{"CONFIG", "GET", "appendfsync"}, {"CONFIG", "GET", "no-appendfsync-on-rewrite"}});

@@ -7,14 +7,14 @@
 
 namespace mendfs::raft {
 
-/// Of those that have answered, the one of `group` whose log is the most up to date; of equals the first. Null: none.
+/// Returns the answer from `group` whose log is the most up to date, or nullptr. The first of equal ones wins.
 const Introduction* most_up_to_date(const std::vector<Introduction>& answers, const Uuid& group);
 
-/// Whether another directory answers at the member's address, or its own in a new place.
+/// Returns whether another directory answers at the member's address, or the member's directory answers under a new ID.
 bool is_gone(const Member& member, const std::vector<Introduction>& answers);
 
-/// The member to go on with, if the answers prove that a majority is gone: other directories answer in their places.
-/// Null while starting those that are silent may still help.
+/// Returns the member to go on with, if the answers prove that a majority is gone: other directories answer in their
+/// places. Returns nullptr while starting the silent members may still help.
 const Introduction* find_survivor(const std::vector<Introduction>& answers);
 
 }  // namespace mendfs::raft

@@ -24,20 +24,22 @@ BlockRun run_of(const ClassSpan& span, std::uint32_t step) {
   return {span.begin, step, static_cast<std::uint32_t>((span.end - span.begin) / step)};
 }
 
-/// The first block of the class of `first`, from there on, that has no byte before `limit`.
+/// Returns the first block of the class of `first`, from there on, that has no byte before `limit`.
 BlockIndex end_at(std::uint64_t limit, BlockIndex first, const Layout& layout) {
   const BlockIndex end = std::min(limit, kFileSizeMax) / layout.block_size + (limit % layout.block_size != 0 ? 1 : 0);
   return end <= first ? first : first + (end - first + layout.slot_count - 1) / layout.slot_count * layout.slot_count;
 }
 
-/// `limit`, or less if the layer has cuts that a full store could not record. All its runs are older than those.
+/// Returns `limit`, or less if the layer has cuts that a full store could not record. All its runs are older than those
+/// cuts.
 Result<std::uint64_t> with_unrecorded_cuts(const Node& node, const FileRef& file, std::uint32_t layer,
                                            std::uint64_t limit) {
   MENDFS_TRY(const store::FileCuts known, node.store.cuts(file.number_of(layer)));
   return std::min(limit, file.cuts_of(layer).limit_for(known.cuts.number()));
 }
 
-/// Of `spans`, what is not in `taken`. `on_both(span, index in taken)` is told of the rest. All are in order.
+/// Returns the parts of `spans` that are not in `taken`, and calls `on_both(span, index in taken)` for the other parts.
+/// Both lists are sorted.
 template <class OnBoth>
 std::vector<ClassSpan> without(const std::vector<ClassSpan>& spans, const std::vector<ClassSpan>& taken,
                                OnBoth on_both) {
@@ -56,12 +58,13 @@ std::vector<ClassSpan> without(const std::vector<ClassSpan>& spans, const std::v
   return left;
 }
 
-/// What one layer has of `blocks`, which all begin before `limit`.
+/// Returns what one layer has of `blocks`, which all begin before `limit`.
 Result<std::vector<LayerPiece>> find_in_layer(const Node& node, const FileRef& file, std::uint32_t layer,
                                               std::uint64_t limit, const BlockRun& blocks) {
   const InodeNumber number = file.number_of(layer);
   const bool is_lost = node.is_declared_lost(range_of(blocks.first, file.layout), number);
-  // The top may be written all the time, and the lowest layer has most blocks.
+  // may_have() pays off only for the layers in between: the top may be written all the time, and the lowest layer has
+  // most blocks.
   const bool is_between = layer > 0 && layer < file.below.size();
   std::vector<LayerPiece> found;
   if (is_between && !is_lost && !node.store.may_have(number, blocks)) return found;
@@ -108,7 +111,7 @@ struct LayerSpans {
   bool has_drops = false;  // below the top
 };
 
-/// From the top down. It waits between two layers.
+/// Walks from the top layer down, and may wait between two layers.
 Task<Result<LayerSpans>> walk_layers(Node& node, const FileRef* file, BlockIndex first) {
   const std::uint32_t step = file->layout.slot_count;
   LayerSpans all;
@@ -215,7 +218,7 @@ Task<Result<store::DataBlocks>> list_layers(Node& node, const FileRef* file, Blo
   co_return all;
 }
 
-/// A layer may end with millions of drops. Another one has those blocks, so the layers that answer quickly go first.
+/// A layer may end with millions of drops. Another layer has those blocks, so the layers that answer quickly go first.
 Result<std::uint64_t> extent_of_layers(const Node& node, const FileRef& file) {
   std::uint64_t extent = 0;
   for (std::uint64_t runs_max = page_size<std::uint64_t>(64);; runs_max *= 4) {

@@ -13,30 +13,30 @@
 
 namespace mendfs::replication {
 
-/// Blocks in one state, of one layer.
+/// These blocks are in one state and come from one layer.
 struct LayerPiece {
   store::Piece piece;
   std::uint32_t layer = 0;         // as in protocol::ReadRun
-  std::uint64_t limit = kEndless;  // where its bytes end to show
+  std::uint64_t limit = kEndless;  // its bytes show only below this offset
 };
 
 /// Covers every block, in order. Where nobody knows a block of a range that was declared lost, it is Lost. The cuts
 /// of `file` count even if the store could not record them.
 Result<std::vector<LayerPiece>> find_in_layers(const Node& node, const protocol::FileRef& file, const BlockRun& blocks);
 
-/// As BlockStore::load_index(). `file` outlives the call, here and below.
+/// Calls BlockStore::load_index() for the layers. `file` outlives the call, here and below.
 Task<void> load_layers(Node& node, const protocol::FileRef* file, BlockRun blocks);
 
-/// As BlockStore::read_all(). It asks the index for all layers before it waits.
+/// Works like BlockStore::read_all(). It asks the index for all layers before it waits.
 Task<Result<std::vector<std::vector<store::ReadPiece>>>> read_layers(Node& node, const protocol::FileRef* file,
                                                                      std::vector<store::ReadWish> wishes);
 
-/// As BlockStore::list_data(), without `holes`: a hole takes away what lies below it, or with `with_holes` counts as
-/// data. It may wait between two layers.
+/// Works like BlockStore::list_data(), without `holes`: a hole takes away what lies below it, or with `with_holes`
+/// counts as data. It may wait between two layers.
 Task<Result<store::DataBlocks>> list_layers(Node& node, const protocol::FileRef* file, BlockIndex first,
                                             bool with_holes);
 
-/// As BlockStore::extent() and first_gap(). A hole does not take from the extent what lies below it.
+/// Works like BlockStore::extent() and first_gap(). A hole does not take from the extent what lies below it.
 Result<std::uint64_t> extent_of_layers(const Node& node, const protocol::FileRef& file);
 Result<std::uint64_t> first_gap_of_layers(const Node& node, const protocol::FileRef& file, Range range,
                                           std::uint64_t from);

@@ -8,12 +8,13 @@
 namespace mendfs::replication {
 namespace {
 
-/// So much is stored twice for a moment, in each range.
+/// A piece is stored twice for a moment, in each range, so it is kept small.
 constexpr std::uint32_t kMergePieceSize = 512u << 10;
-/// Their records must fit into what a full store keeps for drops.
+/// The records of one piece must fit into the space that a full store keeps for drops.
 constexpr std::size_t kMergeRunsMax = 128;
 
-/// Blocks about which each holder has one thing to say: of its source, then of its cover.
+/// A row is a stretch of blocks that are alike on each holder. It has two runs for each holder: the source's, then the
+/// cover's.
 class MergeRow {
  public:
   explicit MergeRow(std::vector<protocol::CheckedRun> runs) : runs_(std::move(runs)) {}
@@ -101,7 +102,7 @@ Result<MergePlan> plan_moves(const MergeWindow& window, const std::vector<MergeR
     plan.next = blocks.at(blocks.count);
     if (!is_absent) emptied_until = plan.next;
   }
-  // One record for all: one for each run could take more than a fragmented layer gives back.
+  // One record drops all these blocks. A record for each run could take more space than a fragmented layer gives back.
   const auto count = static_cast<std::uint32_t>((emptied_until - first) / window.blocks.step);
   if (count > 0 && (is_upwards || !window.is_beyond_limit)) plan.dropped.push_back({first, window.blocks.step, count});
   return plan;

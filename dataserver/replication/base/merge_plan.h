@@ -32,7 +32,7 @@ struct MergePlan {
   BlockIndex next = 0;
 };
 
-/// `views`: the primary's first. Io: a block that has to move is lost.
+/// The primary's view is the first of `views`. Fails with Io if a block that has to move is lost.
 Result<MergePlan> plan_merge(const MergeWindow& window, const std::vector<MergeView>& views, const Versions& versions);
 
 }  // namespace mendfs::replication

@@ -15,7 +15,7 @@ namespace {
 constexpr BlockIndex kNoBlock = UINT64_MAX;
 constexpr std::uint64_t kMergeWindowMax = 1u << 15;
 
-/// The layers from `begin` to before `end`, as a file.
+/// Returns the layers from `begin` to before `end`, as a file.
 protocol::FileRef some_layers(const protocol::FileRef& file, std::uint32_t begin, std::uint32_t end) {
   protocol::FileRef some{file.number_of(begin), file.layout, file.cuts_of(begin), file.lists};
   some.below.assign(file.below.begin() + begin, file.below.begin() + (end - 1));
@@ -26,7 +26,7 @@ BlockIndex first_listed(const std::vector<BlockRun>& runs, BlockIndex known_unti
   return runs.empty() ? known_until : runs.front().first;
 }
 
-/// The first block that both list, or where one of the lists ends.
+/// Returns the first block that both list, or where one of the lists ends.
 BlockIndex first_in_both(const store::DataBlocks& one, const store::DataBlocks& other) {
   auto a = one.runs.begin();
   auto b = other.runs.begin();
@@ -58,7 +58,7 @@ bool is_unknown(const protocol::CheckedPart& part) {
 
 Error being_rebuilt() { return {ErrorCode::Unavailable, "a replica is being rebuilt"}; }
 
-/// Requires: it is a hole, or verified data.
+/// Requires: the piece is a hole, or verified data.
 Run run_to_move(store::ReadPiece piece) {
   Run run;
   run.header.blocks = piece.blocks;
@@ -82,7 +82,8 @@ struct LayerMerger::Job {
     source = some_layers(layers, count - 1, count);
     other = some_layers(layers, 0, count - 1);
     if (is_downwards()) std::swap(source, other);
-    // A block that the limit cuts in two still shows of the lower layer, but cannot stand in for the upper one's.
+    // The lower layer's block that contains the limit still shows in part, but cannot stand in for the upper layer's
+    // block.
     const BlockIndex beyond =
         is_downwards() && limit < kFileSizeMax ? limit / block_size : blocks_in(limit, block_size);
     window.is_beyond_limit = request.first >= beyond;
@@ -90,7 +91,7 @@ struct LayerMerger::Job {
   }
   bool is_downwards() const { return window.way == protocol::MergeWay::Downwards; }
   bool moves() const { return window.way != protocol::MergeWay::DropHidden; }
-  /// How many blocks of the range lie from the first one to before `block`.
+  /// Returns how many blocks of the range lie from the first one to before `block`.
   std::uint64_t count_until(BlockIndex block) const {
     return block > window.blocks.first ? (block - window.blocks.first - 1) / window.blocks.step + 1 : 0;
   }
@@ -116,31 +117,31 @@ Task<Result<protocol::MergePieceReply>> LayerMerger::merge_piece(protocol::Merge
   Result<BlockIndex> next = co_await find_work(&job);
   if (next && *next == job.window.blocks.first) next = co_await work(&job);
   if (!next) co_return next.error();
-  // What it has not found must have been absent, and not cut off or forgotten meanwhile.
+  // The blocks that were not found must really have been absent, and not cut off or forgotten meanwhile.
   MENDFS_CO_TRY_VOID(check(job));
   protocol::MergePieceReply reply;
   if (*next < blocks_in(kFileSizeMax, job.window.block_size)) reply.next = *next;
   co_return reply;
 }
 
-/// True until the next wait.
+/// The result holds only until the next co_await.
 Result<void> LayerMerger::check(const Job& job) const {
   MENDFS_TRY_VOID(gate_.check_ready());
   MENDFS_TRY_VOID(node_.check_knows_list(job.layers.lists, range_));
   if (!node_.is_complete(range_)) return being_rebuilt();
-  // Other files go on: their drops may be what gives a holder room for it.
+  // Only this file waits for its last piece. The drops of other files may be what gives a holder room for that piece.
   for (std::uint32_t layer = 0; layer < job.layers.layer_count(); ++layer)
     if (std::ranges::count(under_way_, job.layers.number_of(layer), &UnderWay::value_type::second) > 0)
       return Error{ErrorCode::Unavailable, "the last piece has not reached all replicas"};
   MENDFS_TRY_VOID(node_.admit_cuts(job.layers));
-  // There an absent block reads as lost.
+  // In a layer that was declared lost, an absent block reads as lost.
   const bool is_lost =
       node_.is_declared_lost(range_, job.source.inode) || node_.is_declared_lost(range_, job.other.inode);
   if (is_lost && job.moves()) return Error{ErrorCode::Io, "blocks of these layers were declared lost"};
   return {};
 }
 
-/// The first block that there may be something to do with. If that is the job's first one, it sets the window.
+/// Returns the first block that may need work. If that is the job's first block, it also sets the job's window.
 Task<Result<BlockIndex>> LayerMerger::find_work(Job* job) {
   const BlockIndex first = job->window.blocks.first;
   MENDFS_CO_TRY(const store::DataBlocks own, co_await list_layers(node_, &job->source, first, true));
@@ -161,7 +162,8 @@ Task<Result<BlockIndex>> LayerMerger::find_work(Job* job) {
   co_return job->window.blocks.count == 0 ? kNoBlock : next;
 }
 
-/// A record that has vanished here must not be left behind in the layer that goes.
+/// Returns the source's first block on any other holder. A record that has vanished here must not be left behind in the
+/// layer that goes.
 Task<Result<BlockIndex>> LayerMerger::first_elsewhere(const Job* job) {
   BlockIndex first = kNoBlock;
   for (const Slot holder : replicas_.slots()) {
@@ -176,7 +178,7 @@ Task<Result<BlockIndex>> LayerMerger::first_elsewhere(const Job* job) {
   co_return first;
 }
 
-/// Answers where to go on.
+/// Returns the block at which the next piece begins.
 Task<Result<BlockIndex>> LayerMerger::work(const Job* job) {
   MENDFS_CO_TRY(const std::vector<MergeView> views, co_await look(job));
   MENDFS_CO_TRY(MergePlan plan, plan_merge(job->window, views, versions_));
@@ -213,7 +215,7 @@ Task<Result<std::vector<MergeView>>> LayerMerger::look(const Job* job) {
     }
     const bool is_rebuilt = is_unknown(view.source) || is_unknown(view.cover);
     if (is_rebuilt && job->moves()) co_return being_rebuilt();
-    // It is no copy yet, and may need the space to become one.
+    // A holder that is being rebuilt does not hold up drops: it is no copy yet, and may need the space to become one.
     if (!is_rebuilt) views.push_back(std::move(view));
   }
   co_return views;
@@ -239,7 +241,8 @@ Task<Result<protocol::CheckedPart>> LayerMerger::look_at(Slot holder, const prot
   co_return seen;
 }
 
-/// Each holder fetches what it lacks of both layers. Unavailable if none did: the piece would be tried for ever.
+/// Each holder fetches what it lacks of both layers. Fails with Unavailable if none fetched anything, or the piece
+/// would be tried for ever.
 Task<Result<void>> LayerMerger::repair(const Job* job, BlockRun blocks) {
   rare_branch<"layers: the holders differ about a block to merge">();
   std::uint64_t repaired = 0;
@@ -258,7 +261,7 @@ Task<Result<void>> LayerMerger::repair(const Job* job, BlockRun blocks) {
   co_return Result<void>();
 }
 
-/// Of the source, verified. What is damaged here is mended first.
+/// Reads and verifies blocks of the source. Those that are damaged here are repaired first.
 Task<Result<std::vector<Run>>> LayerMerger::read(const Job* job, std::vector<BlockRun> blocks) {
   const std::uint64_t limit = job->is_downwards() ? kEndless : job->limit;
   for (bool is_mended = false;; is_mended = true) {
@@ -292,7 +295,7 @@ Task<Result<std::vector<Run>>> LayerMerger::read(const Job* job, std::vector<Blo
 /// Ends when all holders have the runs.
 Task<Result<void>> LayerMerger::write(const Job* job, const protocol::FileRef* layer, std::vector<Run> runs) {
   MENDFS_CO_TRY_VOID(check(*job));
-  // No session has such a name, and the Rollback has another one.
+  // These writes use a session ID that no real session has. This bit tells it from the one that Rollback uses.
   constexpr std::uint64_t kOfMerges = std::uint64_t{1} << 32;
   protocol::WriteRequest request;
   request.id.session = {gate_.term(), kOfMerges | static_cast<std::uint64_t>(range_)};

@@ -25,7 +25,7 @@ namespace mendfs::replication {
 
 class LayerMerger {
  public:
-  /// All outlive it.
+  /// The arguments outlive this object.
   LayerMerger(Node& node, Range range, Repairer& repairer, WriteGate& gate, ReplicaSet& replicas,
               const Versions& versions, WriteOrder& order, PendingWrites& pending)
       : node_(node),
@@ -41,7 +41,7 @@ class LayerMerger {
 
   /// Requires: the layout and the first block were checked; whoever awaits it keeps this object.
   Task<Result<protocol::MergePieceReply>> merge_piece(protocol::MergePieceRequest request);
-  /// Gives up what it waits for. Requires: the gate is closed.
+  /// Cancels the work that is under way. Requires: the gate is closed.
   void end() {
     scope_.cancel_all();
     under_way_.clear();
@@ -49,7 +49,7 @@ class LayerMerger {
 
  private:
   struct Job;
-  /// By their sequence numbers, the layers of the writes that some holder lacks.
+  /// Maps the sequence number of each write that some holder lacks to the layer that it writes.
   using UnderWay = std::map<std::uint64_t, InodeNumber>;
 
   Result<void> check(const Job& job) const;

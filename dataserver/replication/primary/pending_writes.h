@@ -17,20 +17,20 @@ using WriteOutcome = Result<protocol::WriteReply>;
 
 class PendingWrites {
  public:
-  /// Both outlive it.
+  /// The arguments outlive this object.
   PendingWrites(Loop& loop, const ReplicaSet& replicas) : loop_(loop), replicas_(replicas) {}
 
-  /// Nullptr: none.
+  /// Returns nullptr if no such write is pending.
   std::shared_ptr<WriteOperation> find(const WriteId& id) const;
-  /// Those that are appended here.
+  /// Returns the pending writes that this server has already appended.
   std::vector<std::shared_ptr<WriteOperation>> appended() const;
-  /// Requires: none has this id.
+  /// Requires: no pending write has this ID.
   std::shared_ptr<WriteOperation> add(const WriteId& id);
-  /// Requires: it is pending. A success is on all replicas.
+  /// Requires: the write is pending, and all replicas have it if the outcome is a success.
   void finish(WriteOperation& operation, WriteOutcome outcome);
   void fail_all(const Error& why);
 
-  /// Its outcome; or PartlyStored, and the write goes on.
+  /// Returns the write's outcome. If a replica's disk is full, it fails with PartlyStored while the write goes on.
   Task<WriteOutcome> wait_for(std::shared_ptr<WriteOperation> operation);
 
  private:

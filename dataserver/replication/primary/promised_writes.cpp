@@ -26,7 +26,7 @@ PromisedWrites::PromisedWrites(Node& node, Range range, WriteWindow& window, con
       pending_(pending) {}
 
 protocol::PromisedVersion PromisedWrites::promise(const WriteRequest& request) {
-  // While it is being rebuilt, only ordinary writes are taken.
+  // While this replica is being rebuilt, it takes only ordinary writes.
   if (!node_.is_complete(range_)) return {};
   const Time now = node_.env.loop.now();
   const SessionId& writer = request.id.session;
@@ -37,8 +37,8 @@ protocol::PromisedVersion PromisedWrites::promise(const WriteRequest& request) {
   return {next, replicas_.committed()};
 }
 
-/// What was promised and not used here may have reached another holder, of a client that died before it had sent it
-/// here: it is fetched from there, and refused there from then on. Then these versions are committed.
+/// A version that was promised and not used here may have reached another holder, if the client died in between. Such a
+/// write is fetched from there, and the version is refused there from then on. Then these versions are committed.
 Task<void> PromisedWrites::settle_unused() {
   std::vector<Version> unused;
   while (!promises_.empty() || !unused.empty()) {
@@ -73,7 +73,7 @@ Task<Result<void>> PromisedWrites::fetch_unused(Version up_to) {
   co_return Result<void>();
 }
 
-/// Nothing was written to these blocks.
+/// Returns true if nothing was written to these blocks.
 Result<bool> PromisedWrites::is_untouched(InodeNumber inode, const WritePlan& plan) const {
   for (const BlockRun& blocks : plan.blocks()) {
     MENDFS_TRY(const std::vector<store::Piece> pieces, node_.store.find(inode, blocks));
@@ -89,7 +89,7 @@ Result<protocol::PromisedVersion> PromisedWrites::write(WriteRequest request, Ve
   MENDFS_TRY_VOID(node_.admit_write(request.file));
   MENDFS_TRY(const WritePlan plan, plan_write(request, std::move(data)));
   const bool is_new = !pending_.find(request.id) && !window_.find(request.id, range_);
-  // A first write is older than all others: it comes before them, or is put in order.
+  // A first write has an older version than all others. If another write came before it, it must take the ordinary way.
   MENDFS_TRY(const bool is_possible,
              request.is_first ? is_untouched(request.file.inode, plan) : Result<bool>(plan.has_whole_blocks_only()));
   const SessionId& writer = request.id.session;
@@ -112,7 +112,8 @@ Result<protocol::PromisedVersion> PromisedWrites::write(WriteRequest request, Ve
   return next;
 }
 
-/// The client says soon that the other holders have it. Otherwise they may lack it, and are sent it.
+/// Waits briefly for the client to confirm that the other holders have the write. Without that, it forwards the write
+/// to them.
 Task<void> PromisedWrites::see_to_copies(std::shared_ptr<WriteOperation> operation, WriteRequest request,
                                          std::vector<Run> runs) {
   const Time deadline = node_.env.loop.now() + timing::kDirectConfirm;

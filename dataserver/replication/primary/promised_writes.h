@@ -15,22 +15,22 @@ namespace mendfs::replication {
 
 class PromisedWrites {
  public:
-  /// All outlive it.
+  /// The arguments outlive this object.
   PromisedWrites(Node& node, Range range, WriteWindow& window, const WriteGate& gate, ReplicaSet& replicas,
                  Versions& versions, Promises& promises, WriteOrder& order, PendingWrites& pending);
 
-  /// After a synced or a first write: what its client may use for the next one.
+  /// Reserves a version for the client's next write. Call it after a synced write or a first write.
   protocol::PromisedVersion promise(const protocol::WriteRequest& request);
   /// Appends the blocks under the version that was promised, at once, or changes nothing. If the client does not say in
   /// time that the other replicas have them, they are forwarded. Answers the next promise.
   Result<protocol::PromisedVersion> write(protocol::WriteRequest request, Version promised, Buffer data);
-  /// All replicas that the range had under the list of this number have the write, says its client.
+  /// Notes the client's word that the write has reached all replicas of the list with this number.
   void confirm_copies(const WriteId& id, std::uint64_t list);
 
   /// Fetches what has reached only other replicas so far, and passes it on to the rest. All promises still hold.
   Task<Result<void>> fetch_from_others();
 
-  /// Gives up what it waits for. Requires: the gate is closed.
+  /// Cancels the work that is under way. Requires: the gate is closed.
   void end() { scope_.cancel_all(); }
 
  private:

@@ -103,7 +103,7 @@ BlockedWrites ReplicaSet::blocked() const {
       blocked.on = *operation->waits_for.begin();
     }
   }
-  // Or writes do not even begin.
+  // A missing handshake blocks writes too, before they begin.
   for (const auto& peer : peers_) {
     const Duration waited = now - begun_;
     if (peer->handshake.was_done() || waited < timing::kBlockedAfter || waited <= blocked.longest) continue;

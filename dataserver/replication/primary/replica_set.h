@@ -29,31 +29,33 @@ class ReplicaSet {
   ReplicaSet(Node& node, Range range, const Versions& versions);
   ~ReplicaSet();
 
-  /// Once. The handshakes begin.
+  /// Begins the handshakes. Call it once.
   void begin(std::uint64_t term);
-  /// Nothing is sent any more.
+  /// Stops all forwards and handshakes.
   void end();
 
   std::vector<Slot> slots() const;
-  /// Unavailable: there are too few, or one has not shaken hands.
+  /// Fails if there are too few replicas, or if one has not shaken hands.
   Result<void> check_ready() const;
-  /// One of them has all of the range.
+  /// Returns true if one of the other replicas has all of the range.
   bool has_complete_one() const;
-  /// Before an append: NoSpace, or Unavailable when too much is on its way.
+  /// Call it before an append. It fails with NoSpace if a replica's disk is full, or with Unavailable if too much waits
+  /// to be forwarded.
   Result<void> check_space() const;
-  /// PartlyStored when the write has waited for space at one of them.
+  /// Fails with PartlyStored if the write has waited for space on a replica for kBlockedAfter.
   Result<void> check_progress(const WriteOperation& operation) const;
   BlockedWrites blocked() const;
 
   /// Sends an appended write to all. Each is taken off its `waits_for` once it has the write.
   void forward(const std::shared_ptr<WriteOperation>& operation, const protocol::WriteRequest& request,
                const std::vector<Run>& runs);
-  /// A write that was never acknowledged had reached `source`, and is here now. The others would not ask for it.
+  /// Forwards a run that was fetched from `source` to the other replicas. Its write was never acknowledged, so they
+  /// would not ask for it.
   void pass_on(const Run& run, Slot source);
-  /// Some of these have not reached all of them yet.
+  /// Returns true while a run from pass_on() has not reached all replicas.
   bool is_passing_on() const { return !passed_on_.empty(); }
-  /// What the others may be told: they have every version up to this one. It is zero while they may still get older
-  /// runs, since nobody fetches again what a power cut takes below a watermark.
+  /// Returns the version up to which the other replicas may be told that they have everything. It is zero while they
+  /// may still get older runs, since nobody fetches again what a power cut takes below a watermark.
   Version committed() const;
 
  private:

@@ -17,9 +17,9 @@ class ReplicaSync {
   /// `node` outlives it.
   explicit ReplicaSync(Node& node) : node_(node) {}
 
-  /// What lies before these positions. Answers up to where each replica is durable now.
+  /// Syncs what lies before these positions. Returns up to where each replica is durable now.
   Task<Result<Positions>> sync(Positions positions);
-  /// All that this server and `others` have.
+  /// Syncs all that this server and `others` have.
   Task<Result<Positions>> sync_all(const std::vector<Slot>& others);
 
  private:

@@ -22,7 +22,7 @@ Task<Result<void>> Rollback::write_anew(WriteAnewRequest request) {
   co_return Error{ErrorCode::Unavailable, outcome.error().message};
 }
 
-/// No session has such a name.
+/// The ID names a session that no client can have.
 WriteId Rollback::next_id() {
   for (;;) {
     const WriteId id{{gate_.term(), static_cast<std::uint64_t>(range_)}, next_sequence_++};
@@ -59,7 +59,7 @@ Task<Result<void>> Rollback::apply(std::shared_ptr<WriteOperation> operation, Wr
   co_return co_await order_.apply(std::move(operation), &write, &plan, WriteOrder::LostBlocks::StayLost);
 }
 
-/// Of those that are older here: nothing of each block.
+/// Plans an empty partial write of each block that is older here. That keeps its bytes and gives it a new version.
 Result<WritePlan> Rollback::plan_for(const std::vector<RunSummary>& newer) const {
   WritePlan plan;
   for (const RunSummary& run : newer) {

@@ -17,13 +17,13 @@ namespace mendfs::replication {
 
 class Rollback {
  public:
-  /// All outlive it.
+  /// The arguments outlive this object.
   Rollback(Node& node, Range range, WriteGate& gate, WriteOrder& order, PendingWrites& pending)
       : node_(node), range_(range), gate_(gate), order_(order), pending_(pending) {}
 
   /// Requires: the request has runs, all of one file; whoever awaits it keeps this object.
   Task<Result<void>> write_anew(protocol::WriteAnewRequest request);
-  /// Gives up what it waits for. Requires: the gate is closed.
+  /// Cancels the work that is under way. Requires: the gate is closed.
   void end() { scope_.cancel_all(); }
 
  private:

@@ -24,7 +24,7 @@ Result<void> WriteGate::check_request(const protocol::WriteRequest& request) con
     if (range != range_) return Error{ErrorCode::Malformed, "a write to blocks of several placement groups"};
   }
   MENDFS_TRY_VOID(licence_.check_session(request.id.session));
-  // It comes late, over an older connection; what has been written since must stay.
+  // Such a write comes late, over an older connection. What has been written since must stay.
   if (window_.is_answered(request.id)) return Error{ErrorCode::Refused, "the write has been answered before"};
   return {};
 }

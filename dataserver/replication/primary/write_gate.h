@@ -16,7 +16,7 @@ namespace mendfs::replication {
 
 class WriteGate {
  public:
-  /// All outlive it.
+  /// The arguments outlive this object.
   WriteGate(Node& node, Range range, const WriteWindow& window, const Licence& licence, const ReplicaSet& replicas)
       : node_(node),
         range_(range),
@@ -25,22 +25,22 @@ class WriteGate {
         licence_(licence),
         replicas_(replicas) {}
 
-  /// Once.
+  /// Call it once.
   void open(std::uint64_t term);
-  /// For good.
+  /// A closed gate never opens again.
   void close() { is_closed_ = true; }
 
-  /// 0: none yet.
+  /// Returns 0 until the gate is opened.
   std::uint64_t term() const { return term_; }
-  /// The number of the range's list under which this server is its primary.
+  /// Returns the number of the range's list under which this server is its primary.
   std::uint64_t list() const { return list_; }
 
   Result<void> check_not_closed() const;
-  /// It is for this range, and neither late nor of a fenced session.
+  /// Checks that the write is for this range, and neither late nor from a fenced session.
   Result<void> check_request(const protocol::WriteRequest& request) const;
-  /// Nothing but a write itself is in its way.
+  /// Checks all that does not depend on the write: the term, the write lease and the state of the replicas.
   Result<void> check_ready() const;
-  /// The same after kReadyWait at the latest.
+  /// Waits until check_ready() succeeds, for kReadyWait at most, and returns its result.
   Task<Result<void>> until_ready();
 
  private:

@@ -61,7 +61,7 @@ Result<std::vector<Run>> WriteOrder::append(WriteOperation& operation, const pro
   old_bytes.reserve(old_blocks.size());
   for (const OldBlock& old : old_blocks) old_bytes.push_back(old.bytes);
   std::vector<Run> runs = make_runs(plan, header_of(request, version), old_bytes);
-  // A plan that only writes anew has a run for each block, which stays what it is.
+  // A plan that only writes anew has a run for each block. An absent block stays absent, and a lost one stays lost.
   const bool is_anew = plan.runs.front().partial && plan.runs.front().patches.empty();
   for (std::size_t i = 0; is_anew && i < old_blocks.size(); ++i) {
     if (old_blocks[i].is_absent) runs.at(i).header.kind = RunKind::Unwritten;

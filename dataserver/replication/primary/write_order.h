@@ -24,7 +24,7 @@ namespace mendfs::replication {
 
 class WriteOrder {
  public:
-  /// All outlive it.
+  /// The arguments outlive this object.
   WriteOrder(Node& node, Range range, WriteWindow& window, Repairer& repairer, const WriteGate& gate,
              ReplicaSet& replicas, Versions& versions, Promises& promises);
 
@@ -32,7 +32,7 @@ class WriteOrder {
     return blocks_.lock(inode, std::move(blocks));
   }
 
-  /// What becomes of a block that is lost and written in part.
+  /// Says what becomes of a block that is lost and written in part.
   enum class LostBlocks { Refuse, StayLost };
   /// Appends the write under the next version and forwards it, or changes nothing. Requires: its blocks are locked.
   Task<Result<void>> apply(std::shared_ptr<WriteOperation> operation, const protocol::WriteRequest* request,

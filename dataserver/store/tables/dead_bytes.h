@@ -19,7 +19,7 @@ class DeadBytes {
   bool are_too_many() const { return segments_.dead_bytes() > segments_.live_bytes() + half_; }
   bool must_writers_wait() const { return credit_ < 0 && are_too_many(); }
 
-  /// Not by compaction.
+  /// Counts appended bytes, except those that compaction writes.
   void on_written(std::uint64_t size) {
     credit_ = are_too_many() ? std::max(credit_ - static_cast<std::int64_t>(size), -2 * half_) : half_;
   }
@@ -28,7 +28,7 @@ class DeadBytes {
   }
 
  private:
-  /// Space comes back many segments at a time. In halves of the allowance.
+  /// The credit may grow to this many halves of the allowance, because space comes back many segments at a time.
   static constexpr std::int64_t kCreditMax = 16;
 
   const SegmentTable& segments_;

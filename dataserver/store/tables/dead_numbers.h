@@ -1,5 +1,5 @@
 // The numbers that a census has found dead, page by page: in the index, and those in use in memory. A dead number is
-// deleted, whatever else the index has of it. That goes when its page is swept.
+// deleted, whatever else the index has of it. Those entries are removed when its page is swept.
 #pragma once
 
 #include <cstddef>
@@ -29,19 +29,20 @@ class DeadNumbers {
  public:
   explicit DeadNumbers(Kv& kv) : kv_(kv) {}
 
-  /// Valid until the next call.
+  /// The pointer is valid until the next call.
   Result<const DeadEntry*> page_of(InodeNumber number);
   Result<bool> contains(InodeNumber number);
-  /// Some of the pages that begin at `from` or later, in order. None: there are no more.
+  /// Returns some of the pages that begin at `from` or later, in order. The list is empty if there are no more.
   Result<std::vector<NumberPage>> list(InodeNumber from);
-  /// Replaces a page. One with news is noted for sweeping.
+  /// Replaces a page. A page with new dead numbers is noted for sweeping.
   Result<void> put(DeadEntry entry, bool has_news, Position log_end);
 
-  /// Where the log ended with the last news. Before it, records of deletions may say nothing any more. 0: nowhere.
+  /// Returns where the log ended when dead numbers were last added, or 0. Records of deletions before that may be
+  /// obsolete.
   Result<Position> news_end();
-  /// The first number of a page of which the index may still have entries.
+  /// Returns the first number of a page of which the index may still have entries.
   Result<std::optional<InodeNumber>> next_to_sweep();
-  /// It stays noted if it has grown meanwhile.
+  /// Notes that the page was swept. If it has grown meanwhile, it has to be swept again.
   Result<void> swept(const NumberPage& page);
 
  private:
@@ -57,11 +58,11 @@ class DeadNumbers {
   std::size_t cached_size_ = 0;
 };
 
-/// What a page costs, as bytes. One with few spans is work too: its numbers are looked up when it is news.
+/// Returns the cost of a page, in bytes. A page with few spans is work too, because its new numbers are looked up.
 inline std::size_t size_of_page(const NumberPage& page) {
   return 8192 + page.spans().size() * sizeof(NumberPage::Span);
 }
-/// A listing ends with the page that takes it past this.
+/// A listing ends with the page that takes it past this size.
 constexpr std::size_t kListedPagesSizeMax = 128U << 10;
 
 }  // namespace mendfs::store

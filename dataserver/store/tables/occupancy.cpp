@@ -5,7 +5,8 @@
 namespace mendfs::store {
 namespace {
 
-/// After so many refusals for each page that is here, these may be of files that nobody reads any more.
+/// The cache is emptied after this many refusals for each cached page: it may be full of files that nobody reads any
+/// more.
 constexpr std::size_t kRefusalsPerPage = 256;
 
 }  // namespace

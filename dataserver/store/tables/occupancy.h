@@ -1,6 +1,6 @@
-// Where in a class there are runs at all, in four bytes for each stretch of them. A read through many layers finds
-// nothing in most, and asking the key-value store for that would cost more than the read. It is a cache: a page of
-// units is read from the index when it is first asked for, and dropped when a run is added to it. Pure; one thread.
+// Remembers where in a class there are runs at all, in four bytes for each stretch of them. A read through many layers
+// finds nothing in most, and asking the key-value store for that would cost more than the read. It is a cache: a page
+// of units is read from the index when it is first asked for, and dropped when a run is added to it. Pure; one thread.
 #pragma once
 
 #include <cstddef>
@@ -34,13 +34,13 @@ class Occupancy {
 
   explicit Occupancy(std::size_t size_max) : size_max_(size_max) {}
 
-  /// Nullptr: it is not known.
+  /// Returns nullptr if the page is not cached.
   const Page* find(const ClassKey& key, Unit number) const;
-  /// Whether another page is worth reading. While all that is in use does not fit, those that are here stay for long:
-  /// reading a page costs far more than one look into the index.
+  /// Returns whether there is room for another page. A full cache keeps its pages for long, because reading a page
+  /// costs far more than one lookup in the index.
   bool make_room();
   const Page& keep(const ClassKey& key, Page page);
-  /// A run was added there.
+  /// Drops the pages of these units. Call it when a run is added there.
   void drop(const ClassKey& key, Unit begin, Unit end);
 
  private:

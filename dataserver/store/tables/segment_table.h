@@ -11,7 +11,7 @@
 
 namespace mendfs::store {
 
-/// Of one range, over all segments.
+/// This is the size of one range, summed over all segments.
 struct RangeSize {
   std::uint64_t block_count = 0;  // of data
   std::uint64_t bytes = 0;        // of the records that count
@@ -23,13 +23,13 @@ class SegmentTable {
   /// Requires: there is such a segment.
   const SegmentSummary& at(SegmentNumber number) const { return segments_.at(number); }
 
-  /// As the index has it. Requires: the segment is not known yet.
+  /// Adds a summary that was read from the index. Requires: the segment is not known yet.
   void adopt(SegmentNumber number, SegmentSummary summary);
-  /// Makes the segment known if it is not.
+  /// Adds the segment if it is not known yet.
   void set_size(SegmentNumber number, std::uint64_t size);
   void erase(SegmentNumber number);
 
-  // Each names its segment by a position in it. Segments that are gone are ignored.
+  // These methods name a segment by a position in it. Segments that are gone are ignored.
   void add_version(const StoredRun& run);
   void add_live(const StoredRun& run);
   void remove_live(const StoredRun& run);
@@ -40,24 +40,24 @@ class SegmentTable {
   /// Forgets the versions of a range. Requires: no run of it counts.
   void forget(Range range);
 
-  /// The segments whose summaries have changed since clear_changed().
+  /// Returns the segments whose summaries have changed since clear_changed().
   const std::set<SegmentNumber>& changed() const { return changed_; }
   void clear_changed() { changed_.clear(); }
 
   std::uint64_t stored_bytes() const { return stored_bytes_; }
-  /// Of the runs that count.
+  /// Returns the bytes of the live runs.
   std::uint64_t run_bytes() const { return runs_.bytes; }
-  /// Of those, and of the cuts and deletions that count.
+  /// Returns the bytes of the live runs, cuts and deletions.
   std::uint64_t live_bytes() const { return runs_.bytes + cut_bytes_; }
   std::uint64_t dead_bytes() const { return stored_bytes_ - std::min(stored_bytes_, live_bytes()); }
   std::uint64_t block_count() const { return runs_.block_count; }
   RangeSize size_of(Range range) const;
-  /// The greatest version of the range that the segments have had.
+  /// Returns the greatest version of the range that the segments have had.
   Version newest(Range range) const;
   std::uint64_t largest_size() const { return largest_size_; }
 
  private:
-  /// Nullptr: it is gone.
+  /// Notes the segment as changed and returns it, or returns nullptr if it is gone.
   SegmentSummary* to_change(Position position);
   void add(SegmentSummary& segment, Range range, RangeSize size);
   void subtract(SegmentSummary& segment, Range range, RangeSize size);

@@ -1,5 +1,5 @@
 // A file that only takes space, so that a store has some to give itself when its disk is full to the last byte. Nothing
-// rests on it, so it reports no errors: it is then smaller. Loop thread only.
+// depends on it, so it reports no errors: after one, the file is just smaller. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -10,11 +10,11 @@ namespace mendfs::store {
 
 class SpareFile {
  public:
-  /// Finds the one that an earlier start has left. `disk` outlives it.
+  /// Finds the file that an earlier run has left. `disk` outlives this object.
   explicit SpareFile(Disk& disk);
 
   std::uint64_t size() const { return size_; }
-  /// It takes no more than is free.
+  /// The file grows by no more than the disk has free.
   void resize(std::uint64_t size);
 
  private:

@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::uint32_t kBucketsPerPageMax = 10'000;
 
-/// Empty stands for us-east-1.
+/// An empty location stands for us-east-1.
 Task<Result<std::string>> location_of(Call* call) {
   MENDFS_CO_TRY(protocol::Attributes bucket, co_await find_bucket(call->tree, call->head.bucket));
   MENDFS_CO_TRY(Record record, co_await call->records.of(std::move(bucket)));
@@ -28,7 +28,7 @@ Outcome answer_list_buckets(Call& call) {
                 [&](const protocol::Dentry& each) { return each.name <= after || !each.name.starts_with(prefix); });
   Document document("ListAllMyBucketsResult");
   call.add_user(document);
-  // Who asks for no pages knows none.
+  // A client that sends no max-buckets does not expect pages, so it gets all buckets.
   if (limit && buckets.size() > count_max) {
     buckets.resize(count_max);
     document.add("ContinuationToken", buckets.back().name);
@@ -62,8 +62,8 @@ Outcome answer_get_location(Call& call) {
   co_return Document("LocationConstraint").add_text(location).reply();
 }
 
-/// Without a Status, also where a trash is set. A Status promises versions that stay until the client deletes them, and
-/// `rclone purge` would try that, and fail.
+/// The answer has no Status, even where a trash is set. A Status promises versions that stay until the client deletes
+/// them, and `rclone purge` would try that, and fail.
 Outcome answer_get_versioning(Call&) { co_return Document("VersioningConfiguration").reply(); }
 
 /// S3 grants nothing to anybody else. What other users may do is decided by their homes, and by the modes of the files.
@@ -77,7 +77,7 @@ Outcome answer_get_acl(Call& call) {
   co_return document.add("Permission", "FULL_CONTROL").reply();
 }
 
-/// check_fields() has let only such values of x-amz-acl pass as ask for what is so already.
+/// check_fields() lets only those values of x-amz-acl pass that change nothing.
 Outcome answer_put_acl(Call& call) {
   if (!call.head.key.empty()) MENDFS_CO_TRY_VOID(co_await call.open_object());
   MENDFS_CO_TRY(const std::string xml, co_await call.read_text());

@@ -7,7 +7,7 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// Enough for 10,000 parts with their checksums, or for 1,000 of the longest keys.
+/// This is enough for 10,000 parts with their checksums, or for 1,000 of the longest keys.
 constexpr std::size_t kXmlSizeMax = 2u << 20;
 
 }  // namespace

@@ -12,7 +12,7 @@
 
 namespace mendfs::gateway::s3 {
 
-/// The reply to give, unless the exchange has begun one.
+/// An operation returns the reply to give, unless the exchange has begun one.
 using Outcome = Task<Result<Reply>>;
 
 struct Call {
@@ -30,22 +30,22 @@ struct Call {
   KeyVersions& versions;
   Multipart& multipart;
 
-  /// A small body, verified.
+  /// Reads all of a small body, and verifies it.
   Task<Result<std::string>> read_text(Payload payload);
   Task<Result<std::string>> read_text();
-  /// The object that the path and versionId name.
+  /// Opens the object that the path and versionId name.
   Task<Result<Object>> open_object();
-  /// The upload that the path and uploadId name.
+  /// Finds the upload that the path and uploadId name.
   Task<Result<Upload>> find_upload();
-  /// The fields `prefix` + "if-match" and so on.
+  /// Reads the fields `prefix` + "if-match" and so on.
   Condition condition(const std::string& prefix = "") const;
-  /// An element that names the user.
+  /// Adds an element that names the user.
   void add_user(Document& document, const char* name = "Owner") const;
 };
 
 /// Some clients leave the quotes of an ETag out.
 std::string in_quotes(const std::string& etag);
-/// The fields of an answer that tell a checksum, if it has a value.
+/// Adds the fields of an answer that tell a checksum, if it has a value.
 void add_checksum_fields(std::vector<Field>& fields, const Checksum& checksum);
 
 // bucket_calls.cpp
@@ -55,7 +55,7 @@ Outcome answer_head_bucket(Call& call);
 Outcome answer_delete_bucket(Call& call);
 Outcome answer_get_location(Call& call);
 Outcome answer_get_versioning(Call& call);
-// Of buckets and of objects.
+// These two serve both buckets and objects.
 Outcome answer_get_acl(Call& call);
 Outcome answer_put_acl(Call& call);
 

@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::uint32_t kKeysPerPageMax = 1000;
 
-/// What all listings are asked, and how they answer.
+/// Holds what all listings are asked, and how they answer.
 struct ListForm {
   ListQuery query;
   bool is_encoded = false;
@@ -76,7 +76,7 @@ Outcome answer_list_objects(Call& call) {
   MENDFS_CO_TRY(const ListForm form, list_form_of(call.head, "max-keys", "marker"));
   MENDFS_CO_TRY(const ListPage page, co_await list_page(call.tree, call.folders, call.records, form.query));
   Document document("ListBucketResult");
-  // In this version clients do not decode the prefix.
+  // In version 1 of the listing, clients do not decode the prefix.
   document.add("Prefix", form.query.prefix).add("Marker", form.shown(form.query.after));
   if (page.is_truncated) document.add("NextMarker", form.shown(page.entries.back().key));
   co_return page_reply(call, form, page, document, Shown::WithOwners);

@@ -13,7 +13,7 @@ namespace {
 constexpr std::uint32_t kPartsPerPageMax = 1000;
 constexpr std::string_view kOverridePrefix = "response-";
 
-/// Then its bytes may be newer than its record.
+/// The bytes of such an object may be newer than its record.
 bool is_being_written(const Object& object) { return object.file && object.file->is_being_written; }
 
 std::vector<Field> fields_of_object(const Call& call, const Object& object) {
@@ -65,7 +65,7 @@ Task<Result<Portion>> portion_of(Call* call, const Object* object) {
   co_return portion;
 }
 
-/// Which of some parts a page shows.
+/// Says which of some parts a page shows.
 struct PartPage {
   std::uint32_t after = 0;
   std::uint32_t count_max = 0;

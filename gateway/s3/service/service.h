@@ -14,7 +14,7 @@ namespace mendfs::gateway::s3 {
 
 class Service final : private HttpHandler {
  public:
-  /// `tree` and `uploads`: the gateway's own. `own_names`: as for head_of().
+  /// `tree` and `uploads` are the gateway's own, not a user's. head_of() explains `own_names`.
   Service(Tree& tree, Uploads& uploads, Accounts& accounts, Threads& threads, Logger& log, client::LoadMeter& load,
           std::vector<std::string> own_names);
   ~Service() override;

@@ -23,7 +23,7 @@ Task<Result<Reply>> answer_slowly(Loop& loop, Exchange& exchange, std::string re
   if (result) co_return std::move(*result);
   exchange.begin_chunks(200, {{"Content-Type", "application/xml"}, {"x-amz-request-id", request_id}});
   Result<void> sent = co_await exchange.write_chunk(Buffer::copy_of(bytes_of(kXmlDeclaration)));
-  // The work goes on if the client has left. That will ask again, and may find it done.
+  // The work goes on if the client has left. The client will ask again, and may find it done.
   while (!result) {
     if (sent) sent = co_await exchange.write_chunk(Buffer::copy_of(bytes_of(" ")));
     result = co_await done.second.until(loop.now() + kSpaceEvery);

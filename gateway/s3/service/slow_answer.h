@@ -10,8 +10,8 @@
 
 namespace mendfs::gateway::s3 {
 
-/// What `work` gives, if that is there soon. Otherwise the exchange has been answered. `work` gives XML, and does
-/// not use the exchange.
+/// Returns the reply of `work` if that is ready soon. Otherwise it answers the exchange itself. `work` gives XML, and
+/// does not use the exchange.
 Task<Result<Reply>> answer_slowly(Loop& loop, Exchange& exchange, std::string request_id, Task<Result<Reply>> work);
 
 }  // namespace mendfs::gateway::s3

@@ -10,7 +10,7 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// Metadata and tags, as the request gives them.
+/// Returns the metadata and the tags that the request gives.
 Result<Record> record_in(const Head& head) {
   Record record;
   MENDFS_TRY(record.metadata, metadata_of(head));
@@ -48,7 +48,7 @@ Reply copy_reply(const char* root, const Record& record, std::int64_t mtime) {
       .reply();
 }
 
-/// The copy gets the kind of checksum that `wish` has. `root`: of the answer.
+/// The copy gets the kind of checksum that `wish` has. `root` names the root element of the answer.
 Outcome store_copy(Call* call, Object source, Key key, NewObject wish, const char* root) {
   MENDFS_CO_TRY(const ByteRange range, copy_range_of(call->head.field("x-amz-copy-source-range"), source.size()));
   std::unique_ptr<ByteSource> bytes = std::make_unique<TextSource>("");
@@ -107,7 +107,7 @@ Task<Result<void>> delete_one(Call* call, Deletions::Object object) {
   co_return co_await call->versions.remove(std::move(*key), object.version_id, std::move(condition));
 }
 
-/// The kind of checksum that an upload is begun with.
+/// Returns the kind of checksum that an upload is begun with.
 Result<Checksum> checksum_for_upload(const Head& head) {
   MENDFS_TRY(Checksum checksum, checksum_in(head));
   checksum.value.clear();
@@ -137,7 +137,7 @@ Outcome complete_upload(Call* call, Key key, Completion completion) {
     const bool is_done =
         object && !object->record.upload_id.empty() && object->record.upload_id == call->head.parameter("uploadId");
     if (!is_done) co_return joined.error();
-    // It may have failed at its last step.
+    // The earlier request may have failed at its last step, the sync.
     MENDFS_CO_TRY_VOID(co_await call->tree.in_time(call->tree.filesystem().sync_directory(object->attributes.inode)));
     record = std::move(object->record);
   }
@@ -245,7 +245,7 @@ Outcome answer_put_part(Call& call) {
       co_return fault(kInvalidRequest, "the upload was begun with another kind of checksum");
     reply = co_await store_body(&call, std::move(key), std::move(payload), std::move(wish));
   }
-  // It may have been aborted meanwhile.
+  // The upload may have been aborted meanwhile.
   if (reply.code() == ErrorCode::NotFound) MENDFS_CO_TRY_VOID(co_await call.find_upload());
   co_return reply;
 }

@@ -1,5 +1,5 @@
-// Passes the bytes of an object on, out of their chunks, and holds them to all that was promised of them. Other cores
-// take the sums while the next piece comes. Loop thread only.
+// Decodes the chunks of a body, and checks its bytes against the size, checksums and signatures of the request. Other
+// cores take the sums while the next piece comes. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ class Body final : public ByteSource {
  public:
   Body(Loop& loop, Threads& threads, ByteSource& source, Payload payload, Signer signer = {});
 
-  /// `room` is still read after this: nobody may write to it again.
+  /// Other threads may still hash `room` after this returns, so nobody may write to it again.
   Task<Result<std::size_t>> read(Buffer room) override;
   std::uint64_t size_min() const override { return decoder_ ? 0 : source_.size_min(); }
 
@@ -27,9 +27,9 @@ class Body final : public ByteSource {
     std::string md5;  // as bytes
     Checksum checksum;
   };
-  /// Once, when all is read. An error: these bytes must not be used.
+  /// Call it once, when all is read. After an error, the bytes must not be used.
   Task<Result<Sums>> finish();
-  /// All of a small body, verified.
+  /// Reads all of a small body, and verifies it.
   Task<Result<std::string>> read_all(std::size_t size_max);
 
  private:
@@ -41,7 +41,7 @@ class Body final : public ByteSource {
   Threads& threads_;
   ByteSource& source_;
   Payload payload_;
-  // Also held by the threads that are at work on them.
+  // These are shared with the threads that work on them.
   std::shared_ptr<ChunkDecoder> decoder_;
   std::map<Algorithm, std::shared_ptr<Hasher>> hashers_;
   std::vector<Future<Unit>> summing_;

@@ -12,7 +12,7 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// Of the deepest key, with its bucket.
+/// The deepest key has this many names, counting its bucket.
 constexpr std::size_t kLeftoverDepthMax = 513;
 
 Error bucket_not_empty() { return fault(kBucketNotEmpty, "the bucket is not empty"); }
@@ -30,7 +30,7 @@ Path path_in(const std::vector<Leftover>& leftovers, std::size_t place) {
   return path;
 }
 
-/// All that a bucket without objects has, each folder before what is in it.
+/// Returns all that a bucket without objects has, each folder before what is in it.
 Task<Result<std::vector<Leftover>>> leftovers_of(Tree* tree, std::string bucket) {
   std::vector<Leftover> found;
   found.push_back({0, std::move(bucket), true});

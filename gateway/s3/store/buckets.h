@@ -10,16 +10,17 @@
 
 namespace mendfs::gateway::s3 {
 
-/// Those entries of a folder that are wanted, in the order of their names.
+/// Returns those entries of a folder that are wanted, in the order of their names.
 Task<Result<std::vector<protocol::Dentry>>> entries_of(Tree& tree, Path folder,
                                                        std::function<bool(const protocol::Dentry&)> is_wanted);
 
 Task<Result<std::vector<protocol::Dentry>>> list_buckets(Tree& tree);
-/// NoSuchBucket.
+/// Fails with NoSuchBucket if there is none.
 Task<Result<protocol::Attributes>> find_bucket(Tree& tree, std::string name);
-/// One that is there stays as it is.
+/// A bucket that exists stays as it is.
 Task<Result<void>> make_bucket(Tree& tree, Records& records, std::string name, std::string location);
-/// Also its empty folders and unfinished uploads. BucketNotEmpty if it has anything else, such as a symbolic link.
+/// Also removes the bucket's empty folders and unfinished uploads. Fails with BucketNotEmpty if it has anything else,
+/// such as a symbolic link.
 Task<Result<void>> remove_bucket(Tree& tree, std::string name);
 
 }  // namespace mendfs::gateway::s3

@@ -16,7 +16,7 @@ namespace {
 constexpr std::chrono::nanoseconds kUploadIdleMax = std::chrono::days(7);
 constexpr Duration kExpireEvery = std::chrono::hours(1);
 constexpr Duration kAskForUsersAgain = std::chrono::seconds(5);
-/// The folder's mtime in nanoseconds, and the seconds for which gateways have seen it.
+/// This extended attribute holds the folder's mtime in nanoseconds, and the seconds for which gateways have seen it.
 constexpr const char* kIdleName = "user.mendfs.idle";
 
 Duration idle_time_in(const std::string& text, WallTime mtime) {
@@ -71,7 +71,7 @@ Task<Duration> Expiry::count_idle_time(protocol::Attributes folder) {
   request.inode = folder.inode;
   request.name = kIdleName;
   request.value = fmt::format("{} {}", idle.mtime, std::chrono::floor<std::chrono::seconds>(idle.length).count());
-  // On a full disk, this gateway's own count must do.
+  // If the count cannot be stored, as on a full disk, this gateway still has it in memory.
   (void)co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(request)));
   co_return idle.length;
 }

@@ -16,7 +16,7 @@ class Expiry {
   void start() { scope_.spawn(run()); }
 
  private:
-  /// How long a folder had been seen with this mtime, at one moment.
+  /// At the time `at`, a folder had been seen with this mtime for `length`.
   struct Idle {
     WallTime mtime = 0;
     Duration length{};

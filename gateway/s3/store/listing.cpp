@@ -13,15 +13,15 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// So many folders may be known without a question to a server before others get their turn.
+/// A walk through cached folders never waits, so it yields to the loop after this many.
 constexpr std::size_t kFoldersPerTurn = 256;
 
-/// It was there when its folder was read.
+/// A candidate is a name that was there when its folder was read.
 struct Candidate {
   std::string key;
   bool is_prefix = false;
   InodeNumber folder = 0;  // of an object
-  std::string name;        // in there
+  std::string name;        // in that folder
 };
 
 bool has_vanished(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
@@ -50,7 +50,7 @@ class KeyWalk {
     co_return co_await enter(above->inode, std::move(name), key);
   }
 
-  /// Nothing: that was all.
+  /// Returns nothing at the end of the walk.
   Task<Result<std::optional<Candidate>>> next() {
     while (!levels_.empty()) {
       Level& level = levels_.back();
@@ -89,7 +89,7 @@ class KeyWalk {
     SortedFolders::Names::const_iterator next;
   };
 
-  /// The folder itself, if it is an object of the listing.
+  /// Descends into a folder. Returns the folder itself if it is an object of the listing.
   Task<Result<std::optional<Candidate>>> enter(InodeNumber above, std::string name, std::string key) {
     if (++entered_ % kFoldersPerTurn == 0) co_await turn_for_long(tree_.loop());
     std::optional<Candidate> itself;
@@ -109,7 +109,7 @@ class KeyWalk {
     co_return itself;
   }
 
-  /// The first name that can lead to a key of the page.
+  /// Returns the first name that can lead to a key of the page.
   SortedFolders::Names::const_iterator first_in(const SortedFolders::Names& names, const std::string& key) const {
     const std::string& bound = std::max(query_.prefix, query_.after);
     if (!bound.starts_with(key)) return bound < key ? names.begin() : names.end();
@@ -125,7 +125,7 @@ class KeyWalk {
   std::size_t entered_ = 0;
 };
 
-/// As it is now. Nothing: it is gone.
+/// Describes the candidate as it is now. Returns nothing if it is gone.
 Task<Result<std::optional<Listed>>> describe(Tree* tree, Records* records, Candidate candidate) {
   std::optional<Listed> listed(std::in_place);
   listed->key = std::move(candidate.key);
@@ -143,7 +143,7 @@ Task<Result<std::optional<Listed>>> describe(Tree* tree, Records* records, Candi
 }  // namespace
 
 Task<Result<Listed>> describe_object(Tree& tree, Records& records, std::string key, protocol::Attributes attributes) {
-  // An MD5 tells of the bytes.
+  // An MD5 gives away something about the bytes, so only a user who may read them sees it.
   const Result<void> readable = co_await tree.check(attributes, kMayRead);
   if (!readable && readable.code() != ErrorCode::AccessDenied) co_return readable.error();
   Record record;

@@ -20,19 +20,20 @@ struct ListQuery {
   std::uint32_t count_max = 0;
 };
 
-/// The common prefix that stands for a key which begins with `prefix`. Nothing: it stands for itself. Pure.
+/// Returns the common prefix that stands for a key which begins with `prefix`, or nothing if the key is listed itself.
+/// Pure.
 std::optional<std::string> common_prefix(const std::string& key, const std::string& prefix,
                                          const std::string& delimiter);
 
 struct Listed {
   std::string key;
-  bool is_prefix = false;  // then there is no more to say
+  bool is_prefix = false;  // then only `key` is set
   std::uint64_t size = 0;
   std::int64_t mtime = 0;
   std::string etag;  // in quotes
   std::string version_id;
 };
-/// Of a file, or of a folder that is an object.
+/// Describes a file, or a folder that is an object.
 Task<Result<Listed>> describe_object(Tree& tree, Records& records, std::string key, protocol::Attributes attributes);
 
 struct ListPage {

@@ -13,12 +13,12 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// Of all parts but the last.
+/// This holds for all parts but the last.
 constexpr std::uint64_t kPartSizeMin = 5u << 20;
-/// Others make and remove the same folders.
+/// Several tries may be needed, because other requests make and remove the same folders.
 constexpr int kUploadTriesMax = 8;
 
-/// The time of its beginning and a random number, each in 16 hex digits.
+/// An ID is the time at which the upload began and a random number, each in 16 hex digits.
 bool is_upload_id(const std::string& text) {
   return text.size() == 32 && text.find_first_not_of("0123456789abcdef") == std::string::npos;
 }
@@ -29,7 +29,7 @@ Error no_such_upload() {
   return fault(kNoSuchUpload, "there is no such upload; it may be finished, aborted or expired");
 }
 
-/// The bytes of the parts, one after the other.
+/// Reads the bytes of the parts, one after the other.
 class PartsSource final : public ByteSource {
  public:
   PartsSource(Tree& tree, const Upload& upload, const std::vector<Part>& parts)
@@ -63,7 +63,7 @@ class PartsSource final : public ByteSource {
   std::unique_ptr<FileSource> source_;
 };
 
-/// Those that the client lists, if they are what it says.
+/// Returns the parts that the client lists, if their ETags, checksums and sizes are right.
 Result<std::vector<Part>> choose_parts(const std::vector<Part>& stored, const std::vector<ListedPart>& listed) {
   std::vector<Part> chosen;
   auto part = stored.begin();
@@ -81,7 +81,7 @@ Result<std::vector<Part>> choose_parts(const std::vector<Part>& stored, const st
   return chosen;
 }
 
-/// All but a checksum of the whole bytes, which is taken while they are copied.
+/// Describes the joined object. A checksum of the whole bytes is left out: it is taken while they are copied.
 Result<NewObject> object_of(const Upload& upload, const std::vector<Part>& parts, const Completion& completion) {
   NewObject wish;
   wish.condition = completion.condition;
@@ -148,7 +148,7 @@ Task<Result<void>> remove_upload_folder(Tree& tree, Path folder) {
       path.push_back(entry.name);
       removals.push_back(tree.remove(std::move(path), Condition(), Tree::Removal::Final));
     }
-    // What could not be removed keeps the folder.
+    // A part that could not be removed makes the removal of the folder fail.
     (void)co_await side_by_side(tree.loop(), std::move(removals));
     removed = co_await tree.remove(folder, Condition(), Tree::Removal::Final);
   }
@@ -170,7 +170,7 @@ Task<Result<std::string>> Multipart::begin(std::string bucket, Record record) {
     folder = co_await tree_.make_directory(path);
   }
   if (!folder) co_return folder.error();
-  // The object may be meant for a folder that others cannot read.
+  // Only the owner may enter the upload's folder, because the object may be meant for a folder that others cannot read.
   protocol::SetAttributesRequest hide;
   hide.inode = folder->inode;
   hide.mode = 0700;
@@ -245,13 +245,13 @@ Task<Result<Object>> Multipart::complete(Upload upload, Key key, Completion comp
   PartsSource source(tree_, upload, parts);
   Body body(tree_.loop(), threads_, source, std::move(payload));
   MENDFS_CO_TRY(Object object, co_await objects_.put(std::move(key), body, std::move(wish)));
-  // The object is there whatever comes of this. What is left expires.
+  // The object exists even if this fails. What is left of the upload then expires.
   (void)co_await abort(std::move(upload));
   co_return object;
 }
 
 Task<Result<void>> Multipart::abort(Upload upload) {
-  // Without its record it is no upload any more, even if the rest is broken off.
+  // The record goes first. Without it the folder is no upload any more, even if the rest is interrupted.
   MENDFS_CO_TRY(const protocol::Attributes folder, co_await tree_.find(upload.folder));
   MENDFS_CO_TRY_VOID(co_await records_.remove(folder.inode));
   MENDFS_CO_TRY_VOID(co_await remove_upload_folder(tree_, std::move(upload.folder)));

@@ -40,13 +40,13 @@ class Multipart {
   Multipart(Tree& tree, Objects& objects, Records& records, Threads& threads)
       : tree_(tree), objects_(objects), records_(records), threads_(threads) {}
 
-  /// Its ID.
+  /// Returns the ID of the new upload.
   Task<Result<std::string>> begin(std::string bucket, Record record);
-  /// NoSuchUpload.
+  /// Fails with NoSuchUpload if there is none.
   Task<Result<Upload>> find(ObjectName name, std::string id);
-  /// By key and ID.
+  /// The result is sorted by key and ID.
   Task<Result<std::vector<Upload>>> list(std::string bucket);
-  /// By number.
+  /// The result is sorted by number.
   Task<Result<std::vector<Part>>> parts_of(const Upload* upload);
   /// Copies the parts into the object, and then removes the upload.
   Task<Result<Object>> complete(Upload upload, Key key, Completion completion);
@@ -61,10 +61,10 @@ class Multipart {
   Threads& threads_;
 };
 
-/// The folders of a bucket's uploads, also those whose beginning or removal was broken off.
+/// Returns the folders of a bucket's uploads, also those whose beginning or removal was broken off.
 Task<Result<std::vector<protocol::Dentry>>> upload_folders(Tree& tree, std::string bucket);
 Path folder_of_upload(const std::string& bucket, const std::string& id);
-/// With all parts. kUploadsFolder goes with the last one.
+/// Removes the folder with all its parts. kUploadsFolder is removed with the last upload.
 Task<Result<void>> remove_upload_folder(Tree& tree, Path folder);
 
 }  // namespace mendfs::gateway::s3

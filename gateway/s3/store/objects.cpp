@@ -10,7 +10,7 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// Of a folder that no client has asked for.
+/// This extended attribute marks a folder that was made only because a key leads through it.
 constexpr const char* kImpliedName = "user.mendfs.s3.implied";
 /// An empty folder may be removed while it becomes an object.
 constexpr int kFolderTriesMax = 8;
@@ -47,7 +47,8 @@ Task<Result<Object>> Objects::open(Key key) {
   co_return object;
 }
 
-/// Checks a condition on the object, and makes one of it that the metaserver can decide: that it is still this file.
+/// Checks the client's condition, and turns it into one that the metaserver can decide: that the key still has this
+/// file.
 Task<Result<Condition>> Objects::pin(Key key, Condition condition) {
   Condition pinned;
   if (!condition.is_given()) co_return pinned;
@@ -62,7 +63,8 @@ Task<Result<Condition>> Objects::pin(Key key, Condition condition) {
   co_return pinned;
 }
 
-/// The metaserver has refused a pinned condition. That of the client may still hold: then it is to try again.
+/// Explains why the metaserver has refused a pinned condition. If the client's own condition still holds, the client is
+/// told to try again.
 Task<Error> Objects::why_stale(Key key, Condition condition) {
   const Result<Condition> again = co_await pin(std::move(key), std::move(condition));
   if (!again) co_return again.error();
@@ -83,7 +85,7 @@ Task<Result<Object>> Objects::put(Key key, Body& body, NewObject wish) {
   if (object.record.checksum.value.empty()) object.record.checksum = std::move(sums.checksum);
   MENDFS_CO_TRY_VOID(co_await records_.write(draft->inode(), object.record));
   if (!wish.parts.empty()) MENDFS_CO_TRY_VOID(co_await records_.write_parts_of(draft->inode(), std::move(wish.parts)));
-  // The bytes before the name: a power cut leaves the old object or the new one.
+  // The bytes are durable before they get the name, so a power cut leaves the old object or the new one.
   MENDFS_CO_TRY_VOID(co_await uploads_.sync(&*draft));
   MENDFS_CO_TRY(Condition pinned, co_await pin(key, wish.condition));
   const Result<Stored> stored =
@@ -154,7 +156,7 @@ Task<Result<void>> Objects::remove(Key key, Condition condition) {
   co_return co_await tree_.in_time(tree_.filesystem().sync_directory(folder->inode));
 }
 
-/// One that has something in it stays for as long as that does.
+/// A folder that is not empty only stops being an object. It goes with the last thing in it.
 Task<Result<void>> Objects::remove_folder(Path path, protocol::Attributes folder) {
   Result<void> removed = co_await tree_.remove(path, Condition());
   if (removed.code() != ErrorCode::NotEmpty) co_return removed;
@@ -170,7 +172,7 @@ Task<Result<void>> Objects::remove_folder(Path path, protocol::Attributes folder
   co_return Result<void>{};
 }
 
-/// This folder and those above it, as far as they are marked and empty. What fails leaves only an empty folder.
+/// Removes this folder and those above it, as far as they are marked and empty. A failure leaves only an empty folder.
 Task<void> Objects::remove_implied(Path path) {
   for (; path.size() > 1; path.pop_back()) {
     const Result<protocol::ReadDirectoryReply> first = co_await tree_.list(path, 0, 1);

@@ -36,11 +36,11 @@ class Objects {
  public:
   Objects(Tree& tree, Uploads& uploads, Records& records) : tree_(tree), uploads_(uploads), records_(records) {}
 
-  /// To read it. NoSuchKey.
+  /// Opens the object for reading, or fails with NoSuchKey.
   Task<Result<Object>> open(Key key);
   /// All of the body becomes the object, or nothing changes.
   Task<Result<Object>> put(Key key, Body& body, NewObject wish);
-  /// Gives an object another record. Its bytes stay. AccessDenied for an old version.
+  /// Gives an object another record. Its bytes stay. Fails with AccessDenied for an old version.
   Task<Result<void>> rewrite(const Object* object, Record record);
   /// Also succeeds if there is no such object.
   Task<Result<void>> remove(Key key, Condition condition);

@@ -22,7 +22,7 @@ std::string content_of(const protocol::Attributes& attributes) {
   return fmt::format("{:x}-{:x}", attributes.inode, S_ISDIR(attributes.mode) ? 0 : attributes.content_change);
 }
 
-/// Empty: there is none.
+/// Returns an empty text if the attribute is missing.
 Task<Result<std::string>> Records::text_of_xattr(InodeNumber inode, std::string name) {
   Result<std::string> text = co_await tree_.in_time(tree_.filesystem().get_xattr(inode, std::move(name)));
   if (text.code() == ErrorCode::NoAttribute) co_return std::string();

@@ -12,21 +12,21 @@
 namespace mendfs::gateway::s3 {
 
 bool has_record(const protocol::Attributes& attributes);
-/// For Record::content: another text whenever the bytes of a file have changed. It has a dash.
+/// Returns the text for Record::content, which changes whenever the bytes of a file do. It always contains a dash.
 std::string content_of(const protocol::Attributes& attributes);
 
 class Records {
  public:
   explicit Records(Tree& tree) : tree_(tree) {}
 
-  /// As it holds for the bytes that these attributes are of. Also of a file that has none.
+  /// Returns the record that is valid for the bytes which these attributes describe. A file without one gets a default.
   Task<Result<Record>> of(protocol::Attributes attributes);
   enum class Replace { No, Yes };
-  /// Exists: there is one that is not to be replaced.
+  /// With Replace::No, it fails with Exists if there is a record already.
   Task<Result<void>> write(InodeNumber inode, Record record, Replace replace = Replace::Yes);
   Task<Result<void>> remove(InodeNumber inode);
 
-  /// Of an object that was put together from parts; else none.
+  /// Returns the parts of an object from a multipart upload, and none for other objects.
   Task<Result<std::vector<PartSummary>>> parts_of(protocol::Attributes attributes, Record record);
   Task<Result<void>> write_parts_of(InodeNumber inode, std::vector<PartSummary> parts);
 

@@ -10,7 +10,7 @@
 
 namespace mendfs::gateway::s3 {
 
-/// As all_of(), with a bounded number under way.
+/// Works like all_of(), but runs only a limited number of tasks at a time.
 template <class T>
 Task<std::vector<T>> side_by_side(Loop& loop, std::vector<Task<T>> tasks) {
   constexpr std::size_t kAtOnce = 64;

@@ -20,14 +20,14 @@ constexpr std::size_t kSortedBytesMax = 128u << 20;
 constexpr std::size_t kPausesMax = 4096;
 constexpr Duration kPauseMax = std::chrono::minutes(5);
 
-/// Nothing: no listing has it.
+/// Returns nothing for a name that no listing shows.
 std::optional<std::string> listed_name(const std::string& name, std::uint32_t mode) {
   if (is_draft_name(name) || name == kUploadsFolder) return std::nullopt;
   if (S_ISDIR(mode)) return as_key(name) + "/";
   return S_ISREG(mode) ? std::optional(as_key(name)) : std::nullopt;
 }
 
-/// Whether each of these names is there now.
+/// Says whether each of these names is there now.
 using NameChanges = std::map<std::string, bool>;
 
 SortedFolders::Names with_changes(SortedFolders::Names old, const NameChanges& changes) {
@@ -83,14 +83,14 @@ Task<Result<std::shared_ptr<const SortedFolders::Names>>> SortedFolders::names_o
   co_return kept.names;
 }
 
-/// False: it has to be read.
+/// Applies the changes since the folder was read. Returns false if it has to be read anew.
 Task<Result<bool>> SortedFolders::catch_up(Kept* folder) {
   if (folder->position.epoch == 0) co_return false;
   NameChanges changes;
   for (bool has_more = true; has_more;) {
     MENDFS_CO_TRY(const protocol::ChangedNamesRequest::Answer page,
                   co_await tree_.in_time(tree_.filesystem().changed_names(folder->inode, folder->position)));
-    // Others may be faster than this.
+    // Others may change names faster than this loop fetches them, so it gives up at some point.
     if (!page.is_known || changes.size() > 2 * folder->names->size()) co_return false;
     for (const protocol::ChangedName& changed : page.names) {
       const std::string key = as_key(changed.name);
@@ -121,7 +121,7 @@ Task<Result<void>> SortedFolders::read(Kept* folder) {
         co_await tree_.in_time(filesystem.read_directory(folder->inode, cookie, protocol::kDirectoryPageMax, form)));
     has_more = !page.end && !page.entries.empty();
     if (has_more && form != client::ListForm::Fresh) {
-      // It is large. So it is read from the start, at a position from which it can catch up later.
+      // The folder is large. So it is read from the start, at a position from which it can catch up later.
       MENDFS_CO_TRY(const protocol::ChangedNamesRequest::Answer none,
                     co_await tree_.in_time(filesystem.changed_names(folder->inode, folder->position)));
       folder->position = none.up_to;
@@ -150,8 +150,8 @@ void SortedFolders::keep(Kept kept) {
   kept.cost = 256;
   for (const std::string& name : *kept.names) kept.cost += sizeof(std::string) + name.size();
   cost_ += kept.cost;
-  // Small ones go first: a listing must not drive out the large folder that it is in the middle of. One large folder
-  // may take more than all the room.
+  // Small folders are evicted first: a listing must not drive out the large folder that it is in the middle of. One
+  // large folder may take more than all the room.
   for (auto old = by_use_.end(); cost_ > kSortedBytesMax && old != by_use_.begin();) {
     const auto candidate = std::prev(old);
     if (candidate->names->size() <= protocol::kDirectoryPageMax)

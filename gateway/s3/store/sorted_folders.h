@@ -18,20 +18,22 @@ namespace mendfs::gateway::s3 {
 
 class SortedFolders {
  public:
-  /// As in keys: of files, and of folders with "/" behind them. Without what belongs to unfinished uploads.
+  /// The names are written as in keys, with "/" behind those of folders. What belongs to unfinished uploads is left
+  /// out.
   using Names = std::vector<std::string>;
-  /// When a listing began. It is shown all that was there then, and perhaps more.
+  /// A moment says when a listing began. The listing shows all that was there then, and perhaps more.
   using Moment = std::uint64_t;
 
   SortedFolders(Tree& tree, Threads& threads) : tree_(tree), threads_(threads), reading_(tree.loop()) {}
 
   Moment now() { return ++clock_; }
-  /// A page of a listing has ended at `place`. Whoever soon asks for what follows goes on with that listing.
+  /// Notes that a page of a listing has ended at `place`. Whoever soon asks for what follows goes on with that listing.
   void pause(const std::string& place, Moment begun);
-  /// When that listing began; now if there is none.
+  /// Returns when the listing that paused at `place` began, or now() if there is none.
   Moment resume(const std::string& place);
 
-  /// `folder`: as it was at `begun` or later. A large folder is read once for a listing, however much it changes.
+  /// The attributes in `folder` must be from `begun` or later. A large folder is read once for a listing, however much
+  /// it changes.
   Task<Result<std::shared_ptr<const Names>>> names_of(protocol::Attributes folder, Moment begun);
 
  private:

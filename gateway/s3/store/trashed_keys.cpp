@@ -13,7 +13,7 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// Of one listing, and of all that have paused.
+/// This limits the memory of one listing, and also that of all paused listings together.
 constexpr std::size_t kTrashedKeysCostMax = 128u << 20;
 constexpr std::size_t kTrashedKeyOverhead = 80;
 constexpr std::size_t kTrashPausesMax = 64;
@@ -24,7 +24,7 @@ std::string place_in_trash(const Tree& tree, bool is_admin, const ListQuery& que
                      query.bucket, encode_percent(query.prefix), encode_percent(query.delimiter), query.after);
 }
 
-/// `folder`: the key of the one that was asked about.
+/// `folder` is the key of the folder whose trash was listed.
 void add_trashed_key(TrashedKeys::Found& found, const ListQuery& query, const std::string& folder,
                      const protocol::TrashEntry& entry) {
   if (!S_ISREG(entry.mode) || entry.path.empty()) return;

@@ -20,9 +20,10 @@ class TrashedKeys {
   };
   using Shared = std::shared_ptr<const Found>;
 
-  /// Those from `query.after` on that the user of the tree sees. InvalidRequest: they are too many.
+  /// Returns the keys from `query.after` on that the user of the tree may see. Fails with InvalidRequest if they are
+  /// too many.
   Task<Result<Shared>> of(Tree& tree, bool is_admin, ListQuery query);
-  /// A page has ended. Whoever soon asks with the query `next` goes on with the same keys.
+  /// Notes that a page has ended. Whoever soon asks with the query `next` goes on with the same keys.
   void pause(Tree& tree, bool is_admin, const ListQuery& next, Shared found);
 
  private:

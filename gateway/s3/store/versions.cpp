@@ -20,7 +20,7 @@ constexpr std::size_t kHistoriesAtOnce = 64;
 
 bool has_left(ErrorCode code) { return code == ErrorCode::NotFound || code == ErrorCode::StaleHandle; }
 
-/// No file has the inode 0.
+/// No file has the inode 0, so this is never the ID of a version.
 std::string delete_marker_id(const protocol::TrashEntry& newest) { return fmt::format("0-{:x}", newest.id); }
 
 using FileState = std::tuple<std::uint64_t, std::uint64_t, std::int64_t>;
@@ -28,11 +28,11 @@ FileState state_of(const protocol::Attributes& file) { return {file.content_chan
 
 Error no_such_version() { return fault(kNoSuchVersion, "the key has no such version: it may have left the trash"); }
 
-/// In their order. The first `query.count_max` are those of the page.
+/// Merges live and trashed keys in order. The first `query.count_max` are those of the page.
 std::vector<Listed> merged_keys(const ListPage& live, const std::set<std::string>& trashed, const ListQuery& query) {
   std::map<std::string, Listed> all;
   for (auto key = trashed.upper_bound(query.after); key != trashed.end() && all.size() <= query.count_max; ++key) {
-    // A key behind the page of the files may have a file too.
+    // A trashed key behind the page of live keys has to wait for a later page, since it may have a live file too.
     if (live.is_truncated && *key > live.entries.back().key) break;
     Listed& listed = all[*key];
     listed.key = *key;
@@ -55,7 +55,7 @@ Task<Result<std::optional<protocol::Attributes>>> KeyVersions::find_current(Key 
   co_return file;
 }
 
-/// The newest first.
+/// Returns the key's old versions, the newest first.
 Task<Result<std::vector<KeyVersions::Old>>> KeyVersions::find_old(Key key) {
   std::vector<Old> found;
   if (key.is_folder) co_return found;
@@ -79,7 +79,7 @@ Task<Result<Object>> KeyVersions::open(Key key, std::optional<std::string> id) {
   MENDFS_CO_TRY(const std::optional<protocol::Attributes> current, co_await find_current(key));
   if (current && content_of(*current) == id) {
     Result<Object> object = co_await objects_.open(key);
-    // Else it has just become an old one.
+    // If the key has lost this file meanwhile, the version is looked for among the old ones.
     if (object ? content_of(object->attributes) == id : !failed_with(object, kNoSuchKey)) co_return object;
   }
   MENDFS_CO_TRY(const std::vector<Old> all, co_await find_old(std::move(key)));
@@ -142,7 +142,8 @@ KeyVersions::History KeyVersions::history_of(std::string bucket, Listed latest, 
   co_return history;
 }
 
-/// If that version is gone, all old ones: a client may see some twice, but misses none.
+/// Returns the versions that follow `id`. If that one is gone, it returns all old ones: a client may see some twice,
+/// but misses none.
 KeyVersions::History KeyVersions::history_behind(std::string bucket, std::string key, std::string id) {
   Result<Key> named = key_of(bucket, key);
   if (!named) co_return std::vector<Version>();

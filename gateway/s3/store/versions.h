@@ -30,9 +30,11 @@ class KeyVersions {
   KeyVersions(Tree& tree, Objects& objects, Records& records, bool is_admin)
       : tree_(tree), objects_(objects), records_(records), is_admin_(is_admin) {}
 
-  /// Without an id, the current one. NoSuchVersion; MethodNotAllowed for a delete marker.
+  /// Without an ID, it opens the current version. Fails with NoSuchVersion, or with MethodNotAllowed for a delete
+  /// marker.
   Task<Result<Object>> open(Key key, std::optional<std::string> id);
-  /// As Objects::remove(), if the id is none or that of the current one. AccessDenied for the others.
+  /// Works like Objects::remove() if there is no ID, or that of the current version. Fails with AccessDenied for other
+  /// versions.
   Task<Result<void>> remove(Key key, std::optional<std::string> id, Condition condition);
   /// With `after_id`, it begins within the key `query.after`.
   Task<Result<VersionPage>> list(SortedFolders& folders, TrashedKeys& trashed, ListQuery query, std::string after_id);
@@ -45,7 +47,7 @@ class KeyVersions {
   };
   Task<Result<std::optional<protocol::Attributes>>> find_current(Key key);
   Task<Result<std::vector<Old>>> find_old(Key key);
-  /// `latest` has only a key if no file has that now.
+  /// If no file has the key now, only `latest.key` is set.
   History history_of(std::string bucket, Listed latest, bool has_trash);
   History history_behind(std::string bucket, std::string key, std::string id);
 

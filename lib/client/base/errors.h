@@ -13,7 +13,7 @@ inline Result<void> check_writable(const Options& options) {
 
 inline Error lost_lock() { return {ErrorCode::Io, "the lock on the file was lost: open it again"}; }
 
-/// For an fsync of names or attributes, once.
+/// An fsync of names or attributes reports this error once.
 inline Error lost_in_a_power_cut() {
   return {ErrorCode::Io, "changes were lost when the metaserver's machine lost power"};
 }

@@ -33,7 +33,7 @@ void LoadMeter::end(Call call, Duration waited) {
   entry.recent.wait_ns += static_cast<std::uint64_t>(std::chrono::nanoseconds(waited).count());
 }
 
-/// What those who go have done stays in the client's total.
+/// The amounts of evicted users move to the entry for all others, so the client's total stays right.
 void LoadMeter::make_room() {
   Entry& others = entries_[protocol::LoadUser()];
   for (auto next = entries_.begin(); next != entries_.end();) {

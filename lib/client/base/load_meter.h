@@ -14,7 +14,7 @@ class LoadMeter {
   struct Entry;
 
  public:
-  /// A call that is under way. Each one is ended, once.
+  /// Stands for a call that is under way. Pass each one to end() exactly once.
   class Call {
     friend class LoadMeter;
     Entry* entry_ = nullptr;
@@ -26,11 +26,11 @@ class LoadMeter {
   LoadMeter& operator=(const LoadMeter&) = delete;
 
   Call begin(const protocol::LoadUser& user);
-  /// The call goes on, and has read or written so much more.
+  /// Adds the bytes that a call under way has read or written.
   void advance(Call& call, std::uint64_t read_bytes, std::uint64_t write_bytes);
   void end(Call call, Duration waited);
 
-  /// Ends a period, which was so long.
+  /// Ends a period of this length, and returns its report.
   protocol::LoadReport take(Duration period);
 
  private:

@@ -18,14 +18,15 @@ namespace mendfs::client {
 class LoadMeter;
 
 struct Options {
-  /// One at least. Of a group, any members: they name the others.
+  /// There is at least one. Any members of a group will do, since they name the others.
   std::vector<Address> metaservers;
-  /// As on the command line; empty: whatever ring the metaserver has. The first mount creates the ring from them.
+  /// These come from the command line, and the first mount creates the ring from them. If there are none, the mount
+  /// uses the ring that the metaserver has.
   std::vector<Address> dataservers;
   std::uint32_t root_uid = 0;  // owner of the root directory if this mount creates the filesystem
   std::uint32_t root_gid = 0;
   std::string client_name;  // host, pid and mountpoint, for the status page
-  /// Zero: wait for ever. Else a wait for a server ends with EIO after this, and bytes queued as long are dropped.
+  /// A wait for a server ends with EIO after this time, and bytes queued for as long are dropped. Zero means no limit.
   Duration timeout{0};
   bool read_only = false;
   bool sync = false;     // every write waits until it is on all copies and survives a power cut
@@ -34,13 +35,15 @@ struct Options {
   /// The kernel may keep data over opens for as long as nobody changes the file. What is read from there is not
   /// verified again, but its copies are compared.
   bool keep_pages = false;
-  /// Off: a read checks the copy that it gives out, and the scrub alone the others and what the kernel keeps.
+  /// If this is off, a read checks only the copy that it returns. The other copies, and those of pages that the kernel
+  /// keeps, are left to the scrub.
   bool audit = true;
-  /// Off: copy_file_range(2) copies all bytes, and never clones.
+  /// If this is off, copy_file_range(2) copies all bytes, and never clones.
   bool clones = true;
-  /// They verify large reads, and outlive the filesystem. Null: the loop does.
+  /// These threads verify large reads, and outlive the filesystem. If this is null, the loop verifies them.
   Threads* verifiers = nullptr;
-  /// What the front end counts there is reported to the metaserver. It outlives the filesystem. Null: no reports.
+  /// What the front end counts there is reported to the metaserver. It outlives the filesystem. If this is null,
+  /// nothing is reported.
   LoadMeter* load = nullptr;
 };
 
@@ -48,7 +51,7 @@ struct Options {
 struct Hooks {
   /// Pages of this file in the kernel may be wrong (bytes were dropped): forget them.
   std::function<void(InodeNumber)> invalidate = [](InodeNumber) {};
-  /// The same, because the file has changed; `when_done` is called on the loop when they are forgotten.
+  /// Forgets the pages of a file that has changed. `when_done` is called on the loop when they are forgotten.
   std::function<void(InodeNumber, std::function<void()> when_done)> forget_pages =
       [](InodeNumber, const std::function<void()>& when_done) { when_done(); };
   /// Attributes, or a name, may have changed: whatever the front end keeps of them must go, soon. It may have been
@@ -56,7 +59,7 @@ struct Hooks {
   /// `when_done` is called on the loop when it keeps nothing of them any more: others wait for that.
   std::function<void(InodeNumber, std::function<void()> when_done)> forget_attributes =
       [](InodeNumber, const std::function<void()>& when_done) { when_done(); };
-  /// `given_at`: when it was last answered with the name.
+  /// `given_at` is when the front end was last answered with the name.
   std::function<void(InodeNumber parent, const std::string& name, Time given_at, std::function<void()> when_done)>
       forget_name = [](InodeNumber, const std::string&, Time, const std::function<void()>& when_done) { when_done(); };
   /// Every call of forget_attributes() so far has had its effect when this returns, and will have none later: the inode
@@ -64,12 +67,13 @@ struct Hooks {
   std::function<void(InodeNumber)> finish_forgetting = [](InodeNumber) {};
   /// The file has this size, which is not 0. The front end knows that before the next forget_pages() is done.
   std::function<void(InodeNumber, std::uint64_t size)> raise_size = [](InodeNumber, std::uint64_t) {};
-  /// Whether the front end has had the file cut to this size, and may still go by the size before.
+  /// Returns whether the front end has had the file cut to this size, and may still go by the size before.
   std::function<bool(InodeNumber, std::uint64_t size)> may_miss_cut = [](InodeNumber, std::uint64_t) { return false; };
 };
 
 using HandleId = std::uint64_t;
-/// Of the file behind a handle, for prepare_write(). Any thread: it is a part of the id.
+/// Returns the block size of the handle's file, for prepare_write(). Any thread may call it, since the size is part of
+/// the ID.
 std::uint32_t block_size_of(HandleId handle);
 
 /// Where to copy bytes from, or to.
@@ -93,7 +97,7 @@ struct Opened {
   /// The kernel keeps its pages of this file: they are of now (Options::keep_pages), or a read of it waits, and
   /// dropping them would hang the open with it. Unless `is_unchanged`, nothing may be read from them.
   bool keep_cache = false;
-  /// With Options::keep_pages: whatever was read since the last open that said no here is as the file is now.
+  /// With Options::keep_pages, this says that all that was read since the last open with `false` here is still current.
   bool is_unchanged = false;
   /// Another mount has the file open for writing, or died with it open. What this one maps would not be what others
   /// see.
@@ -132,7 +136,7 @@ enum class LockOutcome {
 
 enum class SeekTo { Data, Hole };
 
-/// How the mount and a server get on.
+/// Says whether the mount reaches a server.
 struct ServerState {
   std::optional<Slot> slot;  // nothing: the metaserver, of a group the one that leads
   Address address;

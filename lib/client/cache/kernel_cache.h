@@ -18,14 +18,15 @@ class KernelCache {
 
   /// All that is cached of the file may be wrong. It is dropped soon, and the next open keeps nothing.
   void invalidate(InodeNumber inode);
-  /// The same. When this ends it is gone, and the kernel knows that the file has at least `size` bytes.
+  /// Works like invalidate(), but waits until all is dropped, and the kernel knows that the file has at least `size`
+  /// bytes.
   Task<void> invalidate_and_wait(InodeNumber inode, std::uint64_t size);
   /// Only the pages are dropped, soon.
   void drop_pages(InodeNumber inode) { hooks_.invalidate(inode); }
-  /// The same, and waits for it. The kernel first writes back what was changed through mappings.
+  /// Drops the pages, and waits for that. The kernel first writes back what was changed through mappings.
   Task<void> drop_pages_and_wait(InodeNumber inode);
 
-  // As in Hooks.
+  // Hooks explains these two.
   void finish_forgetting(InodeNumber inode) { hooks_.finish_forgetting(inode); }
   bool may_miss_cut(InodeNumber inode, std::uint64_t size) const { return hooks_.may_miss_cut(inode, size); }
 

@@ -19,7 +19,7 @@ void Listings::add(InodeNumber directory, std::uint64_t cookie, const protocol::
   Listing& listing = found->second;
   if (cookie != (listing.entries.empty() ? 0 : listing.entries.back().cookie)) return;
   for (const protocol::Dentry& entry : page.entries) bytes += sizeof(Entry) + entry.name.size();
-  // Of a directory that is too large, the beginning stays.
+  // If a directory is too large for the cache, only its beginning is kept.
   if (listing.bytes > 0 && listing.bytes + bytes > bytes_max_) return;
   for (const protocol::Dentry& entry : page.entries)
     listing.entries.push_back({entry.name, entry.cookie, entry.attributes.inode, entry.attributes.mode & S_IFMT});
@@ -43,7 +43,7 @@ std::optional<protocol::ReadDirectoryReply> Listings::page(InodeNumber directory
   page.parent = listing.parent;
   page.entries.reserve(std::min<std::size_t>(count_max, listing.entries.end() - next));
   for (; next != listing.entries.end(); ++next) {
-    // Names may share a cookie, and nobody could go on between them.
+    // A page must not end between names that share a cookie, because nobody could go on from there.
     if (!page.entries.empty() && page.entries.size() >= count_max && page.entries.back().cookie != next->cookie) break;
     protocol::Dentry& entry = page.entries.emplace_back();
     entry.name = next->name;

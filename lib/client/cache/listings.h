@@ -22,12 +22,13 @@ class Listings {
  public:
   explicit Listings(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  /// A page that began after `cookie`. It is kept if it goes on where the listing ends.
+  /// Adds a page that began after `cookie`. It is kept only if it continues the known listing.
   void add(InodeNumber directory, std::uint64_t cookie, const protocol::ReadDirectoryReply& page);
-  /// Names after `cookie`. Of their attributes only inode and type are set. Nothing: the next one is not known.
+  /// Returns the names after `cookie`, or nothing if the next one is not known. Their attributes have only inode and
+  /// type.
   std::optional<protocol::ReadDirectoryReply> page(InodeNumber directory, std::uint64_t cookie,
                                                    std::uint32_t count_max);
-  /// How many names are known.
+  /// Returns how many names are known.
   std::size_t count(InodeNumber directory) const;
 
   void drop(InodeNumber directory);

@@ -14,12 +14,13 @@ namespace {
 
 /// A smaller file is copied in less time than a clone's syncs take.
 constexpr std::uint64_t kClonedSizeMin = 1u << 20;
-/// The kernel asks for less than 4 GiB at a time, older ones for less than 2. So much stands for "all".
+/// The kernel asks for less than 4 GiB at a time, older ones for less than 2. So a request of this size stands for the
+/// whole file.
 constexpr std::uint64_t kLargePiece = 1u << 30;
 /// The answer to the kernel has 32 bits.
 constexpr std::uint64_t kClonedPieceMax = UINT32_MAX & ~std::uint64_t{0xfff};
 
-/// Whoever saw some hundred random numbers as they are could tell the next ones.
+/// The numbers are hashed, because some hundred raw ones would let somebody predict the next.
 std::uint64_t make_secret(Random& random) {
   const std::array<std::uint64_t, 2> drawn{random.next(), random.next()};
   const Digest digest = sha256(std::as_bytes(std::span(drawn)));
@@ -78,9 +79,9 @@ Task<std::optional<std::uint64_t>> Cloner::clone_piece(FilePlace from, FilePlace
 Task<Result<void>> Cloner::submit(File source, std::shared_ptr<Handle> target, protocol::CloneRequest request) {
   const File file = target->file;
   if (!target->flags.write) co_return Error{ErrorCode::AccessDenied, "the target is not open for writing"};
-  // The source may be among them.
+  // The source may be among the closed files that are not reported yet.
   co_await reporter_.report_closed();
-  // The report of its close may be under way, and must not be overtaken.
+  // The report of the source's close may be under way, and must not be overtaken.
   (void)co_await source->metadata.lock();
   MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
   const Mutex::Lock lock = co_await file->metadata.lock();

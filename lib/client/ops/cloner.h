@@ -32,12 +32,12 @@ class Cloner {
         writer_(writer),
         reporter_(reporter) {}
 
-  // As in Filesystem.
+  // Filesystem explains these two.
   Result<Uuid> offer(HandleId source);
   Task<Result<void>> clone(Uuid offer, HandleId target);
 
   /// For copy_file_range(2): clones if this is how a whole large file is copied into an empty one, or the next piece of
-  /// that. Answers how many bytes. Nothing: they have to be copied.
+  /// that. Returns how many bytes were cloned, or nothing if they have to be copied.
   Task<std::optional<std::uint64_t>> clone_piece(FilePlace from, FilePlace to, std::uint64_t size);
 
  private:

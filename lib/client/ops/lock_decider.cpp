@@ -16,14 +16,16 @@ using protocol::LockType;
 
 namespace {
 
-/// After its last use. If a mount dies that has the delegation, others get no lock until its session has ended.
+/// A delegation is kept only this long after its last use. If a mount dies with one, others get no lock until its
+/// session has ended.
 constexpr auto kDelegationKept = std::chrono::seconds(1);
-/// After others have needed the locks. Mounts that take turns would otherwise pay for a recall with each turn.
+/// After others have needed the locks, no delegation is asked for during this time. Mounts that take turns would
+/// otherwise pay for a recall with each turn.
 constexpr auto kSharedFor = std::chrono::seconds(2);
 /// With more files than this in the table no delegation is asked for: one message claims them all after a restart.
 constexpr std::size_t kDelegatedFilesMax = 1024;
 
-/// For the report before a hand-over, which may wait for a third mount or behind a truncate.
+/// A hand-over waits this long for its report, which may itself wait for a third mount or behind a truncate.
 constexpr auto kHandOverReportMax = std::chrono::seconds(1);
 
 Task<void> report_for_hand_over(LockFlusher& flusher, InodeNumber inode, Promise<LockFlusher::Written> done) {
@@ -56,7 +58,7 @@ Task<Result<LockResult>> LockDecider::take(Locked file, LockWish wish, FileLocks
     lock.since = meta_.wall_now();
     file->held.take(lock);
   }
-  // The kernel may hold a page that is to be dropped until its append gets the right.
+  // Unlock before invalidating: the kernel may hold a page that is to be dropped until its append is granted.
   deciding.reset();
   if (!grant) co_return result;
   const bool is_changed = grant->answer.is_changed_elsewhere;
@@ -66,7 +68,8 @@ Task<Result<LockResult>> LockDecider::take(Locked file, LockWish wish, FileLocks
   co_return result;
 }
 
-/// The session must not have lapsed unheard. And nothing may be cached of what others have written without a lock.
+/// The mount decides alone only if its session cannot have lapsed, and its cache misses nothing that others have
+/// written without a lock.
 bool LockDecider::may_decide(const LockedFile& file) {
   return file.delegation && meta_.has_lease() && file.known >= *file.delegation && cache_.is_unchanged(file.inode);
 }
@@ -93,7 +96,8 @@ Task<Result<LockResult>> LockDecider::decide(Locked file, LockWish wish, std::ui
   co_return LockResult::Taken;
 }
 
-/// Also if the mount has it already: the answer says that it still stands, and what others have changed.
+/// Asks even if the mount has the delegation already: the answer says that it still stands, and what others have
+/// changed.
 Task<Result<LockResult>> LockDecider::ask_for_delegation(Locked file, std::optional<Grant>* grant) {
   const bool is_worth_it = loop_.now() >= file->shared_until && table_.files().size() <= kDelegatedFilesMax;
   if (!file->delegation && (!is_worth_it || !file->held.of_processes().empty())) co_return LockResult::Taken;
@@ -172,7 +176,7 @@ Task<Result<std::optional<FileLock>>> LockDecider::test(InodeNumber inode, FileL
   request.lock = lock;
   MENDFS_CO_TRY(auto answer, co_await meta_.call(request, inode));
   std::optional<FileLock>& found = answer.reply.lock;
-  // A process of another machine, which has no number here.
+  // The owner is a process of another mount, and its pid means nothing here.
   if (found && found->owner.session != meta_.session()) found->pid = 0;
   co_return found;
 }
@@ -183,7 +187,7 @@ void LockDecider::recall(InodeNumber inode) {
   if (!std::exchange(file->is_recalled, true)) scope_.spawn(answer_recall(file));
 }
 
-/// Also if this mount knows of no delegation: the answer that granted it may have been lost.
+/// Answers even if this mount knows of no delegation: the answer that granted it may have been lost.
 Task<void> LockDecider::answer_recall(Locked file) {
   const Mutex::Lock deciding = co_await file->deciding.lock();
   co_await hand_over(file);
@@ -213,7 +217,7 @@ Task<void> LockDecider::hand_over(Locked file) {
   request.handed_over = file->held.of_processes();
   const auto answer = co_await calls_.change(std::move(request));
   file->delegation.reset();
-  // With a timeout: nobody knows whether the metaserver has these locks.
+  // After a timeout, nobody knows whether the metaserver has these locks.
   if (!answer) calls_.claim_all();
   if (answer && written && written->are_delivered) file->changes_reported = written->changes;
 }

@@ -32,22 +32,22 @@ class LockDecider {
         flusher_(flusher),
         invalidator_(invalidator) {}
 
-  /// One attempt. If it is granted, `before` is what the owner had of these bytes. If it is taken and the wish waits,
-  /// the metaserver knows the lock that is in the way. Must not be destroyed while it waits, and neither must
-  /// release().
+  /// Makes one attempt. If the lock is granted, `before` is what the owner had of these bytes. If it is taken and the
+  /// wish waits, the metaserver knows the lock that is in the way. Must not be destroyed while it waits, and neither
+  /// must release().
   Task<Result<protocol::LockResult>> take(Locked file, LockWish wish, protocol::FileLocks* before);
   Task<Result<void>> release(Locked file, protocol::LockOwner owner, protocol::ByteSpan bytes);
-  /// As Filesystem::test_lock().
+  /// Filesystem::test_lock() explains it.
   Task<Result<std::optional<protocol::FileLock>>> test(InodeNumber inode, protocol::FileLock lock);
 
-  /// Others need the file's locks: they are handed over, in the background.
+  /// Hands the file's locks over to the metaserver in the background, because others need them.
   void recall(InodeNumber inode);
-  /// The same because this mount does not use the delegation, if it has it.
+  /// Gives back the file's delegation, if this mount has it.
   Task<void> give_back(Locked file);
-  /// Of all files that were not locked for a while.
+  /// Gives back the delegations of all files that were not locked for a while.
   void give_back_unused();
 
-  /// Locks that were granted under a delegation.
+  /// Counts the locks that were granted under a delegation.
   std::uint64_t granted_here() const { return granted_here_; }
 
  private:

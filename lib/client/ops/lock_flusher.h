@@ -17,12 +17,11 @@ class LockFlusher {
       : inodes_(inodes), writer_(writer), reporter_(reporter) {}
 
   /// Brings what was written to the file to all copies, and reports its size. If bytes are given up instead, the next
-  /// fsync or close says so. Returns how often this mount had changed the file before.
-  /// `is_delegated`: nobody else gets a lock before report(), so the times wait for that, and so does a size that is
-  /// delegated too.
+  /// fsync or close says so. Returns how often this mount had changed the file before. With `is_delegated`, nobody else
+  /// gets a lock before report(), so the times wait for that, and so does a size that is delegated too.
   Task<std::uint64_t> flush(InodeNumber inode, bool is_delegated);
   struct Written {
-    std::uint64_t changes = 0;  // as above
+    std::uint64_t changes = 0;  // as flush() returns it
     bool are_delivered = true;  // to all copies
   };
   /// Reports what there is to report, and waits for no bytes.

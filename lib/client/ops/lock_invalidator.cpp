@@ -12,8 +12,8 @@ File LockInvalidator::learn(const protocol::Attributes& attributes, const Change
   return file;
 }
 
-/// Once for all who get locks after the same change: the first of them may be reading, and the kernel ignores a new
-/// size that arrives while it is told to forget.
+/// Invalidates only once for all who get locks after the same change: the first of them may be reading, and the kernel
+/// ignores a new size that arrives while it is told to forget.
 Task<void> LockInvalidator::invalidate(Locked locked, protocol::Attributes attributes, Change as_of) {
   const Mutex::Lock lock = co_await locked->invalidating.lock();
   const Change changed{as_of.epoch, attributes.change};

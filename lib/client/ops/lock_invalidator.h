@@ -19,8 +19,8 @@ class LockInvalidator {
 
   /// A lock was granted on a file that others have changed. Ends when nothing is cached of it any more.
   Task<void> invalidate(Locked locked, protocol::Attributes attributes, Change as_of);
-  /// The same for the right to append. The kernel holds the page to which it appends, so nobody can wait for it to be
-  /// dropped. The next lock does.
+  /// Invalidates without waiting, when the right to append was granted. The kernel holds the page to which it appends,
+  /// so nobody can wait for it to be dropped. The next lock does.
   void invalidate_for_append(const protocol::Attributes& attributes, const Change& as_of);
   /// The owner has lost a lock: the handles through which it was taken answer Io from now on.
   void revoke(const LockedFile& file, const protocol::LockOwner& owner);

@@ -93,7 +93,8 @@ Task<Result<LockOutcome>> LockProtocol::ask(Locked file, LockWish wish) {
   pending->wait = ++last_wait_;
   pending->wish = wish;
   Waiter waiter(*this, file, pending);
-  // By itself: a lock that is granted must be known here, whoever still waits for it.
+  // The request runs in a task of its own: a lock that is granted must be recorded even if nobody waits for it any
+  // more.
   scope_.spawn(answer(file, pending));
   while (!pending->outcome) {
     auto changed = file->changed.next();
@@ -166,7 +167,7 @@ Task<void> LockProtocol::undo(Locked file, std::shared_ptr<Pending> pending) {
     restoring->wish.lock = had;
     restoring->wish.waits = false;
     const Result<LockOutcome> restored = co_await take(file, restoring);
-    // It was exclusive, and somebody else shares it by now.
+    // The old lock was exclusive, and cannot be restored if somebody else shares the bytes by now.
     if (!restored || *restored != LockOutcome::Granted) invalidator_.revoke(*file, granted.owner);
   }
   for (const FileLock& lock : new_bytes) (void)co_await release_bytes(file, granted.owner, lock.bytes);
@@ -179,7 +180,7 @@ Task<Result<LockOutcome>> LockProtocol::unlock(InodeNumber inode, LockOwner owne
   const Locked file = table_.find(inode);
   if (file == nullptr) co_return LockOutcome::Granted;
   auto [promise, future] = make_promise<Result<LockOutcome>>(loop_);
-  // The lock of a process that is being killed must end, too.
+  // The release runs in a task of its own, because the lock of a process that is being killed must end too.
   scope_.spawn(release_by_itself(file, owner, bytes, promise));
   co_return co_await future;
 }

@@ -23,11 +23,11 @@ class LockProtocol {
   LockProtocol(Loop& loop, LockTable& table, LockCalls& calls, LockDecider& decider, LockInvalidator& invalidator)
       : loop_(loop), table_(table), calls_(calls), decider_(decider), invalidator_(invalidator) {}
 
-  // As in Filesystem.
+  // Filesystem explains these two.
   Task<Result<LockOutcome>> lock(LockWish wish);
   Task<Result<LockOutcome>> unlock(InodeNumber inode, protocol::LockOwner owner, protocol::ByteSpan bytes);
 
-  /// Whether the owner has a lock on the file.
+  /// Returns whether the owner has a lock on the file.
   bool has(InodeNumber inode, const protocol::LockOwner& owner) const;
   /// The metaserver speaks of a lock that the owner does not have here: an answer was lost. It is released.
   void disown(InodeNumber inode, const protocol::LockOwner& owner);

@@ -34,23 +34,23 @@ struct LockedFile {
   HeldLocks held;
   std::map<protocol::LockOwner, std::set<HandleId>> handles;  // through which each owner has taken locks
 
-  // Of LockProtocol.
+  // LockProtocol keeps these.
   int releases = 0;  // under way: nobody else takes or releases a lock meanwhile
   Signal changed;    // one of them has ended, or a request was answered
 
-  // Of LockDecider.
+  // LockDecider keeps these.
   Mutex deciding;                    // held by whoever changes `held` or `delegation`
   std::optional<Change> delegation;  // this mount grants the locks, as of this answer
   WallTime delegated_since = 0;
   bool is_recalled = false;
-  Time last_used{};                    // the delegation
-  Time shared_until{};                 // it is not asked for until then
+  Time last_used{};                    // when the delegation was last used
+  Time shared_until{};                 // no delegation is asked for until then
   Change known;                        // all that others did to the file up to there is known
   std::uint64_t changes_reported = 0;  // of our own: how many there were when a lock was last released
 
-  // Of LockInvalidator.
+  // LockInvalidator keeps these.
   Mutex invalidating;
-  Change invalidated;  // that was done at this epoch and change number of the file
+  Change invalidated;  // the epoch and change number of the last invalidation
 };
 using Locked = std::shared_ptr<LockedFile>;
 
@@ -58,22 +58,22 @@ class LockTable {
  public:
   explicit LockTable(Loop& loop) : loop_(loop) {}
 
-  /// Null: nobody has a lock on it, or wants one.
+  /// Returns nullptr if the file is not in the table. Then nobody has a lock on it, or wants one.
   Locked find(InodeNumber inode) const;
   Locked find_or_add(InodeNumber inode);
   const std::map<InodeNumber, Locked>& files() const { return files_; }
-  /// Of all files.
+  /// Counts the locks of all files.
   std::size_t lock_count() const;
-  /// As the metaserver is to know them: a delegation in place of those that it stands for.
+  /// Returns the locks as the metaserver is to know them: a delegation replaces the locks that it stands for.
   std::vector<protocol::ClaimedFile> all_locks() const;
 
-  /// The owner has taken a lock through the handle.
+  /// Notes that the owner has taken a lock through the handle.
   void add_handle(const Locked& file, const protocol::LockOwner& owner, HandleId handle);
   struct Orphans {
     Locked file;  // null: no lock was taken through the handle
     std::vector<protocol::LockOwner> owners;
   };
-  /// The handle is closed. Returns the owners that have no other.
+  /// Call it when the handle is closed. Returns the owners that have no other handle.
   Orphans remove_handle(HandleId handle);
   /// Forgets files on which nobody has a lock.
   void forget_unused();

@@ -9,9 +9,9 @@
 namespace mendfs::client {
 namespace {
 
-/// So whoever keeps writing never asks: the answers to its reports tell the room.
+/// This is longer than the time between size reports, whose answers tell the room. So a steady writer never has to ask.
 constexpr Duration kRoomGoodFor = Duration(timing::kSizeReportEvery) * 3 / 2;
-/// More is a hole, which takes no time to write.
+/// A larger step always asks the metaserver: it makes a hole, which takes no time to write.
 constexpr std::uint64_t kUnaskedGrowthMax = std::uint64_t{8} << 20;
 
 }  // namespace

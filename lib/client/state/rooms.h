@@ -1,4 +1,4 @@
-// How much longer the quotas let files become. Bytes never pass the metaserver, so each mount holds itself back: by the
+// Tracks how many more bytes the quotas allow. Bytes never pass the metaserver, so each mount holds itself back: by the
 // room that it was told last, less what it has written and not reported. Pure; loop thread only.
 //
 // The metaserver counts a deleted file in no folder. While it is open here, this mount counts all of it for the quotas
@@ -20,27 +20,27 @@ class Rooms {
  public:
   explicit Rooms(const Loop& loop) : loop_(loop) {}
 
-  /// Of any answer. `epoch`: the start of the metaserver that gave it.
+  /// Takes the rooms from any answer. `epoch` is that of the metaserver that gave it.
   void learn(const std::vector<protocol::Room>& rooms, std::uint64_t epoch);
-  /// Of an answer about this file alone: these are all quotas above it. An answer without any takes none away, since
-  /// the file may be deleted.
+  /// Takes the rooms from an answer about this file alone, which names all quotas above it. An answer without any takes
+  /// none away, since the file may be deleted.
   void learn(const File& file, const std::vector<protocol::Room>& rooms, std::uint64_t epoch);
-  /// Of a change by this mount, which may have deleted files.
+  /// Notes which files a change by this mount has deleted.
   void learn(const protocol::Touched& touched);
-  /// These quotas are left of those that it had.
+  /// Sets the directories whose quotas apply to the file.
   void set_directories(const File& file, std::vector<InodeNumber> directories);
-  /// Forgets the files that are no more.
+  /// Forgets the files that the mount no longer keeps.
   void forget_unused();
 
-  /// Whether the metaserver is to be asked before the file becomes so much longer: others may have used the room since
-  /// it was told, or have set a quota. It counts as asked then.
+  /// Returns whether the metaserver must be asked before the file grows by `more` bytes: others may have used the room
+  /// since it was told, or have set a quota. The question then counts as asked.
   bool begin_question(const File& file, std::uint64_t more);
-  /// Whether the file may become so much longer.
+  /// Returns whether the file may grow by `more` bytes.
   bool admit(const File& file, std::uint64_t more);
-  /// Those with a quota above the file.
+  /// Returns the directories above the file that have a quota.
   std::vector<InodeNumber> directories_of(const File& file) const;
   bool is_deleted(const File& file) const;
-  /// Files below a quota that are longer than the metaserver knows.
+  /// Returns files below a quota that are longer than the metaserver knows.
   std::vector<File> unreported();
 
  private:
@@ -57,7 +57,7 @@ class Rooms {
 
   Written& entry_of(const File& file);
   std::vector<File> growing();
-  /// What the file takes of its quotas beyond what the metaserver counts.
+  /// Returns what the file takes of its quotas beyond what the metaserver counts.
   std::uint64_t uncounted(const File& file) const;
 
   const Loop& loop_;

@@ -17,7 +17,8 @@ using protocol::SetAttributesRequest;
 
 namespace {
 
-/// And nothing else. Even such a chown takes privileges away.
+/// Returns true if the request only sets the owner that the file has already. Even such a chown takes privileges away,
+/// so a file that has any does not count.
 bool sets_same_owner(const SetAttributesRequest& request, const Attributes& known) {
   if (request.mode || request.size || request.atime || request.mtime || request.clear_suid) return false;
   if ((known.mode & (S_ISUID | S_ISGID | protocol::kHasCapability)) != 0) return false;
@@ -48,15 +49,15 @@ Task<Result<Attributes>> AttributeSetter::set(SetAttributesRequest request, Meta
 
 Task<Result<Attributes>> AttributeSetter::set_on_open_file(File file, SetAttributesRequest request,
                                                            const MetaClient::Condition* condition) {
-  // SQLite does that to each journal.
+  // SQLite makes such a chown of each journal, so it should cost no round trip.
   if (sets_same_owner(request, file->attributes()) && reporter_.may_owe(*file) && meta_.has_lease() &&
       !file->metadata.is_locked()) {
     reporter_.record_same_owner(file);
     co_return file->view();
   }
-  // Who sets times, owner or mode has mostly written what there was to write.
+  // A program that sets times, owner or mode has mostly finished writing.
   writer_.send_now(file);
-  // A longer file would show what is to be cut off.
+  // The rollback of a lost write comes first, or a longer file would show the bytes that it has to cut off.
   if (request.size) co_await writer_.until_cut_off(file);
   const Mutex::Lock lock = co_await file->metadata.lock();
   MENDFS_CO_TRY(const bool is_added, co_await add_to_report(file, &request));
@@ -69,12 +70,12 @@ Task<Result<Attributes>> AttributeSetter::set_on_open_file(File file, SetAttribu
   }
 }
 
-/// Has the request go with the report of a write, if there is one to be made. False: it has to be made by itself.
+/// Adds the request to the pending report of a write. Returns false if it has to be sent by itself.
 Task<Result<bool>> AttributeSetter::add_to_report(File file, const SetAttributesRequest* request) {
   if (request->size || request->clear_suid || !Reporter::has_write_to_report(*file)) co_return false;
   Unreported wanted;
   wanted.set(*request, meta_.wall_now());
-  // After close(2), too, nobody may be left to tell it.
+  // The change can wait only while the file has a writer. After close(2), nobody may be left to report it.
   if (!wanted.changes_mode_or_owner(file->attributes()) && file->use().writer_count > 0) {
     reporter_.add_attributes(file, *request);
     co_return true;

@@ -31,7 +31,8 @@ class AttributeSetter {
         writer_(writer),
         reporter_(reporter) {}
 
-  /// Of any inode. Goes on if nobody waits any more. An open file is truncated only while `condition` holds.
+  /// Works on any inode, open or not, and goes on if nobody waits any more. An open file is truncated only while
+  /// `condition` holds.
   Task<Result<protocol::Attributes>> set_attributes(protocol::SetAttributesRequest request,
                                                     MetaClient::Condition condition);
 

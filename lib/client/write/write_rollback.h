@@ -16,7 +16,7 @@ class WriteRollback {
   WriteRollback(Background& background, MetaClient& meta, MetaCache& cache, Writer& writer)
       : background_(background), meta_(meta), cache_(cache), writer_(writer) {}
 
-  /// Bytes of the file were given up. Goes on in the background; Writer::until_cut_off() waits for it.
+  /// Call it when bytes of the file were given up. It goes on in the background; Writer::until_cut_off() waits for it.
   void begin(const File& file);
 
  private:

@@ -1,4 +1,4 @@
-// When people are told that a dataserver's disk is full.
+// Says when people are told that a dataserver's disk is full.
 #pragma once
 
 #include <algorithm>

@@ -10,17 +10,17 @@
 
 namespace mendfs {
 
-/// The bytes before a packed value of a level above the first.
+/// Returns the bytes before a packed value of a level above the first.
 std::string level_mark(Level level);
 /// Removes the mark from the front of `bytes`, if there is one, and says the level of the rest.
 Level take_level_mark(std::string_view& bytes);
 inline Level level_of_packed(std::string_view bytes) { return take_level_mark(bytes); }
 
-/// Refused, with a sentence that says what to do. `what` has a level above newest_level().
+/// Returns a Refused error that says what to do, for a `what` whose level is above newest_level().
 Error too_new(std::string_view what, Level level);
-/// Why a value with this level in its mark did not unpack: too_new(), or Malformed.
+/// Says why a value with this level in its mark did not unpack: too_new(), or Malformed.
 Error unreadable(Level level);
-/// Refused, with a sentence that says what to do, if `who` runs a release that does not work at a filesystem's `level`.
+/// Fails with Refused, and says what to do, if `who` runs a release that does not work at a filesystem's `level`.
 Result<void> check_release(std::string_view who, const Release& release, std::uint32_t level);
 
 }  // namespace mendfs

@@ -1,4 +1,4 @@
-// What a metaserver asks and tells in a census (docs/decisions/0033-census.md). Else as control.h.
+// What a metaserver asks and tells in a census (docs/decisions/0033-census.md). The rules of control.h apply.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace mendfs::protocol {
 
-/// Of the numbers from SurveyRequest::from up to `next`, or up to the end of their page.
+/// The reply covers the numbers from SurveyRequest::from up to `next`, or up to the end of their page.
 struct SurveyReply {
   NumberPage deleted;              // known here as deleted, or as dead
   NumberPage leading;              // their records tell a restore the way to bytes that may still be there
@@ -25,8 +25,8 @@ struct SurveyReply {
   }
 };
 
-/// What does this dataserver have under the numbers of a page that no file has? Changes nothing. Unavailable: it lacks
-/// some of the blocks that it should have.
+/// Asks what a dataserver has under those numbers of a page that no file has. It changes nothing. It fails with
+/// Unavailable if the dataserver lacks some of the blocks that it should have.
 struct SurveyRequest {
   static constexpr const char* kMethod = "node.survey";
   using Reply = SurveyReply;

@@ -1,5 +1,5 @@
-// How the copies of blocks are, without their bytes: what `mend` and the metaserver ask dataservers. Called as those of
-// control.h are. They change nothing.
+// With these requests, `mend` and the metaserver ask dataservers for the state of their copies, without the bytes. They
+// change nothing. The rules of control.h apply.
 #pragma once
 
 #include <algorithm>
@@ -71,7 +71,8 @@ struct CheckRequest {
   }
 };
 
-/// Whether a reply keeps that promise. Who asks again after one that does not would ask for ever.
+/// Returns whether a reply tells of at least one block. A caller that asked again after one that does not would ask for
+/// ever.
 inline bool goes_on(const CheckReply& reply, std::size_t part_count) {
   return reply.parts.size() == part_count && !reply.parts.front().runs.empty() &&
          reply.parts.front().runs.front().count > 0;
@@ -108,13 +109,13 @@ struct UnmendedRequest {
   }
 };
 
-/// The blocks of `run` from number `index` of it on, `count` at most.
+/// Returns the blocks of `run` from number `index` of it on, `count` at most.
 inline BlockRun blocks_from(const BlockRun& run, std::uint32_t index, std::uint32_t count = UINT32_MAX) {
   MENDFS_ASSERT(index <= run.count);
   return {run.at(index), run.step, std::min(count, run.count - index)};
 }
 
-/// The blocks of a column from `first` on, in a file of `block_count` blocks; as many as a run can have.
+/// Returns the blocks of a column from `first` on, in a file of `block_count` blocks; as many as a run can have.
 inline BlockRun column_from(BlockIndex first, std::uint32_t step, std::uint64_t block_count) {
   const std::uint64_t count = first < block_count ? (block_count - first + step - 1) / step : 0;
   return {first, step, static_cast<std::uint32_t>(std::min<std::uint64_t>(count, UINT32_MAX))};

@@ -16,7 +16,7 @@ namespace {
 constexpr std::string_view kExportMagic = "mendfs metadata export\n";
 /// A frame begins with its size and the complement of that, so a damaged size is seen before anything is read for it.
 constexpr std::size_t kExportFrameHead = 2 * sizeof(std::uint32_t);
-/// Far more than a piece with the largest entry.
+/// This is far more than a piece with the largest entry needs.
 constexpr std::uint32_t kExportBodyMax = 64u << 20;
 
 Digest chained(const Digest& before, std::string_view body) {

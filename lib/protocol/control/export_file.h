@@ -54,9 +54,9 @@ struct ExportSummary {
 /// the reading.
 class ExportReader {
  public:
-  /// The next bytes of the file. Answers the entries that are whole and verified by now.
+  /// Takes the next bytes of the file. Returns the entries that are whole and verified by now.
   Result<StatePiece> feed(std::string_view bytes);
-  /// There are no more bytes. Until this says yes, entries may be missing.
+  /// Call it when there are no more bytes. Unless it succeeds, entries may be missing.
   Result<ExportSummary> finish() const;
 
  private:

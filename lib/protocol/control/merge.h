@@ -1,4 +1,4 @@
-// How a metaserver has layers merged (docs/decisions/0030-layers.md). From level 18 on. Else as control.h.
+// How a metaserver has layers merged (docs/decisions/0030-layers.md). From level 18 on. The rules of control.h apply.
 #pragma once
 
 #include <cstdint>
@@ -25,10 +25,11 @@ struct MergePieceReply {
   }
 };
 
-/// To the primary of the range of `first`: a moment's work from that block on. Whoever reads through all of `layers`
-/// reads the same before, meanwhile and afterwards. Nobody may read the lowest one in another way any more.
+/// Asks the primary of the range of `first` for a moment's work from that block on. Whoever reads through all of
+/// `layers` reads the same before, meanwhile and afterwards. Nobody may read the lowest one in another way any more.
 ///
-/// Io: a block that has to move is lost. NoSpace. Stale: the layers have newer cuts. Unavailable: not now.
+/// It fails with Io if a block that has to move is lost, with Stale if the layers have newer cuts, with NoSpace on a
+/// full disk, and with Unavailable if it should be tried later.
 struct MergePieceRequest {
   static constexpr const char* kMethod = "node.merge";
   using Reply = MergePieceReply;

@@ -1,4 +1,4 @@
-// What a metaserver asks before it relies on a sealed layer never changing again. Else as control.h.
+// What a metaserver asks before it relies on a sealed layer never changing again. The rules of control.h apply.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ struct SettleRingReply {
 
 /// Answered when every write that any holder had taken before the call is on all holders and survives a power cut, in
 /// the ranges of the ring of which this dataserver is the primary. That includes direct writes that have reached only
-/// one holder. Unavailable: not now.
+/// one holder. After Unavailable, ask again later.
 struct SettleRingRequest {
   static constexpr const char* kMethod = "node.settle";
   using Reply = SettleRingReply;

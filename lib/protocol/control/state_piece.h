@@ -21,8 +21,8 @@ struct StateEntry {
 };
 using StatePiece = std::vector<StateEntry>;
 
-/// Entries from `next_key` on, until they have `size` bytes. Then `next_key` is where the next piece begins, or empty
-/// behind the last one.
+/// Reads entries from `next_key` on, until they have `size` bytes. Then `next_key` is where the next piece begins, or
+/// empty behind the last one.
 Result<StatePiece> read_state_piece(KvView& view, std::string& next_key, std::size_t size);
 Result<void> write_state_piece(Kv& kv, StatePiece piece);
 

@@ -9,7 +9,7 @@
 
 namespace mendfs::protocol {
 
-/// A log entry, and the start of the metaserver that knew it.
+/// Names a log entry, with the epoch of the metaserver that knew it.
 struct FeedPosition {
   std::uint64_t epoch = 0;  // 0: none
   std::uint64_t index = 0;
@@ -30,7 +30,7 @@ struct ChangedName {
   }
 };
 
-/// The names that were made, removed or replaced in a directory after `since`, by any session.
+/// Asks for the names that were made, removed or replaced in a directory after `since`, by any session.
 struct ChangedNamesRequest {
   static constexpr const char* kMethod = "fs.changed_names";
   static constexpr bool kMayChange = false;

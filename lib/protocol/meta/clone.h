@@ -1,4 +1,5 @@
-// Clones: an empty file gets the bytes of another one without a copy (docs/decisions/0030-layers.md). As meta.h.
+// Clones: an empty file gets the bytes of another one without a copy (docs/decisions/0030-layers.md). The rules of
+// meta.h apply.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +32,8 @@ struct CloneRequest {
   InodeNumber inode = 0;  // the target, which only this session has open for writing
   InodeNumber source = 0;
   std::uint64_t size = kEndless;  // so many bytes from the beginning, at most
-  // To make an earlier clone longer: what its answer said of the contents of both. Else the target must be empty.
+  // To make an earlier clone longer, pass the content changes of both files from its answer. Without them, the target
+  // must be empty.
   std::optional<std::uint64_t> source_change = std::nullopt;
   std::optional<std::uint64_t> target_change = std::nullopt;
   template <class V>

@@ -10,10 +10,10 @@
 
 namespace mendfs::protocol {
 
-/// A client reports so often while it works, and so often while it does not.
+/// A client reports at the first interval while it works, and at the second while it is idle.
 constexpr auto kLoadReportEvery = std::chrono::seconds(1);
 constexpr auto kIdleReportEvery = std::chrono::seconds(3);
-/// Of one client. One more entry stands for all others.
+/// A client reports this many users at most. One more entry stands for all others.
 constexpr std::size_t kLoadUsersMax = 256;
 constexpr std::size_t kLoadAccountSizeMax = 256;
 
@@ -39,7 +39,7 @@ struct LoadAmounts {
   }
 };
 
-/// A uid, or an account of the gateways. Neither: all for whom there was no room.
+/// A user is a uid, or an account of the gateways. With neither, it stands for all users for whom there was no room.
 struct LoadUser {
   static constexpr std::uint32_t kNoUid = 0xffff'ffff;
   std::uint32_t uid = kNoUid;
@@ -67,7 +67,7 @@ struct UserLoad {
   }
 };
 
-/// Takes the place of the session's last one. It is not logged, and not repeated if it is lost.
+/// A report replaces the session's last one. It is not logged, and not repeated if it is lost.
 struct LoadReport {
   static constexpr const char* kMethod = "load.report";
   static constexpr bool kMayChange = false;

@@ -25,14 +25,14 @@ struct User {
   }
 };
 
-/// Bits of a mode's digit.
+/// These are the bits of one octal digit of a mode.
 constexpr unsigned kMayRead = 4;
 constexpr unsigned kMayWrite = 2;
 constexpr unsigned kMaySearch = 1;  // a directory; of a file: execute
 
-/// `acl`: the inode's system.posix_acl_access, if it has one, else empty.
+/// `acl` is the inode's system.posix_acl_access, or empty if it has none.
 bool may(const User& user, const Attributes& inode, std::string_view acl, unsigned wanted);
-/// Whether a sticky directory lets the user take `inode`'s name away, who may write to the directory.
+/// Returns whether the sticky bit lets a user who may write to the directory remove `inode`'s name.
 bool may_take_name(const User& user, const Attributes& directory, const Attributes& inode);
 
 }  // namespace mendfs::protocol

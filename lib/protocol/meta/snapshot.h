@@ -6,9 +6,9 @@
 
 namespace mendfs::protocol {
 
-/// So many scheduled snapshots of a folder are kept. All zero: none are taken.
+/// Says how many scheduled snapshots of a folder are kept. If all counts are zero, none are taken.
 struct Schedule {
-  /// Of all three together. The rest of what a folder may have is for snapshots with names.
+  /// This limits the sum of the three counts. The rest of what a folder may have is for snapshots with names.
   static constexpr std::uint64_t kCountMax = 200;
   std::uint32_t hourly = 0;
   std::uint32_t daily = 0;

@@ -8,15 +8,16 @@
 
 namespace mendfs::protocol {
 
-/// Found by a lookup in each directory that has snapshots, or lies below one. A real entry of this name wins.
+/// A lookup finds this name in each directory that has snapshots, or lies below one. A real entry of this name wins.
 constexpr std::string_view kSnapshotsName = ".snap";
 
-/// No inode. It changes when a snapshot comes or goes: then nothing holds that was cached of any snapshot.
+/// This number is no real inode. It is reported as changed when a snapshot comes or goes, which invalidates all that is
+/// cached of any snapshot.
 constexpr InodeNumber kAllSnapshots = InodeNumber{2} << 62;
-/// With the number of a directory: its ".snap".
+/// Combined with the number of a directory, this gives the number of its ".snap".
 constexpr InodeNumber kSnapshotsDirectory = InodeNumber{3} << 62;
 
-/// It is a ".snap", or lies below one. Nothing there can be changed.
+/// Returns whether the inode is a ".snap", or lies below one. Nothing there can be changed.
 constexpr bool is_in_snapshot(InodeNumber inode) { return inode >= kAllSnapshots; }
 constexpr bool is_snapshots_directory(InodeNumber inode) { return inode >= kSnapshotsDirectory; }
 

@@ -11,7 +11,7 @@
 
 namespace mendfs::protocol {
 
-/// A gateway goes by a table for so long after it has asked for it. A change is answered when that is over.
+/// A gateway uses a table for this long after it has asked for it. So a change is answered only after this time.
 constexpr Duration kUserTableLease = std::chrono::seconds(1);
 /// Stands in for root as the owner of a home, as in NFS.
 constexpr std::uint32_t kNobody = 65534;

@@ -1,6 +1,6 @@
-// Whether a large append goes past the page cache. That saves half of its CPU time, but the loop waits for the device
-// meanwhile. So it is done only while the device keeps up: each append earns the time that it may take, and spends what
-// it took. Pure; one thread.
+// Decides whether a large append goes past the page cache. That saves half of its CPU time, but the loop waits for the
+// device meanwhile. So it is done only while the device keeps up: each append earns the time that it may take, and
+// spends what it took. Pure; one thread.
 #pragma once
 
 #include <algorithm>
@@ -14,15 +14,15 @@ namespace mendfs {
 
 class AppendPace {
  public:
-  /// Smaller ones save too little for the wait, and larger ones hold the loop for too long.
+  /// Smaller appends save too little for the wait, and larger ones hold the loop for too long.
   static constexpr std::size_t kSizeMin = 128u << 10;
   static constexpr std::size_t kSizeMax = 2u << 20;
-  /// So many bytes go through the cache once the time is used up. Each trial of a slow device may wait behind all that
-  /// the cache is writing out, so the pause doubles with each one that fails.
+  /// This many bytes go through the cache once the time is used up. Each trial of a slow device may wait behind all
+  /// that the cache is writing out, so the pause doubles with each one that fails.
   static constexpr std::uint64_t kPauseMin = 64u << 20;
   static constexpr std::uint64_t kPauseMax = std::uint64_t{64} << 30;
 
-  /// To be asked before each large append.
+  /// Call it before each large append.
   bool goes_past_cache(std::size_t size) {
     if (pause_left_ == 0) return true;
     pause_left_ -= std::min<std::uint64_t>(pause_left_, size);
@@ -35,7 +35,7 @@ class AppendPace {
     saved_ = kSavedMax;
     next_pause_ = kPauseMin;
   }
-  /// The time is used up, or the filesystem has refused.
+  /// Sends appends through the cache for a while. Call it when the time is used up, or the filesystem has refused.
   void pause() {
     pause_left_ = next_pause_;
     next_pause_ = std::min(2 * next_pause_, kPauseMax);
@@ -44,7 +44,8 @@ class AppendPace {
 
  private:
   static constexpr Duration kPerByte = std::chrono::nanoseconds(5);
-  /// A quick device stands still now and then, and the loop may have to wait for a core afterwards.
+  /// Some time is saved up, because even a quick device stalls now and then, and the loop may have to wait for a core
+  /// afterwards.
   static constexpr Duration kSavedAtFirst = std::chrono::milliseconds(20);
   static constexpr Duration kSavedMax = std::chrono::milliseconds(100);
 

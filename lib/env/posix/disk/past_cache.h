@@ -12,14 +12,15 @@
 
 namespace mendfs {
 
-/// So many whole pages, uninitialised.
+/// Allocates `count` whole pages, aligned and uninitialised.
 Buffer allocate_pages(std::size_t count);
 
 class PastCache {
  public:
   explicit PastCache(std::shared_ptr<FileDescriptor> file) : file_(std::move(file)) {}
 
-  /// Of the same file, opened by the first call. Not valid where the filesystem has no such way.
+  /// Returns an O_DIRECT descriptor of the file, which the first call opens. It is invalid if the filesystem lacks
+  /// O_DIRECT.
   const std::shared_ptr<FileDescriptor>& descriptor();
 
   /// Waits for the device, which may keep the bytes in a cache of its own until the next sync. Returns how many were

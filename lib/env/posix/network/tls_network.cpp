@@ -23,7 +23,7 @@ constexpr std::string_view kAnswerToPlainHttp =
 
 using CertifiedContext = std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)>;
 
-/// Of the last call of OpenSSL.
+/// Returns why the last call of OpenSSL has failed.
 std::string reason_of_openssl() {
   const unsigned long error = ERR_peek_error();
   if (ERR_SYSTEM_ERROR(error)) return std::strerror(ERR_GET_REASON(error));
@@ -43,7 +43,7 @@ class CertifiedStream final : public ByteStream {
   }
 
   Task<Result<std::size_t>> read(Buffer room, Time deadline) override {
-    // Who reads on after the end only waits until the other side has left.
+    // A read after the end serves only to wait until the other side has left.
     if (has_ended_) co_return co_await plain_->read(std::move(room), deadline);
     while (true) {
       std::size_t size = 0;
@@ -83,7 +83,7 @@ class CertifiedStream final : public ByteStream {
   bool is_encrypted() const override { return true; }
 
  private:
-  /// After a call of OpenSSL that has not succeeded: gets it what it waits for. False: the other side says no more.
+  /// Fetches the bytes that an unfinished call of OpenSSL waits for. Returns false if the other side has closed.
   Task<Result<bool>> help_on(Time deadline) {
     const int why = SSL_get_error(session_.get(), 0);
     if (why == SSL_ERROR_ZERO_RETURN) co_return false;
@@ -95,7 +95,7 @@ class CertifiedStream final : public ByteStream {
     co_return true;
   }
 
-  /// The other side hears why.
+  /// Ends the connection, and tells the other side why.
   Task<Error> fail() {
     const std::string reason = reason_of_openssl();
     if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_HTTP_REQUEST) {
@@ -185,7 +185,7 @@ Result<std::unique_ptr<ByteNetwork>> make_tls_network(Loop& loop, Logger& log, B
   MENDFS_ASSERT(context != nullptr);
   (void)SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION);
-  // OpenSSL would ask the terminal for a passphrase.
+  // Without this callback, OpenSSL would ask the terminal for a passphrase.
   SSL_CTX_set_default_passwd_cb(context.get(), [](char*, int, int, void*) { return -1; });
   ERR_clear_error();
   if (SSL_CTX_use_certificate_chain_file(context.get(), certificate_file.c_str()) != 1)

@@ -10,7 +10,7 @@
 namespace mendfs {
 
 /// All that listens on the result speaks TLS. Its streams take one read or one write at a time. `plain` outlives it.
-/// The files are PEM, the first with its whole chain. InvalidArgument, with a sentence: they cannot be used.
+/// The files are PEM, the first with its whole chain. Fails with InvalidArgument if they cannot be used.
 Result<std::unique_ptr<ByteNetwork>> make_tls_network(Loop& loop, Logger& log, ByteNetwork& plain,
                                                       const std::string& certificate_file, const std::string& key_file);
 

@@ -24,7 +24,7 @@ constexpr std::size_t kHostSizeMax = 64;
 constexpr const char* kOnlyKeyFile = "only-key";
 constexpr const char* kUsesFile = "token-uses";
 
-/// Another one after each change. Empty for what cannot be read twice, such as a pipe.
+/// Returns a text that changes whenever the file does. It is empty for what cannot be read twice, such as a pipe.
 std::string stamp_of(const std::string& file) {
   struct stat status {};
   if (::stat(file.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return "";

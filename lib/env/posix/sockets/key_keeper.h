@@ -1,4 +1,4 @@
-// Keeps the key of a running process current, and in a dataserver gives it to who proves a token.
+// Keeps the key of a running process current, and in a dataserver gives it to whoever proves a token.
 //
 // It reads the key's file again when that has changed. While the file has a new key, the old ones end as soon as a peer
 // proves the new one and says that it has no other: so the end spreads from the host on which root has decided it.
@@ -33,16 +33,16 @@ class KeyKeeper {
   ~KeyKeeper();
   KeyKeeper(const KeyKeeper&) = delete;
 
-  /// This process, as KeyHolder::text().
+  /// Describes this process in the form of KeyHolder::text().
   const std::string& own_text() const { return own_text_; }
-  /// What a peer with all rights says of itself. `proven`: the name of the key that it has shown; empty within this
-  /// machine, where the kernel vouches for it.
+  /// Takes in what a peer with all rights says of itself. `proven` names the key that it has shown. It is empty within
+  /// this machine, where the kernel vouches for the peer.
   void hear(std::string_view said, const std::string& proven);
-  /// The same of a caller, who is noted for report().
+  /// Works like hear(), and also notes the caller for report().
   void hear_caller(std::string_view said, const std::string& proven);
   KeyReport report();
 
-  /// For a peer that has proved this token. Nothing if that is not valid any more.
+  /// Returns the key for a peer that has proved this token, or nothing if the token is no longer valid.
   std::optional<Grant> grant(const std::string& token, const std::string& peer, std::string_view host);
 
  private:

@@ -12,7 +12,7 @@
 
 namespace mendfs {
 
-/// What programs use if no other file is named.
+/// Programs use this file if no other is named.
 constexpr const char* kKeyFile = "/etc/mendfs/key";
 constexpr std::size_t kKeySize = 32;
 
@@ -23,18 +23,18 @@ struct SharedSecret {
   bool operator==(const SharedSecret&) const = default;
 };
 SharedSecret secret_from(std::string bytes);
-/// From the kernel. Requires: at most 256 bytes.
+/// Takes the bytes from the kernel. Requires: at most 256 bytes.
 Result<SharedSecret> random_secret(std::size_t size);
 
 std::string to_hex_digits(std::string_view bytes);
-/// Nothing unless they stand for `size` bytes.
+/// Returns nothing unless the digits stand for `size` bytes.
 std::optional<std::string> from_hex_digits(std::string_view digits, std::size_t size);
 
 struct KeyLines {
   std::vector<SharedSecret> secrets;  // one at least
   bool has_new = false;               // the last one is to replace the others
 
-  /// InvalidArgument, with a sentence that names `file`.
+  /// Fails with InvalidArgument, and a sentence that names `file`.
   static Result<KeyLines> parse(std::string_view content, const std::string& file);
   std::string text() const;
 

@@ -13,7 +13,7 @@ namespace mendfs {
 /// A server that has a key answers a KeyReport here.
 constexpr const char* kKeysTarget = "/keys";
 
-/// "h1:4711 NAME,NAME": each request and each reply says so of its sender.
+/// Each request and each reply names its sender and the sender's keys, as in "h1:4711 NAME,NAME".
 struct KeyHolder {
   std::string process;            // HOST:PID
   std::vector<std::string> keys;  // as in its file; one at least
@@ -24,7 +24,7 @@ struct KeyHolder {
   static std::optional<KeyHolder> parse(std::string_view text);
 };
 
-/// A token has fetched the key.
+/// Records that a token has fetched the key.
 struct TokenUse {
   WallTime time = 0;
   std::string token;  // the name of its secret

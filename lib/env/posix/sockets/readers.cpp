@@ -16,7 +16,7 @@
 namespace mendfs {
 namespace {
 
-/// Empty if it has none; nothing if that cannot be found out.
+/// Returns an empty text if the file has no ACL, and nothing if that cannot be found out.
 std::optional<std::string> acl_of(const std::filesystem::path& path) {
   std::string acl(XATTR_SIZE_MAX, '\0');
   const ssize_t size = ::getxattr(path.c_str(), "system.posix_acl_access", acl.data(), acl.size());
@@ -47,7 +47,7 @@ bool Readers::include(const Person& person) const {
   return !gates_.empty() && std::all_of(gates_.begin(), gates_.end(), lets_in);
 }
 
-/// acl(5), "Access check algorithm". With an ACL, the group's bits of the mode are its mask.
+/// This follows acl(5), "Access check algorithm". With an ACL, the group's bits of the mode are its mask.
 bool Readers::Gate::lets_in(const Person& person) const {
   const auto is_in = [&person](gid_t id) { return std::count(person.groups.begin(), person.groups.end(), id) > 0; };
   if (person.user == owner) return (mode >> 6 & wanted) != 0;
@@ -58,7 +58,7 @@ bool Readers::Gate::lets_in(const Person& person) const {
 
   bool is_in_a_group = false;
   posix_acl_xattr_entry entry{};
-  // Users come before groups.
+  // In an ACL, the entries of users come before those of groups.
   for (std::size_t at = sizeof(posix_acl_xattr_header); at + sizeof entry <= acl.size(); at += sizeof entry) {
     std::memcpy(&entry, acl.data() + at, sizeof entry);
     const unsigned tag = le16toh(entry.e_tag);

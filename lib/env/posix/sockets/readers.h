@@ -8,7 +8,7 @@
 
 namespace mendfs {
 
-/// Whose process it is.
+/// A process runs as this user, with these groups.
 struct Person {
   uid_t user = 0;
   std::vector<gid_t> groups;
@@ -16,16 +16,16 @@ struct Person {
 
 class Readers {
  public:
-  /// Nobody.
+  /// Makes a set that includes nobody.
   Readers() = default;
-  /// As it is now. Nobody, if the file has no place that this process can look at, as with a pipe.
+  /// Returns who may read the file now. That is nobody if this process cannot look at its path, as with a pipe.
   static Readers of(const std::string& file);
 
-  /// Knows nothing of root's privileges.
+  /// Root counts like any other user here.
   bool include(const Person& person) const;
 
  private:
-  /// The file, or a folder on the way to it.
+  /// A gate is the file, or a folder on the way to it.
   struct Gate {
     uid_t owner = 0;
     gid_t group = 0;

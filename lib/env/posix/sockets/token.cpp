@@ -19,14 +19,14 @@ namespace {
 
 constexpr std::string_view kTokenPrefix = "mendfs-";
 constexpr std::size_t kCheckSize = 2;
-/// So far a clock may be set back before the tokens made by it end.
+/// A token stays valid if the clock is set back to this long before the token was made.
 constexpr Duration kClockStepMax = std::chrono::minutes(1);
 
 bool is_secret_name(std::string_view name) {
   return !name.empty() && name.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-/// The key may lie in a folder where others can make files.
+/// The owner is checked because the key may lie in a folder where others can make files.
 bool is_of_key_owner(const std::string& path, uid_t owner, mode_t forbidden) {
   struct stat status {};
   return ::lstat(path.c_str(), &status) == 0 && (status.st_uid == 0 || status.st_uid == owner) &&
@@ -115,14 +115,14 @@ Result<std::vector<TokenRecord>> TokenFolder::list() const {
 Result<void> TokenFolder::add(const TokenRecord& record) const {
   const std::optional<FileRights> rights = rights_of_file(key_file_);
   if (!rights) return error_from_errno(errno, "cannot read " + key_file_);
-  // Its names tell nothing. Its files are for those who may read the key.
+  // Anybody may list the folder, since the names give nothing away. The files get the rights of the key.
   if ((::mkdir(folder_.c_str(), 0755) != 0 && errno != EEXIST) || ::chmod(folder_.c_str(), 0755) != 0)
     return error_from_errno(errno, "only root makes tokens: cannot write in " + folder_);
   return write_whole(folder_ + "/" + record.token.secret.name, record.text(), *rights);
 }
 
 Result<void> TokenFolder::remove(const TokenRecord& record) const {
-  // Emptied first, as that is on the disk when it returns.
+  // The file is emptied first, because that is durable at once and the unlink is not.
   const std::string file = folder_ + "/" + record.token.secret.name;
   MENDFS_TRY_VOID(write_whole(file, "", {.mode = 0600}));
   ::unlink(file.c_str());

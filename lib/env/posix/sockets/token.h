@@ -17,16 +17,17 @@ namespace mendfs {
 
 constexpr std::size_t kTokenSize = 20;
 constexpr Duration kTokenLife = std::chrono::hours(1);
-/// Who has proved a token posts its host name here, and is answered a Grant.
+/// A peer that has proved a token posts its host name here, and is answered a Grant.
 constexpr const char* kGrantTarget = "/key";
 
 struct Token {
   Address server;  // a dataserver of the host that made it
   SharedSecret secret;
 
-  /// One word, with check digits.
+  /// Writes the token as one word, with check digits.
   std::string text() const;
-  /// The first in `text`, which may have other words around it. InvalidArgument: there is none, or it is mistyped.
+  /// Returns the first token in `text`, which may have other words around it. Fails with InvalidArgument if there is
+  /// none, or it is mistyped.
   static Result<Token> find_in(std::string_view text);
 };
 
@@ -58,9 +59,9 @@ class TokenFolder {
  public:
   explicit TokenFolder(const std::string& key_file) : key_file_(key_file), folder_(key_file + ".tokens") {}
 
-  /// By the name of its secret, which may be any bytes.
+  /// Finds a token by the name of its secret. `name` may be any bytes.
   std::optional<TokenRecord> find(std::string_view name) const;
-  /// The oldest first. Also those that are not valid any more.
+  /// Lists all tokens, the oldest first, including those that are no longer valid.
   Result<std::vector<TokenRecord>> list() const;
   Result<void> add(const TokenRecord& record) const;
   Result<void> remove(const TokenRecord& record) const;

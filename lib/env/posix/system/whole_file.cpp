@@ -20,10 +20,10 @@ namespace {
 constexpr std::size_t kWholeSizeMax = 1u << 20;
 constexpr const char* kAccessAcl = "system.posix_acl_access";
 
-/// False leaves errno.
+/// On failure it returns false, and errno says why.
 bool fill_file(int file, std::string_view content, const FileRights& rights) {
   if (::fchown(file, rights.user, rights.group) != 0) return false;
-  // The folder may have handed one down.
+  // The file may have inherited an ACL from its folder.
   if (rights.acl.empty()) (void)::fremovexattr(file, kAccessAcl);
   if (!rights.acl.empty() && ::fsetxattr(file, kAccessAcl, rights.acl.data(), rights.acl.size(), 0) != 0) return false;
   if (::fchmod(file, rights.mode) != 0) return false;

@@ -19,10 +19,10 @@ struct FileRights {
   gid_t group = kWriter;
   std::string acl = {};  // as the kernel gives it; empty: none
 };
-/// Nothing if the file cannot be looked at.
+/// Returns nothing if the file cannot be looked at.
 std::optional<FileRights> rights_of_file(const std::string& path);
 
-/// NotFound if it is not there. TooBig above a MiB.
+/// Fails with NotFound if the file is missing, and with TooBig if it has more than 1 MiB.
 Result<std::string> read_whole(const std::string& path);
 /// After a crash the file is the old or the new one. Nobody else can read a part of it before it has its rights. A
 /// symbolic link stays, and its target is replaced.
