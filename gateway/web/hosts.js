@@ -6,7 +6,7 @@ import { bytes, duration } from "./format.js";
 const MIB = 1 << 20;
 const WORST_FIRST = ["bad", "warn", "busy", "good"];
 
-/** {rack, host, slots} for each host, by rack and name. */
+/** Returns {rack, host, slots} for each host, by rack and name. */
 export function byHost(slots) {
   const hosts = new Map();
   for (const slot of slots) {
@@ -19,12 +19,12 @@ export function byHost(slots) {
 
 const isAway = (slot) => slot.state === "down" || slot.answers === false;
 
-/** By the rule of the verdict (metaserver/health/verdict.cpp). */
+/** This follows the rule of the verdict (metaserver/health/verdict.cpp). */
 const isFull = (slot) => slot.total_bytes > 0 && slot.free_bytes < Math.min(Math.max(slot.total_bytes / 64, 2 * MIB), 8 * MIB);
 
 export const usedPart = (slot) => (isFull(slot) ? 1 : slot.total_bytes > 0 ? 1 - slot.free_bytes / slot.total_bytes : 0);
 
-/** Its level, a word for it, and what else there is to say. */
+/** Returns the level of a dataserver's state, a word for it, and what else there is to say. */
 function condition(slot) {
   if (isOut(slot)) return { level: "bad", word: "taken out" };
   if (isAway(slot))

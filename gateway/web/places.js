@@ -5,7 +5,7 @@ import { el } from "./dom.js";
 /** Folders end with a slash. */
 export const linkTo = (path, isFile = false) => `${addressOf(path, "#files")}${isFile || path.length === 0 ? "" : "/"}`;
 
-/** A tab of a folder's page. Without a name, its files. */
+/** Links to a tab of a folder's page, or without a tab to its files. */
 export const linkToTab = (path, tab) => (tab ? `${addressOf(path, "#files")}/?${tab}` : linkTo(path));
 
 export const crumbs = (path, { isFile = false, tab = "" } = {}) => el("nav", { class: "crumbs", "aria-label": "Folder" },
@@ -13,7 +13,7 @@ export const crumbs = (path, { isFile = false, tab = "" } = {}) => el("nav", { c
   path.map((name, i) => [" / ",
     el("a", { href: isFile && i === path.length - 1 ? linkTo(path, true) : linkToTab(path.slice(0, i + 1), tab) }, name)]));
 
-/** `heads`: the first two and the last one are shown on narrow pages too. `rows`: the cells of each. */
+/** Narrow pages show only the first two of `heads` and the last one. Each of `rows` is a list of cells. */
 export function listing(heads, rows) {
   const classOf = (i) => (i === 0 ? "name" : i === 1 ? "number" : i < heads.length - 1 ? "wide" : null);
   return el("div", { class: "scroll" }, el("table", { class: "files" },

@@ -14,7 +14,7 @@ const DOOR = ".snap";
 export async function snapshotOf(path) {
   const at = path.lastIndexOf(DOOR);
   if (at < 0) return null;
-  // A real folder may have that name. Only such a one has sums.
+  // A real folder may have that name. Only a real folder has sums.
   const isReal = await get(addressOf(path.slice(0, at + 1), "/api/du")).then(() => true, () => false);
   return isReal ? null : { folder: path.slice(0, at), name: path[at + 1], live: [...path.slice(0, at), ...path.slice(at + 2)] };
 }
@@ -23,9 +23,9 @@ export const snapshotNote = ({ folder, name }) => el("p", { class: "card busy" }
   name === undefined ? "These are snapshots. " : ["This is the snapshot ", el("strong", { class: "name" }, name), ". It never changes. "],
   el("a", { href: linkToTab(folder, "snapshots") }, "All snapshots"));
 
-/** `live`: the path that the file had. */
+/** `live` is the path that the file had. */
 export const restoreButton = (live, name, refresh) => action("Restore", async () => {
-  // Without a trash, the file of now would be gone.
+  // Without a trash, the present file would be lost.
   if (!confirm(`Restore ${live.at(-1)} from the snapshot ${name}? It replaces a file of that name.`)) return "Nothing was changed.";
   await post(`${addressOf(live, "/api/versions")}?snapshot=${encode(name)}`);
   return `${live.at(-1)} is restored from ${name}.`;

@@ -37,7 +37,7 @@ async function readTrash(path, pages) {
   return { entries, hasMore: told.next !== null, incompleteUntil: told.incomplete_until };
 }
 
-/** One for each name in the folder, with all that was below it. The last deletion first. */
+/** Groups the entries by their name in the folder, with all that was below it. The last deletion comes first. */
 function byName(path, entries) {
   const groups = new Map();
   for (const entry of entries) {
@@ -66,7 +66,7 @@ function trashRow(path, { name, newest, isFolder, files, bytes: size }, refresh)
   ];
 }
 
-/** `sums`: of /api/du, if the folder is there. `paging`: how many `pages` are wanted, and a button for `more`. */
+/** `sums` come from /api/du, if the folder exists. `paging` has the number of `pages` and a button for `more`. */
 export async function trash(path, sums, paging, refresh) {
   const { entries, hasMore, incompleteUntil } = await readTrash(path, paging.pages);
   const groups = byName(path, entries);

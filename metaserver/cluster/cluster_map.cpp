@@ -11,7 +11,7 @@ Result<SharedRing> ClusterMap::state() {
   if (state_ && version_ == submitter_.cluster_version()) return state_;
   MENDFS_TRY(SharedRing ring, read());
   if (!ring) return ring;
-  // Of dataservers that were never called nothing is known, and people may ask.
+  // The watch also covers dataservers that were never called, because people may ask about them.
   if (!watch_) watch_ = std::make_unique<RingWatch>(ring->slots.size(), loop_.now());
   watch_->grow(ring->slots.size(), loop_.now());
   MENDFS_ASSERT(watch_->slot_count() == ring->slots.size());  // a dataserver that leaves keeps its slot

@@ -20,16 +20,17 @@ class ClusterMap {
   ClusterMap(Loop& loop, Namespace& names, Submitter& submitter)
       : loop_(loop), names_(names), submitter_(submitter), changed_(loop) {}
 
-  /// As of now; null before the first mount. Cheap: it is read again only after a change. What is returned never
-  /// changes, so ask again after a wait.
+  /// Returns the present state, or null before the first mount. That is cheap, since the state is read again only after
+  /// a change. What is returned never changes, so ask again after a wait.
   Result<SharedRing> state();
-  /// Null until state() has found a cluster. It has all slots of the last state(). Keep it over no wait.
+  /// Returns null until state() has found a cluster. The watch has all slots of the last state(). Do not keep the
+  /// pointer across a co_await.
   RingWatch* watch() { return watch_.get(); }
   /// Forgets what was heard: another metaserver may have called the dataservers until now. Requires: watch().
   void restart_watch();
-  /// No dataserver takes writes any more of a session that was fenced under this number or a lower one.
+  /// Returns true if no dataserver takes writes any more of a session that was fenced under this number or a lower one.
   bool fence_enforced(std::uint64_t number) const { return !watch_ || watch_->fence_enforced(number, loop_.now()); }
-  /// Notified when a heartbeat has brought news, and by whoever changes what placement has to do.
+  /// This signal is notified when a heartbeat has brought news, and by whoever changes what placement has to do.
   Signal& changed() { return changed_; }
 
  private:

@@ -55,7 +55,7 @@ bool CutBoard::add(Item item) {
     erase(known->second);
   }
   const std::uint64_t place = ++last_place_;
-  // A file that has too many cannot be truncated until its record is done.
+  // A file with too many cuts cannot be truncated until its record is done, so a long list is spread at once.
   if (item.record.cuts.cuts().size() >= kCutCountMax / 4) long_list_at_ = place;
   places_[item.record.inode] = place;
   ring_places_[item.ring].insert(place);
@@ -125,7 +125,7 @@ CutBoard::Batch CutBoard::batch_behind(std::uint64_t place, bool takes_cuts) con
 
 bool CutBoard::acknowledge(Slot slot, const Uuid& start, const Batch& batch) {
   MENDFS_ASSERT(batch.through <= last_place_);
-  // A batch for the process before lacks what that one had recorded.
+  // A batch that was made for an earlier process of the dataserver leaves out what that process had recorded.
   if (start.is_zero() || start != batch.start || start != server(slot).start) {
     rare_branch<"cuts: another process answers than was told">();
     return false;
@@ -134,7 +134,8 @@ bool CutBoard::acknowledge(Slot slot, const Uuid& start, const Batch& batch) {
   return true;
 }
 
-/// All of them, if the ring has ended.
+/// Returns the place up to which all holders of the ring have the items. For a ring that has ended, that is the last
+/// place.
 std::uint64_t CutBoard::at_holders_through(std::uint32_t ring, const std::set<Slot>& except) const {
   std::uint64_t through = last_place_;
   for (const Slot slot : holders_of(ring))

@@ -47,7 +47,7 @@ void DiskUse::measure_disks(const RingWatch& watch) {
   std::map<std::uint64_t, std::size_t> by_id;
   for (Slot slot = 0; slot < servers_.size(); ++slot) {
     const auto& last = watch.view(slot).last;
-    // What another one said may be very old.
+    // Only members count as sharing a disk, because the last reply of any other dataserver may be very old.
     const bool is_shared = last && servers_[slot].is_member && last->whole_disk_id == 0;
     const std::size_t index = is_shared ? by_id.try_emplace(last->disk_id, disks_.size()).first->second : disks_.size();
     servers_[slot].disk = servers_[slot].whole = index;
@@ -81,7 +81,8 @@ void DiskUse::settle_disks() {
 /// its share of the rest.
 void DiskUse::share_whole_disks(const RingWatch& watch) {
   struct Whole {
-    // The least that a store with a limit has said: their reserves differ. Those that are down may say old things.
+    // This is the least free space that a store with a limit has reported, since their reserves differ. Stores that are
+    // down count last, since their figures may be old.
     std::optional<std::pair<bool, double>> down_and_free;
     std::set<std::size_t> parts;
     std::size_t first = 0;

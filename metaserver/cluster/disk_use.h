@@ -14,7 +14,7 @@
 
 namespace mendfs::metaserver {
 
-/// Of files, as `df` shows it.
+/// These are bytes of files, as `df` shows them.
 struct Space {
   std::uint64_t used = 0;  // one copy of everything
   std::uint64_t free = 0;  // can be written
@@ -22,40 +22,41 @@ struct Space {
 
 class DiskUse {
  public:
-  /// By range, what one copy of it takes.
+  /// Maps each range to the bytes that one copy of it takes.
   using RangeBytes = std::unordered_map<Range, double>;
 
   /// A dataserver that has never answered is taken to be like the mean of the others.
   DiskUse(const RingState& ring, const RingWatch& watch);
 
-  /// Those whose space counts: they stay, and they answer or hold something.
+  /// Returns the dataservers whose space counts: they stay, and they answer or hold something.
   const std::vector<Slot>& members() const { return members_; }
   bool is_member(Slot slot) const { return servers_[slot].is_member; }
 
   const RangeBytes& range_bytes() const { return range_bytes_; }
   double bytes(Range range) const;
 
-  /// What it can hold: the disk without its reserve, and without what others keep there. Never 0.
+  /// Returns what the dataserver can hold: its disk without the reserve, and without what others keep there. It is
+  /// never 0.
   double size(Slot slot) const { return disk(slot).size / disk(slot).sharers; }
-  /// The same with all of that.
+  /// Returns the dataserver's part of the whole disk, including the reserve and what others keep there.
   double total(Slot slot) const { return disk(slot).total / disk(slot).sharers; }
   double used(Slot slot) const { return servers_[slot].used; }
   double share(Slot slot) const { return used(slot) / size(slot); }
   double free(Slot slot) const;
-  /// Whether so much more leaves this part of its disk free.
+  /// Returns whether `more` bytes would leave `part_kept` of the dataserver's disk free.
   bool fits(Slot slot, double more, double part_kept) const;
 
-  /// The mean size of the members' disks. Nothing if they all share one.
+  /// Returns the mean size of the members' disks, or nothing if they all share one.
   std::optional<double> mean_disk_size() const;
-  /// Pairs of these that are on one disk, and so are lost together.
+  /// Counts the pairs of these dataservers that are on one disk, and so are lost together.
   std::size_t count_disk_pairs(const std::vector<Slot>& slots) const;
 
-  /// It is to get a copy of the range.
+  /// Books a new copy of the range on the dataserver.
   void give(Slot slot, Range range);
-  /// Its copy of the range is to go. The space is not free before that.
+  /// Notes that the dataserver's copy of the range is to go. Its space does not count as free yet.
   void take(Slot slot, Range range) { servers_[slot].used -= bytes(range); }
 
-  /// What is free depends on how files are kept. Nothing: no member has answered yet.
+  /// Returns the space for files with this setting, or nothing if no member has answered yet.
   std::optional<Space> space(const Topology& topology, const Redundancy& setting) const;
 
  private:

@@ -11,14 +11,15 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Steps that a dataserver may take back to back: grant, confirm and be told are three; more is a fault of its own.
+/// A dataserver gets this many heartbeats back to back at most. A new term needs three: to grant, to confirm and to
+/// tell it.
 constexpr int kRoundsAtOnce = 8;
 constexpr std::size_t kFencesPerCall = 4096;
 constexpr auto kLookAgainAfter = std::chrono::milliseconds(100);
-/// For so long after a dataserver has gone, decisions wait for moments to pass: each failed call wakes them.
+/// For this long after a dataserver has gone, decisions wait for short timeouts. So each failed call wakes them.
 constexpr auto kJustSilent = std::chrono::seconds(5);
 
-/// Packed, and without what changes while nothing happens but reading, writing and filling.
+/// Packs the reply without the counters that change through mere reading, writing and rebuilding.
 std::string without_counters(protocol::HeartbeatReply reply) {
   reply.clock = 0;
   reply.log_synced = 0;
@@ -31,7 +32,7 @@ std::string without_counters(protocol::HeartbeatReply reply) {
   return pack(reply);
 }
 
-/// Of all metaservers, this one first (env/addresses.h).
+/// Returns the addresses of all metaservers, this one first (env/addresses.h).
 std::string addresses_of_group(Member& own, std::string addresses) {
   const raft::MemberId self = own.introduce().id;
   for (const raft::Member& member : own.replica()->configuration().members)
@@ -45,8 +46,8 @@ Result<void> Heartbeats::start() {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
   if (!ring) return {};
   MENDFS_ASSERT(win_over_ && !leading_.incarnation.start.is_zero());
-  // The one before a metaserver that is alone had ended when this one began. Among several it may have called until
-  // now.
+  // If this metaserver is alone, its predecessor had ended before it began. In a group, the former leader may have
+  // called the dataservers until now.
   if (!leading_.member.is_alone()) leading_.map.restart_watch();
   call_new_servers();
   return {};
@@ -84,7 +85,7 @@ Task<void> Heartbeats::keep_calling(Slot slot) {
   }
 }
 
-/// It has left for good, and is told so.
+/// Tells the dataserver that it has left for good.
 Task<void> Heartbeats::say_goodbye(Slot slot, std::string address) {
   Result<protocol::HeartbeatRequest> request = make_heartbeat(slot);
   Result<Address> server = parse_address(address);
@@ -107,7 +108,7 @@ void Heartbeats::look_now() {
   poke_.notify_all();
 }
 
-/// One heartbeat and what follows from it. Whether the next should follow at once.
+/// Sends one heartbeat and acts on the reply. Returns whether the next one should follow at once.
 Task<bool> Heartbeats::call_once(Slot slot) {
   Basis made_on = basis();
   const auto settled = settled_.find(slot);
@@ -129,7 +130,7 @@ Task<bool> Heartbeats::call_once(Slot slot) {
   co_return co_await handle_heartbeat(slot, &*request, std::move(made_on));
 }
 
-/// Whatever is not as before is left to a whole heartbeat, at once.
+/// If anything has changed, it returns true, so that a whole heartbeat follows at once.
 Task<bool> Heartbeats::call_short(Slot slot) {
   const SlotView& view = leading_.map.watch()->view(slot);
   MENDFS_ASSERT(view.reachable && view.last);
@@ -149,7 +150,7 @@ Task<bool> Heartbeats::call_short(Slot slot) {
   co_return is_refusal;
 }
 
-/// Whether it is news.
+/// Returns whether the reply has news.
 bool Heartbeats::record_reply(Slot slot, protocol::HeartbeatReply reply) {
   const Result<SharedRing> ring = leading_.map.state();
   const SlotView& view = leading_.map.watch()->view(slot);
@@ -157,7 +158,7 @@ bool Heartbeats::record_reply(Slot slot, protocol::HeartbeatReply reply) {
     leading_.env.log.info("a dataserver answers slot={} address={}", slot, (*ring)->cluster.addresses[slot]);
   const bool is_news = !view.reachable || without_counters(*view.last) != without_counters(reply);
   if (is_news) ++news_;
-  // Whoever blocks writes may have to leave the lists.
+  // A dataserver that blocks writes may have to be taken off the lists.
   if (is_news || reply.writes_blocked > 0) leading_.map.changed().notify_all();
   leading_.map.watch()->heard(slot, std::move(reply), leading_.loop.now());
   return is_news;
@@ -194,7 +195,7 @@ Result<protocol::HeartbeatRequest> Heartbeats::make_heartbeat(Slot slot) {
   return leading_.map.watch()->heartbeat(slot, *ring, std::move(facts));
 }
 
-/// Logs what the reply makes necessary. Whether the dataserver waits for what the next call will say.
+/// Logs what the reply makes necessary. Returns whether the dataserver waits for what the next call will say.
 Task<bool> Heartbeats::handle_heartbeat(Slot slot, const protocol::HeartbeatRequest* request, Basis made_on) {
   const Result<SharedRing> ring = leading_.map.state();
   if (!ring.ok()) co_return false;

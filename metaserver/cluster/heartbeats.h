@@ -25,26 +25,28 @@ class Heartbeats {
   Heartbeats(Leading& leading, SlotCalls& calls, StaleMetadata& stale)
       : leading_(leading), calls_(calls), stale_(stale), poke_(leading.loop) {}
 
-  /// `win_over`: called when a dataserver obeys another start of a metaserver; whether it obeys this one afterwards.
+  /// `win_over` is called when a dataserver obeys another start of a metaserver. It returns whether the dataserver
+  /// obeys this one afterwards.
   void on_disobeyed(std::function<Task<bool>(Slot)> win_over) { win_over_ = std::move(win_over); }
   /// Begins to call the dataservers. Without a cluster it does nothing, and is called again once that is made.
   Result<void> start();
 
-  /// Something new is to be told: all are called at once.
+  /// Calls all dataservers at once, because there is something new to tell.
   void call_all_now();
-  /// A mount finds a dataserver gone: the same, but not again and again.
+  /// Calls all dataservers at once, but at a limited rate. Use it when a mount finds a dataserver gone.
   void look_now();
-  /// Those that have joined since the last ClusterMap::state() are called from now on.
+  /// The dataservers that have joined since the last ClusterMap::state() are called from now on.
   void call_new_servers();
-  /// A dataserver that has left for good may not know it.
+  /// Tells a dataserver that it has left for good, since it may not know.
   void tell_left(Slot slot, std::string address) { scope_.spawn(say_goodbye(slot, std::move(address))); }
-  /// They may answer reads until they have not been called for a while (holder_plan.h).
+  /// Stops calling these dataservers. They may answer reads until they have not been called for a while
+  /// (holder_plan.h).
   void do_not_call(std::set<Slot> slots) { not_called_ = std::move(slots); }
-  /// False until the dataservers have accepted this metaserver.
+  /// Returns false until the dataservers have accepted this metaserver.
   bool have_begun() const { return called_count_ > 0; }
 
  private:
-  /// All that heartbeats depend on.
+  /// The basis is all that heartbeats depend on.
   struct Basis {
     std::uint64_t cluster_version = 0;
     std::uint64_t news = 0;

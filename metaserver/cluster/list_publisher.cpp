@@ -37,7 +37,7 @@ Result<protocol::RingInfo> ListPublisher::info(std::optional<std::uint64_t> list
   return info;
 }
 
-/// Of all that a SlotInfo has.
+/// The digest must cover every field of SlotInfo, or mounts would miss a change.
 std::uint64_t ListPublisher::digest_of_slots(const RingState& ring) {
   std::uint64_t digest = 0;
   for (Slot slot = 0; slot < ring.slots.size(); ++slot) {

@@ -15,12 +15,12 @@ class ListPublisher {
  public:
   explicit ListPublisher(Leading& leading) : leading_(leading) {}
 
-  /// When this metaserver begins to lead: the one before it may have told all lists there are.
+  /// Call it when this metaserver begins to lead. It assumes that the former leader has told mounts all lists.
   Result<void> start();
-  /// For a mount that knows the lists of holders up to this number; nothing: a new one. With the RingInfo::digest that
-  /// it has heard last, it is told of the dataservers only if something about them has changed.
+  /// Answers a mount that knows the lists of holders up to `lists_known`. A new mount passes nothing. With the
+  /// RingInfo::digest that it has heard last, it is told of the dataservers only if something about them has changed.
   Result<protocol::RingInfo> info(std::optional<std::uint64_t> lists_known = {}, std::uint64_t digest = 0);
-  /// No mount knows a newer list of holders, from this metaserver or an earlier one.
+  /// Returns the number of the newest list that a mount may know, from this metaserver or an earlier one.
   std::uint64_t newest_told() const { return newest_told_; }
   /// A mount asks before its time when a dataserver knows newer lists than it does. This waits until info() has them,
   /// for as long as the mount would wait before it asked again.

@@ -14,9 +14,9 @@ class LostRanges {
  public:
   LostRanges(Leading& leading, Heartbeats& heartbeats) : leading_(leading), heartbeats_(heartbeats) {}
 
-  /// From now on it declares those lost that RingWatch::newly_lost() names.
+  /// From now on, the ranges that RingWatch::newly_lost() names are declared lost.
   void start() { scope_.spawn(run()); }
-  /// Refused: a holder of one of them is complete, still looks for a source, or does not answer.
+  /// Fails with Refused if a holder of one of the ranges is complete, still looks for a source, or does not answer.
   Task<Result<void>> declare(std::vector<Range> ranges);
 
  private:

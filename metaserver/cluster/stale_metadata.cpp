@@ -10,7 +10,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// In the directory of a metaserver that noted it before it was a command: a decimal number (AcceptLoss).
+/// Older directories keep the accepted loss in this file, as a decimal number, and not in an AcceptLoss command.
 constexpr const char* kAcceptedLossName = "accepted-loss";
 
 }  // namespace
@@ -38,7 +38,7 @@ void StaleMetadata::compare_with_told(Slot slot, LogIndex told) {
 
 Task<Result<void>> StaleMetadata::begin_after_loss(Poll poll) {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
-  // That some dataserver knows. Lists are numbered as terms are.
+  // Find the highest epoch that any dataserver knows. The numbers of lists carry the epoch, as terms do.
   std::uint64_t highest = std::max(leading_.incarnation.epoch, ring ? ring->lists->newest() >> kEpochShift : 0);
   LogIndex told = 0;
   std::uint64_t fence = 0;

@@ -10,7 +10,7 @@
 
 namespace mendfs::metaserver {
 
-/// The end of a message that says that the metadata is older than the data.
+/// This is the end of a message that says that the metadata is older than the data.
 constexpr const char* kOldMetadataAdvice =
     "Start it with a newer directory if there is one. Else restore this one: remove other metaservers (mend meta "
     "remove), stop this one, write - into the "
@@ -20,15 +20,16 @@ class StaleMetadata {
  public:
   explicit StaleMetadata(Leading& leading) : leading_(leading) {}
 
-  /// Before anything else.
+  /// Call it before any other method.
   Result<void> load();
-  /// Whether a dataserver that was told of this change knows more than this metadata.
+  /// Returns whether a dataserver that was told of this change knows more than this metadata.
   bool is_behind(LogIndex told) const { return told > std::max(leading_.incarnation.recovered, accepted_loss_); }
   /// A dataserver was told of this change: from now on clients may change nothing if this metadata is behind it.
   void compare_with_told(Slot slot, LogIndex told);
-  /// Goes on with it, in a new epoch: new inodes get numbers that no file had. `poll`: of all dataservers.
+  /// Goes on with the old metadata in a new epoch, so that new inodes get numbers that no file had. `poll` asked all
+  /// dataservers.
   Task<Result<void>> begin_after_loss(Poll poll);
-  /// What was told of changes up to this one, and is missing here, is given up.
+  /// Gives up the changes up to `told` that dataservers have heard of and this metadata lacks.
   Task<Result<void>> accept_loss(LogIndex told) { return log_loss(told, true); }
 
  private:

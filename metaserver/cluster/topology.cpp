@@ -12,8 +12,8 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// The most bytes of which `copy_count` copies fit into these rooms, each copy into another one. A room that is larger
-/// than that holds a copy of everything, and the others share the remaining copies.
+/// Returns the most bytes of which `copy_count` copies fit into these rooms, each copy into another one. A room that is
+/// larger than that holds a copy of everything, and the others share the remaining copies.
 double fit_apart(std::vector<double> rooms, std::size_t copy_count) {
   std::ranges::sort(rooms, std::greater());
   copy_count = std::min(copy_count, rooms.size());

@@ -24,24 +24,24 @@ class Topology {
  public:
   explicit Topology(const RingState& ring);
 
-  /// Of the dataservers that stay; at least one.
+  /// Counts the hosts of the dataservers that stay. The result is at least one.
   std::size_t host_count() const { return host_count_; }
   /// Both are numbers below twice the number of slots.
   std::uint32_t host(Slot slot) const { return places_[slot].host; }
   std::uint32_t rack(Slot slot) const { return places_[slot].rack; }
 
   std::size_t count_hosts(const std::vector<Slot>& slots) const;
-  /// On so many hosts a write must lie.
+  /// Returns on how many hosts a write must lie.
   std::size_t hosts_needed(std::uint32_t write_min) const;
-  /// Whether writes lie on enough hosts with `holders` in place of the list's, or on no fewer than now.
+  /// Returns whether writes lie on enough hosts with `holders` in place of the list's, or on no fewer than now.
   bool keeps_hosts(const HolderList& list, const std::vector<Slot>& holders) const;
 
   Crowding crowding(const std::vector<Slot>& slots) const;
-  /// Of the best choice of so many among these, or among all that stay.
+  /// Returns the crowding of the best choice of `copy_count` dataservers among these, or among all that stay.
   Crowding least_crowding(std::uint32_t copy_count, const std::vector<Slot>& among) const;
   Crowding least_crowding(std::uint32_t copy_count) const { return least_crowding(copy_count, staying_); }
 
-  /// A holder too many, as during a move, does not count.
+  /// Returns whether two copies share a host. An extra holder, as during a move, does not count.
   bool shares_host(const HolderList& list) const;
   std::vector<Range> lists_sharing_a_host(const HolderTable& lists) const;
 
@@ -52,9 +52,10 @@ class Topology {
   };
   Survival hosts_survived(std::uint32_t copy_count, std::uint32_t write_min) const;
 
-  /// How many bytes of files these dataservers can take at best. `room`: by slot.
+  /// Returns how many bytes of files these dataservers can take at best. `room` is indexed by slot.
   double writable(const Redundancy& setting, const std::vector<Slot>& among, const std::vector<double>& room) const;
-  /// The same with all copies on different hosts, or in different racks, as far as there are so many.
+  /// These work like writable(), with all copies on different hosts, or in different racks, as far as there are so
+  /// many.
   double writable_by_hosts(std::uint32_t copy_count, const std::vector<Slot>& among,
                            const std::vector<double>& room) const;
   double writable_by_racks(std::uint32_t copy_count, const std::vector<Slot>& among,

@@ -23,7 +23,7 @@ Task<Result<void>> ClusterCreator::ensure_cluster(FirstMount mount) {
     if (*ring) {
       if (named.empty()) co_return Result<void>();
       MENDFS_CO_TRY_VOID(follow_moves((*ring)->cluster.addresses, named));
-      // A command line need not know those that have joined since.
+      // A command line need not name the dataservers that have joined later.
       std::vector<std::string> known = (*ring)->cluster.addresses;
       while (known.size() > named.size() && (*ring)->slots[known.size() - 1].born_generation.is_zero())
         known.pop_back();
@@ -34,7 +34,8 @@ Task<Result<void>> ClusterCreator::ensure_cluster(FirstMount mount) {
                       "this metaserver is new: its first mount names the dataservers, as in: fuseclient <mountpoint> "
                       "<metaserver> 2222 3333"};
     if (!creating_) {
-      // On its own, so that it goes on when this caller gives up; another caller waits for the same.
+      // The creation runs in a task of its own, so it goes on if this caller gives up. Other callers wait for the same
+      // task.
       creating_ = true;
       FirstMount first{.addresses = named, .root_uid = mount.root_uid, .root_gid = mount.root_gid};
       scope_.spawn(run_creation(std::move(first)));
@@ -44,7 +45,7 @@ Task<Result<void>> ClusterCreator::ensure_cluster(FirstMount mount) {
   }
 }
 
-/// Replaces addresses at which dataservers have been.
+/// Replaces former addresses of dataservers in `named` with their present ones.
 Result<void> ClusterCreator::follow_moves(const std::vector<std::string>& ring, std::vector<std::string>& named) {
   for (Slot slot = 0; slot < std::min(ring.size(), named.size()); ++slot) {
     MENDFS_TRY(const FormerAddresses former, leading_.names.former_addresses(slot));
@@ -145,7 +146,7 @@ Task<bool> ClusterCreator::reserve_one(Candidate* candidate, ClusterId cluster, 
   co_return reply.ok();
 }
 
-/// So that a first mount does not begin with a second of waiting.
+/// Waits until all dataservers have a term, so that the first mount does not begin with a second of waiting.
 Task<void> ClusterCreator::until_adopted(Time deadline) {
   while (leading_.loop.now() < deadline) {
     const Result<SharedRing> ring = leading_.map.state();

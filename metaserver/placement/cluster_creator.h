@@ -16,7 +16,7 @@ namespace mendfs::metaserver {
 
 class ClusterCreator {
  public:
-  /// `redundancy`: of the new filesystem.
+  /// `redundancy` is the setting of the new filesystem.
   ClusterCreator(Leading& leading, Heartbeats& heartbeats, Redundancy redundancy, const PlanOptions& options)
       : leading_(leading),
         heartbeats_(heartbeats),
@@ -29,7 +29,7 @@ class ClusterCreator {
     std::uint32_t root_uid = 0;
     std::uint32_t root_gid = 0;
   };
-  /// There is a cluster, of these dataservers if any are named: made now if there was none.
+  /// Makes the cluster if there is none. Otherwise it checks the dataservers that the mount names, if it names any.
   Task<Result<void>> ensure_cluster(FirstMount mount);
 
  private:
@@ -44,7 +44,7 @@ class ClusterCreator {
   Heartbeats& heartbeats_;
   Redundancy redundancy_;
   const PlanOptions options_;
-  /// The same for every attempt, since dataservers keep themselves for it.
+  /// Every attempt proposes the same ID, since dataservers reserve themselves for it.
   ClusterId proposed_cluster_;
   bool creating_ = false;
   Result<void> creation_;  // how the last attempt ended

@@ -8,8 +8,8 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Those that are being emptied and have a copy of the range: its holders, and those that left the list when they
-/// failed.
+/// Returns the dataservers that are being emptied and have a copy of the range: its holders, and those that left the
+/// list when they failed.
 std::vector<Slot> leavers_of(const HolderList& list, const RingState& ring, const RingWatch& watch) {
   std::vector<Slot> leavers;
   std::size_t places = list.holders.size();

@@ -10,11 +10,12 @@
 
 namespace mendfs::metaserver {
 
-/// The bytes of the dataservers in `ring.leaving` that find no room on the others. Nothing: all of their ranges do.
+/// Returns how many bytes of the dataservers in `ring.leaving` find no room on the others, or nothing if all their
+/// ranges do.
 std::optional<std::uint64_t> space_missing(const PlanOptions& options, const RingState& ring, const RingWatch& watch,
                                            Time now);
 
-/// These dataservers stay after all: the lists without the copies that were begun in place of theirs.
+/// Returns the changes that drop the unfinished copies which were begun for dataservers that now stay after all.
 std::vector<SetHolders::Change> without_half_made(const RingState& ring, const RingWatch& watch,
                                                   const std::vector<Slot>& staying);
 

@@ -16,12 +16,12 @@ constexpr double kPartForGrowth = 1.0 / 64;
 constexpr double kGrownAtPart = 1.0 / 12;
 /// No ring is added to a setting that has so many copies of ranges for each dataserver.
 constexpr std::size_t kCopiesPerServerMax = 48;
-/// Of the capacity. Above that, rings are added.
+/// Rings are added if the free space that none of them reaches exceeds this part of the capacity.
 constexpr double kPartUnreachedMax = 0.03;
-/// A few rings together may help where one does not.
+/// New rings are kept only if they gain this much. Several are tried, since a few together may help where one does not.
 constexpr double kGainMin = 0.005;
 constexpr std::size_t kTriesMax = 6;
-/// A dataserver with less of the mean room needs no ring.
+/// A dataserver with less than this part of the mean room needs no ring.
 constexpr double kPartWorthARing = 1.0 / 16;
 /// Better rings get all new files while they have this part of the room.
 constexpr double kPartEnough = 0.25;
@@ -83,7 +83,7 @@ void PoolDesign::consider(RingNumber number, std::uint32_t weight, bool is_empty
     if (list == nullptr) return;
     std::vector<Slot>& holders = ring.columns.emplace_back(list->slots());
     std::erase_if(holders, [this](Slot slot) { return !ground_.disks.is_member(slot); });
-    // A move is under way, and mostly the fullest one goes.
+    // An extra holder means that a move is under way. The fullest holder is usually the one that goes.
     const auto share_of = [this](Slot slot) { return ground_.disks.share(slot); };
     if (holders.size() > list->copy_count) holders.erase(std::ranges::max_element(holders, {}, share_of));
     ring.largest = std::max(ring.largest, ground_.disks.bytes(range));
@@ -101,8 +101,8 @@ Filling PoolDesign::fill(Flaw worst) const {
   return fill_rings(open, room_);
 }
 
-/// What the rings without a flaw leave to be desired: dataservers without a ring, free space that they do not reach,
-/// and room until they are grown. 0: nothing.
+/// Measures what the flawless rings lack: dataservers without a ring, free space that they do not reach, and room until
+/// they are grown. It returns 0 if they lack nothing.
 double PoolDesign::lack(const Filling& filling) const {
   std::vector<bool> has_ring(room_.size());
   double ahead = 0;
@@ -135,7 +135,7 @@ bool PoolDesign::grow() {
   return rings_.size() > before;
 }
 
-/// Answers the lack that is left.
+/// Returns the lack that is left.
 double PoolDesign::add_while_it_helps(std::size_t added_columns_max) {
   Filling filling = fill(Flaw::None);
   double least_lack = lack(filling);
@@ -173,7 +173,7 @@ void PoolDesign::add_first_ring() {
   rings_.push_back({.columns = is_promised ? *promised_ : design.ring(std::vector<double>(sizes.size()), 1)});
 }
 
-/// Rather no space than writes on too few hosts, or only in memory.
+/// It is better to have no space than to keep writes on too few hosts, or only in memory.
 bool PoolDesign::is_safe(const Columns& columns) const {
   const Topology& topology = ground_.topology;
   const bool may_be_volatile = topology.least_crowding(1).is_all_volatile;

@@ -16,7 +16,7 @@
 
 namespace mendfs::metaserver {
 
-/// What all settings have in common. Keeps references to the first three.
+/// Holds what the designs of all settings have in common. It keeps references to its arguments.
 struct PoolGround {
   PoolGround(const PlanOptions& options_in, const RingState& ring_in, const RingWatch& watch_in);
 
@@ -31,7 +31,7 @@ struct PoolGround {
   std::set<Slot> given_up;
 };
 
-/// Those that new rings can be made of, whether or not they answer or have room.
+/// Returns the dataservers that new rings can be made of, whether or not they answer or have room.
 std::vector<Slot> servers_for_new_rings(const RingState& ring);
 
 class PoolDesign {
@@ -39,20 +39,20 @@ class PoolDesign {
   /// Keeps a reference to `ground`.
   PoolDesign(const PoolGround& ground, const Redundancy& setting);
 
-  /// A ring that may take files. `weight`: in the present pool.
+  /// Adds an existing ring that may take files. `weight` is its weight in the present pool.
   void consider(RingNumber number, std::uint32_t weight, bool is_empty);
   bool has_rings() const { return !rings_.empty(); }
 
   /// Adds rings until the pool reaches nearly all free space, or no further one helps. Afterwards there is one, if
-  /// there are as many dataservers as copies. Whether any was added.
+  /// there are as many dataservers as copies. Returns whether any was added.
   bool grow();
-  /// Leaves out the empty rings that are of no use, and all of them if half as many new ones do as well. Whether any
-  /// was left out.
+  /// Leaves out the empty rings that are of no use, and all of them if half as many new ones do as well. Returns
+  /// whether any was left out.
   bool shrink();
   SetPool pool() const;
 
  private:
-  /// Why a ring gets new files only if better ones have too little room. The worst counts.
+  /// A ring with a flaw gets new files only if better ones have too little room. Its worst flaw counts.
   enum class Flaw {
     None,
     Grown,      // its ranges would become too large to move
@@ -83,7 +83,7 @@ class PoolDesign {
   std::vector<Slot> with_room_;
   Crowding tolerated_;
   double capacity_ = 0;  // bytes of files, if all disks were empty
-  double writable_ = 0;  // the same as they are
+  double writable_ = 0;  // bytes of files that fit now
   double grown_at_ = 0;  // bytes of a range
   std::vector<Ring> rings_;
 };

@@ -16,7 +16,7 @@ namespace {
 constexpr double kStepsOfADisk = 512;
 /// Smaller changes of the weights, as a part of their sum, are not worth an entry of the log.
 constexpr std::int64_t kWeightChangeMin = 32;
-/// Of a disk: what a file that is migrated leaves free.
+/// The migration of a file leaves this part of each disk free.
 constexpr double kPartKeptByMigration = 1.0 / 32;
 constexpr auto kShrinkPauseMin = std::chrono::seconds(1);
 constexpr auto kShrinkPauseMax = std::chrono::hours(24);
@@ -26,7 +26,8 @@ bool has_any_source(const HolderList& list, const PoolGround& ground) {
       list.holders, [&](const Holder& holder) { return ground.watch.is_source(holder.slot, list, ground.ring); });
 }
 
-/// Only dataservers that were given up had all of it. So its list can never change, and they cannot leave.
+/// A range is stranded if only dataservers that were given up had all of it. So its list can never change, and they
+/// cannot leave.
 bool is_stranded(const HolderList& list, const PoolGround& ground) {
   const auto is_given_up = [&](const Holder& holder) { return ground.given_up.contains(holder.slot); };
   const auto is_awaited = [&](const Holder& holder) {
@@ -85,7 +86,7 @@ bool is_calm(const PoolGround& ground) {
          std::ranges::all_of(ground.ring.lists->lists(), is_full_length);
 }
 
-/// They are away for twice as long as they are waited for, so others have had time to take their ranges.
+/// Finds the dataservers that have been away for twice `replace_after`, so others have had time to take their ranges.
 std::set<Slot> find_gone(const PoolGround& ground, Time now) {
   std::set<Slot> gone;
   for (Slot slot = 0; slot < ground.ring.slots.size(); ++slot) {
@@ -106,7 +107,7 @@ std::set<Slot> find_given_up(const PoolGround& ground, Time now) {
   return given_up;
 }
 
-/// What cannot be repaired may stay so for ever. New files need rings all the same.
+/// A cluster that cannot be repaired may never become calm again. New files need rings all the same.
 bool are_only_gone_ones_away(const PoolGround& ground) {
   for (const Slot slot : servers_for_new_rings(ground.ring))
     if (!ground.watch.view(slot).reachable && !ground.gone.contains(slot)) return false;
@@ -145,7 +146,7 @@ std::vector<std::uint64_t> digest_of(const PoolState& state, const PoolGround& g
   return digest;
 }
 
-/// Bytes that no inode names may be those of files that a restore has forgotten. An end never deletes them,
+/// Bytes that no inode names may be those of files that a restore has forgotten. The end of a ring never deletes them,
 /// unless only dataservers that were given up know of them.
 bool stores_nothing(const RingRecord& record, const PoolGround& ground) {
   const HolderTable& lists = *ground.ring.lists;

@@ -25,17 +25,19 @@ struct PoolState {
 
   static Result<PoolState> read(Namespace& names);
   bool is_counted() const { return rings.empty() || rings.front().use.has_value(); }
-  /// Nullptr: it has none.
+  /// Returns nullptr if the setting has no pool.
   const PoolRecord* pool_of(const Redundancy& setting) const;
-  /// Those that directories have, or may have.
+  /// Returns the settings that directories have, or may have.
   std::vector<Redundancy> settings() const;
 };
 
-/// What a new filesystem begins with. `servers`: what each has said of itself, by slot.
+/// Returns the rings with which a new filesystem begins. `servers` has what each dataserver has said of itself, by
+/// slot.
 std::vector<NewRing> first_pool(const PlanOptions& options, const Redundancy& setting,
                                 const std::vector<protocol::ReserveReply>& servers);
 
-/// A ring of the pool whose disks have room for a file of so many bytes, by weight. Nothing: there is none.
+/// Chooses by weight a ring of the pool whose disks have room for a file of this size. Returns nothing if there is
+/// none.
 std::optional<RingNumber> ring_with_room(const PoolRecord& pool, const HolderTable& lists, const DiskUse& disks,
                                          InodeNumber inode, std::uint64_t bytes);
 
@@ -43,9 +45,9 @@ class PoolPlan {
  public:
   explicit PoolPlan(const PlanOptions& options) : options_(options) {}
 
-  /// Called about every second, and again after its commands were applied. Cheap while nothing changes.
+  /// Call it about every second, and again after its commands were applied. It is cheap while nothing changes.
   std::vector<Command::Body> next(const PoolState& state, const RingState& ring, const RingWatch& watch, Time now);
-  /// A person waits for it: rings are added even while dataservers are away. Nothing: the pool stays.
+  /// Adds rings even while dataservers are away, for a person who waits. Returns nothing if the pool stays as it is.
   std::optional<SetPool> grow_now(const Redundancy& setting, const PoolState& state, const RingState& ring,
                                   const RingWatch& watch) const;
 

@@ -11,15 +11,15 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Sizes that differ by no more are one size.
+/// Sizes within this factor of each other count as equal.
 constexpr double kOneSizeWithin = 1.05;
-/// A ring gets fewer columns only if a file can then be so much larger.
+/// A ring gets fewer columns only if a file can then be larger by this factor.
 constexpr double kNarrowerGainMin = 1.02;
 /// Copies may come closer when the room that keeps them apart is below both parts: of what it was, and of all room.
 constexpr double kApartLeftMin = 0.1;
 constexpr double kApartOfAllMin = 1.0 / 3;
 
-/// Each server is the first of about as many columns.
+/// Orders the holders so that all servers are the primary of about equally many columns.
 void put_primaries_first(Columns& columns) {
   std::map<Slot, int> led;
   for (std::vector<Slot>& holders : columns) {

@@ -1,4 +1,4 @@
-// Who holds the columns of a new ring (docs/decisions/0027-hosts-and-narrow-rings.md). Pure.
+// Decides who holds the columns of a new ring (docs/decisions/0027-hosts-and-narrow-rings.md). Pure.
 #pragma once
 
 #include <cstddef>
@@ -12,31 +12,31 @@
 
 namespace mendfs::metaserver {
 
-/// Of a new ring: its columns, and the dataservers that hold them.
+/// A new ring has at most this many columns, and should have no more dataservers.
 constexpr std::size_t kRingWidthMax = 8;
 
-/// Column i on the i-th dataserver and those after it. Nothing unless there are at most eight, of one size, and no
-/// other order keeps copies further apart.
+/// Returns the ring that has column i on the i-th dataserver and those after it. Returns nothing unless there are at
+/// most eight dataservers, of one size, and no other order keeps copies further apart.
 std::optional<Columns> promised_ring(const Topology& topology, const DiskUse& disks, std::uint32_t copy_count);
-/// Whether the list is that column of `promised`, but for holders that are away or on their way.
+/// Returns whether the list is that column of `promised`, but for holders that are away or on their way.
 bool is_as_promised(const Columns& promised, const HolderTable& lists, const HolderList& list);
 
-/// How close together copies may lie. A small rack or host is full long before the others. Shortly before that it is
-/// spared, so that the rest can be used; but not the hosts that the write minimum needs.
+/// Returns how close together copies may lie. A small rack or host is full long before the others. Shortly before that
+/// it is spared, so that the rest can be used; but not the hosts that the write minimum needs.
 Crowding tolerated_crowding(const Topology& topology, const DiskUse& disks, const Redundancy& setting);
 
 class RingDesign {
  public:
-  /// Keeps references to the first two. `room`: by slot; only those that have some are used.
-  /// Requires: at least `copy_count` have.
+  /// Keeps references to `topology` and `disks`. `room` is indexed by slot, and only dataservers with room are used.
+  /// Requires: at least `copy_count` of them have room.
   RingDesign(const Topology& topology, const DiskUse& disks, std::vector<double> room, std::uint32_t copy_count,
              Crowding tolerated);
 
-  /// The copies of a column lie far enough apart, if they can. Beyond that, those get the most whose room is used
-  /// least.
-  /// `planned`: by slot, what other rings will put there. `range_bytes`: what a range of this ring will get.
+  /// Draws a ring. The copies of a column lie far enough apart, if they can. Beyond that, the dataservers whose room is
+  /// used least get the most. `planned` says by slot what other rings will put there, and `range_bytes` what a range of
+  /// this ring will get.
   Columns ring(std::vector<double> planned, double range_bytes) const;
-  /// Of each ring(): so many let a single file use most of the room.
+  /// Each ring() has this many columns, chosen so that a single file can use most of the room.
   std::size_t column_count() const { return column_count_; }
 
  private:

@@ -41,7 +41,8 @@ void balance(std::vector<Flow>& flows, const std::vector<double>& room) {
   }
 }
 
-/// All flow until a server is full. Then its rings stop, and the others go on. Answers the bytes of a range, by ring.
+/// All rings are filled until a server is full. Then its rings stop, and the others go on. Returns the bytes of a
+/// range, by ring.
 std::vector<double> pour(std::vector<Flow> flows, const std::vector<double>& room, std::size_t ring_count) {
   std::vector<double> poured(ring_count);
   std::vector<double> left = room;

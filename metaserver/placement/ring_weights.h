@@ -1,4 +1,4 @@
-// How new files are to be shared among rings, so that the dataservers fill up together. Pure.
+// Decides how new files are to be shared among rings, so that the dataservers fill up together. Pure.
 #pragma once
 
 #include <vector>
@@ -14,7 +14,7 @@ struct Filling {
   double sum = 0;                 // of `by_ring`
 };
 
-/// Close to the most that these rings can take. `room`: by slot.
+/// Returns nearly the most that these rings can take. `room` is indexed by slot.
 Filling fill_rings(const std::vector<const Columns*>& rings, const std::vector<double>& room);
 
 }  // namespace mendfs::metaserver

@@ -12,7 +12,7 @@ class SpaceMeter {
  public:
   explicit SpaceMeter(ClusterMap& map) : map_(map) {}
 
-  /// Nothing before the first reports of dataservers. It goes through all ranges.
+  /// Returns nothing before the first reports of dataservers. It goes through all ranges.
   Result<std::optional<Space>> measure() {
     MENDFS_TRY(const SharedRing ring, map_.state());
     if (!ring) return std::optional<Space>();

@@ -12,10 +12,10 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// The answer to whoever asked leaves first.
+/// The pause lets the answer reach the caller before the metaserver ends.
 constexpr auto kLeaveGroupAfter = std::chrono::milliseconds(300);
 
-/// `members`: this one first.
+/// This metaserver is the first of `members`.
 Result<void> check_members(const std::vector<raft::Introduction>& members) {
   const raft::Introduction& self = members.front();
   for (const raft::Introduction& member : members)
@@ -86,7 +86,8 @@ Task<Result<GroupRecovery::Findings>> GroupRecovery::examine() {
   co_return findings;
 }
 
-/// Nothing: there is no filesystem yet. Without a leader the state stays as it was saved last, so the log counts.
+/// Returns nothing if there is no filesystem yet. It applies the whole log first, because without a leader the state
+/// stays as it was last saved.
 Result<std::optional<RingState>> GroupRecovery::read_ring(Findings& findings) {
   MENDFS_TRY(const std::unique_ptr<Namespace> names, member_.names_with_whole_log());
   MENDFS_TRY(findings.epoch, names->epoch());

@@ -18,7 +18,7 @@ namespace mendfs::metaserver {
 
 class GroupRecovery {
  public:
-  /// `on_restore`: the metaserver ends at once, and is to be started again.
+  /// `on_restore` is called just before the metaserver ends, to say that it must be started again.
   GroupRecovery(Env& env, Member& member, std::function<void()> on_restore)
       : env_(env), member_(member), on_restore_(std::move(on_restore)), turn_(env.loop) {}
 

@@ -9,16 +9,17 @@
 
 namespace mendfs::metaserver {
 
-/// Its calls do nothing for other inodes. Io: the dataservers know more of the file than this metadata, which was
-/// accepted without them. Unavailable: none of its holders answers.
+/// Its calls do nothing for inodes that are not held. They fail with Io if the dataservers know more of the file than
+/// this metadata, which was accepted without them, and with Unavailable if none of the file's holders answers.
 class HeldBytes {
  public:
   HeldBytes(Leading& leading, const RestoreGate& gate, SlotCalls& calls)
       : leading_(leading), gate_(gate), calls_(calls) {}
 
-  /// Before a file is cloned. A new seal would make its outdated bytes look good. Also for a number in a snapshot.
+  /// Call it before a file is cloned, since a new seal would make outdated bytes look good. It also takes the number of
+  /// a file in a snapshot.
   Task<Result<void>> check(InodeNumber inode);
-  /// Before it is opened for writing, truncated or migrated. Whether its top was held.
+  /// Call it before a file is opened for writing, truncated or migrated. Returns whether its top was held.
   Task<Result<bool>> freeze(InodeNumber inode);
 
  private:

@@ -13,7 +13,7 @@ namespace mendfs::metaserver {
 
 Task<Result<void>> until_no_leader_is_heard(Env& env, ClusterMap& map, std::string place,
                                             std::vector<std::string> named) {
-  // Of each dataserver by itself: for a moment after its start, it cannot know, and says yes.
+  // Each dataserver is timed by itself: for a moment after its start it cannot know, and says that it hears a leader.
   std::map<std::string, Time> hears_since;
   for (;;) {
     MENDFS_CO_TRY(const SharedRing ring, map.state());

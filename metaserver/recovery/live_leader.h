@@ -1,4 +1,4 @@
-// Before a checkpoint is restored: whether the filesystem has a leader elsewhere. Loop thread only.
+// Finds out, before a checkpoint is restored, whether the filesystem has a leader elsewhere. Loop thread only.
 #pragma once
 
 #include <string>
@@ -10,8 +10,8 @@
 
 namespace mendfs::metaserver {
 
-/// Ends when no dataserver that answers hears a leader outside `place`. Refused: one goes on hearing it. It changes
-/// nothing, and needs no answer of the others. `named`: as for survey_ring().
+/// Ends when no dataserver that answers hears a leader outside `place`, or fails with Refused if one goes on hearing
+/// it. It changes nothing, and ignores silent dataservers. survey_ring() explains `named`.
 Task<Result<void>> until_no_leader_is_heard(Env& env, ClusterMap& map, std::string place,
                                             std::vector<std::string> named);
 

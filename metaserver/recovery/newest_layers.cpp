@@ -11,7 +11,7 @@ namespace mendfs::metaserver {
 
 namespace {
 
-/// The top first.
+/// A stack has the layers of a file, the top first.
 using Stack = std::vector<Layer>;
 
 Stack stack_of(const protocol::FileRef& file) {
@@ -31,7 +31,8 @@ bool is_asked_for(InodeNumber number, const KnownRecords& known, std::set<InodeN
   return false;
 }
 
-/// For each layer, the place of the one that has its bytes by now. A merge goes down or up, and joins neighbours.
+/// Returns, for each layer, the place of the one that has its bytes by now. A merge goes down or up, and joins
+/// neighbours.
 std::vector<std::size_t> merged_into(const Stack& stack, const KnownRecords& known) {
   std::unordered_map<InodeNumber, std::size_t> places;
   for (std::size_t i = 0; i < stack.size(); ++i) places[stack[i].number] = i;
@@ -57,7 +58,7 @@ std::vector<std::size_t> merged_into(const Stack& stack, const KnownRecords& kno
   return into;
 }
 
-/// The last one that is no seal.
+/// Returns the last cut that is no seal.
 std::optional<Cut> last_truncate(const CutList& list) {
   const std::vector<Cut>& cuts = list.cuts();
   const auto last = std::find_if(cuts.rbegin(), cuts.rend(), [](const Cut& cut) { return cut.size != kEndless; });
@@ -77,7 +78,7 @@ bool is_handed_down(const Cut& cut, const protocol::Attributes& old, const proto
   return false;
 }
 
-/// A file has had the size of its last truncate, and has only grown since. `before`: the layers from which `now` was
+/// A file has had the size of its last truncate, and has only grown since. `before` has the layers from which `now` was
 /// found.
 std::uint64_t least_size_of(const protocol::Attributes& old, const Stack& before, const protocol::FileRef& now,
                             const KnownRecords& known) {
@@ -86,7 +87,7 @@ std::uint64_t least_size_of(const protocol::Attributes& old, const Stack& before
   own.merge(known.at(before.front().number).cuts);
   if (const std::optional<Cut> cut = last_truncate(own); cut && !is_handed_down(*cut, old, now)) {
     if (cut->number > old.cuts.number()) size = cut->size;
-    // A migration repeats the last cut, at the size of then.
+    // A migration repeats the last cut, with the size that the file had at that time.
     if (cut->number == old.cuts.number() && now.inode != old.data()) size = std::max(size, cut->size);
   }
   const auto top = std::ranges::find(before, now.inode, &Layer::number);
@@ -104,7 +105,7 @@ std::uint64_t least_size_of(const protocol::Attributes& old, const Stack& before
   return size;
 }
 
-/// What has become of the layers that the file had at one moment.
+/// Returns what has become of the layers that the file had at one moment.
 std::optional<NewestLayers> follow_layers(const protocol::Attributes& old, const protocol::FileRef& start,
                                           const KnownRecords& known, std::set<InodeNumber>& missing) {
   Layout layout = start.layout;

@@ -10,24 +10,24 @@
 
 namespace mendfs::metaserver {
 
-/// By number: all that any dataserver knows. A number that was asked for has an entry, if an empty one.
+/// Maps each number to all that any dataserver knows of it. A number that was asked for has an entry, if an empty one.
 using KnownRecords = std::map<InodeNumber, protocol::CutRecord>;
 
 void add_known(KnownRecords& known, const protocol::CutRecord& record);
 
 struct NewestLayers {
-  protocol::FileRef file;  // if it is deleted: only a number that is
+  protocol::FileRef file;  // of a deleted file, only the layer that was found deleted
   bool is_deleted = false;
-  /// Its data may reach further. Up to here, a hole at its end belongs to it.
+  /// The file has at least this size, even if it ends with a hole. Its data may reach further.
   std::uint64_t least_size = 0;
 };
 
-/// Nothing: the dataservers must be asked for more numbers first, which are added to `missing`. `last_given`: as
-/// Namespace::last_given().
+/// Returns nothing if the dataservers must be asked for more numbers first, and adds those to `missing`. `last_given`
+/// comes from Namespace::last_given().
 std::optional<NewestLayers> find_newest_layers(const protocol::Attributes& old, const KnownRecords& known,
                                                const std::set<InodeNumber>& last_given, std::set<InodeNumber>& missing);
 
-/// Whether it has other layers now, or sees less of one, or one of those below its top has a newer cut.
+/// Returns whether it has other layers now, or sees less of one, or one of those below its top has a newer cut.
 bool has_other_layers(const protocol::Attributes& old, const protocol::FileRef& now);
 
 }  // namespace mendfs::metaserver

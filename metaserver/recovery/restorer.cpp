@@ -10,7 +10,8 @@
 
 namespace mendfs::metaserver {
 
-/// Whoever restores a checkpoint, or recovers a group, wants to go on with it: that needs no second word.
+/// Whoever restores a checkpoint, or recovers a group, wants to go on with it: the old metadata is accepted without a
+/// further confirmation.
 Task<Result<void>> Restorer::restore(std::string place, Waiting waiting) {
   const bool is_recovery = leading_.member.is_recovering();
   const std::string what = is_recovery ? "a new group begins" : "a checkpoint is being restored";
@@ -35,7 +36,8 @@ Task<Result<void>> Restorer::restore(std::string place, Waiting waiting) {
     } else if (accepted.code() != ErrorCode::Refused) {
       co_return accepted;
     } else if (leading_.loop.now() >= unrivalled + timing::kRivalWait) {
-      // Until now, the other one may have ended a moment ago, or a dataserver may have just started.
+      // An earlier refusal proves no rival: the other metaserver may have ended a moment ago, or a dataserver may have
+      // just started.
       if (!is_recovery) MENDFS_CO_TRY_VOID(co_await refuse_restore(leading_.env.disk));
       co_return accepted;
     }
@@ -63,7 +65,8 @@ Task<void> Restorer::answer_when_accepted(Promise<Result<void>> answer) {
 }
 
 Task<Result<void>> Restorer::accept() {
-  // Else a start in the middle would serve files that were not compared. In a group the log tells the next leader.
+  // Without this note, a restart in the middle would serve files that were not compared. In a group the log tells the
+  // next leader.
   const bool is_noted = leading_.member.is_alone();
   if (is_noted) MENDFS_CO_TRY_VOID(co_await note_accepting(leading_.env.disk));
   std::vector<std::string> named = slot_mover_.announced_addresses();
@@ -88,7 +91,7 @@ Task<Result<void>> Restorer::take_newer_data(Waiting waiting) {
     MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
   }
   const Result<void> replaced = co_await replace_ended_pools();
-  // All that is there can be served, and the PoolKeeper tries again.
+  // A failure here does not stop the restore: existing files can be served, and the PoolKeeper tries again.
   if (!replaced.ok())
     leading_.env.log.warn("the rings for new files are made later error=\"{}\"", replaced.error().message);
   co_return Result<void>();
@@ -107,7 +110,7 @@ Task<Result<void>> Restorer::replace_ended_pools() {
   co_return Result<void>();
 }
 
-/// Until each dataserver has told its room, or has had its time to do so.
+/// Waits until each dataserver has told its room, or has had its time to do so.
 Task<Result<void>> Restorer::until_all_are_called() {
   const Time end = leading_.loop.now() + timing::kHeartbeatTimeout;
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());

@@ -17,7 +17,7 @@ namespace mendfs::metaserver {
 
 class Restorer {
  public:
-  /// Is told for what it waits: a part of a sentence.
+  /// This callback is told what the restore waits for, as a part of a sentence.
   using Waiting = std::function<void(std::string)>;
   Restorer(Leading& leading, SlotCalls& calls, const SlotMover& slot_mover, Leadership& leadership, PoolKeeper& pools,
            Mutex& copies_mutex)
@@ -28,9 +28,9 @@ class Restorer {
         pools_(pools),
         copies_mutex_(copies_mutex) {}
 
-  /// Before clients may ask, in a start that Member::restored_over() marks. `place`: as in Incarnation.
+  /// Call it before clients are served, in a start that Member::restored_over() marks. `place` is Incarnation::place.
   Task<Result<void>> restore(std::string place, Waiting waiting);
-  /// While clients may read. Half of the dataservers are enough. It goes on if the caller leaves.
+  /// Clients may read while this runs. Half of the dataservers are enough. It goes on if the caller leaves.
   Task<Result<void>> accept_old_metadata();
 
  private:

@@ -17,7 +17,8 @@ constexpr Duration kRecallWaitMax = 3 * timing::kChangesWaitMax;
 
 }  // namespace
 
-/// Other than `asking`. A session that has lapsed keeps its locks for a while, and its write marks not.
+/// Returns the sessions other than `asking` that have the right. A lapsed session keeps its locks for a while, but not
+/// its write marks.
 std::vector<SessionId> Delegations::holders(InodeNumber inode, Right right, const SessionId& asking) {
   std::vector<SessionId> sessions;
   if (right == Right::Size) {
@@ -88,7 +89,7 @@ Task<void> Delegations::until_summed(InodeNumber inode) {
 }
 
 Task<bool> Delegations::until_locks_are_known(std::vector<InodeNumber> inodes, SessionId asking) {
-  // Counted from a holder's last sign of life, so that a dead one is waited for once.
+  // The deadline is counted from a holder's last sign of life, so that a dead one is waited for once.
   Time deadline = leading_.loop.now();
   for (const InodeNumber inode : inodes) {
     for (const SessionId& holder : holders(inode, Right::Locks, asking)) {

@@ -15,24 +15,25 @@ namespace mendfs::metaserver {
 
 class Delegations {
  public:
-  /// A recall may have been lost, or have overtaken the answer by which the holder knows of its right.
+  /// Recalls are repeated, because a recall may have been lost, or have overtaken the answer by which the holder knows
+  /// of its right.
   static constexpr Duration kRecallEvery = std::chrono::milliseconds(100);
 
   explicit Delegations(Leading& leading) : leading_(leading) {}
 
-  /// Asks for the right back if another session than `asking` has it. False: there is nobody to ask.
+  /// Asks for the right back if another session than `asking` has it. Returns false if there is nobody to ask.
   bool recall(InodeNumber inode, protocol::Right right, const SessionId& asking);
 
-  /// Whether others than `asking` have to report this file. Nobody is told its attributes before.
+  /// Returns whether others than `asking` have to report this file. Nobody is told its attributes before.
   bool is_owed(const protocol::Attributes& attributes, const SessionId& asking);
-  /// Waits until these files are reported; of a dead session, until the size is recovered from the data. Unavailable:
-  /// that takes longer than the mount's attempt.
+  /// Waits until these files are reported; of a dead session, until the size is recovered from the data. Fails with
+  /// Unavailable if that takes longer than the mount's attempt.
   Task<Result<void>> until_reported(std::vector<InodeNumber> inodes, SessionId asking);
   /// Waits for a moment until this file, or all below this directory, is reported. That is time enough for closed
   /// files.
   Task<void> until_summed(InodeNumber inode);
-  /// Waits until the locks that others grant by themselves on these files are handed over. False: a holder is dead or
-  /// takes more than 3 s, and may have any lock.
+  /// Waits until the locks that others grant by themselves on these files are handed over. Returns false if a holder is
+  /// dead or takes more than 3 s, and may have any lock.
   Task<bool> until_locks_are_known(std::vector<InodeNumber> inodes, SessionId asking);
 
  private:

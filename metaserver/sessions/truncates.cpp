@@ -19,7 +19,7 @@ Result<bool> Truncates::may_lack_sizes(const SessionId& asking) {
   MENDFS_TRY(const std::vector<SessionId> sessions, leading_.names.sessions_to_claim());
   for (const SessionId& session : sessions) {
     MENDFS_TRY(const bool is_open, leading_.names.is_open(session));
-    // Who asks knows its own sizes.
+    // The session that asks knows its own sizes.
     if (is_open && session != asking) return true;
   }
   return false;
@@ -61,7 +61,8 @@ Task<Result<void>> Truncates::until_safe(SetAttributesRequest request, Attribute
   const bool alone = std::all_of(writers.begin(), writers.end(),
                                  [&](const SessionId& writer) { return writer == request.call.session; });
   if (alone) co_return Result<void>();
-  // Before the mount gives this attempt up and asks again: the connections of those would all stay.
+  // The wait ends before the mount gives this attempt up and asks again. Otherwise the connections of abandoned
+  // attempts would pile up.
   const bool is_told = co_await cuts_.until_told(request.inode, leading_.loop.now() + timing::kMetaCallTimeout * 4 / 5);
   if (is_told) co_return Result<void>();
   co_return Error{ErrorCode::Unavailable,

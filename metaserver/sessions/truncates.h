@@ -11,9 +11,10 @@ class Truncates {
  public:
   Truncates(Leading& leading, CutTeller& cuts) : leading_(leading), cuts_(cuts) {}
 
-  /// Logs the change, and says whether it may have cut bytes off. Unavailable: the mount has to ask again.
+  /// Logs the change, and says whether it may have cut bytes off. After Unavailable, the mount has to ask again.
   Task<Result<Outcome>> submit(protocol::SetAttributesRequest request, bool* may_be_cut);
-  /// Before one is answered that may have. `attributes`: what it has left. Unavailable as above.
+  /// Call it before answering a change that may have cut bytes off. `attributes` are those after the change. After
+  /// Unavailable, the mount has to ask again.
   Task<Result<void>> until_safe(protocol::SetAttributesRequest request, protocol::Attributes attributes);
 
  private:
