@@ -37,10 +37,11 @@ Result<void> check_layout(const Layout& layout) {
   // In the number of a ring, the count of rings begins with 1. Ranges have 32 bits.
   const RingNumber count = layout.ring & ((RingNumber{1} << kEpochShift) - 1);
   if (count < 1 || count > UINT32_MAX / kSlotCountMax)
-    return Error{ErrorCode::InvalidArgument, "there is no ring of this number"};
+    return Error{ErrorCode::InvalidArgument, "there is no stripe set of this number"};
   if (layout.slot_count < 2 || layout.slot_count > kSlotCountMax)
-    return Error{ErrorCode::InvalidArgument, "a ring has 2 to 256 columns"};
-  if (layout.start >= layout.slot_count) return Error{ErrorCode::InvalidArgument, "start column outside the ring"};
+    return Error{ErrorCode::InvalidArgument, "a stripe set has 2 to 256 columns"};
+  if (layout.start >= layout.slot_count)
+    return Error{ErrorCode::InvalidArgument, "start column outside the stripe set"};
   if (layout.copy_count < 1 || layout.copy_count > layout.slot_count)
     return Error{ErrorCode::InvalidArgument, "a file has 1 to N copies of each block"};
   if (!std::has_single_bit(layout.block_size) || layout.block_size < kBlockSizeMin || layout.block_size > kBlockSizeMax)

@@ -60,11 +60,10 @@ Task<Result<void>> MemberStore::finish_install() {
   }
   // A member that is alone installs nothing: its log has lost something.
   if (is_old && is_only_member(file_.base.configuration))
-    co_return Error{
-        ErrorCode::Corruption,
-        fmt::format("the metadata store has change {}, but the command log ends at {}: the log was exchanged or cut; "
-                    "restore the whole directory from a backup",
-                    base.index, world_.log.accepted())};
+    co_return Error{ErrorCode::Corruption,
+                    fmt::format("the metadata store has change {}, but the command log ends at {}: the log was "
+                                "exchanged or truncated; restore the whole directory from a backup",
+                                base.index, world_.log.accepted())};
   if (is_old) co_return co_await world_.log.restart_at(base.index + 1);
   co_return Result<void>();
 }

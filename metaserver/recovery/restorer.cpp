@@ -93,7 +93,7 @@ Task<Result<void>> Restorer::take_newer_data(Waiting waiting) {
   const Result<void> replaced = co_await replace_ended_pools();
   // A failure here does not stop the restore: existing files can be served, and the PoolKeeper tries again.
   if (!replaced.ok())
-    leading_.env.log.warn("the rings for new files are made later error=\"{}\"", replaced.error().message);
+    leading_.env.log.warn("the stripe sets for new files are made later error=\"{}\"", replaced.error().message);
   co_return Result<void>();
 }
 
