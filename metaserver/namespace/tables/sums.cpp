@@ -217,7 +217,7 @@ Result<void> update_sums(Context& context, Quotas quotas) {
     if (quotas == Quotas::Obeyed) MENDFS_TRY_VOID(check_charge(folder, charge.asked));
     Difference total = difference_of(folder.sums);
     total.add(charge.all);
-    MENDFS_TRY(folder.sums, sums_of(state_, total));
+    MENDFS_TRY(folder.sums, sums_of(state, total));
     store_folder(state, directory, folder);
   }
   return {};
