@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "metaserver/namespace/namespace.h"
+#include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -15,14 +16,6 @@ namespace mendfs::metaserver {
 namespace {
 
 using protocol::UserRecord;
-
-// With these, all users fit into one answer.
-constexpr std::size_t kUserCountMax = 2000;
-constexpr std::size_t kUserNameSizeMax = 64;
-constexpr std::size_t kUserGroupCountMax = 32;
-constexpr std::size_t kHomeSizeMax = 1024;
-constexpr std::size_t kUserKeySizeMin = 16;
-constexpr std::size_t kUserKeySizeMax = 128;
 
 /// ASCII letters, digits and `signs`.
 bool is_made_of(std::string_view text, std::string_view signs) {

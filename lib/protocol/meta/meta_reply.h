@@ -73,6 +73,7 @@ struct Attributes {
   bool is_truncated_since(std::uint64_t cut) const { return cut < cuts.number() - merge_cuts || cut > cuts.number(); }
   InodeNumber data() const { return moved_data != 0 ? moved_data : inode; }
   bool operator==(const Attributes&) const = default;
+  /// What travels. A field is stored only if InodeRecord::fields() lists it too.
   template <class V>
   void fields(V& v) {
     first_fields(v);

@@ -9,6 +9,7 @@
 
 #include "block/placement.h"
 #include "metaserver/namespace/commands/layers.h"
+#include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
@@ -22,8 +23,6 @@ namespace mendfs::metaserver {
 namespace {
 
 constexpr const char* kOrphansFolderName = "lost+found";
-constexpr Duration kOrphanEventLasts = std::chrono::minutes(1);
-constexpr std::size_t kOrphanEventsKept = 20;
 
 /// Nobody knows whose it was. So it is for the owner of the root alone.
 Result<InodeRecord> make_unowned(Context& context, std::uint32_t mode, const Layout& layout) {

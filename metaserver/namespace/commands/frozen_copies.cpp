@@ -1,7 +1,6 @@
 #include "metaserver/namespace/commands/frozen_copies.h"
 
 #include <algorithm>
-#include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +8,7 @@
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/locked_files.h"
 #include "metaserver/namespace/commands/writers.h"
+#include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
@@ -18,9 +18,6 @@
 
 namespace mendfs::metaserver {
 namespace {
-
-/// SQLite truncates its journal at every commit.
-constexpr Duration kVersionEvery = std::chrono::minutes(1);
 
 Result<void> copy_xattrs(State& state, const InodeRecord& from, InodeRecord& to) {
   to.xattr_count = from.xattr_count;

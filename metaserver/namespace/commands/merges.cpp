@@ -5,13 +5,13 @@
 // limit, and only seals the upper one. A layer is changed only once the dataservers have recorded the deletion of all
 // else that lay on it. Blocks are dropped without any command, from a layer that has a stack_over() it.
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/rare.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
+#include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/inodes.h"
 #include "metaserver/namespace/tables/operations.h"
@@ -20,10 +20,6 @@
 
 namespace mendfs::metaserver {
 namespace {
-
-constexpr Duration kMergesPausedFor = std::chrono::hours(24);
-/// The top of a file that is written again and again would be copied each time.
-constexpr Duration kRestBeforeMerge = std::chrono::seconds(10);
 
 Result<LayerStep> step_below_file(State& state, const InodeRecord& layer, const InodeRecord& file, WallTime now) {
   if (file.is_orphan()) return LayerStep::Leave;

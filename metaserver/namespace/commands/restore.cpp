@@ -9,6 +9,7 @@
 #include "base/name_size.h"
 #include "metaserver/namespace/commands/links.h"
 #include "metaserver/namespace/commands/saved_bytes.h"
+#include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/dentries.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -22,10 +23,6 @@
 
 namespace mendfs::metaserver {
 namespace {
-
-constexpr int kNamesBesideMax = 1000;
-/// For the file that a version replaces, where no trash is set any more.
-constexpr Duration kReplacedKeptFor = std::chrono::hours(24);
 
 Result<InodeRecord> load_target(State& state, InodeNumber directory) {
   Result<InodeRecord> record = load_directory(state, directory);

@@ -24,8 +24,6 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Others wait for so many at once.
-constexpr std::size_t kSavedFreedAtOnce = 256;
 /// A restored checkpoint does not know the slots that were used since. A mount may still have numbers with them.
 constexpr std::uint64_t kSlotsForEpoch = 1021;
 static_assert(kSnapshotCountMax < SnapshotNumbers::kSlotCount);

@@ -17,11 +17,6 @@
 namespace mendfs::metaserver {
 namespace {
 
-constexpr std::size_t kTrashClientSizeMax = 255;
-constexpr Duration kTrashHeldFor = std::chrono::hours(24);
-constexpr Duration kEarlyExpiryLasts = std::chrono::minutes(1);
-constexpr std::size_t kEarlyExpiriesKept = 20;
-
 WallTime time_after(WallTime time, Duration duration) {
   return std::min(time, INT64_MAX - duration.count()) + duration.count();
 }

@@ -13,9 +13,6 @@ namespace mendfs::metaserver {
 
 namespace {
 
-/// The kernel's XATTR_NAME_MAX, whatever the names of files may have.
-constexpr std::size_t kXattrNameSizeMax = 255;
-
 bool is_acl(std::string_view name) { return name == protocol::kAccessAclName || name == protocol::kDefaultAclName; }
 
 Result<void> check_xattr_name(std::string_view name) {
