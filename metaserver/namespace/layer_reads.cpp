@@ -13,7 +13,7 @@ Result<std::vector<std::uint64_t>> Namespace::layer_references(InodeNumber inode
   MENDFS_TRY(const InodeRecord record, load_inode(state_, seen.holder));
   std::vector<std::uint64_t> counts;
   for (InodeNumber next = record.layering.below; next != 0;) {
-    // Not with all the layers below each: a file may have hundreds.
+    // The layers below each one are not resolved here, as a file may have hundreds.
     MENDFS_TRY(const std::optional<InodeRecord> layer, state_.get_record<InodeRecord>(keys::inode(next)));
     if (!layer) return state_.damaged("the metadata store lacks a layer that it names");
     counts.push_back(layer->layering.references);

@@ -39,7 +39,7 @@ Result<std::string> Namespace::path_of_locked(InodeNumber inode) {
 
 Result<std::vector<SessionId>> Namespace::sessions_with_locks() {
   std::vector<SessionId> sessions;
-  // From one session to the next, whatever number of files each has locked.
+  // The scan jumps from one session to the next, however many files each has locked.
   std::string from(1, keys::kLockMarkTag);
   const std::string end = keys::after_prefix(from);
   for (bool found = true; found;) {

@@ -33,7 +33,7 @@ struct Numbers {
   std::int64_t given_up = 0;  // as CensusResult::given_up
 
   NumberPage given_in_page_of(InodeNumber number) const;
-  /// Where the first page from that of `first` on begins that has a number that was given out; `end` at most.
+  /// Skips the pages, from that of `first` on, in which no number was given out. Returns `end` at most.
   InodeNumber next_given_page(InodeNumber first) const;
 };
 

@@ -253,7 +253,7 @@ Result<std::map<Slot, LeavingRecord>> Namespace::leaving() {
 
 Result<SlotRecord> Namespace::slot(Slot slot) {
   MENDFS_TRY(std::optional<SlotRecord> record, state_.get_record<SlotRecord>(keys::slot(slot)));
-  if (!record) return Error{ErrorCode::NotFound, "the ring has no such slot"};
+  if (!record) return Error{ErrorCode::NotFound, "no dataserver has this ID"};
   return std::move(*record);
 }
 

@@ -18,7 +18,7 @@ using protocol::Attributes;
 
 InodeNumber owner_of_snapshots(InodeNumber number) { return number - protocol::kSnapshotsDirectory; }
 
-/// Of the ".snap" of a directory. Its owner may write to it as far as the kernel knows, and so is told EROFS.
+/// Makes up the inode of a directory's ".snap". Its mode lets the owner write, so that a write gets as far as EROFS.
 Result<SeenInode> see_snapshots_directory(State& state, InodeNumber directory) {
   MENDFS_TRY(const InodeRecord owner, load_directory(state, directory));
   MENDFS_TRY(const SnapshotTotals totals, load_snapshot_totals(state));
@@ -188,7 +188,7 @@ Result<SeenInode> Namespace::see(InodeNumber number) {
 
 Result<Attributes> Namespace::find_snapshots_directory(InodeNumber directory) {
   MENDFS_TRY(const std::vector<SnapshotRecord> snapshots, snapshots_with(directory));
-  // An empty one would only keep people from using the name.
+  // An empty ".snap" would only keep people from using that name.
   if (snapshots.empty()) return Error{ErrorCode::NotFound, "no such name"};
   return attributes(protocol::kSnapshotsDirectory | directory);
 }

@@ -17,7 +17,7 @@ namespace {
 
 using protocol::UserRecord;
 
-/// ASCII letters, digits and `signs`.
+/// Whether the text has only ASCII letters, digits and `signs`.
 bool is_made_of(std::string_view text, std::string_view signs) {
   return std::all_of(text.begin(), text.end(), [&](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||

@@ -9,7 +9,7 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// Of the head of a chunk, and of the trailer.
+/// The head of a chunk and the trailer have at most so many bytes each.
 constexpr std::size_t kChunkTextMax = 1024;
 constexpr std::string_view kChunkSignature = "chunk-signature=";
 

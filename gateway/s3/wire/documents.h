@@ -25,9 +25,9 @@ class Document {
   Document& add(std::string_view name, std::string_view text);
   Document& add_number(const char* name, std::uint64_t number) { return add(name, std::to_string(number)); }
   Document& add_flag(const char* name, bool flag) { return add(name, flag ? "true" : "false"); }
-  /// Nothing if it has no value.
+  /// Adds nothing if the checksum has no value.
   Document& add_checksum(const Checksum& checksum);
-  /// Of the root alone.
+  /// Adds text to a root element that has no children.
   Document& add_text(std::string_view text);
   Document& open(const char* name, const char* attributes = "");
   Document& close();
@@ -43,7 +43,7 @@ Reply error_reply(const Failure& failure, std::string_view request_id);
 /// "COMPOSITE" or "FULL_OBJECT".
 const char* type_of(const Checksum& checksum);
 
-/// Of CompleteMultipartUpload.
+/// A part that CompleteMultipartUpload names.
 struct ListedPart {
   std::uint32_t number = 0;
   std::string etag;  // without quotes
@@ -51,7 +51,7 @@ struct ListedPart {
 };
 Result<std::vector<ListedPart>> parse_part_list(std::string_view xml);
 
-/// Of DeleteObjects.
+/// The body of DeleteObjects.
 struct Deletions {
   struct Object {
     std::string key;
@@ -64,7 +64,7 @@ struct Deletions {
 Result<Deletions> parse_deletions(std::string_view xml);
 
 Result<Fields> parse_tags(std::string_view xml);
-/// Of CreateBucket, whose body may be empty.
+/// Reads the region from the body of CreateBucket, which may be empty.
 Result<std::string> parse_location(std::string_view xml);
 
 }  // namespace mendfs::gateway::s3

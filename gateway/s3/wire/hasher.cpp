@@ -13,7 +13,7 @@
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// ISA-L has it from version 2.31 on.
+/// ISA-L has this CRC only from version 2.31 on.
 using Crc64Nvme = boost::crc_optimal<64, 0xad93d23594c93659, ~std::uint64_t{0}, ~std::uint64_t{0}, true, true>;
 
 std::string big_endian(std::uint64_t value, std::size_t size) {

@@ -18,7 +18,7 @@ inline constexpr std::array kChecksumAlgorithms{Algorithm::Crc32, Algorithm::Crc
 std::string name_of(Algorithm algorithm);
 /// "x-amz-checksum-crc32".
 std::string field_of(Algorithm algorithm);
-/// One of kChecksumAlgorithms, in any case.
+/// Finds one of kChecksumAlgorithms by its name, in upper or lower case.
 std::optional<Algorithm> algorithm_named(std::string_view name);
 
 class Hasher {
@@ -36,7 +36,7 @@ class Hasher {
 
 std::string hash_of(Algorithm algorithm, std::string_view bytes);
 std::string hmac_sha256(std::string_view key, std::string_view text);
-/// In a time that does not tell where they differ.
+/// Compares in constant time, so that nobody learns where the two differ.
 bool is_same_secret(std::string_view a, std::string_view b);
 
 }  // namespace mendfs::gateway::s3

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::string_view kAmazonPrefix = "x-amz-";
 
-/// Behind kAmazonPrefix: what is obeyed, or asks for nothing. With "=", only that value is.
+/// The fields that we support or can ignore, without kAmazonPrefix. With "=", only that value is taken.
 constexpr std::string_view kKnownFields =
     " acl=private acl=bucket-owner-full-control acl=bucket-owner-read algorithm api-version"
     " bucket-object-lock-enabled=false bypass-governance-retention checksum-algorithm checksum-crc32 checksum-crc32c"
@@ -26,13 +26,13 @@ bool is_known_field(const std::string& word) {
   return word.find(' ') == std::string::npos && kKnownFields.find(" " + word + " ") != std::string_view::npos;
 }
 
-/// As DNS compares names.
+/// Brings a host name into the form in which DNS compares names.
 std::string plain_host(std::string_view name) {
   if (name.ends_with('.')) name.remove_suffix(1);
   return lower_case(name);
 }
 
-/// Of names that lie below one another, the longest counts.
+/// If the host lies below several of the gateway's names, the longest one counts.
 std::optional<std::string> bucket_in_host(const Request& request, const std::vector<std::string>& own_names) {
   const std::string authority = request.find("Host").value_or("");
   const std::string host = plain_host(std::string_view(authority).substr(0, authority.find(':')));

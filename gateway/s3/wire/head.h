@@ -40,9 +40,9 @@ struct ObjectName {
   std::string key;
   std::optional<std::string> version_id = {};
 };
-/// Of x-amz-copy-source.
+/// Parses the value of x-amz-copy-source.
 Result<ObjectName> copy_source_of(std::string_view text);
-/// Of x-amz-copy-source-range, for a source of `size` bytes.
+/// Parses the value of x-amz-copy-source-range, for a source of `size` bytes.
 Result<ByteRange> copy_range_of(const std::optional<std::string>& text, std::uint64_t size);
 /// InvalidArgument unless a version could have this id.
 Result<void> check_version(const std::optional<std::string>& version_id);

@@ -24,7 +24,7 @@ bool has_only(std::string_view text, std::string_view characters) {
 constexpr std::string_view kStandInFront = "\xF4\x8F";
 constexpr std::size_t kStandInSize = 4;
 
-/// For which the first character stands.
+/// The byte for which the first character of `text` stands, if it is a stand-in.
 std::optional<char> stray_byte_of(std::string_view text) {
   if (text.size() < kStandInSize || !text.starts_with(kStandInFront)) return std::nullopt;
   const unsigned high = static_cast<unsigned char>(text[2]);
@@ -33,7 +33,7 @@ std::optional<char> stray_byte_of(std::string_view text) {
   return static_cast<char>((high & 3) << 6 | (low & 0x3F));
 }
 
-/// Of the first one. 0: there is none, or it stands for a byte.
+/// The size of the first character. It is 0 if that is no valid character, or is a stand-in.
 std::size_t plain_character_size(std::string_view text) {
   const auto lead = static_cast<unsigned char>(text.front());
   if (lead < 0x80) return 1;

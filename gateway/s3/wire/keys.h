@@ -9,10 +9,10 @@
 
 namespace mendfs::gateway::s3 {
 
-/// In a bucket: it has a folder for each unfinished multipart upload. No key has this name in it.
+/// This folder of a bucket has a folder for each unfinished multipart upload. No key has this name in it.
 constexpr const char* kUploadsFolder = ".s3-uploads";
 
-/// Of the keys that mounts can make, which may be longer than those of S3, only these are served.
+/// Mounts can make longer keys than S3 allows. They are served up to this size.
 constexpr std::size_t kServedKeySizeMax = 4096;
 
 /// The version id that stands for whatever file has the key now.
@@ -21,19 +21,19 @@ constexpr const char* kCurrentVersion = "null";
 /// A name has any bytes, and a key is UTF-8. So in a key, a byte B of no character is the character U+10FE00 + B, which
 /// is for private use. The bytes of such a character in a name are written likewise, so no two names have one key.
 std::string as_key(std::string_view names);
-/// The way back. All other bytes stay.
+/// Undoes as_key(). Bytes that are no stand-ins stay as they are.
 std::string as_names(std::string_view key);
 
 /// Whether a folder of this name is a bucket.
 bool is_bucket_name(std::string_view name);
-/// S3's rules, which are narrower.
+/// A new bucket must follow S3's rules for names, which are narrower.
 Result<void> check_new_bucket_name(std::string_view name);
 
 struct Key {
   std::vector<std::string> path;  // from the home: the bucket first
   bool is_folder = false;         // the key ends with "/"
 };
-/// An error: no file can have this key.
+/// Fails if no file can have this key.
 Result<Key> key_of(const std::string& bucket, std::string_view key);
 /// The same for an object that S3 is to make. A mount can make longer keys.
 Result<Key> new_key_of(const std::string& bucket, std::string_view key);

@@ -61,7 +61,7 @@ Result<Payload> payload_of(const Head& head) {
   MENDFS_TRY(payload.checksum, checksum_in(head));
   if (head.field("x-amz-trailer") && (!payload.has_trailer || !payload.checksum.value.empty()))
     return fault(kInvalidRequest, "x-amz-trailer needs a body with a trailer, and no checksum in the head");
-  // Also for a body that is not in chunks: it may be, and then their heads would be stored as data.
+  // The size counts even if no chunks are announced. If some come anyway, their heads must not be stored as data.
   if (const std::optional<std::string> size = head.field("x-amz-decoded-content-length")) {
     payload.size = number_of(*size);
     if (!payload.size) return fault(kInvalidArgument, "x-amz-decoded-content-length is no number");

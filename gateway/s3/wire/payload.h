@@ -16,7 +16,7 @@ struct Checksum {
   std::string value;          // in base64; with "-" and the number of parts if it is composite. Empty: not known yet
   bool is_composite = false;  // of the checksums of the parts, and not of the bytes
 };
-/// As the fields of a request name it. Its value is known only if it is in the head.
+/// The checksum that the fields of a request name. Its value is known only if it is in the head.
 Result<Checksum> checksum_in(const Head& head);
 
 struct Payload {

@@ -16,7 +16,7 @@ constexpr std::string_view kTagPrefix = "tag.";
 constexpr std::size_t kPartSizeBytes = 5;
 constexpr std::size_t kPartsTextMax = 64'000;
 
-/// Clients believe these more than the file. They would find it damaged, or unchanged.
+/// Clients trust these fields more than the file. With outdated ones, they would find it damaged, or unchanged.
 constexpr std::array kAboutTheBytes{"x-amz-meta-md5chksum", "x-amz-meta-mtime", "x-amz-meta-s3cmd-attrs"};
 
 bool is_metadata(std::string_view name) {

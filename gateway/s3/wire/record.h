@@ -33,19 +33,19 @@ Record read_record(std::string_view text, const std::string& content);
 /// The fields of a request that are kept with its object.
 Result<Fields> metadata_of(const Head& head);
 Result<void> check_tags(const Fields& tags);
-/// Of x-amz-tagging.
+/// Parses the field x-amz-tagging.
 Result<Fields> tags_of(const Head& head);
 
 constexpr std::uint32_t kPartNumberMax = 10'000;
 constexpr std::uint64_t kPartSizeMax = (std::uint64_t{1} << 40) - 1;
-/// Of a finished object.
+/// What a finished object remembers of one of its parts.
 struct PartSummary {
   std::uint64_t size = 0;
   std::string checksum;  // in base64; empty: none
 };
-/// It fits into an extended attribute. Checksums are left out if they do not.
+/// The result fits into an extended attribute. Checksums are left out if they would make it too long.
 std::string write_parts(const std::vector<PartSummary>& parts);
-/// None, unless they add up to `size`.
+/// Returns no parts unless their sizes add up to `size`.
 std::vector<PartSummary> read_parts(std::string_view text, std::uint64_t size);
 
 }  // namespace mendfs::gateway::s3

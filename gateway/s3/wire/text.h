@@ -13,7 +13,7 @@ namespace mendfs::gateway::s3 {
 /// What stands before the first `end`, or all. `text` keeps what comes behind it.
 std::string_view take_until(std::string_view& text, char end);
 std::optional<std::uint64_t> number_of(std::string_view text, int base = 10);
-/// Of ASCII letters.
+/// Changes only ASCII letters.
 std::string lower_case(std::string_view text);
 
 std::string to_hex(std::string_view bytes);
@@ -33,7 +33,7 @@ using Fields = std::map<std::string, std::string, std::less<>>;
 std::optional<std::string> find_in(const Fields& fields, std::string_view name);
 /// "a=1&b=x%20y". Nothing: an encoding is wrong, or a name comes twice.
 std::optional<Fields> parse_query(std::string_view query);
-/// In the order and encoding that signatures want.
+/// Writes a query in the order and the encoding that signatures need.
 std::string write_query(const Fields& fields);
 
 }  // namespace mendfs::gateway::s3

@@ -24,7 +24,7 @@ namespace {
 
 constexpr const char* kOrphansFolderName = "lost+found";
 
-/// Nobody knows whose it was. So it is for the owner of the root alone.
+/// Nobody knows who owned orphaned data. So only the owner of the root gets access to it.
 Result<InodeRecord> make_unowned(Context& context, std::uint32_t mode, const Layout& layout) {
   MENDFS_TRY(const InodeRecord root, load_named_inode(context.state, kRootInode));
   MENDFS_TRY(Counters counters, load_counters(context.state));
@@ -53,7 +53,7 @@ Result<void> trash_as_orphaned(Context& context, InodeNumber inode, InodeNumber 
   return put_in_trash(context, std::move(entry), keep);
 }
 
-/// The one from before, or a new one. It is out of the trash, since a folder comes there after all that is in it.
+/// Returns the earlier folder or a new one, outside the trash: a folder must enter the trash after its entries.
 Result<InodeNumber> take_orphans_folder(Context& context, InodeNumber before) {
   State& state = context.state;
   MENDFS_TRY(const FolderRecord known, load_folder(state, before));
@@ -80,7 +80,7 @@ Result<bool> may_become_file(State& state, const DataPlace& place) {
   return !(own && own->attributes.data() == place.number) && !layer && ring && !ring->has_ended;
 }
 
-/// With an inode number of its own: mounts were told that the old one is gone.
+/// The file gets a new inode number, as mounts were told that the old one is gone.
 Result<InodeNumber> make_file_of(Context& context, const TrashOrphans::Data& data) {
   MENDFS_TRY(InodeRecord file, make_unowned(context, S_IFREG | 0600 | protocol::kMayHaveHoles, data.place.layout));
   file.attributes.size = std::min(data.size, kFileSizeMax);

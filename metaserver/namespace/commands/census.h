@@ -10,7 +10,7 @@ namespace mendfs::metaserver {
 Result<CensusRecord> load_census(State& state);
 /// The epoch of these counters is over. Its later numbers were never given out, as far as this metadata knows.
 Result<void> end_numbers(State& state, const Counters& counters);
-/// This metadata is old. If it is the wrong one, all newer files look like orphans.
+/// Call this when old metadata is accepted. If it is the wrong one, all newer files look like orphans.
 Result<void> pause_census(Context& context);
 
 }  // namespace mendfs::metaserver

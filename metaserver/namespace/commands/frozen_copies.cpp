@@ -128,7 +128,7 @@ Body apply_body(Context& context, const SettleCopy& command) {
   MENDFS_TRY(InodeRecord copy, load_inode(context.state, command.inode));
   context.queues.remove(context.state, keys::kUnsettledTag, command.inode);
   end_at(copy, std::max(copy.attributes.size, command.size));
-  // A writer that has not reported may have left some.
+  // A writer that has not reported may have left holes.
   copy.attributes.mode |= protocol::kMayHaveHoles;
   raise_change(context, copy);
   store_inode(context.state, copy);

@@ -52,7 +52,7 @@ Result<InodeNumber> draw_number(State& state) {
 
 Result<InodeRecord> make_layer(Context& context, const DataPlace& place, CutList cuts) {
   MENDFS_TRY(InodeRecord layer, make_nameless(context, place.layout));
-  // Only those who lie on it know where it ends.
+  // Only the inodes that lie on a layer know where it ends.
   layer.attributes.size = kFileSizeMax;
   layer.attributes.moved_data = place.number;
   layer.attributes.cuts = std::move(cuts);
@@ -98,7 +98,7 @@ Result<void> pass_reference(Context& context, InodeRecord& from, InodeRecord& to
   to.layering.limit = std::exchange(from.layering.limit, kEndless);
   from.layering.is_frozen = false;
   from.attributes.below.clear();
-  // It may have been left alone for a file without a name.
+  // The layer may have been left untidied while a file without a name lay on it.
   if (lower.layering.references == 1) context.queues.add(context.state, keys::kUntidyTag, lower.inode());
   return resolve_layers(context.state, to);
 }

@@ -13,15 +13,15 @@
 
 namespace mendfs::metaserver {
 
-/// For an inode, or for bytes alone.
+/// Gives out the next number, which may become an inode number or a data number.
 Result<InodeNumber> draw_number(State& state);
 /// Stores a new layer with these bytes, on which nobody lies yet.
 Result<InodeRecord> make_layer(Context& context, const DataPlace& place, CutList cuts);
-/// Requires: the record lies on none.
+/// Puts the record on the layer. Requires: it lies on none yet.
 Result<void> lie_on(Context& context, InodeRecord& record, InodeNumber layer, std::uint64_t limit);
 /// The same, and Attributes::below stays as it is.
 Result<void> refer_to(Context& context, InodeRecord& record, InodeNumber layer, std::uint64_t limit);
-/// It gives its reference back at once, if it has one.
+/// Takes the record off its layer at once, if it lies on one.
 Result<void> leave_layer(Context& context, InodeRecord& record);
 /// `to` lies where `from` did, and `from` nowhere. Requires: `to` lies on none.
 Result<void> pass_reference(Context& context, InodeRecord& from, InodeRecord& to);
@@ -45,14 +45,14 @@ Result<InodeRecord> make_note(Context& context, InodeRecord& file, bool takes_re
 /// Stores a layer or a note as deleted, and queues it for the dataservers.
 void begin_deletion(Context& context, InodeRecord& record);
 
-/// For TidyLayer (merges.cpp).
+/// Decides what TidyLayer does next with this layer (merges.cpp).
 Result<LayerStep> next_step(State& state, const InodeRecord& layer, WallTime now);
 /// The highest inode through which all see the layer, and always will. What that hides of the layer may go. Nothing:
 /// there is none, or the layer is about to be deleted.
 Result<std::optional<LayerStack>> stack_over(State& state, const InodeRecord& layer);
-/// It has no name, and stays all the same: for the trash or for a snapshot.
+/// Whether the trash or a snapshot keeps the file, even if it has no name.
 inline bool is_kept(const InodeRecord& file) { return file.trash_count > 0 || file.snapshots.is_held; }
-/// Below level 18, for the metaservers of 1.0.0: they have no RestoreGate.
+/// Only metaservers of 1.0.0 need this pause, as they have no RestoreGate. So it is for levels below 18.
 void pause_merges(Context& context);
 
 }  // namespace mendfs::metaserver

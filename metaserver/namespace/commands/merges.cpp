@@ -23,7 +23,7 @@ namespace {
 
 Result<LayerStep> step_below_file(State& state, const InodeRecord& layer, const InodeRecord& file, WallTime now) {
   if (file.is_orphan()) return LayerStep::Leave;
-  // Strays lie beyond the size, and their writer may come back.
+  // Blocks may lie beyond the file's size, and their writer may come back.
   if (size_is_unsure(file) || (file.attributes.mode & protocol::kHasStrays) != 0) return LayerStep::Wait;
   if (!file.layering.is_frozen) {
     const bool is_resting = now < file.attributes.ctime || now - file.attributes.ctime >= kRestBeforeMerge.count();
@@ -34,7 +34,7 @@ Result<LayerStep> step_below_file(State& state, const InodeRecord& layer, const 
   return lower.layering.references == 1 ? LayerStep::Wait : LayerStep::Collapse;
 }
 
-/// And so are all below it on which nobody else lies.
+/// Deletes the layer, and all below it on which nobody else lies.
 Result<void> delete_layers(Context& context, InodeRecord layer) {
   while (layer.layering.references == 0) {
     const InodeNumber below = layer.layering.below;

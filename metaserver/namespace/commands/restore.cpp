@@ -31,7 +31,7 @@ Result<InodeRecord> load_target(State& state, InodeNumber directory) {
   return record;
 }
 
-/// `name`, "name.restored", "name.restored-2", ...
+/// Returns the first free one of `name`, "name.restored", "name.restored-2" and so on.
 Result<std::string> free_name(const Dentries& dentries, const std::string& name) {
   std::string tried = name;
   for (int count = 1; count <= kNamesBesideMax; ++count) {
@@ -43,7 +43,7 @@ Result<std::string> free_name(const Dentries& dentries, const std::string& name)
   return Error{ErrorCode::Exists, "a name is taken, and so are a thousand beside it"};
 }
 
-/// Stores both. The name is free.
+/// Stores the record and its parent. Requires: the name is free.
 Result<void> give_name(Context& context, InodeRecord& record, InodeRecord& parent, const std::string& name) {
   std::uint32_t& links = record.is_directory() ? parent.attributes.link_count : record.attributes.link_count;
   if (links >= protocol::kLinkCountMax) return Error{ErrorCode::TooManyLinks, "an inode has at most 65000 links"};
@@ -57,12 +57,12 @@ Result<void> give_name(Context& context, InodeRecord& record, InodeRecord& paren
   MENDFS_TRY(Dentries dentries, Dentries::open(context.state, parent.inode()));
   dentries.set(name, record.inode());
   if (!record.is_file() || level_in_use() < 18) return {};
-  // The folder may have been set anew while the file was away.
+  // The folder's redundancy may have changed while the file was in the trash.
   MENDFS_TRY(const bool is_alike, are_set_alike(context.state, record.attributes.layout, parent.attributes.layout));
   return is_alike ? Result<void>() : begin_following(context, parent.inode(), std::nullopt);
 }
 
-/// An empty one with the same attributes, and without a name yet.
+/// Makes an empty directory with the same attributes, which has no name yet.
 Result<InodeRecord> copy_directory(State& state, const InodeRecord& old, const Layout& layout) {
   InodeRecord copy = old;
   copy.trash_count = 0;
@@ -86,7 +86,7 @@ Result<InodeRecord> copy_directory(State& state, const InodeRecord& old, const L
   return copy;
 }
 
-/// Also the way to the snapshots that have the deleted one.
+/// Gives the directory the settings of the deleted one, and the way to the snapshots that have that one.
 Result<void> bring_settings(State& state, InodeNumber directory, InodeNumber deleted) {
   MENDFS_TRY(const FolderRecord settings, load_folder(state, deleted));
   MENDFS_TRY(FolderRecord folder, load_folder(state, directory));
@@ -122,7 +122,7 @@ Result<RestoreReply::Item> restore_entry(Context& context, TrashRecord entry, In
     MENDFS_TRY(const std::optional<InodeNumber> taken, dentries.find(entry.name));
     if (taken) {
       MENDFS_TRY(const bool merges, can_merge_into(state, *taken, old));
-      // Only once: an administrator may have ended a setting since.
+      // Settings come back only once: an administrator may have ended one since.
       if (merges && !was_restored) MENDFS_TRY_VOID(bring_settings(state, *taken, entry.inode));
       if (merges) return RestoreReply::Item{*taken, ""};
     }
@@ -150,7 +150,7 @@ bool can_merge(const protocol::Attributes& there, std::string_view acl_there, co
   const std::uint32_t given = there.mode & 077;
   if (given == 0) return true;
   if (acl_there != acl_deleted) return false;
-  // With another group, only what everybody had.
+  // If the group differs, it may have only the rights that everybody had.
   const std::uint32_t of_all = acl_deleted.empty() ? deleted.mode & deleted.mode >> 3 & 07 : 0;
   return (given & ~(there.gid == deleted.gid ? deleted.mode : of_all << 3 | of_all)) == 0;
 }

@@ -12,7 +12,7 @@ namespace mendfs::metaserver {
 bool can_merge(const protocol::Attributes& there, std::string_view acl_there, const protocol::Attributes& deleted,
                std::string_view acl_deleted);
 
-/// The quotas and the trash that it has no setting of its own for.
+/// Gives `there` the quotas and the trash setting of the deleted directory, where it has none of its own.
 void take_settings(FolderRecord& there, const FolderRecord& deleted);
 
 }  // namespace mendfs::metaserver

@@ -24,7 +24,7 @@ constexpr std::uint64_t kEpochMax = (std::uint64_t{1} << (63 - kEpochShift)) - 1
 
 Result<SlotRecord> load_slot(State& state, Slot slot) {
   MENDFS_TRY(std::optional<SlotRecord> record, state.get_record<SlotRecord>(keys::slot(slot)));
-  if (!record) return Error{ErrorCode::InvalidArgument, "the ring has no such slot"};
+  if (!record) return Error{ErrorCode::InvalidArgument, "no dataserver has this ID"};
   return std::move(*record);
 }
 
@@ -205,7 +205,7 @@ Body apply_body(Context& context, const DeclareLost& command) {
   // level 16 keep the numbers that dataservers know them by.
   const std::uint64_t later_cuts = counters.level >= 17 ? (context.epoch << kEpochShift) + context.index : 0;
   for (const Range range : command.ranges) {
-    if (lists.find(range) == nullptr) return Error{ErrorCode::InvalidArgument, "there is no such range"};
+    if (lists.find(range) == nullptr) return Error{ErrorCode::InvalidArgument, "there is no such placement group"};
     std::erase_if(cluster.lost, [&](const LostRange& lost) { return lost.range == range; });
     cluster.lost.push_back({range, counters.inode_high, later_cuts});
   }
@@ -218,7 +218,7 @@ Body apply_body(Context& context, const MoveSlot& command) {
   MENDFS_TRY_VOID(check_server(cluster, command.slot));
   const auto known = std::find(cluster.addresses.begin(), cluster.addresses.end(), command.address);
   if (known != cluster.addresses.end() && known - cluster.addresses.begin() != command.slot)
-    return Error{ErrorCode::Exists, command.address + " is another dataserver of this ring"};
+    return Error{ErrorCode::Exists, command.address + " is another dataserver of this filesystem"};
   std::string& address = cluster.addresses[command.slot];
   if (address == command.address) return done();
   MENDFS_TRY_VOID(keep_former_address(context.state, command.slot, std::exchange(address, command.address)));

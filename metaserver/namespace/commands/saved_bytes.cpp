@@ -15,7 +15,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Without the extended attributes: snapshots have their own.
+/// The copy gets no extended attributes, as snapshots save their own.
 Result<InodeRecord> copy_only_bytes(Context& context, InodeRecord& file) {
   const std::uint32_t xattr_count = std::exchange(file.xattr_count, 0);
   Result<InodeRecord> copy = take_frozen_copy(context, file);

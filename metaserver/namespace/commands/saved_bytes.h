@@ -15,7 +15,7 @@ Result<InodeNumber> save_bytes(Context& context, InodeRecord& file);
 /// The snapshots have the bytes of `holder` from now on, which has no name and may be the file itself. The caller
 /// stores both. False: none has the present bytes.
 Result<bool> hand_bytes_over(State& state, InodeRecord& file, InodeRecord& holder);
-/// Stores a file without a name that is as this one of a snapshot, and answers it.
+/// Stores and returns a copy of the file that has this number in a snapshot. The copy has no name.
 Result<InodeRecord> copy_from_snapshot(Context& context, InodeNumber number);
 
 }  // namespace mendfs::metaserver

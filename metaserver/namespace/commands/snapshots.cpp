@@ -70,7 +70,7 @@ Result<void> check_new_snapshot(State& state, const TakeSnapshot& command, const
   return {};
 }
 
-/// Their writers go on in new layers. Answers the frozen copies that have to be settled.
+/// The writers of open files go on in new layers. Returns the frozen copies that have to be settled.
 Result<std::vector<InodeNumber>> freeze_open_files(Context& context) {
   State& state = context.state;
   MENDFS_TRY(std::set<InodeNumber> open, state.marked_files());
@@ -129,7 +129,7 @@ Result<void> release_snapshot(State& state, SnapshotRecord& snapshot) {
   return {};
 }
 
-/// It goes to another snapshot that has it, or is freed.
+/// Hands a saved record to another snapshot that needs it, or frees it.
 Result<void> pass_on_saved(Context& context, const std::string& key) {
   State& state = context.state;
   MENDFS_TRY(const std::optional<SavedRecord> saved, state.get_record<SavedRecord>(key));
@@ -146,7 +146,7 @@ Result<void> pass_on_saved(Context& context, const std::string& key) {
   return {};
 }
 
-/// Whether nothing is left.
+/// Returns true once the snapshot has no saved record left.
 Result<bool> free_some_saved(Context& context, SnapshotRecord& snapshot) {
   const std::string prefix = keys::filed(snapshot.id);
   std::vector<std::string> found;

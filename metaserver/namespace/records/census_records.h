@@ -90,7 +90,7 @@ struct TrashOrphans {
   }
 };
 
-/// All holders know what it has found dead.
+/// Ends a census, once all holders know which numbers it has found dead.
 struct EndCensus {
   CensusResult result;
   template <class V>

@@ -11,7 +11,7 @@
 
 namespace mendfs::metaserver {
 
-/// Of all that is below a directory.
+/// The totals of all that is below a directory.
 struct Sums {
   std::uint64_t bytes_low = 0;
   std::uint64_t bytes_high = 0;  // three sparse files can have more than 2^64 bytes
@@ -59,8 +59,8 @@ struct FolderRecord {
   }
 };
 
-/// No inodes: files without a name that the trash has count in these three. Of the second, the sizes say little about
-/// the space. Of the third, a snapshot had the bytes when they were deleted.
+/// These three numbers are no inodes. Files that only the trash keeps count under them. The sizes of sparse files say
+/// little about their space. Snapshot files are those whose bytes a snapshot had when they were deleted.
 constexpr InodeNumber kTrashedFiles = UINT64_MAX;
 constexpr InodeNumber kTrashedSparseFiles = UINT64_MAX - 1;
 constexpr InodeNumber kTrashedSnapshotFiles = UINT64_MAX - 2;
@@ -118,7 +118,7 @@ struct TrashedName {
   }
 };
 
-/// What has left the trash leaves traces in the store that are slow to pass over. So it is kept where the entries
+/// Deleted entries leave tombstones in the store, which are slow to pass over. So the totals say where the live entries
 /// begin.
 struct TrashTotals {
   std::uint64_t count = 0;
@@ -146,7 +146,7 @@ struct Shortage {
   }
 };
 
-/// The last times that this has happened, the oldest first.
+/// The last times that entries went before their time, the oldest first.
 struct EarlyExpiries {
   struct Event {
     WallTime time = 0;  // all of the next minute is added to it

@@ -1,4 +1,4 @@
-// How the file is known into which a migration copies the bytes of another one (MakeCopy). Pure.
+// Recognises the file into which a migration copies the bytes of another one (MakeCopy). Pure.
 #pragma once
 
 #include "metaserver/namespace/records/inode_record.h"

@@ -10,7 +10,7 @@
 
 namespace mendfs::metaserver {
 
-/// By column, who holds it; the primary first.
+/// The holders of each column, with the primary first.
 using Columns = std::vector<std::vector<Slot>>;
 
 /// A ring to be made, and its weight in the pool.

@@ -23,7 +23,7 @@ void RunningTime::advance(TimeMark now) {
   if (!marks.empty() && now == marks.back()) return;
   now.ran = ran;
   marks.push_back(now);
-  // The things of a mark that goes count as made at the next one.
+  // When a mark is dropped, what was made before it counts as made at the next mark.
   std::size_t kept = 1;
   for (std::size_t i = 1; i + 1 < marks.size(); ++i) {
     const std::int64_t next = marks[i + 1].ran;

@@ -13,7 +13,7 @@ namespace mendfs::metaserver {
 /// What is numbered in the order in which it is made. A snapshot has the number of an inode.
 enum class Series : std::uint8_t { Epochs, Inodes, TrashEntries, Fences };
 
-/// All things up to these numbers were made by then.
+/// Everything up to these numbers was made before the running time reached `ran`.
 struct TimeMark {
   std::int64_t ran = 0;  // nanoseconds
   std::uint64_t epoch = 0;
@@ -48,7 +48,7 @@ struct RunningTime {
   Duration age(Series series, std::uint64_t number) const;
 };
 
-/// The command: so long the filesystem has run, and all that it has is made by now.
+/// This command logs for how long the filesystem has run. All that exists counts as made by then.
 struct LogRunningTime {
   static constexpr Level kSince = 18;
   std::int64_t ran = 0;

@@ -63,7 +63,7 @@ struct SnapshotRecord {
   }
 };
 
-/// A directory without one has the defaults.
+/// What a directory knows of snapshots. One without this record has the defaults.
 struct FolderSnapshots {
   std::vector<SnapshotId> ids;  // its own, until they are released; in their order
   bool has_had_any = false;     // only 1.0.0 reads it

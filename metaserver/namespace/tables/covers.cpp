@@ -16,7 +16,7 @@ Result<std::vector<SnapshotId>> snapshots_in_span(State& state, const SnapshotSp
   return std::move(folder.ids);
 }
 
-/// In which the file has its names.
+/// The directories in which the file has its names.
 Result<std::set<InodeNumber>> directories_of(State& state, const InodeRecord& file) {
   std::set<InodeNumber> directories{file.parent};
   if (file.attributes.link_count == 1) return directories;
@@ -101,7 +101,7 @@ Result<Cover> cover_of_directory(State& state, InodeNumber directory, SnapshotId
 
 Result<Cover> cover_of_record(State& state, const InodeRecord& record, SnapshotId newest) {
   Cover cover;
-  // Since then it has had the same names.
+  // The inode has had the same names since it was made or last saved.
   const SnapshotId after = std::max(record.inode(), record.snapshots.saved_at);
   if (after >= newest || record.is_orphan()) return cover;
   std::set<InodeNumber> directories{record.inode()};

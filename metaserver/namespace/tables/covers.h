@@ -12,7 +12,7 @@ Result<SnapshotTotals> load_snapshot_totals(State& state);
 Result<FolderSnapshots> load_folder_snapshots(State& state, InodeNumber directory);
 /// Corruption if there is none.
 Result<SnapshotRecord> load_snapshot(State& state, SnapshotId id);
-/// Those of the directory itself that are not deleted, the oldest first.
+/// The directory's own snapshots that are not deleted, the oldest first.
 Result<std::vector<SnapshotRecord>> own_snapshots(State& state, InodeNumber directory);
 
 /// Adds the part of `more` that is above `after`, without the spans that have no snapshot left.
@@ -20,11 +20,11 @@ Result<void> add_to_cover(State& state, Cover& cover, const Cover& more, Snapsho
 /// The ids, of the nearest folder first, and there the oldest first.
 Result<std::vector<SnapshotId>> snapshots_in(State& state, const Cover& cover);
 
-/// All that have the directory, wherever it was then. `newest`: as in SnapshotTotals.
+/// The snapshots that have the directory, wherever it was then. `newest` is that of SnapshotTotals.
 Result<Cover> cover_of_directory(State& state, InodeNumber directory, SnapshotId newest);
-/// Those that see the record as it is.
+/// The snapshots that see the record as it is now.
 Result<Cover> cover_of_record(State& state, const InodeRecord& record, SnapshotId newest);
-/// Those that see the bytes of the file as they are.
+/// The snapshots that see the bytes of the file as they are now.
 Result<Cover> cover_of_bytes(State& state, const InodeRecord& file);
 
 }  // namespace mendfs::metaserver

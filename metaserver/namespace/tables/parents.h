@@ -19,7 +19,7 @@ Result<CountedNames> load_counted_names(State& state);
 
 // To be called for each name that is given, taken or moved. They change `record`, which the caller stores.
 Result<void> add_name(State& state, InodeRecord& record, InodeNumber directory, const std::string& name);
-/// Before its link count falls. If the file counted here, it counts in the oldest of its other directories from now on.
+/// Call this before the link count falls. A file that counted here goes on to count in its oldest other directory.
 Result<void> remove_name(State& state, InodeRecord& record, InodeNumber directory, const std::string& name);
 Result<void> move_name(State& state, InodeRecord& record, InodeNumber directory, const std::string& name,
                        InodeNumber new_directory, const std::string& new_name);

@@ -20,7 +20,7 @@ std::string key_of_pool(const Redundancy& setting) {
   return keys::pool(setting.block_size, setting.copy_count, setting.write_min);
 }
 
-/// Empty if the setting has none.
+/// Returns an empty pool if the setting has none.
 Result<PoolRecord> load_pool(State& state, const Redundancy& setting) {
   MENDFS_TRY(std::optional<PoolRecord> pool, state.get_record<PoolRecord>(key_of_pool(setting)));
   return std::move(pool).value_or(PoolRecord{.setting = setting, .rings = {}});
@@ -36,7 +36,7 @@ void put_pool(State& state, const PoolRecord& pool) {
 Result<void> check_columns(const ClusterRecord& cluster, const Columns& columns, std::uint32_t copy_count) {
   for (const std::vector<Slot>& holders : columns) {
     if (holders.size() != copy_count || std::set<Slot>(holders.begin(), holders.end()).size() != copy_count)
-      return Error{ErrorCode::InvalidArgument, "a column has another holder for each copy"};
+      return Error{ErrorCode::InvalidArgument, "a placement group needs another dataserver for each copy"};
     for (const Slot slot : holders) MENDFS_TRY_VOID(check_server(cluster, slot));
   }
   return {};
@@ -46,8 +46,8 @@ Result<void> check_unused(State& state, const RingRecord& ring) {
   MENDFS_TRY(const bool are_counted, are_inodes_counted(state));
   MENDFS_TRY(const RingUse use, load_ring_use(state, ring.number));
   MENDFS_TRY(const PoolRecord pool, load_pool(state, ring.setting()));
-  if (!are_counted || use.files > 0) return Error{ErrorCode::Refused, "files may be in this ring"};
-  if (pool.has(ring.number)) return Error{ErrorCode::Refused, "new files are made in this ring"};
+  if (!are_counted || use.files > 0) return Error{ErrorCode::Refused, "files may be in this stripe set"};
+  if (pool.has(ring.number)) return Error{ErrorCode::Refused, "new files are made in this stripe set"};
   return {};
 }
 
@@ -63,7 +63,7 @@ Result<std::vector<PoolRecord>> load_pools(State& state) {
     if (readable) pools.push_back(std::move(*pool));
     return readable;
   }));
-  if (!readable) return state.damaged("the metadata store holds a pool of rings that cannot be read");
+  if (!readable) return state.damaged("the metadata store holds a list of stripe sets that cannot be read");
   return pools;
 }
 
@@ -117,7 +117,7 @@ Body apply_body(Context& context, const SetPool& command) {
   for (const PoolRecord::Ring& kept : command.kept) {
     MENDFS_TRY(const RingRecord ring, find_ring(state, kept.number));
     if (!ring.takes_files() || ring.setting() != command.setting)
-      return Error{ErrorCode::Stale, "a ring takes no files of this setting"};
+      return Error{ErrorCode::Stale, "a stripe set takes no files of this setting"};
   }
   MENDFS_TRY_VOID(store_pool(state, cluster, {.setting = command.setting, .rings = command.kept}, command.added));
   return done();

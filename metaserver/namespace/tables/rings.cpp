@@ -49,12 +49,13 @@ Result<void> store_with_ring(State& state, const HolderList& list) {
 
 Result<void> check_holders(const SetHolders::Change& change, const HolderTable& lists, const ClusterRecord& cluster) {
   const HolderList* present = lists.find(change.range);
-  if (present == nullptr) return Error{ErrorCode::InvalidArgument, "there is no such range"};
-  if (present->number != change.seen) return Error{ErrorCode::Stale, "the range has other holders meanwhile"};
+  if (present == nullptr) return Error{ErrorCode::InvalidArgument, "there is no such placement group"};
+  if (present->number != change.seen)
+    return Error{ErrorCode::Stale, "the placement group has other replicas meanwhile"};
   const std::set<Slot> distinct(change.holders.begin(), change.holders.end());
-  if (distinct.size() != change.holders.size()) return Error{ErrorCode::InvalidArgument, "a holder is named twice"};
+  if (distinct.size() != change.holders.size()) return Error{ErrorCode::InvalidArgument, "a replica is named twice"};
   if (std::none_of(distinct.begin(), distinct.end(), [&](Slot slot) { return present->has(slot); }))
-    return Error{ErrorCode::InvalidArgument, "no holder of the range stays"};
+    return Error{ErrorCode::InvalidArgument, "no replica of the placement group stays"};
   for (const Slot slot : distinct) MENDFS_TRY_VOID(check_server(cluster, slot));
   return {};
 }
@@ -103,7 +104,7 @@ Result<std::vector<RingRecord>> load_rings(State& state) {
 
 Result<RingRecord> find_ring(State& state, RingNumber number) {
   MENDFS_TRY(std::optional<RingRecord> ring, load_ring(state, ring_index(number)));
-  if (!ring || ring->number != number) return Error{ErrorCode::InvalidArgument, "there is no such ring"};
+  if (!ring || ring->number != number) return Error{ErrorCode::InvalidArgument, "there is no such stripe set"};
   return std::move(*ring);
 }
 
@@ -123,7 +124,7 @@ Result<HolderTable> load_lists(State& state) {
     if (readable) lists.update(std::move(*list));
     return readable;
   }));
-  if (!readable) return state.damaged("the metadata store holds a list of holders that cannot be read");
+  if (!readable) return state.damaged("the metadata store holds a replica set that cannot be read");
   return lists;
 }
 
@@ -134,7 +135,7 @@ Result<Layout> layout_for_new(State& state, const Layout& layout) {
     if (!ring || ring->successor == 0) return newest;
     MENDFS_TRY(const std::optional<RingRecord> successor,
                state.get_record<RingRecord>(keys::ring(ring_index(ring->successor))));
-    if (!successor) return state.damaged("the metadata store lacks a ring");
+    if (!successor) return state.damaged("the metadata store lacks a stripe set");
     newest = layout_of(*successor);
   }
 }
@@ -235,7 +236,7 @@ Result<void> take_lists(State& state, const ClusterRecord& cluster, const std::v
   const auto is_there = [&](const Holder& holder) { return holder.slot < cluster.addresses.size(); };
   for (const HolderList& list : news)
     if (!std::all_of(list.holders.begin(), list.holders.end(), is_there))
-      return Error{ErrorCode::InvalidArgument, "a list names holders that there are not"};
+      return Error{ErrorCode::InvalidArgument, "a replica set names dataservers that do not exist"};
   MENDFS_TRY_VOID(keep_forgotten_rings(state, news));
   MENDFS_TRY(HolderTable lists, load_lists(state));
   for (const HolderList& list : news)

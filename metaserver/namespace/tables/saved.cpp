@@ -11,7 +11,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Not the time of a read, nor who writes it, nor where its bytes are: else each backup would save every inode.
+/// Leaves out the atime, the writers and the place of the bytes. Otherwise each backup would save every inode.
 auto shown_of(const InodeRecord& record) {
   const protocol::Attributes& shown = record.attributes;
   return std::tuple(shown.mode & protocol::kStatBits, shown.link_count, shown.uid, shown.gid, shown.size, shown.mtime,
@@ -115,7 +115,7 @@ Result<bool> file_saved(State& state, const std::string& saved_key, const SavedR
   MENDFS_TRY(const std::vector<SnapshotId> ids, snapshots_in(state, record.cover));
   if (ids.empty()) return false;
   state.put_record(saved_key, record);
-  // The oldest ones are mostly deleted first, and then have nothing to pass on.
+  // It is filed under the newest snapshot. Older ones are mostly deleted first, and then have nothing to pass on.
   state.put(keys::filed(std::ranges::max(ids)) + saved_key, {});
   return true;
 }

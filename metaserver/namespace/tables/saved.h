@@ -11,7 +11,7 @@
 
 namespace mendfs::metaserver {
 
-/// Once, at the end of each command. Costs nothing while there is no snapshot.
+/// Call this once, at the end of each command. It costs nothing while there is no snapshot.
 Result<void> save_for_snapshots(State& state);
 
 /// Keeps a record under its key of keys::saved(), for the newest snapshot of its cover. False: there is none left, and
@@ -22,7 +22,7 @@ Result<std::optional<SavedRecord>> find_saved(State& state, const std::string& k
 /// The snapshots that have a directory which was removed.
 Result<std::vector<SnapshotId>> snapshots_with_removed(State& state, InodeNumber directory);
 
-/// Of a saved record, or of its value.
+/// Unpacks a saved record, or the value in it.
 template <class Record>
 Result<Record> unpack_saved(const State& state, std::string_view packed) {
   Result<Record> record = unpack<Record>(packed);

@@ -22,7 +22,7 @@ namespace mendfs::metaserver {
 class SnapshotNumbers {
  public:
   static constexpr std::uint64_t kSlotCount = 1u << 18;
-  /// Or deeper.
+  /// Directories that lie deeper have this depth too.
   static constexpr std::uint64_t kDepthMax = 31;
 
   struct Parts {

@@ -32,12 +32,12 @@ struct NamesRead : protocol::ReadDirectoryReply {
 
 class SnapshotView {
  public:
-  /// For the snapshot of a number that is no ".snap" itself.
+  /// Opens a view at an inode number within a snapshot. Requires: the number is not that of a ".snap" itself.
   static Result<SnapshotView> at(State& state, InodeNumber number);
-  /// Of a directory that the snapshot has, as the ".snap" of that directory shows it. Requires: it is shown.
+  /// Opens a view at a directory, as its own ".snap" shows it. Requires: the snapshot is shown, and has the directory.
   static Result<SnapshotView> into(State& state, const SnapshotRecord& snapshot, InodeNumber directory);
 
-  // Of the inode at which the view stands.
+  // These read the inode at which the view stands.
   Result<SeenInode> inode() const { return see(place_.origin, place_.depth); }
   /// StaleHandle for ".." at SnapshotNumbers::kDepthMax. NotFound for it at depth 0: that is the ".snap" of origin().
   Result<protocol::Attributes> lookup(const std::string& name) const;

@@ -58,7 +58,7 @@ struct Charge {
     asked.add(other.asked);
   }
 };
-/// By directory.
+/// The charge of each directory.
 using Charges = std::map<InodeNumber, Charge>;
 
 void add_charge(Charges& charges, InodeNumber directory, const Difference& difference, int sign, bool is_asked) {
@@ -112,7 +112,7 @@ Result<void> charge_directory(State& state, const std::string& key, const std::s
   return {};
 }
 
-/// For the directories in which something has changed, and not yet those above them.
+/// Charges the directories in which something has changed, but not yet those above them.
 Result<Charges> charges_of_command(State& state) {
   Charges charges;
   for (const auto& [key, value] : state.command_changes()) {
@@ -124,7 +124,7 @@ Result<Charges> charges_of_command(State& state) {
   return charges;
 }
 
-/// `folder` as it was before.
+/// `folder` has the sums from before the command.
 Result<void> check_charge(const FolderRecord& folder, const Difference& asked) {
   const auto bytes = static_cast<std::uint64_t>(std::clamp(asked.bytes, Wide{0}, Wide{UINT64_MAX}));
   const auto inodes = static_cast<std::uint64_t>(std::max<std::int64_t>(asked.files + asked.directories, 0));

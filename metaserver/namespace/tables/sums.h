@@ -12,15 +12,15 @@ namespace mendfs::metaserver {
 
 enum class Quotas { Obeyed, Ignored };
 
-/// Once, at the end of each command. OverQuota: it adds something to a directory that then has more than it may.
+/// Call this once, at the end of each command. OverQuota: the command adds to a directory beyond its quota.
 Result<void> update_sums(Context& context, Quotas quotas);
 
-/// OverQuota unless so much more fits into the directory. Nothing more always does.
+/// OverQuota unless so much more fits into the directory. Adding nothing is never refused.
 Result<void> check_quota(const FolderRecord& folder, std::uint64_t bytes, std::uint64_t inodes);
 
-/// For a name in which the file does not count, and that comes into the directory `to`, from `from` or, with 0, as a
-/// new one. CrossDevice: it enters a quota that does not count the file. No quota could refuse it once the others are
-/// gone.
+/// Checks a hard link by which the file does not count. It moves from the directory `from` to `to`, or is new if `from`
+/// is 0. CrossDevice: it enters a quota that does not count the file. That quota could not refuse the file later, when
+/// its other names go.
 Result<void> check_other_name(State& state, const InodeRecord& file, InodeNumber from, InodeNumber to);
 
 }  // namespace mendfs::metaserver

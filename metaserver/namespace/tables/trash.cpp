@@ -35,7 +35,7 @@ Result<TrashedName> load_trashed_name(State& state, const std::string& key) {
   return std::move(named).value_or(TrashedName());
 }
 
-/// The number behind the tag, of the first key from this one on that has its tag. Requires: there is one.
+/// Finds the first key from `key` on with the same tag, and returns its number. Requires: there is one.
 Result<std::uint64_t> first_number_from(State& state, const std::string& key) {
   std::optional<std::uint64_t> number;
   MENDFS_TRY_VOID(state.scan(key, keys::after_prefix(key.substr(0, 1)), [&](std::string_view found, std::string_view) {
@@ -127,7 +127,7 @@ Result<void> put_in_trash(Context& context, TrashRecord entry, Duration keep) {
   store_inode(state, record);
 
   MENDFS_TRY(TrashTotals totals, load_trash_totals(state));
-  // The epoch in the high bits, as for inodes: no number that a power cut took is used again.
+  // The epoch is in the high bits, as for inodes. So no number that a power cut took is used again.
   entry.id = totals.last_id = std::max(totals.last_id + 1, context.epoch << kEpochShift);
   entry.is_directory = record.is_directory();
   entry.time = context.time;

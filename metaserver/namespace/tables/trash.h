@@ -14,9 +14,9 @@
 
 namespace mendfs::metaserver {
 
-/// For how long names are kept that go in this directory. Zero: not at all.
+/// For how long the trash keeps what is deleted in this directory. Zero means not at all.
 Result<Duration> retention_in(State& state, InodeNumber directory);
-/// For TrashRecord::client. Empty for the metaserver itself.
+/// The session's name for TrashRecord::client. It is empty for the metaserver itself.
 Result<std::string> client_of(State& state, const SessionId& session);
 
 /// Adds an entry, whatever the directory says. The caller names its inode, parent, name, reason, by and client.
@@ -25,7 +25,7 @@ Result<std::string> client_of(State& state, const SessionId& session);
 Result<void> put_in_trash(Context& context, TrashRecord entry, Duration keep);
 
 Result<std::optional<TrashRecord>> find_trash(State& state, std::uint64_t id);
-/// Of the entries that are no directories.
+/// The entries that have had this name, without those of directories.
 Result<TrashedName> trashed_files_named(State& state, InodeNumber parent, const std::string& name);
 Result<TrashTotals> load_trash_totals(State& state);
 
@@ -34,7 +34,7 @@ Result<InodeRecord> take_from_trash(State& state, const TrashRecord& entry);
 /// Stores an inode that has lost a name or an entry. If that was the last, it queues up as an orphan.
 void store_or_orphan(Context& context, const InodeRecord& record);
 
-/// Below level 18, for the metaservers of 1.0.0: they have no RestoreGate.
+/// Only metaservers of 1.0.0 need this hold, as they have no RestoreGate. So it is for levels below 18.
 Result<void> hold_trash(Context& context);
 
 }  // namespace mendfs::metaserver
