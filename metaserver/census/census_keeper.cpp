@@ -7,6 +7,14 @@
 
 namespace mendfs::metaserver {
 
+CensusKeeper::CensusKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, const CensusOptions& options)
+    : leading_(leading),
+      gate_(gate),
+      calls_(calls),
+      options_(options),
+      job_(leading.jobs, {.name = "census", .every = options.look_every, .runs_while_read_only = true},
+           [this] { return step(); }) {}
+
 void CensusKeeper::add_to(rpc::MethodTable& methods) {
   methods.add({.name = "census.start",
                .signature = "S:,S:b",
@@ -24,30 +32,30 @@ void CensusKeeper::add_to(rpc::MethodTable& methods) {
                .rights = Rights::Status});
 }
 
-Task<void> CensusKeeper::run() {
-  Loop& loop = leading_.loop;
-  last_at_ = loop.now();
-  while (!leading_.submitter.failure()) {
-    if (!is_asked_) {
-      auto asked = asked_.next();
-      (void)co_await asked.until(loop.now() + options_.look_every);
-    }
-    if (!std::exchange(is_asked_, false)) {
-      const Result<bool> due = is_due();
-      if (!due.ok() || !*due) continue;
-    }
-    trouble_.clear();
-    const Result<void> taken = co_await running_.emplace(leading_, gate_, calls_, options_).take();
-    running_.reset();
-    last_at_ = loop.now();
-    if (taken.ok()) continue;
-    trouble_ = taken.error().message;
-    leading_.env.log.warn("a census has not come to its end, and is taken again later reason=\"{}\"", trouble_);
+void CensusKeeper::start() {
+  last_at_ = leading_.loop.now();
+  job_.start();
+}
+
+/// It runs in a read-only filesystem too, so that whoever has asked hears why there is no census.
+Task<Result<Progress>> CensusKeeper::step() {
+  if (!std::exchange(is_asked_, false)) {
+    Progress due;
+    due.add(is_due());
+    if (!due.has_more) co_return due;
   }
+  // A census that fails again and again has waited since its first failure.
+  job_.set_waiting(std::exchange(trouble_, {}));
+  const Result<void> taken = co_await running_.emplace(leading_, gate_, calls_, options_).take();
+  running_.reset();
+  last_at_ = leading_.loop.now();
+  if (taken.ok()) co_return Progress();
+  trouble_ = taken.error().message;
+  co_return taken.error();
 }
 
 Result<bool> CensusKeeper::is_due() {
-  if (leading_.read_only.is_on() || leading_.map.watch() == nullptr) return false;
+  if (leading_.read_only.is_on()) return false;
   MENDFS_TRY(const CensusRecord record, leading_.names.census());
   MENDFS_TRY(const std::int64_t given_up, leading_.names.numbers_given_up());
   CensusFacts facts;
@@ -57,8 +65,9 @@ Result<bool> CensusKeeper::is_due() {
   facts.is_new_epoch = leading_.incarnation.epoch > std::max<std::uint64_t>(record.last.epoch, 1);
   facts.since_last = leading_.loop.now() - last_at_;
   if (gate_.is_closed() || !is_census_due(facts, options_)) return false;
-  if (!trouble_.empty() && facts.since_last < options_.every_if_many) return false;
-  return Census(leading_, gate_, calls_, options_).check_ready().ok();
+  if (!trouble_.empty() && facts.since_last < options_.every_if_many) return Error{ErrorCode::Unavailable, trouble_};
+  MENDFS_TRY_VOID(Census(leading_, gate_, calls_, options_).check_ready());
+  return true;
 }
 
 Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
@@ -75,7 +84,7 @@ Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
                     "the trash. If the restore was the right one: mend checkpoint accept. To look at that data "
                     "first: mend census --force"};
   is_asked_ = true;
-  asked_.notify_all();
+  job_.wake();
   co_return co_await status();
 }
 

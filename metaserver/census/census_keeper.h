@@ -15,15 +15,15 @@ namespace mendfs::metaserver {
 
 class CensusKeeper {
  public:
-  CensusKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, const CensusOptions& options)
-      : leading_(leading), gate_(gate), calls_(calls), options_(options), asked_(leading.loop) {}
+  CensusKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, const CensusOptions& options);
 
-  void start() { scope_.spawn(run()); }
+  void start();
   void add_to(rpc::MethodTable& methods);
 
  private:
   using Parameters = std::vector<rpc::Value>;
-  Task<void> run();
+  Task<Result<Progress>> step();
+  /// An error says what a census that is due waits for.
   Result<bool> is_due();
   Task<Result<rpc::Value>> ask(Parameters parameters);
   Task<Result<rpc::Value>> status();
@@ -34,11 +34,10 @@ class CensusKeeper {
   const CensusOptions options_;
   std::optional<Census> running_;
   bool is_asked_ = false;
-  Signal asked_;
   std::string trouble_;             // why the last one did not end
   Time last_at_{};                  // when it ended, well or not, or this leader began
   std::int64_t given_up_seen_ = 0;  // at the last look
-  Scope scope_;                     // last: its coroutine uses all of the above
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

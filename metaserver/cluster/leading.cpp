@@ -12,7 +12,8 @@ Leading::Leading(Env& its_env, Member& its_member, raft::Term term, Incarnation 
       incarnation(std::move(its_incarnation)),
       feed(loop),
       submitter(loop, member, feed, term),
-      map(loop, names, submitter) {}
+      map(loop, names, submitter),
+      jobs(env, read_only, [this] { return !submitter.failure() && map.state().ok() && map.watch() != nullptr; }) {}
 
 Task<Result<void>> Leading::commit(Command::Body command) {
   const Result<Outcome> outcome = co_await submitter.submit(std::move(command));

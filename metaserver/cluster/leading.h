@@ -9,6 +9,7 @@
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/commit/change_feed.h"
 #include "metaserver/commit/incarnation.h"
+#include "metaserver/commit/job.h"
 #include "metaserver/commit/read_only_mode.h"
 #include "metaserver/commit/submitter.h"
 #include "metaserver/group/member.h"
@@ -33,6 +34,7 @@ struct Leading {
   ChangeFeed feed;
   Submitter submitter;
   ClusterMap map;
+  JobRunner jobs;
 };
 
 }  // namespace mendfs::metaserver

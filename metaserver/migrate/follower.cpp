@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/page_size.h"
 #include "base/rare.h"
+#include "metaserver/migrate/preconditions.h"
 #include "metaserver/placement/pool_plan.h"
 #include "protocol/common/timing.h"
 
@@ -35,33 +36,41 @@ constexpr std::uint64_t kSpaceKeptFree = 20;  // one part in so many
 
 }  // namespace
 
-Task<void> Follower::run() {
+Follower::Follower(Leading& leading, HeldBytes& held, SpaceMeter& space, SessionKeeper& sessions,
+                   RedundancyKeeper& redundancy, FileMover& mover)
+    : leading_(leading),
+      held_(held),
+      space_(space),
+      sessions_(sessions),
+      redundancy_(redundancy),
+      mover_(mover),
+      turns_(leading.loop, 1),
+      moved_(leading.loop),
+      job_(leading.jobs, {.name = "migration", .every = kFollowEvery}, [this] { return step(); }) {}
+
+Task<void> Follower::begin() {
   co_await mover_.begin();
-  while (!leading_.submitter.failure()) {
-    bool may_have_more = false;
-    if (!leading_.read_only.is_on() && leading_.map.watch() != nullptr) may_have_more = co_await follow_all();
-    if (may_have_more) continue;
-    co_await mover_.rest();
-    co_await sleep_for(leading_.loop, kFollowEvery);
-  }
+  job_.start();
 }
 
-/// Goes once through all folders. Whether some have followed: those in them may have to follow now.
-Task<bool> Follower::follow_all() {
-  bool have_some_followed = false;
+/// Goes once through all folders. If some have followed, those in them may have to follow now.
+Task<Result<Progress>> Follower::step() {
+  Progress progress;
   for (InodeNumber after = 0;;) {
-    const Result<Folders> folders = leading_.names.following(after, page_size(kFoldersAtOnce));
-    if (!folders.ok() || folders->empty()) co_return have_some_followed;
-    std::vector<Task<bool>> all;
-    all.reserve(folders->size());
-    for (const auto& [folder, record] : *folders) all.push_back(follow(folder, record));
-    const std::vector<bool> have_followed = co_await all_of(leading_.loop, std::move(all));
-    have_some_followed = have_some_followed || std::ranges::count(have_followed, true) > 0;
-    after = folders->rbegin()->first;
+    MENDFS_CO_TRY(const Folders folders, leading_.names.following(after, page_size(kFoldersAtOnce)));
+    if (folders.empty()) break;
+    std::vector<Task<Result<bool>>> all;
+    all.reserve(folders.size());
+    for (const auto& [folder, record] : folders) all.push_back(follow(folder, record));
+    const std::vector<Result<bool>> outcomes = co_await all_of(leading_.loop, std::move(all));
+    for (const Result<bool>& outcome : outcomes) progress.add(outcome);
+    after = folders.rbegin()->first;
   }
+  if (!progress.has_more) co_await mover_.rest();
+  co_return progress;
 }
 
-Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
+Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) {
   const std::uint64_t since = record.since;
   // The last round has waited for its files.
   MENDFS_ASSERT(folders_[folder].moving_count == 0);
@@ -73,7 +82,7 @@ Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
       std::vector<Redundancy> before = record.before;
       const Result<void> walked = co_await walk(folder, std::move(before));
       co_await until_files_are_tried(folder);
-      if (!walked.ok() && walked.code() != ErrorCode::StaleHandle) co_return false;
+      if (!walked.ok() && walked.code() != ErrorCode::StaleHandle) co_return walked.error();
     }
     folders_[folder].since = since;
   } else {
@@ -82,11 +91,12 @@ Task<bool> Follower::follow(InodeNumber folder, FollowingRecord record) {
       if (leading_.loop.now() >= file.next) co_await begin_file(folder, inode, file.name);
     co_await until_files_are_tried(folder);
   }
-  if (!folders_[folder].files.empty()) co_return false;
+  if (const auto& files = folders_[folder].files; !files.empty())
+    co_return Error{ErrorCode::Busy, "a file cannot be migrated: " + files.begin()->second.reason};
   folders_.erase(folder);
   Command::Body body = EndFollowing{.folder = folder, .since = since};
-  const Result<Outcome> ended = co_await leading_.submitter.submit(std::move(body));
-  co_return refusal_of(ended).ok();
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
+  co_return true;
 }
 
 Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<Redundancy> before) {
@@ -226,13 +236,13 @@ Task<Result<void>> Follower::leave_bytes_to_snapshots(InodeNumber inode) {
 /// Whoever opens a file for writing that was just moved waits until every dataserver has heard of it. And nobody may
 /// be writing that the metadata does not know.
 Task<Result<void>> Follower::until_safe() {
-  for (;;) {
+  for (bool has_waited = false;; has_waited = true) {
     MENDFS_CO_TRY_VOID(leading_.read_only.check());
-    MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
-    const std::set<Slot> holders = ring->holders();
-    const bool all_answer = std::all_of(holders.begin(), holders.end(),
-                                        [this](Slot slot) { return leading_.map.watch()->view(slot).reachable; });
-    if (all_answer && sessions_.are_lapsed_fenced()) co_return Result<void>();
+    Result<void> safe = check_holders_answer(leading_.map);
+    if (safe.ok()) safe = check_lapsed_fenced(sessions_);
+    if (safe.ok() && has_waited) job_.set_waiting({});
+    if (safe.code() != ErrorCode::Unavailable) co_return safe;
+    job_.set_waiting(safe.error().message);
     auto changed = leading_.map.changed().next();
     (void)co_await changed.until(leading_.loop.now() + timing::kHeartbeatEvery);
   }

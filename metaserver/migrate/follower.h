@@ -25,18 +25,10 @@ namespace mendfs::metaserver {
 class Follower {
  public:
   Follower(Leading& leading, HeldBytes& held, SpaceMeter& space, SessionKeeper& sessions, RedundancyKeeper& redundancy,
-           FileMover& mover)
-      : leading_(leading),
-        held_(held),
-        space_(space),
-        sessions_(sessions),
-        redundancy_(redundancy),
-        mover_(mover),
-        turns_(leading.loop, 1),
-        moved_(leading.loop) {}
+           FileMover& mover);
 
   /// Once clients may ask: it is one of them.
-  void start() { scope_.spawn(run()); }
+  void start() { scope_.spawn(begin()); }
 
   /// What is still kept as it was set before.
   struct Left {
@@ -67,9 +59,10 @@ class Follower {
     std::set<InodeNumber> linked;
   };
 
-  Task<void> run();
-  Task<bool> follow_all();
-  Task<bool> follow(InodeNumber folder, FollowingRecord record);
+  Task<Result<Progress>> step();
+  Task<void> begin();
+  /// Answers whether there may be more to do, or why the folder has to wait.
+  Task<Result<bool>> follow(InodeNumber folder, FollowingRecord record);
   Task<Result<void>> walk(InodeNumber folder, std::vector<Redundancy> before);
   Task<Result<void>> follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<Redundancy> before);
   bool is_to_follow(InodeNumber folder, InodeNumber inode);
@@ -94,7 +87,9 @@ class Follower {
   std::uint64_t moving_size_ = 0;
   Places turns_;  // one folder at a time reads a page of its names, or begins with a file
   Signal moved_;
-  Scope scope_;  // last: its coroutines use all of the above
+  // These come last, since their coroutines use all of the above.
+  Scope scope_;
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

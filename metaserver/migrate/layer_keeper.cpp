@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/page_size.h"
 #include "base/rare.h"
+#include "metaserver/migrate/preconditions.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -30,26 +31,50 @@ bool dataservers_merge() { return level_in_use() >= 18; }
 
 }  // namespace
 
-Task<void> LayerKeeper::run() {
-  for (InodeNumber after = 0; !leading_.submitter.failure();) {
-    auto merged = merged_.next();
-    if (!leading_.read_only.is_on() && leading_.map.watch() != nullptr) {
-      Result<std::vector<TidyLayer>> page =
-          leading_.names.untidy_layers(after, page_size(kLayersAtOnce), leading_.loop.wall_now());
-      if (!page.ok()) co_return;
-      after = page->size() < page_size(kLayersAtOnce) ? 0 : page->back().layer;
-      co_await tidy(std::move(*page));
-    }
-    if (!is_merging_ && after == 0) co_await mover_.rest();
-    (void)co_await merged.until(leading_.loop.now() + (after == 0 ? kTidyEvery : kTidyPause));
+LayerKeeper::LayerKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, SessionKeeper& sessions,
+                         LayerSettler& settler, FileMover& mover)
+    : leading_(leading),
+      gate_(gate),
+      sessions_(sessions),
+      settler_(settler),
+      mover_(mover),
+      holders_(leading, calls),
+      job_(leading.jobs, {.name = "merges", .every = kTidyEvery}, [this] { return step(); }) {}
+
+Task<Result<Progress>> LayerKeeper::step() {
+  Progress progress{.waits_for = retried_reason_};
+  for (InodeNumber after = 0;;) {
+    MENDFS_CO_TRY_VOID(leading_.read_only.check());
+    MENDFS_CO_TRY(std::vector<TidyLayer> page,
+                  leading_.names.untidy_layers(after, page_size(kLayersAtOnce), leading_.loop.wall_now()));
+    after = page.size() < page_size(kLayersAtOnce) ? 0 : page.back().layer;
+    if (progress.waits_for.empty()) progress.waits_for = reason_to_wait(page);
+    co_await tidy(std::move(page));
+    if (after == 0) break;
+    co_await job_.pause(kTidyPause);
   }
+  if (!is_merging_) co_await mover_.rest();
+  co_return progress;
+}
+
+/// No merge is due of a file that is in use, or that the way back from a restore holds.
+std::string LayerKeeper::reason_to_wait(const std::vector<TidyLayer>& page) {
+  if (page.empty()) return {};
+  const Result<void> safe = check_safe();
+  for (const TidyLayer& next : page) {
+    if ((next.step != LayerStep::Merge && next.step != LayerStep::Collapse) || gate_.holds_step(next)) continue;
+    if (!safe.ok()) return safe.error().message;
+    const auto pause = pauses_.find(next.layer);
+    if (pause != pauses_.end() && !pause->second.reason.empty()) return pause->second.reason;
+  }
+  return {};
 }
 
 Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
   const Time now = leading_.loop.now();
   std::erase_if(pauses_, [now](const auto& pause) { return now >= pause.second.end + kLastMergePause; });
   if (page.empty()) co_return;
-  const bool is_all_safe = is_safe();
+  const bool is_all_safe = check_safe().ok();
   // Open files are due again and again, and the others must get their turn.
   std::rotate(page.begin(), std::ranges::upper_bound(page, last_worked_on_, {}, &TidyLayer::layer), page.end());
   std::vector<Task<Result<Outcome>>> commands;
@@ -70,13 +95,11 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
 }
 
 /// Nobody is writing that the metadata does not know, and all dataservers can hear what is done.
-bool LayerKeeper::is_safe() {
-  const Result<SharedRing> ring = leading_.map.state();
-  const Result<bool> are_marks_back = leading_.names.are_marks_back();
-  if (!ring.ok() || !are_marks_back.ok() || !*are_marks_back || !sessions_.are_lapsed_fenced()) return false;
-  const std::set<Slot> holders = (*ring)->holders();
-  return std::all_of(holders.begin(), holders.end(),
-                     [this](Slot slot) { return leading_.map.watch()->view(slot).reachable; });
+Result<void> LayerKeeper::check_safe() {
+  MENDFS_TRY_VOID(check_holders_answer(leading_.map));
+  MENDFS_TRY(const bool are_marks_back, leading_.names.are_marks_back());
+  if (!are_marks_back) return Error{ErrorCode::Unavailable, "not all mounts have called since the metaserver started"};
+  return check_lapsed_fenced(sessions_);
 }
 
 /// Nothing of a layer is changed or freed without this.
@@ -104,13 +127,13 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
   MENDFS_ASSERT(step.step != LayerStep::Delete && step.step != LayerStep::Collapse);
   Pause pause = pauses_[step.layer];
   pauses_.erase(step.layer);
+  if (step.step == LayerStep::Merge) retried_reason_ = pause.reason;
   Result<void> done = Error{ErrorCode::Unavailable, "it is not merged yet"};
   if (step.step == LayerStep::Merge && leading_.loop.now() >= pause.next_merge) {
     done = co_await try_merge(&step, std::move(stack));
     pause.between_merges = std::clamp(2 * pause.between_merges, kFirstMergePause, kLastMergePause);
     pause.next_merge = leading_.loop.now() + pause.between_merges;
-    if (!done.ok() && done.code() != ErrorCode::StaleHandle)
-      leading_.env.log.info("layers are merged later layer={} reason=\"{}\"", step.layer, done.error().message);
+    if (!done.ok() && done.code() != ErrorCode::StaleHandle) pause.reason = done.error().message;
   }
   pause.step = step.step;
   pause.end = pause.next_merge;
@@ -129,7 +152,8 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
   if (!done.ok()) pauses_[step.layer] = pause;
   MENDFS_ASSERT(is_merging_);
   is_merging_ = false;
-  merged_.notify_all();
+  retried_reason_.clear();
+  job_.wake();
 }
 
 /// The layer gets another inode number, which is put into `step`.
@@ -143,7 +167,7 @@ Task<Result<void>> LayerKeeper::try_merge(TidyLayer* step, LayerStack stack) {
   } else if (!holders_.has_room_for_pieces(whole.layout)) {
     co_return Error{ErrorCode::NoSpace, "a disk is full"};
   }
-  if (!may_touch(*step, is_safe())) {
+  if (!may_touch(*step, check_safe().ok())) {
     rare_branch<"merge: a server goes away just before it">();
     co_return Error{ErrorCode::Unavailable, "a server is away"};
   }

@@ -5,6 +5,8 @@
 
 #include <map>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "env/future.h"
 #include "metaserver/cluster/leading.h"
@@ -20,17 +22,10 @@ class LayerKeeper {
  public:
   /// Nobody else uses `mover`.
   LayerKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, SessionKeeper& sessions,
-              LayerSettler& settler, FileMover& mover)
-      : leading_(leading),
-        gate_(gate),
-        sessions_(sessions),
-        settler_(settler),
-        mover_(mover),
-        holders_(leading, calls),
-        merged_(leading.loop) {}
+              LayerSettler& settler, FileMover& mover);
 
   /// Once clients may ask, and a restore is over.
-  void start() { scope_.spawn(run()); }
+  void start() { job_.start(); }
 
  private:
   /// Before the layer is worked on again, as long as the same step is due.
@@ -40,11 +35,13 @@ class LayerKeeper {
     // After a merge that failed. Hidden blocks are dropped meanwhile.
     Duration between_merges{};
     Time next_merge{};
+    std::string reason = {};
   };
 
-  Task<void> run();
+  Task<Result<Progress>> step();
   Task<void> tidy(std::vector<TidyLayer> page);
-  bool is_safe();
+  std::string reason_to_wait(const std::vector<TidyLayer>& page);
+  Result<void> check_safe();
   bool may_touch(const TidyLayer& next, bool is_all_safe) const;
   bool is_due(const TidyLayer& next);
   std::optional<LayerStack> stack_over(InodeNumber layer);
@@ -60,10 +57,12 @@ class LayerKeeper {
   FileMover& mover_;
   LayerHolders holders_;
   bool is_merging_ = false;
+  std::string retried_reason_;  // why the merge that is under way has failed before
   InodeNumber last_worked_on_ = 0;
   std::map<InodeNumber, Pause> pauses_;
-  Signal merged_;
-  Scope scope_;  // last: its coroutines use all of the above
+  // These come last, since their coroutines use all of the above.
+  Scope scope_;
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

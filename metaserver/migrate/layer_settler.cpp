@@ -17,23 +17,31 @@ namespace {
 
 constexpr std::size_t kCopiesSettledAtOnce = 256;
 
-Error not_settled() { return {ErrorCode::Unavailable, "the holders of the file are changing"}; }
+Error not_settled() { return {ErrorCode::Unavailable, "the file is moving to other dataservers"}; }
 
 }  // namespace
 
-Task<void> LayerSettler::run() {
-  for (InodeNumber after = 0; !leading_.submitter.failure();) {
-    auto work = work_.next();
-    Result<std::vector<InodeRecord>> page = leading_.names.unsettled_copies(after, page_size(kCopiesSettledAtOnce));
-    if (!page.ok()) co_return;
-    after = page->size() < page_size(kCopiesSettledAtOnce) ? 0 : page->back().inode();
-    // Each ring goes on by itself, so a dataserver that is away delays only its own files.
-    std::map<RingNumber, std::vector<InodeRecord>> by_ring;
-    for (InodeRecord& copy : *page) by_ring[copy.attributes.layout.ring].push_back(std::move(copy));
-    for (auto& [ring, copies] : by_ring)
-      if (settling_.insert(ring).second) scope_.spawn(settle_copies(ring, std::move(copies)));
-    (void)co_await work.until(leading_.loop.now() + timing::kHeartbeatEvery);
-  }
+LayerSettler::LayerSettler(Leading& leading, SlotCalls& calls)
+    : leading_(leading),
+      calls_(calls),
+      settled_(leading.loop),
+      job_(leading.jobs, {.name = "clones", .every = timing::kHeartbeatEvery, .runs_while_read_only = true},
+           [this] { return step(); }) {}
+
+Task<Result<Progress>> LayerSettler::step() {
+  MENDFS_CO_TRY(std::vector<InodeRecord> page,
+                leading_.names.unsettled_copies(after_, page_size(kCopiesSettledAtOnce)));
+  const bool is_last = page.size() < page_size(kCopiesSettledAtOnce);
+  const bool is_first = std::exchange(after_, is_last ? 0 : page.back().inode()) == 0;
+  // Each ring goes on by itself, so a dataserver that is away delays only its own files.
+  std::map<RingNumber, std::vector<InodeRecord>> by_ring;
+  for (InodeRecord& copy : page) by_ring[copy.attributes.layout.ring].push_back(std::move(copy));
+  if (is_first && is_last) std::erase_if(reasons_, [&](const auto& failed) { return !by_ring.contains(failed.first); });
+  for (auto& [ring, copies] : by_ring)
+    if (settling_.insert(ring).second) scope_.spawn(settle_copies(ring, std::move(copies)));
+  Progress progress;
+  if (!reasons_.empty()) progress.waits_for = reasons_.begin()->second;
+  co_return progress;
 }
 
 Task<void> LayerSettler::settle_copies(RingNumber ring, std::vector<InodeRecord> copies) {
@@ -49,7 +57,7 @@ Task<void> LayerSettler::settle_copies(RingNumber ring, std::vector<InodeRecord>
                      .was_appended = copy.layering.was_appended,
                      .had_strays = (attributes.mode & protocol::kHasStrays) != 0});
   }
-  const Result<void> asked = co_await settle_all(std::move(files), &sizes);
+  Result<void> asked = co_await settle_all(std::move(files), &sizes);
   if (asked.ok()) {
     std::vector<Task<Result<Outcome>>> commands;
     commands.reserve(copies.size());
@@ -57,7 +65,13 @@ Task<void> LayerSettler::settle_copies(RingNumber ring, std::vector<InodeRecord>
       commands.push_back(leading_.submitter.submit(SettleCopy{copies[i].inode(), recovered_size(sizes[i])}));
     const std::vector<Result<Outcome>> outcomes = co_await all_of(leading_.loop, std::move(commands));
     settled_.notify_all();
-    if (outcomes.front().ok()) work_.notify_all();
+    if (!outcomes.front().ok()) asked = outcomes.front().error();
+  }
+  if (asked.ok()) {
+    reasons_.erase(ring);
+    job_.wake();
+  } else {
+    reasons_[ring] = asked.error().message;
   }
   settling_.erase(ring);
 }
@@ -148,7 +162,8 @@ Task<Result<void>> LayerSettler::sync_all() {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const auto is_there = [this](Slot slot) { return leading_.map.watch()->view(slot).reachable; };
   for (const auto& entry : ring->lists->lists())
-    if (!entry.second.holders.empty() && std::ranges::none_of(entry.second.slots(), is_there)) co_return not_settled();
+    if (!entry.second.holders.empty() && std::ranges::none_of(entry.second.slots(), is_there))
+      co_return Error{ErrorCode::Unavailable, "all dataservers that have some blocks are away"};
   const protocol::CutsRequest nothing{
       .cluster = ring->cluster.cluster, .start = leading_.incarnation.start, .records = {}};
   std::vector<Task<Result<protocol::CutsReply>>> questions;

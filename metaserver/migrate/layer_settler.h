@@ -7,7 +7,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "env/future.h"
@@ -19,12 +21,11 @@ namespace mendfs::metaserver {
 
 class LayerSettler {
  public:
-  LayerSettler(Leading& leading, SlotCalls& calls)
-      : leading_(leading), calls_(calls), work_(leading.loop), settled_(leading.loop) {}
+  LayerSettler(Leading& leading, SlotCalls& calls);
 
-  void start() { scope_.spawn(run()); }
+  void start() { job_.start(); }
   /// Frozen copies were made: they are seen to now, and not within a second.
-  void look_now() { work_.notify_all(); }
+  void look_now() { job_.wake(); }
   /// Notified when some have been settled.
   Signal& settled() { return settled_; }
 
@@ -41,7 +42,7 @@ class LayerSettler {
   Task<Result<void>> sync_all();
 
  private:
-  Task<void> run();
+  Task<Result<Progress>> step();
   Task<void> settle_copies(RingNumber ring, std::vector<InodeRecord> copies);
   /// Of one ring. `sizes`: what is known of each; `stored_end` and `first_gap` are filled in.
   Task<Result<void>> settle_all(std::vector<protocol::FileRef> files, std::vector<DeadWritersFile>* sizes);
@@ -51,10 +52,13 @@ class LayerSettler {
 
   Leading& leading_;
   SlotCalls& calls_;
+  InodeNumber after_ = 0;  // where the next step goes on
   std::set<RingNumber> settling_;
-  Signal work_;
+  std::map<RingNumber, std::string> reasons_;  // why the last attempt has failed
   Signal settled_;
-  Scope scope_;  // last: its coroutines use all of the above
+  // These come last, since their coroutines use all of the above.
+  Scope scope_;
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

@@ -12,44 +12,36 @@ namespace {
 /// Twice for each heartbeat: a small disk fills within seconds.
 constexpr auto kPoolsLookEvery = std::chrono::milliseconds(500);
 constexpr std::uint32_t kInodesCountedAtOnce = 1024;
-constexpr auto kCountAgainAfter = std::chrono::seconds(10);
 
 }  // namespace
 
-void PoolKeeper::start() {
-  scope_.spawn(count_inodes());
-  scope_.spawn(run());
+PoolKeeper::PoolKeeper(Leading& leading, Heartbeats& heartbeats, Mutex& copies_mutex, const PlanOptions& options)
+    : leading_(leading),
+      heartbeats_(heartbeats),
+      copies_mutex_(copies_mutex),
+      plan_(options),
+      job_(leading.jobs, {.name = "placement", .every = kPoolsLookEvery}, [this] { return step(); }) {}
+
+Task<Result<Progress>> PoolKeeper::step() {
+  Progress progress;
+  // Counting may take minutes, and new files need their rings meanwhile.
+  const Time end = leading_.loop.now() + kPoolsLookEvery;
+  do {
+    MENDFS_CO_TRY(progress.has_more, co_await count_inodes());
+  } while (progress.has_more && leading_.loop.now() < end);
+  MENDFS_CO_TRY_VOID(co_await decide());
+  co_return progress;
 }
 
-/// Once, for a filesystem of level 16.
-Task<void> PoolKeeper::count_inodes() {
-  while (!leading_.submitter.failure()) {
-    const Result<SharedRing> ring = leading_.map.state();
-    if (!ring.ok() || !*ring) co_return;
-    const Result<std::optional<RingUse>> use = leading_.names.ring_use((*ring)->cluster.ring);
-    if (!use.ok() || *use) co_return;
-    if (leading_.read_only.is_on()) {
-      co_await sleep_for(leading_.loop, kPoolsLookEvery);
-      continue;
-    }
-    Command::Body body = CountInodes{.count_max = page_size(kInodesCountedAtOnce)};
-    const Result<void> counted = co_await leading_.commit(std::move(body));
-    if (!counted.ok() && !leading_.submitter.failure()) {
-      leading_.env.log.warn("the files of the rings are counted later error=\"{}\"", counted.error().message);
-      co_await sleep_for(leading_.loop, kCountAgainAfter);
-    }
-    co_await turn_for_long(leading_.loop);
-  }
-}
-
-Task<void> PoolKeeper::run() {
-  bool was_ok = true;
-  while (!leading_.submitter.failure()) {
-    co_await sleep_for(leading_.loop, kPoolsLookEvery);
-    const Result<void> decided = co_await decide();
-    if (std::exchange(was_ok, decided.ok()) && !decided.ok())
-      leading_.env.log.warn("the rings for new files stay as they are error=\"{}\"", decided.error().message);
-  }
+/// A filesystem of level 16 needs that once. Answers whether there may be more to count.
+Task<Result<bool>> PoolKeeper::count_inodes() {
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
+  MENDFS_CO_TRY(const std::optional<RingUse> use, leading_.names.ring_use(ring->cluster.ring));
+  if (use || leading_.read_only.is_on()) co_return false;
+  Command::Body body = CountInodes{.count_max = page_size(kInodesCountedAtOnce)};
+  MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
+  co_await turn_for_long(leading_.loop);
+  co_return true;
 }
 
 Task<Result<void>> PoolKeeper::decide() {
@@ -93,7 +85,7 @@ Task<Result<void>> PoolKeeper::carry_out(Command::Body command) {
   const std::size_t ended = ends == nullptr ? 0 : ends->rings.size();
   MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(command)));
   if (added + ended == 0) co_return Result<void>();
-  leading_.env.log.info("the rings for new files have changed added={} ended={}", added, ended);
+  leading_.env.log.info("the stripe sets for new files have changed added={} ended={}", added, ended);
   heartbeats_.call_all_now();  // dataservers refuse blocks of rings that they do not know
   co_return Result<void>();
 }

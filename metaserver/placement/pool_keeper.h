@@ -14,11 +14,10 @@ namespace mendfs::metaserver {
 class PoolKeeper {
  public:
   /// `copies_mutex`: that of the ServerKeeper.
-  PoolKeeper(Leading& leading, Heartbeats& heartbeats, Mutex& copies_mutex, const PlanOptions& options)
-      : leading_(leading), heartbeats_(heartbeats), copies_mutex_(copies_mutex), plan_(options) {}
+  PoolKeeper(Leading& leading, Heartbeats& heartbeats, Mutex& copies_mutex, const PlanOptions& options);
 
   /// Not before a restore has found where the files are now: their rings would seem to be empty.
-  void start();
+  void start() { job_.start(); }
 
   /// A directory is about to get this setting. Requires: a filesystem, and the caller holds `copies_mutex`.
   Task<Result<void>> ensure_pool(Redundancy setting);
@@ -26,8 +25,8 @@ class PoolKeeper {
   Task<Result<void>> grow_all();
 
  private:
-  Task<void> count_inodes();
-  Task<void> run();
+  Task<Result<Progress>> step();
+  Task<Result<bool>> count_inodes();
   Task<Result<void>> decide();
   Task<Result<void>> grow(Redundancy setting);
   Task<Result<void>> carry_out(Command::Body command);
@@ -36,7 +35,7 @@ class PoolKeeper {
   Heartbeats& heartbeats_;
   Mutex& copies_mutex_;
   PoolPlan plan_;
-  Scope scope_;  // last: its coroutines use all of the above
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

@@ -1,5 +1,7 @@
 #include "metaserver/snapshots/scheduler.h"
 
+#include <fmt/core.h>
+
 #include <map>
 #include <utility>
 #include <vector>
@@ -13,7 +15,6 @@ namespace {
 
 constexpr std::size_t kSchedulesAtOnce = 64;
 constexpr Duration kClockLookEvery = std::chrono::seconds(1);
-constexpr Duration kScheduleRetryAfter = std::chrono::seconds(20);
 
 std::vector<WallTime> times_of(const std::vector<SnapshotRecord>& snapshots) {
   std::vector<WallTime> times;
@@ -24,6 +25,13 @@ std::vector<WallTime> times_of(const std::vector<SnapshotRecord>& snapshots) {
 
 }  // namespace
 
+Scheduler::Scheduler(Leading& leading, const RunningClock& clock, SnapshotKeeper& keeper)
+    : leading_(leading),
+      clock_(clock),
+      keeper_(keeper),
+      turn_(leading.loop),
+      job_(leading.jobs, {.name = "schedules", .every = kClockLookEvery}, [this] { return step(); }) {}
+
 Task<Result<void>> Scheduler::set(SetSchedule command) {
   MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(command));
   const Result<void> followed = co_await follow(command.folder);
@@ -31,34 +39,31 @@ Task<Result<void>> Scheduler::set(SetSchedule command) {
   co_return Result<void>();
 }
 
-Task<void> Scheduler::run() {
-  while (!leading_.submitter.failure()) {
-    const WallTime end = next_hour(leading_.loop.wall_now());
-    if (leading_.loop.now() >= next_expiry_) {
-      next_expiry_ = Time::max();
-      done_until_ = 0;
-    }
-    bool is_done = true;
-    if (!leading_.read_only.is_on() && std::exchange(done_until_, end) != end) is_done = co_await follow_all();
-    if (!is_done) done_until_ = 0;
-    co_await sleep_for(leading_.loop, is_done ? kClockLookEvery : kScheduleRetryAfter);
+Task<Result<Progress>> Scheduler::step() {
+  const WallTime end = next_hour(leading_.loop.wall_now());
+  if (leading_.loop.now() >= next_expiry_) {
+    next_expiry_ = Time::max();
+    done_until_ = 0;
   }
+  if (std::exchange(done_until_, end) == end) co_return Progress();
+  const Result<void> followed = co_await follow_all();
+  if (followed.ok()) co_return Progress();
+  done_until_ = 0;
+  co_return followed.error();
 }
 
-Task<bool> Scheduler::follow_all() {
-  bool is_done = true;
+Task<Result<void>> Scheduler::follow_all() {
+  Result<void> all;
   for (InodeNumber after = 0;;) {
-    const Result<std::map<InodeNumber, protocol::Schedule>> page =
-        leading_.names.schedules(after, page_size(kSchedulesAtOnce));
-    if (!page.ok() || page->empty()) co_return is_done;
-    after = page->rbegin()->first;
-    for (const auto& entry : *page) {
+    MENDFS_CO_TRY(const auto page, leading_.names.schedules(after, page_size(kSchedulesAtOnce)));
+    if (page.empty()) co_return all;
+    after = page.rbegin()->first;
+    for (const auto& entry : page) {
       co_await turn_for_long(leading_.loop);
       const Result<void> followed = co_await follow(entry.first);
-      if (followed.ok()) continue;
-      is_done = false;
-      leading_.env.log.warn("a scheduled snapshot is late folder={} reason=\"{}\"", entry.first,
-                            followed.error().message);
+      if (all.ok() && !followed.ok())
+        all = Error{followed.code(),
+                    fmt::format("{} (in the folder with inode {})", followed.error().message, entry.first)};
     }
   }
 }
@@ -89,7 +94,7 @@ Task<Result<void>> Scheduler::follow(InodeNumber folder) {
   }
   // No snapshot goes for one that cannot be read yet.
   const auto is_pending = [](const SnapshotRecord& snapshot) { return snapshot.state == SnapshotState::Pending; };
-  if (std::erase_if(taken, is_pending) > 0) done = Error{ErrorCode::Unavailable, "it waits for a dataserver"};
+  if (std::erase_if(taken, is_pending) > 0) done = Error{ErrorCode::Unavailable, "a scheduled snapshot is pending"};
   const std::vector<WallTime> times = times_of(taken);
   const std::vector<std::size_t> expired = expired_snapshots(schedule, times);
   for (const std::size_t place : expired) {

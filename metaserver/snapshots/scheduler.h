@@ -11,17 +11,16 @@ namespace mendfs::metaserver {
 
 class Scheduler {
  public:
-  Scheduler(Leading& leading, const RunningClock& clock, SnapshotKeeper& keeper)
-      : leading_(leading), clock_(clock), keeper_(keeper), turn_(leading.loop) {}
+  Scheduler(Leading& leading, const RunningClock& clock, SnapshotKeeper& keeper);
 
-  void start() { scope_.spawn(run()); }
+  void start() { job_.start(); }
   /// If a snapshot is due then, it is taken before the answer.
   Task<Result<void>> set(SetSchedule command);
 
  private:
-  Task<void> run();
-  /// Whether all is done for this hour.
-  Task<bool> follow_all();
+  Task<Result<Progress>> step();
+  /// Tries each folder, and answers the first error.
+  Task<Result<void>> follow_all();
   /// Unavailable: it is to be tried again.
   Task<Result<void>> follow(InodeNumber folder);
   Result<std::vector<SnapshotRecord>> scheduled_of(InodeNumber folder);
@@ -32,7 +31,7 @@ class Scheduler {
   Time next_expiry_ = Time::max();  // of those that only the running time still keeps
   WallTime done_until_ = 0;         // the end of the hour for which all is done
   Mutex turn_;                      // one folder at a time
-  Scope scope_;                     // last: its coroutine uses all of the above
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

@@ -5,6 +5,7 @@
 
 #include "base/page_size.h"
 #include "base/rare.h"
+#include "metaserver/migrate/preconditions.h"
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
@@ -21,8 +22,18 @@ constexpr Duration kHiddenFor = timing::kCacheTrust + std::chrono::seconds(1);
 
 }  // namespace
 
+SnapshotKeeper::SnapshotKeeper(Leading& leading, SessionKeeper& sessions, Delegations& delegations,
+                               LayerSettler& settler)
+    : leading_(leading),
+      sessions_(sessions),
+      delegations_(delegations),
+      settler_(settler),
+      advanced_(leading.loop),
+      job_(leading.jobs, {.name = "snapshots", .every = kSnapshotsLookEvery}, [this] { return step(); }) {}
+
 void SnapshotKeeper::start() {
-  scope_.spawn(run());
+  if (!leading_.names.prepare_for_snapshots().ok()) return;  // the metaserver stops
+  job_.start();
   scope_.spawn(hear_of_settled());
 }
 
@@ -44,7 +55,7 @@ Task<Result<SnapshotId>> SnapshotKeeper::take(TakeSnapshot command) {
   const Result<Outcome> taken = co_await leading_.submitter.submit(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(taken));
   settler_.look_now();
-  work_.notify_all();
+  job_.wake();
   co_return unpack<SnapshotId>(taken->body);
 }
 
@@ -67,7 +78,7 @@ Task<Result<void>> SnapshotKeeper::remove(SnapshotId id) {
   const Result<Outcome> hidden = co_await leading_.submitter.submit(std::move(body));
   if (refusal_of(hidden).code() == ErrorCode::Stale) co_return Error{ErrorCode::NotFound, "it is deleted already"};
   MENDFS_CO_TRY_VOID(refusal_of(hidden));
-  work_.notify_all();
+  job_.wake();
   co_await until_mounts_know();
   co_return Result<void>();
 }
@@ -80,27 +91,20 @@ Task<void> SnapshotKeeper::until_mounts_know() {
 Task<void> SnapshotKeeper::hear_of_settled() {
   for (;;) {
     (void)co_await settler_.settled().next();
-    work_.notify_all();
+    job_.wake();
   }
 }
 
-Task<void> SnapshotKeeper::run() {
-  if (!leading_.names.prepare_for_snapshots().ok()) co_return;
-  while (!leading_.submitter.failure()) {
-    auto work = work_.next();
-    bool has_advanced = false;
-    for (SnapshotId after = 0; !leading_.read_only.is_on() && leading_.map.watch() != nullptr;) {
-      const Result<std::vector<SnapshotId>> ids =
-          leading_.names.unfinished_snapshots(after, page_size(kSnapshotsAtOnce));
-      if (!ids.ok() || ids->empty()) break;
-      after = ids->back();
-      for (const SnapshotId id : *ids) {
-        const Result<bool> advanced = co_await advance(id);
-        has_advanced = has_advanced || (advanced.ok() && *advanced);
-      }
-      co_await turn_for_long(leading_.loop);
-    }
-    if (!has_advanced) (void)co_await work.until(leading_.loop.now() + kSnapshotsLookEvery);
+Task<Result<Progress>> SnapshotKeeper::step() {
+  Progress progress;
+  for (SnapshotId after = 0;;) {
+    MENDFS_CO_TRY_VOID(leading_.read_only.check());
+    MENDFS_CO_TRY(const std::vector<SnapshotId> ids,
+                  leading_.names.unfinished_snapshots(after, page_size(kSnapshotsAtOnce)));
+    if (ids.empty()) co_return progress;
+    after = ids.back();
+    for (const SnapshotId id : ids) progress.add(co_await advance(id));
+    co_await turn_for_long(leading_.loop);
   }
 }
 
@@ -108,15 +112,14 @@ Task<Result<bool>> SnapshotKeeper::advance(SnapshotId id) {
   MENDFS_CO_TRY(std::optional<SnapshotRecord> snapshot, leading_.names.snapshot(id));
   if (!snapshot || snapshot->state == SnapshotState::Shown) co_return false;
   SnapshotStep step = SnapshotStep::Free;
-  bool is_due = true;
   if (snapshot->state == SnapshotState::Pending) {
     step = SnapshotStep::Show;
-    MENDFS_CO_TRY(is_due, co_await may_show(std::move(*snapshot)));
+    MENDFS_CO_TRY_VOID(co_await check_showable(std::move(*snapshot)));
   } else if (snapshot->state == SnapshotState::Hidden) {
     step = SnapshotStep::Release;
-    MENDFS_CO_TRY(is_due, may_release(id));
+    MENDFS_CO_TRY(const bool is_due, may_release(id));
+    if (!is_due) co_return false;
   }
-  if (!is_due) co_return false;
   Command::Body body = AdvanceSnapshot{id, step};
   MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   hidden_since_.erase(id);
@@ -125,25 +128,28 @@ Task<Result<bool>> SnapshotKeeper::advance(SnapshotId id) {
   co_return true;
 }
 
-Task<Result<bool>> SnapshotKeeper::may_show(SnapshotRecord snapshot) {
+Task<Result<void>> SnapshotKeeper::check_showable(SnapshotRecord snapshot) {
   // A power cut may have taken the write mark of such a session.
-  if (!sessions_.are_lapsed_fenced()) {
+  if (const Result<void> fenced = check_lapsed_fenced(sessions_); !fenced.ok()) {
     rare_branch<"snapshot: it waits for a fence">();
-    co_return false;
+    co_return fenced.error();
   }
   if (snapshot.id > synced_) {
-    if (leading_.loop.now() < next_sync_) co_return false;
+    if (!last_sync_.ok() && leading_.loop.now() < last_sync_at_ + timing::kHeartbeatEvery) co_return last_sync_;
     MENDFS_CO_TRY(const SnapshotTotals totals, leading_.names.snapshot_totals());
-    const Result<void> synced = co_await settler_.sync_all();
-    if (!synced.ok()) next_sync_ = leading_.loop.now() + timing::kHeartbeatEvery;
-    if (!synced.ok()) co_return false;
+    last_sync_ = co_await settler_.sync_all();
+    last_sync_at_ = leading_.loop.now();
+    if (!last_sync_.ok()) co_return last_sync_;
     synced_ = totals.newest;
   }
   for (const InodeNumber copy : snapshot.unsettled) {
     MENDFS_CO_TRY(const bool is_settled, leading_.names.is_settled(copy));
-    if (!is_settled) co_return false;
+    if (!is_settled)
+      co_return Error{
+          ErrorCode::Unavailable,
+          "a pending snapshot has a file that was open for writing, and needs all dataservers of that file"};
   }
-  co_return true;
+  co_return Result<void>();
 }
 
 /// Afterwards its bytes may change. So a checkpoint that still has it must find out that it is gone.
@@ -151,7 +157,8 @@ Result<bool> SnapshotKeeper::may_release(SnapshotId id) {
   const Time since = hidden_since_.try_emplace(id, leading_.loop.now()).first->second;
   if (leading_.loop.now() < since + kHiddenFor) return false;
   MENDFS_TRY(const std::vector<PendingCuts> untold, leading_.names.deletions(id - 1, 1));
-  return untold.empty() || untold.front().inode != id;
+  if (untold.empty() || untold.front().inode != id) return true;
+  return Error{ErrorCode::Unavailable, "not all dataservers have heard that a snapshot is deleted"};
 }
 
 }  // namespace mendfs::metaserver

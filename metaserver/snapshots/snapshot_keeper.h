@@ -15,13 +15,7 @@ namespace mendfs::metaserver {
 
 class SnapshotKeeper {
  public:
-  SnapshotKeeper(Leading& leading, SessionKeeper& sessions, Delegations& delegations, LayerSettler& settler)
-      : leading_(leading),
-        sessions_(sessions),
-        delegations_(delegations),
-        settler_(settler),
-        work_(leading.loop),
-        advanced_(leading.loop) {}
+  SnapshotKeeper(Leading& leading, SessionKeeper& sessions, Delegations& delegations, LayerSettler& settler);
 
   /// Once clients may ask, and a restore is over.
   void start();
@@ -34,11 +28,11 @@ class SnapshotKeeper {
   Task<Result<void>> remove(SnapshotId id);
 
  private:
-  Task<void> run();
+  Task<Result<Progress>> step();
   Task<void> hear_of_settled();
-  /// Whether it has come further.
+  /// Answers whether it has come further. An error says what it waits for.
   Task<Result<bool>> advance(SnapshotId id);
-  Task<Result<bool>> may_show(SnapshotRecord snapshot);
+  Task<Result<void>> check_showable(SnapshotRecord snapshot);
   Result<bool> may_release(SnapshotId id);
   Task<void> until_mounts_know();
 
@@ -47,11 +41,13 @@ class SnapshotKeeper {
   Delegations& delegations_;
   LayerSettler& settler_;
   SnapshotId synced_ = 0;  // what the dataservers had at this snapshot survives a power cut
-  Time next_sync_{};       // after one that has failed
+  Result<void> last_sync_;
+  Time last_sync_at_{};
   std::map<SnapshotId, Time> hidden_since_;
-  Signal work_;
   Signal advanced_;
-  Scope scope_;  // last: its coroutines use all of the above
+  // These come last, since their coroutines use all of the above.
+  Scope scope_;
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

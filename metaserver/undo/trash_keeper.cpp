@@ -1,6 +1,7 @@
 #include "metaserver/undo/trash_keeper.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/assert.h"
@@ -35,36 +36,29 @@ constexpr std::uint64_t kTurnEndsBelowPart = 100;
 
 }  // namespace
 
-Task<void> TrashKeeper::run() {
-  using Step = Task<Result<bool>> (TrashKeeper::*)();
-  const std::vector<Step> counting{&TrashKeeper::count_names, &TrashKeeper::update_shares};
-  std::vector<Step> steps = counting;
-  steps.insert(steps.end(), {&TrashKeeper::make_room, &TrashKeeper::expire, &TrashKeeper::limit_count});
-  bool was_ok = true;
-  while (!leading_.submitter.failure()) {
-    Result<void> round;
-    bool has_more = false;
-    for (std::size_t i = 0; i < steps.size() && (i < counting.size() || may_drop()); ++i) {
-      const Step step = steps[i];
-      const Result<bool> more = co_await (this->*step)();
-      if (!more.ok()) round = more.error();
-      has_more = has_more || (more.ok() && *more);
-    }
-    if (std::exchange(was_ok, round.ok()) && !round.ok())
-      leading_.env.log.warn("the trash stays as it is error=\"{}\"", round.error().message);
-    if (has_more)
-      co_await turn_for_long(leading_.loop);
-    else
-      co_await sleep_for(leading_.loop, kTrashLookEvery);
-  }
-}
+TrashKeeper::TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan)
+    : leading_(leading),
+      gate_(gate),
+      clock_(clock),
+      plan_(plan),
+      shares_(leading.names),
+      job_(leading.jobs, {.name = "trash", .every = kTrashLookEvery}, [this] { return step(); }) {}
 
-bool TrashKeeper::may_drop() const { return !leading_.read_only.is_on() && leading_.map.watch() != nullptr; }
+/// A write may wait for make_room(), so the error of another piece neither skips it nor delays it.
+Task<Result<Progress>> TrashKeeper::step() {
+  static constexpr std::array kPieces{&TrashKeeper::count_names, &TrashKeeper::update_shares, &TrashKeeper::make_room,
+                                      &TrashKeeper::expire, &TrashKeeper::limit_count};
+  Progress progress;
+  for (const auto piece : kPieces) {
+    MENDFS_CO_TRY_VOID(leading_.read_only.check());
+    progress.add(co_await (this->*piece)());
+  }
+  co_return progress;
+}
 
 Task<Result<bool>> TrashKeeper::update_shares() { co_return shares_.update(leading_.loop.now()); }
 
 Task<Result<bool>> TrashKeeper::count_names() {
-  if (leading_.read_only.is_on() || leading_.map.watch() == nullptr) co_return false;
   MENDFS_CO_TRY(const bool are_counted, leading_.names.are_names_counted());
   if (are_counted) co_return false;
   Command::Body body = CountNames{.count_max = page_size(kNamesCountedAtOnce)};

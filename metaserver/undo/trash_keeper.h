@@ -22,11 +22,10 @@ namespace mendfs::metaserver {
 
 class TrashKeeper {
  public:
-  TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan)
-      : leading_(leading), gate_(gate), clock_(clock), plan_(plan), shares_(leading.names) {}
+  TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan);
 
   /// It also has the names of a filesystem of level 16 counted, without which there is no trash.
-  void start() { scope_.spawn(run()); }
+  void start() { job_.start(); }
 
  private:
   /// Of entries that were dropped: the heartbeats do not tell of it yet.
@@ -45,10 +44,8 @@ class TrashKeeper {
     std::uint64_t rival = 0;  // the total of whoever comes next
   };
 
-  Task<void> run();
-  /// The one place that says whether entries may go at all.
-  bool may_drop() const;
-  // Each does one step, and answers whether there may be more to do.
+  Task<Result<Progress>> step();
+  // Each does one piece of a step, and answers whether there may be more to do.
   Task<Result<bool>> count_names();
   Task<Result<bool>> update_shares();
   Task<Result<bool>> expire();
@@ -83,7 +80,7 @@ class TrashKeeper {
   bool has_passed_too_many_ = false;
   /// No entry of that owner up to this one can go because there are too many.
   std::map<std::uint32_t, std::uint64_t> limited_through_;
-  Scope scope_;  // last: its coroutine uses all of the above
+  Job job_;
 };
 
 }  // namespace mendfs::metaserver

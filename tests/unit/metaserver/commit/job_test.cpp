@@ -1,0 +1,93 @@
+#include "metaserver/commit/job.h"
+
+#include <catch2/catch.hpp>
+#include <vector>
+
+#include "tests/sim/world/world.h"
+
+namespace mendfs::metaserver::job_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct Jobs {
+  Task<Result<Progress>> step() {
+    seconds.push_back((world.now() - begun) / 1s);
+    if (more_count == 0) co_return next;
+    --more_count;
+    co_return Progress{.has_more = true};
+  }
+  JobState state() const { return runner.states().at(0); }
+
+  sim::World world{1};
+  sim::SimProcess& process = world.process("meta");
+  Time begun = world.now();
+  ReadOnlyMode read_only;
+  bool is_ready = true;
+  int more_count = 0;
+  Result<Progress> next = Progress();
+  std::vector<long> seconds;  // at which steps began
+  JobRunner runner{process.env(), read_only, [this] { return is_ready; }};
+  Job job{runner, {.name = "sweep", .every = 1s}, [this] { return step(); }};
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Jobs, "a job pauses only when it has no more to do, and until it is woken", "[jobs]") {
+  more_count = 2;
+  job.start();
+  world.run_for(2500ms);
+  job.wake();
+  world.run_for(100ms);
+  CHECK(seconds == std::vector<long>{0, 0, 0, 1, 2, 2});
+  CHECK(state().name == "sweep");
+  CHECK(state().waits_for.empty());
+  CHECK(process.log().lines().empty());
+}
+
+TEST_CASE_METHOD(Jobs, "a job backs off after errors, and logs them once", "[jobs]") {
+  next = Error{ErrorCode::NoSpace, "the disk is full"};
+  job.start();
+  world.run_for(50500ms);
+  CHECK(state().waits_for == "the disk is full");
+  CHECK(state().waited / 1s == 50);
+  next = Progress();
+  world.run_for(13s);
+  CHECK(seconds == std::vector<long>{0, 2, 6, 14, 30, 46, 62, 63});
+  CHECK(state().waited == Duration::zero());
+  CHECK(process.log().count(LogLevel::Warn) == 1);
+  CHECK(process.log().contains("a job goes on job=sweep"));
+}
+
+TEST_CASE_METHOD(Jobs, "a wait outlasts its first reason, and only a long one is logged", "[jobs]") {
+  next->waits_for = "dataserver 1 does not answer";
+  job.start();
+  world.run_for(20500ms);
+  CHECK(process.log().lines().empty());
+  next->waits_for = "dataserver 2 does not answer";
+  world.run_for(20s);
+  CHECK(state().waited / 1s == 40);
+  CHECK(seconds.size() == 41);
+  CHECK(process.log().contains("a job waits job=sweep reason=\"dataserver 2 does not answer\""));
+}
+
+TEST_CASE_METHOD(Jobs, "no step begins without a filesystem, or in one that is read-only", "[jobs]") {
+  is_ready = false;
+  job.start();
+  world.run_for(1500ms);
+  CHECK(state().waits_for.empty());
+  is_ready = true;
+  read_only.turn_on("the metadata is old");
+  world.run_for(2s);
+  CHECK(state().waits_for == "the filesystem is read-only");
+  CHECK(seconds.empty());
+
+  Job reader(runner, {.name = "reader", .every = 1h, .runs_while_read_only = true}, [this] { return step(); });
+  reader.start();
+  world.run_for(2s);
+  read_only.turn_off();
+  world.run_for(1s);
+  CHECK(seconds == std::vector<long>{3, 6});
+}
+
+}  // namespace mendfs::metaserver::job_test
