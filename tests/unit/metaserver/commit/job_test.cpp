@@ -19,7 +19,7 @@ struct Jobs {
   }
   JobState state() const { return runner.states().at(0); }
 
-  sim::World world{1};
+  sim::SimWorld world{1};
   sim::SimProcess& process = world.process("meta");
   Time begun = world.now();
   ReadOnlyMode read_only;
