@@ -7,6 +7,7 @@
 
 #include "block/checksum.h"
 #include "block/placement.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::dataserver {
@@ -97,14 +98,9 @@ BlockMethods::Reply BlockMethods::list_files(Parameters parameters) {
   }
   MENDFS_CO_TRY(const std::vector<store::FileCount> files,
                 store_.list_files(after, static_cast<std::size_t>(std::min(count, kFileCountMax))));
-  rpc::Array listed;
-  for (const store::FileCount& file : files) {
-    rpc::Struct members;
-    members["inode"] = file.inode;
-    members["blocks"] = file.block_count;
-    listed.emplace_back(std::move(members));
-  }
-  co_return rpc::Value(std::move(listed));
+  std::vector<answers::StoredFile> listed;
+  for (const store::FileCount& file : files) listed.push_back({file.inode, file.block_count});
+  co_return rpc::to_value(listed);
 }
 
 Result<std::vector<BlockRun>> BlockMethods::columns_of(const BlockSpan& span) {
@@ -127,10 +123,8 @@ BlockMethods::Reply BlockMethods::list_blocks(Parameters parameters) {
     for (const Run& run : fetched.runs) append_blocks(blocks, run, superblock.lists, superblock.slot);
     for (const store::FetchMiss& miss : fetched.misses) append_blocks(blocks, miss);
   }
-  std::sort(blocks.begin(), blocks.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
-  rpc::Array listed;
-  for (auto& [block, described] : blocks) listed.push_back(std::move(described));
-  co_return rpc::Value(std::move(listed));
+  std::sort(blocks.begin(), blocks.end(), [](const auto& a, const auto& b) { return a.block < b.block; });
+  co_return rpc::to_value(blocks);
 }
 
 BlockMethods::Reply BlockMethods::get(Parameters parameters) {
@@ -141,14 +135,14 @@ BlockMethods::Reply BlockMethods::get(Parameters parameters) {
                 co_await store_.read(span.inode, columns[0], store::ReadWhat::VerifiedData));
   if (pieces.empty() || pieces[0].state == BlockState::Absent) co_return not_here(span.inode);
   const store::ReadPiece& piece = pieces[0];
-  rpc::Struct members = describe_block(span.first, piece.state, piece.version, piece.cut);
+  answers::Block members = describe_block(span.first, piece.state, piece.version, piece.cut);
   if (piece.state == BlockState::Data) {
     std::string content;
     for (const Buffer& part : piece.data) content += text_of(part);
-    members["digest"] = hex(piece.digests.at(0));
-    members["data"] = rpc::Bytes{std::move(content)};
+    members.digest = hex(piece.digests.at(0));
+    members.data = rpc::Bytes{std::move(content)};
   }
-  co_return rpc::Value(std::move(members));
+  co_return rpc::to_value(members);
 }
 
 Result<protocol::FileRef> BlockMethods::file_of(InodeNumber inode, const ToldFile& told) {
@@ -227,18 +221,15 @@ BlockMethods::Reply BlockMethods::write(protocol::FileRef file, BlockIndex block
       co_await replica_.serve(std::move(request), std::move(data), std::move(caller));
   if (!served.ok()) co_return served.error();
 
-  rpc::Struct members;
-  members["version"] = describe(served->reply.version);
-  rpc::Array holders;
-  for (const protocol::HolderPosition& holder : served->reply.holders) holders.emplace_back(holder.slot);
-  members["holders"] = std::move(holders);
-  co_return rpc::Value(std::move(members));
+  answers::WrittenBlock members;
+  members.version = describe(served->reply.version);
+  for (const protocol::HolderPosition& holder : served->reply.holders) members.holders.push_back(holder.slot);
+  co_return rpc::to_value(members);
 }
 
 BlockMethods::Reply BlockMethods::verify(Parameters parameters) {
   MENDFS_CO_TRY(const BlockSpan span, span_of(parameters));
-  std::uint64_t good = 0;
-  rpc::Array bad;
+  answers::VerifiedBlocks members;
   MENDFS_CO_TRY(const std::vector<BlockRun> columns, columns_of(span));
   for (std::size_t i = 0; i < columns.size(); ++i) {
     MENDFS_CO_TRY(const std::vector<store::ReadPiece> pieces,
@@ -246,14 +237,11 @@ BlockMethods::Reply BlockMethods::verify(Parameters parameters) {
     for (const store::ReadPiece& piece : pieces) {
       if (piece.state == BlockState::Absent) continue;
       const bool is_good = piece.state == BlockState::Data || piece.state == BlockState::Hole;
-      if (is_good) good += piece.blocks.count;
-      for (std::uint32_t k = 0; !is_good && k < piece.blocks.count; ++k) bad.emplace_back(piece.blocks.at(k));
+      if (is_good) members.good += piece.blocks.count;
+      for (std::uint32_t k = 0; !is_good && k < piece.blocks.count; ++k) members.bad.push_back(piece.blocks.at(k));
     }
   }
-  rpc::Struct members;
-  members["good"] = good;
-  members["bad"] = std::move(bad);
-  co_return rpc::Value(std::move(members));
+  co_return rpc::to_value(members);
 }
 
 BlockMethods::Reply BlockMethods::repair(Parameters parameters) {
@@ -275,9 +263,9 @@ BlockMethods::Reply BlockMethods::repair(Parameters parameters) {
   Result<protocol::Served<protocol::RepairRequest>> served =
       co_await replica_.serve(std::move(request), std::move(nothing), std::move(caller));
   if (!served.ok()) co_return served.error();
-  rpc::Struct members;
-  members["repaired"] = served->reply.repaired;
-  co_return rpc::Value(std::move(members));
+  answers::RepairedBlocks members;
+  members.repaired = served->reply.repaired;
+  co_return rpc::to_value(members);
 }
 
 BlockMethods::Reply BlockMethods::corrupt(Parameters parameters) {
@@ -293,13 +281,13 @@ BlockMethods::Reply BlockMethods::corrupt(Parameters parameters) {
   MENDFS_CO_TRY(const store::Damage damage, co_await store_.damage(span.inode, columns[0], mode, seed));
   env_.log.warn("a block was damaged on request inode={} block={} mode={} place=\"{}\"", span.inode, span.first,
                 mode_name, damage.what);
-  rpc::Struct members;
-  members["block"] = span.first;
-  members["byte"] = damage.byte;
-  members["old"] = std::uint32_t{damage.old_value};
-  members["new"] = std::uint32_t{damage.new_value};
-  members["what"] = damage.what;
-  co_return rpc::Value(std::move(members));
+  answers::CorruptedBlock members;
+  members.block = span.first;
+  members.byte = damage.byte;
+  members.old_value = std::uint32_t{damage.old_value};
+  members.new_value = std::uint32_t{damage.new_value};
+  members.what = damage.what;
+  co_return rpc::to_value(members);
 }
 
 }  // namespace mendfs::dataserver

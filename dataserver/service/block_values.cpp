@@ -91,12 +91,12 @@ std::string hex(const Digest& digest) {
   return text;
 }
 
-rpc::Struct describe_block(BlockIndex block, BlockState state, const Version& version, std::uint64_t cut) {
-  rpc::Struct members;
-  members["block"] = block;
-  members["state"] = name_of(state);
-  members["version"] = describe(version);
-  members["cut"] = cut;
+answers::Block describe_block(BlockIndex block, BlockState state, const Version& version, std::uint64_t cut) {
+  answers::Block members;
+  members.block = block;
+  members.state = name_of(state);
+  members.version = describe(version);
+  members.cut = cut;
   return members;
 }
 
@@ -108,20 +108,20 @@ void append_blocks(DescribedBlocks& blocks, const Run& run, const HolderTable& l
   const auto self = std::find(holders.begin(), holders.end(), slot);
   for (std::uint32_t i = 0; i < run.header.blocks.count; ++i) {
     const BlockIndex block = run.header.blocks.at(i);
-    rpc::Struct members = describe_block(block, state_of(run.header.kind), run.header.version, run.header.cut);
+    answers::Block members = describe_block(block, state_of(run.header.kind), run.header.version, run.header.cut);
     if (self != holders.end()) {
-      members["copy"] = static_cast<std::uint32_t>(self - holders.begin());
-      members["primary"] = holders.front();
+      members.copy = static_cast<std::uint32_t>(self - holders.begin());
+      members.primary = holders.front();
     }
-    if (i < run.digests.size()) members["digest"] = hex(run.digests[i]);
-    blocks.emplace_back(block, std::move(members));
+    if (i < run.digests.size()) members.digest = hex(run.digests[i]);
+    blocks.push_back(std::move(members));
   }
 }
 
 void append_blocks(DescribedBlocks& blocks, const store::FetchMiss& miss) {
   if (miss.state == BlockState::Absent) return;
   for (std::uint32_t i = 0; i < miss.blocks.count; ++i)
-    blocks.emplace_back(miss.blocks.at(i), describe_block(miss.blocks.at(i), miss.state, miss.version, miss.cut));
+    blocks.push_back(describe_block(miss.blocks.at(i), miss.state, miss.version, miss.cut));
 }
 
 }  // namespace mendfs::dataserver

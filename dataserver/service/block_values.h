@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "answers/blocks.h"
 #include "base/error.h"
 #include "block/holders.h"
 #include "block/run.h"
@@ -41,9 +42,9 @@ Result<store::DamageMode> damage_mode(const std::string& name);
 /// "term.count"
 std::string describe(const Version& version);
 std::string hex(const Digest& digest);
-rpc::Struct describe_block(BlockIndex block, protocol::BlockState state, const Version& version, std::uint64_t cut);
+answers::Block describe_block(BlockIndex block, protocol::BlockState state, const Version& version, std::uint64_t cut);
 
-using DescribedBlocks = std::vector<std::pair<BlockIndex, rpc::Value>>;
+using DescribedBlocks = std::vector<answers::Block>;
 /// `slot`: of this server, whose copy it is.
 void append_blocks(DescribedBlocks& blocks, const Run& run, const HolderTable& lists, Slot slot);
 void append_blocks(DescribedBlocks& blocks, const store::FetchMiss& miss);

@@ -108,7 +108,7 @@ Task<HttpReply> DataServer::Parts::on_guest(HttpRequest request, Rights rights) 
     co_return reply;
   }
   if (request.target == "/metrics") {
-    const Result<rpc::Struct> status = service->node_methods.status_struct();
+    const Result<answers::DataserverStatus> status = service->node_methods.status_struct();
     if (!status) co_return text_reply(500, status.error().message + "\n");
     HttpReply reply =
         text_reply(200, write_metrics(*status, service->calls, service->scrubber.age(), options.scrub.every));

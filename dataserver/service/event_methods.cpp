@@ -4,9 +4,11 @@
 #include <chrono>
 #include <utility>
 
+#include "answers/events.h"
 #include "env/future.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
-#include "rpc/members.h"
+#include "rpc/call_counts.h"
 
 namespace mendfs::dataserver {
 namespace {
@@ -15,19 +17,17 @@ constexpr const char* kFile = "events";
 constexpr std::size_t kFileSizeMax = 1u << 20;
 constexpr auto kKeepEvery = std::chrono::seconds(1);
 
-rpc::Struct describe_event(const replication::DamageEvent& event) {
-  rpc::Struct members;
-  members["number"] = event.number;
-  members["found_ns"] = event.found;
-  members["seconds"] = static_cast<double>(event.duration) / 1e9;
-  members["found_by"] = event.finder.how;
-  if (!event.finder.session.is_zero()) members["session"] = to_string(event.finder.session);
-  members["inode"] = event.inode;
-  members["first"] = event.first;
-  members["blocks"] = event.count;
-  members["what"] = event.what;
-  members["mended"] = event.source.has_value();
-  if (event.source) members["source"] = *event.source;
+answers::DamageEvent describe_event(const replication::DamageEvent& event) {
+  answers::DamageEvent members;
+  members.number = event.number;
+  members.found_ns = event.found;
+  members.seconds = static_cast<double>(event.duration) / 1e9;
+  members.found_by = event.finder.how;
+  if (!event.finder.session.is_zero()) members.session = to_string(event.finder.session);
+  members.place = {event.inode, event.first, event.count};
+  members.what = event.what;
+  members.mended = event.source.has_value();
+  members.source = event.source;
   return members;
 }
 
@@ -74,13 +74,13 @@ Task<Result<rpc::Value>> EventMethods::list(std::vector<rpc::Value> parameters) 
   if (parameters.size() > 1) {
     MENDFS_CO_TRY(count, rpc::as_integer(parameters, 1, "count"));
   }
-  rpc::Array listed;
+  std::vector<answers::DamageEvent> listed;
   const auto count_max = std::min<std::uint64_t>(count, replication::DamageLog::kCountMax);
   for (const replication::DamageEvent& event : replica_.events().after(after, count_max))
     listed.emplace_back(describe_event(event));
-  co_return rpc::Value(std::move(listed));
+  co_return rpc::to_value(listed);
 }
 
-Task<Result<rpc::Value>> EventMethods::calls() const { co_return rpc::Value(rpc::describe(calls_)); }
+Task<Result<rpc::Value>> EventMethods::calls() const { co_return rpc::describe_calls(calls_); }
 
 }  // namespace mendfs::dataserver

@@ -3,43 +3,46 @@
 #include <chrono>
 
 #include "base/metrics_text.h"
-#include "rpc/members.h"
 
 namespace mendfs::dataserver {
 namespace {
+
+using answers::DataserverStatus;
 
 /// A number of node.status.
 struct Metric {
   const char* name;
   const char* type;
   const char* help;
-  const char* member;
+  std::uint64_t DataserverStatus::*member;
 };
 constexpr Metric kMetrics[] = {
-    {"blocks", "gauge", "Blocks stored, all copies.", "blocks"},
-    {"corrupt_blocks_detected_total", "counter", "Blocks found damaged, missing or old.", "blocks_found_damaged"},
-    {"corrupt_blocks_repaired_total", "counter", "Blocks mended from another copy.", "blocks_mended"},
+    {"blocks", "gauge", "Blocks stored, all copies.", &DataserverStatus::blocks},
+    {"corrupt_blocks_detected_total", "counter", "Blocks found damaged, missing or old.",
+     &DataserverStatus::blocks_found_damaged},
+    {"corrupt_blocks_repaired_total", "counter", "Blocks mended from another copy.", &DataserverStatus::blocks_mended},
     {"corrupt_blocks_unrepairable_total", "counter",
      "Damaged blocks of which no good copy could be had when they were "
      "found.",
-     "blocks_not_mended"},
-    {"blocked_ops", "gauge", "Writes that wait for another dataserver.", "writes_blocked"},
-    {"free_bytes", "gauge", "Free disk space.", "free_bytes"},
-    {"size_bytes", "gauge", "Disk space in all.", "total_bytes"},
+     &DataserverStatus::blocks_not_mended},
+    {"blocked_ops", "gauge", "Writes that wait for another dataserver.", &DataserverStatus::writes_blocked},
+    {"free_bytes", "gauge", "Free disk space.", &DataserverStatus::free_bytes},
+    {"size_bytes", "gauge", "Disk space in all.", &DataserverStatus::total_bytes},
 };
 
 }  // namespace
 
-std::string write_metrics(const rpc::Struct& status, const CallTable& calls, Duration scrub_age, Duration scrub_every) {
+std::string write_metrics(const answers::DataserverStatus& status, const CallTable& calls, Duration scrub_age,
+                          Duration scrub_every) {
   const std::string prefix = "mendfs_dataserver_";
   MetricsText text;
   for (const Metric& metric : kMetrics)
-    text.tell(prefix + metric.name, metric.type, metric.help, static_cast<double>(rpc::number(status, metric.member)));
+    text.tell(prefix + metric.name, metric.type, metric.help, static_cast<double>(status.*metric.member));
   std::uint64_t left = 0;
-  for (const rpc::Struct& range : rpc::structs(status, "ranges")) left += rpc::number(range, "blocks_left");
+  for (const answers::RebuildProgress& range : status.ranges) left += range.blocks_left;
   text.tell(prefix + "rebuild_blocks_left", "gauge", "Blocks that are still to be fetched from other dataservers.",
             static_cast<double>(left));
-  text.tell(prefix + "takes_writes", "gauge", "Whether it takes writes.", rpc::flag(status, "takes_writes"));
+  text.tell(prefix + "takes_writes", "gauge", "Whether it takes writes.", status.takes_writes);
   text.tell(prefix + "scrub_age_seconds", "gauge", "Time since all blocks were read and checked, or since the start.",
             std::chrono::duration<double>(scrub_age).count());
   text.tell(prefix + "scrub_every_seconds", "gauge", "Time from the end of one scrub to the start of the next.",

@@ -3,13 +3,14 @@
 
 #include <string>
 
+#include "answers/dataserver_status.h"
 #include "base/call_times.h"
 #include "env/loop.h"
-#include "rpc/value.h"
 
 namespace mendfs::dataserver {
 
 /// `status`: as node.status tells it. `scrub_age`: since all was read.
-std::string write_metrics(const rpc::Struct& status, const CallTable& calls, Duration scrub_age, Duration scrub_every);
+std::string write_metrics(const answers::DataserverStatus& status, const CallTable& calls, Duration scrub_age,
+                          Duration scrub_every);
 
 }  // namespace mendfs::dataserver

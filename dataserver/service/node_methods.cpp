@@ -5,22 +5,22 @@
 #include <utility>
 #include <vector>
 
-#include "rpc/arguments.h"
+#include "rpc/answer.h"
 
 namespace mendfs::dataserver {
 namespace {
 
-rpc::Value seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
+double seconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
-rpc::Struct describe(const protocol::RangeProgress& progress) {
-  rpc::Struct range;
-  range["range"] = static_cast<std::uint32_t>(progress.range);
-  range["complete"] = progress.complete;
-  range["no_source"] = progress.no_source;
-  range["blocks_left"] = progress.blocks_left;
-  range["blocks_per_second"] = progress.blocks_per_second;
+answers::RebuildProgress describe(const protocol::RangeProgress& progress) {
+  answers::RebuildProgress range;
+  range.range = static_cast<std::uint32_t>(progress.range);
+  range.complete = progress.complete;
+  range.no_source = progress.no_source;
+  range.blocks_left = progress.blocks_left;
+  range.blocks_per_second = progress.blocks_per_second;
   if (!progress.complete && progress.blocks_per_second > 0)
-    range["seconds_left"] = progress.blocks_left / progress.blocks_per_second;
+    range.seconds_left = progress.blocks_left / progress.blocks_per_second;
   return range;
 }
 
@@ -49,75 +49,75 @@ void NodeMethods::add_methods(rpc::MethodTable& table) {
        [this](std::vector<rpc::Value>) { return rebuild_status(); }, Rights::Status});
 }
 
-Task<Result<rpc::Value>> NodeMethods::identity() const { co_return rpc::Value(identity_struct()); }
+Task<Result<rpc::Value>> NodeMethods::identity() const { co_return rpc::to_value(identity_struct()); }
 
 std::optional<Slot> NodeMethods::index() const {
   const Slot index = identity_of(store_.superblock(), control_.line()).index;
   return index == protocol::kAnySlot ? std::nullopt : std::optional(index);
 }
 
-rpc::Struct NodeMethods::identity_struct() const {
+answers::DataserverIdentity NodeMethods::identity_struct() const {
   const store::Superblock& superblock = store_.superblock();
-  rpc::Struct members;
-  members["program"] = "dataserver";
-  members["protocol_version"] = std::uint32_t{level_in_use()};
-  members["version"] = own_release().version;
-  if (const std::optional<Slot> number = index()) members["index"] = *number;
-  members["slot_count"] = control_.line().slot_count;
-  members["generation"] = to_string(superblock.generation);
-  members["adopted"] = superblock.adopted;
+  answers::DataserverIdentity members;
+  members.program = "dataserver";
+  members.protocol_version = std::uint32_t{level_in_use()};
+  members.version = own_release().version;
+  members.index = index();
+  members.slot_count = control_.line().slot_count;
+  members.generation = to_string(superblock.generation);
+  members.adopted = superblock.adopted;
   if (!superblock.adopted) return members;
-  members["cluster"] = to_string(superblock.cluster);
-  members["ring"] = superblock.ring;
-  members["slot"] = superblock.slot;
-  members["metaserver"] = rpc::text_or_bytes(superblock.metaserver.substr(0, superblock.metaserver.find(',')));
-  members["metaservers"] = rpc::text_or_bytes(superblock.metaserver);
-  rpc::Array addresses;
-  for (const std::string& address : superblock.addresses) addresses.push_back(rpc::text_or_bytes(address));
-  members["addresses"] = std::move(addresses);
+  answers::Membership& membership = members.membership.emplace();
+  membership.cluster = to_string(superblock.cluster);
+  membership.ring = superblock.ring;
+  membership.slot = superblock.slot;
+  membership.metaserver = superblock.metaserver.substr(0, superblock.metaserver.find(','));
+  membership.metaservers = superblock.metaserver;
+  membership.addresses = superblock.addresses;
   return members;
 }
 
 Task<Result<rpc::Value>> NodeMethods::status() const {
-  MENDFS_CO_TRY(rpc::Struct members, status_struct());
-  co_return rpc::Value(std::move(members));
+  MENDFS_CO_TRY(const answers::DataserverStatus members, status_struct());
+  co_return rpc::to_value(members);
 }
 
-Result<rpc::Struct> NodeMethods::status_struct() const {
+Result<answers::DataserverStatus> NodeMethods::status_struct() const {
   const replication::ReplicaStatus replica = replica_.status();
-  rpc::Struct members = identity_struct();
-  members["state"] = state();
-  members["uptime_seconds"] = seconds(env_.loop.now() - started_);
-  if (control_.heard()) members["metaserver_heard_seconds_ago"] = seconds(env_.loop.now() - *control_.heard());
-  members["term"] = store_.superblock().term_confirmed;
-  members["takes_writes"] = replica.takes_writes;
-  members["writes_blocked"] = replica.writes_blocked;
+  answers::DataserverStatus members;
+  members.identity = identity_struct();
+  members.state = state();
+  members.uptime_seconds = seconds(env_.loop.now() - started_);
+  if (control_.heard()) members.metaserver_heard_seconds_ago = seconds(env_.loop.now() - *control_.heard());
+  members.term = store_.superblock().term_confirmed;
+  members.takes_writes = replica.takes_writes;
+  members.writes_blocked = replica.writes_blocked;
   if (replica.writes_blocked > 0) {
-    members["blocked_on"] = replica.blocked_on;
-    members["blocked_seconds"] = static_cast<double>(replica.blocked_ms) / 1000;
+    members.blocked_on = replica.blocked_on;
+    members.blocked_seconds = static_cast<double>(replica.blocked_ms) / 1000;
   }
-  members["blocks_mended"] = replica.blocks_mended;
-  members["blocks_found_damaged"] = replica_.events().found();
-  members["blocks_not_mended"] = replica_.events().given_up();
-  members["time_ns"] = env_.loop.wall_now();
-  members["ranges"] = ranges_array();
+  members.blocks_mended = replica.blocks_mended;
+  members.blocks_found_damaged = replica_.events().found();
+  members.blocks_not_mended = replica_.events().given_up();
+  members.time_ns = env_.loop.wall_now();
+  members.ranges = ranges_array();
   MENDFS_TRY(const store::StoreSpace space, store_.space());
-  members["blocks"] = space.block_count;
-  members["total_bytes"] = space.total_bytes;
-  members["free_bytes"] = space.free_bytes;
-  members["live_bytes"] = space.live_bytes;
-  members["stored_bytes"] = space.stored_bytes;
+  members.blocks = space.block_count;
+  members.total_bytes = space.total_bytes;
+  members.free_bytes = space.free_bytes;
+  members.live_bytes = space.live_bytes;
+  members.stored_bytes = space.stored_bytes;
   return members;
 }
 
-Task<Result<rpc::Value>> NodeMethods::rebuild_status() const { co_return rpc::Value(ranges_array()); }
+Task<Result<rpc::Value>> NodeMethods::rebuild_status() const { co_return rpc::to_value(ranges_array()); }
 
-rpc::Array NodeMethods::ranges_array() const {
-  rpc::Array ranges;
+std::vector<answers::RebuildProgress> NodeMethods::ranges_array() const {
+  std::vector<answers::RebuildProgress> ranges;
   for (const protocol::RangeProgress& progress : rebuild_.progress()) {
-    rpc::Struct range = describe(progress);
-    range["blocks"] = store_.block_count(progress.range);
-    ranges.emplace_back(std::move(range));
+    answers::RebuildProgress range = describe(progress);
+    range.blocks = store_.block_count(progress.range);
+    ranges.push_back(range);
   }
   return ranges;
 }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "answers/dataserver_status.h"
 #include "dataserver/rebuild/rebuild.h"
 #include "dataserver/replication/replica.h"
 #include "dataserver/service/control.h"
@@ -22,16 +23,16 @@ class NodeMethods {
   /// A line of JSON for /health.
   std::string health() const;
   /// node.status().
-  Result<rpc::Struct> status_struct() const;
+  Result<answers::DataserverStatus> status_struct() const;
 
  private:
   Task<Result<rpc::Value>> identity() const;
   Task<Result<rpc::Value>> status() const;
   Task<Result<rpc::Value>> rebuild_status() const;
-  rpc::Struct identity_struct() const;
+  answers::DataserverIdentity identity_struct() const;
   /// Nothing: of one that joins and has not been given a number yet.
   std::optional<Slot> index() const;
-  rpc::Array ranges_array() const;
+  std::vector<answers::RebuildProgress> ranges_array() const;
   /// "waiting", "rebuilding", "serving" or "left".
   const char* state() const;
 

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "answers/dataserver_status.h"
 #include "base/page_size.h"
 #include "block/placement.h"
 #include "dataserver/replication/repair/repairer.h"
 #include "protocol/common/fields.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::dataserver {
@@ -204,17 +206,17 @@ Task<Result<rpc::Value>> Scrubber::begin() {
 }
 
 Task<Result<rpc::Value>> Scrubber::status() const {
-  rpc::Struct members;
-  members["running"] = pass_.is_running || is_wanted_;
-  members["blocks_total"] = pass_.blocks_total;
-  members["blocks_checked"] = pass_.blocks_checked;
-  members["blocks_bad"] = pass_.blocks_bad;
-  members["blocks_mended"] = pass_.blocks_mended;
-  members["bytes_read"] = pass_.bytes_read;
-  members["seconds"] = seconds_in((pass_.is_running ? env_.loop.now() : ended_) - begun_);
-  members["passes"] = passes_;
-  members["unchecked"] = rpc::text_or_bytes(unchecked_);
-  co_return rpc::Value(std::move(members));
+  answers::ScrubStatus members;
+  members.running = pass_.is_running || is_wanted_;
+  members.blocks_total = pass_.blocks_total;
+  members.blocks_checked = pass_.blocks_checked;
+  members.blocks_bad = pass_.blocks_bad;
+  members.blocks_mended = pass_.blocks_mended;
+  members.bytes_read = pass_.bytes_read;
+  members.seconds = seconds_in((pass_.is_running ? env_.loop.now() : ended_) - begun_);
+  members.passes = passes_;
+  members.unchecked = unchecked_;
+  co_return rpc::to_value(members);
 }
 
 }  // namespace mendfs::dataserver

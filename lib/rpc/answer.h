@@ -3,8 +3,9 @@
 //     template <class V>
 //     void fields(V& v) {
 //       v("address", address);
-//       v("error", error);  // a std::optional: the key is absent while it is empty
-//       v.flat(move);       // the keys of another struct, beside ours
+//       v("error", error);        // a std::optional: the key is absent while it is empty
+//       v.flat(move);             // the keys of another struct, beside ours
+//       v.decimal("term", term);  // a number that travels as a string even while it is small
 //     }
 //
 // A member is a bool, a number, a string, Bytes, a Value, a struct with fields(), or a vector or a map by name of
@@ -60,6 +61,9 @@ class KeyWriter {
   void flat(const std::optional<T>& part) {
     if (part) flat(*part);
   }
+  void decimal(const char* key, std::optional<std::uint64_t> number) {
+    if (number) put(key, std::to_string(*number));
+  }
   Value take() { return {std::move(members_)}; }
 
  private:
@@ -91,6 +95,10 @@ class KeyReader {
     const std::size_t found_before = found_;
     flat(part.emplace());
     if (found_ == found_before) part.reset();
+  }
+  template <class T>
+  void decimal(const char* key, T& number) {
+    (*this)(key, number);
   }
 
  private:
@@ -173,5 +181,12 @@ Result<T> from_answer(const Result<Value>& answer) {
 
 /// Replaces the control characters in all texts by '?', so that a name cannot fake a line on a terminal.
 Value printable(Value value);
+
+/// As from_answer(), with printable() texts.
+template <class T>
+Result<T> printable_answer(const Result<Value>& answer) {
+  if (!answer.ok()) return answer.error();
+  return from_value<T>(printable(*answer));
+}
 
 }  // namespace mendfs::rpc

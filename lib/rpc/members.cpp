@@ -57,15 +57,4 @@ std::vector<Struct> structs(const Struct& members, const std::string& name) {
   return found;
 }
 
-Struct describe(const CallTable& calls) {
-  Struct described;
-  for (const auto& [name, times] : calls) {
-    Array counts;
-    for (const std::uint64_t count : times.counts) counts.emplace_back(count);
-    described[name] =
-        Struct{{"count", times.count()}, {"seconds", times.seconds}, {"bytes", times.bytes}, {"counts", counts}};
-  }
-  return described;
-}
-
 }  // namespace mendfs::rpc

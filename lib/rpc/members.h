@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "base/call_times.h"
 #include "rpc/value.h"
 
 namespace mendfs::rpc {
@@ -20,8 +19,5 @@ bool flag(const Struct& members, const std::string& name, bool missing = false);
 const Array& list(const Struct& members, const std::string& name);
 /// The structs in a list.
 std::vector<Struct> structs(const Struct& members, const std::string& name);
-
-/// A struct for each call: count, seconds in all, bytes, and counts by CallTimes::kSeconds.
-Struct describe(const CallTable& calls);
 
 }  // namespace mendfs::rpc

@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "env/exceptions.h"
 #include "rpc/arguments.h"
-#include "rpc/members.h"
+#include "rpc/call_counts.h"
 
 namespace mendfs::rpc {
 namespace {
@@ -88,7 +88,7 @@ Task<Result<Value>> tell_help(const Methods* methods, std::vector<Value> paramet
   co_return Value(method->help);
 }
 
-Task<Result<Value>> tell_calls(const CallTable* calls) { co_return Value(describe(*calls)); }
+Task<Result<Value>> tell_calls(const CallTable* calls) { co_return describe_calls(*calls); }
 
 /// Whether the method is known to change nothing: by its verb, by its name, or since everybody on the host may call it.
 /// A mount's lookups are not among them: the metaserver notes what each mount was told.

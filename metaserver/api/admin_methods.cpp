@@ -8,12 +8,11 @@
 #include "metaserver/health/hosts.h"
 #include "metaserver/undo/trash_status.h"
 #include "protocol/common/timing.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
 
-using rpc::Array;
-using rpc::Struct;
 using rpc::Value;
 
 namespace {
@@ -51,14 +50,14 @@ void AdminMethods::add_to(rpc::MethodTable& methods) {
       &AdminMethods::status_with_verdict, Rights::Status);
 }
 
-Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
+answers::Dataserver AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
   const SlotView& view = leading_.map.watch()->view(slot);
   const SlotRecord& record = ring.slots[slot];
   std::uint64_t left = 0;
   std::uint64_t rate = 0;
   bool complete = true;
   bool no_source = false;
-  Struct out;
+  answers::Dataserver out;
   if (view.last) {
     for (const protocol::RangeProgress& progress : view.last->ranges) {
       if (progress.complete) continue;
@@ -67,73 +66,66 @@ Struct AdminMethods::describe_slot(Slot slot, const RingState& ring) const {
       rate += progress.blocks_per_second;
       no_source = no_source || progress.no_source;
     }
-    out["blocks"] = view.last->blocks;
-    out["blocks_mended"] = view.last->blocks_mended;
-    out["total_bytes"] = view.last->total_bytes;
-    out["free_bytes"] = view.last->free_bytes;
-    out["stored_bytes"] = view.last->stored_bytes;
-    if (view.last->disk_id != 0) out["disk"] = view.last->disk_id;
+    answers::StoreFigures& store = out.store.emplace();
+    store.blocks = view.last->blocks;
+    store.blocks_mended = view.last->blocks_mended;
+    store.total_bytes = view.last->total_bytes;
+    store.free_bytes = view.last->free_bytes;
+    store.stored_bytes = view.last->stored_bytes;
+    if (view.last->disk_id != 0) store.disk = view.last->disk_id;
     if (view.last->whole_disk_id != 0) {
-      out["whole_disk"] = view.last->whole_disk_id;
-      out["whole_free_bytes"] = view.last->whole_free_bytes;
+      store.whole_disk = view.last->whole_disk_id;
+      store.whole_free_bytes = view.last->whole_free_bytes;
     }
-    if (view.reachable && view.last->writes_blocked > 0) {
-      out["writes_blocked"] = view.last->writes_blocked;
-      out["blocked_on"] = view.last->blocked_on;
-      out["blocked_ms"] = view.last->blocked_ms;
-    }
+    if (view.reachable && view.last->writes_blocked > 0)
+      out.blocked = {view.last->writes_blocked, view.last->blocked_on, view.last->blocked_ms};
   }
-  out["slot"] = slot;
-  out["address"] = ring.cluster.addresses[slot];
-  out["state"] = !view.reachable ? "down" : complete ? "up" : "rebuilding";
-  out["since_ms"] = milliseconds(leading_.loop.now() - view.since);
-  out["blocks_left"] = left;
-  out["blocks_per_second"] = rate;
-  if (left > 0 && rate > 0) out["eta_s"] = left / rate;
-  out["no_source"] = no_source;
-  out["rack"] = rpc::text_or_bytes(record.location.rack);
-  out["volatile"] = record.location.is_volatile;
-  out["leaving"] = ring.leaving.contains(slot);
-  out["term"] = record.confirmed_term;
-  out["writable"] = record.granted_term != 0 && record.confirmed_term == record.granted_term && view.reachable;
-  out["generation"] = to_string(record.generation);
-  if (!view.trouble.empty()) out["trouble"] = view.trouble;
-  out["taken_out"] = view.is_taken_out;
-  if (const std::optional<Slot> helper = calls_.helper_of(slot)) out["called_through"] = *helper;
+  out.slot = slot;
+  out.address = ring.cluster.addresses[slot];
+  out.state = !view.reachable ? "down" : complete ? "up" : "rebuilding";
+  out.since_ms = milliseconds(leading_.loop.now() - view.since);
+  out.blocks_left = left;
+  out.blocks_per_second = rate;
+  if (left > 0 && rate > 0) out.eta_s = left / rate;
+  out.no_source = no_source;
+  out.rack = record.location.rack;
+  out.is_volatile = record.location.is_volatile;
+  out.leaving = ring.leaving.contains(slot);
+  out.term = record.confirmed_term;
+  out.writable = record.granted_term != 0 && record.confirmed_term == record.granted_term && view.reachable;
+  out.generation = to_string(record.generation);
+  if (!view.trouble.empty()) out.trouble = view.trouble;
+  out.taken_out = view.is_taken_out;
+  out.called_through = calls_.helper_of(slot);
   return out;
 }
 
-Array AdminMethods::describe_lists(const RingState& ring) const {
+std::vector<answers::PlacementGroup> AdminMethods::describe_lists(const RingState& ring) const {
   std::set<std::uint32_t> in_pools;
   if (const Result<std::vector<PoolRecord>> pools = leading_.names.pools(); pools.ok())
     for (const PoolRecord& pool : *pools)
       for (const PoolRecord::Ring& one : pool.rings) in_pools.insert(ring_index(one.number));
-  Array lists;
+  std::vector<answers::PlacementGroup> lists;
   for (const auto& [range, list] : ring.lists->lists()) {
-    Array holders;
-    Array complete;
-    for (const Slot slot : list.slots()) {
-      holders.emplace_back(slot);
-      if (leading_.map.watch()->is_source(slot, list, ring)) complete.emplace_back(slot);
-    }
-    lists.emplace_back(Struct{{"range", static_cast<std::uint32_t>(range)},
-                              {"copies", list.copy_count},
-                              {"write_min", list.write_min},
-                              {"no_source", leading_.map.watch()->is_without_source(range, ring)},
-                              {"takes_files", in_pools.contains(ring_index(range))},
-                              {"holders", std::move(holders)},
-                              {"complete", std::move(complete)}});
+    answers::PlacementGroup& group = lists.emplace_back();
+    group.range = static_cast<std::uint32_t>(range);
+    group.copies = list.copy_count;
+    group.write_min = list.write_min;
+    group.no_source = leading_.map.watch()->is_without_source(range, ring);
+    group.takes_files = in_pools.contains(ring_index(range));
+    group.holders = list.slots();
+    for (const Slot slot : group.holders)
+      if (leading_.map.watch()->is_source(slot, list, ring)) group.complete.push_back(slot);
   }
   return lists;
 }
 
-Result<Struct> AdminMethods::describe_ring() {
+Result<answers::ClusterStatus> AdminMethods::describe_ring() {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
   MENDFS_TRY(const std::vector<OpenSessionInfo> open, leading_.names.open_sessions());
   MENDFS_TRY(const std::uint64_t inodes, leading_.names.inode_count());
   MENDFS_TRY(const std::vector<PendingRecovery> sizes, leading_.names.recoveries(0, kSizesCounted));
-  Array slots;
-  Array lost;
+  answers::ClusterStatus out;
   const std::vector<std::string> hosts = ring ? host_names(*ring) : std::vector<std::string>();
   if (ring) {
     std::vector<std::uint64_t> range_counts(ring->slots.size());
@@ -141,49 +133,42 @@ Result<Struct> AdminMethods::describe_ring() {
       for (const Holder& holder : list.holders) ++range_counts[holder.slot];
     for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
       if (ring->cluster.addresses[slot].empty()) continue;
-      Struct described = describe_slot(slot, *ring);
-      described["host"] = rpc::text_or_bytes(hosts[slot]);
-      described["range_count"] = range_counts[slot];
-      slots.emplace_back(std::move(described));
+      answers::Dataserver& described = out.slots.emplace_back(describe_slot(slot, *ring));
+      described.host = hosts[slot];
+      described.range_count = range_counts[slot];
     }
-    for (const LostRange& range : ring->cluster.lost) lost.emplace_back(static_cast<std::uint32_t>(range.range));
+    for (const LostRange& range : ring->cluster.lost)
+      out.lost_ranges.push_back(static_cast<std::uint32_t>(range.range));
   }
-  Array sessions;
-  for (const OpenSessionInfo& session : open) {
-    sessions.emplace_back(Struct{{"session", to_string(session.session)},
-                                 {"client", rpc::text_or_bytes(session.client_name)},
-                                 {"lease_ms", milliseconds(sessions_.lease_left(session.session))}});
-  }
-  Struct out;
-  out["slots"] = std::move(slots);
-  out["host_count"] = count_named(hosts);
-  out["sessions"] = std::move(sessions);
-  out["lost_ranges"] = std::move(lost);
-  if (ring) out["lists"] = describe_lists(*ring);
-  out["cluster"] = ring ? to_string(ring->cluster.cluster) : std::string();
-  out["drain_space_missing"] = ring ? health_.drain_space_missing(*ring) : 0;
-  out["inodes"] = inodes;
+  for (const OpenSessionInfo& session : open)
+    out.sessions.push_back(
+        {to_string(session.session), session.client_name, milliseconds(sessions_.lease_left(session.session))});
+  out.host_count = count_named(hosts);
+  if (ring) out.lists = describe_lists(*ring);
+  out.cluster = ring ? to_string(ring->cluster.cluster) : std::string();
+  out.drain_space_missing = ring ? health_.drain_space_missing(*ring) : 0;
+  out.inodes = inodes;
   MENDFS_TRY(const bool are_counted, leading_.names.are_names_counted());
   if (ring && are_counted) {
     MENDFS_TRY(const FolderRecord root, leading_.names.folder(kRootInode));
-    out["sums"] = Struct{{"bytes", root.sums.bytes()}, {"files", root.sums.files}, {"folders", root.sums.directories}};
+    out.sums = {root.sums.bytes(), root.sums.files, root.sums.directories};
   }
   MENDFS_TRY(const TrashReach reach, trash_reach(leading_.names, leading_.map, leading_.loop.wall_now()));
-  MENDFS_TRY(out["trash"], describe_trash(leading_.names, reach));
-  MENDFS_TRY(out["snapshots"], health_.describe_snapshots());
-  out["sizes_pending"] = std::uint64_t{sizes.size()};
-  out["cuts_pending"] = std::uint64_t{cuts_.pending_count()};
-  out["epoch"] = leading_.incarnation.epoch;
-  out["index"] = leading_.member.applied();
-  out["durable_index"] = leading_.member.durable();
-  out["time_ns"] = leading_.loop.wall_now();
-  out["read_only"] = leading_.read_only.reason();
+  MENDFS_TRY(out.trash, describe_trash(leading_.names, reach));
+  MENDFS_TRY(out.snapshots, health_.describe_snapshots());
+  out.sizes_pending = sizes.size();
+  out.cuts_pending = cuts_.pending_count();
+  out.epoch = leading_.incarnation.epoch;
+  out.index = leading_.member.applied();
+  out.durable_index = leading_.member.durable();
+  out.time_ns = leading_.loop.wall_now();
+  out.read_only = leading_.read_only.reason();
   return out;
 }
 
 Task<Result<Value>> AdminMethods::status(Parameters) {
-  MENDFS_CO_TRY(Struct described, describe_ring());
-  co_return Value(std::move(described));
+  MENDFS_CO_TRY(answers::ClusterStatus described, describe_ring());
+  co_return rpc::to_value(described);
 }
 
 Task<Result<Value>> AdminMethods::status_with_verdict(Parameters parameters) {
@@ -191,10 +176,10 @@ Task<Result<Value>> AdminMethods::status_with_verdict(Parameters parameters) {
   if (!parameters.empty()) {
     MENDFS_CO_TRY(seconds, rpc::as_integer(parameters, 0, "seconds"));
   }
-  MENDFS_CO_TRY(Struct verdict, co_await health_.verdict(seconds));
-  MENDFS_CO_TRY(Struct described, describe_ring());
-  described["verdict"] = std::move(verdict);
-  co_return Value(std::move(described));
+  MENDFS_CO_TRY(answers::Verdict verdict, co_await health_.verdict(seconds));
+  MENDFS_CO_TRY(answers::ClusterStatus described, describe_ring());
+  described.verdict = std::move(verdict);
+  co_return rpc::to_value(described);
 }
 
 std::string AdminMethods::health() const {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/cluster_status.h"
 #include "metaserver/api/health_methods.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/cluster/leading.h"
@@ -22,7 +23,7 @@ class AdminMethods {
   /// The text of /health.
   std::string health() const;
   /// The answer to ring.status.
-  Result<rpc::Struct> describe_ring();
+  Result<answers::ClusterStatus> describe_ring();
 
  private:
   using Parameters = std::vector<rpc::Value>;
@@ -33,8 +34,8 @@ class AdminMethods {
   Task<Result<rpc::Value>> status(Parameters parameters);
   Task<Result<rpc::Value>> status_with_verdict(Parameters parameters);
 
-  rpc::Struct describe_slot(Slot slot, const RingState& ring) const;
-  rpc::Array describe_lists(const RingState& ring) const;
+  answers::Dataserver describe_slot(Slot slot, const RingState& ring) const;
+  std::vector<answers::PlacementGroup> describe_lists(const RingState& ring) const;
 
   Leading& leading_;
   SlotCalls& calls_;

@@ -4,7 +4,9 @@
 #include <optional>
 #include <utility>
 
+#include "answers/checkpoints.h"
 #include "env/future.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
@@ -87,10 +89,10 @@ Task<Result<rpc::Value>> ExportMethods::read(std::vector<rpc::Value> parameters)
     }
   }
   rpc::Bytes bytes{out.bytes.substr(0, 2 * kExportPieceSize)};
-  rpc::Struct answer;
-  answer["is_last"] = !out.view && bytes.bytes.size() == out.bytes.size();
-  answer["bytes"] = std::move(bytes);
-  co_return rpc::Value(std::move(answer));
+  answers::ExportPiece answer;
+  answer.is_last = !out.view && bytes.bytes.size() == out.bytes.size();
+  answer.bytes = std::move(bytes);
+  co_return rpc::to_value(answer);
 }
 
 Task<void> ExportMethods::forget_when_idle(std::string id) {

@@ -5,8 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "answers/checkpoints.h"
 #include "metaserver/group/way_back.h"
-#include "rpc/arguments.h"
+#include "rpc/answer.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -14,27 +15,16 @@ namespace {
 /// Whoever asks waits for not much longer.
 constexpr auto kWayBackComparedFor = std::chrono::seconds(3);
 
-rpc::Array paths_as_values(const std::vector<std::string>& paths) {
-  rpc::Array values;
-  values.reserve(paths.size());
-  for (const std::string& path : paths) values.emplace_back(rpc::Struct{{"path", rpc::text_or_bytes(path)}});
-  return values;
-}
-
-rpc::Struct describe_saved(const std::string& name, const Result<OnlyInCheckpoint>& only) {
-  rpc::Struct out;
-  out["name"] = rpc::text_or_bytes(name);
-  if (!only.ok()) {
-    out["trouble"] = rpc::text_or_bytes(only.error().message);
-    return out;
-  }
-  out["file_count"] = only->file_count;
-  out["bytes"] = only->bytes;
-  out["files"] = paths_as_values(only->files);
-  out["snapshot_count"] = only->snapshot_count;
-  out["snapshots"] = paths_as_values(only->snapshots);
-  out["is_all"] = only->is_all;
-  return out;
+answers::SavedCheckpoint describe_saved(const std::string& name, const Result<OnlyInCheckpoint>& only) {
+  if (!only.ok()) return {.name = name, .surplus = {}, .trouble = only.error().message};
+  answers::CheckpointSurplus surplus;
+  surplus.file_count = only->file_count;
+  surplus.bytes = only->bytes;
+  for (const std::string& path : only->files) surplus.files.push_back({path});
+  surplus.snapshot_count = only->snapshot_count;
+  for (const std::string& path : only->snapshots) surplus.snapshots.push_back({path});
+  surplus.is_all = only->is_all;
+  return {.name = name, .surplus = std::move(surplus), .trouble = {}};
 }
 
 }  // namespace
@@ -55,20 +45,18 @@ void GateMethods::add_to(rpc::MethodTable& methods) {
 }
 
 Task<Result<rpc::Value>> GateMethods::held() {
-  rpc::Struct out;
-  out["is_held"] = gate_.is_closed();
-  out["seconds_left"] = std::int64_t{std::chrono::ceil<std::chrono::seconds>(gate_.time_left()).count()};
-  rpc::Array saved;
+  answers::HeldRestore out;
+  out.is_held = gate_.is_closed();
+  out.seconds_left = std::int64_t{std::chrono::ceil<std::chrono::seconds>(gate_.time_left()).count()};
   const Time deadline = leading_.loop.now() + kWayBackComparedFor;
   const std::vector<std::string> names =
       gate_.is_closed() ? saved_checkpoints(leading_.env.disk) : std::vector<std::string>();
   for (const std::string& name : names) {
     const Result<OnlyInCheckpoint> only =
         co_await find_only_in_checkpoint(leading_.env, leading_.names, name, deadline);
-    saved.emplace_back(describe_saved(name, only));
+    out.saved.push_back(describe_saved(name, only));
   }
-  out["saved"] = std::move(saved);
-  co_return rpc::Value(std::move(out));
+  co_return rpc::to_value(out);
 }
 
 Task<Result<rpc::Value>> GateMethods::accept() {

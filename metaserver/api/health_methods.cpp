@@ -13,8 +13,8 @@
 #include "metaserver/health/hosts.h"
 #include "metaserver/placement/drain_plan.h"
 #include "metaserver/undo/trash_status.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
-#include "rpc/members.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -55,19 +55,16 @@ Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& v
   return server;
 }
 
-rpc::Struct describe_verdict(const Verdict& verdict, const Health& health) {
-  rpc::Array findings;
+answers::Verdict describe_verdict(const Verdict& verdict, const Health& health) {
+  answers::Verdict told;
+  told.is_well = verdict.is_well();
+  told.headline = verdict.headline();
   for (const Finding& finding : verdict.findings)
-    findings.emplace_back(rpc::Struct{{"level", name_of(finding.level)},
-                                      {"about", finding.about},
-                                      {"title", finding.title},
-                                      {"advice", finding.advice}});
-  return {{"is_well", verdict.is_well()},
-          {"headline", verdict.headline()},
-          {"findings", std::move(findings)},
-          {"ranges_sharing_a_host", std::uint64_t{count_sharing_a_host(health)}},
-          {"unreadable_files", health.unreadable_files},
-          {"unreadable_in_trash", health.unreadable_in_trash}};
+    told.findings.push_back({name_of(finding.level), finding.about, finding.title, finding.advice});
+  told.ranges_sharing_a_host = count_sharing_a_host(health);
+  told.unreadable_files = health.unreadable_files;
+  told.unreadable_in_trash = health.unreadable_in_trash;
+  return told;
 }
 
 const char* reason_of(Harm harm) {
@@ -75,17 +72,12 @@ const char* reason_of(Harm harm) {
   return harm == Harm::Lost ? "lost" : "damaged";
 }
 
-rpc::Struct describe_harmed(const std::string& path, const protocol::Attributes& file, Harm harm) {
-  return {{"path", rpc::text_or_bytes(path)}, {"inode", file.inode}, {"size", file.size}, {"reason", reason_of(harm)}};
+answers::DamagedFile describe_harmed(const std::string& path, const protocol::Attributes& file, Harm harm) {
+  return {.path = path, .inode = file.inode, .size = file.size, .reason = reason_of(harm)};
 }
 
-/// Of the files with the same copies and write minimum.
-struct LossTally {
-  std::uint64_t lost = 0;
-  std::uint64_t read_only = 0;
-  std::uint64_t unaffected = 0;
-};
-using LossTallies = std::map<std::pair<std::uint32_t, std::uint32_t>, LossTally>;
+/// The key is the copies and the write minimum.
+using LossTallies = std::map<std::pair<std::uint32_t, std::uint32_t>, answers::LossTally>;
 
 void tally_loss(const protocol::Attributes& file, const std::set<Slot>& gone, const RingState& ring,
                 const Topology& topology, const RingWatch& watch, LossTallies& tallies) {
@@ -104,7 +96,9 @@ void tally_loss(const protocol::Attributes& file, const std::set<Slot>& gone, co
     const std::vector<Slot> left = left_of(list.slots());
     is_read_only |= left.size() < list.write_min || !topology.keeps_hosts(list, left);
   }
-  LossTally& tally = tallies[{first->copy_count, first->write_min}];
+  answers::LossTally& tally = tallies[{first->copy_count, first->write_min}];
+  tally.copies = first->copy_count;
+  tally.write_min = first->write_min;
   if (is_lost)
     ++tally.lost;
   else
@@ -185,7 +179,7 @@ Result<Health> HealthMethods::gather() {
   return found;
 }
 
-Task<Result<rpc::Struct>> HealthMethods::verdict(std::uint64_t seconds) {
+Task<Result<answers::Verdict>> HealthMethods::verdict(std::uint64_t seconds) {
   const std::chrono::seconds wait(static_cast<std::int64_t>(std::min(seconds, kCountWaitSecondsMax)));
   const Time deadline = leading_.loop.now() + wait;
   const DamageSurvey::Count count = co_await survey_.count(deadline);
@@ -209,25 +203,22 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
     if (kept.empty()) co_return Error{ErrorCode::StaleHandle, "this list has been given up: ask from the beginning"};
     walk.emplace(std::move(kept.mapped()));
   }
-  rpc::Array listed;
-  for (std::size_t i = 0;
-       walk && !walk->is_done() && i < page_size(kPagesForOneAnswer) && listed.size() < page_size(kDamagedListedMax);
+  answers::DamagedPage page;
+  for (std::size_t i = 0; walk && !walk->is_done() && i < page_size(kPagesForOneAnswer) &&
+                          page.files.size() < page_size(kDamagedListedMax);
        ++i)
-    MENDFS_CO_TRY_VOID(co_await list_page(&*walk, &listed));
-  rpc::Struct page;
-  page["files"] = std::move(listed);
-  page["next"] = "";
+    MENDFS_CO_TRY_VOID(co_await list_page(&*walk, &page.files));
   if (walk && !walk->is_done()) {
     // No other leader has given this number.
     const std::uint64_t next = (leading_.incarnation.epoch << kEpochShift) + ++last_walk_;
     if (walks_.size() >= kWalksMax) walks_.erase(walks_.begin());
     walks_.emplace(next, std::move(*walk));
-    page["next"] = std::to_string(next);
+    page.next = std::to_string(next);
   }
-  co_return rpc::Value(std::move(page));
+  co_return rpc::to_value(page);
 }
 
-Task<Result<void>> HealthMethods::list_page(TreeWalk* walk, rpc::Array* listed) {
+Task<Result<void>> HealthMethods::list_page(TreeWalk* walk, std::vector<answers::DamagedFile>* listed) {
   co_await turn_for_long(leading_.loop);
   const Result<std::vector<TreeWalk::Entry>> entries = walk->next();
   if (entries.code() == ErrorCode::StaleHandle) co_return Result<void>();
@@ -251,9 +242,9 @@ Task<Result<rpc::Value>> HealthMethods::damaged_trash(Parameters parameters) {
   } else {
     MENDFS_CO_TRY(after, rpc::as_integer(parameters, 0, "next"));
   }
-  rpc::Array listed;
-  for (std::size_t i = 0; goes_on && i < page_size(kPagesForOneAnswer) && listed.size() < page_size(kDamagedListedMax);
-       ++i) {
+  answers::DamagedPage page;
+  for (std::size_t i = 0;
+       goes_on && i < page_size(kPagesForOneAnswer) && page.files.size() < page_size(kDamagedListedMax); ++i) {
     co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY(const std::vector<TrashRecord> entries,
                   leading_.names.trash_after(after, page_size(kTrashExaminedAtOnce)));
@@ -266,12 +257,10 @@ Task<Result<rpc::Value>> HealthMethods::damaged_trash(Parameters parameters) {
     MENDFS_CO_TRY(const std::vector<Harm> harms, co_await survey_.examine(files));
     for (std::size_t k = 0; k < harms.size(); ++k)
       if (harms[k] != Harm::None)
-        listed.emplace_back(describe_harmed(former_path(leading_.names, entries[k]), files[k], harms[k]));
+        page.files.push_back(describe_harmed(former_path(leading_.names, entries[k]), files[k], harms[k]));
   }
-  rpc::Struct page;
-  page["files"] = std::move(listed);
-  page["next"] = goes_on ? std::to_string(after) : std::string();
-  co_return rpc::Value(std::move(page));
+  page.next = goes_on ? std::to_string(after) : std::string();
+  co_return rpc::to_value(page);
 }
 
 Task<Result<rpc::Value>> HealthMethods::block_paths(Parameters parameters) {
@@ -280,26 +269,25 @@ Task<Result<rpc::Value>> HealthMethods::block_paths(Parameters parameters) {
     co_return Error{ErrorCode::InvalidArgument, "ns.block_paths takes a list of at most 1000 events"};
   std::vector<BlockPaths::Place> places;
   for (const rpc::Value& value : *events) {
-    const rpc::Struct* event = value.get<rpc::Struct>();
-    if (event == nullptr) co_return Error{ErrorCode::InvalidArgument, "an event is a struct: inode, first, blocks"};
-    places.push_back({rpc::number(*event, "inode"), rpc::number(*event, "first"), rpc::number(*event, "blocks")});
+    const auto event = rpc::from_value<answers::BlockPlace>(value);
+    if (!event.ok()) co_return Error{ErrorCode::InvalidArgument, "an event is a struct: inode, first, blocks"};
+    places.push_back({event->inode, event->first, event->blocks});
   }
   const std::vector<std::optional<BlockPaths::Owner>> owners = co_await block_paths_.find(std::move(places));
-  rpc::Array told;
+  std::vector<answers::BlockOwner> told;
   for (const std::optional<BlockPaths::Owner>& owner : owners) {
-    rpc::Struct members;
+    answers::BlockOwner& members = told.emplace_back();
     if (owner) {
-      members["path"] = rpc::text_or_bytes(owner->path);
-      members["kept_in"] = name_of(owner->kept_in);
+      members.path = owner->path;
+      members.kept_in = name_of(owner->kept_in);
     }
-    told.emplace_back(std::move(members));
   }
-  co_return rpc::Value(std::move(told));
+  co_return rpc::to_value(told);
 }
 
 Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
   const rpc::Array* slots = parameters.empty() ? nullptr : parameters[0].get<rpc::Array>();
-  if (slots == nullptr) co_return Error{ErrorCode::InvalidArgument, "ns.loss takes a list of slots"};
+  if (slots == nullptr) co_return Error{ErrorCode::InvalidArgument, "ns.loss takes a list of server IDs"};
   std::set<Slot> gone;
   for (std::size_t i = 0; i < slots->size(); ++i) {
     MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(*slots, i, "slot"));
@@ -325,20 +313,10 @@ Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
       if (has_a_path) tally_loss(file, gone, *ring, topology, *leading_.map.watch(), tallies);
     }
   }
-  rpc::Array kinds;
-  for (const auto& [kind, tally] : tallies) {
-    rpc::Struct told;
-    told["copies"] = kind.first;
-    told["write_min"] = kind.second;
-    told["lost"] = tally.lost;
-    told["read_only"] = tally.read_only;
-    told["unaffected"] = tally.unaffected;
-    kinds.emplace_back(std::move(told));
-  }
-  rpc::Struct page;
-  page["kinds"] = std::move(kinds);
-  page["next"] = is_done ? std::string() : std::to_string(after);
-  co_return rpc::Value(std::move(page));
+  answers::LossPage page;
+  for (const auto& [kind, tally] : tallies) page.kinds.push_back(tally);
+  page.next = is_done ? std::string() : std::to_string(after);
+  co_return rpc::to_value(page);
 }
 
 }  // namespace mendfs::metaserver

@@ -5,6 +5,8 @@
 #include <map>
 #include <vector>
 
+#include "answers/cluster_status.h"
+#include "answers/loss.h"
 #include "metaserver/cluster/leading.h"
 #include "metaserver/commit/restore_gate.h"
 #include "metaserver/health/block_paths.h"
@@ -24,10 +26,10 @@ class HealthMethods {
 
   void add_to(rpc::MethodTable& methods);
   /// For ring.health. Waits so long at most for a new count of the files that cannot be read.
-  Task<Result<rpc::Struct>> verdict(std::uint64_t seconds);
+  Task<Result<answers::Verdict>> verdict(std::uint64_t seconds);
   /// The bytes that the other dataservers lack for what those hold that are being emptied, rounded up to a MiB.
   std::uint64_t drain_space_missing(const RingState& ring) const;
-  Result<rpc::Struct> describe_snapshots() { return snapshots_.describe(); }
+  Result<answers::SnapshotsStatus> describe_snapshots() { return snapshots_.describe(); }
 
  private:
   using Parameters = std::vector<rpc::Value>;
@@ -38,7 +40,7 @@ class HealthMethods {
   Task<Result<rpc::Value>> loss(Parameters parameters);
 
   Result<Health> gather();
-  Task<Result<void>> list_page(TreeWalk* walk, rpc::Array* listed);
+  Task<Result<void>> list_page(TreeWalk* walk, std::vector<answers::DamagedFile>* listed);
 
   Leading& leading_;
   const RestoreGate& gate_;

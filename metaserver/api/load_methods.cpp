@@ -6,6 +6,8 @@
 #include "env/future.h"
 #include "metaserver/health/hosts.h"
 #include "protocol/common/timing.h"
+#include "rpc/answer.h"
+#include "rpc/call_counts.h"
 #include "rpc/client.h"
 
 namespace mendfs::metaserver {
@@ -61,8 +63,8 @@ Task<std::optional<ServerCounts>> LoadMethods::ask(std::string address) {
   const Result<rpc::Value> answer =
       co_await rpc::call(leading_.env.network, std::move(*server), "node.calls", std::move(none),
                          leading_.loop.now() + timing::kHeartbeatTimeout);
-  const rpc::Struct* calls = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
-  if (calls == nullptr) co_return std::nullopt;
+  const Result<CallTable> calls = rpc::read_calls(answer);
+  if (!calls.ok()) co_return std::nullopt;
   co_return ServerCounts{amounts_of_calls(*calls), leading_.loop.now()};
 }
 
@@ -133,9 +135,9 @@ Task<Result<rpc::Value>> LoadMethods::status() {
     client.report = &heard->second.report;
     client.age = leading_.loop.now() - heard->second.time;
   }
-  rpc::Struct answer = describe_load(clients, dataservers);
-  answer["time_ns"] = leading_.loop.wall_now();
-  co_return rpc::Value(std::move(answer));
+  answers::LoadStatus answer = describe_load(clients, dataservers);
+  answer.time_ns = leading_.loop.wall_now();
+  co_return rpc::to_value(answer);
 }
 
 }  // namespace mendfs::metaserver

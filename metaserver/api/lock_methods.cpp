@@ -8,15 +8,15 @@
 #include <set>
 #include <utility>
 
+#include "answers/files.h"
 #include "protocol/common/timing.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
 
 using protocol::LockKind;
 using protocol::LockType;
-using rpc::Array;
-using rpc::Struct;
 using rpc::Value;
 
 namespace {
@@ -33,16 +33,16 @@ std::string to_text(const protocol::ByteSpan& bytes) {
   return fmt::format("{}-{}", bytes.first, last);
 }
 
-Struct describe_lock(const FileLock& lock, const char* state, WallTime now) {
-  Struct out;
-  out["state"] = state;
-  out["kind"] = lock.owner.kind == LockKind::Flock ? "flock" : "fcntl";
-  if (lock.owner.kind == LockKind::Delegation) out["kind"] = "delegation";
-  out["type"] = lock.type == LockType::Shared ? "shared" : "exclusive";
-  out["bytes"] = to_text(lock.bytes);
-  out["session"] = to_string(lock.owner.session);
-  out["pid"] = lock.pid;
-  out["since_ms"] = std::max<WallTime>(0, (now - lock.since) / 1'000'000);
+answers::Lock describe_lock(const FileLock& lock, const char* state, WallTime now) {
+  answers::Lock out;
+  out.state = state;
+  out.kind = lock.owner.kind == LockKind::Flock ? "flock" : "fcntl";
+  if (lock.owner.kind == LockKind::Delegation) out.kind = "delegation";
+  out.type = lock.type == LockType::Shared ? "shared" : "exclusive";
+  out.bytes = to_text(lock.bytes);
+  out.session = to_string(lock.owner.session);
+  out.pid = lock.pid;
+  out.since_ms = std::max<WallTime>(0, (now - lock.since) / 1'000'000);
   return out;
 }
 
@@ -92,7 +92,7 @@ Task<Result<Value>> LockMethods::list(Parameters parameters) {
   std::map<SessionId, std::string> clients;
   for (const OpenSessionInfo& session : open) clients[session.session] = session.client_name;
   const WallTime now = leading_.loop.wall_now();
-  Array entries;
+  std::vector<answers::Lock> entries;
   // To some files there is only the right to append, which is not listed.
   while (entries.empty()) {
     MENDFS_CO_TRY(const std::vector<InodeNumber> inodes, leading_.names.locked_files(after, kFilesMax));
@@ -105,11 +105,11 @@ Task<Result<Value>> LockMethods::list(Parameters parameters) {
       const std::string& path = paths.at(inode);
       MENDFS_CO_TRY(const FileLocks locks, locks_.locks_of_processes(inode));
       const auto add = [&](const FileLock& lock, const char* state) {
-        Struct entry = describe_lock(lock, state, now);
-        entry["inode"] = std::to_string(inode);
-        entry["path"] = rpc::text_or_bytes(path);
+        answers::Lock entry = describe_lock(lock, state, now);
+        entry.inode = inode;
+        entry.path = path;
         const auto client = clients.find(lock.owner.session);
-        if (client != clients.end()) entry["client"] = rpc::text_or_bytes(client->second);
+        if (client != clients.end()) entry.client = client->second;
         entries.emplace_back(std::move(entry));
       };
       for (const FileLock& lock : locks) add(lock, "held");
@@ -118,7 +118,7 @@ Task<Result<Value>> LockMethods::list(Parameters parameters) {
           add(waiter.wanted, "waiting");
     }
   }
-  co_return Value(std::move(entries));
+  co_return rpc::to_value(entries);
 }
 
 Task<Result<Value>> LockMethods::break_locks(Parameters parameters) {

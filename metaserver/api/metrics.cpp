@@ -1,7 +1,7 @@
 #include "metaserver/api/metrics.h"
 
 #include "base/metrics_text.h"
-#include "rpc/members.h"
+#include "rpc/answer.h"
 #include "rpc/xml.h"
 
 namespace mendfs::metaserver {
@@ -10,101 +10,103 @@ namespace {
 constexpr const char* kIsLeader = "mendfs_metaserver_is_leader";
 constexpr const char* kIsLeaderHelp = "Whether it takes changes.";
 
-/// A number of ring.status, of all or of each dataserver.
+/// A number of ring.status.
 struct Metric {
   const char* name;
   const char* type;
   const char* help;
-  const char* member;
+  std::uint64_t answers::ClusterStatus::*member;
+};
+
+/// A gauge with a sample for each dataserver.
+struct SlotMetric {
+  const char* name;
+  const char* help;
+  std::uint64_t (*of)(const answers::Dataserver&);
 };
 constexpr Metric kMetrics[] = {
-    {"inodes", "gauge", "Files, folders and other objects.", "inodes"},
-    {"leader_changes_total", "counter", "Metaservers that have begun to lead since the filesystem was made.", "epoch"},
-    {"log_entries_total", "counter", "Changes of names and attributes since the filesystem was made.", "index"},
-    {"cuts_pending", "gauge", "Truncated and deleted files that some dataserver has not heard of.", "cuts_pending"},
-    {"sizes_pending", "gauge", "Files whose writer died and whose size is still to be found.", "sizes_pending"},
+    {"inodes", "gauge", "Files, folders and other objects.", &answers::ClusterStatus::inodes},
+    {"leader_changes_total", "counter", "Metaservers that have begun to lead since the filesystem was made.",
+     &answers::ClusterStatus::epoch},
+    {"log_entries_total", "counter", "Changes of names and attributes since the filesystem was made.",
+     &answers::ClusterStatus::index},
+    {"cuts_pending", "gauge", "Truncated and deleted files that some dataserver has not heard of.",
+     &answers::ClusterStatus::cuts_pending},
+    {"sizes_pending", "gauge", "Files whose writer died and whose size is still to be found.",
+     &answers::ClusterStatus::sizes_pending},
 };
-constexpr Metric kSlotMetrics[] = {
-    {"rebuild_blocks_left", "gauge", "Blocks that the dataserver is still to fetch.", "blocks_left"},
-    {"blocked_ops", "gauge", "Writes at the dataserver that wait for another one.", "writes_blocked"},
-    {"dataserver_free_bytes", "gauge", "Free disk space of the dataserver.", "free_bytes"},
-    {"dataserver_stored_bytes", "gauge", "What the copies on the dataserver take.", "stored_bytes"},
+constexpr SlotMetric kSlotMetrics[] = {
+    {"rebuild_blocks_left", "Blocks that the dataserver is still to fetch.",
+     [](const answers::Dataserver& slot) { return slot.blocks_left; }},
+    {"blocked_ops", "Writes at the dataserver that wait for another one.",
+     [](const answers::Dataserver& slot) { return slot.blocked ? slot.blocked->writes_blocked : 0; }},
+    {"dataserver_free_bytes", "Free disk space of the dataserver.",
+     [](const answers::Dataserver& slot) { return slot.figures().free_bytes; }},
+    {"dataserver_stored_bytes", "What the copies on the dataserver take.",
+     [](const answers::Dataserver& slot) { return slot.figures().stored_bytes; }},
 };
 
 /// Blocks that have fewer good copies than they should, as far as servers that are away or being rebuilt explain it.
-std::uint64_t under_replicated(const std::vector<rpc::Struct>& slots) {
+std::uint64_t under_replicated(const std::vector<answers::Dataserver>& slots) {
   std::uint64_t count = 0;
-  for (const rpc::Struct& slot : slots)
-    count += rpc::number(slot, rpc::text(slot, "state") == "down" ? "blocks" : "blocks_left");
+  for (const answers::Dataserver& slot : slots) count += slot.is_down() ? slot.figures().blocks : slot.blocks_left;
   return count;
 }
 
-void tell_of_snapshots(MetricsText& text, const std::string& prefix, const rpc::Struct& snapshots) {
-  text.tell(prefix + "snapshots", "gauge", "Snapshots of all folders.",
-            static_cast<double>(rpc::number(snapshots, "count")));
-  if (!snapshots.contains("bytes")) return;
+void tell_of_snapshots(MetricsText& text, const std::string& prefix, const answers::SnapshotsStatus& snapshots) {
+  text.tell(prefix + "snapshots", "gauge", "Snapshots of all folders.", static_cast<double>(snapshots.count));
+  if (!snapshots.bytes) return;
   text.tell(prefix + "snapshot_bytes", "gauge", "About so many bytes of files only snapshots have.",
-            static_cast<double>(rpc::number(snapshots, "bytes")));
-  const std::vector<rpc::Struct> largest = rpc::structs(snapshots, "largest");
-  if (largest.empty()) return;
+            static_cast<double>(*snapshots.bytes));
+  if (!snapshots.largest || snapshots.largest->empty()) return;
   text.begin(prefix + "snapshot_frees_bytes", "gauge", "What its deletion would free, of the largest snapshots.");
-  for (const rpc::Struct& one : largest)
-    text.add(static_cast<double>(rpc::number(one, "frees_bytes")),
-             {{"path", rpc::text(one, "path")}, {"name", rpc::text(one, "name")}});
+  for (const answers::LargeSnapshot& one : *snapshots.largest)
+    text.add(static_cast<double>(one.frees_bytes), {{"path", one.path}, {"name", one.name}});
 }
 
 }  // namespace
 
-std::string write_metrics(const rpc::Struct& status, const CallTable& calls) {
+std::string write_metrics(const answers::ClusterStatus& status, const CallTable& calls) {
   const std::string prefix = "mendfs_metaserver_";
-  const std::vector<rpc::Struct> slots = rpc::structs(status, "slots");
+  const std::vector<answers::Dataserver>& slots = status.slots;
   MetricsText text;
   for (const Metric& metric : kMetrics)
-    text.tell(prefix + metric.name, metric.type, metric.help, static_cast<double>(rpc::number(status, metric.member)));
-  text.tell(kIsLeader, "gauge", kIsLeaderHelp, rpc::text(status, "read_only").empty());
-  const auto found = status.find("verdict");
-  if (const rpc::Struct* verdict = found == status.end() ? nullptr : found->second.get<rpc::Struct>()) {
-    text.tell(prefix + "all_is_well", "gauge", "The verdict of mend status.", rpc::flag(*verdict, "is_well"));
+    text.tell(prefix + metric.name, metric.type, metric.help, static_cast<double>(status.*metric.member));
+  text.tell(kIsLeader, "gauge", kIsLeaderHelp, status.read_only.empty());
+  if (const std::optional<answers::Verdict>& verdict = status.verdict) {
+    text.tell(prefix + "all_is_well", "gauge", "The verdict of mend status.", verdict->is_well);
     text.tell(prefix + "unreadable_files", "gauge", "Files that cannot be read: mend damaged lists them.",
-              static_cast<double>(rpc::number(*verdict, "unreadable_files")));
+              static_cast<double>(verdict->unreadable_files));
     text.tell(prefix + "ranges_sharing_a_host", "gauge",
               "Placement groups with two copies on one host, although another host has none.",
-              static_cast<double>(rpc::number(*verdict, "ranges_sharing_a_host")));
+              static_cast<double>(verdict->ranges_sharing_a_host));
   }
-  const auto trashed = status.find("trash");
-  if (const rpc::Struct* trash = trashed == status.end() ? nullptr : trashed->second.get<rpc::Struct>()) {
-    text.tell(prefix + "trash_entries", "gauge", "Names in the trash.",
-              static_cast<double>(rpc::number(*trash, "entries")));
-    text.tell(prefix + "trash_bytes", "gauge", "The sizes of the files that only the trash has.",
-              static_cast<double>(rpc::number(*trash, "bytes")));
-    text.tell(prefix + "trash_is_short", "gauge", "Whether the trash reaches back less far than was set.",
-              rpc::flag(*trash, "is_short"));
-  }
-  const auto kept = status.find("snapshots");
-  if (const rpc::Struct* snapshots = kept == status.end() ? nullptr : kept->second.get<rpc::Struct>())
-    tell_of_snapshots(text, prefix, *snapshots);
-  text.tell(prefix + "sessions", "gauge", "Mounts and gateways.",
-            static_cast<double>(rpc::list(status, "sessions").size()));
-  text.tell(prefix + "lost_ranges", "gauge", "Shares of the blocks that were given up as lost.",
-            static_cast<double>(rpc::list(status, "lost_ranges").size()));
+  text.tell(prefix + "trash_entries", "gauge", "Names in the trash.", static_cast<double>(status.trash.entries));
+  text.tell(prefix + "trash_bytes", "gauge", "The sizes of the files that only the trash has.",
+            static_cast<double>(status.trash.bytes));
+  text.tell(prefix + "trash_is_short", "gauge", "Whether the trash reaches back less far than was set.",
+            status.trash.is_short);
+  if (status.snapshots) tell_of_snapshots(text, prefix, *status.snapshots);
+  text.tell(prefix + "sessions", "gauge", "Mounts and gateways.", static_cast<double>(status.sessions.size()));
+  text.tell(prefix + "lost_ranges", "gauge", "Placement groups that were given up as lost.",
+            static_cast<double>(status.lost_ranges.size()));
   text.tell(prefix + "under_replicated_blocks", "gauge", "Blocks with a copy on a dataserver that lacks it or is away.",
             static_cast<double>(under_replicated(slots)));
-  const auto label = [](const rpc::Struct& slot) {
-    return MetricsText::Labels{{"slot", std::to_string(rpc::number(slot, "slot"))},
-                               {"address", rpc::text(slot, "address")}};
+  const auto label = [](const answers::Dataserver& slot) {
+    return MetricsText::Labels{{"slot", std::to_string(slot.slot)}, {"address", slot.address}};
   };
   text.begin(prefix + "dataserver_up", "gauge", "Whether the dataserver answers the metaserver.");
-  for (const rpc::Struct& slot : slots) text.add(rpc::text(slot, "state") != "down", label(slot));
+  for (const answers::Dataserver& slot : slots) text.add(!slot.is_down(), label(slot));
   text.begin(prefix + "dataserver_info", "gauge", "Where the dataserver stands.");
-  for (const rpc::Struct& slot : slots) {
+  for (const answers::Dataserver& slot : slots) {
     MetricsText::Labels labels = label(slot);
-    labels.emplace_back("host", rpc::text(slot, "host"));
-    labels.emplace_back("rack", rpc::text(slot, "rack"));
+    labels.emplace_back("host", slot.host);
+    labels.emplace_back("rack", slot.rack);
     text.add(1, labels);
   }
-  for (const Metric& metric : kSlotMetrics) {
-    text.begin(prefix + metric.name, metric.type, metric.help);
-    for (const rpc::Struct& slot : slots) text.add(static_cast<double>(rpc::number(slot, metric.member)), label(slot));
+  for (const SlotMetric& metric : kSlotMetrics) {
+    text.begin(prefix + metric.name, "gauge", metric.help);
+    for (const answers::Dataserver& slot : slots) text.add(static_cast<double>(metric.of(slot)), label(slot));
   }
   text.tell_calls(prefix + "call", calls);
   return text.take();
@@ -112,10 +114,10 @@ std::string write_metrics(const rpc::Struct& status, const CallTable& calls) {
 
 HttpReply metrics_reply(const Result<std::string>& status, const CallTable& calls) {
   const Result<rpc::Value> answer = status.ok() ? rpc::parse_reply(*status) : status.error();
-  const rpc::Struct* members = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
+  const auto members = rpc::printable_answer<answers::ClusterStatus>(answer);
   HttpReply reply;
   reply.content_type = kMetricsContentType;
-  if (members != nullptr) {
+  if (members.ok()) {
     reply.body = write_metrics(*members, calls);
   } else {
     MetricsText text;

@@ -3,15 +3,15 @@
 
 #include <string>
 
+#include "answers/cluster_status.h"
 #include "base/call_times.h"
 #include "base/error.h"
 #include "env/network.h"
-#include "rpc/value.h"
 
 namespace mendfs::metaserver {
 
 /// `status`: as ring.health tells it.
-std::string write_metrics(const rpc::Struct& status, const CallTable& calls);
+std::string write_metrics(const answers::ClusterStatus& status, const CallTable& calls);
 
 /// `status`: the XML that answers ring.health; an error: this metaserver does not lead.
 HttpReply metrics_reply(const Result<std::string>& status, const CallTable& calls);

@@ -5,16 +5,15 @@
 
 #include <utility>
 
+#include "answers/files.h"
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/health/hosts.h"
-#include "protocol/meta/layout_value.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
 
-using rpc::Array;
-using rpc::Struct;
 using rpc::Value;
 
 namespace {
@@ -40,24 +39,18 @@ const char* type_of(std::uint32_t mode) {
   }
 }
 
-Struct describe(const protocol::Attributes& attributes) {
-  Struct out;
-  out["inode"] = attributes.inode;
-  out["type"] = type_of(attributes.mode);
-  out["mode"] = fmt::format("{:04o}", attributes.mode & 07777);
-  out["links"] = attributes.link_count;
-  out["uid"] = attributes.uid;
-  out["gid"] = attributes.gid;
-  out["size"] = attributes.size;
-  out["atime_ns"] = attributes.atime;
-  out["mtime_ns"] = attributes.mtime;
-  out["ctime_ns"] = attributes.ctime;
-  return out;
-}
-
-Array describe_cuts(const CutList& cuts) {
-  Array out;
-  for (const Cut& cut : cuts.cuts()) out.emplace_back(Struct{{"number", cut.number}, {"size", cut.size}});
+answers::FileStat describe(const protocol::Attributes& attributes) {
+  answers::FileStat out;
+  out.inode = attributes.inode;
+  out.type = type_of(attributes.mode);
+  out.mode = fmt::format("{:04o}", attributes.mode & 07777);
+  out.links = attributes.link_count;
+  out.uid = attributes.uid;
+  out.gid = attributes.gid;
+  out.size = attributes.size;
+  out.atime_ns = attributes.atime;
+  out.mtime_ns = attributes.mtime;
+  out.ctime_ns = attributes.ctime;
   return out;
 }
 
@@ -110,7 +103,7 @@ Task<Result<protocol::Attributes>> NameMethods::resolve(Parameters parameters) {
 
 Task<Result<Value>> NameMethods::stat(Parameters parameters) {
   MENDFS_CO_TRY(const protocol::Attributes attributes, co_await resolve(parameters));
-  co_return Value(describe(attributes));
+  co_return rpc::to_value(describe(attributes));
 }
 
 Task<Result<Value>> NameMethods::list(Parameters parameters) {
@@ -135,14 +128,10 @@ Task<Result<Value>> NameMethods::list(Parameters parameters) {
     MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(owed), {}));
     MENDFS_CO_TRY(page, read());
   }
-  Array entries;
-  for (const protocol::Dentry& entry : page.entries) {
-    Struct described = describe(entry.attributes);
-    described["name"] = rpc::text_or_bytes(entry.name);
-    described["cookie"] = std::to_string(entry.cookie);
-    entries.emplace_back(std::move(described));
-  }
-  co_return Value(std::move(entries));
+  std::vector<answers::FolderEntry> entries;
+  for (const protocol::Dentry& entry : page.entries)
+    entries.push_back({entry.name, entry.cookie, describe(entry.attributes)});
+  co_return rpc::to_value(entries);
 }
 
 Task<Result<Value>> NameMethods::locate(Parameters parameters) {
@@ -150,40 +139,27 @@ Task<Result<Value>> NameMethods::locate(Parameters parameters) {
   if (!S_ISREG(attributes.mode)) co_return Error{ErrorCode::InvalidArgument, "only files have blocks"};
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const Layout& layout = attributes.layout;
-  Struct out = describe(attributes);
-  out["data_number"] = attributes.data();
+  answers::FileLocation out;
+  out.stat = describe(attributes);
+  out.data_number = attributes.data();
   MENDFS_CO_TRY(const std::vector<std::uint64_t> references, leading_.names.layer_references(attributes.inode));
-  Array layers;
   for (std::size_t i = 0; i < std::min(attributes.below.size(), references.size()); ++i) {
     const Layer& layer = attributes.below[i];
-    layers.emplace_back(Struct{{"data_number", layer.number},
-                               {"limit", std::min(layer.limit, kFileSizeMax)},
-                               {"references", references[i]},
-                               {"cut", layer.cuts.number()}});
+    out.layers.push_back({layer.number, std::min(layer.limit, kFileSizeMax), references[i], layer.cuts.number()});
   }
-  out["layers"] = std::move(layers);
-  protocol::add_layout(out, layout);
-  out["cuts"] = describe_cuts(attributes.cuts);
-  out["cluster"] = to_string(ring->cluster.cluster);
-  Array addresses;
-  for (const std::string& address : ring->cluster.addresses) addresses.emplace_back(address);
-  out["addresses"] = std::move(addresses);
-  const std::vector<std::string> names = host_names(*ring);
-  Array hosts;
-  for (const std::string& name : names) hosts.push_back(rpc::text_or_bytes(name));
-  out["hosts"] = std::move(hosts);
-  out["host_count"] = count_named(names);
-  Array holders;
+  out.layout = layout;
+  out.cuts = attributes.cuts.cuts();
+  out.cluster = to_string(ring->cluster.cluster);
+  out.addresses = ring->cluster.addresses;
+  out.hosts = host_names(*ring);
+  out.host_count = count_named(out.hosts);
   for (const Range range : all_ranges(layout)) {
-    Array slots;
     const HolderList* const list = ring->lists->find(range);
     if (list == nullptr)
       co_return Error{ErrorCode::StaleHandle, "the file was deleted or moved a moment ago: ask again"};
-    for (const Slot slot : list->slots()) slots.emplace_back(slot);
-    holders.emplace_back(std::move(slots));
+    out.holders.push_back(list->slots());
   }
-  out["holders"] = std::move(holders);
-  co_return Value(std::move(out));
+  co_return rpc::to_value(out);
 }
 
 Task<Result<Value>> NameMethods::read_link(Parameters parameters) {

@@ -4,7 +4,9 @@
 #include <set>
 #include <utility>
 
+#include "answers/files.h"
 #include "env/network.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
@@ -114,16 +116,15 @@ Task<Result<rpc::Value>> ServerMethods::set_redundancy(Parameters parameters) {
   if (!redundancy.ok()) co_return redundancy.error();
   MENDFS_CO_TRY(const Follower::Left left, co_await follower_.left_in(found.inode));
   MENDFS_CO_TRY(const Protection protection, redundancy_.protection_by(*redundancy));
-  rpc::Array waiting;
-  for (const Follower::Left::File& file : left.files)
-    waiting.emplace_back(rpc::Struct{{"path", rpc::text_or_bytes(file.path)}, {"reason", file.reason}});
-  co_return rpc::Value(rpc::Struct{{"copies", redundancy->copy_count},
-                                   {"write_min", redundancy->write_min},
-                                   {"block_size", redundancy->block_size},
-                                   {"survives", protection.survives},
-                                   {"warning", protection.warning},
-                                   {"following", left.folder_count},
-                                   {"waiting", std::move(waiting)}});
+  answers::Redundancy out;
+  out.copies = redundancy->copy_count;
+  out.write_min = redundancy->write_min;
+  out.block_size = redundancy->block_size;
+  out.survives = protection.survives;
+  out.warning = protection.warning;
+  out.following = left.folder_count;
+  for (const Follower::Left::File& file : left.files) out.waiting.push_back({file.path, file.reason});
+  co_return rpc::to_value(out);
 }
 
 }  // namespace mendfs::metaserver

@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
+#include "answers/upgrade.h"
 #include "metaserver/health/hosts.h"
 #include "protocol/common/timing.h"
-#include "rpc/arguments.h"
-#include "rpc/members.h"
+#include "rpc/answer.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -41,13 +41,13 @@ std::set<std::string> old_clients(const std::vector<Participant>& participants, 
   return names;
 }
 
-rpc::Struct describe_participant(const Participant& one) {
-  return {{"kind", one.kind},
-          {"name", rpc::text_or_bytes(one.name)},
-          {"answers", one.answers},
-          {"version", rpc::text_or_bytes(one.release.version)},
-          {"oldest_level", std::uint32_t{one.release.oldest}},
-          {"newest_level", std::uint32_t{one.release.newest}}};
+answers::Program describe_participant(const Participant& one) {
+  return {.kind = one.kind,
+          .name = one.name,
+          .answers = one.answers,
+          .version = one.release.version,
+          .oldest_level = one.release.oldest,
+          .newest_level = one.release.newest};
 }
 
 }  // namespace
@@ -160,24 +160,22 @@ Result<bool> UpgradeMethods::do_calls_wait_for_a_restart() {
 
 Task<Result<rpc::Value>> UpgradeMethods::status() {
   MENDFS_CO_TRY(const UpgradeState state, co_await survey());
-  MENDFS_CO_TRY(const rpc::Struct verdict, co_await health_.verdict(kVerdictWaitSeconds));
+  MENDFS_CO_TRY(const answers::Verdict verdict, co_await health_.verdict(kVerdictWaitSeconds));
   std::string why_wait = state.why_to_wait();
-  if (why_wait.empty() && !rpc::flag(verdict, "is_well")) why_wait = rpc::text(verdict, "headline");
+  if (why_wait.empty() && !verdict.is_well) why_wait = verdict.headline;
   const bool has_next = state.next_level() > state.level;
   const Result<void> may_finish = has_next ? state.check_finish(false) : Result<void>();
-  rpc::Array programs;
-  for (const Participant& one : state.participants) programs.emplace_back(describe_participant(one));
-  rpc::Struct out;
-  out["level"] = std::uint32_t{state.level};
-  out["next_level"] = std::uint32_t{state.next_level()};
-  out["is_under_way"] = state.is_under_way();
-  out["may_restart"] = why_wait.empty();
-  out["why_wait"] = rpc::text_or_bytes(why_wait);
-  MENDFS_CO_TRY(out["calls_wait_for_a_restart"], do_calls_wait_for_a_restart());
-  out["may_finish"] = has_next && may_finish.ok();
-  out["why_not_finish"] = rpc::text_or_bytes(may_finish.ok() ? std::string() : may_finish.error().message);
-  out["programs"] = std::move(programs);
-  co_return rpc::Value(std::move(out));
+  answers::UpgradeStatus out;
+  out.level = state.level;
+  out.next_level = state.next_level();
+  out.is_under_way = state.is_under_way();
+  out.may_restart = why_wait.empty();
+  out.why_wait = why_wait;
+  MENDFS_CO_TRY(out.calls_wait_for_a_restart, do_calls_wait_for_a_restart());
+  out.may_finish = has_next && may_finish.ok();
+  out.why_not_finish = may_finish.ok() ? std::string() : may_finish.error().message;
+  for (const Participant& one : state.participants) out.programs.push_back(describe_participant(one));
+  co_return rpc::to_value(out);
 }
 
 Task<Result<rpc::Value>> UpgradeMethods::finish(std::vector<rpc::Value> parameters) {
@@ -204,13 +202,12 @@ Task<Result<rpc::Value>> UpgradeMethods::finish(std::vector<rpc::Value> paramete
     is_fenced = left.empty() && (fences.empty() || leading_.map.fence_enforced(fences.back().number));
     if (!is_fenced) co_await sleep_for(leading_.loop, timing::kSessionLookEvery);
   }
-  rpc::Array names;
-  for (const std::string& name : old) names.emplace_back(rpc::text_or_bytes(name));
-  rpc::Struct out{{"shut_out", rpc::Array()}, {"not_fenced", rpc::Array()}, {"is_fenced", is_fenced}};
-  out["level_before"] = std::uint32_t{state.level};
-  out["level"] = std::uint32_t{next};
-  out[is_fenced ? "shut_out" : "not_fenced"] = std::move(names);
-  co_return rpc::Value(std::move(out));
+  answers::FinishedUpgrade out;
+  out.is_fenced = is_fenced;
+  out.level_before = state.level;
+  out.level = next;
+  (is_fenced ? out.shut_out : out.not_fenced).assign(old.begin(), old.end());
+  co_return rpc::to_value(out);
 }
 
 }  // namespace mendfs::metaserver

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "answers/users.h"
 #include "env/future.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
@@ -12,12 +14,12 @@ using UserChange = ChangeUser::Change;
 
 /// Without the secret.
 rpc::Value describe_user(const protocol::UserRecord& user) {
-  return rpc::Struct{{"name", user.name},
-                     {"access_key", user.access_key},
-                     {"uid", user.uid},
-                     {"groups", rpc::Array(user.groups.begin(), user.groups.end())},
-                     {"home", rpc::text_or_bytes(user.home)},
-                     {"admin", user.is_admin}};
+  return rpc::to_value(answers::User{.name = user.name,
+                                     .access_key = user.access_key,
+                                     .uid = user.uid,
+                                     .groups = user.groups,
+                                     .home = user.home,
+                                     .admin = user.is_admin});
 }
 
 Result<std::uint32_t> owner_id_in(const rpc::Value& value) {

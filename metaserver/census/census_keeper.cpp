@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "answers/census.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
@@ -91,20 +93,20 @@ Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
 Task<Result<rpc::Value>> CensusKeeper::status() {
   MENDFS_CO_TRY(const CensusRecord record, leading_.names.census());
   MENDFS_CO_TRY(const std::int64_t given_up, leading_.names.numbers_given_up());
-  rpc::Struct out;
-  out["running"] = is_asked_ || running_.has_value();
-  out["waits_for"] = running_ ? running_->waits_for() : std::string();
-  out["trouble"] = is_asked_ ? std::string() : trouble_;
-  out["paused_until_ns"] = gate_.is_closed() ? leading_.loop.wall_now() + gate_.time_left().count() : 0;
-  out["count"] = record.count;
-  out["deleted_since"] = std::max<std::int64_t>(given_up - record.last.given_up, 0);
-  out["ended_ns"] = record.ended_at;
-  out["inodes"] = record.last.inodes;
-  out["dead"] = record.last.dead;
-  out["orphan_files"] = record.last.orphans.files;
-  out["orphan_bytes"] = record.last.orphans.bytes;
-  out["orphans_held"] = record.last.orphans.is_held;
-  co_return rpc::Value(std::move(out));
+  answers::CensusStatus out;
+  out.running = is_asked_ || running_.has_value();
+  out.waits_for = running_ ? running_->waits_for() : std::string();
+  out.trouble = is_asked_ ? std::string() : trouble_;
+  out.paused_until_ns = gate_.is_closed() ? leading_.loop.wall_now() + gate_.time_left().count() : 0;
+  out.count = record.count;
+  out.deleted_since = std::max<std::int64_t>(given_up - record.last.given_up, 0);
+  out.ended_ns = record.ended_at;
+  out.inodes = record.last.inodes;
+  out.dead = record.last.dead;
+  out.orphan_files = record.last.orphans.files;
+  out.orphan_bytes = record.last.orphans.bytes;
+  out.orphans_held = record.last.orphans.is_held;
+  co_return rpc::to_value(out);
 }
 
 }  // namespace mendfs::metaserver

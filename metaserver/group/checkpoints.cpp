@@ -7,8 +7,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "answers/checkpoints.h"
 #include "metaserver/group/gone_files.h"
 #include "metaserver/group/way_back.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
@@ -265,12 +267,10 @@ Task<void> Checkpoints::start_anew(std::string name, Mutex::Lock turn) {
 Task<Result<rpc::Value>> Checkpoints::gone(Parameters parameters) {
   MENDFS_CO_TRY(const std::uint64_t from, rpc::as_integer(parameters, 0, "from"));
   MENDFS_CO_TRY(const GoneFiles found, read_gone_files(env_.disk, from));
-  rpc::Array files;
-  for (const std::string& path : found.paths) files.emplace_back(rpc::Struct{{"path", rpc::text_or_bytes(path)}});
-  rpc::Struct answer;
-  answer["files"] = std::move(files);
-  answer["next"] = std::to_string(found.next);
-  co_return rpc::Value(std::move(answer));
+  answers::GonePage answer;
+  for (const std::string& path : found.paths) answer.files.push_back({path});
+  answer.next = found.next;
+  co_return rpc::to_value(answer);
 }
 
 }  // namespace mendfs::metaserver

@@ -5,17 +5,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "answers/group.h"
 #include "metaserver/group/restore.h"
 #include "metaserver/group/way_back.h"
 #include "metaserver/raft/survivor.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
+#include "rpc/answer.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
 
-using rpc::Array;
-using rpc::Struct;
 using rpc::Value;
 
 namespace {
@@ -110,53 +110,46 @@ Task<std::string> GroupMethods::introduce() {
 Task<Result<Value>> GroupMethods::members(Parameters) {
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, member_.names().cluster());
   MENDFS_CO_TRY(const std::uint64_t epoch, member_.names().epoch());
-  Struct out;
-  out["leads"] = is_serving_();
-  out["leader"] = "";
-  out["epoch"] = std::to_string(epoch);
-  out["level"] = std::uint32_t{level_in_use()};
-  out["cluster"] = cluster ? to_string(cluster->cluster) : std::string();
-  Array members;
+  answers::GroupMembers out;
+  out.leads = is_serving_();
+  out.epoch = epoch;
+  out.level = std::uint32_t{level_in_use()};
+  out.cluster = cluster ? to_string(cluster->cluster) : std::string();
   if (const raft::Replica* replica = member_.replica()) {
     for (const raft::Member& member : replica->configuration().members) {
       const raft::Introduction self = member_.introduce();
-      members.emplace_back(member.id == self.id ? self.address : member.address);
-      if (member.id == member_.standing().leader) out["leader"] = member.address;
+      out.members.push_back(member.id == self.id ? self.address : member.address);
+      if (member.id == member_.standing().leader) out.leader = member.address;
     }
   }
-  out["members"] = std::move(members);
-  co_return Value(std::move(out));
+  co_return rpc::to_value(out);
 }
 
 Task<Result<Value>> GroupMethods::status(Parameters) {
   const raft::Replica* replica = member_.replica();
   if (replica == nullptr) co_return Error{ErrorCode::Unavailable, who_leads()};
   const raft::Status status = replica->status();
-  Struct out;
-  out["role"] = name_of(status.role);
-  out["term"] = std::to_string(status.term);
-  out["leader"] = "";
-  out["why_no_leader"] = status.leader.is_zero() ? why_no_leader() : std::string();
-  out["first"] = std::to_string(status.first);
-  out["last"] = std::to_string(status.last);
-  out["committed"] = std::to_string(status.commit);
-  out["is_changing"] = replica->configuration().index > status.commit;
-  Array members;
+  answers::GroupStatus out;
+  out.role = name_of(status.role);
+  out.term = status.term;
+  out.why_no_leader = status.leader.is_zero() ? why_no_leader() : std::string();
+  out.first = status.first;
+  out.last = status.last;
+  out.committed = status.commit;
+  out.is_changing = replica->configuration().index > status.commit;
   for (const raft::MemberStatus& member : status.members) {
-    if (member.member.id == status.leader) out["leader"] = member.member.address;
-    Struct described{
-        {"address", member.member.address},
-        {"id", to_string(member.member.id)},
-        {"votes", member.member.votes},
-        {"is_self", member.is_self},
-        {"is_replaced", member.is_replaced || (status.leader.is_zero() && raft::is_gone(member.member, met_))}};
+    if (member.member.id == status.leader) out.leader = member.member.address;
+    answers::GroupMember& described = out.members.emplace_back();
+    described.address = member.member.address;
+    described.id = to_string(member.member.id);
+    described.votes = member.member.votes;
+    described.is_self = member.is_self;
+    described.is_replaced = member.is_replaced || (status.leader.is_zero() && raft::is_gone(member.member, met_));
     if (member.silent_for)
-      described["silent_ms"] = std::chrono::duration_cast<std::chrono::milliseconds>(*member.silent_for).count();
-    if (member.match) described["has"] = std::to_string(*member.match);
-    members.emplace_back(std::move(described));
+      described.silent_ms = std::chrono::duration_cast<std::chrono::milliseconds>(*member.silent_for).count();
+    described.has = member.match;
   }
-  out["members"] = std::move(members);
-  co_return Value(std::move(out));
+  co_return rpc::to_value(out);
 }
 
 Result<void> GroupMethods::ask_leader(const std::function<Result<void>(raft::Raft&)>& ask) {

@@ -6,8 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "answers/group.h"
+#include "rpc/answer.h"
 #include "rpc/client.h"
-#include "rpc/members.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -52,13 +53,10 @@ Task<void> GroupNews::ask_another() {
   if (other.id == self || !address.ok()) co_return;
   const Result<rpc::Value> answer =
       co_await rpc::call(env_.network, *address, "meta.status", {}, env_.loop.now() + kAnswerMax);
-  const rpc::Struct* status = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
-  if (status == nullptr || rpc::text(*status, "leader").empty()) co_return;
-  const std::vector<rpc::Struct> present = rpc::structs(*status, "members");
-  const bool belongs = std::any_of(present.begin(), present.end(), [&](const rpc::Struct& member) {
-    return rpc::text(member, "id") == to_string(self);
-  });
-  other_leader_ = belongs ? std::string() : rpc::text(*status, "leader");
+  const auto status = rpc::from_answer<answers::GroupStatus>(answer);
+  if (!status.ok() || status->leader.empty()) co_return;
+  const bool belongs = std::ranges::count(status->members, to_string(self), &answers::GroupMember::id) > 0;
+  other_leader_ = belongs ? std::string() : status->leader;
 }
 
 }  // namespace mendfs::metaserver

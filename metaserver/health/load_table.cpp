@@ -6,9 +6,6 @@
 #include <map>
 #include <utility>
 
-#include "rpc/arguments.h"
-#include "rpc/members.h"
-
 namespace mendfs::metaserver {
 namespace {
 
@@ -19,7 +16,7 @@ constexpr double kBytesOfACall = 4096;
 
 double to_thousandths(double number) { return std::round(number * 1000) / 1000; }
 
-/// Of one row. Clients have periods of their own, so rates are added, and not amounts.
+/// The figures of one row. Clients have periods of their own, so rates are added, and not amounts.
 class LoadFigures {
  public:
   void add(const LoadAmounts& recent, Duration period, const LoadAmounts& total, std::uint64_t waiting) {
@@ -35,18 +32,17 @@ class LoadFigures {
   double weight() const {
     return read_rate_ + write_rate_ + kBytesOfACall * (call_rate_ + static_cast<double>(waiting_));
   }
-  void write_to(rpc::Struct& row) const {
+  answers::Load describe() const {
     const auto calls = static_cast<double>(std::max<std::uint64_t>(recent_.calls, 1));
-    row["state"] = "up";
-    row["read_bytes_per_second"] = std::round(read_rate_);
-    row["write_bytes_per_second"] = std::round(write_rate_);
-    row["calls_per_second"] = to_thousandths(call_rate_);
-    row["wait_ms"] = to_thousandths(static_cast<double>(recent_.wait_ns) / 1e6 / calls);
-    row["waiting"] = waiting_;
-    row["total"] = rpc::Struct{{"read_bytes", total_.read_bytes},
-                               {"write_bytes", total_.write_bytes},
-                               {"calls", total_.calls},
-                               {"wait_seconds", to_thousandths(static_cast<double>(total_.wait_ns) / 1e9)}};
+    answers::LoadRates rates;
+    rates.read_bytes_per_second = std::round(read_rate_);
+    rates.write_bytes_per_second = std::round(write_rate_);
+    rates.calls_per_second = to_thousandths(call_rate_);
+    rates.wait_ms = to_thousandths(static_cast<double>(recent_.wait_ns) / 1e6 / calls);
+    rates.waiting = waiting_;
+    rates.total = {total_.read_bytes, total_.write_bytes, total_.calls,
+                   to_thousandths(static_cast<double>(total_.wait_ns) / 1e9)};
+    return {"up", rates};
   }
 
  private:
@@ -58,14 +54,12 @@ class LoadFigures {
   std::uint64_t waiting_ = 0;
 };
 
-/// Sets `name` to the heaviest of `rows`, and says how many more there are.
-template <class Row, class Describe>
-void tell_heaviest(rpc::Struct& answer, const std::string& name, std::vector<Row> rows, Describe describe) {
+/// Adds the heaviest of `rows` to `told`, and returns how many more there are.
+template <class Row, class Told>
+std::uint64_t tell_heaviest(std::vector<Told>& told, std::vector<Row> rows, Told (*describe)(const Row&)) {
   std::stable_sort(rows.begin(), rows.end(), [](const Row& a, const Row& b) { return a.weight() > b.weight(); });
-  rpc::Array told;
-  for (std::size_t i = 0; i < rows.size() && i < kLoadRowsMax; ++i) told.emplace_back(describe(rows[i]));
-  answer[name + "_left_out"] = std::uint64_t{rows.size() - told.size()};
-  answer[name] = std::move(told);
+  for (std::size_t i = 0; i < rows.size() && i < kLoadRowsMax; ++i) told.push_back(describe(rows[i]));
+  return rows.size() - told.size();
 }
 
 struct ClientRow {
@@ -75,10 +69,10 @@ struct ClientRow {
   double weight() const { return is_silent() ? std::numeric_limits<double>::max() : figures.weight(); }
 };
 
-rpc::Struct describe_client_row(const ClientRow& row) {
-  rpc::Struct told{{"session", to_string(row.client->session)}, {"client", rpc::text_or_bytes(row.client->name)}};
-  told["state"] = row.is_silent() ? "silent" : "unknown";
-  if (row.client->report != nullptr && !row.is_silent()) row.figures.write_to(told);
+answers::MountLoad describe_client_row(const ClientRow& row) {
+  answers::MountLoad told{to_string(row.client->session), row.client->name, {}};
+  told.load.state = row.is_silent() ? "silent" : "unknown";
+  if (row.client->report != nullptr && !row.is_silent()) told.load = row.figures.describe();
   return told;
 }
 
@@ -88,11 +82,11 @@ struct UserRow {
   double weight() const { return figures.weight(); }
 };
 
-rpc::Struct describe_user_row(const UserRow& row) {
-  rpc::Struct told;
-  if (row.user->uid != protocol::LoadUser::kNoUid) told["uid"] = row.user->uid;
-  if (!row.user->account.empty()) told["account"] = rpc::text_or_bytes(row.user->account);
-  row.figures.write_to(told);
+answers::UserLoad describe_user_row(const UserRow& row) {
+  answers::UserLoad told;
+  if (row.user->uid != protocol::LoadUser::kNoUid) told.uid = row.user->uid;
+  if (!row.user->account.empty()) told.account = row.user->account;
+  told.load = row.figures.describe();
   return told;
 }
 
@@ -105,33 +99,31 @@ LoadAmounts amounts_since(const LoadAmounts& before, const LoadAmounts& now) {
           now.wait_ns - before.wait_ns};
 }
 
-rpc::Struct describe_server_row(const ServerLoad& server) {
-  rpc::Struct told{{"slot", server.slot}, {"address", server.address}, {"host", rpc::text_or_bytes(server.host)}};
-  told["state"] = server.now ? "unknown" : "silent";
+answers::DataserverLoad describe_server_row(const ServerLoad& server) {
+  answers::DataserverLoad told{server.slot, server.address, server.host, {}};
+  told.load.state = server.now ? "unknown" : "silent";
   if (!server.before || !server.now) return told;
   LoadFigures figures;
   figures.add(amounts_since(server.before->total, server.now->total), server.now->time - server.before->time,
               server.now->total, server.waiting);
-  figures.write_to(told);
+  told.load = figures.describe();
   return told;
 }
 
 }  // namespace
 
-LoadAmounts amounts_of_calls(const rpc::Struct& calls) {
+LoadAmounts amounts_of_calls(const CallTable& calls) {
   LoadAmounts sum;
-  for (const auto& [name, value] : calls) {
-    const rpc::Struct* call = value.get<rpc::Struct>();
-    if (call == nullptr) continue;
-    sum.calls += rpc::number(*call, "count");
-    sum.wait_ns += static_cast<std::uint64_t>(std::clamp(rpc::real(*call, "seconds") * 1e9, 0.0, 1e19));
-    if (name == "read" || name == "fetch") sum.read_bytes += rpc::number(*call, "bytes");
-    if (name == "write" || name == "direct_write" || name == "forward") sum.write_bytes += rpc::number(*call, "bytes");
+  for (const auto& [name, call] : calls) {
+    sum.calls += call.count();
+    sum.wait_ns += static_cast<std::uint64_t>(std::clamp(call.seconds * 1e9, 0.0, 1e19));
+    if (name == "read" || name == "fetch") sum.read_bytes += call.bytes;
+    if (name == "write" || name == "direct_write" || name == "forward") sum.write_bytes += call.bytes;
   }
   return sum;
 }
 
-rpc::Struct describe_load(const std::vector<ClientLoad>& clients, const std::vector<ServerLoad>& servers) {
+answers::LoadStatus describe_load(const std::vector<ClientLoad>& clients, const std::vector<ServerLoad>& servers) {
   std::vector<ClientRow> client_rows;
   std::map<protocol::LoadUser, LoadFigures> users;
   for (const ClientLoad& client : clients) {
@@ -147,13 +139,10 @@ rpc::Struct describe_load(const std::vector<ClientLoad>& clients, const std::vec
   std::vector<UserRow> user_rows;
   user_rows.reserve(users.size());
   for (const auto& [user, figures] : users) user_rows.push_back({&user, figures});
-  rpc::Array server_rows;
-  server_rows.reserve(servers.size());
-  for (const ServerLoad& server : servers) server_rows.emplace_back(describe_server_row(server));
-  rpc::Struct answer;
-  tell_heaviest(answer, "mounts", std::move(client_rows), describe_client_row);
-  tell_heaviest(answer, "users", std::move(user_rows), describe_user_row);
-  answer["dataservers"] = std::move(server_rows);
+  answers::LoadStatus answer;
+  answer.mounts_left_out = tell_heaviest(answer.mounts, std::move(client_rows), describe_client_row);
+  answer.users_left_out = tell_heaviest(answer.users, std::move(user_rows), describe_user_row);
+  for (const ServerLoad& server : servers) answer.dataservers.push_back(describe_server_row(server));
   return answer;
 }
 

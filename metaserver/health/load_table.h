@@ -7,16 +7,17 @@
 #include <string>
 #include <vector>
 
+#include "answers/load.h"
+#include "base/call_times.h"
 #include "block/types.h"
 #include "env/loop.h"
 #include "protocol/meta/load.h"
-#include "rpc/value.h"
 
 namespace mendfs::metaserver {
 
 /// A client whose newest report is older does not answer.
 constexpr Duration kLoadSilentAfter = protocol::kIdleReportEvery + std::chrono::seconds(2);
-/// Of mounts, and of users: the busiest.
+/// Only so many of the busiest mounts are told, and as many users.
 constexpr std::size_t kLoadRowsMax = 500;
 
 struct ClientLoad {
@@ -32,7 +33,7 @@ struct ServerCounts {
   Time time{};
 };
 /// `calls`: the answer to node.calls.
-protocol::LoadAmounts amounts_of_calls(const rpc::Struct& calls);
+protocol::LoadAmounts amounts_of_calls(const CallTable& calls);
 
 struct ServerLoad {
   Slot slot = 0;
@@ -43,7 +44,7 @@ struct ServerLoad {
   std::uint64_t waiting = 0;
 };
 
-/// Has "mounts", "users" and "dataservers". Who has not answered has a "state" that says so, and no figures.
-rpc::Struct describe_load(const std::vector<ClientLoad>& clients, const std::vector<ServerLoad>& servers);
+/// Whoever has not answered has a state that says so, and no rates. The caller sets the time.
+answers::LoadStatus describe_load(const std::vector<ClientLoad>& clients, const std::vector<ServerLoad>& servers);
 
 }  // namespace mendfs::metaserver

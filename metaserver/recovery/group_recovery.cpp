@@ -8,6 +8,7 @@
 #include "metaserver/raft/survivor.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
+#include "rpc/answer.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -68,7 +69,7 @@ Task<Result<rpc::Value>> GroupRecovery::recover(std::vector<rpc::Value> paramete
     MENDFS_CO_TRY_VOID(co_await give_up_group(&findings));
     scope_.spawn(start_anew(std::move(turn)));
   }
-  co_return rpc::Value(describe(findings));
+  co_return rpc::to_value(describe(findings));
 }
 
 Task<Result<GroupRecovery::Findings>> GroupRecovery::examine() {
@@ -131,24 +132,18 @@ Task<void> GroupRecovery::start_anew(Mutex::Lock turn) {
   (void)turn;
 }
 
-rpc::Struct GroupRecovery::describe(const Findings& findings) {
+answers::RecoveryFindings GroupRecovery::describe(const Findings& findings) {
   const raft::Introduction& self = findings.members.front();
-  rpc::Array metaservers;
+  answers::RecoveryFindings out;
+  out.last = self.last.index;
   for (const raft::Member& member : self.members) {
     const auto has_its_log = [&](const raft::Introduction& met) {
       return met.id == member.id || met.former == member.id;
     };
-    if (std::ranges::none_of(findings.members, has_its_log)) metaservers.emplace_back(member.address);
+    if (std::ranges::none_of(findings.members, has_its_log)) out.missing_metaservers.push_back(member.address);
   }
-  rpc::Array dataservers;
-  for (const Slot slot : findings.ring.newer.silent) dataservers.emplace_back(std::int64_t{slot});
-  std::uint64_t told = 0;
-  for (const RingAnswer& answer : findings.ring.answers) told = std::max(told, answer.ring.durable_index);
-  rpc::Struct out;
-  out["last"] = std::to_string(self.last.index);
-  out["told"] = std::to_string(told);
-  out["missing_metaservers"] = std::move(metaservers);
-  out["missing_dataservers"] = std::move(dataservers);
+  for (const Slot slot : findings.ring.newer.silent) out.missing_dataservers.push_back(slot);
+  for (const RingAnswer& answer : findings.ring.answers) out.told = std::max(out.told, answer.ring.durable_index);
   return out;
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "answers/group.h"
 #include "env/env.h"
 #include "env/mutex.h"
 #include "metaserver/group/member.h"
@@ -38,7 +39,7 @@ class GroupRecovery {
   Result<std::optional<RingState>> read_ring(Findings& findings);
   Task<Result<void>> give_up_group(const Findings* findings);
   Task<void> start_anew(Mutex::Lock turn);
-  static rpc::Struct describe(const Findings& findings);
+  static answers::RecoveryFindings describe(const Findings& findings);
 
   Env& env_;
   Member& member_;

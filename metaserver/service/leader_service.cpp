@@ -295,7 +295,7 @@ Task<void> LeaderService::run(const rpc::MethodTable* methods, rpc::Call call, P
 
 std::string LeaderService::health() const { return parts_->admin_methods.health(); }
 
-Result<rpc::Struct> LeaderService::status() { return parts_->admin_methods.describe_ring(); }
+Result<answers::ClusterStatus> LeaderService::status() { return parts_->admin_methods.describe_ring(); }
 
 const CallTable& LeaderService::calls() const { return parts_->methods.calls(); }
 

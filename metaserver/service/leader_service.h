@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "answers/cluster_status.h"
 #include "env/env.h"
 #include "env/future.h"
 #include "metaserver/group/member.h"
@@ -52,7 +53,7 @@ class LeaderService {
   /// The text of /health.
   std::string health() const;
   /// The answer to ring.status.
-  Result<rpc::Struct> status();
+  Result<answers::ClusterStatus> status();
   /// How long the methods took.
   const CallTable& calls() const;
   bool fence_enforced(std::uint64_t number) const;

@@ -233,10 +233,10 @@ bool MetaServer::fence_enforced(std::uint64_t number) const {
   return parts_->is_serving() && parts_->service->fence_enforced(number);
 }
 
-Task<Result<rpc::Struct>> MetaServer::status() {
+Task<Result<answers::ClusterStatus>> MetaServer::status() {
   Parts& parts = *parts_;
   if (!parts.is_serving()) co_return Error{ErrorCode::Unavailable, parts.not_serving()};
-  Result<rpc::Struct> status = parts.service->status();
+  Result<answers::ClusterStatus> status = parts.service->status();
   if (!parts.member->is_alone()) {
     MENDFS_CO_TRY_VOID(co_await parts.member->confirm_leading());
   }

@@ -15,12 +15,12 @@
 #include <string>
 #include <vector>
 
+#include "answers/cluster_status.h"
 #include "base/error.h"
 #include "env/env.h"
 #include "env/task.h"
 #include "metaserver/placement/plan_options.h"
 #include "metaserver/sessions/left_open.h"
-#include "rpc/value.h"
 
 namespace mendfs::metaserver {
 
@@ -79,7 +79,7 @@ class MetaServer {
   /// Whether no dataserver takes writes any more of a session that was fenced under this number or a lower one.
   bool fence_enforced(std::uint64_t number) const;
   /// The answer to ring.status, for a caller in this process. An error unless it leads.
-  Task<Result<rpc::Struct>> status();
+  Task<Result<answers::ClusterStatus>> status();
 
  private:
   struct Parts;

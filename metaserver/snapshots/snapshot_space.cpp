@@ -12,7 +12,6 @@
 #include "protocol/common/timing.h"
 #include "protocol/control/check_blocks.h"
 #include "protocol/meta/mode.h"
-#include "rpc/arguments.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -62,27 +61,26 @@ Task<void> SnapshotSpace::run() {
   counted_.notify_all();
 }
 
-Result<rpc::Struct> SnapshotSpace::describe() {
+Result<answers::SnapshotsStatus> SnapshotSpace::describe() {
   if (leading_.loop.now() >= is_old_at_) begin_count();
   MENDFS_TRY(const SnapshotTotals totals, leading_.names.snapshot_totals());
-  rpc::Struct out{{"count", totals.count}};
-  if (totals.count == 0) out["bytes"] = std::uint64_t{0};
+  answers::SnapshotsStatus out;
+  out.count = totals.count;
+  if (totals.count == 0) out.bytes = std::uint64_t{0};
   if (totals.count == 0 || !held_) return out;
-  out["bytes"] = held_->total;
+  out.bytes = held_->total;
   std::vector<std::pair<SnapshotId, std::uint64_t>> by_size(held_->alone.begin(), held_->alone.end());
   std::ranges::stable_sort(by_size, std::greater<>(), &std::pair<SnapshotId, std::uint64_t>::second);
-  rpc::Array largest;
+  std::vector<answers::LargeSnapshot> largest;
   for (const auto& [id, bytes] : by_size) {
     if (largest.size() == kLargestNamed || bytes == 0) break;
     MENDFS_TRY(const std::optional<SnapshotRecord> snapshot, leading_.names.snapshot(id));
     if (!snapshot || snapshot->is_deleted()) continue;
     const Result<std::string> path = leading_.names.path_of(snapshot->folder);
     if (!path.ok()) continue;
-    largest.emplace_back(rpc::Struct{{"path", rpc::text_or_bytes(path->empty() ? "/" : *path)},
-                                     {"name", rpc::text_or_bytes(snapshot->name)},
-                                     {"frees_bytes", bytes}});
+    largest.push_back({path->empty() ? "/" : *path, snapshot->name, bytes});
   }
-  out["largest"] = std::move(largest);
+  out.largest = std::move(largest);
   return out;
 }
 

@@ -8,11 +8,11 @@
 #include <optional>
 #include <vector>
 
+#include "answers/cluster_status.h"
 #include "env/future.h"
 #include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/slot_calls.h"
 #include "metaserver/snapshots/block_owners.h"
-#include "rpc/value.h"
 
 namespace mendfs::metaserver {
 
@@ -27,7 +27,7 @@ class SnapshotSpace {
   /// The last count that came to its end.
   const std::optional<SnapshotBytes>& held() const { return held_; }
   /// The member "snapshots" of ring.status. If the count is old, the next one begins.
-  Result<rpc::Struct> describe();
+  Result<answers::SnapshotsStatus> describe();
 
  private:
   void begin_count();

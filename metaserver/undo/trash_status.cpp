@@ -30,7 +30,7 @@ Result<TrashReach> trash_reach(Namespace& names, ClusterMap& map, WallTime now) 
   return reach;
 }
 
-Result<rpc::Struct> describe_trash(Namespace& names, const TrashReach& reach) {
+Result<answers::TrashStatus> describe_trash(Namespace& names, const TrashReach& reach) {
   MENDFS_TRY(const TrashTotals totals, names.trash_totals());
   std::uint64_t bytes = 0;
   for (const InodeNumber place : {kTrashedFiles, kTrashedSparseFiles, kTrashedSnapshotFiles}) {
@@ -41,37 +41,34 @@ Result<rpc::Struct> describe_trash(Namespace& names, const TrashReach& reach) {
   MENDFS_TRY(const EarlyExpiries early, names.early_expiries());
   MENDFS_TRY(const std::optional<TrashRecord> oldest, names.trash_entry(totals.first_id));
   MENDFS_TRY(const CensusRecord census, names.census());
-  std::multimap<WallTime, rpc::Struct> by_time;
+  std::multimap<WallTime, answers::TrashEvent> by_time;
   for (const CensusRecord::Event& event : census.events) {
-    rpc::Struct told;
-    told["found_ns"] = event.time;
-    told["what"] = "orphans";
-    told["files"] = event.orphans.files;
-    told["bytes"] = event.orphans.bytes;
-    told["held"] = event.orphans.is_held;
+    answers::TrashEvent told;
+    told.found_ns = event.time;
+    told.what = "orphans";
+    told.files = event.orphans.files;
+    told.bytes = event.orphans.bytes;
+    told.held = event.orphans.is_held;
     by_time.emplace(event.time, std::move(told));
   }
   for (const EarlyExpiries::Event& event : early.events) {
-    rpc::Struct told;
-    told["found_ns"] = event.time;
-    told["what"] = "expired early";
-    told["files"] = event.amount.files + event.amount.directories;
-    told["bytes"] = event.amount.bytes;
-    if (const std::optional<Slot> slot = event.shortage.slot) told["server"] = *slot;
+    answers::TrashEvent told;
+    told.found_ns = event.time;
+    told.what = "expired early";
+    told.files = event.amount.files + event.amount.directories;
+    told.bytes = event.amount.bytes;
+    told.server = event.shortage.slot;
     by_time.emplace(event.time, std::move(told));
   }
-  rpc::Array events;
-  events.reserve(by_time.size());
-  for (auto& [time, told] : by_time) events.emplace_back(std::move(told));
-  rpc::Struct out;
-  out["entries"] = totals.count;
-  out["bytes"] = bytes;
-  out["root_seconds"] = std::int64_t{std::chrono::duration_cast<std::chrono::seconds>(retention).count()};
-  out["oldest_ns"] = oldest ? oldest->time : WallTime{0};
-  out["incomplete_until_ns"] = early.incomplete_until;
-  out["is_short"] = reach.is_short();
-  if (reach.crowded) out["gives_way_to"] = *reach.crowded;
-  out["events"] = std::move(events);
+  answers::TrashStatus out;
+  out.entries = totals.count;
+  out.bytes = bytes;
+  out.root_seconds = std::int64_t{std::chrono::duration_cast<std::chrono::seconds>(retention).count()};
+  out.oldest_ns = oldest ? oldest->time : WallTime{0};
+  out.incomplete_until_ns = early.incomplete_until;
+  out.is_short = reach.is_short();
+  out.gives_way_to = reach.crowded;
+  for (auto& [time, told] : by_time) out.events.push_back(std::move(told));
   return out;
 }
 

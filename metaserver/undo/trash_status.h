@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <optional>
 
+#include "answers/cluster_status.h"
 #include "metaserver/cluster/cluster_map.h"
 #include "metaserver/cluster/disk_use.h"
 #include "metaserver/namespace/namespace.h"
-#include "rpc/value.h"
 
 namespace mendfs::metaserver {
 
@@ -22,7 +22,7 @@ struct TrashReach {
 Result<TrashReach> trash_reach(Namespace& names, ClusterMap& map, WallTime now);
 
 /// The member "trash" of ring.status.
-Result<rpc::Struct> describe_trash(Namespace& names, const TrashReach& reach);
+Result<answers::TrashStatus> describe_trash(Namespace& names, const TrashReach& reach);
 
 /// With the trash counted as free.
 Result<Space> without_trash(Namespace& names, Space space);

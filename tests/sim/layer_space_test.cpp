@@ -13,6 +13,7 @@
 #include "base/page_size.h"
 #include "dataserver/replication/base/merge_plan.h"
 #include "metaserver/api/metrics.h"
+#include "rpc/answer.h"
 #include "rpc/members.h"
 #include "tests/sim/cluster/frozen_files.h"
 #include "tests/sim/world/random.h"
@@ -429,7 +430,7 @@ TEST_CASE_METHOD(SmallDisks, "snapshots say what they hold, and what the deletio
   CHECK(rpc::text(rpc::structs(snapshots, "largest").at(0), "name") == "monday");
   const rpc::Struct finding = rpc::structs(*status.at("verdict").get<rpc::Struct>(), "findings").at(0);
   CHECK_THAT(rpc::text(finding, "advice"), Catch::Contains("Snapshots hold about"));
-  const std::string metrics = metaserver::write_metrics(status, {});
+  const std::string metrics = metaserver::write_metrics(*rpc::from_value<answers::ClusterStatus>(status), {});
   CHECK_THAT(metrics, Catch::Contains("mendfs_metaserver_snapshots 3"));
   CHECK_THAT(metrics, Catch::Contains(R"(mendfs_metaserver_snapshot_frees_bytes{path="/",name="monday"} 1)"));
 

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "answers/dataserver_status.h"
 #include "env/addresses.h"
 #include "protocol/common/timing.h"
+#include "rpc/answer.h"
 #include "rpc/client.h"
 
 namespace mendfs::client {
@@ -30,11 +32,9 @@ Task<Result<std::vector<Address>>> MetaserverFinder::ask(Address dataserver) {
   const Time deadline = loop_.now() + timing::kPeerSilentMax;
   MENDFS_CO_TRY(const rpc::Value answer,
                 co_await rpc::call(network_, std::move(dataserver), "node.identity", {}, deadline));
-  const auto* members = answer.get<rpc::Struct>();
-  const auto found = members == nullptr ? rpc::Struct::const_iterator() : members->find("metaservers");
-  const auto* text = members == nullptr || found == members->end() ? nullptr : found->second.get<std::string>();
-  if (text == nullptr) co_return Error{ErrorCode::Malformed, "an answer without metaservers"};
-  co_return parse_addresses(*text);
+  MENDFS_CO_TRY(const auto identity, rpc::from_value<answers::DataserverIdentity>(answer));
+  if (!identity.membership) co_return Error{ErrorCode::Malformed, "an answer without metaservers"};
+  co_return parse_addresses(identity.membership->metaservers);
 }
 
 }  // namespace mendfs::client

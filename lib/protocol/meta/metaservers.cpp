@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "rpc/arguments.h"
+#include "rpc/answer.h"
 #include "rpc/client.h"
-#include "rpc/members.h"
 
 namespace mendfs::protocol {
 namespace {
@@ -17,21 +16,11 @@ void add_new(std::vector<Address>& addresses, const std::vector<Address>& more) 
     if (std::find(addresses.begin(), addresses.end(), address) == addresses.end()) addresses.push_back(address);
 }
 
-rpc::Value member(const rpc::Struct& answer, const char* name) {
-  const auto found = answer.find(name);
-  return found == answer.end() ? rpc::Value() : found->second;
-}
-
-std::vector<Address> members_of(const rpc::Struct& answer) {
+std::vector<Address> members_of(const answers::GroupMembers& answer) {
   std::vector<Address> members;
-  const rpc::Value value = member(answer, "members");
-  const auto* list = value.get<rpc::Array>();
-  if (list == nullptr || list->size() > kToldMax) return members;
-  for (const rpc::Value& entry : *list) {
-    const auto* text = entry.get<std::string>();
-    if (Result<Address> address = parse_address(text == nullptr ? "" : *text); address.ok())
-      members.push_back(std::move(*address));
-  }
+  if (answer.members.size() > kToldMax) return members;
+  for (const std::string& member : answer.members)
+    if (Result<Address> address = parse_address(member); address.ok()) members.push_back(std::move(*address));
   return members;
 }
 
@@ -91,8 +80,7 @@ Task<void> Metaservers::keep_asking(Round* round, Address server) {
   for (bool is_first = true;; is_first = false) {
     const Result<rpc::Value> answer =
         co_await rpc::call(network_, server, "meta.members", {}, loop_.now() + kLeaderAnswerMax);
-    const rpc::Struct* members = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
-    if (members != nullptr) {
+    if (const auto members = rpc::from_answer<answers::GroupMembers>(answer); members.ok()) {
       hear(*round, server, *members);
     } else {
       round->is_leader_silent = round->is_leader_silent || server == leader_;
@@ -103,29 +91,24 @@ Task<void> Metaservers::keep_asking(Round* round, Address server) {
   }
 }
 
-void Metaservers::hear(Round& round, const Address& server, const rpc::Struct& answer) {
-  const rpc::Value cluster_value = member(answer, "cluster");
-  const auto* cluster = cluster_value.get<std::string>();
-  if (cluster != nullptr && !cluster->empty()) {
-    if (cluster_.empty()) cluster_ = *cluster;
-    if (*cluster != cluster_) return;
+void Metaservers::hear(Round& round, const Address& server, const answers::GroupMembers& answer) {
+  if (!answer.cluster.empty()) {
+    if (cluster_.empty()) cluster_ = answer.cluster;
+    if (answer.cluster != cluster_) return;
   }
   if (round.outcome == Search::Found) return;
   round.outcome = Search::NoLeader;
   round.answering = server;
   const std::vector<Address> members = members_of(answer);
-  const rpc::Value leads_value = member(answer, "leads");
-  const bool* leads = leads_value.get<bool>();
-  const Result<std::uint64_t> epoch = rpc::as_integer({member(answer, "epoch")}, 0, "epoch");
   // One that has lost its directory leads no filesystem, and its epochs are not ours.
-  const bool is_blank = !cluster_.empty() && cluster != nullptr && cluster->empty();
-  if (is_blank || leads == nullptr || !*leads || !epoch.ok() || *epoch < epoch_) return ask_new(round, members);
+  const bool is_blank = !cluster_.empty() && answer.cluster.empty();
+  if (is_blank || !answer.leads || answer.epoch < epoch_) return ask_new(round, members);
   // The known leader under another name, by which it may not be reached for long: an address can be true for its own
   // machine only.
-  if (*epoch == epoch_ && server != leader_ && !round.is_leader_silent) return;
+  if (answer.epoch == epoch_ && server != leader_ && !round.is_leader_silent) return;
   leader_ = server;
-  epoch_ = *epoch;
-  level_ = static_cast<Level>(rpc::number(answer, "level"));
+  epoch_ = answer.epoch;
+  level_ = static_cast<Level>(answer.level);
   told_ = members;
   round.outcome = Search::Found;
 }

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/group.h"
 #include "base/release.h"
 #include "env/future.h"
 #include "env/loop.h"
@@ -59,7 +60,7 @@ class Metaservers {
   struct Round;
   void ask_new(Round& round, const std::vector<Address>& servers);
   Task<void> keep_asking(Round* round, Address server);
-  void hear(Round& round, const Address& server, const rpc::Struct& answer);
+  void hear(Round& round, const Address& server, const answers::GroupMembers& answer);
 
   Loop& loop_;
   Network& network_;

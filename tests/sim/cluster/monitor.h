@@ -8,11 +8,11 @@
 #include <set>
 #include <string>
 
+#include "answers/cluster_status.h"
 #include "block/types.h"
 #include "env/loop.h"
 #include "env/task.h"
 #include "metaserver/service/meta_server.h"
-#include "rpc/value.h"
 
 namespace mendfs::sim {
 
@@ -38,9 +38,9 @@ class Monitor {
   std::string text() const;
 
  private:
-  void take(rpc::Struct status, Time asked);
+  void take(answers::ClusterStatus status, Time asked);
 
-  rpc::Struct status_;
+  answers::ClusterStatus status_;
   std::optional<Time> all_up_at_;
   Time reported_{-1};  // when the last report was asked for
   std::set<std::string> clients_;

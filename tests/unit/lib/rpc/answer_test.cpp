@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
+#include "rpc/call_counts.h"
 #include "rpc/json.h"
 #include "rpc/xml.h"
 
@@ -16,7 +17,7 @@ struct Move {
   template <class V>
   void fields(V& v) {
     v("from", from);
-    v("left", left);
+    v.decimal("left", left);
   }
 };
 
@@ -60,7 +61,7 @@ TEST_CASE("an optional member has keys only while it has a value") {
   server.error = "";
   server.move = Move{"a", 1};
   CHECK(to_json(to_value(server)).dump() ==
-        R"({"bytes":0,"calls":{},"error":"","from":"a","is_up":true,"lead":0,"left":1,"past":[],"share":0.0})");
+        R"({"bytes":0,"calls":{},"error":"","from":"a","is_up":true,"lead":0,"left":"1","past":[],"share":0.0})");
 }
 
 TEST_CASE("a member keeps its default if its key is missing or has another type") {
@@ -75,6 +76,15 @@ TEST_CASE("an answer of another type is an error, and so is a failed call") {
   CHECK(from_value<Server>("hello").error().code == ErrorCode::Unavailable);
   CHECK(from_value<std::vector<Move>>(Struct{}).error().code == ErrorCode::Unavailable);
   CHECK(from_answer<Server>(Error{ErrorCode::NotFound, "no such method"}).error().code == ErrorCode::NotFound);
+}
+
+TEST_CASE("the times of calls arrive as they were counted") {
+  CallTable calls;
+  calls["read"].add(std::chrono::milliseconds(250), 512);
+  const CallTimes read = read_calls(describe_calls(calls))->at("read");
+  CHECK(read.counts == calls["read"].counts);
+  CHECK(read.seconds == 0.25);
+  CHECK(read.bytes == 512);
 }
 
 TEST_CASE("a printable answer has no control characters at any depth") {
