@@ -308,7 +308,7 @@ Task<Result<protocol::FolderReply>> Tree::ask(Path path, protocol::FolderRequest
 
 Task<Result<std::vector<protocol::TrashEntry>>> Tree::versions(Path path, bool is_admin) {
   protocol::FolderRequest request;
-  request.action = protocol::FolderRequest::Action::ListVersions;
+  request.operation = protocol::folder_op::ListVersions();
   request.is_admin = is_admin;
   std::vector<protocol::TrashEntry> all;
   do {

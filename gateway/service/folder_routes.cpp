@@ -11,16 +11,16 @@
 namespace mendfs::gateway {
 namespace {
 
+namespace folder_op = protocol::folder_op;
 using protocol::FolderReply;
-using protocol::FolderRequest;
 
 double seconds_in(std::int64_t nanoseconds) { return static_cast<double>(nanoseconds) / 1e9; }
 
 std::string path_below(const Path& path, const std::string& rest) {
-  return path.empty() && !rest.empty() ? rest : to_string(path) + rest;
+  return protocol::joined_path(to_string(path), rest);
 }
 
-/// JSON has only UTF-8. This leads to a name of any bytes.
+/// JSON carries only UTF-8, so a name with other bytes can be reached only by this address.
 std::string address_in_trash(const std::string& path) {
   std::string address = "/api/trash";
   for (const char byte : path) address.append(byte == '/' ? "/" : encode_percent(std::string_view(&byte, 1)));
@@ -48,14 +48,16 @@ Json json_of_entry(const Path& path, const protocol::TrashEntry& entry) {
           {"snapshot", entry.snapshot.empty() ? Json() : Json(entry.snapshot)}};
 }
 
-FolderRequest request_of(const Home& home, FolderRequest::Action action) {
-  FolderRequest request;
-  request.action = action;
+Task<Result<FolderReply>> ask_as_caller(Home& home, Path path, protocol::FolderOperation operation,
+                                        std::string after = "") {
+  protocol::FolderRequest request;
+  request.operation = std::move(operation);
   request.is_admin = home.caller.is_admin();
-  return request;
+  request.after = std::move(after);
+  return home.tree.ask(std::move(path), std::move(request));
 }
 
-/// 0: the query names none.
+/// Returns 0 if the query names no version.
 Result<std::uint64_t> version_number_in(const Request& request) {
   const std::optional<std::uint64_t> number = query_number(request.query, "number", 0);
   if (!number || (*number == 0 && query_value(request.query, "number")))
@@ -64,8 +66,7 @@ Result<std::uint64_t> version_number_in(const Request& request) {
 }
 
 Answer tell_sums(Exchange&, Home& home, Path path) {
-  FolderRequest request = request_of(home, FolderRequest::Action::Measure);
-  MENDFS_CO_TRY(const FolderReply reply, co_await home.tree.ask(path, std::move(request)));
+  MENDFS_CO_TRY(const FolderReply reply, co_await ask_as_caller(home, path, folder_op::Measure()));
   Json answer = json_of_amount(path, reply.amount);
   answer["quota_bytes"] = reply.quota_bytes;
   answer["quota_files"] = reply.quota_files;
@@ -74,9 +75,8 @@ Answer tell_sums(Exchange&, Home& home, Path path) {
 }
 
 Answer list_trash(Exchange& exchange, Home& home, Path path) {
-  FolderRequest request = request_of(home, FolderRequest::Action::ListTrash);
-  request.after = query_value(exchange.request().query, "after").value_or("");
-  MENDFS_CO_TRY(const FolderReply page, co_await home.tree.ask(path, std::move(request)));
+  const std::string after = query_value(exchange.request().query, "after").value_or("");
+  MENDFS_CO_TRY(const FolderReply page, co_await ask_as_caller(home, path, folder_op::ListTrash(), after));
   Json answer;
   answer["path"] = to_string(path);
   answer["entries"] = Json::array();
@@ -91,11 +91,10 @@ Answer list_trash(Exchange& exchange, Home& home, Path path) {
 }
 
 Answer restore_from_trash(Exchange& exchange, Home& home, Path path) {
-  FolderRequest request = request_of(home, FolderRequest::Action::RestoreTrash);
   const std::string all = query_value(exchange.request().query, "all").value_or("0");
   if (all != "0" && all != "1") co_return Error{ErrorCode::InvalidArgument, "\"all\" is 0 or 1"};
-  request.all = all == "1";
-  MENDFS_CO_TRY(const FolderReply reply, co_await home.tree.ask(path, std::move(request)));
+  const folder_op::RestoreTrash operation{.all = all == "1"};
+  MENDFS_CO_TRY(const FolderReply reply, co_await ask_as_caller(home, path, operation));
   Json answer = json_of_amount(path, reply.amount);
   answer["beside"] = Json::array();
   for (const FolderReply::Beside& one : reply.beside)
@@ -106,14 +105,13 @@ Answer restore_from_trash(Exchange& exchange, Home& home, Path path) {
 }
 
 Answer empty_trash(Exchange&, Home& home, Path path) {
-  FolderRequest request = request_of(home, FolderRequest::Action::EmptyTrash);
-  MENDFS_CO_TRY(const FolderReply reply, co_await home.tree.ask(path, std::move(request)));
+  MENDFS_CO_TRY(const FolderReply reply, co_await ask_as_caller(home, path, folder_op::EmptyTrash()));
   Json answer = json_of_amount(path, reply.amount);
   answer["left"] = reply.left;
   co_return json_reply(answer);
 }
 
-/// The list, or the bytes of one.
+/// Answers the list of versions, or the bytes of the one that the query names.
 Answer tell_versions(Exchange& exchange, Home& home, Path path) {
   MENDFS_CO_TRY(const std::uint64_t number, version_number_in(exchange.request()));
   MENDFS_CO_TRY(const std::vector<protocol::TrashEntry> versions,
@@ -136,12 +134,12 @@ Answer tell_versions(Exchange& exchange, Home& home, Path path) {
 }
 
 Answer restore_version(Exchange& exchange, Home& home, Path path) {
-  FolderRequest request = request_of(home, FolderRequest::Action::RestoreVersion);
-  MENDFS_CO_TRY(request.version, version_number_in(exchange.request()));
-  request.snapshot = query_value(exchange.request().query, "snapshot").value_or("");
-  if ((request.version == 0) == request.snapshot.empty())
+  folder_op::RestoreVersion operation;
+  MENDFS_CO_TRY(operation.version, version_number_in(exchange.request()));
+  operation.snapshot = query_value(exchange.request().query, "snapshot").value_or("");
+  if ((operation.version == 0) == operation.snapshot.empty())
     co_return Error{ErrorCode::InvalidArgument, "say which version to restore: ?number=1 or ?snapshot=monday"};
-  MENDFS_CO_TRY(const FolderReply reply, co_await home.tree.ask(path, std::move(request)));
+  MENDFS_CO_TRY(const FolderReply reply, co_await ask_as_caller(home, path, operation));
   co_return json_reply(json_of_entry(path, reply.entries.at(0)));
 }
 
@@ -156,9 +154,8 @@ Json json_of_snapshot(const Path& path, const protocol::SnapshotInfo& snapshot) 
 }
 
 Answer list_snapshots(Exchange& exchange, Home& home, Path path) {
-  FolderRequest request = request_of(home, FolderRequest::Action::ListSnapshots);
-  request.after = query_value(exchange.request().query, "after").value_or("");
-  MENDFS_CO_TRY(const FolderReply page, co_await home.tree.ask(path, std::move(request)));
+  const std::string after = query_value(exchange.request().query, "after").value_or("");
+  MENDFS_CO_TRY(const FolderReply page, co_await ask_as_caller(home, path, folder_op::ListSnapshots(), after));
   Json answer;
   answer["path"] = to_string(path);
   answer["snapshots"] = Json::array();
@@ -171,13 +168,12 @@ Answer list_snapshots(Exchange& exchange, Home& home, Path path) {
   co_return json_reply(answer);
 }
 
-template <FolderRequest::Action kAction>
+template <class Operation>
 Answer change_snapshot(Exchange& exchange, Home& home, Path path) {
-  FolderRequest request = request_of(home, kAction);
-  request.snapshot = query_value(exchange.request().query, "name").value_or("");
-  if (request.snapshot.empty()) co_return Error{ErrorCode::InvalidArgument, "name the snapshot: ?name=monday"};
-  const Result<FolderReply> reply = co_await home.tree.ask(path, std::move(request));
-  // A conflict with what is there, as a name that is taken.
+  const Operation operation{.name = query_value(exchange.request().query, "name").value_or("")};
+  if (operation.name.empty()) co_return Error{ErrorCode::InvalidArgument, "name the snapshot: ?name=monday"};
+  const Result<FolderReply> reply = co_await ask_as_caller(home, path, operation);
+  // Too many snapshots are a conflict in HTTP, just as a name that is taken.
   if (reply.code() == ErrorCode::TooManyLinks) co_return Error{ErrorCode::Exists, reply.error().message};
   if (!reply.ok()) co_return reply.error();
   co_return json_reply(json_of_snapshot(path, reply->snapshots.at(0)));
@@ -196,8 +192,8 @@ void add_folder_routes(Routes& routes, Tree& tree, Uploads& uploads) {
   add("GET", "/api/versions/**", &tell_versions);
   add("POST", "/api/versions/**", &restore_version);
   add("GET", "/api/snapshots/**", &list_snapshots);
-  add("POST", "/api/snapshots/**", &change_snapshot<FolderRequest::Action::CreateSnapshot>);
-  add("DELETE", "/api/snapshots/**", &change_snapshot<FolderRequest::Action::DeleteSnapshot>);
+  add("POST", "/api/snapshots/**", &change_snapshot<folder_op::CreateSnapshot>);
+  add("DELETE", "/api/snapshots/**", &change_snapshot<folder_op::DeleteSnapshot>);
 }
 
 }  // namespace mendfs::gateway

@@ -1,4 +1,4 @@
-// /api/du, /api/trash and /api/versions (docs/using/undo.md), for each user within the home.
+// /api/du, /api/trash, /api/versions and /api/snapshots (docs/using/undo.md), for each user within the home.
 #pragma once
 
 #include "gateway/files/tree.h"

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -82,6 +81,36 @@ Task<Result<FolderReply>> ask_metaserver(Servers* servers, FolderRequest request
   co_return protocol::unpack_answer(packed != nullptr ? packed->bytes : "");
 }
 
+const char* advice_after_silence(folder_op::Changes changes) {
+  switch (changes) {
+    case folder_op::Changes::Folders:
+      return "; some of it may be done: see mend trash list";
+    case folder_op::Changes::Snapshots:
+      return "; some of it may be done: see mend snapshot list";
+    case folder_op::Changes::Nothing:
+      break;
+  }
+  return "";
+}
+
+Task<Result<FolderReply>> ask_for_page(Servers* servers, Target target, FolderRequest request) {
+  const folder_op::Changes changes = request.traits().changes;
+  Result<FolderReply> reply = Error{};
+  if (target.is_in_mount) {
+    reply = ask_through_mount(target.path, std::move(request));
+  } else {
+    request.path = target.path;
+    request.client = "mend";
+    reply = co_await ask_metaserver(servers, std::move(request));
+  }
+  const ErrorCode code = reply.code();
+  if (code == ErrorCode::Ok || code == ErrorCode::Unavailable || code == ErrorCode::NotSupported) co_return reply;
+  if (!target.is_in_mount && reply.reason() == Reason::NoRights)
+    co_return Error{code, "a path from the root needs the filesystem's key; without it, name a path in a mount"};
+  if (code == ErrorCode::OutcomeUnknown) co_return Error{code, reply.error().message + advice_after_silence(changes)};
+  co_return about(as_one_line(target.path), Error(ErrorCode::Refused, reply.error().message));
+}
+
 }  // namespace
 
 CLI::Option* add_target(CLI::App& app, Target& target, const std::string& description, Choice& choice) {
@@ -96,35 +125,14 @@ CLI::Option* add_target(CLI::App& app, Target& target, const std::string& descri
       ->required();
 }
 
-Task<Result<FolderReply>> ask_folder(Servers* servers, Target target, FolderRequest request) {
-  const std::string lister = request.is_about_snapshots() ? "snapshot" : "trash";
-  Result<FolderReply> reply = Error{};
-  if (target.is_in_mount) {
-    reply = ask_through_mount(target.path, std::move(request));
-  } else {
-    request.path = target.path;
-    request.client = "mend";
-    reply = co_await ask_metaserver(servers, std::move(request));
-  }
-  const ErrorCode code = reply.code();
-  if (code == ErrorCode::Ok || code == ErrorCode::Unavailable || code == ErrorCode::NotSupported) co_return reply;
-  if (!target.is_in_mount && reply.reason() == Reason::NoRights)
-    co_return Error{code, "a path from the root needs the filesystem's key; without it, name a path in a mount"};
-  if (code == ErrorCode::OutcomeUnknown)
-    co_return Error{code, reply.error().message + "; some of it may be done: see mend " + lister + " list"};
-  co_return about(as_one_line(target.path), Error(ErrorCode::Refused, reply.error().message));
-}
-
-Task<Result<FolderReply>> ask_all_pages(Servers* servers, Target target, FolderRequest request) {
-  MENDFS_CO_TRY(FolderReply all, co_await ask_folder(servers, target, request));
+Task<Result<FolderReply>> ask_folder(Servers* servers, Target target, protocol::FolderOperation operation) {
+  FolderRequest request;
+  request.operation = std::move(operation);
+  MENDFS_CO_TRY(FolderReply all, co_await ask_for_page(servers, target, request));
   while (!all.next.empty()) {
     request.after = all.next;
-    MENDFS_CO_TRY(FolderReply page, co_await ask_folder(servers, target, request));
-    std::ranges::move(page.entries, std::back_inserter(all.entries));
-    std::ranges::move(page.snapshots, std::back_inserter(all.snapshots));
-    std::ranges::move(page.changes, std::back_inserter(all.changes));
-    all.left += page.left;
-    all.next = std::move(page.next);
+    MENDFS_CO_TRY(FolderReply page, co_await ask_for_page(servers, target, request));
+    all.append(std::move(page));
   }
   co_return all;
 }

@@ -10,17 +10,17 @@
 
 namespace mendfs::mend {
 
+namespace folder_op = protocol::folder_op;
+
 struct Target {
   std::string path;  // as the user would type it again
   bool is_in_mount = false;
 };
 
-/// Instead of add_path(). `target` outlives the choice.
+/// Call this in place of add_path(). `target` outlives the choice.
 CLI::Option* add_target(CLI::App& app, Target& target, const std::string& description, Choice& choice);
 
-/// Errors as those of Servers::change(). A refusal names the path.
-Task<Result<protocol::FolderReply>> ask_folder(Servers* servers, Target target, protocol::FolderRequest request);
-/// The same with the entries of all pages.
-Task<Result<protocol::FolderReply>> ask_all_pages(Servers* servers, Target target, protocol::FolderRequest request);
+/// Returns the entries of all pages. Errors are those of Servers::change(), and a refusal names the path.
+Task<Result<protocol::FolderReply>> ask_folder(Servers* servers, Target target, protocol::FolderOperation operation);
 
 }  // namespace mendfs::mend

@@ -18,6 +18,7 @@ namespace mendfs::mend {
 namespace {
 
 using protocol::FolderReply;
+using protocol::joined_path;
 using protocol::TrashEntry;
 
 constexpr std::int64_t kNanosecondsInSecond = 1'000'000'000;
@@ -29,10 +30,6 @@ struct TimeUnit {
 };
 constexpr std::array kTimeUnits{TimeUnit{'w', 604'800, "week"}, TimeUnit{'d', 86'400, "day"},
                                 TimeUnit{'h', 3600, "hour"}, TimeUnit{'m', 60, "minute"}, TimeUnit{'s', 1, "second"}};
-
-std::string joined_path(const std::string& path, const std::string& rest) {
-  return path == "/" && !rest.empty() ? rest : path + rest;
-}
 
 std::string size_of_entry(const TrashEntry& entry) {
   if (S_ISREG(entry.mode)) return bytes_text(entry.size);
@@ -74,6 +71,11 @@ const char* kind_of_mode(std::uint32_t mode) {
   return S_ISLNK(mode) ? "symlink" : "other";
 }
 
+const char* change_text(protocol::PathChange::Kind kind) {
+  if (kind == protocol::PathChange::Kind::Added) return "added";
+  return kind == protocol::PathChange::Kind::Removed ? "removed" : "modified";
+}
+
 Result<std::int64_t> parse_retention(std::string_view text) {
   if (text == "off" || text == "0") return std::int64_t{0};
   if (text == "inherit") return protocol::FolderSettings::kInherit;
@@ -93,7 +95,7 @@ Result<std::int64_t> parse_retention(std::string_view text) {
 
 std::string time_span_text(std::int64_t nanoseconds) {
   const std::int64_t seconds = nanoseconds / kNanosecondsInSecond;
-  // "24 hours", and not "1 day": as people set it.
+  // People set "24 hours", so it is not shown as "1 day".
   const auto fits = [&](const TimeUnit& unit) { return seconds % unit.seconds == 0 && seconds >= 2 * unit.seconds; };
   const auto found = std::find_if(kTimeUnits.begin() + 1, kTimeUnits.end() - 1, fits);
   const std::string name = found->name;
@@ -174,36 +176,6 @@ std::string describe_versions(const std::string& path, const FolderReply& reply)
                            user_name(entry.by.uid), as_one_line(entry.client));
   }
   return lines;
-}
-
-rpc::Struct members_of_amount(const FolderReply& reply) {
-  return {{"path", reply.path},
-          {"bytes", json_number(reply.amount.bytes)},
-          {"files", json_number(reply.amount.files)},
-          {"directories", json_number(reply.amount.directories)}};
-}
-
-rpc::Struct members_of_settings(const FolderReply& reply) {
-  return {{"quota_bytes", json_number(reply.quota_bytes)},
-          {"quota_files", json_number(reply.quota_files)},
-          {"trash_seconds", reply.trash / kNanosecondsInSecond}};
-}
-
-rpc::Struct members_of_entry(const FolderReply& reply, const TrashEntry& entry) {
-  rpc::Struct members{{"path", joined_path(reply.path, entry.path)},
-                      {"type", kind_of_mode(entry.mode)},
-                      {"inode", json_number(entry.inode)},
-                      {"size", json_number(entry.size)},
-                      {"owner_uid", json_number(entry.uid)},
-                      {"mtime_ns", std::to_string(entry.mtime)},
-                      {"reason", to_string(entry.reason)},
-                      {"time_ns", std::to_string(entry.time)},
-                      {"until_ns", std::to_string(entry.until)},
-                      {"user", user_name(entry.by.uid)},
-                      {"client", entry.client}};
-  if (!entry.snapshot.empty()) members["snapshot"] = entry.snapshot;
-  if (entry.by.uid != protocol::Actor::kUnknown) members["uid"] = json_number(entry.by.uid);
-  return members;
 }
 
 }  // namespace mendfs::mend

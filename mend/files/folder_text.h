@@ -19,24 +19,22 @@ std::string time_span_text(std::int64_t nanoseconds);
 std::string moment_text(std::int64_t nanoseconds);
 /// "512 B", "1.5 GiB".
 std::string bytes_text(std::uint64_t size);
-/// As this machine calls the user, or else the number.
+/// Returns the user's name on this machine, or else the number.
 std::string user_name(std::uint32_t uid);
 /// "file", "directory", "symlink" or "other".
 const char* kind_of_mode(std::uint32_t mode);
+/// "added", "removed" or "modified".
+const char* change_text(protocol::PathChange::Kind kind);
 /// "3 files, 1 folder, 1.5 GiB".
 std::string amount_text(const protocol::Amount& amount);
 
-// Lines, each with its end. `path`: as it was typed.
+// These return whole lines. `path` is as the user has typed it.
 std::string describe_settings(const protocol::FolderReply& reply);
 std::string describe_trash(const std::string& path, const protocol::FolderReply& reply);
 std::string describe_restore(const std::string& path, const protocol::FolderReply& reply, bool was_all);
 std::string describe_versions(const std::string& path, const protocol::FolderReply& reply);
 
-// For --json.
-/// As XML-RPC carries it, and so as all commands print it.
+/// For --json: a number beyond 32 bits becomes a string, as in the answers of servers.
 rpc::Value json_number(std::uint64_t number);
-rpc::Struct members_of_amount(const protocol::FolderReply& reply);
-rpc::Struct members_of_settings(const protocol::FolderReply& reply);
-rpc::Struct members_of_entry(const protocol::FolderReply& reply, const protocol::TrashEntry& entry);
 
 }  // namespace mendfs::mend

@@ -12,6 +12,7 @@
 #include "mend/base/commands.h"
 #include "mend/base/folder_calls.h"
 #include "mend/base/mounted_path.h"
+#include "mend/files/folder_json.h"
 #include "mend/files/folder_text.h"
 
 namespace mendfs::mend {
@@ -67,13 +68,12 @@ CLI::Option* add_setting(CLI::App& app, const std::string& name, std::optional<T
 Task<Result<std::optional<protocol::FolderReply>>> set_quota_and_trash(Servers* servers, SetOptions options) {
   const protocol::FolderSettings& wanted = options.settings;
   const bool is_change = wanted.quota_bytes || wanted.quota_files || wanted.trash;
-  protocol::FolderRequest request;
-  request.action = is_change ? protocol::FolderRequest::Action::Set : protocol::FolderRequest::Action::Measure;
-  request.settings = wanted;
+  protocol::FolderOperation operation = folder_op::Measure();
+  if (is_change) operation = folder_op::Set{wanted};
   Target target;
   target.is_in_mount = is_change && !options.path_in_mount.empty();
   target.path = target.is_in_mount ? options.path_in_mount : options.path;
-  Result<protocol::FolderReply> reply = co_await ask_folder(servers, std::move(target), std::move(request));
+  Result<protocol::FolderReply> reply = co_await ask_folder(servers, std::move(target), std::move(operation));
   if (reply.ok()) co_return std::optional(std::move(*reply));
   if (is_change || reply.code() == ErrorCode::Unavailable) co_return reply.error();
   co_return std::optional<protocol::FolderReply>();
@@ -103,8 +103,7 @@ Task<Result<void>> check_quota_and_trash(Servers* servers, SetOptions options) {
   if (!wanted.quota_bytes && !wanted.quota_files && !wanted.trash) co_return Result<void>();
   Target target;
   target.path = options.path;
-  protocol::FolderRequest measure;
-  MENDFS_CO_TRY(const protocol::FolderReply now, co_await ask_folder(servers, std::move(target), std::move(measure)));
+  MENDFS_CO_TRY(const protocol::FolderReply now, co_await ask_folder(servers, std::move(target), folder_op::Measure()));
   const auto is_below = [](std::uint64_t quota, std::uint64_t used) { return quota != 0 && quota < used; };
   if (is_below(wanted.quota_bytes.value_or(0), now.amount.bytes) ||
       is_below(wanted.quota_files.value_or(0), now.amount.files + now.amount.directories))
@@ -135,7 +134,7 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   if (options.as_json) {
     rpc::Struct all = *kept;
     if (!trash_warning.empty()) all["trash_warning"] = trash_warning;
-    if (folder) all.merge(members_of_settings(*folder));
+    if (folder) all.merge(rpc::Struct(*rpc::to_value(SettingsJson{*folder}).get<rpc::Struct>()));
     co_return Outcome{kExitDone, print(to_json(std::move(all))), ""};
   }
   std::string lines =

@@ -1,75 +1,27 @@
 // `mend snapshot`.
 #include <fmt/core.h>
 
-#include <array>
-#include <memory>
 #include <optional>
 #include <utility>
 
 #include "base/text.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
-#include "mend/base/folder_calls.h"
+#include "mend/files/folder_command.h"
+#include "mend/files/folder_json.h"
 #include "mend/files/folder_text.h"
-#include "rpc/arguments.h"
 
 namespace mendfs::mend {
 namespace {
 
-using SnapshotAction = protocol::FolderRequest::Action;
+using protocol::FolderReply;
 
-struct SnapshotOptions {
-  Target target;
-  protocol::FolderRequest request;
+struct ScheduleOptions {
   std::optional<std::uint32_t> hourly;
   std::optional<std::uint32_t> daily;
   std::optional<std::uint32_t> weekly;
   bool is_off = false;
-  bool as_json = false;
 };
-
-const char* word_for(protocol::PathChange::Kind kind) {
-  constexpr std::array kWords{"added", "removed", "modified"};
-  return kWords.at(static_cast<std::size_t>(kind));
-}
-
-rpc::Struct members_of_snapshot(const protocol::FolderReply& reply, const protocol::SnapshotInfo& snapshot) {
-  rpc::Struct members{{"name", snapshot.name},
-                      {"time_ns", std::to_string(snapshot.time)},
-                      {"pending", snapshot.is_pending},
-                      {"scheduled", snapshot.is_scheduled},
-                      {"inherited", snapshot.is_inherited}};
-  if (snapshot.is_inherited) return members;
-  if (snapshot.frees) members["frees_bytes"] = *snapshot.frees;
-  protocol::FolderReply own;
-  own.path = (reply.path == "/" && !snapshot.path.empty() ? "" : reply.path) + snapshot.path;
-  own.amount = snapshot.amount;
-  members.merge(members_of_amount(own));
-  return members;
-}
-
-rpc::Struct members_of_snapshots(SnapshotAction action, const protocol::FolderReply& reply) {
-  const protocol::Schedule& kept = reply.schedule;
-  rpc::Struct schedule{{"hourly", kept.hourly}, {"daily", kept.daily}, {"weekly", kept.weekly}};
-  rpc::Array listed;
-  if (action == SnapshotAction::ScheduleSnapshots) {
-    schedule["path"] = reply.path;
-    return schedule;
-  }
-  if (action == SnapshotAction::ListSnapshots) {
-    for (const protocol::SnapshotInfo& snapshot : reply.snapshots)
-      listed.emplace_back(members_of_snapshot(reply, snapshot));
-    rpc::Struct all{{"path", reply.path}, {"snapshots", std::move(listed)}, {"schedule", std::move(schedule)}};
-    if (reply.held_by_snapshots) all["held_bytes"] = *reply.held_by_snapshots;
-    return all;
-  }
-  if (action != SnapshotAction::CompareSnapshots) return members_of_snapshot(reply, reply.snapshots.at(0));
-  for (const protocol::PathChange& change : reply.changes)
-    listed.emplace_back(rpc::Struct{{"path", rpc::text_or_bytes(change.path)},
-                                    {"change", word_for(change.kind)},
-                                    {"type", kind_of_mode(change.mode)}});
-  return {{"path", reply.path}, {"changes", std::move(listed)}, {"unreadable_folders", reply.left}};
-}
 
 std::string schedule_text(const protocol::Schedule& schedule) {
   std::string kept;
@@ -79,11 +31,11 @@ std::string schedule_text(const protocol::Schedule& schedule) {
   return kept.empty() ? "no snapshots are scheduled" : "the schedule keeps " + kept;
 }
 
-std::string describe_snapshots(const std::string& path, const protocol::FolderReply& reply) {
+std::string describe_snapshots(const std::string& path, const FolderReply& reply) {
   std::string lines = reply.snapshots.empty() ? path + " has no snapshot.\n" : "";
   for (const protocol::SnapshotInfo& snapshot : reply.snapshots) {
     std::string what = snapshot.is_inherited ? "of a folder above" : amount_text(snapshot.amount);
-    if (!snapshot.path.empty()) what += ", of " + (path == "/" ? "" : path) + as_one_line(snapshot.path);
+    if (!snapshot.path.empty()) what += ", of " + protocol::joined_path(path, as_one_line(snapshot.path));
     if (snapshot.frees) what += "; deleting it frees about " + bytes_text(*snapshot.frees);
     lines += fmt::format("{}  {:<24}  {}{}\n", moment_text(snapshot.time), as_one_line(snapshot.name), what,
                          snapshot.is_pending ? "  (pending: it waits for a dataserver)" : "");
@@ -94,55 +46,56 @@ std::string describe_snapshots(const std::string& path, const protocol::FolderRe
   return reply.schedule.count() == 0 ? lines : fmt::format("{}{}: {}.\n", lines, path, schedule_text(reply.schedule));
 }
 
-std::string text_of_snapshots(const SnapshotOptions& options, const protocol::FolderReply& reply) {
-  const std::string path = as_one_line(options.target.path);
-  const std::string name = as_one_line(options.request.snapshot);
-  std::string lines;
-  switch (options.request.action) {
-    case SnapshotAction::ListSnapshots:
-      return describe_snapshots(path, reply);
-    case SnapshotAction::ScheduleSnapshots:
-      return fmt::format("{}: {}.\n", path, schedule_text(reply.schedule));
-    case SnapshotAction::DeleteSnapshot:
-      return fmt::format("{}: snapshot {} is deleted. Its space is freed in the background.\n", path, name);
-    case SnapshotAction::CreateSnapshot:
-      return fmt::format(
-          "{}/.snap/{}: {}\n{}", path == "/" ? "" : path, name, amount_text(reply.snapshots.at(0).amount),
-          reply.snapshots.at(0).is_pending
-              ? "Its moment is fixed, but it is pending: it appears when a dataserver is back. See mend status.\n"
-              : "");
-    default:
-      for (const protocol::PathChange& change : reply.changes)
-        lines += fmt::format("{:<8}  {}\n", word_for(change.kind), as_one_line(change.path));
-      return lines;
-  }
+Task<Outcome> list_snapshots(FolderCommand command, folder_op::ListSnapshots listing) {
+  const Result<FolderReply> reply = co_await command.ask(listing);
+  if (!reply.ok()) co_return complain(reply.error());
+  co_return command.done(SnapshotsJson{*reply}, describe_snapshots(as_one_line(command.target.path), *reply));
 }
 
-Task<Outcome> run_snapshot_command(Servers* servers, SnapshotOptions options) {
-  protocol::FolderRequest request = options.request;
-  request.schedule = {options.hourly.value_or(0), options.daily.value_or(0), options.weekly.value_or(0)};
-  const bool sets = options.hourly || options.daily || options.weekly || options.is_off;
-  if (request.action == SnapshotAction::ScheduleSnapshots && !sets) request.action = SnapshotAction::ListSnapshots;
-  const Result<protocol::FolderReply> reply = co_await ask_all_pages(servers, options.target, std::move(request));
+Task<Outcome> create_snapshot(FolderCommand command, folder_op::CreateSnapshot create) {
+  const Result<FolderReply> reply = co_await command.ask(create);
   if (!reply.ok()) co_return complain(reply.error());
-  Outcome outcome;
-  outcome.output = options.as_json ? print(to_json(members_of_snapshots(options.request.action, *reply)))
-                                   : text_of_snapshots(options, *reply);
+  const protocol::SnapshotInfo& snapshot = reply->snapshots.at(0);
+  const std::string path = protocol::joined_path(command.target.path, "/.snap/" + create.name);
+  std::string lines = fmt::format("{}: {}\n", as_one_line(path), amount_text(snapshot.amount));
+  if (snapshot.is_pending)
+    lines += "Its moment is fixed, but it is pending: it appears when a dataserver is back. See mend status.\n";
+  co_return command.done(SnapshotJson{*reply, snapshot}, std::move(lines));
+}
+
+Task<Outcome> delete_snapshot(FolderCommand command, folder_op::DeleteSnapshot deletion) {
+  const Result<FolderReply> reply = co_await command.ask(deletion);
+  if (!reply.ok()) co_return complain(reply.error());
+  std::string line = fmt::format("{}: snapshot {} is deleted. Its space is freed in the background.\n",
+                                 as_one_line(command.target.path), as_one_line(deletion.name));
+  co_return command.done(SnapshotJson{*reply, reply->snapshots.at(0)}, std::move(line));
+}
+
+Task<Outcome> compare_snapshots(FolderCommand command, folder_op::CompareSnapshots compare) {
+  const Result<FolderReply> reply = co_await command.ask(compare);
+  if (!reply.ok()) co_return complain(reply.error());
+  std::string lines;
+  for (const protocol::PathChange& change : reply->changes)
+    lines += fmt::format("{:<8}  {}\n", change_text(change.kind), as_one_line(change.path));
+  Outcome outcome = command.done(DiffJson{*reply}, std::move(lines));
   if (reply->left > 0)
     outcome.complaint = fmt::format("passed over {} that you may not read", count_of(reply->left, "folder", "folders"));
   co_return outcome;
 }
 
-/// `app` keeps the options.
-SnapshotOptions& add_snapshot_options(CLI::App& app, SnapshotAction action, Choice& choice) {
-  auto options = std::make_shared<SnapshotOptions>();
-  options->request.action = action;
-  add_target(app, options->target, "The folder", choice);
-  app.add_flag("--json", options->as_json, "Print JSON");
-  app.callback([options, &choice] {
-    choice.run = [options](Servers& servers) { return run_snapshot_command(&servers, *options); };
-  });
-  return *options;
+Task<Outcome> set_or_show_schedule(FolderCommand command, ScheduleOptions options) {
+  const protocol::Schedule wanted{options.hourly.value_or(0), options.daily.value_or(0), options.weekly.value_or(0)};
+  protocol::FolderOperation operation = folder_op::ListSnapshots();
+  if (options.hourly || options.daily || options.weekly || options.is_off)
+    operation = folder_op::ScheduleSnapshots{wanted};
+  const Result<FolderReply> reply = co_await command.ask(std::move(operation));
+  if (!reply.ok()) co_return complain(reply.error());
+  std::string line = fmt::format("{}: {}.\n", as_one_line(command.target.path), schedule_text(reply->schedule));
+  co_return command.done(ScheduleJson{*reply}, std::move(line));
+}
+
+void add_snapshot_name(CLI::App& app, std::string& name) {
+  app.add_option("name", name, "The snapshot")->type_name("NAME")->required();
 }
 
 void add_snapshot_schedule(CLI::App& group, Choice& choice) {
@@ -150,7 +103,7 @@ void add_snapshot_schedule(CLI::App& group, Choice& choice) {
                               "Has snapshots of a folder taken and deleted by the clock, the first one now. Replaces "
                               "the schedule that it has. Without an option: shows it.",
                               choice);
-  SnapshotOptions& options = add_snapshot_options(app, SnapshotAction::ScheduleSnapshots, choice);
+  ScheduleOptions& options = add_folder_options(app, set_or_show_schedule, "The folder", choice);
   CLI::Option* const off = app.add_flag("--off", options.is_off, "Take no more. Those that are there stay");
   const auto add_count = [&](const char* flag, std::optional<std::uint32_t>& count, const char* periods) {
     app.add_option(flag, count, fmt::format("Keep one of each of the last N {}", periods))
@@ -168,22 +121,19 @@ void add_snapshot_schedule(CLI::App& group, Choice& choice) {
 void add_snapshot(CLI::App& app, Choice& choice) {
   CLI::App& group = *app.add_subcommand("snapshot", "A folder as it was at one moment, read-only in FOLDER/.snap/NAME");
   group.require_subcommand(1);
-  const auto add_named = [&](const char* command, SnapshotAction action, const char* description) {
-    CLI::App& added = add_command(group, command, description, choice);
-    SnapshotOptions& options = add_snapshot_options(added, action, choice);
-    added.add_option("name", options.request.snapshot, "The snapshot")->type_name("NAME")->required();
-    return std::pair(&added, &options);
-  };
-  add_named("create", SnapshotAction::CreateSnapshot, "Takes a snapshot of a folder and all below it, at once.");
+  CLI::App& create = add_command(group, "create", "Takes a snapshot of a folder and all below it, at once.", choice);
+  add_snapshot_name(create, add_folder_options(create, create_snapshot, "The folder", choice).name);
   CLI::App& listing =
       add_command(group, "list", "Shows the snapshots that have a folder, and those of the folders below it.", choice);
-  add_snapshot_options(listing, SnapshotAction::ListSnapshots, choice);
-  add_named("delete", SnapshotAction::DeleteSnapshot, "Deletes a snapshot, for good.");
+  add_folder_options(listing, list_snapshots, "The folder", choice);
+  CLI::App& deletion = add_command(group, "delete", "Deletes a snapshot, for good.", choice);
+  add_snapshot_name(deletion, add_folder_options(deletion, delete_snapshot, "The folder", choice).name);
   add_snapshot_schedule(group, choice);
-  const auto [diff, options] = add_named("diff", SnapshotAction::CompareSnapshots,
-                                         "Lists the paths that were added, removed or modified since a snapshot.");
-  diff->add_option("later", options->request.later_snapshot, "Up to this snapshot, and not up to now")
-      ->type_name("NAME");
+  CLI::App& diff =
+      add_command(group, "diff", "Lists the paths that were added, removed or modified since a snapshot.", choice);
+  folder_op::CompareSnapshots& compare = add_folder_options(diff, compare_snapshots, "The folder", choice);
+  add_snapshot_name(diff, compare.earlier);
+  diff.add_option("later", compare.later, "Up to this snapshot, and not up to now")->type_name("NAME");
 }
 
 }  // namespace mendfs::mend

@@ -107,10 +107,10 @@ Task<Result<void>> create_filesystem(Servers* servers, std::vector<Address> data
   co_return co_await call_as_mount(servers, closing);
 }
 
-Task<Result<protocol::FolderReply>> ask_about_root(Servers* servers, protocol::FolderRequest request) {
+Task<Result<protocol::FolderReply>> ask_about_root(Servers* servers, protocol::FolderOperation operation) {
   Target root;
   root.path = "/";
-  return ask_folder(servers, std::move(root), std::move(request));
+  return ask_folder(servers, std::move(root), std::move(operation));
 }
 
 /// No method for a step that is not one call.
@@ -140,10 +140,9 @@ rpc::Call call_of(const Step& step) {
 Task<Result<void>> take_step(Servers* servers, Step step) {
   if (step.kind == Step::Kind::Create) co_return co_await create_filesystem(servers, step.addresses);
   if (step.kind == Step::Kind::SetTrash) {
-    protocol::FolderRequest request;
-    request.action = protocol::FolderRequest::Action::Set;
-    request.settings.trash = Duration(std::chrono::hours(kProtectedTrashHours)).count();
-    MENDFS_CO_TRY_VOID(co_await ask_about_root(servers, std::move(request)));
+    folder_op::Set set;
+    set.settings.trash = Duration(std::chrono::hours(kProtectedTrashHours)).count();
+    MENDFS_CO_TRY_VOID(co_await ask_about_root(servers, set));
   }
   rpc::Call call = call_of(step);
   if (call.method.empty()) co_return Result<void>();
@@ -202,8 +201,7 @@ Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
   view.write_min = number(root, "write_min");
   view.is_migrating = number(root, "following") > 0;
   // A filesystem of an earlier version cannot tell while it counts its files. Its settings stay as they are.
-  protocol::FolderRequest measure;
-  const Result<protocol::FolderReply> folder = co_await ask_about_root(servers, std::move(measure));
+  const Result<protocol::FolderReply> folder = co_await ask_about_root(servers, folder_op::Measure());
   if (!folder.ok() && folder.code() != ErrorCode::Refused) co_return folder.error();
   view.has_trash = !folder.ok() || folder->trash != 0;
   co_return view;

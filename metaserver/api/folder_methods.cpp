@@ -16,15 +16,16 @@
 namespace mendfs::metaserver {
 namespace {
 
+namespace folder_op = protocol::folder_op;
 using protocol::FolderReply;
 using protocol::FolderRequest;
 
-/// Of a page's entries. The rest is for the path, and the other fields.
+/// A page's entries take at most so much. The rest is for the path and the other fields.
 constexpr std::size_t kEntryBytesMax = protocol::kFolderReplySizeMax - protocol::kPathSizeMax - 512;
-/// So a page may be empty, and not be the last.
+/// A page ends after this time, so it may be empty without being the last.
 constexpr Duration kPageTakesMax = std::chrono::milliseconds(500);
 
-/// False: the page is full. `size`: of its entries.
+/// Returns false if the page is full. `size` counts the bytes of its entries.
 bool add_to_page(FolderReply& page, std::size_t& size, protocol::TrashEntry entry) {
   size += pack(entry).size();
   if (size > kEntryBytesMax) return false;
@@ -34,6 +35,20 @@ bool add_to_page(FolderReply& page, std::size_t& size, protocol::TrashEntry entr
 
 Error within_snapshot() { return {ErrorCode::ReadOnly, "this is in a snapshot: name the path without .snap"}; }
 Error nothing_there() { return {ErrorCode::NotFound, "there is no such file or folder in this filesystem"}; }
+
+Result<void> check_needs(const Subject& subject, folder_op::Needs needs) {
+  if (needs == folder_op::Needs::Administrator && !subject.is_admin())
+    return Error{ErrorCode::AccessDenied, "only administrators may do this"};
+  const std::optional<protocol::Attributes>& found = subject.found();
+  if (needs == folder_op::Needs::RightToList && found && S_ISDIR(found->mode))
+    return subject.check(*found, protocol::kMayRead | protocol::kMaySearch);
+  return {};
+}
+
+template <class Operation>
+constexpr bool kIsAboutSnapshots = requires(SnapshotAnswers& answers, Subject& subject, Operation operation) {
+  answers.handle(subject, operation);
+};
 
 }  // namespace
 
@@ -55,16 +70,15 @@ FolderMethods::Answer FolderMethods::answer(FolderRequest request) {
   if (request.path.size() > protocol::kPathSizeMax)
     co_return Error{ErrorCode::NameTooLong, "a path has at most 4096 bytes"};
   std::optional<Mutex::Lock> turn;
-  if (!request.only_reads()) {
-    if (!request.is_about_snapshots()) turn.emplace(co_await editor_.turn());
-    MENDFS_CO_TRY_VOID(leading_.read_only.check());
-  }
+  if (request.traits().changes == folder_op::Changes::Folders) turn.emplace(co_await editor_.turn());
+  if (!request.only_reads()) MENDFS_CO_TRY_VOID(leading_.read_only.check());
   if (protocol::is_in_snapshot(request.top)) co_return within_snapshot();
   MENDFS_CO_TRY(Subject subject, Subject::of(leading_.names, request));
   const InodeNumber reached = subject.found() ? subject.found()->inode : 0;
   if (protocol::is_in_snapshot(reached) || (subject.base().ok() && protocol::is_in_snapshot(*subject.base())))
     co_return within_snapshot();
-  MENDFS_CO_TRY(FolderReply reply, co_await act(subject, std::move(request)));
+  MENDFS_CO_TRY_VOID(check_needs(subject, request.traits().needs));
+  MENDFS_CO_TRY(FolderReply reply, co_await dispatch(subject));
   reply.path = subject.path_text().substr(0, protocol::kPathSizeMax);
   MENDFS_CO_TRY(const EarlyExpiries early, leading_.names.early_expiries());
   reply.incomplete_until = early.incomplete_until;
@@ -77,23 +91,20 @@ FolderMethods::Answer FolderMethods::answer(FolderRequest request) {
   co_return reply;
 }
 
-FolderMethods::Answer FolderMethods::act(Subject& subject, FolderRequest request) {
-  using Action = FolderRequest::Action;
-  if (request.is_about_snapshots()) return snapshots_.answer(subject, std::move(request));
-  if (request.action == Action::ListTrash) return list_trash(subject, std::move(request.after));
-  if (request.action == Action::ListVersions) return list_versions(subject, request.top, std::move(request.after));
-  if (request.action == Action::Set) return set(subject, request.settings);
-  if (request.action == Action::RestoreTrash) return editor_.restore(subject, request.all);
-  if (request.action == Action::EmptyTrash) return editor_.empty(subject);
-  if (request.action == Action::Measure) return measure(subject);
-  return restore_version(subject, std::move(request));
+FolderMethods::Answer FolderMethods::dispatch(Subject& subject) {
+  const auto call_handler = [&]<class Operation>(const Operation& operation) {
+    if constexpr (kIsAboutSnapshots<Operation>)
+      return snapshots_.handle(subject, operation);
+    else
+      return handle(subject, operation);
+  };
+  return std::visit(call_handler, subject.request().operation);
 }
 
-FolderMethods::Answer FolderMethods::measure(Subject& subject) {
+FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::Measure) {
   const std::optional<protocol::Attributes>& found = subject.found();
   if (!found) co_return nothing_there();
   FolderReply reply;
-  if (S_ISDIR(found->mode)) MENDFS_CO_TRY_VOID(subject.check(*found, protocol::kMayRead | protocol::kMaySearch));
   co_await delegations_.until_summed(found->inode);
   if (!S_ISDIR(found->mode)) {
     MENDFS_CO_TRY(const protocol::Attributes file, leading_.names.attributes(found->inode));
@@ -109,14 +120,14 @@ FolderMethods::Answer FolderMethods::measure(Subject& subject) {
   co_return reply;
 }
 
-FolderMethods::Answer FolderMethods::set(Subject& subject, protocol::FolderSettings settings) {
-  if (!subject.is_admin()) co_return Error{ErrorCode::AccessDenied, "only administrators set quotas and the trash"};
+FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::Set set) {
   const std::optional<protocol::Attributes> found = subject.found();
   if (!found) co_return nothing_there();
-  if (settings.quota_bytes) co_await delegations_.until_summed(found->inode);
-  Command::Body body = SetFolder{found->inode, settings};
+  if (set.settings.quota_bytes) co_await delegations_.until_summed(found->inode);
+  Command::Body body = SetFolder{found->inode, set.settings};
   MENDFS_CO_TRY_VOID(co_await leading_.commit_durable(std::move(body)));
-  co_return co_await measure(subject);
+  MENDFS_CO_TRY_VOID(check_needs(subject, folder_op::Measure::kTraits.needs));
+  co_return co_await handle(subject, folder_op::Measure());
 }
 
 Task<void> FolderMethods::learn_sizes(std::vector<protocol::TrashEntry>& entries) {
@@ -134,9 +145,9 @@ Task<void> FolderMethods::learn_sizes(std::vector<protocol::TrashEntry>& entries
   }
 }
 
-FolderMethods::Answer FolderMethods::list_trash(Subject& subject, std::string after) {
+FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::ListTrash) {
   TrashSearch search(subject);
-  MENDFS_CO_TRY_VOID(search.begin_at(after));
+  MENDFS_CO_TRY_VOID(search.begin_at(subject.request().after));
   FolderReply page;
   std::size_t size = 0;
   const Time end = leading_.loop.now() + kPageTakesMax;
@@ -154,12 +165,18 @@ FolderMethods::Answer FolderMethods::list_trash(Subject& subject, std::string af
   co_return page;
 }
 
-Result<std::vector<protocol::TrashEntry>> FolderMethods::versions_of(Subject& subject, InodeNumber top) {
+FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::RestoreTrash restore) {
+  return editor_.restore(subject, restore.all);
+}
+
+FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::EmptyTrash) { return editor_.empty(subject); }
+
+Result<std::vector<protocol::TrashEntry>> FolderMethods::versions_of(Subject& subject) {
   const std::optional<protocol::Attributes>& found = subject.found();
   if (found && S_ISDIR(found->mode))
     return Error{ErrorCode::IsDirectory, "a folder has no versions: mend trash list shows what was in it"};
   MENDFS_TRY(const std::vector<Trashed> trashed, trashed_versions_and_backups(subject));
-  MENDFS_TRY(std::vector<protocol::TrashEntry> in_snapshots, snapshot_versions(subject, top, WhichVersions::Different));
+  MENDFS_TRY(std::vector<protocol::TrashEntry> in_snapshots, snapshot_versions(subject, WhichVersions::Different));
   std::ranges::sort(in_snapshots, std::greater(), &protocol::TrashEntry::id);
   // Each kind keeps its order, even if the clock was set back.
   std::vector<protocol::TrashEntry> versions;
@@ -173,12 +190,13 @@ Result<std::vector<protocol::TrashEntry>> FolderMethods::versions_of(Subject& su
   return versions;
 }
 
-FolderMethods::Answer FolderMethods::list_versions(Subject& subject, InodeNumber top, std::string after) {
+FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::ListVersions) {
+  const std::string& after = subject.request().after;
   std::size_t next = 0;
   const char* const end = after.data() + after.size();
   if (!after.empty() && std::from_chars(after.data(), end, next).ptr != end)
     co_return Error{ErrorCode::InvalidArgument, "no page of the versions begins there"};
-  MENDFS_CO_TRY(const std::vector<protocol::TrashEntry> versions, versions_of(subject, top));
+  MENDFS_CO_TRY(const std::vector<protocol::TrashEntry> versions, versions_of(subject));
   FolderReply page;
   std::size_t size = 0;
   while (next < versions.size() && add_to_page(page, size, versions[next])) ++next;
@@ -187,26 +205,26 @@ FolderMethods::Answer FolderMethods::list_versions(Subject& subject, InodeNumber
   co_return page;
 }
 
-Result<protocol::TrashEntry> FolderMethods::version_for(Subject& subject, const FolderRequest& request) {
-  if (!request.snapshot.empty()) {
-    MENDFS_TRY(std::vector<protocol::TrashEntry> all, snapshot_versions(subject, request.top, WhichVersions::All));
-    const auto found = std::ranges::find(all, request.snapshot, &protocol::TrashEntry::snapshot);
+Result<protocol::TrashEntry> FolderMethods::version_for(Subject& subject, const folder_op::RestoreVersion& restore) {
+  if (!restore.snapshot.empty()) {
+    MENDFS_TRY(std::vector<protocol::TrashEntry> all, snapshot_versions(subject, WhichVersions::All));
+    const auto found = std::ranges::find(all, restore.snapshot, &protocol::TrashEntry::snapshot);
     if (found == all.end()) return Error{ErrorCode::NotFound, "no snapshot of this name has such a file for you"};
     return std::move(*found);
   }
-  MENDFS_TRY(std::vector<protocol::TrashEntry> versions, versions_of(subject, request.top));
-  if (request.version == 0 || request.version > versions.size())
+  MENDFS_TRY(std::vector<protocol::TrashEntry> versions, versions_of(subject));
+  if (restore.version == 0 || restore.version > versions.size())
     return Error{ErrorCode::NotFound,
-                 fmt::format("there is no version {}: it has {}", request.version, versions.size())};
-  return std::move(versions[request.version - 1]);
+                 fmt::format("there is no version {}: it has {}", restore.version, versions.size())};
+  return std::move(versions[restore.version - 1]);
 }
 
-FolderMethods::Answer FolderMethods::restore_version(Subject& subject, FolderRequest request) {
+FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::RestoreVersion restore) {
   FolderReply reply;
-  MENDFS_CO_TRY(reply.entries.emplace_back(), version_for(subject, request));
+  MENDFS_CO_TRY(reply.entries.emplace_back(), version_for(subject, restore));
   co_await learn_sizes(reply.entries);
   reply.amount = {reply.entries.front().size, 1, 0};
-  MENDFS_CO_TRY_VOID(co_await editor_.restore_version(subject, reply.entries.front(), std::move(request.client)));
+  MENDFS_CO_TRY_VOID(co_await editor_.restore_version(subject, reply.entries.front(), subject.request().client));
   co_return reply;
 }
 

@@ -26,17 +26,22 @@ class FolderMethods {
   using Answer = Task<Result<protocol::FolderReply>>;
   Task<std::string> serve(std::string packed);
   Answer answer(protocol::FolderRequest request);
-  Answer act(Subject& subject, protocol::FolderRequest request);
+  /// Calls the handler of the request's operation. Without one, this does not compile.
+  Answer dispatch(Subject& subject);
 
-  Answer measure(Subject& subject);
-  Answer set(Subject& subject, protocol::FolderSettings settings);
-  Answer list_trash(Subject& subject, std::string after);
-  Answer list_versions(Subject& subject, InodeNumber top, std::string after);
-  Answer restore_version(Subject& subject, protocol::FolderRequest request);
-  /// The newest first: a version's number is its place, from 1 on.
-  Result<std::vector<protocol::TrashEntry>> versions_of(Subject& subject, InodeNumber top);
-  Result<protocol::TrashEntry> version_for(Subject& subject, const protocol::FolderRequest& request);
-  /// Of files that were deleted before their makers had reported them.
+  // The handlers. SnapshotAnswers has those of snapshots.
+  Answer handle(Subject& subject, protocol::folder_op::Measure);
+  Answer handle(Subject& subject, protocol::folder_op::Set set);
+  Answer handle(Subject& subject, protocol::folder_op::ListTrash);
+  Answer handle(Subject& subject, protocol::folder_op::RestoreTrash restore);
+  Answer handle(Subject& subject, protocol::folder_op::EmptyTrash);
+  Answer handle(Subject& subject, protocol::folder_op::ListVersions);
+  Answer handle(Subject& subject, protocol::folder_op::RestoreVersion restore);
+
+  /// The newest comes first: a version's number is its place, from 1 on.
+  Result<std::vector<protocol::TrashEntry>> versions_of(Subject& subject);
+  Result<protocol::TrashEntry> version_for(Subject& subject, const protocol::folder_op::RestoreVersion& restore);
+  /// Waits for the sizes of files that were deleted before their mounts had reported them.
   Task<void> learn_sizes(std::vector<protocol::TrashEntry>& entries);
 
   Leading& leading_;

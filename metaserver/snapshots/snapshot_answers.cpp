@@ -16,8 +16,8 @@
 namespace mendfs::metaserver {
 namespace {
 
+namespace folder_op = protocol::folder_op;
 using protocol::FolderReply;
-using protocol::FolderRequest;
 using protocol::SnapshotInfo;
 
 /// A page is full with so much. One more entry fits, and the reply's own two paths.
@@ -57,30 +57,15 @@ Result<std::optional<SnapshotInfo>> describe_for(Subject& subject, InodeNumber f
   return info;
 }
 
+Result<protocol::Attributes> folder_at_path(const Subject& subject) {
+  const std::optional<protocol::Attributes>& found = subject.found();
+  if (!found) return Error{ErrorCode::NotFound, "there is no such folder in this filesystem"};
+  if (!S_ISDIR(found->mode))
+    return Error{ErrorCode::NotDirectory, "only folders have snapshots: for a file see mend versions"};
+  return *found;
+}
+
 }  // namespace
-
-SnapshotAnswers::Answer SnapshotAnswers::answer(Subject& subject, FolderRequest request) {
-  const std::optional<protocol::Attributes> folder = subject.found();
-  if (!folder) co_return Error{ErrorCode::NotFound, "there is no such folder in this filesystem"};
-  if (!S_ISDIR(folder->mode))
-    co_return Error{ErrorCode::NotDirectory, "only folders have snapshots: for a file see mend versions"};
-  if (request.only_reads())
-    MENDFS_CO_TRY_VOID(subject.check(*folder, protocol::kMayRead | protocol::kMaySearch));
-  else if (!subject.is_admin())
-    co_return Error{ErrorCode::AccessDenied, "only administrators take, schedule and delete snapshots"};
-  MENDFS_CO_TRY(FolderReply reply, co_await act(subject, *folder, std::move(request)));
-  MENDFS_CO_TRY(reply.schedule, leading_.names.schedule(folder->inode));
-  co_return reply;
-}
-
-SnapshotAnswers::Answer SnapshotAnswers::act(Subject& subject, protocol::Attributes folder, FolderRequest request) {
-  using Action = FolderRequest::Action;
-  if (request.action == Action::ListSnapshots) return list(subject, folder.inode, std::move(request.after));
-  if (request.action == Action::CompareSnapshots) return compare(subject, std::move(folder), std::move(request));
-  if (request.action == Action::CreateSnapshot) return create(folder.inode, std::move(request.snapshot));
-  if (request.action == Action::DeleteSnapshot) return remove(folder.inode, std::move(request.snapshot));
-  return set_schedule(folder.inode, request.schedule);
-}
 
 Result<SnapshotRecord> SnapshotAnswers::named(InodeNumber folder, const std::string& name) {
   MENDFS_TRY(std::vector<SnapshotRecord> all, leading_.names.snapshots_with(folder));
@@ -90,16 +75,19 @@ Result<SnapshotRecord> SnapshotAnswers::named(InodeNumber folder, const std::str
                fmt::format("it has no snapshot {}: see mend snapshot list", as_one_line(name.substr(0, 255)))};
 }
 
-SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber folder, std::string after) {
+SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::ListSnapshots) {
+  MENDFS_CO_TRY(const protocol::Attributes folder, folder_at_path(subject));
+  const std::string& after = subject.request().after;
   SnapshotId last = 0;
   const char* const end = after.data() + after.size();
   if (!after.empty() && std::from_chars(after.data(), end, last).ptr != end)
     co_return Error{ErrorCode::InvalidArgument, "no page of the snapshots begins there"};
   if (after.empty()) co_await space_.count_now(kSpaceCountTakesMax);
-  MENDFS_CO_TRY(const std::vector<SnapshotRecord> with_folder, leading_.names.snapshots_with(folder));
+  MENDFS_CO_TRY(const std::vector<SnapshotRecord> with_folder, leading_.names.snapshots_with(folder.inode));
   std::set<SnapshotId> ids;
   for (const SnapshotRecord& snapshot : with_folder) ids.insert(snapshot.id);
   FolderReply page;
+  MENDFS_CO_TRY(page.schedule, leading_.names.schedule(folder.inode));
   const std::optional<SnapshotBytes> held = space_.held();
   if (held && subject.is_admin()) page.held_by_snapshots = held->total;
   for (std::size_t size = 0;;) {
@@ -111,7 +99,8 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
         co_return page;
       }
       last = entry.first;
-      MENDFS_CO_TRY(std::optional<SnapshotInfo> info, describe_for(subject, folder, entry.second, ids.contains(last)));
+      MENDFS_CO_TRY(std::optional<SnapshotInfo> info,
+                    describe_for(subject, folder.inode, entry.second, ids.contains(last)));
       if (info && held && !info->is_inherited) info->frees = held->alone.contains(last) ? held->alone.at(last) : 0;
       if (info) size += pack(page.snapshots.emplace_back(std::move(*info))).size();
     }
@@ -120,25 +109,27 @@ SnapshotAnswers::Answer SnapshotAnswers::list(Subject& subject, InodeNumber fold
   }
 }
 
-SnapshotAnswers::Answer SnapshotAnswers::compare(Subject& subject, protocol::Attributes folder, FolderRequest request) {
+SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::CompareSnapshots compare) {
+  MENDFS_CO_TRY(const protocol::Attributes folder, folder_at_path(subject));
+  const std::string& after = subject.request().after;
   TreeDiff::Pair top;
-  MENDFS_CO_TRY(const SnapshotRecord first, named(folder.inode, request.snapshot));
+  MENDFS_CO_TRY(const SnapshotRecord first, named(folder.inode, compare.earlier));
   MENDFS_CO_TRY(top.before, leading_.names.directory_in(first, folder.inode));
   top.after = folder;
-  if (!request.later_snapshot.empty()) {
-    MENDFS_CO_TRY(const SnapshotRecord second, named(folder.inode, request.later_snapshot));
+  if (!compare.later.empty()) {
+    MENDFS_CO_TRY(const SnapshotRecord second, named(folder.inode, compare.later));
     MENDFS_CO_TRY(top.after, leading_.names.directory_in(second, folder.inode));
     if (second.id == first.id) co_return FolderReply();
   }
   TreeDiff diff(subject);
-  MENDFS_CO_TRY_VOID(diff.begin(std::move(top), request.after));
+  MENDFS_CO_TRY_VOID(diff.begin(std::move(top), after));
   FolderReply page;
   std::size_t size = 0;
   const Time end = leading_.loop.now() + kSnapshotPageTakesMax;
   for (std::size_t count = 1; !diff.is_done(); ++count) {
     MENDFS_CO_TRY(std::optional<protocol::PathChange> change, diff.next());
     if (change) size += pack(page.changes.emplace_back(std::move(*change))).size();
-    if (size >= kSnapshotPageBytes || (leading_.loop.now() > end && diff.cursor() != request.after)) {
+    if (size >= kSnapshotPageBytes || (leading_.loop.now() > end && diff.cursor() != after)) {
       page.next = diff.cursor();
       break;
     }
@@ -148,8 +139,9 @@ SnapshotAnswers::Answer SnapshotAnswers::compare(Subject& subject, protocol::Att
   co_return page;
 }
 
-SnapshotAnswers::Answer SnapshotAnswers::create(InodeNumber folder, std::string name) {
-  TakeSnapshot command{folder, std::move(name), false};
+SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::CreateSnapshot create) {
+  MENDFS_CO_TRY(const protocol::Attributes folder, folder_at_path(subject));
+  TakeSnapshot command{folder.inode, std::move(create.name), false};
   MENDFS_CO_TRY(const SnapshotId id, co_await keeper_.take(std::move(command)));
   MENDFS_CO_TRY(const SnapshotRecord snapshot, co_await keeper_.until_shown(id));
   FolderReply reply;
@@ -157,9 +149,10 @@ SnapshotAnswers::Answer SnapshotAnswers::create(InodeNumber folder, std::string 
   co_return reply;
 }
 
-SnapshotAnswers::Answer SnapshotAnswers::remove(InodeNumber folder, std::string name) {
-  MENDFS_CO_TRY(const SnapshotRecord snapshot, named(folder, name));
-  if (snapshot.folder != folder)
+SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::DeleteSnapshot remove) {
+  MENDFS_CO_TRY(const protocol::Attributes folder, folder_at_path(subject));
+  MENDFS_CO_TRY(const SnapshotRecord snapshot, named(folder.inode, remove.name));
+  if (snapshot.folder != folder.inode)
     co_return Error{ErrorCode::InvalidArgument, "this snapshot is of a folder that it was in: delete it there"};
   MENDFS_CO_TRY_VOID(co_await keeper_.remove(snapshot.id));
   FolderReply reply;
@@ -167,10 +160,13 @@ SnapshotAnswers::Answer SnapshotAnswers::remove(InodeNumber folder, std::string 
   co_return reply;
 }
 
-SnapshotAnswers::Answer SnapshotAnswers::set_schedule(InodeNumber folder, protocol::Schedule schedule) {
-  const SetSchedule command{folder, schedule};
+SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::ScheduleSnapshots set) {
+  MENDFS_CO_TRY(const protocol::Attributes folder, folder_at_path(subject));
+  const SetSchedule command{folder.inode, set.schedule};
   MENDFS_CO_TRY_VOID(co_await scheduler_.set(command));
-  co_return FolderReply();
+  FolderReply reply;
+  reply.schedule = set.schedule;
+  co_return reply;
 }
 
 }  // namespace mendfs::metaserver

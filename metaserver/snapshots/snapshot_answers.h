@@ -20,17 +20,15 @@ class SnapshotAnswers {
       : leading_(leading), keeper_(keeper), scheduler_(scheduler), space_(space) {}
 
   using Answer = Task<Result<protocol::FolderReply>>;
-  /// Requires: request.is_about_snapshots().
-  Answer answer(Subject& subject, protocol::FolderRequest request);
+  // The caller has checked the rights that the operation needs.
+  Answer handle(Subject& subject, protocol::folder_op::ListSnapshots);
+  Answer handle(Subject& subject, protocol::folder_op::CompareSnapshots compare);
+  Answer handle(Subject& subject, protocol::folder_op::CreateSnapshot create);
+  Answer handle(Subject& subject, protocol::folder_op::DeleteSnapshot remove);
+  Answer handle(Subject& subject, protocol::folder_op::ScheduleSnapshots set);
 
  private:
-  Answer act(Subject& subject, protocol::Attributes folder, protocol::FolderRequest request);
-  Answer list(Subject& subject, InodeNumber folder, std::string after);
-  Answer compare(Subject& subject, protocol::Attributes folder, protocol::FolderRequest request);
-  Answer create(InodeNumber folder, std::string name);
-  Answer remove(InodeNumber folder, std::string name);
-  Answer set_schedule(InodeNumber folder, protocol::Schedule schedule);
-  /// Of those that have the folder.
+  /// Finds a snapshot among those that contain the folder.
   Result<SnapshotRecord> named(InodeNumber folder, const std::string& name);
 
   Leading& leading_;

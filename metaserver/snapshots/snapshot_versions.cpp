@@ -41,9 +41,10 @@ protocol::TrashEntry as_version(const SnapshotRecord& snapshot, const Attributes
 
 }  // namespace
 
-Result<std::vector<protocol::TrashEntry>> snapshot_versions(Subject& subject, InodeNumber top, WhichVersions which) {
+Result<std::vector<protocol::TrashEntry>> snapshot_versions(Subject& subject, WhichVersions which) {
   Namespace& names = subject.names();
   std::vector<protocol::TrashEntry> versions;
+  const InodeNumber top = subject.request().top;
   MENDFS_TRY(const Subject::Folder* const first, subject.folder(top));
   const std::size_t top_depth = first->depth;
   std::vector<InodeNumber> folders{top};

@@ -79,10 +79,10 @@ Result<InodeNumber> Subject::base() const {
 
 Result<bool> Subject::may(const Attributes& inode, unsigned wanted) const {
   std::string acl;
-  if (!user_.is_root() && (inode.mode & protocol::kHasAccessAcl) != 0) {
+  if (!user().is_root() && (inode.mode & protocol::kHasAccessAcl) != 0) {
     MENDFS_TRY(acl, names_->xattr(inode.inode, std::string(protocol::kAccessAclName)));
   }
-  return protocol::may(user_, inode, acl, wanted);
+  return protocol::may(user(), inode, acl, wanted);
 }
 
 Result<void> Subject::check(const Attributes& inode, unsigned wanted) const {
@@ -135,8 +135,8 @@ std::string Subject::rest_of(const Folder& parent, const std::string& name) cons
 }
 
 bool Subject::may_see(const Folder& parent, const TrashRecord& entry, const Attributes& inode) const {
-  if (user_.uid == inode.uid || user_.uid == entry.by.uid) return parent.may_search;
-  return is_admin_ && parent.may_list;
+  if (user().uid == inode.uid || user().uid == entry.by.uid) return parent.may_search;
+  return is_admin() && parent.may_list;
 }
 
 }  // namespace mendfs::metaserver

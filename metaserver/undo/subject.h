@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "metaserver/namespace/namespace.h"
@@ -20,8 +21,9 @@ class Subject {
   static Result<Subject> of(Namespace& names, const protocol::FolderRequest& request);
 
   Namespace& names() const { return *names_; }
-  const protocol::User& user() const { return user_; }
-  bool is_admin() const { return is_admin_; }
+  const protocol::FolderRequest& request() const { return request_; }
+  const protocol::User& user() const { return request_.user; }
+  bool is_admin() const { return request_.is_admin || user().is_root(); }
   /// From the root.
   const std::vector<std::string>& path() const { return path_; }
   std::string path_text() const;
@@ -55,16 +57,14 @@ class Subject {
   Result<void> check(const protocol::Attributes& inode, unsigned wanted) const;
 
  private:
-  Subject(Namespace& names, const protocol::FolderRequest& request)
-      : names_(&names), user_(request.user), is_admin_(request.is_admin || request.user.is_root()) {}
+  Subject(Namespace& names, protocol::FolderRequest request) : names_(&names), request_(std::move(request)) {}
   Result<void> begin_at(InodeNumber top);
   Result<void> follow(std::size_t first);
   Result<bool> may(const protocol::Attributes& inode, unsigned wanted) const;
   Result<void> add_folder(InodeRecord record);
 
   Namespace* names_;
-  protocol::User user_;
-  bool is_admin_;
+  protocol::FolderRequest request_;
   std::vector<std::string> path_;
   std::optional<protocol::Attributes> found_;
   InodeNumber base_ = 0;

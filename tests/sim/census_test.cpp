@@ -9,8 +9,6 @@
 
 namespace mendfs::sim::census_test {
 
-using Action = protocol::FolderRequest::Action;
-
 struct CountedFiles : LayeredFiles {
   void restart_metaserver() {
     cluster.start(cluster.meta());
@@ -36,7 +34,8 @@ struct CountedFiles : LayeredFiles {
   bool is_dead(InodeNumber number, Slot slot = 0) { return *cluster.store(slot)->is_dead(number); }
   std::size_t record_count(Slot slot) { return run(world, cluster.store(slot)->list_cuts(0))->cuts.size(); }
   std::vector<protocol::TrashEntry> orphans() {
-    std::vector<protocol::TrashEntry> entries = ask_folder(folder_request(Action::ListTrash, "/lost+found")).entries;
+    std::vector<protocol::TrashEntry> entries =
+        ask_folder(folder_request(folder_op::ListTrash{}, "/lost+found")).entries;
     std::erase_if(entries, [](const protocol::TrashEntry& entry) { return !S_ISREG(entry.mode); });
     return entries;
   }
@@ -82,13 +81,14 @@ TEST_CASE_METHOD(CountedFiles, "1: orphans wait in the trash, and are freed when
   CHECK(orphans()[0].path == "/" + name);
   CHECK(orphans()[0].reason == protocol::TrashReason::Orphaned);
   CHECK_FALSE(is_dead(number));
-  CHECK(run(world, filesystem->ask_folder(folder_request(Action::RestoreTrash, "/"))).code() == ErrorCode::NotFound);
+  CHECK(run(world, filesystem->ask_folder(folder_request(folder_op::RestoreTrash{}, "/"))).code() ==
+        ErrorCode::NotFound);
   const rpc::Value ring = ask("ring.status", {});
   const auto events = rpc::structs(*ring.get<rpc::Struct>()->at("trash").get<rpc::Struct>(), "events");
   REQUIRE(events.size() == 1);
   CHECK(rpc::number(events[0], "bytes") == kSize + 4);
   SECTION("or brought back") {
-    ask_folder(folder_request(Action::RestoreTrash, "/lost+found"));
+    ask_folder(folder_request(folder_op::RestoreTrash{}, "/lost+found"));
     world.run_for(25s);
     census();
     CHECK(content(run(world, find_path(*filesystem, "/lost+found/" + name))->inode) == base + "more");
@@ -144,7 +144,7 @@ TEST_CASE_METHOD(CountedFiles, "1: unusually many orphans wait for a person, and
   census();
   world.run_for(15s);
   CHECK(rpc::flag(status(), "orphans_held"));
-  ask_folder(folder_request(Action::EmptyTrash, "/"));
+  ask_folder(folder_request(folder_op::EmptyTrash{}, "/"));
   CHECK(content(orphans().at(0).inode) == base);
   CHECK(run(world, drop_orphans(outside.env(), cluster, *filesystem, {})) != "");
   CHECK(run(world, drop_orphans(outside.env(), cluster, *filesystem, {number})) == "");
@@ -182,7 +182,7 @@ TEST_CASE_METHOD(CountedFiles, "1: an orphan that was a layer can be written aga
   census();
   const std::string path = "/lost+found/orphan-" + std::to_string(number);
   REQUIRE(run(world, make_path(*filesystem, "/lost+found", S_IFDIR | 0700)).ok());
-  ask_folder(folder_request(Action::RestoreTrash, path));
+  ask_folder(folder_request(folder_op::RestoreTrash{}, path));
   REQUIRE(run(world, rename_path(*filesystem, path, "/back")).ok());
   change("back", 5, "again");
   CHECK(content("back") == with(base, 5, "again"));

@@ -415,7 +415,7 @@ TEST_CASE_METHOD(SmallDisks, "snapshots say what they hold, and what the deletio
   REQUIRE(take("wednesday"));
   world.run_for(20s);
 
-  const protocol::FolderReply listed = ask_folder(about(Action::ListSnapshots, ""));
+  const protocol::FolderReply listed = ask_folder(folder_request(folder_op::ListSnapshots{}));
   CHECK(count_of(listed.snapshots.at(0).frees) == 1.5);
   CHECK(count_of(listed.snapshots.at(1).frees) == 0.5);
   CHECK(listed.snapshots.at(2).frees == 0u);

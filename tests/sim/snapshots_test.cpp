@@ -150,7 +150,7 @@ TEST_CASE_METHOD(FrozenFiles, "7: only open files wait for a dataserver, and a p
   cluster.data(0).kill();
   world.run_for(5s);
   CHECK_FALSE(take("pending"));
-  CHECK(ask_folder(about(Action::ListSnapshots, "")).snapshots.at(1).is_pending);
+  CHECK(ask_folder(folder_request(folder_op::ListSnapshots{})).snapshots.at(1).is_pending);
   filesystem->release(handle);
   remove("base");
   CHECK(take("shown"));
@@ -185,7 +185,7 @@ TEST_CASE_METHOD(FrozenFiles, "10: no snapshot is taken while a power cut may hi
   // A connection from before the power cut may be tried first.
   ErrorCode code = ErrorCode::OutcomeUnknown;
   for (int i = 0; i < 3 && code == ErrorCode::OutcomeUnknown; ++i)
-    code = attempt(about(Action::CreateSnapshot, "monday")).code();
+    code = attempt(folder_request(folder_op::CreateSnapshot{"monday"})).code();
   CHECK(code == ErrorCode::Busy);
 }
 
@@ -341,9 +341,7 @@ TEST_CASE_METHOD(FrozenFiles, "a snapshot in which a file differs is a version o
   const std::vector<protocol::TrashEntry> older = versions("base");
   REQUIRE(older.size() == 1);
   CHECK(older[0].snapshot == "monday");
-  protocol::FolderRequest request = folder_request(Action::RestoreVersion, "base");
-  request.version = 1;
-  ask_folder(request);
+  ask_folder(folder_request(folder_op::RestoreVersion{1}, "base"));
   change("base", 700, "again");
   CHECK(content("base") == with(base, 700, "again"));
   CHECK(content(versions("base").at(0).inode) == with(base, 0, "new"));
@@ -361,7 +359,7 @@ TEST_CASE_METHOD(FrozenFiles, "a diff has each path once, on however many pages"
     expected.insert(path);
   }
   std::multiset<std::string> found;
-  protocol::FolderRequest request = about(Action::CompareSnapshots, "monday");
+  protocol::FolderRequest request = folder_request(folder_op::CompareSnapshots{"monday"});
   do {
     const protocol::FolderReply page = ask_folder(request);
     for (const protocol::PathChange& one : page.changes) found.insert(one.path);
@@ -371,11 +369,10 @@ TEST_CASE_METHOD(FrozenFiles, "a diff has each path once, on however many pages"
 }
 
 TEST_CASE_METHOD(FrozenFiles, "a schedule goes on by the hour, also under another leader", "[snapshots]") {
-  protocol::FolderRequest request = about(Action::ScheduleSnapshots, "");
-  request.schedule.hourly = 2;
+  protocol::FolderRequest request = folder_request(folder_op::ScheduleSnapshots{{.hourly = 2}});
   REQUIRE(take("monday"));
   ask_folder(request);
-  const auto listed = [&] { return ask_folder(about(Action::ListSnapshots, "")).snapshots; };
+  const auto listed = [&] { return ask_folder(folder_request(folder_op::ListSnapshots{})).snapshots; };
   REQUIRE(listed().size() == 2);
   const std::string first = listed()[1].name;
   for (int hour = 0; hour < 2; ++hour) {

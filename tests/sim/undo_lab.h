@@ -14,7 +14,6 @@
 
 namespace mendfs::sim::undo_test {
 
-using Action = protocol::FolderRequest::Action;
 using protocol::Amount;
 using protocol::FolderReply;
 using Paths = std::set<std::string>;
@@ -70,25 +69,18 @@ struct Lab {
     return paths;
   }
 
-  Result<FolderReply> ask(Action action, const std::string& path, std::uint32_t uid = 0) {
-    protocol::FolderRequest request = folder_request(action, path);
+  Result<FolderReply> ask(protocol::FolderOperation operation, const std::string& path, std::uint32_t uid = 0) {
+    protocol::FolderRequest request = folder_request(std::move(operation), path);
     request.user = {uid, uid, {uid}};
-    request.version = 1;
     return run(world, files->ask_folder(std::move(request)));
   }
-  Result<FolderReply> restore_all(const std::string& path) {
-    protocol::FolderRequest request = folder_request(Action::RestoreTrash, path);
-    request.all = true;
-    return run(world, files->ask_folder(std::move(request)));
-  }
+  Result<FolderReply> restore_all(const std::string& path) { return ask(folder_op::RestoreTrash{.all = true}, path); }
   void set(const std::string& path, protocol::FolderSettings settings) {
-    protocol::FolderRequest request = folder_request(Action::Set, path);
-    request.settings = settings;
-    done(files->ask_folder(std::move(request)));
+    done(files->ask_folder(folder_request(folder_op::Set{settings}, path)));
   }
   void keep_for(Duration time) { set("/", {.trash = time.count()}); }
   Paths trash(std::uint32_t uid = 0) {
-    protocol::FolderRequest request = folder_request(Action::ListTrash, "/");
+    protocol::FolderRequest request = folder_request(folder_op::ListTrash{}, "/");
     request.user = {uid, uid, {uid}};
     Paths paths;
     do {

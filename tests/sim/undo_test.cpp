@@ -16,7 +16,7 @@ TEST_CASE_METHOD(Lab, "a file is restored long after mounts would have let go of
   world.run_for(20s);
   CHECK(run(world, find_path(*other, "/lab/f")).code() == ErrorCode::NotFound);
   CHECK(done(content_of_inode(*other, inode)) == "bytes");
-  CHECK(ask(Action::RestoreTrash, "/lab/f")->amount == Amount{5, 1, 0});
+  CHECK(ask(folder_op::RestoreTrash{}, "/lab/f")->amount == Amount{5, 1, 0});
   CHECK(done(find_path(*other, "/lab/f")).link_count == 1);
   CHECK(read("/lab/f") == "bytes");
   remove("/lab");
@@ -39,16 +39,16 @@ TEST_CASE_METHOD(Lab, "a tree comes back as it was before the last deletion", "[
   const Paths before = tree();
   remove("/lab/db", {0, 30});
   CHECK(trash().size() == 203);
-  const Result<FolderReply> restored = ask(Action::RestoreTrash, "/lab/db");
+  const Result<FolderReply> restored = ask(folder_op::RestoreTrash{}, "/lab/db");
   CHECK(restored->amount == Amount{3, 201, 1});
   CHECK(restored->left == 3);
   CHECK(tree() == before);
   CHECK(read("/lab/db/table") == "new");
 
-  const std::vector<protocol::TrashEntry> versions = ask(Action::ListVersions, "/lab/db/table")->entries;
+  const std::vector<protocol::TrashEntry> versions = ask(folder_op::ListVersions{}, "/lab/db/table")->entries;
   REQUIRE(versions.size() == 2);
   CHECK(done(content_of_inode(*files, versions[1].inode)) == "of the first folder");
-  CHECK(ask(Action::RestoreVersion, "/lab/db/table").ok());
+  CHECK(ask(folder_op::RestoreVersion{1}, "/lab/db/table").ok());
   CHECK(read("/lab/db/table") == "table");
 }
 
@@ -63,7 +63,7 @@ TEST_CASE_METHOD(Lab, "processes that delete within moments make one deletion, b
   remove("/lab/t/db-journal", {0, 3});
   remove("/lab/t/b", {kAnn, 4});
   remove("/lab/t", {0, 5});
-  CHECK(ask(Action::RestoreTrash, "/lab/t")->left == 2);
+  CHECK(ask(folder_op::RestoreTrash{}, "/lab/t")->left == 2);
   CHECK(tree() == Paths{"/lab", "/lab/t", "/lab/t/a", "/lab/t/b"});
 }
 
@@ -75,7 +75,7 @@ TEST_CASE_METHOD(Lab, "a folder that was made and deleted again does not hide th
   folder("/lab/t");
   SECTION("it was empty") {
     remove("/lab/t", {0, 2});
-    CHECK(ask(Action::RestoreTrash, "/lab/t")->amount == Amount{1, 1, 1});
+    CHECK(ask(folder_op::RestoreTrash{}, "/lab/t")->amount == Amount{1, 1, 1});
   }
   SECTION("all is asked for") {
     file("/lab/t/b", "b");
@@ -105,11 +105,11 @@ TEST_CASE_METHOD(Lab, "nothing is seen of a former folder with the name of a hom
   folder("/lab/home");
   give(file("/lab/home/f", "secret"), kAnn);
   remove("/lab/home");
-  protocol::FolderRequest request = folder_request(Action::ListVersions, "/f");
+  protocol::FolderRequest request = folder_request(folder_op::ListVersions{}, "/f");
   request.user = {kAnn, kAnn, {kAnn}};
   request.top = folder("/lab/home");
   CHECK(run(world, files->ask_folder(request)).code() == ErrorCode::NotFound);
-  request.action = Action::ListTrash;
+  request.operation = folder_op::ListTrash{};
   CHECK(done(files->ask_folder(request)).entries.empty());
   CHECK(trash(kAnn) == Paths{"/lab/home/f"});
 }
@@ -124,7 +124,7 @@ TEST_CASE_METHOD(Lab, "a drain that the trash is in the way of says so", "[undo]
                                                           "ring.drain_server", {rpc::Value(2)}, world.now() + 20s));
   REQUIRE_FALSE(refused.ok());
   CHECK_THAT(refused.error().message, Catch::Contains("mend trash empty"));
-  REQUIRE(ask(Action::EmptyTrash, "/").ok());
+  REQUIRE(ask(folder_op::EmptyTrash{}, "/").ok());
   world.run_for(15s);
   call("ring.drain_server", {rpc::Value(2)});
 }
@@ -186,13 +186,13 @@ TEST_CASE_METHOD(Lab, "a restore into a folder that is gone or full changes noth
   file("/lab/d/a", "12345");
   file("/lab/d/b", "12345");
   remove("/lab/d");
-  CHECK(ask(Action::RestoreTrash, "/lab/d/a").code() == ErrorCode::NotFound);
+  CHECK(ask(folder_op::RestoreTrash{}, "/lab/d/a").code() == ErrorCode::NotFound);
   set("/lab", {.quota_bytes = 9});
-  CHECK(ask(Action::RestoreTrash, "/lab/d").code() == ErrorCode::OverQuota);
-  CHECK(ask(Action::RestoreTrash, "/lab/../lab/d").code() == ErrorCode::InvalidArgument);
+  CHECK(ask(folder_op::RestoreTrash{}, "/lab/d").code() == ErrorCode::OverQuota);
+  CHECK(ask(folder_op::RestoreTrash{}, "/lab/../lab/d").code() == ErrorCode::InvalidArgument);
   CHECK(tree() == Paths{"/lab"});
   folder("/lab/d");
-  CHECK(ask(Action::RestoreTrash, "/lab/d/a").ok());
+  CHECK(ask(folder_op::RestoreTrash{}, "/lab/d/a").ok());
   CHECK(tree() == Paths{"/lab", "/lab/d", "/lab/d/a"});
 }
 
@@ -206,14 +206,14 @@ TEST_CASE_METHOD(Lab, "users see and restore their own files, and drop nobody el
   remove("/lab/hers", {kBob, 2});
   CHECK(trash(kAnn) == Paths{"/lab/hers", "/lab/read-only/hers"});
   CHECK(trash(kBob) == Paths{"/lab/hers", "/lab/his"});
-  CHECK(ask(Action::RestoreTrash, "/lab/his", kAnn).code() == ErrorCode::NotFound);
-  CHECK(ask(Action::ListVersions, "/lab/closed/hers", kAnn).code() == ErrorCode::NotFound);
-  CHECK(ask(Action::RestoreTrash, "/lab/read-only/hers", kAnn).code() == ErrorCode::AccessDenied);
-  CHECK(ask(Action::RestoreVersion, "/lab/read-only/hers", kAnn).code() == ErrorCode::AccessDenied);
-  CHECK(ask(Action::Set, "/lab", kAnn).code() == ErrorCode::AccessDenied);
-  CHECK(ask(Action::EmptyTrash, "/lab", kBob)->left == 1);
-  CHECK(ask(Action::EmptyTrash, "/lab", kBob).code() == ErrorCode::AccessDenied);
-  CHECK(ask(Action::RestoreTrash, "/lab/hers", kAnn).ok());
+  CHECK(ask(folder_op::RestoreTrash{}, "/lab/his", kAnn).code() == ErrorCode::NotFound);
+  CHECK(ask(folder_op::ListVersions{}, "/lab/closed/hers", kAnn).code() == ErrorCode::NotFound);
+  CHECK(ask(folder_op::RestoreTrash{}, "/lab/read-only/hers", kAnn).code() == ErrorCode::AccessDenied);
+  CHECK(ask(folder_op::RestoreVersion{1}, "/lab/read-only/hers", kAnn).code() == ErrorCode::AccessDenied);
+  CHECK(ask(folder_op::Set{}, "/lab", kAnn).code() == ErrorCode::AccessDenied);
+  CHECK(ask(folder_op::EmptyTrash{}, "/lab", kBob)->left == 1);
+  CHECK(ask(folder_op::EmptyTrash{}, "/lab", kBob).code() == ErrorCode::AccessDenied);
+  CHECK(ask(folder_op::RestoreTrash{}, "/lab/hers", kAnn).ok());
 }
 
 TEST_CASE("the oldest files leave the trash before a write fails, also if one disk is smaller", "[undo]") {
@@ -245,7 +245,7 @@ TEST_CASE("one user's churn pushes out neither another's files nor small ones", 
   // She has had most, but no longer has it.
   delete_as(kAnn, "/lab/paper", 40 << 10);
   for (int i = 0; i < 14; ++i) delete_as(kAnn, fmt::format("/ann{}", i), 64 << 10);
-  for (const std::string& path : lab.trash()) REQUIRE(lab.ask(Action::EmptyTrash, path).ok());
+  for (const std::string& path : lab.trash()) REQUIRE(lab.ask(folder_op::EmptyTrash{}, path).ok());
   delete_as(kAnn, "/lab/thesis", 40 << 10);
   delete_as(kBob, "/lab/note", 7);
   for (int i = 0; i < 20; ++i) delete_as(kBob, fmt::format("/lab/{}", i), 64 << 10);
@@ -313,44 +313,39 @@ TEST_CASE_METHOD(Lab, "what is restored gets the copies of its folder", "[undo]"
   done(rename_path(*files, "/lab/new", "/lab/paper"));
   for (const char* path : {"/lab/f", "/lab/tree", "/lab/scratch"}) remove(path);
   set_copies("/lab", 3);
-  const auto copies_after = [&](Action action, const char* restored, const char* path) {
-    REQUIRE(ask(action, restored).ok());
+  const auto copies_after = [&](const protocol::FolderOperation& restore, const char* restored, const char* path) {
+    REQUIRE(ask(restore, restored).ok());
     world.run_for(8s);
     CHECK(read(path) == path);
     return done(find_path(*files, path)).layout.copy_count;
   };
-  CHECK(copies_after(Action::RestoreTrash, "/lab/f", "/lab/f") == 3);
-  CHECK(copies_after(Action::RestoreVersion, "/lab/paper", "/lab/paper") == 3);
-  CHECK(copies_after(Action::RestoreTrash, "/lab/tree", "/lab/tree/f") == 3);
-  CHECK(copies_after(Action::RestoreTrash, "/lab/scratch", "/lab/scratch/f") == 1);
+  CHECK(copies_after(folder_op::RestoreTrash{}, "/lab/f", "/lab/f") == 3);
+  CHECK(copies_after(folder_op::RestoreVersion{1}, "/lab/paper", "/lab/paper") == 3);
+  CHECK(copies_after(folder_op::RestoreTrash{}, "/lab/tree", "/lab/tree/f") == 3);
+  CHECK(copies_after(folder_op::RestoreTrash{}, "/lab/scratch", "/lab/scratch/f") == 1);
 }
 
 TEST_CASE_METHOD(Lab, "a restored folder shows its snapshots again", "[undo]") {
-  const auto snapshot = [&](Action action, const char* name) {
-    protocol::FolderRequest request = folder_request(action, "/lab");
-    request.snapshot = name;
-    done(files->ask_folder(request));
-  };
   keep_for(1h);
-  snapshot(Action::CreateSnapshot, "before");
+  REQUIRE(ask(folder_op::CreateSnapshot{"before"}, "/lab").ok());
   folder("/lab/t");
   folder("/lab/t/deep");
   file("/lab/t/deep/f", "first");
   const bool is_merged = GENERATE(false, true);
   for (const char* name : {"monday", "tuesday"}) {
-    snapshot(Action::CreateSnapshot, name);
+    REQUIRE(ask(folder_op::CreateSnapshot{name}, "/lab").ok());
     done(overwrite_path(*files, "/lab/t/deep/f", name));
     remove("/lab/t");
     if (is_merged) folder("/lab/t");
-    REQUIRE(ask(Action::RestoreTrash, "/lab/t").ok());
+    REQUIRE(ask(folder_op::RestoreTrash{}, "/lab/t").ok());
   }
-  snapshot(Action::CreateSnapshot, "after");
+  REQUIRE(ask(folder_op::CreateSnapshot{"after"}, "/lab").ok());
   CHECK(read("/lab/t/.snap/monday/deep/f") == "first");
   CHECK(read("/lab/t/deep/.snap/tuesday/f") == "monday");
   CHECK(read("/lab/t/deep/.snap/after/f") == "tuesday");
-  CHECK(ask(Action::ListSnapshots, "/lab/t")->snapshots.size() == 3);
-  snapshot(Action::DeleteSnapshot, "monday");
-  CHECK(ask(Action::ListSnapshots, "/lab/t")->snapshots.size() == 2);
+  CHECK(ask(folder_op::ListSnapshots{}, "/lab/t")->snapshots.size() == 3);
+  REQUIRE(ask(folder_op::DeleteSnapshot{"monday"}, "/lab").ok());
+  CHECK(ask(folder_op::ListSnapshots{}, "/lab/t")->snapshots.size() == 2);
 }
 
 TEST_CASE("an editor that saves as vim does leaves versions", "[undo]") {
@@ -365,10 +360,10 @@ TEST_CASE("an editor that saves as vim does leaves versions", "[undo]") {
   }
   lab.file("/lab/f~", "an object of a gateway");
   lab.remove("/lab/f~");
-  const std::vector<protocol::TrashEntry> versions = lab.ask(Action::ListVersions, "/lab/f")->entries;
+  const std::vector<protocol::TrashEntry> versions = lab.ask(folder_op::ListVersions{}, "/lab/f")->entries;
   REQUIRE(versions.size() == 2);
   CHECK(lab.done(content_of_inode(*lab.files, versions[1].inode)) == "one");
-  CHECK(lab.ask(Action::RestoreVersion, "/lab/f").ok() == (level >= 18));
+  CHECK(lab.ask(folder_op::RestoreVersion{1}, "/lab/f").ok() == (level >= 18));
   CHECK(lab.read("/lab/f") == (level >= 18 ? "two" : "three"));
   CHECK(lab.tree() == Paths{"/lab", "/lab/f"});
 }
@@ -393,8 +388,8 @@ TEST_CASE_METHOD(Lab, "a restored checkpoint has in its trash only what still ha
   remove("/lab/grown");
   const std::string name = *call("checkpoint.create").get<std::string>();
   REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + name).ok());
-  REQUIRE(ask(Action::EmptyTrash, "/lab/dropped").ok());
-  REQUIRE(ask(Action::RestoreTrash, "/lab/grown").ok());
+  REQUIRE(ask(folder_op::EmptyTrash{}, "/lab/dropped").ok());
+  REQUIRE(ask(folder_op::RestoreTrash{}, "/lab/grown").ok());
   remove("/lab/deleted");
   const client::HandleId handle =
       done(files->open(done(find_path(*files, "/lab/grown")).inode, {.write = true})).handle;
@@ -410,7 +405,7 @@ TEST_CASE_METHOD(Lab, "a restored checkpoint has in its trash only what still ha
   files = mount();
   CHECK(trash() == Paths{"/lab/grown"});
   CHECK(read("/lab/deleted") == "old");
-  REQUIRE(ask(Action::RestoreTrash, "/lab/grown").ok());
+  REQUIRE(ask(folder_op::RestoreTrash{}, "/lab/grown").ok());
   CHECK(read("/lab/grown") == "newer");
 }
 
@@ -427,7 +422,7 @@ TEST_CASE_METHOD(Lab, "a mount keeps to a quota with sizes that it has not repor
   CHECK(add("/lab/f", 350) == ErrorCode::Ok);
   const std::unique_ptr<client::Filesystem> other = mount();
   CHECK(add("/lab/g", 10) == ErrorCode::Ok);
-  CHECK(done(other->ask_folder(folder_request(Action::Measure, "/lab"))).amount == Amount{960, 5, 0});
+  CHECK(done(other->ask_folder(folder_request(folder_op::Measure{}, "/lab"))).amount == Amount{960, 5, 0});
   CHECK(add("/outside", 41) == ErrorCode::Ok);
   CHECK(run(world, rename_path(*files, "/outside", "/lab/h")).code() == ErrorCode::OverQuota);
   const protocol::StatFsReply space = done(files->statfs(done(find_path(*files, "/lab")).inode));
@@ -450,7 +445,7 @@ TEST_CASE_METHOD(Lab, "what two mounts write beyond a quota is kept, and can be 
   done(files->fsync(a, false));
   done(other->fsync(b, false));
   CHECK(run(world, find_wrong_sums(*files)) == "");
-  CHECK(ask(Action::Measure, "/lab")->amount.bytes == 1600);
+  CHECK(ask(folder_op::Measure{}, "/lab")->amount.bytes == 1600);
   CHECK(write(*other, b, 801) == ErrorCode::OverQuota);
   CHECK(write(*other, b, 800) == ErrorCode::Ok);
 }
@@ -465,9 +460,9 @@ TEST_CASE_METHOD(Lab, "the check of the seeds notices what a trash has lost or m
   std::string said = "is gone";
   SECTION("a file") {
     remove("/undo/tree/deep/b");
-    REQUIRE(ask(Action::EmptyTrash, "/undo/tree").ok());
+    REQUIRE(ask(folder_op::EmptyTrash{}, "/undo/tree").ok());
   }
-  SECTION("a version") { REQUIRE(ask(Action::EmptyTrash, "/undo/paper").ok()); }
+  SECTION("a version") { REQUIRE(ask(folder_op::EmptyTrash{}, "/undo/paper").ok()); }
   SECTION("bytes") {
     done(rename_path(*files, "/undo/tree/deep/b", "/undo/tree/a"));
     said = "is not what it was";
@@ -477,19 +472,34 @@ TEST_CASE_METHOD(Lab, "the check of the seeds notices what a trash has lost or m
   CHECK(leftovers({}) != "");
 }
 
+TEST_CASE_METHOD(Lab, "an operation is refused to a user who lacks the rights that it needs", "[undo]") {
+  using Operations = std::vector<protocol::FolderOperation>;
+  folder("/lab/closed", 0711);
+  REQUIRE(ask(folder_op::CreateSnapshot{"monday"}, "/lab").ok());
+  for (const auto& read :
+       Operations{folder_op::Measure{}, folder_op::ListSnapshots{}, folder_op::CompareSnapshots{"monday"}}) {
+    CHECK(ask(read, "/lab/closed", kAnn).code() == ErrorCode::AccessDenied);
+    CHECK(ask(read, "/lab", kAnn).ok());
+  }
+  for (const auto& change :
+       Operations{folder_op::Set{{.quota_files = 9}}, folder_op::CreateSnapshot{"tuesday"},
+                  folder_op::DeleteSnapshot{"monday"}, folder_op::ScheduleSnapshots{{.daily = 1}}}) {
+    CHECK(ask(change, "/lab", kAnn).code() == ErrorCode::AccessDenied);
+    CHECK(ask(change, "/lab").ok());
+  }
+}
+
 TEST_CASE_METHOD(Lab, "the check of the seeds knows a version from a snapshot by its bytes", "[undo]") {
   Journal journal;
   Undoer undoer(cluster, journal);
   run(world, undoer.prepare(*files));
-  protocol::FolderRequest snapshot = folder_request(Action::CreateSnapshot, "/");
-  snapshot.snapshot = "monday";
-  protocol::FolderRequest restore = folder_request(Action::RestoreVersion, "/undo/paper");
-  restore.version = 1;
+  protocol::FolderRequest snapshot = folder_request(folder_op::CreateSnapshot{"monday"});
+  protocol::FolderRequest restore = folder_request(folder_op::RestoreVersion{1}, "/undo/paper");
   done(files->ask_folder(snapshot));
   done(files->ask_folder(restore));
   run(world, undoer.empty_trash(*files));
   done(files->ask_folder(restore));
-  snapshot.action = Action::DeleteSnapshot;
+  snapshot.operation = folder_op::DeleteSnapshot{"monday"};
   done(files->ask_folder(snapshot));
   const bool is_changed = GENERATE(false, true);
   if (is_changed) done(overwrite_path(*files, "/undo/paper", "other bytes"));

@@ -31,11 +31,7 @@ TEST_CASE_METHOD(LayeredFiles, "a file that is overwritten leaves one version a 
     CHECK(content(kept[1].inode) == base);
     CHECK(content("base") == "third");
 
-    protocol::FolderRequest request;
-    request.action = protocol::FolderRequest::Action::RestoreVersion;
-    request.path = "base";
-    request.version = 2;
-    ask_folder(request);
+    ask_folder(folder_request(folder_op::RestoreVersion{2}, "base"));
     change("base", 10, "again");
     CHECK(is_merged("base"));
     CHECK(content("base") == with(base, 10, "again"));
@@ -91,10 +87,7 @@ TEST_CASE_METHOD(LayeredFiles, "the frozen copy of an open file is settled only 
   scope.spawn(detail::keep_result(truncating("base", 0), &truncated));
   world.run_for(4s);
   CHECK(versions("base").at(0).size == kSize);
-  protocol::FolderRequest restoring;
-  restoring.action = protocol::FolderRequest::Action::RestoreVersion;
-  restoring.path = "base";
-  restoring.version = 1;
+  const protocol::FolderRequest restoring = folder_request(folder_op::RestoreVersion{1}, "base");
   CHECK(run(world, filesystem->ask_folder(restoring)).code() == ErrorCode::Busy);
   cluster.start_all();
   world.run_for(5s);

@@ -658,7 +658,7 @@ TEST_CASE_METHOD(Restores, "the gate holds what is older than the restore, and n
   const InodeNumber since = attributes("since").data();
   remove("since");
   remove("base");
-  ask_folder(folder_request(Action::EmptyTrash, "/base"));
+  ask_folder(folder_request(folder_op::EmptyTrash{}, "/base"));
   drop("monday");
   world.run_for(120s);
   CHECK(stored() == std::set<InodeNumber>{old, trashed, later});
@@ -721,7 +721,7 @@ TEST_CASE("on disks that are 85 % full, a wrong checkpoint frees nothing of its 
   lab.remove("/lab/thesis");
   const std::string wrong = *lab.call("checkpoint.create").get<std::string>();
   REQUIRE(lab.cluster.meta().disk().make_directory("checkpoints/" + wrong).ok());
-  REQUIRE(lab.ask(undo_test::Action::RestoreTrash, "/lab/thesis").ok());
+  REQUIRE(lab.ask(folder_op::RestoreTrash{}, "/lab/thesis").ok());
   for (int i = 0; free_percent() > 15; ++i) lab.file("/lab/" + std::to_string(i), std::string(96U << 10, 'f'));
 
   const std::string saved = restore(wrong);

@@ -6,7 +6,6 @@
 namespace mendfs::sim::wrong_clock_test {
 namespace {
 
-using undo_test::Action;
 using undo_test::Paths;
 
 constexpr Duration kYear = 365 * 24h;
@@ -30,7 +29,7 @@ struct ClockLab : undo_test::Lab {
     remove(path);
   }
   std::uint64_t log_index() { return rpc::number(*call("ring.status").get<rpc::Struct>(), "index"); }
-  std::vector<protocol::SnapshotInfo> snapshots() { return ask(Action::ListSnapshots, "/lab")->snapshots; }
+  std::vector<protocol::SnapshotInfo> snapshots() { return ask(folder_op::ListSnapshots{}, "/lab")->snapshots; }
 };
 
 TEST_CASE("a wrong clock takes nothing from the trash before its time", "[clock]") {
@@ -116,8 +115,7 @@ TEST_CASE("a clock that jumps pushes no scheduled snapshot out", "[clock]") {
   // The simulation begins at a full hour. This one ends in 30 s.
   const Duration skew = 1h - 30s - lab.world.now();
   lab.set_clock(skew);
-  protocol::FolderRequest request = folder_request(Action::ScheduleSnapshots, "/lab");
-  request.schedule.hourly = 1;
+  protocol::FolderRequest request = folder_request(folder_op::ScheduleSnapshots{{.hourly = 1}}, "/lab");
   lab.done(lab.files->ask_folder(request));
   const std::string first = lab.snapshots().at(0).name;
   lab.set_clock(skew + GENERATE(kYear, -kYear) - 30min);

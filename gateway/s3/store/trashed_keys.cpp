@@ -54,7 +54,7 @@ Task<Result<TrashedKeys::Shared>> TrashedKeys::of(Tree& tree, bool is_admin, Lis
     path = std::move(named->path);
   }
   protocol::FolderRequest request;
-  request.action = protocol::FolderRequest::Action::ListTrash;
+  request.operation = protocol::folder_op::ListTrash();
   request.is_admin = is_admin;
   do {
     Result<protocol::FolderReply> answer = co_await tree.ask(path, request);

@@ -4,10 +4,13 @@
 // the metaserver checks that user's rights. A change is not remembered, so it is never sent twice.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "protocol/meta/meta.h"
@@ -19,7 +22,7 @@ namespace mendfs::protocol {
 /// A restore, or the emptying of a trash, is answered when it is done: that may be millions of files.
 constexpr auto kFolderChangeWaitMax = std::chrono::hours(1);
 
-/// What is absent stays.
+/// A setting that is absent stays as it is.
 struct FolderSettings {
   static constexpr std::int64_t kInherit = -1;
   static constexpr std::int64_t kTrashMax = std::chrono::nanoseconds(std::chrono::hours(24 * 3650)).count();
@@ -79,7 +82,10 @@ struct TrashEntry {
   }
 };
 
-/// Of what is in a folder, or was restored, or dropped from the trash.
+/// Joins the path that was asked about and one that an answer gives, such as TrashEntry::path.
+std::string joined_path(const std::string& asked, const std::string& rest);
+
+/// Counts what is in a folder, or was restored, or was dropped from the trash.
 struct Amount {
   std::uint64_t bytes = 0;  // the sizes of regular files
   std::uint64_t files = 0;  // all that is no folder
@@ -96,13 +102,13 @@ struct Amount {
 struct SnapshotInfo {
   std::string name;
   std::string path;  // of its folder, as TrashEntry::path
-  bool is_inherited =
-      false;  // it is of a folder above, or of one that this was in. Then `path` and `amount` say nothing
+  /// It was taken of a folder above, or of one that this folder was in. Then `path` and `amount` say nothing.
+  bool is_inherited = false;
   std::int64_t time = 0;
   bool is_pending = false;  // it waits for a dataserver, and is not in ".snap" yet
   bool is_scheduled = false;
   Amount amount;
-  /// In a list: about so many bytes only this snapshot has. Nothing: not known, or it is inherited.
+  /// Deleting it frees about so many bytes. Only a list tells that, once it is counted, and not of inherited ones.
   std::optional<std::uint64_t> frees = std::nullopt;
   template <class V>
   void fields(V& v) {
@@ -117,6 +123,7 @@ struct SnapshotInfo {
   }
 };
 
+/// Each operation fills the members that name it, and leaves the others empty.
 struct FolderReply {
   std::string path;  // from the root of the filesystem
   /// Measure, Set: all below the path. Of the other changes: what was restored or dropped.
@@ -145,15 +152,24 @@ struct FolderReply {
   };
   std::vector<Beside> beside;  // the first few
   std::uint64_t beside_count = 0;
-  std::uint64_t left =
-      0;  // deleted names that the asker sees there still. CompareSnapshots: folders that they may not list
+  /// The user still sees so many deleted names there. CompareSnapshots: the user may not list so many folders.
+  std::uint64_t left = 0;
 
-  // Of snapshots.
+  // The operations on snapshots.
   std::vector<SnapshotInfo> snapshots;  // the oldest first; or the one that was created or deleted
   /// ListSnapshots, for administrators: about so many bytes only snapshots have, in the whole filesystem.
   std::optional<std::uint64_t> held_by_snapshots = std::nullopt;
-  std::vector<PathChange> changes;
-  Schedule schedule;
+  std::vector<PathChange> changes;  // CompareSnapshots
+  Schedule schedule;                // ListSnapshots, ScheduleSnapshots
+
+  /// Adds the next page to this one.
+  void append(FolderReply page) {
+    std::ranges::move(page.entries, std::back_inserter(entries));
+    std::ranges::move(page.snapshots, std::back_inserter(snapshots));
+    std::ranges::move(page.changes, std::back_inserter(changes));
+    left += page.left;
+    next = std::move(page.next);
+  }
   template <class V>
   void fields(V& v) {
     v("path", path);
@@ -176,65 +192,121 @@ struct FolderReply {
 /// A packed FolderReply has no more, so that it fits into an ioctl(2) (folder_ioctl.h).
 constexpr std::size_t kFolderReplySizeMax = 16'000;
 
+/// The operations. To add one, write its struct, list it in FolderOperation, and give it a handler in
+/// metaserver/api/folder_methods.h. List new arguments in a fields(), as in any other message. Only the arguments that
+/// level 17 has need none, since folder.cpp gives them fixed places.
+namespace folder_op {
+
+enum class Changes : std::uint8_t {
+  Nothing,  // it may be sent again, and it works on a read-only mount or filesystem
+  Folders,  // their names, trash or settings. Such operations run one at a time
+  Snapshots,
+};
+
+/// The metaserver checks this before it calls the handler. Each user must also be able to reach the path.
+enum class Needs : std::uint8_t {
+  RightsOfEach,  // the handler checks the rights of each entry that it shows or changes
+  RightToList,   // if the path is a folder
+  Administrator,
+};
+
+struct Traits {
+  std::uint8_t number;  // it travels, so it never changes. A new operation takes the next free one
+  Changes changes;
+  Needs needs;
+};
+
+/// Tells the sums of all that is below the path, and its quotas.
+struct Measure {
+  static constexpr Traits kTraits{0, Changes::Nothing, Needs::RightToList};
+};
+
+/// It is answered as Measure is.
+struct Set {
+  static constexpr Traits kTraits{5, Changes::Folders, Needs::Administrator};
+  FolderSettings settings;
+};
+
+struct ListTrash {
+  static constexpr Traits kTraits{1, Changes::Nothing, Needs::RightsOfEach};
+};
+
+/// Undoes the last deletion at or below the path.
+struct RestoreTrash {
+  static constexpr Traits kTraits{6, Changes::Folders, Needs::RightsOfEach};
+  bool all = false;  // also undoes the earlier ones
+};
+
+struct EmptyTrash {
+  static constexpr Traits kTraits{7, Changes::Folders, Needs::RightsOfEach};
+};
+
+struct ListVersions {
+  static constexpr Traits kTraits{2, Changes::Nothing, Needs::RightsOfEach};
+};
+
+struct RestoreVersion {
+  static constexpr Traits kTraits{8, Changes::Folders, Needs::RightsOfEach};
+  std::uint64_t version = 0;  // 1 is the newest
+  std::string snapshot = {};  // if one is named, its file is restored, and `version` is ignored
+};
+
+/// Lists the snapshots that contain the folder, and those of the folders below it.
+struct ListSnapshots {
+  static constexpr Traits kTraits{3, Changes::Nothing, Needs::RightToList};
+};
+
+struct CompareSnapshots {
+  static constexpr Traits kTraits{4, Changes::Nothing, Needs::RightToList};
+  std::string earlier;
+  std::string later = {};  // empty: the present
+};
+
+struct CreateSnapshot {
+  static constexpr Traits kTraits{9, Changes::Snapshots, Needs::Administrator};
+  std::string name;
+};
+
+struct DeleteSnapshot {
+  static constexpr Traits kTraits{10, Changes::Snapshots, Needs::Administrator};
+  std::string name;
+};
+
+struct ScheduleSnapshots {
+  static constexpr Traits kTraits{11, Changes::Snapshots, Needs::Administrator};
+  Schedule schedule;
+};
+
+}  // namespace folder_op
+
+/// The order means nothing.
+using FolderOperation = std::variant<folder_op::Measure, folder_op::Set, folder_op::ListTrash, folder_op::RestoreTrash,
+                                     folder_op::EmptyTrash, folder_op::ListVersions, folder_op::RestoreVersion,
+                                     folder_op::ListSnapshots, folder_op::CompareSnapshots, folder_op::CreateSnapshot,
+                                     folder_op::DeleteSnapshot, folder_op::ScheduleSnapshots>;
+
 struct FolderRequest {
   static constexpr const char* kMethod = "fs.folder";
   static constexpr bool kMayChange = false;  // as far as sessions are concerned
   using Reply = FolderReply;
-  enum class Action : std::uint8_t {
-    Measure,
-    ListTrash,
-    ListVersions,
-    ListSnapshots,  // those that have the folder, and those of folders below it
-    CompareSnapshots,
-    Set,
-    RestoreTrash,
-    EmptyTrash,
-    RestoreVersion,
-    CreateSnapshot,
-    DeleteSnapshot,
-    ScheduleSnapshots,
-    kMax = ScheduleSnapshots,
-  };
-  bool only_reads() const { return action < Action::Set; }
-  bool is_about_snapshots() const {
-    return action == Action::ListSnapshots || action == Action::CompareSnapshots || action >= Action::CreateSnapshot;
-  }
 
   CallHeader call;
-  Action action = Action::Measure;
+  FolderOperation operation = folder_op::Measure();
   User user;              // root, unless it is named
   bool is_admin = false;  // root always is
   std::string client;     // as TrashEntry::client
   /// The user has got to this folder, and the path begins there. No symlink is followed, and no "..".
   InodeNumber top = kRootInode;
   std::string path;
-  FolderSettings settings;     // Set
-  std::string after;           // all that only read
-  bool all = false;            // RestoreTrash: also what was deleted before the last deletion
-  std::uint64_t version = 0;   // RestoreVersion: 1 is the newest
-  std::string snapshot;        // its name. RestoreVersion: in place of `version`
-  std::string later_snapshot;  // CompareSnapshots; empty: the present
-  Schedule schedule;
-  template <class V>
-  void fields(V& v) {
-    v("call", call);
-    v("action", action);
-    v("user", user);
-    v("is_admin", is_admin);
-    v("client", client);
-    v("top", top);
-    v("path", path);
-    v("settings", settings);
-    v("after", after);
-    v("all", all);
-    v("version", version);
-    v("snapshot", snapshot);
-    v("later_snapshot", later_snapshot);
-    v("schedule", schedule);
-  }
+  std::string after;  // FolderReply::next of the page before, if the answer comes in pages
+
+  folder_op::Traits traits() const;
+  bool only_reads() const { return traits().changes == folder_op::Changes::Nothing; }
+  void fields(Packer& packer) const;
+  void fields(Unpacker& unpacker);
 };
 
-/// The packed MetaReply that tells of it, and back.
+/// A reply or a refusal travels as a packed MetaReply.
 std::string pack_answer(const Result<FolderReply>& reply);
 Result<FolderReply> unpack_answer(std::string_view packed);
 

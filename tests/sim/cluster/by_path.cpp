@@ -134,9 +134,9 @@ Task<Result<void>> rename_path(client::Filesystem& filesystem, std::string from,
   co_return co_await filesystem.rename(std::move(request));
 }
 
-protocol::FolderRequest folder_request(protocol::FolderRequest::Action action, std::string path) {
+protocol::FolderRequest folder_request(protocol::FolderOperation operation, std::string path) {
   protocol::FolderRequest request;
-  request.action = action;
+  request.operation = std::move(operation);
   request.path = std::move(path);
   return request;
 }

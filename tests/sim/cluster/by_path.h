@@ -24,6 +24,7 @@ Task<Result<std::map<std::string, protocol::Attributes>>> list_tree(client::File
 Task<Result<void>> remove_path(client::Filesystem& filesystem, std::string path, protocol::Actor by = {});
 Task<Result<void>> rename_path(client::Filesystem& filesystem, std::string from, std::string to);
 
-protocol::FolderRequest folder_request(protocol::FolderRequest::Action action, std::string path);
+namespace folder_op = protocol::folder_op;
+protocol::FolderRequest folder_request(protocol::FolderOperation operation, std::string path = "/");
 
 }  // namespace mendfs::sim

@@ -82,12 +82,11 @@ Task<std::string> take_census(Env& env, Cluster& cluster) {
 }
 
 Task<std::string> drop_orphans(Env& env, Cluster& cluster, client::Filesystem& filesystem, std::set<InodeNumber> lost) {
-  using Action = protocol::FolderRequest::Action;
   std::string wrong = co_await take_census(env, cluster);
   if (!wrong.empty()) co_return wrong;
   std::set<std::string> names;
   for (const InodeNumber number : lost) names.insert(fmt::format("/orphan-{}", number));
-  protocol::FolderRequest request = folder_request(Action::ListTrash, "/lost+found");
+  protocol::FolderRequest request = folder_request(folder_op::ListTrash{}, "/lost+found");
   do {
     const Result<protocol::FolderReply> page = co_await filesystem.ask_folder(request);
     if (!page.ok()) co_return page.error().message;
@@ -96,7 +95,7 @@ Task<std::string> drop_orphans(Env& env, Cluster& cluster, client::Filesystem& f
         co_return entry.path + " is in the trash, and no lost file had it, or it is there twice";
     request.after = page->next;
   } while (!request.after.empty());
-  request.action = Action::EmptyTrash;
+  request.operation = folder_op::EmptyTrash{};
   const Result<protocol::FolderReply> emptied = co_await filesystem.ask_folder(request);
   co_return emptied.ok() ? std::string() : emptied.error().message;
 }

@@ -10,25 +10,19 @@
 namespace mendfs::sim {
 
 struct FrozenFiles : LayeredFiles {
-  using Action = protocol::FolderRequest::Action;
   /// The write mark of "base" has gone.
   explicit FrozenFiles(std::uint64_t disk_size = Cluster::Seat::kLargeDisk) : LayeredFiles(2, disk_size) {
     world.run_for(1s);
   }
 
-  static protocol::FolderRequest about(Action action, const std::string& snapshot, const std::string& folder = "/") {
-    protocol::FolderRequest request = folder_request(action, folder);
-    request.snapshot = snapshot;
-    return request;
-  }
   Result<protocol::FolderReply> attempt(protocol::FolderRequest request) {
     return run(world, filesystem->ask_folder(std::move(request)));
   }
   /// Whether it is shown.
   bool take(const std::string& name) {
-    return !ask_folder(about(Action::CreateSnapshot, name)).snapshots.at(0).is_pending;
+    return !ask_folder(folder_request(folder_op::CreateSnapshot{name})).snapshots.at(0).is_pending;
   }
-  void drop(const std::string& name) { ask_folder(about(Action::DeleteSnapshot, name)); }
+  void drop(const std::string& name) { ask_folder(folder_request(folder_op::DeleteSnapshot{name})); }
   Result<protocol::Attributes> find(const std::string& path) { return run(world, find_path(*filesystem, path)); }
   bool is_shown_soon(const std::string& name) {
     for (int i = 0; i < 60 && !find("/.snap/" + name).ok(); ++i) world.run_for(1s);

@@ -62,11 +62,12 @@ struct Histories : FrozenFiles {
   }
   std::vector<std::string> snapshot_names() {
     std::vector<std::string> names;
-    for (const auto& snapshot : ask_folder(about(Action::ListSnapshots, "")).snapshots) names.push_back(snapshot.name);
+    for (const auto& snapshot : ask_folder(folder_request(folder_op::ListSnapshots{})).snapshots)
+      names.push_back(snapshot.name);
     return names;
   }
   std::vector<protocol::TrashEntry> trash_entries() {
-    return ask_folder(folder_request(Action::ListTrash, "/")).entries;
+    return ask_folder(folder_request(folder_op::ListTrash{}, "/")).entries;
   }
 
   /// One random step. Some are refused, as they may be for people.
@@ -142,17 +143,17 @@ struct Histories : FrozenFiles {
       const std::string snapshot = fmt::format("s{}", step_count_++);
       story += fmt::format("snapshot {}; ", snapshot);
       // After a restore it is refused until the mounts of the checkpoint have called, or are gone.
-      const ErrorCode code = attempt(about(Action::CreateSnapshot, snapshot)).code();
+      const ErrorCode code = attempt(folder_request(folder_op::CreateSnapshot{snapshot})).code();
       REQUIRE((code == ErrorCode::Busy || (code == ErrorCode::Ok && is_shown_soon(snapshot))));
     } else if (kind < 17 && !snapshots.empty()) {
       const std::string& snapshot = snapshots[random.below(snapshots.size())];
       story += fmt::format("delete {}; ", snapshot);
       drop(snapshot);
     } else {
-      const std::vector<Action> actions{Action::EmptyTrash, Action::RestoreTrash, Action::RestoreVersion};
-      const std::size_t which = random.below(actions.size());
-      protocol::FolderRequest request = folder_request(actions[which], "/" + name);
-      request.version = 1;
+      const std::vector<protocol::FolderOperation> operations{folder_op::EmptyTrash{}, folder_op::RestoreTrash{},
+                                                              folder_op::RestoreVersion{1}};
+      const std::size_t which = random.below(operations.size());
+      protocol::FolderRequest request = folder_request(operations[which], "/" + name);
       if (attempt(std::move(request)).ok()) story += fmt::format("undo{} {}; ", which, name);
     }
   }

@@ -7,6 +7,7 @@
 
 #include "block/placement.h"
 #include "rpc/client.h"
+#include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/small_files.h"
 
 namespace mendfs::sim {
@@ -139,18 +140,10 @@ struct LayeredFiles : SmallFiles {
     REQUIRE(reply.ok());
     return *reply;
   }
-  void keep_trash(Duration duration) {
-    protocol::FolderRequest request;
-    request.action = protocol::FolderRequest::Action::Set;
-    request.settings.trash = duration.count();
-    ask_folder(std::move(request));
-  }
+  void keep_trash(Duration duration) { ask_folder(folder_request(folder_op::Set{{.trash = duration.count()}})); }
   /// The newest first.
   std::vector<protocol::TrashEntry> versions(const std::string& name) {
-    protocol::FolderRequest request;
-    request.action = protocol::FolderRequest::Action::ListVersions;
-    request.path = name;
-    return ask_folder(std::move(request)).entries;
+    return ask_folder(folder_request(folder_op::ListVersions{}, name)).entries;
   }
 
   std::string make_checkpoint() {

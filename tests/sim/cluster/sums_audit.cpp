@@ -42,7 +42,7 @@ Task<std::string> find_wrong_sums(client::Filesystem& filesystem) {
   for (const auto& entry : *tree) {
     if (!S_ISDIR(entry.second.mode)) continue;
     const Result<protocol::FolderReply> told =
-        co_await filesystem.ask_folder(folder_request(protocol::FolderRequest::Action::Measure, entry.first));
+        co_await filesystem.ask_folder(folder_request(folder_op::Measure{}, entry.first));
     const std::string wrong = told.ok() ? compare_sums(*tree, entry.first, told->amount) : told.error().message;
     if (!wrong.empty()) co_return wrong;
   }

@@ -15,7 +15,6 @@ namespace mendfs::sim {
 namespace {
 
 using namespace std::chrono_literals;
-using SnapshotAction = protocol::FolderRequest::Action;
 
 constexpr std::size_t kSnapshotClonesMax = 3;
 constexpr std::uint32_t kScheduledKept = 2;
@@ -73,8 +72,7 @@ Task<void> Snapshotter::work(Env& env, client::Options mount) {
 }
 
 Task<void> Snapshotter::set_schedule(Loop& loop, client::Filesystem& filesystem, std::uint32_t hourly) {
-  protocol::FolderRequest request = folder_request(SnapshotAction::ScheduleSnapshots, "/");
-  request.schedule.hourly = hourly;
+  protocol::FolderRequest request = folder_request(folder_op::ScheduleSnapshots{{.hourly = hourly}}, "/");
   for (;;) {
     const Result<protocol::FolderReply> set = co_await filesystem.ask_folder(request);
     if (set.ok()) co_return;
@@ -86,7 +84,7 @@ Task<void> Snapshotter::set_schedule(Loop& loop, client::Filesystem& filesystem,
 Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem) {
   for (const Time begun = loop.now(); journal_.failure.empty(); co_await sleep_for(loop, 1s)) {
     const Result<protocol::FolderReply> all =
-        co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
+        co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/"));
     const auto count = all.ok() ? std::ranges::count(all->snapshots, true, &protocol::SnapshotInfo::is_scheduled) : 0;
     if (count > 0 && count <= kScheduledKept + 1) co_return;
     // undo.md: a snapshot is pending while a dataserver "is too full to catch up". Such ones "do not count yet".
@@ -104,8 +102,7 @@ Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem)
 /// Nobody knows its moment. But its files have bytes that they once had, and it goes only for newer ones.
 Task<void> Snapshotter::check_scheduled(client::Filesystem& filesystem) {
   const std::uint64_t losses = journal_.meta_losses;
-  Result<protocol::FolderReply> all =
-      co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
+  Result<protocol::FolderReply> all = co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/"));
   if (!all.ok()) co_return;
   std::erase_if(all->snapshots, [](const auto& snapshot) { return !snapshot.is_scheduled || snapshot.is_pending; });
   if (all->snapshots.empty()) co_return;
@@ -122,7 +119,7 @@ Task<void> Snapshotter::check_scheduled(client::Filesystem& filesystem) {
   // undo.md: "Once it is deleted, reads of its open files fail with ESTALE."
   const bool is_gone = wrong.ok() ? *wrong == kSnapshotIsGone
                                   : wrong.code() == ErrorCode::StaleHandle || wrong.code() == ErrorCode::NotFound;
-  all = co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
+  all = co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/"));
   if (is_gone && !all.ok()) co_return;
   const bool is_replaced =
       is_gone && std::ranges::count(all->snapshots, kept.name, &protocol::SnapshotInfo::name) == 0 &&
@@ -194,8 +191,7 @@ Snapshotter::Kept Snapshotter::about_to_take(std::string name, std::string folde
 Task<void> Snapshotter::take(client::Filesystem& filesystem) {
   ++taken_count_;
   Kept kept = about_to_take(fmt::format("s{}", taken_count_), next_folder());
-  protocol::FolderRequest request = folder_request(SnapshotAction::CreateSnapshot, kept.folder + "/");
-  request.snapshot = kept.name;
+  protocol::FolderRequest request = folder_request(folder_op::CreateSnapshot{kept.name}, kept.folder + "/");
   const Time begun = journal_.now();
   const Result<protocol::FolderReply> made = co_await filesystem.ask_folder(std::move(request));
   // undo.md: after a restart it is refused "until each mount has said what it writes".
@@ -252,9 +248,8 @@ Task<void> Snapshotter::check_diff(client::Filesystem& filesystem, const Kept* e
     if (earlier->contents.contains(file.first) && earlier->contents.at(file.first) != file.second)
       expected[file.first] = Kind::Modified;
   const std::string what = fmt::format("the diff of the snapshots {} and {}", earlier->name, later->name);
-  protocol::FolderRequest request = folder_request(SnapshotAction::CompareSnapshots, later->folder + "/");
-  request.snapshot = earlier->name;
-  request.later_snapshot = later->name;
+  protocol::FolderRequest request =
+      folder_request(folder_op::CompareSnapshots{earlier->name, later->name}, later->folder + "/");
   do {
     const Result<protocol::FolderReply> page = co_await filesystem.ask_folder(request);
     if (!page.ok()) co_return journal_.fail(fmt::format("{}: {}", what, page.error().message));
@@ -391,12 +386,11 @@ Task<void> Snapshotter::check(client::Filesystem& filesystem) {
 
 Task<Result<void>> Snapshotter::delete_others(client::Filesystem& filesystem) {
   MENDFS_CO_TRY(const protocol::FolderReply all,
-                co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/")));
+                co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/")));
   for (const protocol::SnapshotInfo& snapshot : all.snapshots) {
     if (std::ranges::count(kept_, snapshot.name, &Kept::name) > 0 || (snapshot.is_scheduled && !is_done_)) continue;
     const std::string folder = snapshot.path == "/" ? "" : snapshot.path;
-    protocol::FolderRequest request = folder_request(SnapshotAction::DeleteSnapshot, folder + "/");
-    request.snapshot = snapshot.name;
+    protocol::FolderRequest request = folder_request(folder_op::DeleteSnapshot{snapshot.name}, folder + "/");
     MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(std::move(request)));
     const Result<protocol::Attributes> top = co_await find_path(filesystem, folder + "/.snap/" + snapshot.name);
     if (top.ok()) journal_.fail(fmt::format("snapshot {} is there after its deletion", snapshot.name));
@@ -408,7 +402,7 @@ Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
   const Time deadline = loop.now() + kSettlesWithin;
   for (;;) {
     const Result<protocol::FolderReply> all =
-        co_await filesystem.ask_folder(folder_request(SnapshotAction::ListSnapshots, "/"));
+        co_await filesystem.ask_folder(folder_request(folder_op::ListSnapshots{}, "/"));
     if (all.ok() && std::ranges::none_of(all->snapshots, &protocol::SnapshotInfo::is_pending)) break;
     // undo.md: "So it is while one is too full to catch up".
     const bool is_overdue = loop.now() >= deadline - kSettlesWithin + kPendingAwaitedIfFull;

@@ -15,8 +15,6 @@
 namespace mendfs::sim {
 namespace {
 
-using UndoAction = protocol::FolderRequest::Action;
-
 constexpr const char* kUndoneTree = "/undo/tree";
 constexpr const char* kUndonePaper = "/undo/paper";
 constexpr const char* kUndoneNotes = "/undo/notes";
@@ -37,7 +35,7 @@ Task<Result<void>> set_patiently(client::Filesystem& filesystem, protocol::Folde
     if (done.ok()) co_return Result<void>();
     if (done.code() != ErrorCode::OutcomeUnknown && done.code() != ErrorCode::Unavailable) co_return done.error();
     // This waits until a metaserver leads.
-    MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(folder_request(UndoAction::Measure, "/")));
+    MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(folder_request(folder_op::Measure{}, "/")));
   }
 }
 
@@ -67,11 +65,9 @@ Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
   made_["/deep/link"] = made_["/a"];
   co_await look(filesystem);
 
-  protocol::FolderRequest set = folder_request(UndoAction::Set, "/");
-  set.settings.trash = options_.kept_elsewhere.count();
+  protocol::FolderRequest set = folder_request(folder_op::Set{{.trash = options_.kept_elsewhere.count()}}, "/");
   MENDFS_CO_TRY_VOID(co_await set_patiently(filesystem, set));
-  set = folder_request(UndoAction::Set, "/undo");
-  set.settings.trash = Duration(24h).count();
+  set = folder_request(folder_op::Set{{.trash = Duration(24h).count()}}, "/undo");
   MENDFS_CO_TRY_VOID(co_await set_patiently(filesystem, set));
   for (const char letter : {'1', '2'}) {
     const std::string content(kUndoneSize, letter);
@@ -86,9 +82,10 @@ Task<Result<void>> Undoer::make_all(client::Filesystem& filesystem) {
   MENDFS_CO_TRY(const protocol::Attributes notes, co_await find_path(filesystem, kUndoneNotes));
   notes_layouts_.push_back(notes.layout);
   // It syncs all of the above, too.
-  set = folder_request(UndoAction::Set, "/undo");
-  set.settings.quota_bytes = options_.has_quota ? 4 * kUndoneSize - 1 : 0;
-  set.settings.quota_files = options_.has_quota ? made_.size() + 2 : 0;
+  protocol::FolderSettings quotas;
+  quotas.quota_bytes = options_.has_quota ? 4 * kUndoneSize - 1 : 0;
+  quotas.quota_files = options_.has_quota ? made_.size() + 2 : 0;
+  set = folder_request(folder_op::Set{quotas}, "/undo");
   co_return co_await set_patiently(filesystem, set);
 }
 
@@ -104,8 +101,7 @@ void Undoer::start() {
 }
 
 Task<Result<void>> Undoer::restore(client::Filesystem& filesystem, std::string path) {
-  protocol::FolderRequest request = folder_request(UndoAction::RestoreTrash, std::move(path));
-  request.all = true;
+  protocol::FolderRequest request = folder_request(folder_op::RestoreTrash{.all = true}, std::move(path));
   MENDFS_CO_TRY(const protocol::FolderReply reply, co_await filesystem.ask_folder(std::move(request)));
   restored_count_ += reply.amount.files;
   co_return Result<void>();
@@ -123,8 +119,7 @@ Task<Result<void>> Undoer::step(client::Filesystem& filesystem, std::uint64_t dr
     notes_.back().is_whole = written.ok();
     co_return written;
   }
-  protocol::FolderRequest request = folder_request(UndoAction::RestoreVersion, kUndonePaper);
-  request.version = 1;
+  protocol::FolderRequest request = folder_request(folder_op::RestoreVersion{1}, kUndonePaper);
   MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(std::move(request)));
   co_return Result<void>();
 }
@@ -162,7 +157,7 @@ Task<void> Undoer::work(Env& env, client::Options mount) {
 Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesystem, bool may_be_gone) {
   MENDFS_CO_TRY(const protocol::Attributes paper, co_await find_path(filesystem, kUndonePaper));
   MENDFS_CO_TRY(const protocol::FolderReply older,
-                co_await filesystem.ask_folder(folder_request(UndoAction::ListVersions, kUndonePaper)));
+                co_await filesystem.ask_folder(folder_request(folder_op::ListVersions{}, kUndonePaper)));
   std::vector<InodeNumber> inodes(1, paper.inode);
   for (const protocol::TrashEntry& version : older.entries) inodes.push_back(version.inode);
   std::map<InodeNumber, std::string> left = versions_;
@@ -212,7 +207,7 @@ Task<Result<std::string>> Undoer::compare_notes(client::Filesystem& filesystem, 
   std::size_t last = notes_.size() - 1;
   if (!is_left_by(last, content)) co_return std::string("a file that was overwritten has other bytes");
   MENDFS_CO_TRY(const protocol::FolderReply older,
-                co_await filesystem.ask_folder(folder_request(UndoAction::ListVersions, kUndoneNotes)));
+                co_await filesystem.ask_folder(folder_request(folder_op::ListVersions{}, kUndoneNotes)));
   for (const protocol::TrashEntry& version : older.entries) {
     MENDFS_CO_TRY(content, co_await content_of_inode(filesystem, version.inode));
     do {
@@ -230,7 +225,7 @@ Task<Result<std::string>> Undoer::compare(client::Filesystem& filesystem) {
   if (restored.ok()) co_return std::string("restores never end");
   if (restored.code() != ErrorCode::NotFound) co_return restored.error();
   MENDFS_CO_TRY(const protocol::FolderReply sums,
-                co_await filesystem.ask_folder(folder_request(UndoAction::Measure, "/undo")));
+                co_await filesystem.ask_folder(folder_request(folder_op::Measure{}, "/undo")));
   const Result<protocol::Attributes> tree = co_await find_path(filesystem, kUndoneTree);
   std::map<std::string, protocol::Attributes> found;
   if (tree.ok()) {
@@ -277,7 +272,7 @@ Task<void> Undoer::check_expiry(Loop& loop, client::Filesystem& filesystem, Time
     return !entry.path.starts_with("/undo") &&
            !journal_.excuse(is_prolonged, "a folder stays longer in the trash after the clock was set back");
   };
-  protocol::FolderRequest request = folder_request(UndoAction::ListTrash, "/");
+  protocol::FolderRequest request = folder_request(folder_op::ListTrash{}, "/");
   while (journal_.failure.empty()) {
     const Result<protocol::FolderReply> page = co_await filesystem.ask_folder(request);
     if (!page.ok()) co_return journal_.fail("the trash cannot be listed: " + page.error().message);
@@ -296,7 +291,7 @@ Task<void> Undoer::check_expiry(Loop& loop, client::Filesystem& filesystem, Time
 Task<void> Undoer::empty_trash(client::Filesystem& filesystem) {
   was_emptied_ = true;
   const Result<protocol::FolderReply> emptied =
-      co_await filesystem.ask_folder(folder_request(UndoAction::EmptyTrash, "/"));
+      co_await filesystem.ask_folder(folder_request(folder_op::EmptyTrash{}, "/"));
   if (!emptied.ok()) journal_.fail("the trash cannot be emptied: " + emptied.error().message);
 }
 
