@@ -88,7 +88,7 @@ class ChunkList final : public PagedText {
     const std::uint64_t offset = index * kChunkSize;
     const auto size = static_cast<std::uint32_t>(std::min<std::uint64_t>(kChunkSize, file_.attributes.size - offset));
     MENDFS_CO_TRY(const Buffer bytes, co_await backend_.tree.read(&file_, offset, size));
-    if (bytes.size() < size) co_return Error{ErrorCode::Unavailable, "the file was cut meanwhile; try again"};
+    if (bytes.size() < size) co_return Error{ErrorCode::Unavailable, "the file was truncated meanwhile; try again"};
     std::function<Digest()> work = [bytes] { return sha256(bytes); };
     const Digest digest = co_await beside_loop(backend_.tree.loop(), backend_.threads, std::move(work));
     Json chunk;

@@ -89,7 +89,8 @@ std::string as_saved(const Collection::Item& item) {
 
 /// All that was uploaded survives a power cut afterwards, and a list of it is a file of its own. Its path.
 Task<Result<std::string>> save_checkpoint(Backend* backend, std::uint32_t slot) {
-  MENDFS_CO_TRY(const Json server, co_await backend->cluster.ask(slot, "node.status"));
+  MENDFS_CO_TRY(const auto server,
+                rpc::from_answer<answers::DataserverStatus>(co_await backend->cluster.ask(slot, "node.status")));
   MENDFS_CO_TRY_VOID(co_await backend->tree.in_time(backend->tree.filesystem().sync_all()));
   MENDFS_CO_TRY(Path path, co_await backend->files.folder_for(Quorum::One));
   path.emplace_back(kCheckpointsFolder);
@@ -97,8 +98,7 @@ Task<Result<std::string>> save_checkpoint(Backend* backend, std::uint32_t slot) 
   if (!made && made.code() != ErrorCode::Exists) co_return made.error();
   path.push_back(node_name(slot) + ".json");
   std::string file = to_string(path);
-  std::string head =
-      fmt::format(R"({{"node":"{}","blocks":{},"files":{{)", node_name(slot), write_json(member_of(server, "blocks")));
+  std::string head = fmt::format(R"({{"node":"{}","blocks":{},"files":{{)", node_name(slot), server.blocks);
   FileList content(backend->files, std::move(head), &as_saved, "}}\n");
   const Result<Stored> stored = co_await backend->uploads.store(std::move(path), content, Condition());
   if (!stored) co_return stored.error();
@@ -128,7 +128,7 @@ Answer checkpoint_all(Backend* backend) {
 Answer recover(Backend* backend, std::string node) {
   const std::optional<std::uint32_t> slot = slot_named(node);
   if (!slot) co_return error_reply(404, "There is no such node.");
-  const Result<Json> begun = co_await backend->cluster.ask(*slot, "scrub.start");
+  const Result<rpc::Value> begun = co_await backend->cluster.ask(*slot, "scrub.start");
   if (begun.code() == ErrorCode::NotFound) co_return error_reply(404, "There is no such node.");
   Json answer;
   answer["status"] = "recovery started";
@@ -156,7 +156,7 @@ Answer checkpoint_node(Backend* backend, std::uint32_t slot) {
 }
 
 Answer unless_away(Exchange* exchange, Backend* backend, std::uint32_t slot, Action action, Arguments arguments) {
-  const Result<Json> server = co_await backend->cluster.ask(slot, "node.identity");
+  const Result<rpc::Value> server = co_await backend->cluster.ask(slot, "node.identity");
   if (!server) co_return error_reply(503, "The dataserver of this node is away.");
   co_return co_await action(*exchange, std::move(arguments));
 }

@@ -2,7 +2,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <optional>
 #include <set>
@@ -18,33 +17,26 @@ namespace {
 constexpr std::size_t kNodeSizeMax = 4096;
 constexpr Duration kJoinMax = std::chrono::seconds(10);
 
-bool is_down(const Json& slot) { return text_in(slot, "state") == "down"; }
-/// The metaserver hears a moment later than the gateway that a server is away.
-bool is_active(const Json& slot) { return !is_down(slot) && member_of(slot, "answers") != false; }
-
 double wall_seconds(const Backend& backend) { return static_cast<double>(backend.tree.loop().wall_now()) / 1e9; }
 
 /// The first that is there is who clients call the primary. Each is one, of its share of the blocks.
 Answer tell_nodes(Backend* backend) {
-  MENDFS_CO_TRY(const Json status, co_await backend->cluster.status());
-  const Json slots = member_of(status, "slots");
+  MENDFS_CO_TRY(const answers::StatusReport status, co_await backend->cluster.status());
+  const std::vector<answers::Dataserver>& slots = status.slots;
   // As many as these clients' writes need, unless the filesystem has fewer.
-  const auto active = static_cast<std::size_t>(std::count_if(slots.begin(), slots.end(), &is_active));
+  const auto active = static_cast<std::size_t>(std::ranges::count_if(slots, &answers::Dataserver::is_active));
   const bool has_quorum = active >= std::min(slots.size(), static_cast<std::size_t>(Quorum::Two));
   bool has_primary = false;
   Json answer = Json::object();
-  for (const Json& slot : slots) {
-    const Json number = member_of(slot, "slot");
-    if (!number.is_number()) continue;
-    const Json since = member_of(slot, "since_ms");
-    const double silent = !is_down(slot) || !since.is_number() ? 0 : since.get<double>() / 1000;
+  for (const answers::Dataserver& slot : slots) {
+    const double silent = slot.is_down() ? static_cast<double>(slot.since_ms) / 1000 : 0;
     Json node;
-    node["role"] = is_active(slot) && !has_primary ? "primary" : "replica";
-    node["status"] = is_active(slot) ? "active" : "inactive";
+    node["role"] = slot.is_active() && !has_primary ? "primary" : "replica";
+    node["status"] = slot.is_active() ? "active" : "inactive";
     node["last_heartbeat"] = wall_seconds(*backend) - silent;
     node["quorum_status"] = has_quorum ? "healthy" : "degraded";
-    has_primary = has_primary || is_active(slot);
-    answer[node_name(number.get<std::uint32_t>())] = std::move(node);
+    has_primary = has_primary || slot.is_active();
+    answer[node_name(slot.slot)] = std::move(node);
   }
   co_return json_reply(answer);
 }
@@ -53,12 +45,12 @@ Answer tell_nodes(Backend* backend) {
 Task<std::optional<std::uint32_t>> find_slot(Cluster* cluster, Address address, std::vector<Address> servers) {
   const auto known = std::find(servers.begin(), servers.end(), address);
   if (known != servers.end()) co_return static_cast<std::uint32_t>(known - servers.begin());
-  const Result<Json> identity = co_await cluster->ask_at(std::move(address), "node.identity");
-  const Json slot = identity ? member_of(*identity, "slot") : Json();
-  if (!slot.is_number_unsigned() && !slot.is_number_integer()) co_return std::nullopt;
-  const auto number = slot.get<std::uint32_t>();
-  const Result<Json> own = co_await cluster->ask(number, "node.identity");
-  if (!own || text_in(*own, "generation") != text_in(*identity, "generation")) co_return std::nullopt;
+  const auto identity =
+      rpc::from_answer<answers::DataserverIdentity>(co_await cluster->ask_at(std::move(address), "node.identity"));
+  if (!identity || !identity->membership) co_return std::nullopt;
+  const std::uint32_t number = identity->membership->slot;
+  const auto own = rpc::from_answer<answers::DataserverIdentity>(co_await cluster->ask(number, "node.identity"));
+  if (!own || own->generation != identity->generation) co_return std::nullopt;
   co_return number;
 }
 
@@ -79,14 +71,14 @@ Answer add_node(Exchange& exchange, Backend* backend) {
   std::optional<std::uint32_t> slot = co_await find_slot(&backend->cluster, *address, std::move(servers));
   if (!slot) {
     std::vector<rpc::Value> parameters{rpc::Value(to_string(*address))};
-    const Result<Json> added =
-        co_await backend->cluster.ask_metaserver("ring.add_server", std::move(parameters), kJoinMax);
+    const auto added = rpc::from_answer<std::uint32_t>(
+        co_await backend->cluster.ask_metaserver("ring.add_server", std::move(parameters), kJoinMax));
     if (!added) {
       Reply refusal = error_reply(added.error());
       refusal.status = 500;  // as these clients expect it
       co_return refusal;
     }
-    slot = added->get<std::uint32_t>();
+    slot = *added;
   }
   Json answer;
   answer["status"] = "success";
@@ -117,13 +109,13 @@ Answer move_node(Backend* backend, std::string node, bool is_out) {
   const std::optional<std::uint32_t> slot = slot_named(node);
   MENDFS_CO_TRY(const std::vector<Address> servers, co_await backend->cluster.dataservers());
   if (!slot || *slot >= servers.size()) co_return error_reply(404, "There is no such node.");
-  const Result<Json> done = co_await backend->cluster.ask(*slot, is_out ? "node.stop" : "node.start");
+  const Result<rpc::Value> done = co_await backend->cluster.ask(*slot, is_out ? "node.stop" : "node.start");
   // Who is out answers nothing but the call to come back.
   if (!done && !is_out) co_return error_reply(500, node + " does not answer: its program must be started by hand.");
   const auto lists = backend->tree.filesystem().lists();
   std::set<Slot> away;
   for (std::uint32_t other = 0; other < servers.size(); ++other) {
-    const Result<Json> there = co_await backend->cluster.ask(other, "node.identity");
+    const Result<rpc::Value> there = co_await backend->cluster.ask(other, "node.identity");
     if (other == *slot ? is_out : !there.ok()) away.insert(other);
   }
   Json answer;
@@ -132,23 +124,16 @@ Answer move_node(Backend* backend, std::string node, bool is_out) {
   co_return json_reply(answer);
 }
 
-std::uint64_t number_in(const Json& object, const char* name) {
-  const std::string text = text_in(object, name);
-  std::uint64_t number = 0;
-  (void)std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
-
 /// How the metaserver that was asked sees its group.
 Answer tell_group(Backend* backend) {
-  MENDFS_CO_TRY(const Json group, co_await backend->cluster.ask_metaserver("meta.status"));
-  const Json leader = member_of(group, "leader");
+  MENDFS_CO_TRY(const auto group,
+                rpc::from_answer<answers::GroupStatus>(co_await backend->cluster.ask_metaserver("meta.status")));
   Json answer;
-  answer["term"] = number_in(group, "term");
-  answer["state"] = member_of(group, "role");
-  answer["voted_for"] = leader == "" ? Json() : leader;
-  answer["commit_index"] = number_in(group, "committed");
-  answer["last_applied"] = number_in(group, "committed");
+  answer["term"] = group.term;
+  answer["state"] = group.role;
+  answer["voted_for"] = group.leader.empty() ? Json() : Json(group.leader);
+  answer["commit_index"] = group.committed;
+  answer["last_applied"] = group.committed;
   co_return json_reply(answer);
 }
 

@@ -38,7 +38,7 @@ Task<std::optional<std::string>> MasterPort::answer(std::string request, Address
   const std::optional<TextRequest> parsed = parse_text_request(request);
   if (!parsed || parsed->verb != "FIND_PRIMARY_SERVER") co_return std::nullopt;
   for (std::uint32_t slot = 0; slot < chunk_ports_.size(); ++slot) {
-    const Result<Json> server = co_await backend_.cluster.ask(slot, "node.identity");
+    const Result<rpc::Value> server = co_await backend_.cluster.ask(slot, "node.identity");
     if (!server) continue;
     co_return fmt::format("PRIMARY_SERVER_INFO:{},{}", own.host, chunk_ports_[slot]);
   }

@@ -8,6 +8,8 @@
 #include <set>
 #include <utility>
 
+#include "answers/blocks.h"
+#include "answers/files.h"
 #include "env/future.h"
 #include "gateway/http/text_source.h"
 #include "gateway/site/home.h"
@@ -57,7 +59,7 @@ Task<std::string> visible(Tree* tree, std::string path) {
   co_return found.ok() ? path : std::string();
 }
 
-Task<Result<Json>> events_of_slot(Cluster* cluster, std::uint32_t slot) {
+Task<Result<rpc::Value>> events_of_slot(Cluster* cluster, std::uint32_t slot) {
   Parameters parameters{rpc::Value("0"), rpc::Value(kEventsPerServer)};
   return cluster->ask(slot, "events.list", std::move(parameters));
 }
@@ -70,41 +72,52 @@ Task<Json> paths_of(Backend* backend, std::set<std::uint64_t> inodes) {
     Parameters parameters;
     parameters.emplace_back(std::move(wanted));
     // Without a path, the page shows the inode.
-    const Result<Json> found = co_await backend->cluster.ask_metaserver("ns.paths", std::move(parameters));
+    const auto found = rpc::from_answer<answers::InodePaths>(
+        co_await backend->cluster.ask_metaserver("ns.paths", std::move(parameters)));
     if (!found) break;
-    for (auto entry = found->begin(); found->is_object() && entry != found->end(); ++entry) {
-      const std::string inode = entry.key();
-      std::string path = co_await visible(&backend->tree, text_in(*found, inode.c_str()));
-      if (!path.empty()) paths[inode] = std::move(path);
+    for (const auto& entry : *found) {
+      std::string path = co_await visible(&backend->tree, entry.second);
+      if (!path.empty()) paths[entry.first] = std::move(path);
     }
   }
   co_return paths;
 }
 
-/// Adds "path" and "kept_in" to events of dataservers. False if the metaserver does not tell, as that of 1.0.0.
-Task<bool> name_by_blocks(Backend* backend, Json* events) {
+struct ServerEvent {
+  std::uint32_t slot = 0;
+  answers::DamageEvent event;
+  answers::BlockOwner owner;
+};
+
+Json json_of_event(const ServerEvent& found) {
+  Json json = json_of_answer(found.event);
+  json.update(json_of_answer(found.owner));
+  json["node"] = node_name(found.slot);
+  if (found.event.source) json["source"] = node_name(*found.event.source);
+  json["inode"] = std::to_string(found.event.place.inode);  // more digits than JavaScript's numbers have
+  return json;
+}
+
+/// Sets the owners of events of dataservers. False if the metaserver does not tell, as that of 1.0.0.
+Task<bool> name_by_blocks(Backend* backend, std::vector<ServerEvent>* events) {
   for (std::size_t begin = 0; begin < events->size(); begin += kPathsAtOnce) {
     const std::size_t count = std::min(events->size() - begin, kPathsAtOnce);
     rpc::Array places;
-    for (std::size_t i = begin; i < begin + count; ++i) {
-      rpc::Struct place;
-      for (const char* member : {"inode", "first", "blocks"}) place[member] = whole_number((*events)[i], member);
-      places.emplace_back(std::move(place));
-    }
+    for (std::size_t i = begin; i < begin + count; ++i) places.push_back(rpc::to_value((*events)[i].event.place));
     Parameters parameters;
     parameters.emplace_back(std::move(places));
-    const Result<Json> owners =
-        co_await backend->cluster.ask_metaserver("ns.block_paths", std::move(parameters), kPathsWaitMax);
-    if (!owners || !owners->is_array() || owners->size() != count) co_return false;
+    const auto owners = rpc::from_answer<std::vector<answers::BlockOwner>>(
+        co_await backend->cluster.ask_metaserver("ns.block_paths", std::move(parameters), kPathsWaitMax));
+    if (!owners || owners->size() != count) co_return false;
     for (std::size_t i = 0; i < count; ++i) {
-      const std::string path = text_in((*owners)[i], "path");
-      const std::string kept_in = text_in((*owners)[i], "kept_in");
+      const std::string path = (*owners)[i].path.value_or("");
+      const std::string kept_in = (*owners)[i].kept_in.value_or("");
       if (path.empty()) continue;
-      (*events)[begin + i]["kept_in"] = kept_in;
+      (*events)[begin + i].owner.kept_in = kept_in;
       // What is in the trash has no name to look up, but its folder may.
       std::string looked_up = kept_in == "trash" ? path.substr(0, path.rfind('/') + 1) : path;
       const std::string seen = co_await visible(&backend->tree, std::move(looked_up));
-      if (!seen.empty()) (*events)[begin + i]["path"] = path;
+      if (!seen.empty()) (*events)[begin + i].owner.path = path;
     }
   }
   co_return true;
@@ -112,12 +125,12 @@ Task<bool> name_by_blocks(Backend* backend, Json* events) {
 
 /// Of files that have left the trash early. "node": the dataserver that needed their space, if that was why.
 Task<Json> events_of_trash(Cluster* cluster) {
-  const Result<Json> status = co_await cluster->ask_metaserver("ring.status");
+  const auto status = rpc::from_answer<answers::ClusterStatus>(co_await cluster->ask_metaserver("ring.status"));
   Json events = Json::array();
   if (!status) co_return events;
-  for (Json event : member_of(member_of(*status, "trash"), "events")) {
-    if (event.contains("server")) event["node"] = node_name(static_cast<std::uint32_t>(whole_number(event, "server")));
-    events.push_back(std::move(event));
+  for (const answers::TrashEvent& event : status->trash.events) {
+    events.push_back(json_of_answer(event));
+    if (event.server) events.back()["node"] = node_name(*event.server);
   }
   co_return events;
 }
@@ -126,31 +139,25 @@ Task<Json> events_of_trash(Cluster* cluster) {
 Answer tell_events(Backend* backend) {
   Cluster& cluster = backend->cluster;
   MENDFS_CO_TRY(const std::vector<Address> servers, co_await cluster.dataservers());
-  std::vector<Task<Result<Json>>> questions;
+  std::vector<Task<Result<rpc::Value>>> questions;
   for (std::uint32_t slot = 0; slot < servers.size(); ++slot) questions.push_back(events_of_slot(&cluster, slot));
-  const std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
-  Json damage = Json::array();
+  const std::vector<Result<rpc::Value>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
+  std::vector<ServerEvent> damage;
   Json silent = Json::array();
   for (std::uint32_t slot = 0; slot < answers.size(); ++slot) {
-    if (!answers[slot] && servers[slot].port != 0) silent.push_back(slot);
-    if (!answers[slot]) continue;
-    for (Json event : *answers[slot]) {
-      event["node"] = node_name(slot);
-      if (event.contains("source"))
-        event["source"] = node_name(static_cast<std::uint32_t>(whole_number(event, "source")));
-      damage.push_back(std::move(event));
-    }
+    const auto listed = rpc::from_answer<std::vector<answers::DamageEvent>>(answers[slot]);
+    if (!listed && servers[slot].port != 0) silent.push_back(slot);
+    if (!listed) continue;
+    for (const answers::DamageEvent& event : *listed) damage.push_back({slot, event, {}});
   }
   const bool are_named = co_await name_by_blocks(backend, &damage);
   Json events = co_await events_of_trash(&cluster);
   Json paths = Json::object();
   std::set<std::uint64_t> inodes;
-  for (Json& event : damage) {
-    const std::uint64_t inode = whole_number(event, "inode");
-    inodes.insert(inode);
-    event["inode"] = std::to_string(inode);  // more digits than JavaScript's numbers have
-    if (event.contains("path")) paths[std::to_string(inode)] = event["path"];
-    events.push_back(std::move(event));
+  for (const ServerEvent& found : damage) {
+    inodes.insert(found.event.place.inode);
+    if (found.owner.path) paths[std::to_string(found.event.place.inode)] = *found.owner.path;
+    events.push_back(json_of_event(found));
   }
   if (!are_named) paths = co_await paths_of(backend, std::move(inodes));
   const Json answer = {{"events", std::move(events)}, {"paths", paths}, {"silent", std::move(silent)}};
@@ -160,10 +167,12 @@ Answer tell_events(Backend* backend) {
 /// A page of them: of the files above the inode `after`.
 Answer tell_locks(Backend* backend, std::string after) {
   Parameters parameters{rpc::Value(std::move(after))};
-  MENDFS_CO_TRY(Json locks, co_await backend->cluster.ask_metaserver("locks.list", std::move(parameters)));
-  for (std::size_t i = 0; i < locks.size(); ++i) {
-    locks[i]["path"] = co_await visible(&backend->tree, text_in(locks[i], "path"));
-    locks[i]["inode"] = std::to_string(whole_number(locks[i], "inode"));
+  const Result<rpc::Value> listed = co_await backend->cluster.ask_metaserver("locks.list", std::move(parameters));
+  MENDFS_CO_TRY(auto page, rpc::from_answer<std::vector<answers::Lock>>(listed));
+  Json locks = Json::array();
+  for (answers::Lock& lock : page) {
+    lock.path = co_await visible(&backend->tree, lock.path);
+    locks.push_back(rpc::to_json(rpc::to_value(lock)));
   }
   const Json answer = {{"locks", locks}};
   co_return json_reply(answer);
@@ -171,31 +180,33 @@ Answer tell_locks(Backend* backend, std::string after) {
 
 /// What the metaservers say of their group; null if none answers.
 Answer tell_metadata(Backend* backend) {
-  const Result<Json> status = co_await backend->cluster.ask_metaserver("meta.status");
-  const Json answer = {{"status", status ? *status : Json()}};
+  const Result<rpc::Value> status = co_await backend->cluster.ask_metaserver("meta.status");
+  const Json answer = {{"status", status ? json_of_answer(*status) : Json()}};
   co_return json_reply(answer);
 }
 
 /// Of the metaserver that leads, the oldest first.
 Answer tell_checkpoints(Backend* backend) {
+  MENDFS_CO_TRY(const rpc::Value names, co_await backend->cluster.ask_metaserver("checkpoint.list"));
   Json answer;
-  MENDFS_CO_TRY(answer["checkpoints"], co_await backend->cluster.ask_metaserver("checkpoint.list"));
+  answer["checkpoints"] = json_of_answer(names);
   co_return json_reply(answer);
 }
 
 Answer make_checkpoint(Backend* backend) {
   Parameters none;
-  Json answer;
-  MENDFS_CO_TRY(answer["name"],
+  MENDFS_CO_TRY(const rpc::Value name,
                 co_await backend->cluster.ask_metaserver("checkpoint.create", std::move(none), kCheckpointWaitMax));
+  Json answer;
+  answer["name"] = json_of_answer(name);
   co_return json_reply(answer, 201);
 }
 
 Answer tell_load(Backend* backend) {
   Parameters none;
-  MENDFS_CO_TRY(const Json load,
+  MENDFS_CO_TRY(const rpc::Value load,
                 co_await backend->cluster.ask_metaserver("load.status", std::move(none), kLoadWaitMax));
-  co_return json_reply(load);
+  co_return json_reply(json_of_answer(load));
 }
 
 Answer tell_history(const History* history, double after) {
@@ -203,36 +214,36 @@ Answer tell_history(const History* history, double after) {
   co_return json_reply(answer);
 }
 
-/// Each block from the highest layer that has it, whose data number is added as "number".
-Task<Result<Json>> blocks_on(Cluster* cluster, std::uint32_t slot, protocol::FileRef file, BlockIndex first,
-                             std::uint64_t count) {
-  Json blocks = Json::array();
-  std::set<BlockIndex> found;
+struct LayerBlock {
+  InodeNumber number = 0;  // the data number of its layer
+  answers::Block stored;
+};
+using LayerBlocks = std::map<BlockIndex, LayerBlock>;
+
+/// Each block from the highest layer that has it.
+Task<Result<LayerBlocks>> blocks_on(Cluster* cluster, std::uint32_t slot, protocol::FileRef file, BlockIndex first,
+                                    std::uint64_t count) {
+  LayerBlocks blocks;
   std::uint64_t limit = kEndless;
   for (std::uint32_t layer = 0; layer < file.layer_count(); ++layer) {
     limit = file.limit_of(layer, limit);
     const std::string number = std::to_string(file.number_of(layer));
     Parameters parameters{rpc::Value(number), rpc::Value(std::to_string(first)), rpc::Value(count)};
-    MENDFS_CO_TRY(Json listed, co_await cluster->ask(slot, "block.list", std::move(parameters)));
-    for (Json& entry : listed) {
-      const BlockIndex block = whole_number(entry, "block");
-      if (block * file.layout.block_size >= limit || !found.insert(block).second) continue;
-      entry["number"] = number;
-      blocks.push_back(std::move(entry));
-    }
+    const Result<rpc::Value> answer = co_await cluster->ask(slot, "block.list", std::move(parameters));
+    MENDFS_CO_TRY(const auto listed, rpc::from_answer<std::vector<answers::Block>>(answer));
+    for (const answers::Block& entry : listed)
+      if (entry.block * file.layout.block_size < limit) blocks.insert({entry.block, {file.number_of(layer), entry}});
   }
   co_return blocks;
 }
 
 /// What the answer of a dataserver says of a block; "away" if there is none.
-Json copy_of(const Result<Json>& listed, BlockIndex block, std::uint32_t slot) {
+Json copy_of(const Result<LayerBlocks>& listed, BlockIndex block, std::uint32_t slot) {
   Json copy = {{"node", node_name(slot)}, {"state", listed ? "missing" : "away"}};
-  if (!listed) return copy;
-  for (const Json& entry : *listed) {
-    if (whole_number(entry, "block") != block) continue;
-    copy["state"] = text_in(entry, "state");
-    copy["digest"] = text_in(entry, "digest");
-  }
+  if (!listed || !listed->contains(block)) return copy;
+  const answers::Block& stored = listed->at(block).stored;
+  copy["state"] = stored.state;
+  copy["digest"] = stored.digest.value_or("");
   return copy;
 }
 
@@ -247,11 +258,11 @@ Answer tell_blocks(Backend* backend, Home& home, std::uint64_t first, Path path)
   const std::uint64_t count = first < all ? std::min(all - first, kBlocksPerPage) : 0;
   const std::vector<std::uint32_t> slots =
       slots_of(*backend, file, first * layout.block_size, count * layout.block_size);
-  std::vector<Task<Result<Json>>> questions;
+  std::vector<Task<Result<LayerBlocks>>> questions;
   for (const std::uint32_t slot : slots)
     questions.push_back(blocks_on(&backend->cluster, slot, protocol::ref_of(file), first, count));
-  std::vector<Result<Json>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
-  std::map<std::uint32_t, Result<Json>> by_slot;
+  std::vector<Result<LayerBlocks>> answers = co_await all_of(backend->tree.loop(), std::move(questions));
+  std::map<std::uint32_t, Result<LayerBlocks>> by_slot;
   for (std::size_t i = 0; i < slots.size(); ++i) by_slot.emplace(slots[i], std::move(answers[i]));
   Json blocks = Json::array();
   for (BlockIndex block = first; block < first + count; ++block) {
@@ -278,11 +289,12 @@ Answer damage(Exchange& exchange, Backend* backend, Home& home) {
   if (!S_ISREG(file.mode) || block * file.layout.block_size >= file.size || copy >= holders.size())
     co_return Error{ErrorCode::InvalidArgument, "the file has no such block"};
   const Slot slot = holders[copy];
-  MENDFS_CO_TRY(const Json stored, co_await blocks_on(&backend->cluster, slot, protocol::ref_of(file), block, 1));
-  const bool is_stored = !stored.empty() && whole_number(stored[0], "block") == block;
-  const std::string number = is_stored ? text_in(stored[0], "number") : std::to_string(file.data());
+  MENDFS_CO_TRY(const LayerBlocks stored,
+                co_await blocks_on(&backend->cluster, slot, protocol::ref_of(file), block, 1));
+  const std::string number = std::to_string(stored.contains(block) ? stored.at(block).number : file.data());
   Parameters parameters{rpc::Value(number), rpc::Value(std::to_string(block)), rpc::Value(text_in(wish, "mode"))};
-  MENDFS_CO_TRY(Json damage, co_await backend->cluster.ask(slot, "block.corrupt", std::move(parameters)));
+  MENDFS_CO_TRY(const rpc::Value done, co_await backend->cluster.ask(slot, "block.corrupt", std::move(parameters)));
+  Json damage = json_of_answer(done);
   damage["node"] = node_name(slot);
   co_return json_reply(damage);
 }

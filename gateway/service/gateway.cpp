@@ -1,5 +1,7 @@
 #include "gateway/service/gateway.h"
 
+#include <fmt/core.h>
+
 #include <chrono>
 #include <utility>
 
@@ -24,8 +26,14 @@ constexpr std::size_t kTextConnectionsMax = 256;
 Answer tell_health(Exchange&, Arguments) { co_return text_reply("OK"); }
 
 Answer tell_status(Cluster* cluster, Tree* tree, bool has_lab) {
-  Json status = co_await cluster->status_or_down();
-  if (text_in(status, "state") != "down") {
+  const Result<answers::StatusReport> report = co_await cluster->status();
+  Json status;
+  if (!report) {
+    status["state"] = "down";
+    status["error"] =
+        fmt::format("the metaserver {} does not answer: {}", to_string(cluster->metaserver()), report.error().message);
+  } else {
+    status = answers::json_of_report(*report, rpc::LargeIntegers::AsNumbers);
     const Result<protocol::StatFsReply> space = co_await tree->in_time(tree->filesystem().statfs());
     if (space) status["space"] = {{"total_bytes", space->total_bytes}, {"free_bytes", space->free_bytes}};
   }
@@ -37,11 +45,11 @@ Answer tell_status(Cluster* cluster, Tree* tree, bool has_lab) {
 /// The logical clock is the metaserver's log, which orders all changes whatever the clocks say.
 Answer tell_time(Cluster* cluster, ClockSync clock, double now) {
   constexpr double kErrorPerSecond = 0.5;  // adjtimex(2): 500 ppm, in milliseconds
-  MENDFS_CO_TRY(const Json status, co_await cluster->status());
+  MENDFS_CO_TRY(const answers::StatusReport status, co_await cluster->status());
   Json answer;
   answer["time_drift_ms"] = clock.offset_ms;
   answer["last_ntp_sync"] = clock.is_kept_right ? now - clock.error_ms_max / kErrorPerSecond : 0;
-  answer["logical_clock"] = member_of(status, "index");
+  answer["logical_clock"] = status.index;
   answer["ntp_sync_status"] = clock.is_kept_right ? 1 : 0;
   co_return json_reply(answer);
 }
@@ -115,7 +123,7 @@ void Gateway::add_main_site() {
 }
 
 Answer Gateway::tell_metrics() {
-  const Json status = co_await cluster_.status_or_down();
+  const Result<answers::StatusReport> status = co_await cluster_.status();
   const HttpServer& server = sites_.front().site->server();
   GatewayState state;
   state.connections = server.connection_count();

@@ -5,20 +5,27 @@
 #include <string>
 #include <vector>
 
+#include "answers/status_report.h"
 #include "base/error.h"
-#include "env/clock_sync.h"
 #include "env/loop.h"
 #include "env/network.h"
 #include "env/task.h"
 #include "gateway/site/replies.h"
 #include "protocol/meta/metaservers.h"
 #include "protocol/meta/users.h"
+#include "rpc/answer.h"
 #include "rpc/value.h"
 
 namespace mendfs::gateway {
 
 /// As long as scripts/status waits.
 constexpr Duration kAnswerWaitMax = std::chrono::seconds(2);
+
+/// Integers beyond 32 bits, which XML-RPC carries as text, become numbers again.
+template <class T>
+Json json_of_answer(const T& answer) {
+  return rpc::to_json(rpc::to_value(answer), rpc::LargeIntegers::AsNumbers);
+}
 
 class Cluster {
  public:
@@ -29,24 +36,18 @@ class Cluster {
   const Address& metaserver() const { return metaservers_.leader(); }
   /// For KnownAccounts.
   Task<Result<protocol::UserTable>> users(std::string known_edition);
-  /// ring.status of the metaserver, with what each dataserver says now and whether it "answers", "group" (meta.status),
-  /// and "state": ok or degraded.
-  Task<Result<Json>> status();
-  /// The same, or {"state": "down", "error": ...}.
-  Task<Json> status_or_down();
+  Task<Result<answers::StatusReport>> status();
 
   /// The addresses of the dataservers, in the order of their slots.
   Task<Result<std::vector<Address>>> dataservers();
   /// Asks the dataserver itself. An error: it is away.
-  Task<Result<Json>> ask(std::uint32_t slot, std::string method, std::vector<rpc::Value> parameters = {});
+  Task<Result<rpc::Value>> ask(std::uint32_t slot, std::string method, std::vector<rpc::Value> parameters = {});
   /// The server at this address, whoever that is.
-  Task<Result<Json>> ask_at(Address server, std::string method, std::vector<rpc::Value> parameters = {});
-  Task<Result<Json>> ask_metaserver(std::string method, std::vector<rpc::Value> parameters = {},
-                                    Duration wait_max = kAnswerWaitMax);
+  Task<Result<rpc::Value>> ask_at(Address server, std::string method, std::vector<rpc::Value> parameters = {});
+  Task<Result<rpc::Value>> ask_metaserver(std::string method, std::vector<rpc::Value> parameters = {},
+                                          Duration wait_max = kAnswerWaitMax);
 
  private:
-  Task<Json> refresh(Json slot, ClockLook metaserver);
-
   Loop& loop_;
   Network& network_;
   protocol::Metaservers metaservers_;

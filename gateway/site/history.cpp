@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "env/future.h"
+#include "rpc/call_counts.h"
 
 namespace mendfs::gateway {
 namespace {
@@ -14,16 +15,6 @@ constexpr auto kLookEvery = std::chrono::seconds(5);
 constexpr std::size_t kSampleCountMax = 720;  // an hour
 
 constexpr const char* kKindNames[] = {"reads", "writes", "names"};
-
-CallTimes times_in(const Json& call) {
-  CallTimes times;
-  const Json counts = member_of(call, "counts");
-  for (std::size_t i = 0; i < times.counts.size() && i < counts.size(); ++i)
-    if (counts[i].is_number()) times.counts[i] = counts[i].get<std::uint64_t>();
-  if (const Json seconds = member_of(call, "seconds"); seconds.is_number()) times.seconds = seconds.get<double>();
-  if (const Json bytes = member_of(call, "bytes"); bytes.is_number()) times.bytes = bytes.get<std::uint64_t>();
-  return times;
-}
 
 void add_times(CallTimes& sum, const CallTimes& more) {
   for (std::size_t i = 0; i < sum.counts.size(); ++i) sum.counts[i] += more.counts[i];
@@ -63,16 +54,15 @@ CallTimes since(const CallTimes& last, const CallTimes& now) {
   return more;
 }
 
-void History::add(const std::string& server, const Json& calls, Sample& sample) {
+void History::add(const std::string& server, const CallTable& calls, Sample& sample) {
   // Of what was before the first look, nobody knows when it was.
   const bool is_first_look = servers_.insert(server).second;
-  for (const auto& [name, call] : calls.items()) {
+  for (const auto& [name, now] : calls) {
     std::optional<Kind> kind;
     if (name == "read") kind = kReads;
     if (name == "write" || name == "direct_write") kind = kWrites;
     if (is_quick(name)) kind = kNames;
     if (!kind) continue;
-    const CallTimes now = times_in(call);
     CallTimes& last = last_[server + " " + name];
     if (!is_first_look) add_times(sample.kinds.at(*kind), since(last, now));
     last = now;
@@ -82,13 +72,13 @@ void History::add(const std::string& server, const Json& calls, Sample& sample) 
 Task<void> History::take_sample() {
   const Result<std::vector<Address>> servers = co_await cluster_.dataservers();
   if (!servers) co_return;
-  std::vector<Task<Result<Json>>> questions;
+  std::vector<Task<Result<rpc::Value>>> questions;
   for (std::uint32_t slot = 0; slot < servers->size(); ++slot) questions.push_back(cluster_.ask(slot, "node.calls"));
   questions.push_back(cluster_.ask_metaserver("system.calls"));
-  const std::vector<Result<Json>> answers = co_await all_of(loop_, std::move(questions));
+  const std::vector<Result<rpc::Value>> answers = co_await all_of(loop_, std::move(questions));
   Sample sample;
   for (std::size_t i = 0; i < answers.size(); ++i)
-    if (answers[i] && answers[i]->is_object()) add(std::to_string(i), *answers[i], sample);
+    if (const Result<CallTable> calls = rpc::read_calls(answers[i]); calls.ok()) add(std::to_string(i), *calls, sample);
   const Time now = loop_.now();
   sample.time = static_cast<double>(loop_.wall_now()) / 1e9;
   sample.seconds = std::chrono::duration<double>(now - std::exchange(looked_, now)).count();

@@ -39,7 +39,7 @@ class History {
   };
   Task<void> run();
   Task<void> take_sample();
-  void add(const std::string& server, const Json& calls, Sample& sample);
+  void add(const std::string& server, const CallTable& calls, Sample& sample);
 
   Loop& loop_;
   Cluster& cluster_;

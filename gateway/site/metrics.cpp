@@ -6,26 +6,16 @@
 namespace mendfs::gateway {
 namespace {
 
-double number_of_member(const Json& object, const char* name) {
-  const Json member = member_of(object, name);
-  return member.is_number() ? member.get<double>() : 0;
-}
-
-void write_servers(const Json& status, MetricsText& text) {
-  const Json slots = member_of(status, "slots");
-  const auto labels_of = [](const Json& server) {
-    const auto slot = static_cast<std::uint32_t>(number_of_member(server, "slot"));
-    return MetricsText::Labels{{"node_id", node_name(slot)}, {"address", text_in(server, "address")}};
+void write_servers(const std::vector<answers::Dataserver>& slots, MetricsText& text) {
+  const auto labels_of = [](const answers::Dataserver& server) {
+    return MetricsText::Labels{{"node_id", node_name(server.slot)}, {"address", server.address}};
   };
-  text.begin("mendfs_metaserver_up", "gauge", "Whether the metaserver answers.");
-  text.add(text_in(status, "state") != "down");
   text.begin("mendfs_dataserver_up", "gauge", "Whether the dataserver answers.");
-  for (const Json& slot : slots)
-    text.add(text_in(slot, "state") != "down" && member_of(slot, "answers") != false, labels_of(slot));
+  for (const answers::Dataserver& slot : slots) text.add(slot.is_active(), labels_of(slot));
   text.begin("mendfs_gateway_clock_offset_seconds", "gauge",
              "How far the dataserver's clock is ahead of the metaserver's, at least.");
-  for (const Json& slot : slots)
-    if (slot.contains("clock_lead_ms")) text.add(number_of_member(slot, "clock_lead_ms") / 1000, labels_of(slot));
+  for (const answers::Dataserver& slot : slots)
+    if (slot.clock_lead_ms) text.add(*slot.clock_lead_ms / 1000, labels_of(slot));
 }
 
 void write_gateway(const GatewayState& gateway, MetricsText& text) {
@@ -43,25 +33,28 @@ void write_gateway(const GatewayState& gateway, MetricsText& text) {
 }
 
 /// The names are those that clients of a quorum store look for.
-void write_store(const Json& group, const ClockSync& clock, MetricsText& text) {
+void write_store(const answers::GroupStatus& group, const ClockSync& clock, MetricsText& text) {
   text.begin("time_drift_ms", "gauge", "Offset of the clock from the right time, as NTP has measured it last.");
   text.add(clock.offset_ms, {{"node_id", "gateway"}});
   text.begin("ntp_sync_status", "gauge", "Whether NTP keeps the clock right.");
   text.add(clock.is_kept_right, {{"node_id", "gateway"}});
   text.begin("raft_state", "gauge", "0: follower, 1: candidate, 2: leader.");
-  for (const Json& member : member_of(group, "members")) {
-    const std::string address = text_in(member, "address");
-    text.add(address == text_in(group, "leader") ? 2 : 0, {{"node_id", address}});
+  for (const answers::GroupMember& member : group.members) {
+    const std::string& address = member.address;
+    text.add(address == group.leader ? 2 : 0, {{"node_id", address}});
   }
 }
 
 }  // namespace
 
-std::string write_metrics(const Json& status, const GatewayState& gateway) {
+std::string write_metrics(const Result<answers::StatusReport>& status, const GatewayState& gateway) {
   MetricsText text;
-  write_servers(status, text);
+  text.tell("mendfs_metaserver_up", "gauge", "Whether the metaserver answers.", status.ok());
+  const answers::StatusReport unknown;
+  const answers::StatusReport& report = status.ok() ? *status : unknown;
+  write_servers(report.slots, text);
   write_gateway(gateway, text);
-  write_store(member_of(status, "group"), gateway.clock, text);
+  write_store(report.group.value_or(answers::GroupStatus()), gateway.clock, text);
   return text.take();
 }
 

@@ -5,9 +5,9 @@
 #include <map>
 #include <string>
 
+#include "answers/status_report.h"
 #include "client/filesystem.h"
 #include "env/clock_sync.h"
-#include "gateway/site/replies.h"
 
 namespace mendfs::gateway {
 
@@ -18,7 +18,7 @@ struct GatewayState {
   ClockSync clock;
 };
 
-/// `status`: as Cluster::status_or_down() tells it.
-std::string write_metrics(const Json& status, const GatewayState& gateway);
+/// `status`: an error if the metaserver does not answer.
+std::string write_metrics(const Result<answers::StatusReport>& status, const GatewayState& gateway);
 
 }  // namespace mendfs::gateway

@@ -58,9 +58,10 @@ Task<std::vector<Path>> Sweeper::find_drafts() {
 }
 
 Task<Result<std::set<std::string>>> Sweeper::living() {
-  MENDFS_CO_TRY(const Json status, co_await cluster_.ask_metaserver("ring.status"));
+  MENDFS_CO_TRY(const auto status,
+                rpc::from_answer<answers::ClusterStatus>(co_await cluster_.ask_metaserver("ring.status")));
   std::set<std::string> marks;
-  for (const Json& session : member_of(status, "sessions")) marks.insert(draft_mark(text_in(session, "client")));
+  for (const answers::Session& session : status.sessions) marks.insert(draft_mark(session.client));
   co_return marks;
 }
 

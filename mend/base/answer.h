@@ -1,29 +1,16 @@
-// Reading the structs that servers answer to people's methods, and printing them as JSON. Pure.
+// Printing what servers answer, as JSON or for a terminal. Pure.
 #pragma once
 
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "base/error.h"
 #include "rpc/answer.h"
 #include "rpc/json.h"
-#include "rpc/members.h"
 #include "rpc/value.h"
 
 namespace mendfs::mend {
 
-using rpc::flag;
-using rpc::list;
-using rpc::number;
-using rpc::real;
-using rpc::structs;
-using rpc::text;
 using rpc::to_json;
-
-/// The struct that a method answers. Anything else is an error, and never an empty one.
-Result<rpc::Struct> members_of(const Result<rpc::Value>& answer);
-/// A struct in a struct; an empty one if there is none.
-const rpc::Struct& part_of(const rpc::Struct& members, const std::string& name);
 
 /// "1 change", "3 changes".
 std::string count_of(std::uint64_t count, const std::string& one, const std::string& several);
@@ -31,5 +18,17 @@ std::string count_of(std::uint64_t count, const std::string& one, const std::str
 std::string print(const nlohmann::ordered_json& json);
 /// The same in one line.
 std::string print_line(const nlohmann::ordered_json& json);
+
+/// An answer for --json. As in XML-RPC, integers beyond 32 bits are strings.
+template <class T>
+nlohmann::ordered_json json_of_answer(const T& answer) {
+  return rpc::to_json(rpc::to_value(answer), rpc::LargeIntegers::AsText);
+}
+
+/// A copy whose texts are rpc::printable().
+template <class T>
+T for_terminal(const T& answer) {
+  return *rpc::printable_answer<T>(rpc::to_value(answer));
+}
 
 }  // namespace mendfs::mend

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "answers/events.h"
 #include "mend/base/answer.h"
-#include "rpc/arguments.h"
 
 namespace mendfs::mend {
 
@@ -24,9 +24,10 @@ Task<Result<std::string>> path_from_root(Servers* servers, std::string path) {
   const std::string top = std::to_string(found.top);
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(rpc::Array(1, top));
-  MENDFS_CO_TRY(const rpc::Struct paths, members_of(co_await servers->ask("ns.paths", std::move(parameters))));
+  MENDFS_CO_TRY(const auto paths,
+                rpc::from_answer<answers::InodePaths>(co_await servers->ask("ns.paths", std::move(parameters))));
   if (!paths.contains(top)) co_return Error(ErrorCode::Refused, "the folder that " + mount + " shows is gone");
-  MENDFS_CO_TRY(const std::string folder, rpc::as_text({paths.at(top)}, 0, "path"));
+  const std::string& folder = paths.at(top);
   co_return found.path == "/" ? folder : folder + found.path;
 }
 

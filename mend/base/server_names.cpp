@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "mend/base/answer.h"
-
 namespace mendfs::mend {
 namespace {
 
@@ -20,16 +18,16 @@ Error ambiguous(const std::string& name, const char* kind, const SlotSet& of_kin
                   name, kind, fmt::join(of_kind, ", "), fmt::join(others, ", ")));
 }
 
-Result<SlotSet> slots_named(const std::vector<rpc::Struct>& slots, const std::string& name) {
+Result<SlotSet> slots_named(const std::vector<answers::Dataserver>& slots, const std::string& name) {
   SlotSet by_rack;
   SlotSet by_host;
   SlotSet otherwise;
   std::set<std::string> namesakes;  // machines with this host name, which the metaserver calls NAME/MACHINE
-  for (const rpc::Struct& slot : slots) {
-    const std::uint64_t id = number(slot, "slot");
-    const std::string address = text(slot, "address");
-    const std::string host = text(slot, "host");
-    if (!name.empty() && text(slot, "rack") == name) by_rack.insert(id);
+  for (const answers::Dataserver& slot : slots) {
+    const std::uint64_t id = slot.slot;
+    const std::string& address = slot.address;
+    const std::string& host = slot.host;
+    if (!name.empty() && slot.rack == name) by_rack.insert(id);
     if (!host.empty() && host == name) by_host.insert(id);
     if (host.starts_with(name + "/")) namesakes.insert(host);
     if (name == std::to_string(id) || name == address || address.starts_with(name + ":")) otherwise.insert(id);
@@ -50,11 +48,10 @@ Result<SlotSet> slots_named(const std::vector<rpc::Struct>& slots, const std::st
 
 }  // namespace
 
-Result<SlotSet> find_servers(const rpc::Struct& status, const std::vector<std::string>& names) {
+Result<SlotSet> find_servers(const answers::ClusterStatus& status, const std::vector<std::string>& names) {
   SlotSet found;
-  const std::vector<rpc::Struct> slots = structs(status, "slots");
   for (const std::string& name : names) {
-    MENDFS_TRY(const SlotSet meant, slots_named(slots, name));
+    MENDFS_TRY(const SlotSet meant, slots_named(status.slots, name));
     if (std::ranges::includes(found, meant)) return bad_name(fmt::format("dataserver {} is named twice", name));
     found.insert(meant.begin(), meant.end());
   }

@@ -6,14 +6,15 @@
 #include <string>
 #include <vector>
 
+#include "answers/cluster_status.h"
 #include "base/error.h"
-#include "rpc/value.h"
 
 namespace mendfs::mend {
 
-/// The slots that are meant by numbers, addresses, hosts or racks. `status`: ring.status(). NotFound: there is no such
+/// The slots that are meant by numbers, addresses, hosts or racks. NotFound: there is no such
 /// number. InvalidArgument: a name fits nothing, fits different things, or says nothing new.
-Result<std::set<std::uint64_t>> find_servers(const rpc::Struct& status, const std::vector<std::string>& names);
+Result<std::set<std::uint64_t>> find_servers(const answers::ClusterStatus& status,
+                                             const std::vector<std::string>& names);
 
 /// For the end of a line about a dataserver: " (host h1)". Nothing if its host is not known, or if there is no other.
 std::string host_suffix(const std::string& host, std::uint64_t host_count);

@@ -7,9 +7,10 @@
 #include <optional>
 #include <utility>
 
+#include "answers/group.h"
 #include "env/future.h"
-#include "mend/base/answer.h"
 #include "protocol/control/control_call.h"
+#include "rpc/answer.h"
 #include "rpc/client.h"
 #include "rpc/xml.h"
 
@@ -47,12 +48,12 @@ Task<Election> ask_who_is_elected(Servers* servers, std::vector<Address> members
   const std::vector<Result<rpc::Value>> answers = co_await all_of(servers->loop(), std::move(questions));
   Election election;
   for (std::size_t i = 0; i < members.size(); ++i) {
-    const Result<rpc::Struct> status = members_of(answers[i]);
+    const auto status = rpc::printable_answer<answers::GroupStatus>(answers[i]);
     if (!status.ok()) continue;
-    const Result<Address> named = parse_address(text(*status, "leader"));
-    if (text(*status, "role") == "leader") election.winner = members[i];
+    const Result<Address> named = parse_address(status->leader);
+    if (status->role == "leader") election.winner = members[i];
     if (!election.winner && named.ok()) election.winner = *named;
-    if (election.why_no_leader.empty()) election.why_no_leader = text(*status, "why_no_leader");
+    if (election.why_no_leader.empty()) election.why_no_leader = status->why_no_leader;
   }
   co_return election;
 }

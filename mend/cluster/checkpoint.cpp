@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "answers/group.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "mend/cluster/new_start.h"
@@ -39,10 +40,9 @@ Task<Result<std::vector<std::string>>> list_at(Servers* servers, std::string mem
 }
 
 Task<Outcome> list(Servers* servers) {
-  const auto group = co_await servers->ask("meta.members");
+  const auto group = rpc::from_answer<answers::GroupMembers>(co_await servers->ask("meta.members"));
   if (!group.ok()) co_return complain(group.error());
-  const rpc::Struct* answer = group->get<rpc::Struct>();
-  const std::vector<std::string> members = texts_of(answer == nullptr ? nullptr : &rpc::list(*answer, "members"));
+  const std::vector<std::string>& members = group->members;
   Outcome outcome;
   std::vector<std::string> lines;
   if (members.size() <= 1) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/checkpoints.h"
 #include "base/text.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
@@ -16,40 +17,39 @@
 namespace mendfs::mend {
 namespace {
 
-struct AcceptWish {
+struct AcceptOptions {
   bool is_dry = false;
   bool is_sure = false;
 };
 
-std::string first_paths(const rpc::Struct& saved, const std::string& name, std::uint64_t count) {
+std::string first_paths(const std::vector<answers::NamedPath>& named, std::uint64_t count) {
   std::string lines;
-  const std::vector<rpc::Struct> named = structs(saved, name);
-  for (const rpc::Struct& one : named) lines += fmt::format("  {}\n", text(one, "path"));
+  for (const answers::NamedPath& one : named) lines += fmt::format("  {}\n", one.path);
   if (count > named.size()) lines += fmt::format("  and {} more\n", count - named.size());
   return lines;
 }
 
-std::string loss_of_saved(const rpc::Struct& saved) {
-  const std::string name = text(saved, "name");
-  if (const std::string trouble = text(saved, "trouble"); !trouble.empty())
-    return fmt::format("What only the checkpoint {} has is not known: {}\n", name, trouble);
-  const std::uint64_t files = number(saved, "file_count");
-  const std::uint64_t snapshots = number(saved, "snapshot_count");
-  if (files + snapshots == 0 && flag(saved, "is_all"))
+std::string loss_of_saved(const answers::SavedCheckpoint& saved) {
+  const std::string& name = saved.name;
+  if (!saved.surplus)
+    return fmt::format("What only the checkpoint {} has is not known: {}\n", name, saved.trouble.value_or(""));
+  const answers::CheckpointSurplus& only = *saved.surplus;
+  const std::uint64_t files = only.file_count;
+  const std::uint64_t snapshots = only.snapshot_count;
+  if (files + snapshots == 0 && only.is_all)
     return fmt::format("The checkpoint {} has no file and no snapshot that is not here too.\n", name);
-  return fmt::format("Only the checkpoint {} has {}{} with {}, and {}.\n{}{}", name,
-                     flag(saved, "is_all") ? "" : "at least ", count_of(files, "file", "files"),
-                     bytes_text(number(saved, "bytes")), count_of(snapshots, "snapshot", "snapshots"),
-                     first_paths(saved, "files", files), first_paths(saved, "snapshots", snapshots));
+  return fmt::format("Only the checkpoint {} has {}{} with {}, and {}.\n{}{}", name, only.is_all ? "" : "at least ",
+                     count_of(files, "file", "files"), bytes_text(only.bytes),
+                     count_of(snapshots, "snapshot", "snapshots"), first_paths(only.files, files),
+                     first_paths(only.snapshots, snapshots));
 }
 
-std::string loss_of_accepting(const rpc::Struct& held) {
+std::string loss_of_accepting(const answers::HeldRestore& held) {
   std::string lines =
       "After this, the metadata from before the restore can no longer come back, nor what was deleted or overwritten "
       "since.\n";
-  const std::vector<rpc::Struct> all = structs(held, "saved");
-  for (const rpc::Struct& saved : all) lines += loss_of_saved(saved);
-  if (all.empty())
+  for (const answers::SavedCheckpoint& saved : held.saved) lines += loss_of_saved(saved);
+  if (held.saved.empty())
     lines +=
         "What that is cannot be said: the leader has no checkpoint from before the restore. If it is one of several, "
         "and another one has restored, let that lead first: mend meta transfer HOST:PORT\n";
@@ -64,14 +64,14 @@ bool is_confirmed() {
   return trimmed(line) == "y" || trimmed(line) == "yes";
 }
 
-Task<Outcome> accept_restore(Servers* servers, AcceptWish wish) {
-  const Result<rpc::Struct> held = members_of(co_await servers->ask("checkpoint.held"));
+Task<Outcome> accept_restore(Servers* servers, AcceptOptions options) {
+  const auto held = rpc::printable_answer<answers::HeldRestore>(co_await servers->ask("checkpoint.held"));
   if (!held.ok()) co_return complain(held.error());
-  if (!flag(*held, "is_held")) co_return Outcome{kExitDone, "no restore waits to be accepted\n", ""};
+  if (!held->is_held) co_return Outcome{kExitDone, "no restore waits to be accepted\n", ""};
   fmt::print("{}", loss_of_accepting(*held));
   std::fflush(stdout);
-  if (wish.is_dry) co_return Outcome{kExitDone, "nothing was changed\n", ""};
-  if (!wish.is_sure && (::isatty(STDIN_FILENO) == 0 || !is_confirmed()))
+  if (options.is_dry) co_return Outcome{kExitDone, "nothing was changed\n", ""};
+  if (!options.is_sure && (::isatty(STDIN_FILENO) == 0 || !is_confirmed()))
     co_return Outcome{kExitNotWell, "nothing was changed: --yes accepts\n", ""};
   const Result<rpc::Value> accepted = co_await servers->change("checkpoint.accept", {});
   if (!accepted.ok()) co_return complain(accepted.error());
@@ -81,15 +81,16 @@ Task<Outcome> accept_restore(Servers* servers, AcceptWish wish) {
 }  // namespace
 
 void add_checkpoint_accept(CLI::App& group, Choice& choice) {
-  auto wish = std::make_shared<AcceptWish>();
+  auto options = std::make_shared<AcceptOptions>();
   CLI::App& app = add_command(
       group, "accept",
       "Gives up the way back from the last restore before its 7 days are over, and frees the "
       "space that it holds. First says what can no longer come back. Then it asks; without a terminal it needs --yes.",
       choice);
-  app.add_flag("--dry-run", wish->is_dry, "Only say that");
-  app.add_flag("--yes", wish->is_sure, "Do not ask");
-  app.callback([wish, &choice] { choice.run = [wish](Servers& servers) { return accept_restore(&servers, *wish); }; });
+  app.add_flag("--dry-run", options->is_dry, "Only say what can no longer come back");
+  app.add_flag("--yes", options->is_sure, "Do not ask");
+  app.callback(
+      [options, &choice] { choice.run = [options](Servers& servers) { return accept_restore(&servers, *options); }; });
 }
 
 }  // namespace mendfs::mend

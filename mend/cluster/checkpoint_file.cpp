@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "answers/checkpoints.h"
 #include "base/text.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
@@ -54,13 +55,14 @@ Task<Result<protocol::ExportSummary>> fetch_export(Servers* servers, std::string
   std::uint64_t offset = 0;
   for (bool is_last = false; !is_last;) {
     std::vector<rpc::Value> parameters{id, rpc::Value(offset)};
-    MENDFS_CO_TRY(rpc::Struct piece, members_of(co_await servers->ask("checkpoint.read", std::move(parameters))));
-    const rpc::Bytes* bytes = piece["bytes"].get<rpc::Bytes>();
-    if (bytes == nullptr || bytes->bytes.empty()) break;
-    if (const auto read = reader.feed(bytes->bytes); !read.ok()) co_return damaged_on_its_way(read.error());
-    MENDFS_CO_TRY_VOID(draft.write(bytes->bytes));
-    offset += bytes->bytes.size();
-    is_last = flag(piece, "is_last");
+    MENDFS_CO_TRY(const auto piece, rpc::from_answer<answers::ExportPiece>(
+                                        co_await servers->ask("checkpoint.read", std::move(parameters))));
+    const std::string& bytes = piece.bytes.bytes;
+    if (bytes.empty()) break;
+    if (const auto read = reader.feed(bytes); !read.ok()) co_return damaged_on_its_way(read.error());
+    MENDFS_CO_TRY_VOID(draft.write(bytes));
+    offset += bytes.size();
+    is_last = piece.is_last;
   }
   Result<protocol::ExportSummary> summary = reader.finish();
   if (!summary.ok()) co_return damaged_on_its_way(summary.error());

@@ -27,12 +27,12 @@ std::string sort_key(const std::string& name) {
 
 }  // namespace
 
-std::vector<HostGroup> group_by_host(const std::vector<rpc::Struct>& slots) {
+std::vector<HostGroup> group_by_host(const std::vector<answers::Dataserver>& slots) {
   std::map<std::pair<std::string, std::string>, HostGroup> sorted;
-  for (const rpc::Struct& slot : slots) {
-    HostGroup& group = sorted[{sort_key(text(slot, "rack")), sort_key(text(slot, "host"))}];
-    group.rack = text(slot, "rack");
-    group.host = text(slot, "host");
+  for (const answers::Dataserver& slot : slots) {
+    HostGroup& group = sorted[{sort_key(slot.rack), sort_key(slot.host)}];
+    group.rack = slot.rack;
+    group.host = slot.host;
     group.slots.push_back(slot);
   }
   std::vector<HostGroup> groups;
@@ -42,14 +42,14 @@ std::vector<HostGroup> group_by_host(const std::vector<rpc::Struct>& slots) {
 }
 
 std::string describe_host(const HostGroup& group) {
-  const auto down = std::ranges::count_if(group.slots, [](const auto& slot) { return text(slot, "state") == "down"; });
+  const auto down = std::ranges::count_if(group.slots, &answers::Dataserver::is_down);
   return fmt::format("host {}{}: {}{}, {}\n", group.host.empty() ? "not known yet" : group.host,
                      group.rack.empty() ? "" : ", rack " + group.rack,
                      count_of(group.slots.size(), "dataserver", "dataservers"),
                      down == 0 ? "" : fmt::format(" ({} down)", down), describe_disks(group.slots));
 }
 
-std::string describe_disks(const std::vector<rpc::Struct>& slots) {
+std::string describe_disks(const std::vector<answers::Dataserver>& slots) {
   std::uint64_t total = 0;
   std::uint64_t stored = 0;
   std::set<std::uint64_t> disks;
@@ -59,14 +59,14 @@ std::string describe_disks(const std::vector<rpc::Struct>& slots) {
     std::uint64_t there = UINT64_MAX;
   };
   std::map<std::uint64_t, Free> by_disk;
-  for (const rpc::Struct& slot : slots) {
-    stored += number(slot, "stored_bytes");
-    const bool is_part = slot.contains("whole_disk");
-    if (!is_part && slot.contains("disk") && !disks.insert(number(slot, "disk")).second) continue;
-    Free& disk = by_disk[number(slot, is_part ? "whole_disk" : "disk")];
-    disk.promised += number(slot, "free_bytes");
-    if (is_part) disk.there = std::min(disk.there, number(slot, "whole_free_bytes"));
-    total += number(slot, "total_bytes");
+  for (const answers::Dataserver& slot : slots) {
+    const answers::StoreFigures store = slot.figures();
+    stored += store.stored_bytes;
+    if (!store.whole_disk && store.disk && !disks.insert(*store.disk).second) continue;
+    Free& disk = by_disk[store.whole_disk.value_or(store.disk.value_or(0))];
+    disk.promised += store.free_bytes;
+    if (store.whole_free_bytes) disk.there = std::min(disk.there, *store.whole_free_bytes);
+    total += store.total_bytes;
   }
   if (total == 0) return "size not known";
   std::uint64_t free = 0;

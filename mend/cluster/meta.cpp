@@ -13,10 +13,8 @@ namespace {
 
 Task<Outcome> show_group(Servers* servers, bool as_json) {
   auto answer = co_await servers->ask("meta.status");
-  if (!answer.ok()) co_return complain(answer.error());
-  const rpc::Struct* status = answer->get<rpc::Struct>();
-  if (status == nullptr)
-    co_return complain({ErrorCode::Unavailable, "the metaserver gave no status: another version?"});
+  const auto status = rpc::printable_answer<answers::GroupStatus>(answer);
+  if (!status.ok()) co_return complain(status.error());
   const std::string trouble = trouble_in_group(*status);
   co_return Outcome{trouble.empty() ? kExitDone : kExitNotWell,
                     as_json ? print(to_json(*answer)) : describe_group(*status), trouble};

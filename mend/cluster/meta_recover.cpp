@@ -1,6 +1,7 @@
 #include "mend/cluster/meta_recover.h"
 
 #include <fmt/core.h>
+#include <fmt/ranges.h>
 
 #include <cstdio>
 #include <memory>
@@ -17,16 +18,6 @@ struct RecoverOptions {
   bool is_meant = false;
 };
 
-std::string in_a_row(const rpc::Array& values) {
-  std::string row;
-  for (const rpc::Value& value : values) {
-    const auto* slot = value.get<std::int64_t>();
-    const rpc::Struct named{{"name", slot != nullptr ? rpc::Value(std::to_string(*slot)) : value}};
-    row += (row.empty() ? "" : ", ") + text(named, "name");
-  }
-  return row;
-}
-
 Task<Outcome> recover(Servers* servers, RecoverOptions options) {
   const std::string address = to_string(options.address);
   std::vector<rpc::Value> parameters;
@@ -37,10 +28,8 @@ Task<Outcome> recover(Servers* servers, RecoverOptions options) {
     if (members.code() == ErrorCode::NotSupported)
       co_return complain({ErrorCode::Refused, fmt::format("the server at {} is no metaserver", address)});
   }
-  if (!answer.ok()) co_return complain(answer.error());
-  const rpc::Struct* findings = answer->get<rpc::Struct>();
-  if (findings == nullptr)
-    co_return complain({ErrorCode::Unavailable, "the metaserver gave no answer: another version?"});
+  const auto findings = rpc::printable_answer<answers::RecoveryFindings>(answer);
+  if (!findings.ok()) co_return complain(findings.error());
   const std::string page = describe_recovery(address, *findings);
   if (!options.is_meant)
     co_return Outcome{kExitDone,
@@ -61,11 +50,11 @@ Task<Outcome> recover(Servers* servers, RecoverOptions options) {
 
 }  // namespace
 
-std::string describe_recovery(const std::string& address, const rpc::Struct& findings) {
-  const std::uint64_t last = number(findings, "last");
-  const std::uint64_t told = number(findings, "told");
-  const std::string metaservers = in_a_row(list(findings, "missing_metaservers"));
-  const std::string dataservers = in_a_row(list(findings, "missing_dataservers"));
+std::string describe_recovery(const std::string& address, const answers::RecoveryFindings& findings) {
+  const std::uint64_t last = findings.last;
+  const std::uint64_t told = findings.told;
+  const std::string metaservers = fmt::format("{}", fmt::join(findings.missing_metaservers, ", "));
+  const std::string dataservers = fmt::format("{}", fmt::join(findings.missing_dataservers, ", "));
   std::string page = fmt::format("{} has the log up to change {}\n", address, last);
   if (told > last)
     page += fmt::format("the dataservers know of change {}, so this loses at least {}\n", told,

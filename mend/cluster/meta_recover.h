@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "answers/group.h"
 #include "mend/base/command.h"
 
 namespace mendfs::mend {
@@ -10,6 +11,6 @@ namespace mendfs::mend {
 void add_meta_recover(CLI::App& group, Choice& choice);
 
 /// What may be lost, by the answer of meta.recover(). Pure.
-std::string describe_recovery(const std::string& address, const rpc::Struct& findings);
+std::string describe_recovery(const std::string& address, const answers::RecoveryFindings& findings);
 
 }  // namespace mendfs::mend

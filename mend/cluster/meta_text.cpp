@@ -10,39 +10,37 @@
 namespace mendfs::mend {
 namespace {
 
-constexpr std::uint64_t kSilentAfterMs = 3000;
+constexpr std::int64_t kSilentAfterMs = 3000;
 
 /// Followers hear the leader only, so one of them knows nothing of the others.
-bool is_unheard(const rpc::Struct& member, const rpc::Struct& status) {
-  const std::string leader = text(status, "leader");
-  return text(status, "role") == "follower" && !leader.empty() && text(member, "address") != leader &&
-         !flag(member, "is_self");
+bool is_unheard(const answers::GroupMember& member, const answers::GroupStatus& status) {
+  const std::string& leader = status.leader;
+  return status.role == "follower" && !leader.empty() && member.address != leader && !member.is_self;
 }
 
-std::string state_of_member(const rpc::Struct& member, std::uint64_t last, bool is_leader) {
+std::string state_of_member(const answers::GroupMember& member, std::uint64_t last, bool is_leader) {
   if (is_leader) return "leads";
-  if (flag(member, "is_replaced")) return "has another directory than before: add it again with \"mend meta add\"";
+  if (member.is_replaced) return "has another directory than before: add it again with \"mend meta add\"";
   if (!member_answers(member)) {
-    if (!member.contains("silent_ms")) return "does not answer";
-    return fmt::format("has not answered for {} s", number(member, "silent_ms") / 1000);
+    if (!member.silent_ms) return "does not answer";
+    return fmt::format("has not answered for {} s", *member.silent_ms / 1000);
   }
-  const std::uint64_t has = number(member, "has");
-  const std::string behind =
-      member.contains("has") && has < last ? fmt::format(", {} behind", count_of(last - has, "change", "changes")) : "";
-  return (flag(member, "votes") ? "follows" : "catches up, and does not vote yet") + behind;
+  const std::uint64_t has = member.has.value_or(last);
+  const std::string behind = has < last ? fmt::format(", {} behind", count_of(last - has, "change", "changes")) : "";
+  return (member.votes ? "follows" : "catches up, and does not vote yet") + behind;
 }
 
-std::string state_beside_dataservers(const rpc::Struct& member) {
-  if (flag(member, "is_replaced")) return "up, with another directory than before";
+std::string state_beside_dataservers(const answers::GroupMember& member) {
+  if (member.is_replaced) return "up, with another directory than before";
   if (!member_answers(member))
-    return member.contains("silent_ms") ? fmt::format("down for {} s", number(member, "silent_ms") / 1000) : "down";
-  return flag(member, "votes") ? "up" : "up, catching up";
+    return member.silent_ms ? fmt::format("down for {} s", *member.silent_ms / 1000) : "down";
+  return member.votes ? "up" : "up, catching up";
 }
 
 /// What follows from it that some members are away.
-std::string consequence(const std::vector<rpc::Struct>& members) {
-  const auto votes = [](const rpc::Struct& member) { return flag(member, "votes"); };
-  const auto is_there = [&](const rpc::Struct& member) { return votes(member) && member_answers(member); };
+std::string consequence(const std::vector<answers::GroupMember>& members) {
+  const auto votes = [](const answers::GroupMember& member) { return member.votes; };
+  const auto is_there = [&](const answers::GroupMember& member) { return votes(member) && member_answers(member); };
   const auto left = std::count_if(members.begin(), members.end(), is_there);
   const auto needed = std::count_if(members.begin(), members.end(), votes) / 2 + 1;
   if (left < needed) return fmt::format("until {} of them are there, names cannot be looked up", needed);
@@ -52,19 +50,19 @@ std::string consequence(const std::vector<rpc::Struct>& members) {
 
 }  // namespace
 
-bool member_answers(const rpc::Struct& member) {
-  if (flag(member, "is_self")) return true;
-  return member.contains("silent_ms") && number(member, "silent_ms") < kSilentAfterMs;
+bool member_answers(const answers::GroupMember& member) {
+  if (member.is_self) return true;
+  return member.silent_ms && *member.silent_ms < kSilentAfterMs;
 }
 
-std::string describe_followers(const rpc::Struct& status) {
-  const std::vector<rpc::Struct> members = structs(status, "members");
+std::string describe_followers(const answers::GroupStatus& status) {
+  const std::vector<answers::GroupMember>& members = status.members;
   std::string lines;
-  for (const rpc::Struct& member : members) {
-    const std::string address = text(member, "address");
-    if (address == text(status, "leader") || is_unheard(member, status)) continue;
+  for (const answers::GroupMember& member : members) {
+    const std::string& address = member.address;
+    if (address == status.leader || is_unheard(member, status)) continue;
     lines += fmt::format("metaserver   {:<21} {}\n", address, state_beside_dataservers(member));
-    if (flag(member, "is_replaced"))
+    if (member.is_replaced)
       lines += fmt::format("             add it again: mend meta add {}\n", address);
     else if (!member_answers(member))
       lines += fmt::format("             start it again: {}\n", consequence(members));
@@ -72,30 +70,28 @@ std::string describe_followers(const rpc::Struct& status) {
   return lines;
 }
 
-std::string describe_group(const rpc::Struct& status) {
-  const std::string leader = text(status, "leader");
-  std::string page = leader.empty() ? fmt::format("no leader: {}\n", text(status, "why_no_leader"))
-                                    : fmt::format("{} leads, term {}\n", leader, text(status, "term"));
-  for (const rpc::Struct& member : structs(status, "members")) {
-    const std::string address = text(member, "address");
-    page +=
-        fmt::format("  {}: {}\n", address,
-                    is_unheard(member, status) ? "only the leader knows how it is"
-                                               : state_of_member(member, number(status, "last"), address == leader));
+std::string describe_group(const answers::GroupStatus& status) {
+  const std::string& leader = status.leader;
+  std::string page = leader.empty() ? fmt::format("no leader: {}\n", status.why_no_leader)
+                                    : fmt::format("{} leads, term {}\n", leader, status.term);
+  for (const answers::GroupMember& member : status.members) {
+    const std::string& address = member.address;
+    page += fmt::format("  {}: {}\n", address,
+                        is_unheard(member, status) ? "only the leader knows how it is"
+                                                   : state_of_member(member, status.last, address == leader));
   }
   return page;
 }
 
-std::string trouble_in_group(const rpc::Struct& status) {
-  if (text(status, "leader").empty()) return "no metaserver leads: " + text(status, "why_no_leader");
-  if (text(status, "role") == "follower")
-    return fmt::format("the leader at {} could not be asked: try again", text(status, "leader"));
-  for (const rpc::Struct& member : structs(status, "members")) {
-    const std::string address = text(member, "address");
-    if (flag(member, "is_replaced"))
+std::string trouble_in_group(const answers::GroupStatus& status) {
+  if (status.leader.empty()) return "no metaserver leads: " + status.why_no_leader;
+  if (status.role == "follower") return fmt::format("the leader at {} could not be asked: try again", status.leader);
+  for (const answers::GroupMember& member : status.members) {
+    const std::string& address = member.address;
+    if (member.is_replaced)
       return fmt::format("the metaserver at {} has another directory than before: mend meta add {}", address, address);
     if (!member_answers(member)) return fmt::format("the metaserver at {} does not answer: start it again", address);
-    if (!flag(member, "votes")) return fmt::format("the metaserver at {} is catching up: it votes soon", address);
+    if (!member.votes) return fmt::format("the metaserver at {} is catching up: it votes soon", address);
   }
   return "";
 }

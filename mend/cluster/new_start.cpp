@@ -6,8 +6,10 @@
 #include <cstdio>
 #include <utility>
 
+#include "answers/checkpoints.h"
+#include "answers/group.h"
 #include "env/future.h"
-#include "mend/base/answer.h"
+#include "rpc/answer.h"
 
 namespace mendfs::mend {
 namespace {
@@ -18,10 +20,9 @@ constexpr auto kSayEvery = std::chrono::seconds(5);
 }  // namespace
 
 Task<std::optional<std::uint64_t>> ask_epoch(Servers* servers) {
-  const auto answer = co_await servers->ask("meta.members");
-  const rpc::Struct* members = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
-  if (members == nullptr || !flag(*members, "leads")) co_return std::nullopt;
-  co_return number(*members, "epoch");
+  const auto members = rpc::from_answer<answers::GroupMembers>(co_await servers->ask("meta.members"));
+  if (!members.ok() || !members->leads) co_return std::nullopt;
+  co_return members->epoch;
 }
 
 Task<void> await_start(Servers* servers, std::uint64_t epoch_before) {
@@ -46,14 +47,13 @@ Task<Result<void>> print_gone(Servers* servers) {
   do {
     std::vector<rpc::Value> parameters;
     parameters.emplace_back(std::to_string(next));
-    MENDFS_CO_TRY(const rpc::Value answer, co_await servers->ask("checkpoint.gone", std::move(parameters)));
-    const rpc::Struct* page = answer.get<rpc::Struct>();
-    if (page == nullptr) break;
-    for (const rpc::Struct& file : structs(*page, "files")) {
+    const auto answer = co_await servers->ask("checkpoint.gone", std::move(parameters));
+    MENDFS_CO_TRY(const auto page, rpc::printable_answer<answers::GonePage>(answer));
+    for (const answers::NamedPath& file : page.files) {
       if (std::exchange(is_first, false)) fmt::print("these files were deleted since, and their data is gone:\n");
-      fmt::print("{}\n", text(file, "path"));
+      fmt::print("{}\n", file.path);
     }
-    next = number(*page, "next");
+    next = page.next;
   } while (next != 0);
   if (is_first) fmt::print("all its files have their data\n");
   co_return Result<void>();

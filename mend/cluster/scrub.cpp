@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "answers/cluster_status.h"
 #include "env/future.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
@@ -24,37 +25,36 @@ struct ScrubOptions {
 };
 
 struct ServerScrub {
-  rpc::Struct slot;
-  rpc::Struct scrub;          // scrub.status; empty: it does not answer
+  answers::Dataserver slot;
+  answers::ScrubStatus scrub;
+  bool has_answered = false;
   bool is_cut_short = false;  // the pass that was waited for has not come to its end
 };
 
-Task<ServerScrub> ask_slot(Servers* servers, rpc::Struct slot, std::string method) {
-  ServerScrub state{std::move(slot), {}, false};
-  const Result<Address> address = parse_address(text(state.slot, "address"));
+Task<ServerScrub> ask_slot(Servers* servers, answers::Dataserver slot, std::string method) {
+  ServerScrub state{std::move(slot), {}, false, false};
+  const Result<Address> address = parse_address(state.slot.address);
   if (!address.ok()) co_return state;
-  const auto answer = co_await servers->ask_server(*address, std::move(method));
-  if (const rpc::Struct* members = answer.ok() ? answer->get<rpc::Struct>() : nullptr) state.scrub = *members;
+  const auto answer =
+      rpc::printable_answer<answers::ScrubStatus>(co_await servers->ask_server(*address, std::move(method)));
+  state.has_answered = answer.ok();
+  if (answer.ok()) state.scrub = *answer;
   co_return state;
 }
 
 /// Of a pass that has ended.
-std::string why_unchecked(const ServerScrub& state) {
-  return flag(state.scrub, "running") ? "" : text(state.scrub, "unchecked");
-}
+std::string why_unchecked(const ServerScrub& state) { return state.scrub.running ? "" : state.scrub.unchecked; }
 
 std::string describe_scrub(const ServerScrub& state) {
-  const std::string who = fmt::format("dataserver {} {:<21} ", number(state.slot, "slot"), text(state.slot, "address"));
-  if (state.scrub.empty()) return who + "does not answer: mend status says more\n";
+  const std::string who = fmt::format("dataserver {} {:<21} ", state.slot.slot, state.slot.address);
+  if (!state.has_answered) return who + "does not answer: mend status says more\n";
   if (const std::string why = why_unchecked(state); !why.empty()) return who + "not all was checked: " + why + "\n";
-  const bool is_running = flag(state.scrub, "running");
-  if (!is_running && number(state.scrub, "passes") == 0) return who + "not scrubbed since it was started\n";
+  const bool is_running = state.scrub.running;
+  if (!is_running && state.scrub.passes == 0) return who + "not scrubbed since it was started\n";
   if (state.is_cut_short) return who + "did not get to the end: its log says why\n";
-  const std::string found =
-      fmt::format("{} damaged, {} mended", number(state.scrub, "blocks_bad"), number(state.scrub, "blocks_mended"));
-  return fmt::format("{}{} {} blocks{}, {}\n", who, is_running ? "scrubbing:" : "scrubbed",
-                     number(state.scrub, "blocks_checked"),
-                     is_running ? fmt::format(" of about {}", number(state.scrub, "blocks_total")) : "", found);
+  const std::string found = fmt::format("{} damaged, {} mended", state.scrub.blocks_bad, state.scrub.blocks_mended);
+  return fmt::format("{}{} {} blocks{}, {}\n", who, is_running ? "scrubbing:" : "scrubbed", state.scrub.blocks_checked,
+                     is_running ? fmt::format(" of about {}", state.scrub.blocks_total) : "", found);
 }
 
 Outcome report(const std::vector<ServerScrub>& states, bool as_json) {
@@ -63,14 +63,14 @@ Outcome report(const std::vector<ServerScrub>& states, bool as_json) {
   bool all_answer = true;
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
   for (const ServerScrub& state : states) {
-    const bool is_done = !flag(state.scrub, "running");
-    const std::uint64_t bad = number(state.scrub, "blocks_bad");
-    if (is_done) left += bad - std::min(bad, number(state.scrub, "blocks_mended"));
-    const bool is_sound = !state.scrub.empty() && !state.is_cut_short && why_unchecked(state).empty();
+    const bool is_done = !state.scrub.running;
+    const std::uint64_t bad = state.scrub.blocks_bad;
+    if (is_done) left += bad - std::min(bad, state.scrub.blocks_mended);
+    const bool is_sound = state.has_answered && !state.is_cut_short && why_unchecked(state).empty();
     all_answer = all_answer && is_sound;
     outcome.output += describe_scrub(state);
-    nlohmann::ordered_json server{{"slot", number(state.slot, "slot")}, {"address", text(state.slot, "address")}};
-    server.update(to_json(state.scrub));
+    nlohmann::ordered_json server{{"slot", state.slot.slot}, {"address", state.slot.address}};
+    if (state.has_answered) server.update(json_of_answer(state.scrub));
     server["failed"] = !is_sound;
     json.push_back(std::move(server));
   }
@@ -88,19 +88,19 @@ Outcome report(const std::vector<ServerScrub>& states, bool as_json) {
 
 Task<ServerScrub> wait_for_end(Servers* servers, ServerScrub begun) {
   ServerScrub state = begun;
-  while (flag(state.scrub, "running")) {
+  while (state.scrub.running) {
     co_await sleep_for(servers->loop(), kLookEvery);
     state = co_await ask_slot(servers, begun.slot, "scrub.status");
   }
-  const std::uint64_t passes_before = flag(begun.scrub, "running") ? number(begun.scrub, "passes") : 0;
-  state.is_cut_short = number(state.scrub, "passes") <= passes_before;
+  const std::uint64_t passes_before = begun.scrub.running ? begun.scrub.passes : 0;
+  state.is_cut_short = state.scrub.passes <= passes_before;
   co_return state;
 }
 
-Task<ServerScrub> scrub_slot(Servers* servers, rpc::Struct slot, ScrubOptions options) {
+Task<ServerScrub> scrub_slot(Servers* servers, answers::Dataserver slot, ScrubOptions options) {
   ServerScrub state = co_await ask_slot(servers, slot, "scrub.status");
-  if (!options.only_status && !state.scrub.empty()) {
-    const bool was_running = flag(state.scrub, "running");
+  if (!options.only_status && state.has_answered) {
+    const bool was_running = state.scrub.running;
     state = co_await ask_slot(servers, slot, "scrub.start");
     // That has only hurried a pass which may have read most blocks days ago.
     if (options.wait && was_running) {
@@ -113,10 +113,10 @@ Task<ServerScrub> scrub_slot(Servers* servers, rpc::Struct slot, ScrubOptions op
 }
 
 Task<Outcome> scrub(Servers* servers, ScrubOptions options) {
-  const Result<rpc::Struct> status = members_of(co_await servers->ask("ring.status"));
+  const auto status = rpc::printable_answer<answers::ClusterStatus>(co_await servers->ask("ring.status"));
   if (!status.ok()) co_return complain(status.error());
   std::vector<Task<ServerScrub>> scrubs;
-  for (rpc::Struct& slot : structs(*status, "slots")) scrubs.push_back(scrub_slot(servers, std::move(slot), options));
+  for (const answers::Dataserver& slot : status->slots) scrubs.push_back(scrub_slot(servers, slot, options));
   const std::vector<ServerScrub> states = co_await all_of(servers->loop(), std::move(scrubs));
   co_return report(states, options.as_json);
 }

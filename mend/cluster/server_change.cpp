@@ -28,11 +28,12 @@ struct ServerChange {
 };
 
 /// The dataserver's part of ring.status; nothing once it has left.
-Task<Result<std::optional<rpc::Struct>>> find_slot(Servers* servers, std::uint64_t slot, rpc::Struct* status) {
-  MENDFS_CO_TRY(*status, members_of(co_await servers->ask("ring.status")));
-  for (rpc::Struct& found : structs(*status, "slots"))
-    if (number(found, "slot") == slot) co_return std::optional(std::move(found));
-  co_return std::optional<rpc::Struct>();
+Task<Result<std::optional<answers::Dataserver>>> find_slot(Servers* servers, std::uint64_t slot,
+                                                           answers::ClusterStatus* status) {
+  MENDFS_CO_TRY(*status, rpc::printable_answer<answers::ClusterStatus>(co_await servers->ask("ring.status")));
+  for (const answers::Dataserver& found : status->slots)
+    if (found.slot == slot) co_return std::optional(found);
+  co_return std::optional<answers::Dataserver>();
 }
 
 /// Prints how far it is until the dataserver has left.
@@ -41,11 +42,11 @@ Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
   std::string filesystem;
   bool is_up = true;
   for (;;) {
-    rpc::Struct status;
+    answers::ClusterStatus status;
     const auto found = co_await find_slot(servers, slot, &status);
-    if (filesystem.empty()) filesystem = text(status, "cluster");
+    if (filesystem.empty()) filesystem = status.cluster;
     // One that has lost its directory does not list the dataserver either.
-    if (found.ok() && (filesystem.empty() || text(status, "cluster") != filesystem))
+    if (found.ok() && (filesystem.empty() || status.cluster != filesystem))
       co_return Outcome{
           kExitNotWell, "",
           fmt::format("the metaserver no longer knows this filesystem, so dataserver {} may not be empty: "
@@ -56,10 +57,10 @@ Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
       const char* what = is_up ? "is empty and has left: it can be stopped" : "has left, and others have its blocks";
       co_return Outcome{kExitDone, fmt::format("dataserver {} {}\n", slot, what), ""};
     }
-    if (found.ok() && !flag(**found, "leaving"))
+    if (found.ok() && !(*found)->leaving)
       co_return Outcome{kExitNotWell, "", fmt::format("dataserver {} stays after all", slot)};
     if (found.ok()) {
-      is_up = text(**found, "state") != "down";
+      is_up = !(*found)->is_down();
       const std::string line = describe_leaving(status, **found);
       if (line != said) std::fputs(line.c_str(), stdout);
       // Also if nobody reads on: after exit code 0, somebody may take the disk away.
@@ -72,16 +73,17 @@ Task<Outcome> wait_until_empty(Servers* servers, std::uint64_t slot) {
 
 Task<Outcome> add_to_ring(Servers* servers, ServerChange change) {
   std::vector<rpc::Value> parameters{to_string(change.address)};
-  const auto answer = co_await servers->change("ring.add_server", std::move(parameters));
+  const auto answer =
+      rpc::from_answer<std::uint32_t>(co_await servers->change("ring.add_server", std::move(parameters)));
   if (!answer.ok()) co_return complain(answer.error());
   co_return Outcome{kExitDone,
                     fmt::format("{} is dataserver {}: new files use it, and some of the old ones move there\n",
-                                to_string(change.address), number({{"slot", *answer}}, "slot")),
+                                to_string(change.address), *answer),
                     ""};
 }
 
 Task<Outcome> drain(Servers* servers, ServerChange change) {
-  const Result<rpc::Struct> status = members_of(co_await servers->ask("ring.status"));
+  const auto status = rpc::printable_answer<answers::ClusterStatus>(co_await servers->ask("ring.status"));
   if (!status.ok()) co_return complain(status.error());
   const Result<std::set<std::uint64_t>> slots = find_servers(*status, change.names);
   // A number that is not there is a refusal, as it is for `replace` and `move`.
@@ -108,14 +110,15 @@ Task<Outcome> drain(Servers* servers, ServerChange change) {
 
 Task<Outcome> replace(Servers* servers, ServerChange change) {
   std::vector<rpc::Value> parameters{change.slot, to_string(change.address)};
-  const auto answer = co_await servers->change("ring.replace_server", std::move(parameters));
+  const auto answer =
+      rpc::from_answer<std::uint32_t>(co_await servers->change("ring.replace_server", std::move(parameters)));
   if (!answer.ok()) co_return complain(answer.error());
   if (change.waits) co_return co_await wait_until_empty(servers, change.slot);
   co_return Outcome{
       kExitDone,
       fmt::format("{} is dataserver {}, and takes the place of dataserver {}: mend status says how far it "
                   "is\n",
-                  to_string(change.address), number({{"slot", *answer}}, "slot"), change.slot),
+                  to_string(change.address), *answer, change.slot),
       ""};
 }
 
@@ -160,7 +163,7 @@ void add_server_replace(CLI::App& group, Choice& choice) {
                   "Gives the blocks of a dataserver to a new one, also if the old one is dead. Start the new "
                   "one with --join in an empty directory first.",
                   choice);
-  app.add_option("slot", change->slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("SLOT");
+  app.add_option("server", change->slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("ID");
   cli::add_address(app, "address", change->address, "Where the new one is")->required();
   app.add_flag("--wait", change->waits, "Return when it has everything, and print how far it is");
   run_on_choice(app, choice, change, replace);

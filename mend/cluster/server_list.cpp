@@ -13,15 +13,13 @@ namespace {
 
 Task<Outcome> list_servers(Servers* servers, bool as_json) {
   auto answer = co_await servers->ask("ring.status");
-  if (!answer.ok()) co_return complain(answer.error());
-  const rpc::Struct* status = answer->get<rpc::Struct>();
-  if (status == nullptr)
-    co_return complain({ErrorCode::Unavailable, "the metaserver gave no status: another version?"});
-  if (as_json) co_return Outcome{kExitDone, print(to_json(list(*status, "slots"))), ""};
+  const auto status = rpc::from_answer<answers::ClusterStatus>(answer);
+  if (!status.ok()) co_return complain(status.error());
+  if (as_json) co_return Outcome{kExitDone, print(json_of_answer(status->slots)), ""};
   Outcome outcome;
-  for (const rpc::Struct& slot : structs(*status, "slots"))
-    outcome.output += fmt::format("{} {} {}{}\n", number(slot, "slot"), text(slot, "address"), state_of(slot),
-                                  host_suffix(text(slot, "host"), number(*status, "host_count")));
+  for (const answers::Dataserver& slot : for_terminal(status->slots))
+    outcome.output += fmt::format("{} {} {}{}\n", slot.slot, slot.address, state_of(slot),
+                                  host_suffix(slot.host, status->host_count));
   co_return outcome;
 }
 

@@ -3,20 +3,20 @@
 
 #include <string>
 
-#include "rpc/value.h"
+#include "answers/status_report.h"
 
 namespace mendfs::mend {
 
 /// The worst finding of the metaserver's verdict, and what to do. Empty: the verdict says that all is well.
-std::string trouble_in(const rpc::Struct& status);
+std::string trouble_in(const answers::ClusterStatus& status);
 
 /// "down for 12 s", "rebuilding, 1,234 blocks left": of one of the status's slots.
-std::string state_of(const rpc::Struct& slot);
+std::string state_of(const answers::Dataserver& slot);
 
 /// How far a dataserver is that is being emptied. A line.
-std::string describe_leaving(const rpc::Struct& status, const rpc::Struct& slot);
+std::string describe_leaving(const answers::ClusterStatus& status, const answers::Dataserver& slot);
 
 /// The whole page.
-std::string describe(const std::string& metaserver, const rpc::Struct& status);
+std::string describe(const std::string& metaserver, const answers::StatusReport& status);
 
 }  // namespace mendfs::mend

@@ -23,7 +23,7 @@ struct TopOptions {
   bool once = false;
 };
 
-/// Nothing: the output goes elsewhere.
+/// Returns nothing if the output does not go to a terminal.
 std::optional<Screen> find_screen() {
   if (::isatty(STDOUT_FILENO) == 0) return std::nullopt;
   winsize size{};
@@ -32,10 +32,11 @@ std::optional<Screen> find_screen() {
 }
 
 Task<Outcome> show_one_sample(Servers* servers, bool as_json) {
-  const Result<rpc::Struct> load = members_of(co_await servers->ask("load.status"));
+  const Result<rpc::Value> answer = co_await servers->ask("load.status");
+  const auto load = rpc::printable_answer<answers::LoadStatus>(answer);
   if (!load.ok()) co_return complain(load.error());
   Outcome outcome;
-  outcome.output = as_json ? print(to_json(*load)) : describe_top(*load, std::nullopt);
+  outcome.output = as_json ? print(to_json(*answer)) : describe_top(*load, std::nullopt);
   outcome.complaint = silence_in(*load);
   if (!outcome.complaint.empty()) outcome.exit_code = kExitNotWell;
   co_return outcome;
@@ -44,7 +45,7 @@ Task<Outcome> show_one_sample(Servers* servers, bool as_json) {
 Task<Outcome> keep_showing_load(Servers* servers) {
   for (bool is_first = true;; is_first = false) {
     const Time begun = servers->loop().now();
-    const Result<rpc::Struct> load = members_of(co_await servers->ask("load.status"));
+    const auto load = rpc::printable_answer<answers::LoadStatus>(co_await servers->ask("load.status"));
     // Later the metaserver may be away for a while. At first it is more likely that the wrong one was asked.
     if (!load.ok() && is_first) co_return complain(load.error());
     const std::optional<Screen> screen = find_screen();

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "rpc/value.h"
+#include "answers/load.h"
 
 namespace mendfs::mend {
 
@@ -15,8 +15,8 @@ struct Screen {
 };
 
 /// Three tables. On a screen, long names are cut and the idlest rows are left out.
-std::string describe_top(const rpc::Struct& load, std::optional<Screen> screen);
+std::string describe_top(const answers::LoadStatus& load, std::optional<Screen> screen);
 /// A sentence about those that do not answer. Empty: all do.
-std::string silence_in(const rpc::Struct& load);
+std::string silence_in(const answers::LoadStatus& load);
 
 }  // namespace mendfs::mend

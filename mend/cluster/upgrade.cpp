@@ -14,145 +14,146 @@
 namespace mendfs::mend {
 namespace {
 
-struct UpgradeWish {
+struct UpgradeOptions {
   bool is_forced = false;
   bool as_json = false;
 };
 
 constexpr const char* kRenewClients = "mount anew, and restart gateways, where they run the old version";
 
-bool are_only_clients_old(const rpc::Struct& upgrade) {
-  const std::uint64_t next = number(upgrade, "next_level");
-  const auto is_old_server = [next](const rpc::Struct& program) {
-    return text(program, "kind").ends_with("server") && number(program, "newest_level") < next;
+bool are_only_clients_old(const answers::UpgradeStatus& upgrade) {
+  const std::uint64_t next = upgrade.next_level;
+  const auto is_old_server = [next](const answers::Program& program) {
+    return program.kind.ends_with("server") && program.newest_level < next;
   };
-  return next > number(upgrade, "level") && !flag(upgrade, "may_finish") &&
-         std::ranges::none_of(structs(upgrade, "programs"), is_old_server);
+  return next > upgrade.level && !upgrade.may_finish && std::ranges::none_of(upgrade.programs, is_old_server);
 }
 
-std::string describe_program(const rpc::Struct& program) {
-  const std::uint64_t oldest = number(program, "oldest_level");
-  const std::uint64_t newest = number(program, "newest_level");
+std::string describe_program(const answers::Program& program) {
+  const std::uint64_t oldest = program.oldest_level;
+  const std::uint64_t newest = program.newest_level;
   std::string levels = oldest == newest ? fmt::format("level {}", newest) : fmt::format("levels {}-{}", oldest, newest);
-  std::string version = text(program, "version");
+  std::string version = program.version;
   if (newest == 0) {
-    version = flag(program, "answers") ? "before 1.0.0" : "unknown";
+    version = program.answers ? "before 1.0.0" : "unknown";
     levels.clear();
   }
-  return fmt::format("{:<11} {:<14} {:<13} {}{}\n", text(program, "kind"), version, levels, text(program, "name"),
-                     flag(program, "answers") ? "" : ", does not answer");
+  return fmt::format("{:<11} {:<14} {:<13} {}{}\n", program.kind, version, levels, program.name,
+                     program.answers ? "" : ", does not answer");
 }
 
-std::string describe_upgrade(const rpc::Struct& upgrade) {
-  const std::uint64_t level = number(upgrade, "level");
-  const std::uint64_t next = number(upgrade, "next_level");
+std::string describe_upgrade(const answers::UpgradeStatus& upgrade) {
+  const std::uint64_t level = upgrade.level;
+  const std::uint64_t next = upgrade.next_level;
   std::string lines = fmt::format("The filesystem is at level {}. ", level);
   if (next > level)
     lines += fmt::format("An upgrade to level {} is under way, and each host can still go back.\n", next);
   else
-    lines += flag(upgrade, "is_under_way") ? "Not all run the same version.\n" : "No upgrade is under way.\n";
-  if (!flag(upgrade, "may_restart"))
-    lines += fmt::format("Restart no host now: {}.\n", text(upgrade, "why_wait"));
-  else if (flag(upgrade, "calls_wait_for_a_restart"))
+    lines += upgrade.is_under_way ? "Not all run the same version.\n" : "No upgrade is under way.\n";
+  if (!upgrade.may_restart)
+    lines += fmt::format("Restart no host now: {}.\n", upgrade.why_wait);
+  else if (upgrade.calls_wait_for_a_restart)
     lines += "The next host may be restarted. Calls may wait until it is back.\n";
   else
     lines += "The next host may be restarted.\n";
   if (are_only_clients_old(upgrade)) lines += fmt::format("Now {}.\n", kRenewClients);
-  if (flag(upgrade, "may_finish")) lines += "All run the new version. `mend upgrade finish` ends the upgrade.\n";
+  if (upgrade.may_finish) lines += "All run the new version. `mend upgrade finish` ends the upgrade.\n";
   lines += "\n";
-  for (const rpc::Struct& program : structs(upgrade, "programs")) lines += describe_program(program);
+  for (const answers::Program& program : upgrade.programs) lines += describe_program(program);
   return lines;
 }
 
-Task<Outcome> show_upgrade(Servers* servers, UpgradeWish wish) {
-  const Result<rpc::Struct> upgrade = members_of(co_await servers->ask("upgrade.status"));
+Task<Outcome> show_upgrade(Servers* servers, UpgradeOptions options) {
+  const auto upgrade = rpc::from_answer<answers::UpgradeStatus>(co_await servers->ask("upgrade.status"));
   Outcome outcome;
   if (!upgrade.ok()) {
     outcome = complain(upgrade.error());
-    if (wish.as_json) outcome.output = print({{"may_restart", false}, {"error", outcome.complaint}});
+    if (options.as_json) outcome.output = print({{"may_restart", false}, {"error", outcome.complaint}});
     co_return outcome;
   }
-  outcome.output = wish.as_json ? print(to_json(*upgrade)) : describe_upgrade(*upgrade);
-  if (flag(*upgrade, "may_restart")) co_return outcome;
+  outcome.output = options.as_json ? print(json_of_answer(*upgrade)) : describe_upgrade(for_terminal(*upgrade));
+  if (upgrade->may_restart) co_return outcome;
   outcome.exit_code = kExitNotWell;
-  outcome.complaint = "restart no host now: " + text(*upgrade, "why_wait");
+  outcome.complaint = "restart no host now: " + for_terminal(upgrade->why_wait);
   co_return outcome;
 }
 
-std::string describe_finish(const rpc::Struct& done) {
-  const std::uint64_t level = number(done, "level");
+std::string describe_finish(const answers::FinishedUpgrade& done) {
+  const std::uint64_t level = done.level;
   std::string lines =
-      level > number(done, "level_before")
+      level > done.level_before
           ? fmt::format("The filesystem is at level {} now. Older versions are refused from now on.\n", level)
           : fmt::format(
                 "There is nothing to finish: the filesystem is at level {}, and no program knows a newer one.\n",
                 level);
-  for (const rpc::Value& client : list(done, "shut_out"))
-    lines += fmt::format("shut out: {}\n", text({{"name", client}}, "name"));
+  for (const std::string& client : done.shut_out) lines += fmt::format("shut out: {}\n", client);
   return lines;
 }
 
 /// The metaserver answers after 20 s at the latest. It is asked again until all old clients are fenced.
-Task<Result<rpc::Struct>> finish_and_wait(Servers* servers, bool is_forced) {
+Task<Result<answers::FinishedUpgrade>> finish_and_wait(Servers* servers, bool is_forced) {
   const std::vector<rpc::Value> parameters(1, rpc::Value(is_forced));
-  MENDFS_CO_TRY(rpc::Struct done, members_of(co_await servers->change("upgrade.finish", parameters)));
-  while (done.contains("is_fenced") && !flag(done, "is_fenced")) {
-    const Result<rpc::Struct> again = members_of(co_await servers->change("upgrade.finish", parameters));
+  MENDFS_CO_TRY(auto done,
+                rpc::from_answer<answers::FinishedUpgrade>(co_await servers->change("upgrade.finish", parameters)));
+  while (!done.is_fenced) {
+    const auto again =
+        rpc::from_answer<answers::FinishedUpgrade>(co_await servers->change("upgrade.finish", parameters));
     if (!again.ok())
       co_return Error(ErrorCode::Refused,
                       fmt::format("the filesystem is at level {}, but old mounts may not be shut out yet ({}): type "
                                   "this again",
-                                  number(done, "level"), again.error().message));
-    if (!flag(*again, "is_fenced")) continue;
-    std::swap(done["shut_out"], done["not_fenced"]);
-    done["is_fenced"] = true;
+                                  done.level, again.error().message));
+    if (!again->is_fenced) continue;
+    std::swap(done.shut_out, done.not_fenced);
+    done.is_fenced = true;
   }
   co_return done;
 }
 
-Task<Outcome> finish_upgrade(Servers* servers, UpgradeWish wish) {
-  const Result<rpc::Struct> done = co_await finish_and_wait(servers, wish.is_forced);
+Task<Outcome> finish_upgrade(Servers* servers, UpgradeOptions options) {
+  const Result<answers::FinishedUpgrade> done = co_await finish_and_wait(servers, options.is_forced);
   Outcome outcome;
   if (done.ok()) {
-    outcome.output = wish.as_json ? print(to_json(*done)) : describe_finish(*done);
+    outcome.output = options.as_json ? print(json_of_answer(*done)) : describe_finish(for_terminal(*done));
     co_return outcome;
   }
   outcome = complain(done.error());
   if (done.code() == ErrorCode::OutcomeUnknown) outcome.complaint += "; it may be done: see mend upgrade status";
-  if (wish.as_json) outcome.output = print({{"error", outcome.complaint}});
+  if (options.as_json) outcome.output = print({{"error", outcome.complaint}});
   co_return outcome;
 }
 
 }  // namespace
 
-std::string describe_upgrade_briefly(const rpc::Struct& upgrade) {
-  if (!flag(upgrade, "is_under_way")) return "";
+std::string describe_upgrade_briefly(const answers::UpgradeStatus& upgrade) {
+  if (!upgrade.is_under_way) return "";
   std::string next = "the next host may be restarted";
-  if (flag(upgrade, "calls_wait_for_a_restart")) next += ", and calls may wait until it is back";
+  if (upgrade.calls_wait_for_a_restart) next += ", and calls may wait until it is back";
   if (are_only_clients_old(upgrade)) next = kRenewClients;
-  if (flag(upgrade, "may_finish")) next = "all run the new version: mend upgrade finish";
-  if (!flag(upgrade, "may_restart")) next = "restart no host now: " + text(upgrade, "why_wait");
+  if (upgrade.may_finish) next = "all run the new version: mend upgrade finish";
+  if (!upgrade.may_restart) next = "restart no host now: " + upgrade.why_wait;
   return fmt::format("upgrade      under way; {}\n", next);
 }
 
 void add_upgrade(CLI::App& app, Choice& choice) {
-  auto wish = std::make_shared<UpgradeWish>();
+  auto options = std::make_shared<UpgradeOptions>();
   CLI::App& group = *app.add_subcommand("upgrade", "A new version, host by host, while the files are in use");
   group.require_subcommand(1);
   CLI::App& status = add_command(
       group, "status", "Shows who runs which version, and says whether the next host may be restarted.", choice);
-  status.add_flag("--json", wish->as_json, "Print JSON");
+  status.add_flag("--json", options->as_json, "Print JSON");
   status.footer("Exit code: 0 the next host may be restarted; 1 not yet; 2 no metaserver answers.");
-  status.callback([wish, &choice] { choice.run = [wish](Servers& servers) { return show_upgrade(&servers, *wish); }; });
+  status.callback(
+      [options, &choice] { choice.run = [options](Servers& servers) { return show_upgrade(&servers, *options); }; });
   CLI::App& finish = add_command(group, "finish",
                                  "Lets all programs use the formats of the new version. No host can go back "
                                  "afterwards. It refuses, and names them, while servers or mounts run the old one.",
                                  choice);
-  finish.add_flag("--force", wish->is_forced,
+  finish.add_flag("--force", options->is_forced,
                   "Shut old mounts and gateways out. Old servers are still a reason to refuse");
-  finish.add_flag("--json", wish->as_json, "Print JSON");
+  finish.add_flag("--json", options->as_json, "Print JSON");
   finish.callback(
-      [wish, &choice] { choice.run = [wish](Servers& servers) { return finish_upgrade(&servers, *wish); }; });
+      [options, &choice] { choice.run = [options](Servers& servers) { return finish_upgrade(&servers, *options); }; });
 }
 
 }  // namespace mendfs::mend

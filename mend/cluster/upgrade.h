@@ -3,11 +3,11 @@
 
 #include <string>
 
-#include "rpc/value.h"
+#include "answers/upgrade.h"
 
 namespace mendfs::mend {
 
 /// For `mend status`: a line that says what to do next. Nothing unless an upgrade is under way.
-std::string describe_upgrade_briefly(const rpc::Struct& upgrade);
+std::string describe_upgrade_briefly(const answers::UpgradeStatus& upgrade);
 
 }  // namespace mendfs::mend

@@ -7,6 +7,8 @@
 #include <memory>
 #include <utility>
 
+#include "answers/files.h"
+#include "answers/users.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "protocol/meta/users.h"
@@ -23,7 +25,7 @@ struct UserOptions {
   bool as_json = false;
 };
 
-/// As long as those of Amazon, which some clients expect. The secret has 200 bits.
+/// The keys are as long as those of Amazon, which some clients expect. The secret has 200 bits.
 struct UserKeys {
   std::string access_key;
   std::string secret_key;
@@ -40,31 +42,21 @@ Result<UserKeys> new_user_keys() {
   return UserKeys{both.substr(0, kAccessKeySize), both.substr(kAccessKeySize)};
 }
 
-std::vector<std::uint64_t> groups_of(const rpc::Struct& user) {
-  std::vector<std::uint64_t> groups;
-  for (const rpc::Value& group : list(user, "groups")) groups.push_back(number({{"gid", group}}, "gid"));
-  return groups;
-}
+nlohmann::ordered_json json_of_user(const answers::User& user) { return rpc::to_json(rpc::to_value(user)); }
 
-nlohmann::ordered_json json_of_user(const rpc::Struct& user) {
-  return {{"name", text(user, "name")}, {"access_key", text(user, "access_key")},
-          {"uid", number(user, "uid")}, {"groups", groups_of(user)},
-          {"home", text(user, "home")}, {"admin", flag(user, "admin")}};
-}
-
-std::string line_of_user(const rpc::Struct& user) {
+std::string line_of_user(const answers::User& user) {
   std::string groups;
-  for (const std::uint64_t group : groups_of(user)) groups += fmt::format("{}{}", groups.empty() ? "" : ",", group);
-  return fmt::format("{} {} uid {} groups {}{} home {}\n", text(user, "name"), text(user, "access_key"),
-                     number(user, "uid"), groups, flag(user, "admin") ? " admin" : "", text(user, "home"));
+  for (const std::uint64_t group : user.groups) groups += fmt::format("{}{}", groups.empty() ? "" : ",", group);
+  return fmt::format("{} {} uid {} groups {}{} home {}\n", user.name, user.access_key, user.uid, groups,
+                     user.admin ? " admin" : "", user.home);
 }
 
 /// Empty if there is nothing to say.
-Task<std::string> warn_of_home(Servers* servers, rpc::Struct user) {
-  if (number(user, "uid") != protocol::kNobody) co_return "";
-  std::vector<rpc::Value> parameters{user["home"]};
-  const Result<rpc::Struct> home = members_of(co_await servers->ask("ns.stat", std::move(parameters)));
-  if (!home.ok() || number(*home, "uid") != 0) co_return "";
+Task<std::string> warn_of_home(Servers* servers, answers::User user) {
+  if (user.uid != protocol::kNobody) co_return "";
+  std::vector<rpc::Value> parameters{user.home};
+  const auto home = rpc::printable_answer<answers::FileStat>(co_await servers->ask("ns.stat", std::move(parameters)));
+  if (!home.ok() || home->uid != 0) co_return "";
   co_return fmt::format("the home belongs to root, and the user has uid {0}. To let the user write there: chown {0} it",
                         protocol::kNobody);
 }
@@ -80,38 +72,36 @@ Task<Outcome> give_keys(Servers* servers, UserOptions options, bool is_new) {
     parameters.emplace_back(options.is_admin);
   }
   std::string method = is_new ? "user.add" : "user.rotate";
-  const Result<rpc::Struct> user = members_of(co_await servers->change(std::move(method), std::move(parameters)));
+  const auto user = rpc::from_answer<answers::User>(co_await servers->change(std::move(method), std::move(parameters)));
   if (!user.ok()) co_return complain(user.error());
   Outcome outcome;
   if (is_new) outcome.complaint = co_await warn_of_home(servers, *user);
-  nlohmann::ordered_json json = json_of_user(*user);
+  nlohmann::ordered_json json = json_of_user(for_terminal(*user));
   json["secret_key"] = keys->secret_key;
-  outcome.output = options.as_json ? print(json)
-                                   : fmt::format(
-                                         "user {} has uid {} and the home {}\naccess key: {}\nsecret key: {}\n"
-                                         "The secret is shown only now.\n",
-                                         options.name, number(*user, "uid"), text(*user, "home"), keys->access_key,
-                                         keys->secret_key);
+  outcome.output = options.as_json
+                       ? print(json)
+                       : fmt::format(
+                             "user {} has uid {} and the home {}\naccess key: {}\nsecret key: {}\n"
+                             "The secret is shown only now.\n",
+                             options.name, user->uid, for_terminal(user->home), keys->access_key, keys->secret_key);
   co_return outcome;
 }
 
 Task<Outcome> remove_user(Servers* servers, UserOptions options) {
   std::vector<rpc::Value> parameters{options.name};
-  const Result<rpc::Struct> user = members_of(co_await servers->change("user.remove", std::move(parameters)));
+  const auto user = rpc::from_answer<answers::User>(co_await servers->change("user.remove", std::move(parameters)));
   if (!user.ok()) co_return complain(user.error());
-  if (options.as_json) co_return Outcome{kExitDone, print(json_of_user(*user)), ""};
-  co_return Outcome{kExitDone, fmt::format("{} is removed; the files in {} stay\n", options.name, text(*user, "home")),
-                    ""};
+  if (options.as_json) co_return Outcome{kExitDone, print(json_of_user(for_terminal(*user))), ""};
+  co_return Outcome{kExitDone,
+                    fmt::format("{} is removed; the files in {} stay\n", options.name, for_terminal(user->home)), ""};
 }
 
 Task<Outcome> list_users(Servers* servers, UserOptions options) {
-  const Result<rpc::Value> answer = co_await servers->ask("user.list");
-  if (!answer.ok()) co_return complain(answer.error());
-  if (answer->get<rpc::Array>() == nullptr)
-    co_return complain({ErrorCode::Unavailable, "the metaserver gave no list: another version?"});
+  const auto users = rpc::printable_answer<std::vector<answers::User>>(co_await servers->ask("user.list"));
+  if (!users.ok()) co_return complain(users.error());
   Outcome outcome;
   nlohmann::ordered_json json = nlohmann::ordered_json::array();
-  for (const rpc::Struct& user : structs({{"users", *answer}}, "users")) {
+  for (const answers::User& user : *users) {
     json.push_back(json_of_user(user));
     outcome.output += line_of_user(user);
   }

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <utility>
 
-#include "mend/base/answer.h"
-#include "protocol/meta/layout_value.h"
+#include "answers/files.h"
+#include "rpc/answer.h"
 
 namespace mendfs::mend {
 namespace {
@@ -58,40 +58,27 @@ std::vector<CopyState> judge_row(const std::vector<CheckedRun>& row,
 }  // namespace
 
 Result<LocatedFile> read_located(const std::string& path, const rpc::Value& answer) {
-  const Error nonsense{ErrorCode::Refused, "the metaserver does not say where the file is: another version?"};
-  const auto* members = answer.get<rpc::Struct>();
-  if (members == nullptr) return nonsense;
+  const auto location = rpc::printable_answer<answers::FileLocation>(answer);
+  if (!location.ok() || !location->is_valid())
+    return Error{ErrorCode::Refused, "the metaserver does not say where the file is: another version?"};
   LocatedFile file;
   file.path = path;
-  file.inode = number(*members, "inode");
-  file.size = number(*members, "size");
-  file.data_number = number(*members, "data_number");
-  const Result<Layout> layout = protocol::read_layout(*members);
-  if (!layout.ok() || file.data_number == 0) return nonsense;
-  file.layout = *layout;
-  file.cluster = cluster_in(text(*members, "cluster"));
-  const std::vector<rpc::Struct> cuts = structs(*members, "cuts");
-  file.cuts[file.data_number] = cuts.empty() ? 0 : number(cuts.back(), "number");
-  for (const rpc::Struct& layer : structs(*members, "layers")) {
-    file.below.push_back({number(layer, "data_number"), {}, number(layer, "limit")});
-    if (layer.contains("cut")) file.cuts[file.below.back().number] = number(layer, "cut");
-    if (number(layer, "references") > 1)
+  file.inode = location->stat.inode;
+  file.size = location->stat.size;
+  file.data_number = location->data_number;
+  file.layout = location->layout;
+  file.cluster = cluster_in(location->cluster);
+  file.cuts[file.data_number] = location->cuts.empty() ? 0 : location->cuts.back().number;
+  for (const answers::FileLayer& layer : location->layers) {
+    file.below.push_back({layer.data_number, {}, layer.limit});
+    if (layer.cut) file.cuts[layer.data_number] = *layer.cut;
+    if (layer.references > 1)
       file.shared_from = std::min(file.shared_from, static_cast<std::uint32_t>(file.below.size()));
   }
-  for (const rpc::Value& address : list(*members, "addresses"))
-    file.addresses.push_back(text({{"address", address}}, "address"));
-  for (const rpc::Value& host : list(*members, "hosts")) file.hosts.push_back(text({{"host", host}}, "host"));
-  file.host_count = number(*members, "host_count");
-  for (const rpc::Value& column : list(*members, "holders")) {
-    const auto* holders = column.get<rpc::Array>();
-    if (holders == nullptr) return nonsense;
-    std::vector<Slot>& slots = file.holders.emplace_back();
-    for (const rpc::Value& slot : *holders) slots.push_back(static_cast<Slot>(number({{"slot", slot}}, "slot")));
-    const bool are_known =
-        std::all_of(slots.begin(), slots.end(), [&](Slot slot) { return slot < file.addresses.size(); });
-    if (slots.empty() || !are_known) return nonsense;
-  }
-  if (file.holders.size() != file.layout.slot_count) return nonsense;
+  file.addresses = location->addresses;
+  file.hosts = location->hosts;
+  file.host_count = location->host_count;
+  file.holders = location->holders;
   return file;
 }
 

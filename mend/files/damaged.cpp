@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "answers/loss.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 
@@ -29,17 +30,17 @@ Task<Outcome> list_damaged(Servers* servers, DamagedOptions options) {
   do {
     std::vector<rpc::Value> parameters;
     if (!next.empty()) parameters.emplace_back(next);
-    const Result<rpc::Struct> page = members_of(co_await servers->change(method, std::move(parameters)));
+    const auto page = rpc::from_answer<answers::DamagedPage>(co_await servers->change(method, std::move(parameters)));
     if (!page.ok()) co_return complain({page.code(), "the list is not complete: " + page.error().message});
-    for (const rpc::Struct& file : structs(*page, "files")) {
+    for (const answers::DamagedFile& file : page->files) {
       const std::string line = options.as_json
-                                   ? print_line(to_json(file))
-                                   : fmt::format("{}: {}\n", text(file, "path"), explain_harm(text(file, "reason")));
+                                   ? print_line(json_of_answer(file))
+                                   : fmt::format("{}: {}\n", for_terminal(file.path), explain_harm(file.reason));
       std::fputs(line.c_str(), stdout);
       ++count;
     }
     if (std::fflush(stdout) != 0) co_return Outcome{kExitNotWell, "", ""};  // nobody reads on
-    next = text(*page, "next");
+    next = page->next;
   } while (!next.empty());
   if (count == 0) co_return Outcome{};
   co_return Outcome{kExitNotWell, "",

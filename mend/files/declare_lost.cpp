@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "answers/cluster_status.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 
@@ -11,11 +12,11 @@ namespace mendfs::mend {
 namespace {
 
 Task<Outcome> declare_lost(Servers* servers, bool is_sure) {
-  const Result<rpc::Struct> status = members_of(co_await servers->ask("ring.status"));
+  const auto status = rpc::from_answer<answers::ClusterStatus>(co_await servers->ask("ring.status"));
   if (!status.ok()) co_return complain(status.error());
   std::vector<std::uint64_t> ranges;
-  for (const rpc::Struct& range : structs(*status, "lists"))
-    if (flag(range, "no_source")) ranges.push_back(number(range, "range"));
+  for (const answers::PlacementGroup& range : status->placement_groups())
+    if (range.no_source) ranges.push_back(range.range);
   if (ranges.empty())
     co_return Outcome{kExitNotWell, "",
                       "nothing can be given up: each block has a complete holder, or one that is away or still looking "

@@ -8,10 +8,10 @@
 #include <set>
 #include <utility>
 
+#include "answers/blocks.h"
 #include "env/future.h"
 #include "mend/base/answer.h"
 #include "mend/base/command.h"
-#include "protocol/meta/layout_value.h"
 #include "rpc/arguments.h"
 
 namespace mendfs::mend {
@@ -96,15 +96,14 @@ Task<Result<std::uint64_t>> mend_run(Servers* servers, const LocatedFile* file, 
                                      BlockRun blocks) {
   MENDFS_CO_TRY(const Address server, parse_address(file->addresses[slot]));
   // A server that has lost all of the file does not know how it is laid out.
-  rpc::Struct layout;
-  protocol::add_layout(layout, file->layout);
+  const rpc::Value layout = rpc::to_value(file->layout);
   std::uint64_t mended = 0;
   while (blocks.count > 0) {
     const std::uint32_t count = std::min(blocks.count, kBytesMendedAtOnce / file->layout.block_size);
     std::vector<rpc::Value> parameters{std::to_string(data_number), std::to_string(blocks.first), layout, count};
     const Result<rpc::Value> answer = co_await servers->ask_server(server, "block.repair", std::move(parameters));
-    MENDFS_CO_TRY(const rpc::Struct members, members_of(answer));
-    mended += number(members, "repaired");
+    MENDFS_CO_TRY(const auto members, rpc::from_answer<answers::RepairedBlocks>(answer));
+    mended += members.repaired;
     blocks = protocol::blocks_from(blocks, count);
   }
   co_return mended;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "answers/files.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "rpc/arguments.h"
@@ -16,44 +17,40 @@ struct LocksOptions {
   bool as_json = false;
 };
 
-std::string describe_lock(const rpc::Struct& lock) {
-  const std::string client = text(lock, "client");
-  const std::string path = text(lock, "path");
+std::string describe_lock(const answers::Lock& lock) {
+  const std::string client = lock.client.value_or("");
+  const std::string& path = lock.path;
   // A delegation is the mount's own.
-  const std::string process = number(lock, "pid") == 0 ? "" : fmt::format("process {} of ", number(lock, "pid"));
+  const std::string process = lock.pid == 0 ? "" : fmt::format("process {} of ", lock.pid);
   return fmt::format("{}  {} {} {} lock on bytes {} for {} s by {}{}\n",
-                     path.empty() ? "inode " + text(lock, "inode") : path, text(lock, "state"), text(lock, "type"),
-                     text(lock, "kind"), text(lock, "bytes"), number(lock, "since_ms") / 1000, process,
+                     path.empty() ? "inode " + std::to_string(lock.inode) : path, lock.state, lock.type, lock.kind,
+                     lock.bytes, lock.since_ms / 1000, process,
                      client.empty() ? "a mount that has died: its locks end within seconds" : client);
 }
 
 Task<Outcome> list_locks(Servers* servers, bool as_json) {
   Outcome outcome;
-  rpc::Array all;
+  std::vector<answers::Lock> all;
   std::string after = "0";
   while (true) {
     std::vector<rpc::Value> parameters{after};
     const auto answer = co_await servers->ask("locks.list", std::move(parameters));
-    if (!answer.ok()) co_return complain(answer.error());
-    const rpc::Array* page = answer->get<rpc::Array>();
-    if (page == nullptr) co_return complain({ErrorCode::Unavailable, "the metaserver gave no list: another version?"});
+    const auto page = rpc::from_answer<std::vector<answers::Lock>>(answer);
+    if (!page.ok()) co_return complain(page.error());
     if (page->empty()) break;
     all.insert(all.end(), page->begin(), page->end());
-    const rpc::Struct* last = page->back().get<rpc::Struct>();
-    if (last == nullptr) break;
-    after = text(*last, "inode");
+    after = std::to_string(page->back().inode);
   }
-  for (const rpc::Struct& lock : structs({{"locks", all}}, "locks")) outcome.output += describe_lock(lock);
-  if (as_json) outcome.output = print(to_json(all));
+  for (const answers::Lock& lock : for_terminal(all)) outcome.output += describe_lock(lock);
+  if (as_json) outcome.output = print(json_of_answer(all));
   co_return outcome;
 }
 
 Task<Outcome> break_locks(Servers* servers, std::string path) {
   std::vector<rpc::Value> parameters{rpc::text_or_bytes(path)};
-  const auto answer = co_await servers->change("locks.break", std::move(parameters));
-  if (!answer.ok()) co_return complain(about(path, answer.error()));
-  const std::uint64_t count = number({{"count", *answer}}, "count");
-  co_return Outcome{kExitDone, fmt::format("{}: {} broken\n", path, count_of(count, "lock", "locks")), ""};
+  const auto count = rpc::from_answer<std::uint64_t>(co_await servers->change("locks.break", std::move(parameters)));
+  if (!count.ok()) co_return complain(about(path, count.error()));
+  co_return Outcome{kExitDone, fmt::format("{}: {} broken\n", path, count_of(*count, "lock", "locks")), ""};
 }
 
 }  // namespace

@@ -11,27 +11,23 @@
 namespace mendfs::mend {
 namespace {
 
-std::size_t count_left(const rpc::Struct& list_of_holders, const std::string& name,
-                       const std::set<std::uint64_t>& lost) {
-  const rpc::Array& slots = list(list_of_holders, name);
-  return static_cast<std::size_t>(std::count_if(slots.begin(), slots.end(), [&](const rpc::Value& slot) {
-    return !lost.contains(number({{"slot", slot}}, "slot"));
-  }));
+std::size_t count_left(const std::vector<std::uint32_t>& slots, const std::set<std::uint64_t>& lost) {
+  return std::ranges::count_if(slots, [&](std::uint32_t slot) { return !lost.contains(slot); });
 }
 
 }  // namespace
 
-std::vector<LossOfFiles> simulate_loss(const rpc::Struct& status, const std::set<std::uint64_t>& lost) {
+std::vector<LossOfFiles> simulate_loss(const answers::ClusterStatus& status, const std::set<std::uint64_t>& lost) {
   std::map<std::pair<std::uint64_t, std::uint64_t>, LossOfFiles> losses;
-  for (const rpc::Struct& range : structs(status, "lists")) {
-    const std::uint64_t copies = number(range, "copies");
-    const std::uint64_t write_min = number(range, "write_min");
+  for (const answers::PlacementGroup& range : status.placement_groups()) {
+    const std::uint64_t copies = range.copies;
+    const std::uint64_t write_min = range.write_min;
     LossOfFiles& loss = losses[{copies, write_min}];
     loss.copies = copies;
     loss.write_min = write_min;
-    if (count_left(range, "complete", lost) == 0)
+    if (count_left(range.complete, lost) == 0)
       ++loss.lost;
-    else if (count_left(range, "holders", lost) < write_min)
+    else if (count_left(range.holders, lost) < write_min)
       ++loss.read_only;
     else
       ++loss.unaffected;
@@ -41,16 +37,16 @@ std::vector<LossOfFiles> simulate_loss(const rpc::Struct& status, const std::set
   return all;
 }
 
-void add_files(std::vector<LossOfFiles>& losses, const rpc::Struct& page) {
-  for (const rpc::Struct& kind : structs(page, "kinds")) {
-    const std::uint64_t copies = number(kind, "copies");
-    const std::uint64_t write_min = number(kind, "write_min");
+void add_files(std::vector<LossOfFiles>& losses, const answers::LossPage& page) {
+  for (const answers::LossTally& kind : page.kinds) {
+    const std::uint64_t copies = kind.copies;
+    const std::uint64_t write_min = kind.write_min;
     auto loss = std::ranges::find_if(
         losses, [&](const LossOfFiles& known) { return known.copies == copies && known.write_min == write_min; });
     if (loss == losses.end()) loss = losses.insert(loss, {.copies = copies, .write_min = write_min});
-    loss->files_lost += number(kind, "lost");
-    loss->files_read_only += number(kind, "read_only");
-    loss->files_unaffected += number(kind, "unaffected");
+    loss->files_lost += kind.lost;
+    loss->files_read_only += kind.read_only;
+    loss->files_unaffected += kind.unaffected;
   }
 }
 

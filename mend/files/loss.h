@@ -6,7 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "rpc/value.h"
+#include "answers/cluster_status.h"
+#include "answers/loss.h"
 
 namespace mendfs::mend {
 
@@ -21,10 +22,9 @@ struct LossOfFiles {
   std::uint64_t files_read_only = 0;
   std::uint64_t files_unaffected = 0;
 };
-/// `status`: ring.status().
-std::vector<LossOfFiles> simulate_loss(const rpc::Struct& status, const std::set<std::uint64_t>& lost);
+std::vector<LossOfFiles> simulate_loss(const answers::ClusterStatus& status, const std::set<std::uint64_t>& lost);
 /// Adds a page of ns.loss().
-void add_files(std::vector<LossOfFiles>& losses, const rpc::Struct& page);
+void add_files(std::vector<LossOfFiles>& losses, const answers::LossPage& page);
 /// A line for each setting that a file has.
 std::string describe(const std::vector<LossOfFiles>& losses);
 

@@ -5,6 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include "answers/cluster_status.h"
+#include "answers/files.h"
 #include "base/byte_size.h"
 #include "base/text.h"
 #include "cli/redundancy.h"
@@ -86,15 +88,14 @@ std::string describe_retention(const protocol::FolderReply& reply, bool is_set) 
 
 /// Empty if the trash has the space to keep what it promises.
 Task<std::string> warn_of_crowded_trash(Servers* servers) {
-  const Result<rpc::Value> answer = co_await servers->ask("ring.status");
-  const rpc::Struct* status = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
-  if (status == nullptr) co_return std::string("it is not known whether the trash has space: see mend status");
-  const rpc::Struct& trash = part_of(*status, "trash");
-  if (!trash.contains("gives_way_to")) co_return std::string();
+  const auto status = rpc::from_answer<answers::ClusterStatus>(co_await servers->ask("ring.status"));
+  if (!status.ok()) co_return std::string("it is not known whether the trash has space: see mend status");
+  const answers::TrashStatus& trash = status->trash;
+  if (!trash.gives_way_to) co_return std::string();
   co_return fmt::format(
       "dataserver {} has less than 20 % free, so the trash reaches back less far: all but small files leave it early, "
       "some within seconds. Make space, or add a dataserver",
-      number(trash, "gives_way_to"));
+      *trash.gives_way_to);
 }
 
 /// Refuses what the metaserver would, before anything is changed.
@@ -122,9 +123,8 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   std::vector<rpc::Value> parameters{options.path, wanted.copies.value_or(0), wanted.write_min.value_or(0),
                                      wanted.block_size.value_or(0)};
   const auto answer = co_await servers->change("ns.set_redundancy", std::move(parameters));
-  if (!answer.ok()) co_return complain(about(options.path, answer.error()));
-  const rpc::Struct* kept = answer->get<rpc::Struct>();
-  if (kept == nullptr) co_return complain({ErrorCode::Unavailable, "the metaserver gave no answer: another version?"});
+  const auto kept = rpc::printable_answer<answers::Redundancy>(answer);
+  if (!kept.ok()) co_return complain(about(options.path, kept.error()));
   const Result<std::optional<protocol::FolderReply>> limits = co_await set_quota_and_trash(servers, options);
   if (!limits.ok())
     co_return complain({limits.code(), limits.error().message + (migrates ? "; only how files are kept was set" : "")});
@@ -132,19 +132,18 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   std::string trash_warning;
   if (folder && folder->trash != 0) trash_warning = co_await warn_of_crowded_trash(servers);
   if (options.as_json) {
-    rpc::Struct all = *kept;
+    nlohmann::ordered_json all = to_json(*answer);
     if (!trash_warning.empty()) all["trash_warning"] = trash_warning;
-    if (folder) all.merge(rpc::Struct(*rpc::to_value(SettingsJson{*folder}).get<rpc::Struct>()));
-    co_return Outcome{kExitDone, print(to_json(std::move(all))), ""};
+    if (folder) all.update(to_json(rpc::to_value(SettingsJson{*folder})));
+    co_return Outcome{kExitDone, print(all), ""};
   }
-  std::string lines =
-      fmt::format("{}: copies {}, write-min {}, block size {}: {}\n", options.path, number(*kept, "copies"),
-                  number(*kept, "write_min"), size_text(number(*kept, "block_size")), text(*kept, "survives"));
+  std::string lines = fmt::format("{}: copies {}, write-min {}, block size {}: {}\n", options.path, kept->copies,
+                                  kept->write_min, size_text(kept->block_size), kept->survives);
   if (folder) lines += describe_settings(*folder) + describe_retention(*folder, options.settings.trash.has_value());
   if (!trash_warning.empty()) lines += "warning: " + trash_warning + "\n";
   if (options.settings.quota_bytes == 0U) lines += "quota: off for bytes\n";
   if (options.settings.quota_files == 0U) lines += "quota: off for files and folders\n";
-  const std::uint64_t following = number(*kept, "following");
+  const std::uint64_t following = kept->following;
   if (migrates)
     lines +=
         "Existing files are migrated in the background. Clones share no blocks afterwards, so each takes its full "
@@ -152,9 +151,9 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
         "Without options, this command shows the progress.\n";
   else if (following > 0)
     lines += fmt::format("still migrating: {}\n", count_of(following, "folder", "folders"));
-  for (const rpc::Struct& file : structs(*kept, "waiting"))
-    lines += fmt::format("kept as before: {}: {}\n", text(file, "path"), text(file, "reason"));
-  if (const std::string warning = text(*kept, "warning"); !warning.empty()) lines += "warning: " + warning + "\n";
+  for (const answers::UnmigratedFile& file : kept->waiting)
+    lines += fmt::format("kept as before: {}: {}\n", file.path, file.reason);
+  if (!kept->warning.empty()) lines += "warning: " + kept->warning + "\n";
   co_return Outcome{kExitDone, std::move(lines), ""};
 }
 

@@ -31,20 +31,18 @@ nlohmann::ordered_json json_of(const std::vector<LossOfFiles>& losses) {
 
 Task<Outcome> show_loss(Servers* servers, LossOptions options) {
   const auto answer = co_await servers->ask("ring.status");
-  if (!answer.ok()) co_return complain(answer.error());
-  const rpc::Struct* status = answer->get<rpc::Struct>();
-  if (status == nullptr)
-    co_return complain({ErrorCode::Unavailable, "the metaserver gave no status: another version?"});
+  const auto status = rpc::printable_answer<answers::ClusterStatus>(answer);
+  if (!status.ok()) co_return complain(status.error());
   const auto lost = find_servers(*status, options.servers);
   if (!lost.ok()) co_return complain(lost.error());
   std::vector<LossOfFiles> losses = simulate_loss(*status, *lost);
   const rpc::Array slots(lost->begin(), lost->end());
   for (std::string next = "0"; !next.empty();) {
     std::vector<rpc::Value> parameters{slots, next};
-    const Result<rpc::Struct> page = members_of(co_await servers->ask("ns.loss", std::move(parameters)));
+    const auto page = rpc::from_answer<answers::LossPage>(co_await servers->ask("ns.loss", std::move(parameters)));
     if (!page.ok()) co_return complain(page.error());
     add_files(losses, *page);
-    next = text(*page, "next");
+    next = page->next;
   }
   co_return Outcome{kExitDone, options.as_json ? print(json_of(losses)) : describe(losses), ""};
 }

@@ -7,6 +7,8 @@
 #include <cstring>
 #include <utility>
 
+#include "answers/cluster_status.h"
+#include "answers/files.h"
 #include "cli/known_metaservers.h"
 #include "env/future.h"
 #include "env/posix/sockets/key_lines.h"
@@ -30,22 +32,21 @@ constexpr Duration kRefusalMax = std::chrono::seconds(2);
 /// A member that is slow, or that a new leader has not heard yet, looks like one that is down.
 constexpr Duration kSilenceMax = std::chrono::seconds(10);
 
-Result<void> read_group(ClusterView& view, const rpc::Struct& status) {
-  for (const rpc::Struct& member : structs(status, "members")) {
-    MENDFS_TRY(Address address, parse_address(text(member, "address")));
+Result<void> read_group(ClusterView& view, const answers::GroupStatus& status) {
+  for (const answers::GroupMember& member : status.members) {
+    MENDFS_TRY(Address address, parse_address(member.address));
     // A new one may be silent while it stores all names.
-    const bool is_new = !flag(member, "votes") && member.contains("silent_ms") &&
-                        std::chrono::milliseconds(number(member, "silent_ms")) < kAbsenceMax;
+    const bool is_new = !member.votes && member.silent_ms && std::chrono::milliseconds(*member.silent_ms) < kAbsenceMax;
     view.members.push_back({.address = std::move(address),
-                            .votes = flag(member, "votes"),
-                            .answers = (member_answers(member) || is_new) && !flag(member, "is_replaced"),
-                            .leads = text(member, "address") == text(status, "leader")});
+                            .votes = member.votes,
+                            .answers = (member_answers(member) || is_new) && !member.is_replaced,
+                            .leads = member.address == status.leader});
   }
-  view.are_members_changing = flag(status, "is_changing");
+  view.are_members_changing = status.is_changing;
   return {};
 }
 
-/// Only those that have a key tell.
+/// Only metaservers that have a key tell their hosts.
 Task<void> ask_members_for_hosts(Servers* servers, ClusterView* view) {
   std::vector<Address> answering;
   for (const ClusterView::Metaserver& member : view->members)
@@ -67,10 +68,10 @@ Task<std::vector<Address>> find_spares(Servers* servers, const ClusterView* view
   const std::vector<Result<rpc::Value>> answers = co_await all_of(servers->loop(), std::move(questions));
   std::vector<Address> spares;
   for (std::size_t i = 0; i < candidates.size(); ++i) {
-    const Result<rpc::Struct> told = members_of(answers[i]);
-    if (!told.ok() || flag(*told, "leads")) continue;
+    const auto told = rpc::printable_answer<answers::GroupMembers>(answers[i]);
+    if (!told.ok() || told->leads) continue;
     // Its directory is blank, or it was a member before.
-    const std::string filesystem = text(*told, "cluster");
+    const std::string& filesystem = told->cluster;
     if (filesystem.empty() || filesystem == view->filesystem) spares.push_back(candidates[i]);
   }
   co_return spares;
@@ -183,23 +184,24 @@ Task<Result<void>> until_it_answers(Servers* servers, Address server, std::strin
 
 Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
   ClusterView view;
-  MENDFS_CO_TRY(const rpc::Struct status, members_of(co_await servers->ask("ring.status")));
-  view.filesystem = text(status, "cluster");
-  for (const rpc::Struct& slot : structs(status, "slots")) {
-    MENDFS_CO_TRY(Address address, parse_address(text(slot, "address")));
-    view.dataservers.push_back({number(slot, "slot"), std::move(address), text(slot, "host"), flag(slot, "leaving")});
+  MENDFS_CO_TRY(const auto status, rpc::printable_answer<answers::ClusterStatus>(co_await servers->ask("ring.status")));
+  view.filesystem = status.cluster;
+  for (const answers::Dataserver& slot : status.slots) {
+    MENDFS_CO_TRY(Address address, parse_address(slot.address));
+    view.dataservers.push_back({slot.slot, std::move(address), slot.host, slot.leaving});
   }
-  MENDFS_CO_TRY(const rpc::Struct group, members_of(co_await servers->ask("meta.status")));
-  if (text(group, "role") != "leader") co_return Error(ErrorCode::Unavailable, "no metaserver leads just now");
+  MENDFS_CO_TRY(const auto group, rpc::printable_answer<answers::GroupStatus>(co_await servers->ask("meta.status")));
+  if (group.role != "leader") co_return Error(ErrorCode::Unavailable, "no metaserver leads just now");
   MENDFS_CO_TRY_VOID(read_group(view, group));
   if (view.filesystem.empty()) co_return view;
   co_await ask_members_for_hosts(servers, &view);
   view.spares = co_await find_spares(servers, &view);
   std::vector<rpc::Value> question{"/", 0, 0, 0};
-  MENDFS_CO_TRY(const rpc::Struct root, members_of(co_await servers->ask("ns.set_redundancy", std::move(question))));
-  view.copies = number(root, "copies");
-  view.write_min = number(root, "write_min");
-  view.is_migrating = number(root, "following") > 0;
+  MENDFS_CO_TRY(const auto root, rpc::printable_answer<answers::Redundancy>(
+                                     co_await servers->ask("ns.set_redundancy", std::move(question))));
+  view.copies = root.copies;
+  view.write_min = root.write_min;
+  view.is_migrating = root.following > 0;
   // A filesystem of an earlier version cannot tell while it counts its files. Its settings stay as they are.
   const Result<protocol::FolderReply> folder = co_await ask_about_root(servers, folder_op::Measure());
   if (!folder.ok() && folder.code() != ErrorCode::Refused) co_return folder.error();

@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "answers/upgrade.h"
 #include "env/future.h"
 #include "env/posix/posix_world.h"
 #include "env/posix/system/place.h"
@@ -162,9 +163,9 @@ Task<Result<std::string>> run_join(Setup* setup) {
   MENDFS_CO_TRY(const Grant grant, co_await fetch_key(&setup->world, std::move(token)));
   const std::unique_ptr<Network> network = setup->world.network_with(grant.key);
   Servers servers(setup->world.loop(), *network, {grant.metaservers, "named by the token"});
-  const Result<rpc::Struct> upgrade = members_of(co_await servers.ask("upgrade.status"));
+  const auto upgrade = rpc::from_answer<answers::UpgradeStatus>(co_await servers.ask("upgrade.status"));
   if (upgrade.ok()) {
-    MENDFS_CO_TRY_VOID(check_release("this host", own_release(), static_cast<Level>(number(*upgrade, "level"))));
+    MENDFS_CO_TRY_VOID(check_release("this host", own_release(), static_cast<Level>(upgrade->level)));
   }
   MENDFS_CO_TRY(ClusterView view, co_await look_at_cluster(&servers));
   if (view.filesystem.empty())

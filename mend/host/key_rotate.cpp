@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "answers/cluster_status.h"
 #include "env/future.h"
 #include "env/posix/system/whole_file.h"
 #include "mend/base/answer.h"
@@ -58,13 +59,15 @@ Task<Result<std::string>> begin_rotation(Servers* servers, std::string file, boo
       has_begun ? "the" : "a", end_of_token(record), record.token.text());
 }
 
-/// Once the mounts have had their time to speak.
+/// Returns when all mounts have the key, or when their time is over.
 Task<Result<KeySpread>> wait_for_spread(Servers* servers, const ClusterView* view, KeyLines key) {
   const Time deadline = servers->loop().now() + kSpreadMax;
   for (;;) {
-    MENDFS_CO_TRY(const rpc::Struct status, members_of(co_await servers->ask("ring.status")));
+    MENDFS_CO_TRY(const auto status,
+                  rpc::printable_answer<answers::ClusterStatus>(co_await servers->ask("ring.status")));
     std::vector<std::string> clients;
-    for (const rpc::Struct& session : structs(status, "sessions")) clients.push_back(text(session, "client"));
+    clients.reserve(status.sessions.size());
+    for (const answers::Session& session : status.sessions) clients.push_back(session.client);
     KeySpread spread = co_await look_at_spread(servers, view, key, std::move(clients));
     if (spread.mounts.empty() || servers->loop().now() >= deadline) co_return spread;
     co_await sleep_for(servers->loop(), kSpreadLookEvery);

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "rpc/members.h"
+#include "tests/members.h"
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/census_audit.h"
 #include "tests/sim/cluster/layered_files.h"

@@ -14,7 +14,7 @@
 #include "dataserver/replication/base/merge_plan.h"
 #include "metaserver/api/metrics.h"
 #include "rpc/answer.h"
-#include "rpc/members.h"
+#include "tests/members.h"
 #include "tests/sim/cluster/frozen_files.h"
 #include "tests/sim/world/random.h"
 

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "rpc/client.h"
-#include "rpc/members.h"
+#include "tests/members.h"
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/deletion_audit.h"

@@ -10,7 +10,7 @@
 
 #include "base/page_size.h"
 #include "protocol/common/timing.h"
-#include "rpc/members.h"
+#include "tests/members.h"
 #include "tests/sim/cluster/census_audit.h"
 #include "tests/sim/cluster/histories.h"
 #include "tests/sim/undo_lab.h"

@@ -20,14 +20,6 @@ Result<std::uint32_t> small_integer_in(const rpc::Struct& members, const char* n
 
 }  // namespace
 
-void add_layout(rpc::Struct& members, const Layout& layout) {
-  members["ring"] = layout.ring;
-  members["start"] = layout.start;
-  members["slot_count"] = layout.slot_count;
-  members["block_size"] = layout.block_size;
-  members["copy_count"] = layout.copy_count;
-}
-
 Result<Layout> read_layout(const rpc::Struct& members) {
   Layout layout;
   MENDFS_TRY(layout.ring, integer_in(members, "ring"));

@@ -8,7 +8,6 @@
 
 namespace mendfs::protocol {
 
-void add_layout(rpc::Struct& members, const Layout& layout);
 /// InvalidArgument: one of them is missing, or no file can be laid out so.
 Result<Layout> read_layout(const rpc::Struct& members);
 

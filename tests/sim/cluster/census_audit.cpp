@@ -9,7 +9,7 @@
 
 #include "env/future.h"
 #include "protocol/meta/metaservers.h"
-#include "rpc/members.h"
+#include "tests/members.h"
 #include "tests/sim/cluster/by_path.h"
 
 namespace mendfs::sim {

@@ -7,7 +7,7 @@
 #include "protocol/common/timing.h"
 #include "protocol/control/control.h"
 #include "rpc/client.h"
-#include "rpc/members.h"
+#include "tests/members.h"
 
 namespace mendfs::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include "dataserver/rebuild/taken_lists.h"
 #include "env/future.h"
 #include "rpc/client.h"
-#include "rpc/members.h"
+#include "tests/members.h"
 
 namespace mendfs::sim {
 

@@ -11,7 +11,7 @@
 #include "env/future.h"
 #include "metaserver/group/restore.h"
 #include "rpc/client.h"
-#include "rpc/members.h"
+#include "tests/members.h"
 #include "tests/sim/cluster/client_program.h"
 
 namespace mendfs::sim {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "env/future.h"
-#include "rpc/members.h"
+#include "tests/members.h"
 
 namespace mendfs::sim {
 

@@ -7,18 +7,13 @@ using namespace mendfs::mend;
 
 namespace {
 
-rpc::Struct range(std::uint32_t copies, std::uint32_t write_min, rpc::Array holders, rpc::Array complete) {
-  return {
-      {"copies", copies}, {"write_min", write_min}, {"holders", std::move(holders)}, {"complete", std::move(complete)}};
-}
-
-rpc::Struct status() {
-  rpc::Array slots;
-  for (int slot = 0; slot < 3; ++slot)
-    slots.emplace_back(rpc::Struct{{"slot", slot}, {"address", "d" + std::to_string(slot) + ":2222"}});
-  return {{"slots", slots},
-          {"lists", rpc::Array{range(2, 2, {0, 1}, {0, 1}), range(2, 2, {1, 2}, {1}), range(2, 2, {2, 0}, {2, 0}),
-                               range(3, 1, {0, 1, 2}, {0, 1, 2})}}};
+answers::ClusterStatus status() {
+  answers::ClusterStatus told;
+  told.lists = {{.copies = 2, .write_min = 2, .holders = {0, 1}, .complete = {0, 1}},
+                {.copies = 2, .write_min = 2, .holders = {1, 2}, .complete = {1}},
+                {.copies = 2, .write_min = 2, .holders = {2, 0}, .complete = {2, 0}},
+                {.copies = 3, .write_min = 1, .holders = {0, 1, 2}, .complete = {0, 1, 2}}};
+  return told;
 }
 
 }  // namespace
@@ -31,8 +26,8 @@ TEST_CASE("what would be lost without a dataserver", "[mend]") {
   CHECK(losses[0].unaffected == 1);
   CHECK(losses[1].unaffected == 1);
   CHECK(describe(losses) == "there are no files\n");
-  const rpc::Struct kind{{"copies", 2}, {"write_min", 2}, {"lost", 7}, {"read_only", 2}, {"unaffected", 1}};
-  for (int page = 0; page < 2; ++page) add_files(losses, {{"kinds", rpc::Array{kind}}});
+  const answers::LossTally kind{.copies = 2, .write_min = 2, .lost = 7, .read_only = 2, .unaffected = 1};
+  for (int page = 0; page < 2; ++page) add_files(losses, {{kind}, ""});
   CHECK(describe(losses) ==
         "20 files with copies 2, write-min 2: 14 lost, 4 read-only until others have copies, 2 unaffected\n");
 }

@@ -1,4 +1,3 @@
-#include "mend/cluster/status.h"
 
 #include <catch2/catch.hpp>
 
@@ -16,6 +15,12 @@ rpc::Struct slot_in(const std::string& state) {
   return {{"slot", 1}, {"address", "127.0.0.1:3333"}, {"state", state}, {"since_ms", 12'400}, {"writable", true}};
 }
 
+answers::Dataserver read_slot(const rpc::Struct& slot) { return *rpc::from_value<answers::Dataserver>(slot); }
+
+answers::StatusReport read_status(const rpc::Struct& status) {
+  return *rpc::printable_answer<answers::StatusReport>(rpc::Value(status));
+}
+
 rpc::Struct status_with(const rpc::Struct& slot) {
   return {{"slots", rpc::Array{slot_in("up"), slot}},
           {"sessions", rpc::Array{}},
@@ -29,44 +34,44 @@ rpc::Struct status_with(const rpc::Struct& slot) {
 
 TEST_CASE("the verdict is the metaserver's, and none is no good one", "[mend]") {
   rpc::Struct status = status_with(slot_in("up"));
-  CHECK(trouble_in(status).empty());
+  CHECK(trouble_in(read_status(status)).empty());
   const rpc::Struct finding{{"title", "It burns"}, {"advice", "Run."}};
   status["verdict"] = rpc::Struct{{"is_well", false}, {"headline", "It burns"}, {"findings", rpc::Array{finding}}};
-  CHECK(trouble_in(status) == "It burns. Run.");
-  CHECK_THAT(describe("m", status), Catch::StartsWith("It burns\n  Run.\n\nmetaserver "));
+  CHECK(trouble_in(read_status(status)) == "It burns. Run.");
+  CHECK_THAT(describe("m", read_status(status)), Catch::StartsWith("It burns\n  Run.\n\nmetaserver "));
   status.erase("verdict");
-  CHECK_FALSE(trouble_in(status).empty());
+  CHECK_FALSE(trouble_in(read_status(status)).empty());
 }
 
 TEST_CASE("the state of a server in words", "[mend]") {
   rpc::Struct slot = slot_in("up");
-  CHECK(state_of(slot) == "up");
+  CHECK(state_of(read_slot(slot)) == "up");
   slot["writable"] = false;
-  CHECK(state_of(slot) == "up, not taking writes yet");
+  CHECK(state_of(read_slot(slot)) == "up, not taking writes yet");
   slot["writable"] = true;
   slot["total_bytes"] = "1000000000000";
   slot["free_bytes"] = 1000;
-  CHECK(state_of(slot) == "up, its disk is full");
+  CHECK(state_of(read_slot(slot)) == "up, its disk is full");
   slot["total_bytes"] = 48 << 20;
   slot["free_bytes"] = 7 << 20;
-  CHECK(state_of(slot) == "up");
+  CHECK(state_of(read_slot(slot)) == "up");
 
   slot = slot_in("down");
-  CHECK(state_of(slot) == "down for 12 s");
+  CHECK(state_of(read_slot(slot)) == "down for 12 s");
   slot["since_ms"] = 3 * 60'000;
   slot["trouble"] = "another cluster";
-  CHECK(state_of(slot) == "down for 3 min (another cluster)");
+  CHECK(state_of(read_slot(slot)) == "down for 3 min (another cluster)");
   slot["since_ms"] = 9 * 3'600'000;
-  CHECK(state_of(slot) == "down for 9.0 h (another cluster)");
+  CHECK(state_of(read_slot(slot)) == "down for 9.0 h (another cluster)");
 
   slot = slot_in("rebuilding");
-  CHECK(state_of(slot) == "rebuilding");
+  CHECK(state_of(read_slot(slot)) == "rebuilding");
   slot["blocks_left"] = "5000000000";
   slot["blocks_per_second"] = 100'000;
   slot["eta_s"] = 50'000;
-  CHECK(state_of(slot) == "rebuilding, 5,000,000,000 blocks left, 100,000/s, 13.9 h to go");
+  CHECK(state_of(read_slot(slot)) == "rebuilding, 5,000,000,000 blocks left, 100,000/s, 13.9 h to go");
   slot["no_source"] = true;
-  CHECK_THAT(state_of(slot), Catch::StartsWith("cannot rebuild: no other server has its blocks either"));
+  CHECK_THAT(state_of(read_slot(slot)), Catch::StartsWith("cannot rebuild: no other server has its blocks either"));
 }
 
 TEST_CASE("stores with limits have no more free than their disk", "[mend]") {
@@ -76,7 +81,7 @@ TEST_CASE("stores with limits have no more free than their disk", "[mend]") {
                            {"whole_free_bytes", disk_free << 20},
                            {"free_bytes", 100 << 20},
                            {"total_bytes", 200 << 20}};
-    return describe_disks({part, part});
+    return describe_disks({read_slot(part), read_slot(part)});
   };
   CHECK(line_with(150) == "150 MiB free of 400 MiB, 0 MiB stored");
   CHECK(line_with(900) == "200 MiB free of 400 MiB, 0 MiB stored");
@@ -96,7 +101,7 @@ TEST_CASE("the page has a line for everything", "[mend]") {
   status["lost_ranges"] = rpc::Array{0, 2};
   status["sessions"] = rpc::Array{rpc::Struct{{"client", rpc::Bytes{"box:12:/mnt/a\nb"}}},
                                   rpc::Struct{{"client", "box:13:gateway on box:5000"}}};
-  CHECK(describe("127.0.0.1:1111", status) ==
+  CHECK(describe("127.0.0.1:1111", read_status(status)) ==
         "All is well\n\n"
         "metaserver   127.0.0.1:1111        up, 1,234,567 inodes\n"
         "dataserver 1 127.0.0.1:3333        up\n"
@@ -125,7 +130,7 @@ TEST_CASE("dataservers stand under their hosts, and a hundred take a line each",
       slots.emplace_back(slot);
     }
     const rpc::Array findings(static_cast<std::size_t>(finding_count), rpc::Struct{{"title", "It burns"}});
-    return describe("m", {{"slots", slots}, {"verdict", rpc::Struct{{"findings", findings}}}});
+    return describe("m", read_status({{"slots", slots}, {"verdict", rpc::Struct{{"findings", findings}}}}));
   };
   CHECK_THAT(page_of(4, 0),
              Catch::EndsWith("inodes\n\n"
@@ -152,12 +157,18 @@ TEST_CASE("a dataserver knows its numbers better than the metaserver", "[mend]")
   slot["writes_blocked"] = 7;
   slot["blocked_on"] = 2;
   slot["blocked_ms"] = 5000;
-  refresh(slot, {{"blocks", 2}, {"writes_blocked", 0}});
-  CHECK(number(slot, "blocks") == 2);
-  CHECK_FALSE(slot.contains("writes_blocked"));
-  refresh(slot, {{"writes_blocked", 1}, {"blocked_on", 3}, {"blocked_seconds", 1.5}});
-  CHECK(number(slot, "blocked_on") == 3);
-  CHECK(number(slot, "blocked_ms") == 1500);
+  answers::Dataserver server = read_slot(slot);
+  answers::DataserverStatus now;
+  now.blocks = 2;
+  refresh(server, now);
+  CHECK(server.figures().blocks == 2);
+  CHECK_FALSE(server.blocked);
+  now.writes_blocked = 1;
+  now.blocked_on = 3;
+  now.blocked_seconds = 1.5;
+  refresh(server, now);
+  CHECK(server.blocked.value().blocked_on == 3);
+  CHECK(server.blocked.value().blocked_ms == 1500);
 }
 
 TEST_CASE("a metaserver that is away is named, with what to do", "[mend]") {
@@ -169,7 +180,7 @@ TEST_CASE("a metaserver that is away is named, with what to do", "[mend]") {
     status["group"] = rpc::Struct{{"leader", "m0:1111"}, {"members", members}};
   };
   const auto shows = [&](const std::string& lines) {
-    return describe("m0:1111", status).find("inodes\n" + lines + "dataserver 1") != std::string::npos;
+    return describe("m0:1111", read_status(status)).find("inodes\n" + lines + "dataserver 1") != std::string::npos;
   };
   set_group({member("m0:1111", 0)});
   CHECK(shows(""));
@@ -206,9 +217,10 @@ TEST_CASE("JSON has integers as they travel, and any bytes", "[mend]") {
 TEST_CASE("a clock that is wrong is named", "[mend]") {
   rpc::Struct slot = slot_in("up");
   slot["clock_lead_ms"] = 49.0;
-  CHECK(describe("m", status_with(slot)).find("clock") == std::string::npos);
+  CHECK(describe("m", read_status(status_with(slot))).find("clock") == std::string::npos);
   slot["clock_lead_ms"] = -73.4;
-  CHECK(describe("m", status_with(slot)).find("its clock is 73 ms behind the metaserver's") != std::string::npos);
+  CHECK(describe("m", read_status(status_with(slot))).find("its clock is 73 ms behind the metaserver's") !=
+        std::string::npos);
 }
 
 TEST_CASE("a refusal is exit code 1, silence 2", "[mend]") {

@@ -2,7 +2,7 @@
 #include "dataserver/service/missing_disk.h"
 #include "dataserver/service/scrub_record.h"
 #include "dataserver/store/tables/segment_log.h"
-#include "rpc/members.h"
+#include "tests/members.h"
 #include "tests/unit/dataserver/service/two_servers.h"
 
 namespace mendfs::dataserver::test {

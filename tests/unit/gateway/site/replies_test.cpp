@@ -34,12 +34,13 @@ TEST_CASE("What another program leaves away is missing, not fatal", "[gateway]")
   CHECK(text_in(Json{{"a", 1}}, "a").empty());
   CHECK(text_in(Json("text"), "a").empty());
   CHECK(member_of(Json(), "a").is_null());
-  CHECK_FALSE(write_metrics(Json(), {}).empty());
+  CHECK_THAT(write_metrics(Error{ErrorCode::Unavailable, "away"}, {}), Catch::Contains("\nmendfs_metaserver_up 0\n"));
 }
 
 TEST_CASE("Names stay text on pages and in metrics", "[gateway]") {
   CHECK(escape_html("<a href=\"x\">&'") == "&#60;a href=&#34;x&#34;&#62;&#38;&#39;");
-  const Json status = {{"state", "ok"}, {"slots", {{{"state", "up"}, {"address", "a\"b\n"}}}}};
+  answers::StatusReport status;
+  status.slots.emplace_back().address = "a\"b\n";
   CHECK(write_metrics(status, {}).find("mendfs_dataserver_up{node_id=\"node1\",address=\"a\\\"b\\n\"} 1\n") !=
         std::string::npos);
 }

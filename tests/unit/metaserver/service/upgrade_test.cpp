@@ -1,6 +1,6 @@
 #include <catch2/catch.hpp>
 
-#include "rpc/members.h"
+#include "tests/members.h"
 #include "tests/unit/metaserver/service/cluster.h"
 
 namespace mendfs::metaserver::upgrade_test {
