@@ -46,7 +46,7 @@ Task<Result<void>> Cloner::clone(Uuid offer, HandleId target) {
   MENDFS_CO_TRY(std::shared_ptr<Handle> to, handles_.find(target));
   protocol::CloneRequest request;
   request.source = (*source)->file->inode;
-  Task<Result<void>> work = submit((*source)->file, std::move(to), request);
+  Task<Result<void>> work = submit(*source, std::move(to), request);
   co_return co_await background_.run(std::move(work));
 }
 
@@ -70,19 +70,20 @@ Task<std::optional<std::uint64_t>> Cloner::clone_piece(FilePlace from, FilePlace
     request.source_change = before->source_change;
     request.target_change = before->target_change;
   }
-  Task<Result<void>> work = submit((*source)->file, *target, request);
+  Task<Result<void>> work = submit(*source, *target, request);
   const Result<void> cloned = co_await background_.run(std::move(work));
   if (!cloned) co_return std::nullopt;
   co_return std::min(file->size(), request.size) - std::min(file->size(), to.offset);
 }
 
-Task<Result<void>> Cloner::submit(File source, std::shared_ptr<Handle> target, protocol::CloneRequest request) {
+Task<Result<void>> Cloner::submit(std::shared_ptr<Handle> source, std::shared_ptr<Handle> target,
+                                  protocol::CloneRequest request) {
   const File file = target->file;
   if (!target->flags.write) co_return Error{ErrorCode::AccessDenied, "the target is not open for writing"};
   // The source may be among the closed files that are not reported yet.
   co_await reporter_.report_closed();
   // The report of the source's close may be under way, and must not be overtaken.
-  (void)co_await source->metadata.lock();
+  (void)co_await source->file->metadata.lock();
   MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
   const Mutex::Lock lock = co_await file->metadata.lock();
   const FileWrites& writes = file->writes();
@@ -93,7 +94,11 @@ Task<Result<void>> Cloner::submit(File source, std::shared_ptr<Handle> target, p
   // What is written meanwhile comes after the clone.
   std::optional<Writer::Pause> pause(std::in_place, file);
   protocol::CloneRequest message = request;
-  const auto answer = co_await meta_.call(message, file->inode);
+  const MetaClient::Condition have_locks = [source, target]() -> Result<void> {
+    MENDFS_TRY_VOID(source->check_lock());
+    return target->check_lock();
+  };
+  const auto answer = co_await meta_.call(message, file->inode, &have_locks);
   pause.reset();
   if (answer) {
     const protocol::Attributes& now = answer->reply.attributes;

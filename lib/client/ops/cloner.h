@@ -41,7 +41,8 @@ class Cloner {
   Task<std::optional<std::uint64_t>> clone_piece(FilePlace from, FilePlace to, std::uint64_t size);
 
  private:
-  Task<Result<void>> submit(File source, std::shared_ptr<Handle> target, protocol::CloneRequest request);
+  Task<Result<void>> submit(std::shared_ptr<Handle> source, std::shared_ptr<Handle> target,
+                            protocol::CloneRequest request);
 
   const Options& options_;
   Random& random_;

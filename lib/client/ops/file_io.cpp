@@ -26,6 +26,10 @@ Result<void> all_succeeded(const std::vector<Result<void>>& results) {
   return {};
 }
 
+bool ends_in_queue(const OpenFile& file) {
+  return file.size() > std::max(file.attributes().size, file.writes().committed_end());
+}
+
 }  // namespace
 
 /// The kernel shows zeros where a read of what it takes to be there brings less. While this mount cuts the file, and
@@ -246,8 +250,7 @@ Task<Result<void>> FileIo::allocate(HandleId id, AllocateMode mode, std::uint64_
   if (mode != AllocateMode::Extend && offset < file->size())
     MENDFS_CO_TRY_VOID(co_await make_hole(handle, offset, end));
   if (!extends) co_return Result<void>{};
-  if (handle->has_lost_lock) co_return lost_lock();
-  Task<Result<void>> work = grow(file, end);
+  Task<Result<void>> work = grow(handle, end);
   co_return co_await background_.run(std::move(work));
 }
 
@@ -257,7 +260,7 @@ Task<Result<protocol::Attributes>> FileIo::truncate(protocol::SetAttributesReque
   MetaClient::Condition has_lock;
   if (id) {
     MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(*id));
-    has_lock = [handle] { return handle->has_lost_lock ? Result<void>(lost_lock()) : Result<void>(); };
+    has_lock = [handle] { return handle->check_lock(); };
   }
   const File file = inodes_.find(request.inode);
   const std::uint64_t size = request.size.value_or(0);
@@ -266,6 +269,9 @@ Task<Result<protocol::Attributes>> FileIo::truncate(protocol::SetAttributesReque
     if (inodes_.rooms.is_deleted(file) && size > file->size())
       MENDFS_CO_TRY_VOID(co_await check_quotas(file, size - file->size()));
   }
+  // The size that is reported before a cut counts queued bytes. If they went with a lock, zeros would stand for them.
+  if (file != nullptr && size < file->size() && ends_in_queue(*file) && locks_.is_locked(file->inode))
+    co_await writer_.until_all_done(file);
   co_return co_await setter_.set_attributes(request, std::move(has_lock));
 }
 
@@ -289,9 +295,10 @@ Task<Result<void>> FileIo::make_hole(std::shared_ptr<Handle> handle, std::uint64
 }
 
 /// The metaserver is told "at least this many bytes", so what another mount has appended stays.
-Task<Result<void>> FileIo::grow(File file, std::uint64_t end) {
+Task<Result<void>> FileIo::grow(std::shared_ptr<Handle> handle, std::uint64_t end) {
+  const File file = handle->file;
   // Again if somebody cut it meanwhile.
-  while (file->size() < end) {
+  while (file->size() < end && !handle->has_lost_lock) {
     // A longer file would show what is to be cut off.
     if (file->writes().has_given_up()) {
       co_await writer_.until_cut_off(file);
@@ -304,7 +311,7 @@ Task<Result<void>> FileIo::grow(File file, std::uint64_t end) {
     co_await writer_.until_all_done(file);
     MENDFS_CO_TRY_VOID(co_await reporter_.report(file));
   }
-  co_return Result<void>{};
+  co_return handle->check_lock();
 }
 
 /// Everything written so far through any handle is committed; a loss is reported here, once.

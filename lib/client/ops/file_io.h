@@ -11,6 +11,7 @@
 #include "client/cache/meta_cache.h"
 #include "client/ops/appends.h"
 #include "client/ops/handles.h"
+#include "client/ops/lock_table.h"
 #include "client/read/read_ahead.h"
 #include "client/session/meta_client.h"
 #include "client/state/inodes.h"
@@ -29,7 +30,7 @@ class FileIo {
  public:
   FileIo(Loop& loop, const Options& options, Background& background, MetaClient& meta, MetaCache& cache,
          KernelCache& kernel, Inodes& inodes, ReadTimes& read_times, Handles& handles, Writer& writer, Syncer& syncer,
-         Reporter& reporter, AttributeSetter& setter, ReadAhead& read_ahead, Appends& appends)
+         Reporter& reporter, AttributeSetter& setter, ReadAhead& read_ahead, Appends& appends, const LockTable& locks)
       : loop_(loop),
         options_(options),
         background_(background),
@@ -44,7 +45,8 @@ class FileIo {
         reporter_(reporter),
         setter_(setter),
         read_ahead_(read_ahead),
-        appends_(appends) {}
+        appends_(appends),
+        locks_(locks) {}
 
   // As in Filesystem.
   Task<Result<Buffer>> read(HandleId id, std::uint64_t offset, std::uint32_t size);
@@ -66,7 +68,7 @@ class FileIo {
   Task<Result<void>> clear_suid(File file);
   Task<Result<std::shared_ptr<const Appends::Turn>>> find_end(File file);
   Task<Result<void>> make_hole(std::shared_ptr<Handle> handle, std::uint64_t offset, std::uint64_t end);
-  Task<Result<void>> grow(File file, std::uint64_t end);
+  Task<Result<void>> grow(std::shared_ptr<Handle> handle, std::uint64_t end);
   Task<Result<void>> deliver_all(std::shared_ptr<Handle> handle);
   Task<Result<void>> deliver_and_sync_bytes(std::shared_ptr<Handle> handle);
   Task<Result<void>> sync_bytes(File file, const Handle* asking);
@@ -87,6 +89,7 @@ class FileIo {
   AttributeSetter& setter_;
   ReadAhead& read_ahead_;
   Appends& appends_;
+  const LockTable& locks_;
 };
 
 }  // namespace mendfs::client

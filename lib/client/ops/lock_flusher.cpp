@@ -31,4 +31,8 @@ void LockFlusher::discard(InodeNumber inode) {
     writer_.drop(file, Error{ErrorCode::Io, "the lock under which it was written was lost with the session"});
 }
 
+void LockFlusher::undo_extension(InodeNumber inode) {
+  if (const File file = inodes_.find(inode)) writer_.undo_extension(file);
+}
+
 }  // namespace mendfs::client

@@ -28,6 +28,8 @@ class LockFlusher {
   Task<Written> report(InodeNumber inode);
   /// An exclusive lock was lost with the session: what is queued of the file must not be sent any more.
   void discard(InodeNumber inode);
+  /// A lock was lost with the session: no report may tell of a fallocate that is still under way.
+  void undo_extension(InodeNumber inode);
 
  private:
   Inodes& inodes_;

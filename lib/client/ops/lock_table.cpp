@@ -17,6 +17,11 @@ Locked LockTable::find_or_add(InodeNumber inode) {
   return file;
 }
 
+bool LockTable::is_locked(InodeNumber inode) const {
+  const Locked file = find(inode);
+  return file != nullptr && !file->held.of_processes().empty();
+}
+
 std::size_t LockTable::lock_count() const {
   std::size_t count = 0;
   for (const auto& [inode, file] : files_) count += file->held.count();

@@ -62,6 +62,8 @@ class LockTable {
   Locked find(InodeNumber inode) const;
   Locked find_or_add(InodeNumber inode);
   const std::map<InodeNumber, Locked>& files() const { return files_; }
+  /// Whether a process of this mount has a lock on the file.
+  bool is_locked(InodeNumber inode) const;
   /// Counts the locks of all files.
   std::size_t lock_count() const;
   /// Returns the locks as the metaserver is to know them: a delegation replaces the locks that it stands for.

@@ -30,8 +30,10 @@ void Locks::release(HandleId handle) {
 }
 
 void Locks::revoke_all() {
-  for (const auto& [inode, file] : table_.files())
+  for (const auto& [inode, file] : table_.files()) {
     for (const FileLock& lock : file->held.all()) invalidator_.revoke(*file, lock.owner);
+    if (table_.is_locked(inode)) flusher_.undo_extension(inode);
+  }
 }
 
 void Locks::lose_all() {

@@ -75,13 +75,25 @@ void FileWrites::extend(Ticket ticket, std::uint64_t size, std::uint64_t end) {
 
 void FileWrites::lengthen(std::uint64_t end) {
   end_ = std::max(end_, end);
-  commit(end);
+  lengthened_end_ = std::max(lengthened_end_, end);
+}
+
+void FileWrites::undo_lengthening(std::uint64_t known_size) {
+  const std::uint64_t kept = std::max(stored_end_, known_size);
+  if (lengthened_end_ <= kept) return;
+  cut_by_other(kept);
+  ++undo_count_;
+}
+
+void FileWrites::limit_settled_end(std::uint64_t limit) {
+  stored_end_ = std::min(stored_end_, limit);
+  lengthened_end_ = std::min(lengthened_end_, limit);
 }
 
 void FileWrites::settle() {
   if (!growths_.empty())
     for (const Ticket left = oldest(); !growths_.empty() && growths_.front().ticket < left;) growths_.pop_front();
-  end_ = std::max(given_up_ ? std::min(stored_end_, given_up_->from) : stored_end_, queued_end());
+  end_ = std::max(given_up_ ? std::min(settled_end(), given_up_->from) : settled_end(), queued_end());
 }
 
 void FileWrites::record_fsync() {
@@ -106,13 +118,13 @@ void FileWrites::cut(std::uint64_t size) {
   holes_.remove(hole_unit_before(size), UINT64_MAX);
   has_many_holes_ = has_many_holes_ && size > 0;
   for (const Range range : all_ranges(layout_)) queues_[column_of(range)].drop_from(place_before(range, size, layout_));
-  stored_end_ = std::min(stored_end_, size);
+  limit_settled_end(size);
   std::erase_if(growths_, [size](const Growth& growth) { return growth.from >= size; });
   settle();
 }
 
 void FileWrites::cut_by_other(std::uint64_t limit) {
-  stored_end_ = std::min(stored_end_, limit);
+  limit_settled_end(limit);
   std::erase_if(growths_, [limit](const Growth& growth) { return growth.from >= limit; });
   // What was written over bytes that are gone makes the file longer now.
   if (queued_end() > limit) growths_.push_back({last_ticket(), limit});
@@ -168,11 +180,11 @@ void FileWrites::end_at(std::uint64_t offset, bool may_be_stored) {
 }
 
 bool FileWrites::has_strays(std::uint64_t known_size) const {
-  return given_up_ && (given_up_->may_be_stored || stored_end_ > std::max(given_up_->from, known_size));
+  return given_up_ && (given_up_->may_be_stored || settled_end() > std::max(given_up_->from, known_size));
 }
 
 void FileWrites::end_cutting_off(std::uint64_t known_size) {
-  stored_end_ = std::min(stored_end_, std::max(given_up_->from, known_size));
+  limit_settled_end(std::max(given_up_->from, known_size));
   given_up_.reset();
 }
 

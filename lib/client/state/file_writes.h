@@ -89,6 +89,10 @@ class FileWrites {
   void extend(Ticket ticket, std::uint64_t size, std::uint64_t end);
   /// The file is as long as if a byte before `end` had been written and committed.
   void lengthen(std::uint64_t end);
+  /// Takes back what lengthen() has added beyond `known_size`. Bytes that were written stay.
+  void undo_lengthening(std::uint64_t known_size);
+  /// How often that has taken something back.
+  std::uint64_t undo_count() const { return undo_count_; }
   /// Nothing of [begin, end) was written, or it was taken away again.
   void leave_hole(std::uint64_t begin, std::uint64_t end);
   void set_appending(bool is_appending) { is_appending_ = is_appending; }
@@ -161,6 +165,8 @@ class FileWrites {
   Ticket oldest() const;
   std::uint64_t queued_begin() const;
   std::uint64_t queued_end() const;
+  std::uint64_t settled_end() const { return std::max(stored_end_, lengthened_end_); }
+  void limit_settled_end(std::uint64_t limit);
   void end_at(std::uint64_t offset, bool may_be_stored);
 
   Layout layout_;
@@ -168,10 +174,11 @@ class FileWrites {
   std::vector<Promise> promises_;   // by column
   Ticket next_ticket_ = 1;
   std::uint64_t end_ = 0;
-  std::uint64_t stored_end_ = 0;  // what was committed reaches up to here
-  std::deque<Growth> growths_;    // in their order
-  ByteSet holes_;                 // whole units of kHoleUnit
-  bool has_many_holes_ = false;   // more than are worth remembering: some will stay
+  std::uint64_t stored_end_ = 0;      // what was committed reaches up to here
+  std::uint64_t lengthened_end_ = 0;  // lengthen() has made the file this long
+  std::deque<Growth> growths_;        // in their order
+  ByteSet holes_;                     // whole units of kHoleUnit
+  bool has_many_holes_ = false;       // more than are worth remembering: some will stay
   bool has_left_gap_ = false;
   bool is_appending_ = false;
   std::uint64_t change_count_ = 0;
@@ -180,6 +187,7 @@ class FileWrites {
   std::optional<GivenUp> given_up_;
   std::uint64_t give_up_count_ = 0;
   std::uint64_t move_count_ = 0;
+  std::uint64_t undo_count_ = 0;
 };
 
 }  // namespace mendfs::client

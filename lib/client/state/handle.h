@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/error.h"
+#include "client/base/errors.h"
 #include "client/base/types.h"
 #include "client/state/ahead_pieces.h"
 #include "client/state/data_map.h"
@@ -40,6 +41,7 @@ class Handle {
 
   /// A lock that was taken through it was lost. Whoever goes on as if they had it gets errors.
   bool has_lost_lock = false;
+  Result<void> check_lock() const { return has_lost_lock ? Result<void>(lost_lock()) : Result<void>(); }
 
   /// Bytes that were taken could not be delivered: the user has to hear of it.
   void record_loss(const Error& error) {

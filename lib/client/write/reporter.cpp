@@ -24,6 +24,16 @@ void remember_set(FileReport& report, const MetaClient& meta) {
     report.last_set = report.last_change;
 }
 
+/// Adds to `condition` that the size of a report is not taken back. Else the next session would repeat it.
+MetaClient::Condition while_size_stands(const File& file, const MetaClient::Condition* condition) {
+  return [file, undos = file->writes().undo_count(),
+          check = condition != nullptr ? *condition : MetaClient::Condition()]() -> Result<void> {
+    if (check) MENDFS_TRY_VOID(check());
+    if (file->writes().undo_count() != undos) return Error{ErrorCode::Stale, "the size was taken back"};
+    return {};
+  };
+}
+
 }  // namespace
 
 /// When something happens to the file: not before what this mount knows of.
@@ -201,7 +211,8 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked, co
     const std::uint64_t size = file->writes().committed_end();
     protocol::ReportRequest request = make_report(file, closes);
     const bool is_set = reported.changes_mode_or_owner(file->attributes());
-    auto answer = co_await meta_.call(std::move(request), file->inode, condition);
+    const MetaClient::Condition is_current = while_size_stands(file, condition);
+    auto answer = co_await meta_.call(std::move(request), file->inode, &is_current);
     if (answer) {
       take_in(file, answer->reply, answer->change, reported, asked);
       inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);

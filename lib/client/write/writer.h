@@ -44,6 +44,8 @@ class Writer {
   Ticket write_hole(const File& file, std::uint64_t offset, std::uint64_t size);
   /// Makes the file as long as if a byte before `end` had been written and left zero. Requires: it is shorter.
   void extend(const File& file, std::uint64_t end);
+  /// Takes that back, as far as the metaserver has not confirmed it.
+  void undo_extension(const File& file) { file->writes_.undo_lengthening(file->attributes().size); }
   /// Whether bytes written here now would have to wait for a server that is away, or be refused for want of space as
   /// the last ones were.
   bool is_blocked(const OpenFile& file, std::uint64_t offset, std::uint64_t size) const;

@@ -16,6 +16,7 @@
 #include "protocol/block/ring_data.h"
 #include "protocol/block/serve.h"
 #include "protocol/block/write_data.h"
+#include "protocol/meta/clone.h"
 #include "protocol/meta/locks.h"
 #include "protocol/meta/meta.h"
 #include "protocol/meta/session.h"
@@ -117,6 +118,7 @@ struct FakeNamespace {
   std::uint32_t reads_told = 0;  // calls
   std::uint32_t setattrs = 0;
   protocol::StatFsReply space;
+  std::uint32_t spaces_told = 0;
   std::vector<protocol::AbandonRequest> abandoned;
   int unmarks = 0;                    // calls, each of many files
   std::vector<InodeNumber> unlinked;  // asked at each renewal until answered
@@ -168,9 +170,13 @@ class FakeMetaserver : public ConnectionHandler {
   Result<protocol::Nothing> handle(const protocol::ReportManyRequest& request);
   Result<protocol::Nothing> handle(const protocol::RecordReadsRequest& request);
   Result<protocol::Attributes> handle(const protocol::AbandonRequest& request);
+  Result<protocol::CloneRequest::Answer> handle(const protocol::CloneRequest& request);
   Result<protocol::Nothing> handle(const protocol::UnmarkRequest& request);
   Result<protocol::Nothing> handle(const protocol::SyncMetaRequest& request);
-  Result<protocol::StatFsReply> handle(const protocol::StatFsRequest&) { return names_.space; }
+  Result<protocol::StatFsReply> handle(const protocol::StatFsRequest&) {
+    ++names_.spaces_told;
+    return names_.space;
+  }
   Result<protocol::ReadDirectoryReply> handle(const protocol::ReadDirectoryRequest& request);
   Result<protocol::ChangesRequest::Answer> handle(const protocol::ChangesRequest& request);
   Result<protocol::LockRequest::Answer> handle(const protocol::LockRequest& request);

@@ -32,6 +32,7 @@ FakeMetaserver::FakeMetaserver(Env& env, FakeCluster& cluster, FakeNamespace& na
   add<ReportManyRequest>();
   add<RecordReadsRequest>();
   add<AbandonRequest>();
+  add<CloneRequest>();
   add<UnmarkRequest>();
   add<SyncMetaRequest>();
   add<ReadDirectoryRequest>();
@@ -271,6 +272,15 @@ Result<Attributes> FakeMetaserver::handle(const AbandonRequest& request) {
   ++attributes.change;
   names_.inodes[request.inode] = attributes;
   return attributes;
+}
+
+/// The target gets the size alone.
+Result<CloneRequest::Answer> FakeMetaserver::handle(const CloneRequest& request) {
+  MENDFS_TRY(const Attributes source, find(request.source));
+  Attributes& target = names_.inodes.at(request.inode);
+  target.size = source.size;
+  ++target.change;
+  return CloneRequest::Answer{target, source.content_change};
 }
 
 Result<Nothing> FakeMetaserver::handle(const SyncMetaRequest& request) {
