@@ -60,6 +60,12 @@ class Lint(unittest.TestCase):
         self.write("lib/new.cpp", "int   number;\n")
         self.assert_finds("format", "lib/new.cpp: not formatted")
 
+    def test_format_leaves_out_only_what_is_listed(self):
+        self.write(".clang-format-ignore", "lib/old.cpp\n")
+        for name in ("lib/new.cpp", "lib/old.cpp"):
+            self.write(name, "int   number;\n")
+        self.assertEqual(self.lint("format"), (1, "lib/new.cpp: not formatted; run scripts/format\n"))
+
     def test_format_fails_where_git_lists_nothing(self):
         shutil.rmtree(self.root / ".git")
         self.assert_finds("format", "none was looked at", stdin=subprocess.DEVNULL)
