@@ -2,7 +2,9 @@
 
 #include <fmt/core.h>
 
+#include <CLI/Config.hpp>
 #include <CLI/Error.hpp>
+#include <CLI/Formatter.hpp>
 #include <cstdio>
 #include <filesystem>
 #include <iterator>

@@ -6,9 +6,8 @@
 //   if (std::optional<int> exit_code = line.parse(argc, argv)) return *exit_code;
 #pragma once
 
+// Leave CLI/Config.hpp and CLI/Formatter.hpp to lib/cli: each file that includes them compiles all of their code.
 #include <CLI/App.hpp>
-#include <CLI/Config.hpp>
-#include <CLI/Formatter.hpp>
 #include <functional>
 #include <optional>
 #include <string>
