@@ -1,3 +1,13 @@
+# scripts/bench --system needs these two, and so does its test.
+foreach(tool load wire)
+  add_executable(bench_${tool} ${tool}/main.cpp)
+  target_link_libraries(bench_${tool} PRIVATE mendfs_flags Threads::Threads)
+endforeach()
+
+option(MENDFS_BENCH "Build the benchmarks" OFF)
+if(NOT MENDFS_BENCH)
+  return()
+endif()
 find_package(benchmark REQUIRED)
 
 # One program of micro-benchmarks for what every request pays: scripts/bench runs it.

@@ -35,14 +35,15 @@ import tempfile
 import time
 import urllib.parse
 import urllib.request
-from collections.abc import Callable
 
+import network
 import system
+from peers import start_weed_servers
+from system import READY_WITHIN_S, when_ready
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 MIB = 1 << 20
 AT_ONCE = 16
-READY_WITHIN_S = 90
 SILENT_MAX_S = 120
 
 
@@ -156,18 +157,6 @@ def load(server: Server, method: str, paths: list[str], size: int, at_once: int)
     return len(paths) / seconds, busy / seconds
 
 
-def when_ready(work: Callable[[], object]) -> None:
-    deadline = time.monotonic() + READY_WITHIN_S
-    while True:
-        try:
-            work()
-            return
-        except (OSError, RuntimeError):
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.2)
-
-
 def start_gateway(cluster: system.Cluster) -> tuple[Server, Server]:
     """S3 and /fs. The bucket "box" is the folder home/box."""
     added = subprocess.run([f"{cluster.programs}/mend", "user", "add", "ann", "--home", "/home", "--json", "--metaserver",
@@ -186,16 +175,7 @@ def start_weed(program: str, cluster: system.Cluster) -> Server:
     config = pathlib.Path(cluster.directory, "s3.json")
     config.write_text(json.dumps({"identities": [{"name": "ann", "actions": ["Admin"], "credentials": [
         {"accessKey": server.access_key, "secretKey": server.secret_key}]}]}))
-    master = "-master=127.0.0.1:9333"
-    commands = [["master", "-mdir=.", "-peers=none", "-telemetry=false", "-defaultReplication=001", "-volumeSizeLimitMB=8192"],
-                *(["volume", f"-port={8080 + i}", "-dir=.", "-max=40", master, "-preStopSeconds=0"] for i in range(4)),
-                ["filer", master, "-defaultStoreDir=.", "-defaultReplicaPlacement=001", "-s3", f"-s3.config={config}"]]
-    for number, (kind, *options) in enumerate(commands):
-        folder = pathlib.Path(cluster.directory, f"weed{number}")
-        folder.mkdir()
-        with open(folder / "log", "wb") as log:
-            cluster.processes.append(subprocess.Popen([program, "-logtostderr", kind, "-ip=127.0.0.1", *options],
-                                                      cwd=folder, stdout=log, stderr=log))
+    start_weed_servers(cluster, program, 8192, "-defaultReplicaPlacement=001", "-s3", f"-s3.config={config}")
     when_ready(lambda: server.ask("PUT", "/box"))
     return server
 
@@ -305,10 +285,7 @@ def main() -> None:
     parser.add_argument("--mib", type=int)
     parser.add_argument("--files", type=int)
     options = parser.parse_args()
-    if os.environ.get("MENDFS_OUTER_NETWORK") in (None, network := os.readlink("/proc/self/ns/net")):
-        os.environ["MENDFS_OUTER_NETWORK"] = network
-        os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    network.isolate()
 
     with tempfile.TemporaryDirectory(prefix="mendfs-bench-") as folder, system.Cluster(options.programs, folder) as cluster:
         if options.what == "speed":
