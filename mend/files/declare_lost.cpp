@@ -19,8 +19,8 @@ Task<Outcome> declare_lost(Servers* servers, bool is_sure) {
     if (range.no_source) ranges.push_back(range.range);
   if (ranges.empty())
     co_return Outcome{kExitNotWell, "",
-                      "nothing can be given up: each block has a complete holder, or one that is away or still looking "
-                      "(mend status)"};
+                      "nothing can be given up: each block has a complete replica, or one that is away or still "
+                      "looking for its blocks (mend status)"};
   if (!is_sure)
     co_return Outcome{
         kExitNotWell,

@@ -133,7 +133,7 @@ Task<Result<CheckedFile>> check_copies(Servers* servers, std::string path) {
         file.size >= checked.file.size && (checked.silent.empty() || file.holders == checked.file.holders))
       co_return checked;
   }
-  co_return Error{ErrorCode::Refused, path + " is replaced, truncated or moved again and again: try later"};
+  co_return Error{ErrorCode::Refused, path + " is replaced, truncated or migrated again and again: try later"};
 }
 
 Task<Mended> mend_copies(Servers* servers, CheckedFile checked) {

@@ -82,7 +82,7 @@ class BlockOwners {
 }  // namespace
 
 void Families::add(InodeNumber lowest, std::uint64_t size, SavedFile file) {
-  // Numbers are given out in patterns.
+  // Numbers are given out in patterns, so they are hashed for an even sample.
   const auto is_left_out = [this](InodeNumber number) { return (number * 0x9e3779b97f4a7c15U >> 32) % weight != 0; };
   if (size >= kLargeFrom && small.contains(lowest)) large.insert(small.extract(lowest));
   const bool is_large = size >= kLargeFrom || large.contains(lowest);
@@ -107,7 +107,7 @@ BlockSample::BlockSample(const Layout& layout, std::uint64_t size, std::uint64_t
     const std::uint64_t count = (block_count - first + step - 1) / step;
     if (count <= runs_max * kSampledInRun) runs.push_back({first, step, static_cast<std::uint32_t>(count)});
     for (std::uint64_t i = 0; count > runs_max * kSampledInRun && i < runs_max; ++i) {
-      // Somewhere in its stretch: files are often written at even distances.
+      // The run's place in its stretch varies, since files are often written at even distances.
       const std::uint64_t begin = count * i / runs_max;
       const std::uint64_t places = count * (i + 1) / runs_max - begin - kSampledInRun + 1;
       const std::uint64_t scattered = ((i * step + first + 1) * 0x9e3779b97f4a7c15) >> 8;

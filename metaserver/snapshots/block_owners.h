@@ -46,7 +46,7 @@ struct FileState {
 
 /// Short runs, spread evenly over a file. All of its blocks, if they are few.
 struct BlockSample {
-  /// `runs_max`: in each column.
+  /// Takes at most `runs_max` runs in each column.
   BlockSample(const Layout& layout, std::uint64_t size, std::uint64_t runs_max);
 
   std::vector<std::vector<BlockRun>> columns;

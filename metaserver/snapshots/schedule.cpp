@@ -50,7 +50,7 @@ std::vector<std::size_t> expired_snapshots(const protocol::Schedule& schedule, c
     }
   }
   std::vector<std::size_t> expired;
-  // The newest one says that none is due.
+  // The newest snapshot always stays, since it tells when the next one is due.
   for (std::size_t i = 0; i + 1 < taken.size(); ++i)
     if (!is_kept[i]) expired.push_back(i);
   return expired;

@@ -23,7 +23,7 @@ std::string scheduled_name(WallTime time);
 
 // `taken`: the times of the folder's scheduled snapshots, in the order in which they were taken.
 bool is_snapshot_due(const protocol::Schedule& schedule, const std::vector<WallTime>& taken, WallTime now);
-/// Their places in `taken`.
+/// Returns the places in `taken` of the snapshots that the schedule no longer keeps.
 std::vector<std::size_t> expired_snapshots(const protocol::Schedule& schedule, const std::vector<WallTime>& taken);
 
 /// For how long the schedule keeps the one at this place, if the clock is right and each period gets its snapshot. It

@@ -20,12 +20,12 @@ namespace folder_op = protocol::folder_op;
 using protocol::FolderReply;
 using protocol::SnapshotInfo;
 
-/// A page is full with so much. One more entry fits, and the reply's own two paths.
+/// A page ends at this size. That leaves room for one more entry, and for the reply's own two paths.
 constexpr std::size_t kSnapshotPageBytes = protocol::kFolderReplySizeMax - 3 * protocol::kPathSizeMax - 640;
 constexpr Duration kSnapshotPageTakesMax = std::chrono::milliseconds(500);
-/// Then a list has the count before.
+/// If counting the space takes longer, a list shows the previous count.
 constexpr Duration kSpaceCountTakesMax = std::chrono::seconds(3);
-/// Others wait for so many at once.
+/// So many are handled in one turn of the loop, while other requests wait.
 constexpr std::size_t kLookedAtInTurn = 64;
 
 SnapshotInfo describe_own(const SnapshotRecord& snapshot) {
@@ -38,7 +38,7 @@ SnapshotInfo describe_own(const SnapshotRecord& snapshot) {
   return info;
 }
 
-/// Nothing: it neither has the folder nor is of one below it that the user can list.
+/// Returns nothing unless the snapshot contains the folder, or was taken of one below it that the user may list.
 Result<std::optional<SnapshotInfo>> describe_for(Subject& subject, InodeNumber folder, const SnapshotRecord& snapshot,
                                                  bool has_folder) {
   std::optional<SnapshotInfo> info;

@@ -17,11 +17,11 @@ namespace mendfs::metaserver {
 namespace {
 
 constexpr std::size_t kSavedFilesAtOnce = 32;
-/// A longer count is followed by so many times as much rest.
+/// A count that takes longer than this is followed by a rest of several times its length.
 constexpr Duration kShortCount = std::chrono::milliseconds(100);
 constexpr int kRestsPerCount = 20;
 constexpr Duration kCountIsOldAfter = std::chrono::seconds(30);
-/// Of each column: for one file, and for all of a family together.
+/// So many runs are sampled in each column: for one file, and for all files of a family together.
 constexpr std::uint64_t kSampledRunsMax = 128;
 constexpr std::uint64_t kSampledRunsInFamily = 8192;
 constexpr std::size_t kLargestNamed = 3;
@@ -167,7 +167,7 @@ Task<Result<void>> SnapshotSpace::count_family(InodeNumber lowest, std::vector<S
   co_return Result<void>();
 }
 
-/// From the index of any holder that knows them all.
+/// Reads the states of the blocks from the index of any holder that knows them all.
 Task<Result<std::vector<protocol::BlockState>>> SnapshotSpace::ask_column(InodeNumber number, Layout layout,
                                                                           std::vector<BlockRun> runs) {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());

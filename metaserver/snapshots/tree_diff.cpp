@@ -26,7 +26,7 @@ Result<std::optional<Attributes>> find_in(Namespace& names, InodeNumber director
   Result<Attributes> found = names.lookup(directory, name);
   if (found.code() == ErrorCode::NotFound) return std::optional<Attributes>();
   if (!found.ok()) return found.error();
-  // Not the ".snap" of a folder as it is now.
+  // The ".snap" of a live folder is no part of the comparison.
   if (protocol::is_snapshots_directory(found->inode)) return std::optional<Attributes>();
   return std::optional<Attributes>(std::move(*found));
 }
@@ -102,7 +102,7 @@ Result<bool> TreeDiff::enter(const Pair& pair, std::string path) {
   return true;
 }
 
-/// As far as both listings have come.
+/// Pairs the names of the two states, as far as both listings have come.
 Result<void> TreeDiff::read_more(Folder& folder) {
   MENDFS_TRY(NamesRead before, page_of(subject_.names(), folder.before, folder.cookie));
   MENDFS_TRY(NamesRead after, page_of(subject_.names(), folder.after, folder.cookie));

@@ -19,7 +19,7 @@ Result<bool> are_alike(Namespace& names, const protocol::Attributes& one, const 
 
 class TreeDiff {
  public:
-  /// What has a name in the two states.
+  /// Holds the inodes that have one name in the earlier and the later state.
   struct Pair {
     std::string name;
     std::optional<protocol::Attributes> before;

@@ -12,11 +12,11 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Others wait for so many at once.
+/// So many are handled in one turn of the loop, while other requests wait.
 constexpr std::size_t kCandidatesAtOnce = 128;
-/// A longer pause lies between two deletions.
+/// A longer pause than this separates two deletions.
 constexpr Duration kDeletionPauseMax = std::chrono::seconds(10);
-/// SQLite would undo its last commit, and Git would refuse to work.
+/// If such a file came back, SQLite would undo its last commit, or Git would refuse to work.
 constexpr std::array<std::string_view, 5> kJournalEndings{"-journal", "-wal", "-shm", ".lock", ".pid"};
 
 bool looks_like_journal(const TrashRecord& entry, const protocol::Attributes& inode) {

@@ -17,7 +17,7 @@ namespace mendfs::metaserver {
 
 class RestoreChoice {
  public:
-  /// Of more candidates than this, the oldest are only counted.
+  /// If there are more than `count_max` candidates, the oldest are only counted.
   explicit RestoreChoice(std::size_t count_max) : count_max_(count_max) {}
 
   /// Stands for a path. 0 is the folder in which all others are. If two paths get one, the older stays in the trash.
@@ -34,18 +34,18 @@ class RestoreChoice {
     WallTime modified = 0;  // 0: not known
     std::uint32_t uid = 0;  // of the deleter
     bool is_directory = false;
-    bool has_name = false;  // another one
+    bool has_name = false;  // the inode still has another name
     bool is_journal = false;
   };
   /// `folder`: the path_number() of its parent. Requires: next() was not called.
   void add(const TrashRecord& entry, std::size_t folder, const protocol::Attributes& inode);
-  /// Of all that were added.
+  /// Counts all entries that were added.
   std::size_t count() const { return count_; }
   bool only_counts() const { return count_max_ == 0; }
 
-  /// Some more that are chosen, perhaps none. The newest come first, and so a folder before what was in it. Of several
-  /// files with one path only the newest. If the last deletion was of folders alone, the last of a file comes too.
-  /// `all`: of whichever deletion.
+  /// Returns the next chosen entries, perhaps none. The newest come first, so a folder precedes its content. Of several
+  /// files with one path, the newest is chosen. If the last deletion took only folders, the last one of a file counts
+  /// too. With `all`, the entries of all deletions are chosen.
   std::vector<Candidate> next(bool all);
   bool is_done() const { return candidates_.empty(); }
 
@@ -54,9 +54,9 @@ class RestoreChoice {
   struct Deletion {
     Candidate first;
     std::uint64_t seen_id = UINT64_MAX;
-    WallTime modified = 0;          // the last time that one of its files was
-    std::set<std::size_t> whole;    // deleters of which all belongs to it
-    std::set<std::size_t> joining;  // those of which all from `first` on does
+    WallTime modified = 0;          // when one of its files was last modified
+    std::set<std::size_t> whole;    // all entries of these deleters belong to it
+    std::set<std::size_t> joining;  // the entries of these deleters belong to it from `first` on
     std::set<InodeNumber> folders;
     bool has_file = false;
     bool is_known = false;

@@ -55,7 +55,7 @@ Result<std::optional<RestorePlan::Target>> RestorePlan::stand_in_for(const Subje
   return std::optional(Target{there->inode, is_new, true});
 }
 
-/// A deleted one. Requires: its parent has a target.
+/// Plans where a deleted folder goes. Requires: its parent has a target.
 Result<void> RestorePlan::add_directory(const Subject::Folder& folder) {
   const InodeNumber inode = folder.attributes.inode;
   const Target parent = targets_.at(folder.parent);
@@ -98,7 +98,7 @@ Result<void> RestorePlan::add(const RestoreChoice::Candidate& chosen) {
   return {};
 }
 
-/// The deepest comes first, and hands its need on to its parent.
+/// The deepest folder is checked first, and passes on to its parent how much it needs.
 Result<void> RestorePlan::check_next_quota() {
   const auto deepest = needs_.extract(std::prev(needs_.end()));
   const InodeNumber inode = deepest.key().second;

@@ -16,10 +16,10 @@ namespace mendfs::metaserver {
 
 class RestorePlan {
  public:
-  /// `base`: that of the subject.
+  /// `base` is Subject::base().
   RestorePlan(Subject& subject, InodeNumber base) : subject_(subject), base_(base) {}
 
-  /// With the deleted folders above it. AccessDenied: the user may not write where it goes.
+  /// Adds the entry and the deleted folders above it. AccessDenied: the user may not write where it goes.
   Result<void> add(const RestoreChoice::Candidate& chosen);
   /// After the last add(), until is_checked(): each call checks one folder. OverQuota: what was added does not fit.
   Result<void> check_next_quota();
@@ -30,7 +30,7 @@ class RestorePlan {
     InodeNumber parent = 0;     // as in the trash
     InodeNumber directory = 0;  // its inode, if it is one
   };
-  /// By the depth of their parents: each needs the folders of those before.
+  /// The steps are sorted by the depth of their parents, since each needs the folders that earlier ones restore.
   const std::map<std::size_t, std::vector<Step>>& steps() const { return steps_; }
   /// The folder with a name that stands for this parent without being restored. 0: it is restored by a step.
   InodeNumber live(InodeNumber parent) const;
@@ -55,7 +55,7 @@ class RestorePlan {
   InodeNumber base_;
   std::map<InodeNumber, Target> targets_;
   std::map<std::pair<InodeNumber, std::string>, InodeNumber> new_folders_;  // by Target::folder of the parent, and name
-  // By Target::folder.
+  // These are keyed by Target::folder.
   std::map<std::pair<std::size_t, InodeNumber>, Need> needs_;  // with its depth first
   std::map<InodeNumber, FolderRecord> gained_;                 // the settings of those that are merged into it
   std::set<InodeNumber> writable_;

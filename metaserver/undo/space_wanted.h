@@ -20,19 +20,19 @@ class SpaceWanted {
   /// as stored by the others.
   SpaceWanted(const RingState& ring, const RingWatch& watch, Time given_up);
 
-  /// Only those that lack something.
+  /// Lists only the dataservers that lack space.
   const Bytes& lacking() const { return lacking_; }
-  /// Whether writes may be waiting for it.
+  /// Whether writes may be waiting for space on this dataserver.
   bool is_full(Slot slot) const { return full_.contains(slot); }
-  /// What it is to have free. Requires: it has lacked something.
+  /// Returns how many bytes the dataserver should have free. Requires: it has lacked space.
   double margin(Slot slot) const { return margins_.at(slot); }
   bool is_any_full() const;
   /// Files that take no more than this together are too small to help.
   std::uint64_t too_little() const { return too_little_; }
-  /// So much is about to be free.
+  /// Notes that so many bytes will soon be free on this dataserver.
   void expect(Slot slot, double bytes);
 
-  /// What the copies of a file without holes take.
+  /// Returns the space that the copies of a file take, if it has no holes.
   static Bytes taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists);
 
  private:

@@ -28,7 +28,7 @@ Result<Subject> Subject::of(Namespace& names, const protocol::FolderRequest& req
   return subject;
 }
 
-/// The rights of the folders above it do not matter.
+/// The user has reached `top` already, so the rights of the folders above it do not matter.
 Result<void> Subject::begin_at(InodeNumber top) {
   MENDFS_TRY(InodeRecord start, names_->record(top));
   if (!start.is_directory() || start.is_orphan()) return Error{ErrorCode::NotFound, "the folder was deleted"};

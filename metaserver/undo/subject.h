@@ -24,10 +24,10 @@ class Subject {
   const protocol::FolderRequest& request() const { return request_; }
   const protocol::User& user() const { return request_.user; }
   bool is_admin() const { return request_.is_admin || user().is_root(); }
-  /// From the root.
+  /// The names of the path begin at the root of the filesystem.
   const std::vector<std::string>& path() const { return path_; }
   std::string path_text() const;
-  /// What has the path now.
+  /// Returns the file or folder that has the path now, if there is one.
   const std::optional<protocol::Attributes>& found() const { return found_; }
   /// The folder that the path's last name is in; of a path without names, its top. NotFound: it is gone.
   Result<InodeNumber> base() const;
@@ -48,7 +48,7 @@ class Subject {
   Result<const Folder*> folder(InodeNumber directory);
   /// Whether that name in this folder is the path or below it, and the user can get there.
   bool covers(const Folder& parent, const std::string& name) const;
-  /// As protocol::TrashEntry::path. Requires: covers().
+  /// Returns the path of this name in the form of protocol::TrashEntry::path. Requires: covers().
   std::string rest_of(const Folder& parent, const std::string& name) const;
 
   /// A user sees what is theirs, and what they have deleted.

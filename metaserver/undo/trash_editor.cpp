@@ -12,7 +12,7 @@ namespace {
 
 using protocol::FolderReply;
 
-/// Others wait for so many at once.
+/// So many are handled in one turn of the loop, while other requests wait.
 constexpr std::size_t kEntriesInCommand = 128;
 /// Each takes about 200 bytes of memory while it is restored.
 constexpr std::size_t kRestoredAtOnceMax = 1'000'000;
@@ -34,7 +34,7 @@ bool is_restorable(const Subject& subject, const Trashed& one) {
   return !one.entry.is_restored && !(is_below && is_version);
 }
 
-/// `numbers`: those that are known, by directory.
+/// `numbers` remembers the result for each directory.
 Result<std::size_t> number_of_folder(Subject& subject, std::map<InodeNumber, std::size_t>& numbers,
                                      InodeNumber directory) {
   std::vector<const Subject::Folder*> unknown;
@@ -129,7 +129,7 @@ Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, Resto
 /// `directories`: for each item, the inode of the deleted directory, or 0.
 Task<Result<void>> TrashEditor::restore_some(Subject& subject, RestoreTrash command,
                                              std::vector<InodeNumber> directories, Copies& copies, FolderReply& reply) {
-  // Afterwards the entries are gone.
+  // The entries are read first, since the command removes them.
   std::vector<std::optional<TrashRecord>> entries;
   entries.reserve(command.items.size());
   for (const RestoreTrash::Item& item : command.items) {
@@ -198,7 +198,7 @@ Task<Result<FolderReply>> TrashEditor::empty(Subject& subject) {
     co_await turn_for_long(leading_.loop);
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
     for (const Trashed& one : found) {
-      // Who needs space may not know of them.
+      // Orphans stay: whoever empties the whole trash to make space may not know of them.
       if (one.entry.reason == protocol::TrashReason::Orphaned && subject.path().empty()) continue;
       if (subject.is_admin() || one.inode.uid == subject.user().uid)
         ids.push(one.entry.id);
@@ -222,7 +222,7 @@ Task<Result<void>> TrashEditor::restore_version(Subject& subject, protocol::Tras
   RestoreVersion command;
   command.id = version.id;
   if (version.reason == protocol::TrashReason::Snapshot) {
-    // It comes back with its owner and its privileges.
+    // A version comes back with its owner and its privileges, so users restore only their own.
     if (!subject.is_admin() && version.uid != subject.user().uid)
       co_return Error{ErrorCode::AccessDenied, "this version belongs to somebody else: copy it from .snap"};
     command.from = version.inode;

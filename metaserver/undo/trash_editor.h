@@ -23,7 +23,7 @@ class TrashEditor {
  public:
   explicit TrashEditor(Leading& leading) : leading_(leading), turn_(leading.loop) {}
 
-  /// Whoever has it makes the subject, and calls one of these.
+  /// Take this lock before you make the Subject, and hold it during the calls below.
   Task<Mutex::Lock> turn() { return turn_.lock(); }
   /// `all`: as in RestoreChoice::next().
   Task<Result<protocol::FolderReply>> restore(Subject& subject, bool all);
@@ -32,7 +32,7 @@ class TrashEditor {
   Task<Result<void>> restore_version(Subject& subject, protocol::TrashEntry version, std::string client);
 
  private:
-  /// By the inodes of deleted directories, those that stand for them now.
+  /// Maps each deleted directory to the one that stands for it now.
   using Copies = std::map<InodeNumber, InodeNumber>;
   /// The oldest first: a directory is younger than all that was in it.
   using Ids = std::priority_queue<std::uint64_t, std::vector<std::uint64_t>, std::greater<>>;
@@ -42,7 +42,7 @@ class TrashEditor {
   Task<Result<void>> restore_some(Subject& subject, RestoreTrash command, std::vector<InodeNumber> directories,
                                   Copies& copies, protocol::FolderReply& reply);
   Task<Result<protocol::Amount>> drop(Ids ids);
-  /// The packed reply, once no mount has anything from before.
+  /// Returns the command's packed reply, once all mounts have dropped what it outdates.
   Task<Result<std::string>> submit_seen(Command::Body body);
 
   Leading& leading_;

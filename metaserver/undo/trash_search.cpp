@@ -14,9 +14,9 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Others wait for so many at once.
+/// So many are handled in one turn of the loop, while other requests wait.
 constexpr std::size_t kTrashedNamesAtOnce = 64;
-/// Of the folders that have had one path, versions are looked for in so many, the newest.
+/// If many folders have had one path, only so many of the newest are searched for versions.
 constexpr std::size_t kFormerFoldersMax = 64;
 constexpr std::size_t kCursorDigits = 16;
 
@@ -121,7 +121,7 @@ Result<std::vector<Trashed>> trashed_versions(Subject& subject) { return trashed
 Result<std::vector<Trashed>> trashed_versions_and_backups(Subject& subject) {
   MENDFS_TRY(std::vector<Trashed> found, trashed_versions(subject));
   MENDFS_TRY(std::vector<Trashed> backups, trashed_with_ending(subject, "~"));
-  // At a gateway, which names no process, it is another object.
+  // A gateway names no process. There NAME~ is an object of its own, and not an editor's backup.
   for (Trashed& one : backups)
     if (S_ISREG(one.inode.mode) && one.entry.by.process != 0) found.push_back(std::move(one));
   std::ranges::sort(found, std::greater(), [](const Trashed& one) { return one.entry.id; });

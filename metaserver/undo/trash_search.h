@@ -24,10 +24,10 @@ class TrashSearch {
 
   /// InvalidArgument: it is no Trashed::cursor.
   Result<void> begin_at(const std::string& cursor);
-  /// Where the next ones are looked for.
+  /// Says where the search goes on.
   std::string cursor() const;
   bool is_done() const { return is_done_; }
-  /// Perhaps none.
+  /// Returns the next entries. There may be none, although the search is not done.
   Result<std::vector<Trashed>> next();
 
  private:

@@ -13,7 +13,7 @@ namespace mendfs::metaserver {
 namespace {
 
 constexpr std::uint64_t kIdsInPage = 128;
-/// Others wait for so many at once.
+/// So many are handled in one turn of the loop, while other requests wait.
 constexpr int kPagesReadAtOnce = 4;
 constexpr Duration kUnsureReadEvery = std::chrono::milliseconds(250);
 /// About what a file takes on a disk beside its bytes.

@@ -28,7 +28,7 @@ class TrashWeights {
   void add(std::uint64_t weight, std::uint64_t sum);
   void remove(std::uint64_t weight, std::uint64_t sum);
   std::uint64_t total() const { return total_; }
-  /// The entries below this weight are no more than `kept` together. UINT64_MAX: so are all.
+  /// Returns a weight such that all lighter entries together weigh at most `kept`. UINT64_MAX: all entries fit.
   std::uint64_t small_below(std::uint64_t kept) const;
 
  private:
@@ -38,7 +38,7 @@ class TrashWeights {
 
 class TrashShares {
  public:
-  /// Of one owner's entries in a page.
+  /// Sums up one owner's entries in a page.
   struct Stretch {
     std::uint64_t last_id = 0;
     std::uint64_t heaviest = 0;
@@ -49,7 +49,7 @@ class TrashShares {
     std::uint64_t name_count = 0;
     std::map<std::uint64_t, Stretch> pages;
 
-    /// The first one with an entry above `after`. Those with only lighter entries are passed over.
+    /// Finds the first page with an entry above `after`. It skips pages whose entries weigh less than `weight_min`.
     std::optional<std::uint64_t> next_page(std::uint64_t after, std::uint64_t weight_min) const;
   };
 
@@ -59,9 +59,9 @@ class TrashShares {
   Time begin(Time now);
   /// Reads a few pages. Answers whether it has more to read.
   Result<bool> update(Time now);
-  /// As of the last update().
+  /// Whether the last update() has left nothing to read.
   bool is_current() const { return has_read_all_ && changed_pages_.empty(); }
-  /// By uid.
+  /// The key is the owner's uid.
   const std::map<std::uint32_t, Share>& owners() const { return owners_; }
   /// The entries of a page that are above `after`, of all owners.
   Result<std::vector<TrashRecord>> entries_in(std::uint64_t page, std::uint64_t after);

@@ -24,7 +24,7 @@ Result<TrashReach> trash_reach(Namespace& names, ClusterMap& map, WallTime now);
 /// The member "trash" of ring.status.
 Result<answers::TrashStatus> describe_trash(Namespace& names, const TrashReach& reach);
 
-/// With the trash counted as free.
+/// Counts the space that the trash takes as free.
 Result<Space> without_trash(Namespace& names, Space space);
 
 }  // namespace mendfs::metaserver
