@@ -51,7 +51,7 @@ Filesystem::Parts::Parts(Loop& its_loop, Network& its_network, Random& random, L
       holes(loop, kernel, inodes, servers),
       appends(loop, background, inodes, writer, reporter, lock_protocol),
       io(loop, options, background, meta, cache, kernel, inodes, read_times, handles, writer, syncer, reporter, setter,
-         read_ahead, appends, lock_table),
+         read_ahead, appends),
       cloner(options, random, background, meta, cache, kernel, handles, writer, reporter),
       copier(loop, handles, holes, io, cloner) {
   meta.set_hooks(meta_hooks());

@@ -47,6 +47,7 @@ void add_changed_trash(const State& state, std::vector<std::uint64_t>& ids) {
 
 /// All others tell of bytes that are stored already, or take something away, or were checked by the leader.
 Quotas quotas_for(const Command::Body& body) {
+  if (const auto* set = std::get_if<SetAttributes>(&body); set != nullptr && set->cuts_writes) return Quotas::Ignored;
   const bool is_asked_for = is_one_of<protocol::MakeRequest, protocol::RenameRequest, protocol::KnownRenameRequest,
                                       SetAttributes, RestoreVersion, ChangeUser, protocol::CloneRequest>(body);
   return is_asked_for ? Quotas::Obeyed : Quotas::Ignored;

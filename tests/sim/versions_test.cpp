@@ -113,4 +113,26 @@ TEST_CASE_METHOD(LayeredFiles, "1: what another mount writes right after a trunc
   CHECK(content(versions("base").at(0).inode) == base);
 }
 
+TEST_CASE_METHOD(LayeredFiles, "a version has no zeros for a write that its truncate has overtaken", "[versions]") {
+  keep_trash(1h);
+  SimProcess& machine = cluster.new_client();
+  const auto writer = mount(machine);
+  const client::HandleId handle = open(*writer, "base", true);
+  const bool arrives = GENERATE(false, true);
+  for (Slot slot = 0; slot < 3 && !arrives; ++slot)
+    world.network().block_both_ways(machine.id(), cluster.data(slot).id());
+  write_at(*writer, handle, kSize, "more");
+  protocol::SetAttributesRequest request;
+  request.inode = attributes("base").inode;
+  request.size = 0;
+  REQUIRE(run(world, writer->set_attributes(request, handle)).ok());
+  world.run_for(3s);
+  world.network().heal_all();
+  write_at(*writer, handle, kSize + 4, "end");
+  sync_and_close(*writer, handle);
+  CHECK(content("base") == std::string(kSize + 4, '\0') + "end");
+  const std::string version = content(versions("base").at(0).inode);
+  CHECK((version == base || (arrives && version == base + "more")));
+}
+
 }  // namespace mendfs::sim

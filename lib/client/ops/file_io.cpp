@@ -26,10 +26,6 @@ Result<void> all_succeeded(const std::vector<Result<void>>& results) {
   return {};
 }
 
-bool ends_in_queue(const OpenFile& file) {
-  return file.size() > std::max(file.attributes().size, file.writes().committed_end());
-}
-
 }  // namespace
 
 /// The kernel shows zeros where a read of what it takes to be there brings less. While this mount cuts the file, and
@@ -269,9 +265,6 @@ Task<Result<protocol::Attributes>> FileIo::truncate(protocol::SetAttributesReque
     if (inodes_.rooms.is_deleted(file) && size > file->size())
       MENDFS_CO_TRY_VOID(co_await check_quotas(file, size - file->size()));
   }
-  // The size that is reported before a cut counts queued bytes. If they went with a lock, zeros would stand for them.
-  if (file != nullptr && size < file->size() && ends_in_queue(*file) && locks_.is_locked(file->inode))
-    co_await writer_.until_all_done(file);
   co_return co_await setter_.set_attributes(request, std::move(has_lock));
 }
 

@@ -11,7 +11,6 @@
 #include "client/cache/meta_cache.h"
 #include "client/ops/appends.h"
 #include "client/ops/handles.h"
-#include "client/ops/lock_table.h"
 #include "client/read/read_ahead.h"
 #include "client/session/meta_client.h"
 #include "client/state/inodes.h"
@@ -30,7 +29,7 @@ class FileIo {
  public:
   FileIo(Loop& loop, const Options& options, Background& background, MetaClient& meta, MetaCache& cache,
          KernelCache& kernel, Inodes& inodes, ReadTimes& read_times, Handles& handles, Writer& writer, Syncer& syncer,
-         Reporter& reporter, AttributeSetter& setter, ReadAhead& read_ahead, Appends& appends, const LockTable& locks)
+         Reporter& reporter, AttributeSetter& setter, ReadAhead& read_ahead, Appends& appends)
       : loop_(loop),
         options_(options),
         background_(background),
@@ -45,8 +44,7 @@ class FileIo {
         reporter_(reporter),
         setter_(setter),
         read_ahead_(read_ahead),
-        appends_(appends),
-        locks_(locks) {}
+        appends_(appends) {}
 
   // As in Filesystem.
   Task<Result<Buffer>> read(HandleId id, std::uint64_t offset, std::uint32_t size);
@@ -89,7 +87,6 @@ class FileIo {
   AttributeSetter& setter_;
   ReadAhead& read_ahead_;
   Appends& appends_;
-  const LockTable& locks_;
 };
 
 }  // namespace mendfs::client

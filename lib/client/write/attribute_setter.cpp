@@ -104,15 +104,16 @@ Task<Result<void>> AttributeSetter::set_by_itself(File file, SetAttributesReques
   // The lock lets one truncate of a file through at a time.
   MENDFS_ASSERT(file->metadata.is_locked() && !file->is_being_cut());
   const std::optional<std::uint64_t> size = request.size;
-  const bool cuts_unreported = size && *size < file->size() && file->attributes().size < file->size();
-  if (cuts_unreported) writer_.expect_cut(file);
+  const auto cuts_unreported = [&] { return size && *size < file->size() && file->attributes().size < file->size(); };
+  if (cuts_unreported() && level_in_use() < 18) writer_.expect_cut(file);
   // The version that a truncate to nothing may leave needs the time of the last write.
-  if (cuts_unreported || (size == 0U && file->size() > 0 && file->is_to_report()))
+  if (cuts_unreported() || (size == 0U && file->size() > 0 && file->is_to_report()))
     MENDFS_CO_TRY_VOID(co_await reporter_.send_report(file, false, Reporter::Asked::ByNobody, condition));
   std::optional<Writer::Pause> pause;
   if (size) pause.emplace(file);
   const std::uint64_t cut_before = file->attributes().cuts.number();
   SetAttributesRequest message = request;
+  message.cuts_writes = cuts_unreported();
   auto answer = co_await meta_.call(message, file->inode, condition);
   pause.reset();
   if (!answer) {

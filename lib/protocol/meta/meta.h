@@ -89,6 +89,8 @@ struct SetAttributesRequest {
   std::optional<TimeChange> mtime;
   bool clear_suid = false;  // kernel asked: drop S_ISUID, and S_ISGID where group execute is set
   Actor by = {};
+  /// The caller has written beyond `size`, and cannot report that yet, since those bytes are still on their way.
+  bool cuts_writes = false;
   template <class V>
   void fields(V& v) {
     v("call", call);
@@ -101,6 +103,7 @@ struct SetAttributesRequest {
     v("mtime", mtime);
     v("clear_suid", clear_suid);
     v.since(17, "by", by);
+    v.since(18, "cuts_writes", cuts_writes);
   }
 };
 

@@ -16,7 +16,8 @@ Result<void> cut(Context& context, InodeRecord& record, std::uint64_t size);
 void set_size_and_tell(Context& context, InodeRecord& record, std::uint64_t size);
 
 /// Whether the file may have bytes beyond the size that is asked for. Of the session that asks, the metaserver knows
-/// them all: it reports them first. What another one has written would come back with its report.
+/// them all: it reports them first, or says `cuts_writes`. What another one has written would come back with its
+/// report.
 bool needs_cut(const InodeRecord& record, const protocol::SetAttributesRequest& request);
 
 }  // namespace mendfs::metaserver

@@ -48,7 +48,7 @@ Body set(Context& context, InodeRecord record, const protocol::SetAttributesRequ
 
 bool needs_cut(const InodeRecord& record, const protocol::SetAttributesRequest& request) {
   if (!request.size || !record.is_file()) return false;
-  if ((record.attributes.mode & protocol::kHasStrays) != 0) return true;
+  if (request.cuts_writes || (record.attributes.mode & protocol::kHasStrays) != 0) return true;
   return *request.size < record.attributes.size || is_written_elsewhere(record, request.call.session);
 }
 

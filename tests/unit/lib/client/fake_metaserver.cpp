@@ -170,7 +170,7 @@ Result<Attributes> FakeMetaserver::handle(const GetAttributesRequest& request) {
 Result<Attributes> FakeMetaserver::handle(const SetAttributesRequest& request) {
   ++names_.setattrs;
   MENDFS_TRY(Attributes attributes, find(request.inode));
-  if (request.size && *request.size < attributes.size)
+  if (request.size && (*request.size < attributes.size || request.cuts_writes))
     attributes.cuts.add({attributes.cuts.number() + 1, *request.size});
   if (request.size && *request.size > attributes.size) attributes.mode |= kMayHaveHoles;
   if (request.size) attributes.size = *request.size;
