@@ -18,7 +18,7 @@ struct Home {
 };
 using HomeAction = std::function<Answer(Exchange&, Home&, Path)>;
 
-/// For Routes::add_for_users(). `tree` and `uploads` are the gateway's, and outlive the routes.
+/// Makes an action for Routes::add_for_users(). `tree` and `uploads` are the gateway's, and outlive the routes.
 UserAction in_home(Tree& tree, Uploads& uploads, HomeAction action);
 
 }  // namespace mendfs::gateway

@@ -182,7 +182,7 @@ Result<T> from_answer(const Result<Value>& answer) {
 /// Replaces the control characters in all texts by '?', so that a name cannot fake a line on a terminal.
 Value printable(Value value);
 
-/// As from_answer(), with printable() texts.
+/// Works as from_answer() does, and makes the texts printable().
 template <class T>
 Result<T> printable_answer(const Result<Value>& answer) {
   if (!answer.ok()) return answer.error();

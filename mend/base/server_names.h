@@ -16,7 +16,7 @@ namespace mendfs::mend {
 Result<std::set<std::uint64_t>> find_servers(const answers::ClusterStatus& status,
                                              const std::vector<std::string>& names);
 
-/// For the end of a line about a dataserver: " (host h1)". Nothing if its host is not known, or if there is no other.
+/// Returns " (host h1)" for the end of a dataserver's line, or nothing if its host is unknown or the only one.
 std::string host_suffix(const std::string& host, std::uint64_t host_count);
 
 }  // namespace mendfs::mend

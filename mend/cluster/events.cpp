@@ -109,7 +109,7 @@ Task<void> EventReader::name(std::vector<NamedDamage>* events, const answers::Cl
         rpc::printable_answer<answers::InodePaths>(co_await servers_.ask("ns.paths", std::move(parameters)));
     if (!paths.ok()) continue;
     for (NamedDamage& event : *events)
-      if (const auto path = paths->find(std::to_string(event.place.inode)); path != paths->end())
+      if (const auto path = paths->find(std::to_string(event.place.inode)); path != paths->end() && !event.owner.path)
         event.owner.path = path->second;
   }
 }

@@ -27,7 +27,7 @@ void add_server_move(CLI::App& group, Choice& choice) {
   CLI::App& app =
       add_command(group, "move",
                   "Tells all servers and mounts where a dataserver is that has another address than before.", choice);
-  app.add_option("slot", move->slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("SLOT");
+  app.add_option("server", move->slot, "The dataserver's ID, as in `mend server list`")->required()->type_name("ID");
   cli::add_address(app, "address", move->address, "Where it is")->required();
   app.callback([move, &choice] { choice.run = [move](Servers& servers) { return move_server(&servers, *move); }; });
 }

@@ -7,7 +7,7 @@
 
 namespace mendfs::mend {
 
-/// For `mend status`: a line that says what to do next. Nothing unless an upgrade is under way.
+/// Returns the line of `mend status` that says what to do next. It is empty unless an upgrade is under way.
 std::string describe_upgrade_briefly(const answers::UpgradeStatus& upgrade);
 
 }  // namespace mendfs::mend

@@ -51,7 +51,7 @@ std::string line_of_user(const answers::User& user) {
                      user.admin ? " admin" : "", user.home);
 }
 
-/// Empty if there is nothing to say.
+/// Returns a warning if root owns the home of a user who has no uid of their own, and otherwise nothing.
 Task<std::string> warn_of_home(Servers* servers, answers::User user) {
   if (user.uid != protocol::kNobody) co_return "";
   std::vector<rpc::Value> parameters{user.home};

@@ -25,7 +25,7 @@ namespace mendfs::mend {
 namespace {
 
 constexpr Duration kLookAgainAfter = std::chrono::milliseconds(500);
-/// For a server to start, or for an election.
+/// A server's start or an election may take this long.
 constexpr Duration kAbsenceMax = std::chrono::seconds(30);
 /// Another host may be taking the same step. That shows soon.
 constexpr Duration kRefusalMax = std::chrono::seconds(2);
@@ -114,7 +114,7 @@ Task<Result<protocol::FolderReply>> ask_about_root(Servers* servers, protocol::F
   return ask_folder(servers, std::move(root), std::move(operation));
 }
 
-/// No method for a step that is not one call.
+/// The method is empty if the step is not one call.
 rpc::Call call_of(const Step& step) {
   const std::string address = step.addresses.empty() ? "" : to_string(step.addresses[0]);
   switch (step.kind) {

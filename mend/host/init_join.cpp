@@ -30,7 +30,7 @@ struct SetupOptions {
   bool is_dry_run = false;
 };
 
-/// What both commands work with.
+/// `mend init` and `mend join` both work with this.
 struct Setup {
   PosixWorld& world;
   const SetupOptions& options;

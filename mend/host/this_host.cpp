@@ -40,7 +40,7 @@ std::uint64_t device_under(const std::string& path) {
   return ::stat(path.c_str(), &status) == 0 ? status.st_dev : 0;
 }
 
-/// Empty if there is none. With an ACL the start of the service tells.
+/// Returns a parent that the services' user cannot enter, or nothing. It does not judge folders with an ACL.
 std::string closed_folder_above(const Path& folder) {
   const passwd* user = ::getpwnam(kServiceUser);
   for (Path above = folder.parent_path(); user != nullptr && above.has_relative_path(); above = above.parent_path()) {
@@ -92,7 +92,7 @@ bool has_line_with(const char* file, std::string_view text) {
   return false;
 }
 
-/// On whatever port. A program of that name is ours if a metaserver lies beside it.
+/// The port does not matter. A program of that name is ours if a metaserver lies beside it.
 bool is_gateway_running() {
   std::error_code error;
   for (std::filesystem::directory_iterator entry("/proc", error), last; !error && entry != last;
@@ -121,7 +121,7 @@ std::set<std::uint16_t> listening_ports() {
   return ports;
 }
 
-/// As sd_booted(3) tells.
+/// Detects systemd in the way of sd_booted(3).
 bool has_systemd_with_services() {
   const auto is_there = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
   const std::vector<std::string> places{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"};

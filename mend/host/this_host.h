@@ -11,7 +11,7 @@ namespace mendfs::mend {
 
 /// `address`: by which others call this host; empty: as before, or by its name. `disks`: as the command line has them.
 Result<HostFacts> look_at_host(const std::string& address, const std::vector<std::string>& disks);
-/// Those that were set up.
+/// Returns the disks that were set up on this host.
 Result<std::vector<HostDisk>> read_disks();
 
 /// Says each thing that is done, and with `is_dry_run` only says it.
@@ -19,7 +19,7 @@ class HostWorker {
  public:
   explicit HostWorker(bool is_dry_run) : is_dry_run_(is_dry_run) {}
 
-  /// Its folders and files.
+  /// Makes the plan's folders and files.
   Result<void> prepare(const HostPlan& plan) const;
   /// Has systemd start them, now and at each boot.
   Result<void> start(const std::vector<Service>& services) const;

@@ -164,7 +164,7 @@ Task<Result<Address>> find_token_server(Servers* servers, const ClusterView* vie
   std::vector<Address> candidates;
   for (const ClusterView::Dataserver& server : view->dataservers)
     if (std::ranges::count(disks, server.address, &HostDisk::address) > 0) candidates.push_back(server.address);
-  // They were set up by hand.
+  // There are no candidates if the servers were set up by hand.
   if (candidates.empty())
     for (const ClusterView::Dataserver& server : view->dataservers) candidates.push_back(server.address);
   const std::vector<ServerKeys> answers = co_await ask_for_keys(servers, std::move(candidates));

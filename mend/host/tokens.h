@@ -28,7 +28,7 @@ Task<Result<Address>> find_token_server(Servers* servers, const ClusterView* vie
 /// "14:05", by this host's clock.
 std::string end_of_token(const TokenRecord& record);
 
-/// Of each, side by side.
+/// Asks all these servers at the same time.
 Task<std::vector<ServerKeys>> ask_for_keys(Servers* servers, std::vector<Address> addresses);
 
 }  // namespace mendfs::mend

@@ -17,7 +17,7 @@ using StepKind = Step::Kind;
 
 /// Two are worse than one: both must run.
 constexpr std::size_t kGroupSize = 3;
-/// Of a new filesystem. Another setting is somebody's choice.
+/// A new filesystem has this setting. Another setting is somebody's choice.
 constexpr std::uint64_t kFirstCopies = 2;
 
 Step step_for(StepKind kind, const char* words, const Address& address) {

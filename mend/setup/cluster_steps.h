@@ -19,7 +19,7 @@ namespace mendfs::mend {
 /// The root folder of a filesystem with three hosts.
 constexpr std::uint32_t kProtectedCopies = 3;
 constexpr std::uint32_t kProtectedWriteMin = 2;
-/// Of every new filesystem.
+/// Every new filesystem keeps deleted files this long.
 constexpr std::uint32_t kProtectedTrashHours = 24;
 
 struct ClusterView {
@@ -41,15 +41,15 @@ struct ClusterView {
   std::vector<Metaserver> members;
   bool are_members_changing = false;  // no majority has `members` as they are here
   std::vector<Address> spares;        // that answer
-  // Of the root folder:
+  // These describe the root folder.
   std::uint64_t copies = 0;
   std::uint64_t write_min = 0;
   bool has_trash = false;
   bool is_migrating = false;
 
-  /// Of the dataservers that stay, as their addresses name them.
+  /// Returns the hosts of the dataservers that stay, as their addresses name them.
   std::vector<std::string> hosts() const;
-  /// Members, then spares.
+  /// Returns the members first, and then the spares.
   std::vector<Address> metaservers() const;
   /// `host`: one of hosts(). The member's address may name it in another way.
   bool has_member_on(const std::string& host) const;
@@ -86,7 +86,7 @@ struct LeavingHost {
 /// `name`: as an address has it, or as `mend status` calls the host. Refused if there is no such host, or if the name
 /// stands for only some of its servers.
 Result<LeavingHost> find_host(const ClusterView& view, const std::string& name);
-/// None once it has left. Refused if the metaservers could not go on without it.
+/// Returns no step once the host has left. Refuses if the metaservers could not go on without it.
 Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const LeavingHost& host);
 
 /// Lines that say what is not protected yet, and what to do; or that any one host may be switched off.

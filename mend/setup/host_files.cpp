@@ -11,7 +11,7 @@
 namespace mendfs::mend {
 namespace {
 
-/// As the programs read it: in any case, and with "_" for "-".
+/// Matches the name as the programs do: in any case, and with "_" for "-".
 bool is_setting_of(std::string_view line, std::string_view name) {
   const std::size_t equals = line.find('=');
   if (equals == std::string_view::npos) return false;
@@ -27,7 +27,7 @@ std::string value_behind(std::string_view line, std::size_t equals) {
   return std::string(is_quoted ? value.substr(1, value.size() - 2) : value);
 }
 
-/// Without their ends. A file in UTF-16 loses its comments.
+/// Returns the lines without their ends. A file in UTF-16 loses its comments.
 std::vector<std::string> lines_to_edit(std::string_view file) {
   std::vector<std::string> lines;
   if (file.find('\0') != std::string_view::npos) {
@@ -46,7 +46,7 @@ std::string joined_lines(const std::vector<std::string>& lines) {
   return lines.empty() ? "" : fmt::format("{}\n", fmt::join(lines, "\n"));
 }
 
-/// For systemd, which takes "%" for the beginning of a specifier.
+/// Escapes a path for systemd, which takes "%" for the beginning of a specifier.
 std::string unit_word(std::string_view path) {
   std::string word = "\"";
   for (const char letter : path) word.append(letter == '%' ? 2 : 1, letter);

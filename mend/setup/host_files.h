@@ -19,7 +19,7 @@ constexpr const char* kGatewaySettings = "/etc/mendfs/gateway.conf";
 constexpr const char* kDisksFile = "/etc/mendfs/disks";
 constexpr const char* kStateFolder = "/var/lib/mendfs";
 constexpr const char* kLogFolder = "/var/log/mendfs";
-/// Of the services.
+/// The services run as this user.
 constexpr const char* kServiceUser = "mendfs";
 constexpr std::uint16_t kMetaserverPort = 1111;
 
@@ -41,7 +41,7 @@ std::string disks_text(const std::vector<HostDisk>& disks);
 
 /// Whether it can stand between quotes in all of these files.
 bool is_plain_path(std::string_view path);
-/// As one word for a shell.
+/// Quotes the text as one word for a shell.
 std::string shell_word(std::string_view text);
 
 std::string dataserver_unit(std::uint16_t port);

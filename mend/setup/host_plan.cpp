@@ -85,7 +85,7 @@ Result<void> check_listen(const HostFacts& host, const char* file) {
                  file, as_one_line(*chosen));
 }
 
-/// Before its first disks.
+/// A host must pass this check before it gets its first disks.
 Result<void> check_blank(const HostFacts& host) {
   const auto is_allowed = [](unsigned char letter) {
     return std::isalnum(letter) != 0 || letter == '-' || letter == '_' || letter == '.' || letter == ':';
@@ -196,7 +196,7 @@ class Planner {
   const HostFacts& host_;
 };
 
-/// Empty: nothing is known to use it.
+/// Returns what uses the host's key, or nothing if no use is known.
 std::string use_of_key(const HostFacts& host) {
   if (!host.disks.empty() || !host.known.addresses.empty()) return "this host has joined another filesystem with it";
   if (!host.store.empty()) return "a server keeps its data in " + host.store;

@@ -46,7 +46,7 @@ struct HostFacts {
   bool has_user = false;     // kServiceUser
   std::string programs;      // their folder
 
-  /// Empty if it is not there.
+  /// Returns the file's text, which is empty if the file is missing.
   std::string file(const std::string& path) const;
 };
 
@@ -69,7 +69,7 @@ struct Service {
   std::vector<std::string> command;  // that runs it without systemd
 };
 
-/// In the order in which it is carried out.
+/// The members are in the order in which the plan is carried out.
 struct HostPlan {
   std::vector<std::string> folders;  // are made if missing, and given to kServiceUser
   std::vector<FileChange> files;

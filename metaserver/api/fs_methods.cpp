@@ -112,7 +112,8 @@ void FsMethods::add(rpc::MethodTable& methods, std::string help) {
 }
 
 void FsMethods::add_to(rpc::MethodTable& methods) {
-  add<OpenSessionRequest>(methods, "A mount begins: makes or compares the ring, opens a session.");
+  add<OpenSessionRequest>(methods,
+                          "A mount begins: makes the filesystem or compares its dataservers, opens a session.");
   add<RenewRequest>(methods, "Renews a session's lease; asks which unlinked files it has open.");
   add<ChangesRequest>(methods, "What other sessions have changed since a log entry; waits until there is something.");
   add<CloseSessionRequest>(methods, "A clean unmount: ends the session.");

@@ -22,11 +22,11 @@ namespace {
 constexpr auto kMemberSilentAfter = std::chrono::seconds(3);
 constexpr std::uint64_t kCountWaitSecondsMax = 60;
 constexpr std::size_t kWalksMax = 16;
-// Of one answer.
+// These limit one answer.
 constexpr std::size_t kDamagedListedMax = 500;
 constexpr std::size_t kPagesForOneAnswer = 64;
 constexpr std::size_t kPlacesNamedMax = 1000;
-/// Others wait for so many at once.
+/// Other calls wait while so many files are examined.
 constexpr std::size_t kFilesSimulatedAtOnce = 256;
 constexpr std::size_t kTrashExaminedAtOnce = 256;
 
@@ -131,7 +131,7 @@ void HealthMethods::add_to(rpc::MethodTable& methods) {
   methods.add({.name = "ns.loss",
                .signature = "S:A,S:As",
                .help =
-                   "ns.loss(slots [, next]): what would become of a page of the files without these dataservers. Go "
+                   "ns.loss(servers [, next]): what would become of a page of the files without these dataservers. Go "
                    "on with 'next' until that is empty, and add up. Example: ns.loss([1, 2]) -> {'kinds': "
                    "[{'copies': 2, 'write_min': 2, 'lost': 7, 'read_only': 2, 'unaffected': 1}], 'next': ''}",
                .handler = [this](Parameters parameters) { return loss(std::move(parameters)); }});
@@ -290,7 +290,7 @@ Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
   if (slots == nullptr) co_return Error{ErrorCode::InvalidArgument, "ns.loss takes a list of server IDs"};
   std::set<Slot> gone;
   for (std::size_t i = 0; i < slots->size(); ++i) {
-    MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(*slots, i, "slot"));
+    MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(*slots, i, "server ID"));
     gone.insert(static_cast<Slot>(std::min<std::uint64_t>(slot, UINT32_MAX)));
   }
   InodeNumber after = 0;

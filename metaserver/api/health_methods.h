@@ -25,7 +25,7 @@ class HealthMethods {
       : leading_(leading), gate_(gate), plan_(plan), snapshots_(snapshots), survey_(leading), block_paths_(leading) {}
 
   void add_to(rpc::MethodTable& methods);
-  /// For ring.health. Waits so long at most for a new count of the files that cannot be read.
+  /// Returns the verdict of ring.health. Waits `seconds` at most for a new count of the files that cannot be read.
   Task<Result<answers::Verdict>> verdict(std::uint64_t seconds);
   /// The bytes that the other dataservers lack for what those hold that are being emptied, rounded up to a MiB.
   std::uint64_t drain_space_missing(const RingState& ring) const;

@@ -13,7 +13,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Between the two looks at the dataservers that a rate comes from.
+/// A rate comes from two looks at the dataservers that are this far apart.
 constexpr auto kLooksApartMin = std::chrono::seconds(1);
 constexpr auto kLooksApartMax = std::chrono::seconds(5);
 
@@ -81,7 +81,7 @@ Task<Result<LoadMethods::Look>> LoadMethods::look() {
   co_return found;
 }
 
-/// Afterwards there are two, and the newer one is fresh.
+/// Afterwards there are two looks, and the newer one is fresh.
 Task<Result<void>> LoadMethods::renew_looks() {
   const Mutex::Lock turn = co_await turn_.lock();
   if (!newer_ || leading_.loop.now() > newer_->time + kLooksApartMax) {

@@ -32,7 +32,7 @@ class MountCalls {
   Task<Result<protocol::OpenSessionRequest::Answer>> open(protocol::OpenSessionRequest request);
   /// Refused: the session has ended.
   Result<protocol::RenewRequest::Answer> renew(const protocol::RenewRequest& request);
-  /// From the dataservers' last reports: they may be down.
+  /// Uses the dataservers' last reports, since they may be down.
   Result<protocol::StatFsReply> stat_fs(const protocol::StatFsRequest& request);
 
  private:

@@ -26,7 +26,7 @@ class NameMethods {
   Task<Result<rpc::Value>> list(Parameters parameters);
   Task<Result<rpc::Value>> locate(Parameters parameters);
   Task<Result<rpc::Value>> read_link(Parameters parameters);
-  /// Once its size is known.
+  /// Waits until the file's size is known.
   Task<Result<protocol::Attributes>> resolve(Parameters parameters);
 
   Leading& leading_;

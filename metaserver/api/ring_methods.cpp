@@ -21,18 +21,18 @@ void RingMethods::add(rpc::MethodTable& methods, std::string name, std::string s
 
 void RingMethods::add_to(rpc::MethodTable& methods) {
   add(methods, "ring.declare_lost", "b:i",
-      "ring.declare_lost(range): gives up the blocks of one placement group (as in ring.status()['lists']) that no "
+      "ring.declare_lost(group): gives up the blocks of one placement group (as in ring.status()['lists']) that no "
       "server has "
       "any more: they read as errors instead of waiting. Only when every replica has answered and none is complete. "
       "Example: "
       "ring.declare_lost(2) -> True",
       &RingMethods::declare_lost);
   add(methods, "ring.announce", "b:s",
-      "ring.announce(address): a dataserver says that it is there. If its store is one of this ring, it is called "
+      "ring.announce(address): a dataserver says that it is there. If its store is of this cluster, it is called "
       "there from now on. Example: ring.announce('127.0.0.1:2222') -> True",
       &RingMethods::announce);
   add(methods, "ring.move_server", "b:is",
-      "ring.move_server(slot, address): the dataserver of this slot is at another address from now on. It must answer "
+      "ring.move_server(id, address): the dataserver with this ID is at another address from now on. It must answer "
       "there, with its store or an empty one. Example: ring.move_server(2, 'd7:2222') -> True",
       &RingMethods::move_server);
   add(methods, "ring.accept_old_metadata", "b:",
@@ -43,7 +43,7 @@ void RingMethods::add_to(rpc::MethodTable& methods) {
 }
 
 Task<Result<Value>> RingMethods::declare_lost(Parameters parameters) {
-  MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "range"));
+  MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "placement group"));
   if (slot > UINT32_MAX)
     co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no placement group {}", slot)};
   std::vector<Range> ranges{Range{static_cast<Slot>(slot)}};
@@ -59,7 +59,7 @@ Task<Result<Value>> RingMethods::announce(Parameters parameters) {
 }
 
 Task<Result<Value>> RingMethods::move_server(Parameters parameters) {
-  MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "slot"));
+  MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "server ID"));
   MENDFS_CO_TRY(const std::string text, rpc::as_text(parameters, 1, "address"));
   MENDFS_CO_TRY(const Address address, parse_address(text));
   if (slot >= kSlotCountMax)

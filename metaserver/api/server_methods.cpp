@@ -13,7 +13,7 @@ namespace mendfs::metaserver {
 namespace {
 
 Result<Slot> slot_in(const std::vector<rpc::Value>& parameters) {
-  MENDFS_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "slot"));
+  MENDFS_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "server ID"));
   return static_cast<Slot>(std::min<std::uint64_t>(slot, UINT32_MAX));
 }
 
@@ -53,14 +53,14 @@ void ServerMethods::add_to(rpc::MethodTable& methods) {
       "number. Example: ring.add_server('d5:2222') -> 5",
       &ServerMethods::add_server);
   add(methods, "ring.drain_server", "b:i,b:A",
-      "ring.drain_server(slot): others get the blocks of this dataserver, and then it leaves for good. Of a list of "
-      "slots all are drained, or none if the others lack the space. Example: ring.drain_server(2) -> True",
+      "ring.drain_server(id): others get the blocks of this dataserver, and then it leaves for good. Of a list of "
+      "IDs all are drained, or none if the others lack the space. Example: ring.drain_server(2) -> True",
       &ServerMethods::drain_server);
   add(methods, "ring.keep_server", "b:i,b:A",
-      "ring.keep_server(slot): ends ring.drain_server, also for a list of slots. Example: ring.keep_server(2) -> True",
+      "ring.keep_server(id): ends ring.drain_server, also for a list of IDs. Example: ring.keep_server(2) -> True",
       &ServerMethods::keep_server);
   add(methods, "ring.replace_server", "i:is",
-      "ring.replace_server(slot, address): a dataserver that was started with --join takes the place of this one, "
+      "ring.replace_server(id, address): a dataserver that was started with --join takes the place of this one, "
       "which "
       "may be dead. Answers its number. Example: ring.replace_server(3, 'd7:2222') -> 5",
       &ServerMethods::replace_server);

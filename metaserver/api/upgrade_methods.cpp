@@ -16,7 +16,7 @@ namespace mendfs::metaserver {
 namespace {
 
 constexpr auto kUpgradeLookEvery = std::chrono::milliseconds(20);
-/// For a new count of the files that cannot be read.
+/// The verdict waits this long for a new count of the files that cannot be read.
 constexpr std::uint64_t kVerdictWaitSeconds = 5;
 /// A member that is further behind would keep changes waiting while another one is away.
 constexpr LogIndex kEntriesBehindMax = 1000;
@@ -28,7 +28,7 @@ std::size_t most_on_one_host(const std::vector<std::string>& hosts) {
   return most;
 }
 
-/// As fuseclient and gateway name themselves.
+/// Goes by the names that fuseclient and gateway give themselves.
 const char* kind_of_client(const std::string& name) {
   if (name.find(":/") != std::string::npos) return "mount";
   return name.find(":gateway on ") != std::string::npos ? "gateway" : "client";

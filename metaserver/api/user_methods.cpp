@@ -12,7 +12,7 @@ namespace {
 
 using UserChange = ChangeUser::Change;
 
-/// Without the secret.
+/// Leaves the secret out.
 rpc::Value describe_user(const protocol::UserRecord& user) {
   return rpc::to_value(answers::User{.name = user.name,
                                      .access_key = user.access_key,

@@ -43,9 +43,10 @@ Task<Result<void>> Member::open() {
   if (applied() > log_->accepted())
     co_return Error{
         ErrorCode::Corruption,
-        fmt::format("the metadata store has change {}, but the command log ends at {}: the log was exchanged or cut; "
-                    "restore the whole directory from a backup",
-                    applied(), log_->accepted())};
+        fmt::format(
+            "the metadata store has change {}, but the command log ends at {}: the log was exchanged or truncated; "
+            "restore the whole directory from a backup",
+            applied(), log_->accepted())};
   if (restored.leaves_group) {
     MENDFS_CO_TRY_VOID(co_await store_->go_on_alone(options_.self));
     MENDFS_CO_TRY_VOID(co_await note_restored(env_.disk, restored));

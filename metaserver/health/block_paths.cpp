@@ -18,7 +18,7 @@ namespace {
 /// A larger filesystem keeps some of its names to itself.
 constexpr auto kTreeSearchMax = std::chrono::milliseconds(1500);
 constexpr auto kOtherSearchMax = std::chrono::milliseconds(500);
-/// After each of the three searches.
+/// The dataservers are asked for this long after each of the three searches.
 constexpr auto kHoldersAskedMax = std::chrono::milliseconds(500);
 /// A dashboard asks again and again.
 constexpr auto kOwnerKnownFor = std::chrono::minutes(1);

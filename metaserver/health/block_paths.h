@@ -48,7 +48,7 @@ class BlockPaths {
   Task<std::vector<std::optional<Owner>>> find(std::vector<Place> places);
 
  private:
-  /// By data number: who lies on it, or has it as its inode number.
+  /// Maps a data number to the files that lie on it, or have it as their inode number.
   using Candidates = std::map<InodeNumber, std::vector<Owner>>;
   struct Known {
     std::optional<Owner> owner;

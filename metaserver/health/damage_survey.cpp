@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t kFilesSurveyedAtOnce = 256;
 /// Each verdict looks whether one of them has been restored.
 constexpr std::size_t kTrashedWatchedMax = 256;
-/// After a count, for each file. An open dashboard must not keep a large filesystem walking all the time.
+/// A count is followed by this rest for each file, so that an open dashboard does not cause endless walks.
 constexpr auto kRestForEachFile = std::chrono::microseconds(100);
 /// For a dataserver to name its damage, however little time the caller has.
 constexpr Duration kLookPatienceMin = std::chrono::seconds(1);

@@ -44,7 +44,7 @@ class DamageSurvey {
 
   /// Asks the dataservers for damage that they could not mend. Whether any file is suspect.
   Task<Result<bool>> look_for_suspects();
-  /// Of each of them, as of the last look for suspects. Unavailable: a holder does not say.
+  /// Returns each file's harm, as of the last look for suspects. Unavailable: a holder does not say.
   Task<Result<std::vector<Harm>>> examine(std::vector<protocol::Attributes> files);
 
  private:

@@ -14,7 +14,7 @@ struct FileColumn {
   Range range{};
   BlockIndex first = 0;
 };
-/// All columns of its ring, unless it has fewer blocks than that. Holes count: a read must ask a holder for them, too.
+/// Returns all columns unless the file has fewer blocks. Holes count, since a read must ask for them too.
 std::vector<FileColumn> columns_of(const Layout& layout, std::uint64_t size);
 
 /// Whether a read gets the blocks from these copies of complete holders, as lib/client/read/read_decision.h decides.

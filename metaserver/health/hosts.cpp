@@ -59,7 +59,7 @@ std::string some_hosts(const std::set<std::string>& hosts) {
   return fmt::format("{}", fmt::join(named, ", "));
 }
 
-/// Those that run on one kernel with another.
+/// Returns the hosts that share a running kernel with another host.
 std::set<std::string> hosts_with_one_boot(const Health& health) {
   std::map<std::string, std::set<std::string>> by_boot;
   for (const Health::Dataserver& server : health.dataservers)

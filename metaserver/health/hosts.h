@@ -15,13 +15,13 @@ namespace mendfs::metaserver {
 std::vector<std::string> host_names(const std::vector<Location>& locations);
 /// The same by slot. Dataservers that have left have none.
 std::vector<std::string> host_names(const RingState& ring);
-/// Of the different ones among these names.
+/// Counts the different names.
 std::uint64_t count_named(const std::vector<std::string>& hosts);
 
 /// How many ranges have copies on fewer hosts than they could: two share a host, and another host has none.
 std::size_t count_sharing_a_host(const Health& health);
 
-/// What would fail together.
+/// Returns findings about what would fail together.
 std::vector<Finding> judge_hosts(const Health& health);
 
 }  // namespace mendfs::metaserver
