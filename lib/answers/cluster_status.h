@@ -223,6 +223,19 @@ struct SnapshotsStatus {
   }
 };
 
+struct JobStatus {
+  std::string name;
+  std::string waits_for;             // empty while it works, or has nothing to do
+  std::uint64_t waited_seconds = 0;  // without a break, whatever the reasons were
+
+  template <class V>
+  void fields(V& v) {
+    v("name", name);
+    v("waits_for", waits_for);
+    v("waited_seconds", waited_seconds);
+  }
+};
+
 struct Finding {
   std::string level;
   std::string about;
@@ -269,6 +282,7 @@ struct ClusterStatus {
   std::optional<RootSums> sums;
   TrashStatus trash;
   std::optional<SnapshotsStatus> snapshots;  // 1.0.0 does not tell
+  std::vector<JobStatus> jobs;
   std::uint64_t sizes_pending = 0;
   std::uint64_t cuts_pending = 0;
   std::uint64_t epoch = 0;
@@ -295,6 +309,7 @@ struct ClusterStatus {
     v("sums", sums);
     v("trash", trash);
     v("snapshots", snapshots);
+    v("jobs", jobs);
     v("sizes_pending", sizes_pending);
     v("cuts_pending", cuts_pending);
     v("epoch", epoch);

@@ -156,6 +156,7 @@ Result<answers::ClusterStatus> AdminMethods::describe_ring() {
   MENDFS_TRY(const TrashReach reach, trash_reach(leading_.names, leading_.map, leading_.loop.wall_now()));
   MENDFS_TRY(out.trash, describe_trash(leading_.names, reach));
   MENDFS_TRY(out.snapshots, health_.describe_snapshots());
+  out.jobs = leading_.jobs.states();
   out.sizes_pending = sizes.size();
   out.cuts_pending = cuts_.pending_count();
   out.epoch = leading_.incarnation.epoch;

@@ -161,6 +161,7 @@ Result<Health> HealthMethods::gather() {
   if (const std::optional<SnapshotBytes>& held = snapshots_.held()) found.held_by_snapshots = held->total;
   found.space_missing = drain_space_missing(*ring);
   MENDFS_TRY(const TrashReach trash, trash_reach(leading_.names, leading_.map, leading_.loop.wall_now()));
+  found.jobs = leading_.jobs.states();
   found.is_trash_short = trash.is_short();
   found.crowded = trash.crowded;
   const RingWatch& watch = *leading_.map.watch();

@@ -15,7 +15,7 @@ struct Metric {
   const char* name;
   const char* type;
   const char* help;
-  std::uint64_t answers::ClusterStatus::*member;
+  std::uint64_t answers::ClusterStatus::* member;
 };
 
 /// A gauge with a sample for each dataserver.
@@ -87,6 +87,9 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
   text.tell(prefix + "trash_is_short", "gauge", "Whether the trash reaches back less far than was set.",
             status.trash.is_short);
   if (status.snapshots) tell_of_snapshots(text, prefix, *status.snapshots);
+  text.begin(prefix + "job_waiting_seconds", "gauge", "For how long a job has waited: mend status says why.");
+  for (const answers::JobStatus& job : status.jobs)
+    text.add(static_cast<double>(job.waited_seconds), {{"name", job.name}});
   text.tell(prefix + "sessions", "gauge", "Mounts and gateways.", static_cast<double>(status.sessions.size()));
   text.tell(prefix + "lost_ranges", "gauge", "Placement groups that were given up as lost.",
             static_cast<double>(status.lost_ranges.size()));

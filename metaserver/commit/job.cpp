@@ -23,11 +23,13 @@ void Progress::add(const Result<bool>& piece) {
 JobRunner::JobRunner(Env& env, const ReadOnlyMode& read_only, std::function<bool()> is_ready)
     : env_(env), read_only_(read_only), is_ready_(std::move(is_ready)) {}
 
-std::vector<JobState> JobRunner::states() const {
-  std::vector<JobState> all;
+std::vector<answers::JobStatus> JobRunner::states() const {
+  std::vector<answers::JobStatus> all;
   all.reserve(jobs_.size());
-  for (const auto& [name, job] : jobs_)
-    all.push_back({name, job->waits_for_, job->waits_for_.empty() ? Duration() : env_.loop.now() - job->waits_since_});
+  for (const auto& [name, job] : jobs_) {
+    const Duration waited = job->waits_for_.empty() ? Duration() : env_.loop.now() - job->waits_since_;
+    all.push_back({name, job->waits_for_, static_cast<std::uint64_t>(waited / std::chrono::seconds(1))});
+  }
   return all;
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/cluster_status.h"
 #include "base/error.h"
 #include "env/env.h"
 #include "env/future.h"
@@ -27,12 +28,6 @@ struct Progress {
   void add(const Result<bool>& piece);
 };
 
-struct JobState {
-  std::string name;
-  std::string waits_for;  // empty while it works, or has nothing to do
-  Duration waited{};      // without a break, whatever the reasons were
-};
-
 class Job;
 
 class JobRunner {
@@ -41,7 +36,7 @@ class JobRunner {
   JobRunner(Env& env, const ReadOnlyMode& read_only, std::function<bool()> is_ready);
 
   /// Lists all jobs in the order of their names.
-  std::vector<JobState> states() const;
+  std::vector<answers::JobStatus> states() const;
 
  private:
   friend class Job;

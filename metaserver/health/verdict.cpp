@@ -17,9 +17,16 @@ namespace {
 constexpr std::uint64_t kMetaserverFullBelow = 16u << 20;
 /// A busy disk makes writes wait for less.
 constexpr std::uint64_t kBlockedMsMax = 10'000;
+/// `mend snapshot create` waits longer before it sends people to the status.
+constexpr std::uint64_t kJobWaitShownSeconds = 3;
 
 std::string counted(std::uint64_t count, const char* one, const char* several) {
   return fmt::format("{} {}", count, count == 1 ? one : several);
+}
+
+std::string rough_time(std::uint64_t seconds) {
+  if (seconds < 120) return fmt::format("{} s", seconds);
+  return seconds < 7200 ? fmt::format("{} min", seconds / 60) : fmt::format("{} h", seconds / 3600);
 }
 
 class Judge {
@@ -50,6 +57,7 @@ class Judge {
     if (health_.dataservers.empty())
       add(Note, "dataservers", "There are no dataservers yet",
           "The first mount makes the filesystem: fuseclient MOUNTPOINT METASERVER DATASERVER...");
+    judge_jobs();
     std::stable_sort(found_.begin(), found_.end(),
                      [](const Finding& a, const Finding& b) { return a.level < b.level; });
     return std::move(found_);
@@ -234,6 +242,15 @@ class Judge {
                                       *health_.crowded)
                         : "It had too little room, so files have left it early: `mend events` says when. Add a "
                           "dataserver, or set a shorter time.");
+  }
+
+  /// A job may wait for a file that somebody keeps open, so this is a note. A fault behind it has its own finding.
+  void judge_jobs() {
+    if (!health_.read_only.empty()) return;
+    for (const answers::JobStatus& job : health_.jobs)
+      if (job.waited_seconds >= kJobWaitShownSeconds)
+        add(Note, "files", fmt::format("The job `{}` has waited for {}", job.name, rough_time(job.waited_seconds)),
+            fmt::format("The reason: {}. It is tried again by itself.", job.waits_for));
   }
 
   void judge_copies() {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/cluster_status.h"
 #include "block/types.h"
 
 namespace mendfs::metaserver {
@@ -48,6 +49,7 @@ struct Health {
   std::vector<Dataserver> dataservers;  // without those that have left
   std::vector<Copies> ranges;
   std::vector<Metaserver> metaservers;
+  std::vector<answers::JobStatus> jobs;
   std::string read_only;                    // why; empty: it is not
   std::optional<std::uint64_t> free_bytes;  // of the leader's disk
   std::uint64_t space_missing = 0;          // for what the dataservers that are being emptied hold

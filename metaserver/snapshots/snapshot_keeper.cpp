@@ -137,6 +137,7 @@ Task<Result<void>> SnapshotKeeper::check_showable(SnapshotRecord snapshot) {
   if (snapshot.id > synced_) {
     if (!last_sync_.ok() && leading_.loop.now() < last_sync_at_ + timing::kHeartbeatEvery) co_return last_sync_;
     MENDFS_CO_TRY(const SnapshotTotals totals, leading_.names.snapshot_totals());
+    if (last_sync_.ok()) job_.set_waiting("a pending snapshot needs a sync of the dataservers");
     last_sync_ = co_await settler_.sync_all();
     last_sync_at_ = leading_.loop.now();
     if (!last_sync_.ok()) co_return last_sync_;

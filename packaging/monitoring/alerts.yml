@@ -80,6 +80,13 @@ groups:
           summary: The trash reaches back less far than was set
           description: Deleted files leave it early while a disk has less than 20 % free. Make space, or add a dataserver.
 
+      - alert: MendfsJobWaits
+        expr: mendfs_metaserver_job_waiting_seconds > 3600
+        labels: { severity: warning }
+        annotations:
+          summary: The job {{ $labels.name }} has waited for over an hour
+          description: "`mend status` says why."
+
       - alert: MendfsReadOnly
         expr: max(mendfs_metaserver_is_leader) == 0
         for: 5m

@@ -117,3 +117,20 @@ tests:
             exp_annotations:
               summary: The dataserver d0:2222 is over a week late with checking all of its blocks
               description: "Start a check on the dashboard's page Servers, or call scrub.start."
+
+  - interval: 1m
+    input_series:
+      - series: 'mendfs_metaserver_job_waiting_seconds{name="snapshots"}'
+        values: "0+60x70"
+      - series: 'mendfs_metaserver_job_waiting_seconds{name="trash"}'
+        values: "0+0x70"
+    alert_rule_test:
+      - eval_time: 59m
+        alertname: MendfsJobWaits
+      - eval_time: 62m
+        alertname: MendfsJobWaits
+        exp_alerts:
+          - exp_labels: { severity: warning, name: snapshots }
+            exp_annotations:
+              summary: The job snapshots has waited for over an hour
+              description: "`mend status` says why."

@@ -17,7 +17,7 @@ struct Jobs {
     --more_count;
     co_return Progress{.has_more = true};
   }
-  JobState state() const { return runner.states().at(0); }
+  answers::JobStatus state() const { return runner.states().at(0); }
 
   sim::SimWorld world{1};
   sim::SimProcess& process = world.process("meta");
@@ -50,11 +50,11 @@ TEST_CASE_METHOD(Jobs, "a job backs off after errors, and logs them once", "[job
   job.start();
   world.run_for(50500ms);
   CHECK(state().waits_for == "the disk is full");
-  CHECK(state().waited / 1s == 50);
+  CHECK(state().waited_seconds == 50);
   next = Progress();
   world.run_for(13s);
   CHECK(seconds == std::vector<long>{0, 2, 6, 14, 30, 46, 62, 63});
-  CHECK(state().waited == Duration::zero());
+  CHECK(state().waited_seconds == 0);
   CHECK(process.log().count(LogLevel::Warn) == 1);
   CHECK(process.log().contains("a job goes on job=sweep"));
 }
@@ -66,7 +66,7 @@ TEST_CASE_METHOD(Jobs, "a wait outlasts its first reason, and only a long one is
   CHECK(process.log().lines().empty());
   next->waits_for = "dataserver 2 does not answer";
   world.run_for(20s);
-  CHECK(state().waited / 1s == 40);
+  CHECK(state().waited_seconds == 40);
   CHECK(seconds.size() == 41);
   CHECK(process.log().contains("a job waits job=sweep reason=\"dataserver 2 does not answer\""));
 }

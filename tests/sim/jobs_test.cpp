@@ -1,0 +1,67 @@
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "answers/cluster_status.h"
+#include "metaserver/api/metrics.h"
+#include "rpc/answer.h"
+#include "tests/sim/cluster/frozen_files.h"
+
+namespace mendfs::sim::jobs_test {
+namespace {
+
+struct WaitingJobs : FrozenFiles {
+  answers::ClusterStatus health() { return *rpc::from_value<answers::ClusterStatus>(ask("ring.health", {})); }
+  /// What `mend status` says of the job.
+  std::string note_on(const std::string& job) {
+    const answers::ClusterStatus status = health();
+    for (const answers::Finding& finding : status.verdict->findings)
+      if (finding.title.starts_with("The job `" + job + "`")) return finding.advice;
+    return {};
+  }
+  void check_that_none_waits() {
+    world.run_for(60s);
+    const answers::ClusterStatus status = health();
+    CHECK(status.jobs.size() >= 8);
+    for (const answers::JobStatus& job : status.jobs) CHECK(job.waits_for.empty());
+  }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(WaitingJobs, "the status says at once why a snapshot is pending", "[jobs]") {
+  const bool is_open = GENERATE(false, true);
+  if (is_open) (void)open(*filesystem, "base", true);
+  cluster.data(0).loop().set_paused(true);
+  if (is_open) world.run_for(10s);
+  if (!is_open) cluster.data(1).loop().set_paused(true);
+  REQUIRE_FALSE(take("monday"));
+  CHECK_THAT(note_on("snapshots"), Catch::Contains(is_open ? "open for writing" : "dataserver"));
+  const std::string metric = "mendfs_metaserver_job_waiting_seconds{name=\"snapshots\"} ";
+  CHECK_THAT(metaserver::write_metrics(health(), {}), Catch::Contains(metric) && !Catch::Contains(metric + "0"));
+  for (Slot slot = 0; slot < 2; ++slot) cluster.data(slot).loop().set_paused(false);
+  check_that_none_waits();
+}
+
+TEST_CASE_METHOD(WaitingJobs, "the status says why a merge waits", "[jobs]") {
+  clone("base", "clone");
+  change("base", 10, "new");
+  cluster.data(2).kill();
+  world.run_for(5s);
+  remove("clone");
+  world.run_for(60s);
+  CHECK_THAT(note_on("merges"), Catch::Contains("dataserver 2 does not answer"));
+  cluster.start_all();
+  check_that_none_waits();
+}
+
+TEST_CASE_METHOD(WaitingJobs, "a migration that waits for an open file is a note, and all is well", "[jobs]") {
+  const client::HandleId handle = open(*filesystem, "base", true);
+  migrate();
+  world.run_for(30s);
+  CHECK_THAT(note_on("migration"), Catch::Contains("it is open for writing"));
+  CHECK(health().is_well());
+  sync_and_close(*filesystem, handle);
+  check_that_none_waits();
+}
+
+}  // namespace mendfs::sim::jobs_test
