@@ -28,7 +28,7 @@ class DepthCheck final : public nlohmann::json::json_sax_t {
   int depth_ = 0;
 };
 
-/// `label`: a string of JSON, with its quotes.
+/// `label` is a JSON string, with its quotes.
 bool says(std::string_view label, std::string_view name) {
   if (label.find('\\') == std::string_view::npos) return label.substr(1, label.size() - 2) == name;
   return nlohmann::json::parse(label, nullptr, false) == name;

@@ -7,10 +7,11 @@
 
 namespace mendfs::gateway {
 
-/// Whether all of it is one value, which nests at most 256 levels deep. It may begin with a byte order mark.
+/// Returns whether all of it is one value, which nests at most 256 levels deep. It may begin with a byte order mark.
 bool is_json(std::string_view text);
 
-/// The last member of this name as it stands in an object. Nothing: there is none, or this is no object in JSON.
+/// Returns the text of the object's last member of this name. Returns nothing if there is none, or if this is no JSON
+/// object.
 std::optional<std::string_view> json_of_member(std::string_view object, std::string_view name);
 
 }  // namespace mendfs::gateway

@@ -8,11 +8,11 @@ namespace {
 
 constexpr Duration kUsersAskAgainAfter = std::chrono::milliseconds(200);
 constexpr Duration kUsersLoadMax = std::chrono::seconds(10);
-/// A request waits so long for a metaserver that hangs.
+/// A request waits this long for a metaserver that hangs.
 constexpr Duration kUsersWaitMax = std::chrono::seconds(2);
-/// The table of an idle gateway is no older when the metaserver goes away.
+/// An idle gateway asks too, so that its table is recent if the metaserver goes away.
 constexpr Duration kUsersAskIdleEvery = std::chrono::seconds(5);
-/// No entry of the log has changed the users.
+/// The table has this edition until an entry of the log changes the users.
 constexpr std::string_view kEditionBeforeUsers = "0-0";
 
 Account account_of(const protocol::UserRecord& record) {

@@ -25,7 +25,8 @@ class KnownAccounts final : public Accounts {
   Task<Result<void>> load();
   Task<Result<Account>> find(std::string access_key) override;
   Task<Result<std::vector<Account>>> all() override;
-  /// Whether the filesystem has a user, or ever had one: the client of the last one must not get the whole tree.
+  /// Returns whether the filesystem has a user, or ever had one: the client of the last one must not get the whole
+  /// tree.
   Task<bool> exist();
 
  private:

@@ -6,7 +6,7 @@
 
 namespace mendfs::gateway {
 
-/// What is not understood replaces nothing.
+/// A value that is not understood is refused, so it replaces nothing.
 inline Result<Tree::Replace> overwrite_of(const Request& request) {
   const std::string word = request.find("Overwrite").value_or("T");
   if (equals_in_any_case(word, "T") || equals_in_any_case(word, "true")) return Tree::Replace::Yes;

@@ -8,8 +8,8 @@
 
 namespace mendfs {
 
-/// In bytes. It may be raised up to the 1,024 that the kernel's FUSE module takes, but many programs have room for 255
-/// only (NAME_MAX). Never lower it: longer names may be stored. docs/operating/limits.md names it.
+/// The size is in bytes. It may be raised up to the 1,024 that the kernel's FUSE module takes, but many programs have
+/// room for 255 only (NAME_MAX). Never lower it: longer names may be stored. docs/operating/limits.md names it.
 /// A higher value needs a level (docs/internals/contributing.md, "Raise a limit").
 constexpr std::size_t kNameSizeMax = 255;
 

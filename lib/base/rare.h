@@ -10,7 +10,7 @@
 
 namespace mendfs {
 
-/// One of a list of all marks in the program, reached or not.
+/// All marks in the program form one list, whether they were reached or not.
 struct RareBranch {
   explicit RareBranch(std::string_view what) noexcept : name(what), next(std::exchange(first, this)) {}
 
@@ -31,7 +31,7 @@ struct BranchName {
 template <BranchName name>
 inline RareBranch rare_branch_named{name.text.data()};
 
-/// rare_branch<"trash: an entry expires">(). Marks with one name count as one.
+/// Write it as rare_branch<"trash: an entry expires">(). Marks with one name count as one.
 template <BranchName name>
 void rare_branch() {
   rare_branch_named<name>.is_reached.store(true, std::memory_order_relaxed);

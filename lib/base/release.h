@@ -14,17 +14,17 @@ namespace mendfs {
 
 using Level = std::uint8_t;
 
-/// Of everything that names no level.
+/// Everything that names no level has this one.
 constexpr Level kFirstLevel = 16;
 /// From this one on, each release works beside the one before it. All of them can read it.
 constexpr Level kPromisedLevel = 17;
-/// Of this source code. It rises with the first release that has a new field, message or meaning.
+/// This is the level of this source code. It rises with the first release that has a new field, message or meaning.
 constexpr Level kLevel = 18;
 
 struct ProgramLevels {
   /// Tests make the next release of this one by raising it (protocol/common/fields.h, kTrialField).
   Level newest = kLevel;
-  /// The filesystem's, as far as this program has heard.
+  /// This is the filesystem's level, as far as this program has heard.
   Level in_use = kPromisedLevel;
 };
 
@@ -46,7 +46,7 @@ inline void use_level(Level level) {
   if (level > level_in_use() && level <= newest_level()) program_levels().in_use = level;
 }
 
-/// While it lives, the program has these levels. Keep it over no wait.
+/// While it lives, the program has these levels. Do not keep it across a co_await.
 class WithLevels {
  public:
   explicit WithLevels(ProgramLevels& levels) : before_(std::exchange(detail::running_levels, &levels)) {}
@@ -58,7 +58,7 @@ class WithLevels {
   ProgramLevels* before_;
 };
 
-/// While it lives, values are packed at this level, whatever the program has heard. Keep it over no wait.
+/// While it lives, values are packed at this level, whatever the program has heard. Do not keep it across a co_await.
 class AtLevel {
  public:
   explicit AtLevel(Level level) : levels_{newest_level(), std::max(level, kPromisedLevel)}, with_(levels_) {}

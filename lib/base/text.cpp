@@ -20,7 +20,7 @@ struct Character {
 
 bool is_surrogate(char32_t code) { return code >= 0xD800 && code <= 0xDFFF; }
 
-/// Nothing if `text` does not begin with UTF-8 (RFC 3629). Requires: it is not empty.
+/// Returns nothing if `text` does not begin with UTF-8 (RFC 3629). Requires: it is not empty.
 std::optional<Character> first_character(std::string_view text) {
   constexpr std::array<char32_t, 5> kLeastOfSize{0, 0, 0x80, 0x800, 0x10000};
   const auto first = static_cast<unsigned char>(text.front());
@@ -37,7 +37,7 @@ std::optional<Character> first_character(std::string_view text) {
   return Character{code, size};
 }
 
-/// It ends a line, commands a terminal, or turns the direction of what follows.
+/// A control character ends a line, commands a terminal, or turns the direction of what follows.
 bool is_control(char32_t code) {
   return code < 0x20 || (code >= 0x7F && code <= 0x9F) || (code >= 0x2028 && code <= 0x202E) ||
          (code >= 0x2066 && code <= 0x2069);
@@ -110,7 +110,7 @@ std::string_view without_comment(std::string_view line) {
 }  // namespace
 
 std::string_view trimmed(std::string_view text) {
-  // A BOM stands within a file that was made of two.
+  // A BOM counts as space, because one can stand in the middle of a file that was joined from two.
   constexpr std::array<std::string_view, 4> kSpaces{" ", "\t", kNoBreakSpace, kBom};
   for (std::size_t before = 0; before != text.size();) {
     before = text.size();

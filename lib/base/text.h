@@ -18,12 +18,12 @@ struct TextLine {
 /// word, or at a "//" that begins the line or stands alone.
 std::vector<TextLine> content_lines(std::string_view file);
 
-/// Without the spaces and tabs around it.
+/// Returns the text without the spaces and tabs around it.
 std::string_view trimmed(std::string_view text);
 
-/// Valid UTF-8: other bytes are written as \xE9, so different names stay different.
+/// Returns valid UTF-8: other bytes are written as \xE9, so different names stay different.
 std::string as_utf8(std::string_view bytes);
-/// The same, and so are line ends and all that a terminal would obey.
+/// Works like as_utf8(), and also escapes line ends and all that a terminal would obey.
 std::string as_one_line(std::string_view bytes);
 
 }  // namespace mendfs

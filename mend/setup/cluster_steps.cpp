@@ -15,7 +15,7 @@ namespace {
 
 using StepKind = Step::Kind;
 
-/// Two are worse than one: both must run.
+/// Two metaservers are worse than one, because both must run.
 constexpr std::size_t kGroupSize = 3;
 /// A new filesystem has this setting. Another setting is somebody's choice.
 constexpr std::uint64_t kFirstCopies = 2;
@@ -40,7 +40,7 @@ void wait_for_votes(std::vector<Step>& steps, const std::vector<ClusterView::Met
 
 Step set_trash() { return {StepKind::SetTrash, fmt::format("keep deleted files for {} hours", kProtectedTrashHours)}; }
 
-/// The copies come last, as they say that this was done.
+/// The copies are set last, because they show that all of this was done.
 void protect_root(std::vector<Step>& steps, const ClusterView& view) {
   if (view.copies != kFirstCopies || view.write_min != kFirstCopies) return;
   if (!view.has_trash) steps.push_back(set_trash());
@@ -170,7 +170,7 @@ Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const Leaving
     has_dataservers = true;
     if (!server.is_leaving) to_drain.push_back(server.slot);
   }
-  // First what the metaserver may refuse, so that nothing has changed then.
+  // The drain comes first: the metaserver may refuse it, and then nothing has changed.
   std::vector<Step> steps;
   if (!to_drain.empty())
     steps.push_back(

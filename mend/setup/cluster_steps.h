@@ -16,7 +16,7 @@
 
 namespace mendfs::mend {
 
-/// The root folder of a filesystem with three hosts.
+/// The root folder gets this setting once the filesystem has three hosts.
 constexpr std::uint32_t kProtectedCopies = 3;
 constexpr std::uint32_t kProtectedWriteMin = 2;
 /// Every new filesystem keeps deleted files this long.
@@ -51,7 +51,7 @@ struct ClusterView {
   std::vector<std::string> hosts() const;
   /// Returns the members first, and then the spares.
   std::vector<Address> metaservers() const;
-  /// `host`: one of hosts(). The member's address may name it in another way.
+  /// `host` is one of hosts(). The member's address may name it in another way.
   bool has_member_on(const std::string& host) const;
 };
 
@@ -73,7 +73,7 @@ struct Step {
   std::vector<std::uint64_t> slots = {};
 };
 
-/// `is_new`: this host makes the filesystem, and has not finished that.
+/// `is_new` says that this host makes the filesystem, and has not finished that.
 std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks, bool is_new = false);
 
 /// A machine, which the addresses of its servers may name in several ways.
@@ -83,8 +83,8 @@ struct LeavingHost {
 
   bool has(const Address& server) const { return in_addresses.contains(server.host); }
 };
-/// `name`: as an address has it, or as `mend status` calls the host. Refused if there is no such host, or if the name
-/// stands for only some of its servers.
+/// `name` is the host as an address has it, or as `mend status` calls it. Fails with Refused if there is no such host,
+/// or if the name stands for only some of its servers.
 Result<LeavingHost> find_host(const ClusterView& view, const std::string& name);
 /// Returns no step once the host has left. Refuses if the metaservers could not go on without it.
 Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const LeavingHost& host);

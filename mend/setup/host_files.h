@@ -23,9 +23,9 @@ constexpr const char* kLogFolder = "/var/log/mendfs";
 constexpr const char* kServiceUser = "mendfs";
 constexpr std::uint16_t kMetaserverPort = 1111;
 
-/// The value of an option in a file of settings, without its quotes.
+/// Returns the value of an option in a file of settings, without its quotes.
 std::optional<std::string> setting_in(std::string_view file, std::string_view name);
-/// The file with `name = value`: in the place of that option, or of its example. Everything else stays.
+/// Returns the file with `name = value`: in the place of that option, or of its example. Everything else stays.
 std::string with_setting(std::string_view file, std::string_view name, std::string_view value);
 /// The option becomes a comment.
 std::string without_setting(std::string_view file, std::string_view name);
@@ -39,14 +39,15 @@ struct HostDisk {
 Result<std::vector<HostDisk>> parse_disks(std::string_view file);
 std::string disks_text(const std::vector<HostDisk>& disks);
 
-/// Whether it can stand between quotes in all of these files.
+/// Returns whether it can stand between quotes in all of these files.
 bool is_plain_path(std::string_view path);
 /// Quotes the text as one word for a shell.
 std::string shell_word(std::string_view text);
 
 std::string dataserver_unit(std::uint16_t port);
 std::string drop_in_path(const HostDisk& disk);
-/// The service needs the disk's mount, and may write there. `programs`: their folder. Requires: plain paths.
+/// The service needs the disk's mount, and may write there. `programs` is the folder of the programs. Requires: plain
+/// paths.
 std::string drop_in_text(const HostDisk& disk, const std::string& programs);
 
 }  // namespace mendfs::mend

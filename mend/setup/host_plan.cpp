@@ -75,7 +75,7 @@ std::uint16_t gateway_port(const HostFacts& host) {
   return address.ok() ? address->port : kGatewayPort;
 }
 
-/// Somebody's choice stays, if all servers can live with it.
+/// An existing `listen` setting stays, if it works for all servers.
 Result<void> check_listen(const HostFacts& host, const char* file) {
   const std::optional<std::string> chosen = setting_in(host.file(file), "listen");
   if (!chosen) return {};
@@ -122,7 +122,7 @@ class Planner {
     if (host_.file(path) != content) plan.files.push_back({path, std::move(content), is_secret});
   }
 
-  /// `metaservers`: of the filesystem, and this host's own.
+  /// `metaservers` are those of the filesystem, and this host's own.
   Result<void> add_servers(const std::vector<Address>& metaservers, bool joins) {
     MENDFS_TRY_VOID(check_disks(host_));
     if (host_.disks.empty()) {
@@ -174,7 +174,7 @@ class Planner {
     }
     if (plan.disks != host_.disks) write(kDisksFile, disks_text(plan.disks));
     if (!host_.has_systemd) return;
-    // One that is there may have been edited.
+    // An existing drop-in stays, since it may have been edited.
     for (const HostDisk& disk : plan.disks)
       if (!is_set_up(host_, disk.folder) || !host_.files.contains(drop_in_path(disk)))
         write(drop_in_path(disk), drop_in_text(disk, host_.programs));
@@ -239,14 +239,14 @@ Result<HostPlan> plan_init(const HostFacts& host, const KeyLines& fresh) {
         cli::kMetaserversFile);
   if (host.named.size() < 2 && host.disks.empty())
     return refusal("name two disks at least, as each block is kept twice: mend init /disk/a /disk/b");
-  // Another key would not be that of its servers.
+  // A new key would not be the one that this host's servers use.
   if (!host.key && !host.disks.empty())
     return refusal("{} is missing: fetch it from another host, with mend join TOKEN", kKeyFile);
   Planner planner(host);
   if (!host.key) planner.write(kKeyFile, fresh.text(), true);
   const cli::KnownMetaservers known{"", {{host.name, kMetaserverPort}}};
   MENDFS_TRY_VOID(planner.add_servers(known.addresses, false));
-  // Tokens would hand it out, and the first rotation would delete it.
+  // Another filesystem's key must not be taken over: tokens would hand it out, and the first rotation would delete it.
   if (const std::string use = use_of_key(host); host.key && host.disks.empty() && !use.empty())
     return refusal("{} may be the key of another filesystem: {}. End that first, and move the key away", kKeyFile, use);
   if (host.known.addresses.empty()) planner.write(cli::kMetaserversFile, known.text());

@@ -15,7 +15,7 @@ void name_once(std::vector<std::string>& hosts, const std::string& host) {
   if (std::ranges::count(hosts, host) == 0) hosts.push_back(host);
 }
 
-/// "HOST:PID" of "HOST:PID:WHERE". Empty for a session that a metaserver has with itself.
+/// Returns the "HOST:PID" of "HOST:PID:WHERE", or an empty text for a session that a metaserver has with itself.
 std::string process_of_client(const std::string& client) {
   const std::size_t first = client.find(':');
   const std::size_t second = first == std::string::npos ? first : client.find(':', first + 1);
@@ -72,7 +72,7 @@ KeySpread judge_spread(const KeyLines& key, const std::vector<ServerKeys>& serve
 }
 
 Result<void> check_begin(const KeySpread& spread, bool is_forced) {
-  // Whoever has stolen the key can add a server that says so.
+  // --force overrides this, because whoever has stolen the key can add a server that claims to be ahead.
   if (spread.ahead.empty() || is_forced) return {};
   return Error{ErrorCode::Refused,
                fmt::format("{} has a key that this host lacks: type mend token there, and mend join TOKEN here. If you "

@@ -28,19 +28,19 @@ struct KeySpread {
   std::vector<Address> ready;        // the servers that have that line
   std::vector<Address> ended;        // of these, the ones that accept no other
 
-  /// "h3 (lacks it), cl (...)"; empty if the old key may end.
+  /// Lists the hosts that may lack the new key, for a message. The text is empty if the old key may end.
   std::string who_lacks() const;
-  /// The hosts of `servers` on which one has not said that the old keys have ended.
+  /// Returns the hosts of `servers` on which one has not said that the old keys have ended.
   std::vector<std::string> unconfirmed(const std::vector<Address>& servers) const;
 };
 
-/// `key`: of this host. `clients`: of the sessions, as ring.status names them.
+/// `key` is this host's. `clients` are those of the sessions, as ring.status names them.
 KeySpread judge_spread(const KeyLines& key, const std::vector<ServerKeys>& servers,
                        const std::vector<std::string>& clients);
 
-/// Whether this host may begin a rotation, or go on with one. Errors are refusals, with what to do.
+/// Checks whether this host may begin a rotation, or go on with one. Errors are refusals, with what to do.
 Result<void> check_begin(const KeySpread& spread, bool is_forced);
-/// Whether it may end all keys but its last. `has_new`: its file marks that one as new.
+/// Checks whether this host may end all keys but its last. `has_new` says that its file marks that one as new.
 Result<void> check_finish(const KeySpread& spread, const ClusterView& view, bool has_new, bool is_forced);
 
 }  // namespace mendfs::mend

@@ -19,7 +19,7 @@ namespace {
 
 constexpr auto kCensusPatience = std::chrono::seconds(30);
 constexpr auto kCensusAgainAfter = std::chrono::milliseconds(500);
-/// Others wait for so many at once.
+/// A batch is kept small, because other requests wait while it is handled.
 constexpr std::size_t kOrphansAtOnce = 128;
 
 /// Blocks that a former holder has of a ring that has ended are about to be freed.
@@ -42,7 +42,7 @@ Result<void> Census::check_ready() const {
         return Error{ErrorCode::Unavailable, fmt::format("dataserver {} is being rebuilt", holder.slot)};
     }
   }
-  // Until then one of them may be writing a file whose creation was lost.
+  // Until all mounts have called, one of them may be writing a file whose creation was lost.
   MENDFS_TRY(const bool are_back, leading_.names.are_marks_back());
   if (!are_back) return Error{ErrorCode::Unavailable, "not all mounts have called since the metaserver started"};
   return {};
@@ -108,7 +108,7 @@ Task<Result<std::vector<typename Request::Reply>>> Census::ask_holders(SharedRin
       co_return Error{ErrorCode::Unavailable, fmt::format("dataserver {}: {}", slot, answer.error().message)};
     replies.push_back(std::move(*answer));
   }
-  // Blocks may have gone from one that answered late to one that answered early.
+  // Blocks may have moved from a holder that answered late to one that answered early.
   MENDFS_CO_TRY(const SharedRing now, leading_.map.state());
   if (now->lists->newest() != ring->lists->newest()) {
     rare_branch<"census: the holders change while they are asked">();
@@ -124,7 +124,7 @@ Task<Result<void>> Census::settle_page() {
   survey.lists = ring->lists->newest();
   survey.in_use = numbers_.data.page_of(page_);
   survey.from = page_;
-  // Only the dataservers know of the pages between.
+  // The metadata has given out no number in the pages before that one, but dataservers may have some there.
   survey.until = numbers_.next_given_page(survey.in_use.end());
   PageFindings findings(page_);
   while (survey.from < std::min(survey.in_use.end(), survey.until)) {
@@ -153,7 +153,7 @@ Task<Result<void>> Census::settle_page() {
   co_return Result<void>();
 }
 
-/// A holder without a block of it may know a cut, and would answer Stale for ever.
+/// The cuts are fetched first: a holder without a block of an orphan may know a cut, and would answer Stale for ever.
 Task<Result<void>> Census::measure_orphans() {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const std::size_t first = unmeasured_.size() - std::min(unmeasured_.size(), page_size(kOrphansAtOnce));
@@ -186,7 +186,7 @@ Task<Result<void>> Census::measure_orphans() {
   co_return Result<void>();
 }
 
-/// Never tried again: only a new walk tells which of them have become files.
+/// This step is never retried, because only a new walk tells which orphans have become files.
 Task<Result<void>> Census::trash_orphans() {
   if (orphans_.empty()) co_return Result<void>();
   rare_branch<"census: data without a file goes to the trash">();

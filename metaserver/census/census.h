@@ -20,15 +20,15 @@ class Census {
   Census(Leading& leading, const RestoreGate& gate, SlotCalls& calls, const CensusOptions& options)
       : leading_(leading), gate_(gate), calls_(calls), options_(options) {}
 
-  /// Once. It waits for half a minute for what is missing, and then gives up with the reason.
+  /// Call it once. It waits for half a minute for what is missing, and then gives up with the reason.
   Task<Result<void>> take();
-  /// Unavailable: it would have to wait, and for what. Requires: there is a filesystem.
+  /// Fails with Unavailable, and the reason, if a census would have to wait. Requires: there is a filesystem.
   Result<void> check_ready() const;
-  /// A sentence; empty while it goes on.
+  /// Returns a sentence, which is empty while the census does not wait.
   const std::string& waits_for() const { return waits_for_; }
 
  private:
-  /// Each may be done again after an error.
+  /// Each step may be done again after an error.
   using Step = Task<Result<void>> (Census::*)();
   Task<Result<void>> patiently(Step step);
   Task<Result<void>> read_numbers();

@@ -35,7 +35,8 @@ Result<void> PageFindings::add(const protocol::SurveyReply& reply) {
   return {};
 }
 
-/// A holder may have missed a deletion in a range that it has left.
+/// What any holder knows as deleted is no orphan: another holder may have missed the deletion in a range that it has
+/// left.
 std::vector<DataPlace> PageFindings::orphans() const {
   std::vector<DataPlace> found;
   for (const auto& [number, layout] : unknown_)

@@ -19,10 +19,11 @@ struct CensusFacts {
   bool is_new_epoch = false;  // a power cut or a restore may have come before it
   Duration since_last{};      // since this leader's last census, or its start
 };
-/// A census takes time for each inode. So it is soon only when many have gone, compared with those that are left.
+/// A census takes time for each inode. So it is due soon only when many have gone, compared with those that are left.
 bool is_census_due(const CensusFacts& facts, const CensusOptions& options);
 
-/// So much may be the result of a mistake, rather than of an accident. `inodes`, `bytes`: of the filesystem.
+/// Returns whether there are so many orphans that a mistake is likelier than an accident. `inodes` and `bytes` are
+/// those of the filesystem.
 bool is_unusual(const OrphanCount& orphans, std::uint64_t inodes, std::uint64_t bytes, const CensusOptions& options);
 
 /// What all holders have told of one page.
@@ -30,11 +31,11 @@ class PageFindings {
  public:
   explicit PageFindings(InodeNumber first) : deleted_(first), leading_(first) {}
 
-  /// Malformed: it is not about this page.
+  /// Fails with Malformed if the reply is not about this page.
   Result<void> add(const protocol::SurveyReply& reply);
 
-  // These two require the answers of all holders, up to the end of the page.
-  /// Those that this metadata has given out or a dataserver knows as deleted, if nothing and nobody has use for them.
+  // These two require the answers of all holders, up to the end of the page. A number is dead if this metadata has
+  // given it out or a dataserver knows it as deleted, and nothing uses it.
   NumberPage dead(const Numbers& numbers) const;
   std::vector<DataPlace> orphans() const;
 

@@ -12,9 +12,9 @@ namespace mendfs::metaserver {
 class ReadOnlyMode {
  public:
   bool is_on() const { return !reason_.empty(); }
-  /// A sentence for users; empty while it is off.
+  /// Returns a sentence for users, which is empty while the mode is off.
   const std::string& reason() const { return reason_; }
-  /// ReadOnly, with the reason, while it is on.
+  /// Fails with ReadOnly and the reason while the mode is on.
   Result<void> check() const {
     if (is_on()) return Error{ErrorCode::ReadOnly, reason_};
     return {};

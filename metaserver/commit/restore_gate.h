@@ -22,22 +22,23 @@ class RestoreGate {
   RestoreGate(Env& env, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only,
               const RunningClock& clock, Duration closed_for);
 
-  /// Once clients may ask.
+  /// Call it once clients may ask.
   void start() { scope_.spawn(run()); }
 
   bool is_closed() const { return last_held() != 0; }
   /// Inode numbers and data numbers up to this one are held. 0: none.
   InodeNumber last_held() const;
   bool holds(InodeNumber number) const { return number <= last_held() || read_only_.is_on(); }
-  /// Whether it must not be deleted. Also if that cannot be found out.
+  /// Returns true if the inode must not be deleted, or if that cannot be found out.
   bool holds_inode(InodeNumber inode) const;
-  /// Whether that step, or the dropping of hidden blocks, would free or change what is held. Also if that cannot be
-  /// found out.
+  /// Returns true if that step, or the dropping of hidden blocks, would free or change what is held, or if that cannot
+  /// be found out.
   bool holds_step(const TidyLayer& step) const;
 
-  /// Until it opens by itself, if the filesystem runs all the time. Zero: it is open, or about to.
+  /// Returns the time until the gate opens by itself, if the filesystem keeps running. That is zero if it is open, or
+  /// about to open.
   Duration time_left() const;
-  /// For good.
+  /// Opens the gate for good.
   Task<Result<void>> open();
 
  private:

@@ -28,12 +28,13 @@ class RunningClock {
   RunningClock(Loop& loop, Namespace& names, Submitter& submitter, const ReadOnlyMode& read_only)
       : loop_(loop), names_(names), submitter_(submitter), read_only_(read_only) {}
 
-  /// Until then everything has the age zero.
+  /// Until this is called, everything has the age zero.
   void start() { scope_.spawn(run()); }
 
-  /// By the running time alone. It may fall a little, as under a new leader: log a decision that has to last.
+  /// Measures by the running time alone. An age may fall a little, as under a new leader: log a decision that has to
+  /// last.
   Duration age(Series series, std::uint64_t number) const { return time_.age(series, number); }
-  /// What is left of `duration`, by the clock that leaves more. Zero: it is over.
+  /// Returns what is left of `duration`, by the clock that leaves more, or zero if it is over.
   Duration left(Duration duration, const Moment& since) const;
   bool has_passed(Duration duration, const Moment& since) const { return left(duration, since) == Duration::zero(); }
 

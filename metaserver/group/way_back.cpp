@@ -72,7 +72,7 @@ Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch) {
 }
 
 Task<Result<OnlyInCheckpoint>> find_only_in_checkpoint(Env& env, Namespace& present, std::string name, Time deadline) {
-  // To open one that is not there would make it.
+  // Opening a checkpoint that does not exist would create it.
   MENDFS_CO_TRY_VOID(env.disk.list(checkpoint_path(name)));
   MENDFS_CO_TRY(const std::unique_ptr<Kv> kv, env.kv.open(checkpoint_path(name)));
   Namespace saved(*kv);

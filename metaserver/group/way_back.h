@@ -11,7 +11,7 @@
 
 namespace mendfs::metaserver {
 
-/// The checkpoints that were made before a restore, the oldest first. They stay until it is accepted.
+/// Returns the checkpoints that were made before a restore, the oldest first. They stay until it is accepted.
 std::vector<std::string> saved_checkpoints(Disk& disk);
 Task<Result<void>> add_saved_checkpoint(Disk& disk, std::string name);
 Result<void> forget_saved_checkpoints(Disk& disk);

@@ -15,15 +15,15 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// A larger filesystem keeps some of its names to itself.
+/// The searches are limited in time, so in a large filesystem some paths are not found.
 constexpr auto kTreeSearchMax = std::chrono::milliseconds(1500);
 constexpr auto kOtherSearchMax = std::chrono::milliseconds(500);
 /// The dataservers are asked for this long after each of the three searches.
 constexpr auto kHoldersAskedMax = std::chrono::milliseconds(500);
-/// A dashboard asks again and again.
+/// Answers are cached, because a dashboard asks again and again.
 constexpr auto kOwnerKnownFor = std::chrono::minutes(1);
 constexpr std::size_t kCandidatesMax = 32;
-/// Others wait for so many at once.
+/// A batch is kept small, because other requests wait while it is handled.
 constexpr std::size_t kRecordsSearchedAtOnce = 128;
 
 using OwnersByNumber = std::map<InodeNumber, std::vector<BlockPaths::Owner>>;
@@ -34,7 +34,7 @@ OwnersByNumber nobody_for(const std::set<BlockPaths::Place>& places) {
   return candidates;
 }
 
-/// Nothing lies over a top, so whoever has a number as that has all its blocks.
+/// Nothing lies over a top, so a file whose top has the number shows all its blocks.
 bool are_all_tops(const OwnersByNumber& candidates) {
   return std::ranges::all_of(candidates, [](const auto& entry) {
     return !entry.second.empty() && entry.second.back().file.data() == entry.first;
@@ -45,7 +45,8 @@ bool has_same_bytes(const protocol::Attributes& one, const protocol::Attributes&
   return one.data() == other.data() && one.below == other.below;
 }
 
-/// The lists that the file belongs on. Most snapshots have it as the one before does.
+/// Returns the lists to which the file must be added. Those that have the same bytes already, as from an earlier
+/// snapshot, are left out.
 std::vector<std::vector<BlockPaths::Owner>*> lists_for(const protocol::Attributes& file, OwnersByNumber& candidates) {
   std::vector<std::vector<BlockPaths::Owner>*> lists;
   const auto consider = [&](InodeNumber number) {
@@ -129,7 +130,7 @@ Task<void> BlockPaths::search_tree(TreeWalk walk, KeptIn kept_in, Candidates* ca
   }
 }
 
-/// The oldest first: of those that lie on a layer, it has written least over that.
+/// The oldest snapshot comes first, because it hides least of the layers on which it lies.
 Task<void> BlockPaths::search_snapshots(Candidates* candidates, Time end) {
   for (SnapshotId after = 0; leading_.loop.now() < end;) {
     const Result<std::map<SnapshotId, SnapshotRecord>> next = leading_.names.snapshots(after, 1);

@@ -18,7 +18,7 @@
 
 namespace mendfs::metaserver {
 
-/// The path that an entry of the trash had.
+/// Returns the path that an entry of the trash had.
 std::string former_path(Namespace& names, const TrashRecord& entry);
 
 class BlockPaths {
@@ -43,8 +43,8 @@ class BlockPaths {
     std::string path;
     protocol::Attributes file;
   };
-  /// One for each place, if any is found within a few seconds. A file goes before a snapshot, and that before the
-  /// trash.
+  /// Returns an owner for each place, if any is found within a few seconds. A file goes before a snapshot, and that
+  /// before the trash.
   Task<std::vector<std::optional<Owner>>> find(std::vector<Place> places);
 
  private:
@@ -62,7 +62,7 @@ class BlockPaths {
   Task<void> search_trash(Candidates* candidates, Time end);
   /// Takes the places that a candidate has out of `wanted`.
   Task<void> choose(Candidates candidates, std::set<Place>* wanted, Time end);
-  /// True if no holder tells: rather a warning too many.
+  /// Also returns true if no holder answers, since a needless warning is better than a missing one.
   Task<bool> has(protocol::Attributes file, Place place, Time deadline);
 
   Leading& leading_;

@@ -16,15 +16,16 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Others wait for so many at once.
+/// A batch is kept small, because other requests wait while it is handled.
 constexpr std::size_t kFilesSurveyedAtOnce = 256;
-/// Each verdict looks whether one of them has been restored.
+/// Each verdict checks for this many unreadable files in the trash whether they have been restored.
 constexpr std::size_t kTrashedWatchedMax = 256;
 /// A count is followed by this rest for each file, so that an open dashboard does not cause endless walks.
 constexpr auto kRestForEachFile = std::chrono::microseconds(100);
-/// For a dataserver to name its damage, however little time the caller has.
+/// A dataserver gets this long to name its damage, however little time the caller has.
 constexpr Duration kLookPatienceMin = std::chrono::seconds(1);
-/// Not for ever: an old file can grow a hole into a lost range, and no dataserver reports that.
+/// Losses that have harmed no file are checked again after this time: an old file can grow a hole into a lost range,
+/// and no dataserver reports that.
 constexpr auto kHarmlessLossesRest = std::chrono::hours(1);
 
 Error does_not_say(Slot slot, const Error& why) {
@@ -62,7 +63,7 @@ struct DamageSurvey::Doubt {
 
 std::vector<Slot> readable_holders(const HolderList& list, const RingWatch& watch) {
   std::vector<Slot> slots = list.slots();
-  // Under whatever list: a new one takes a heartbeat to arrive, and no file is unreadable for that.
+  // The number of the list does not matter: a new one takes a heartbeat to arrive, and no file is unreadable for that.
   std::erase_if(slots, [&](Slot slot) {
     const SlotView& view = watch.view(slot);
     return !view.reachable || std::ranges::none_of(view.last->ranges, [&](const protocol::RangeProgress& progress) {
@@ -77,7 +78,7 @@ Task<DamageSurvey::Count> DamageSurvey::count(Time deadline) {
   const Duration patience =
       std::clamp<Duration>(deadline - leading_.loop.now(), kLookPatienceMin, timing::kControlTimeout);
   const Result<bool> looked = co_await look(patience);
-  // One that runs may have passed what has just happened.
+  // A count that runs may have missed what has just happened, so a new one is needed.
   const std::uint64_t wanted = wanted_ = begun_ + 1;
   if (!std::exchange(is_counting_, true)) scope_.spawn(run_counts());
   while (ended_ < wanted && leading_.loop.now() < deadline) {
@@ -96,7 +97,8 @@ Task<DamageSurvey::Count> DamageSurvey::count(Time deadline) {
   co_return known;
 }
 
-/// Since the last count. The next one may be long in coming.
+/// Counts the unreadable files that were restored from the trash since the last count. The next count may be long in
+/// coming.
 std::uint64_t DamageSurvey::count_restored() {
   return static_cast<std::uint64_t>(std::ranges::count_if(trashed_.some, [this](InodeNumber inode) {
     const Result<protocol::Attributes> file = leading_.names.attributes(inode);
@@ -201,7 +203,8 @@ Task<Result<bool>> DamageSurvey::look(Duration patience) {
 
 Task<Result<void>> DamageSurvey::ask_for_unmended(Slot slot, std::string address, Time deadline) {
   MENDFS_CO_TRY(Address server, parse_address(address));
-  // What was dropped while it was away may have been damage of its own.
+  // After an absence the dataserver is asked from the beginning, since its damage may have been forgotten here
+  // meanwhile.
   const Time since = leading_.map.watch()->view(slot).since;
   protocol::UnmendedRequest request;
   request.after = heard_[slot].since == since ? heard_[slot].last : 0;
@@ -213,7 +216,7 @@ Task<Result<void>> DamageSurvey::ask_for_unmended(Slot slot, std::string address
   co_return Result<void>();
 }
 
-/// What is sure without asking, or else what is to be asked.
+/// Returns the harm that is certain without asking the holders, and adds what must be asked to `doubts`.
 Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, const RingState& ring,
                            std::vector<Doubt>& doubts) {
   const Layout& layout = file.layout;
@@ -276,7 +279,7 @@ Task<Result<std::vector<Harm>>> DamageSurvey::examine(std::vector<protocol::Attr
   }
 }
 
-/// Unless the place was reported again while its holders were asked.
+/// Forgets the damaged place, unless it was reported again while its holders were asked.
 void DamageSurvey::forget(const Doubt& mended) {
   const auto places = unmended_.find(mended.part.inode);
   if (places == unmended_.end()) return;
@@ -285,7 +288,7 @@ void DamageSurvey::forget(const Doubt& mended) {
   if (places->second.empty()) unmended_.erase(places);
 }
 
-/// One round. The first doubt comes first at all its holders, so it gets further.
+/// Asks one round. The first doubt comes first at all its holders, so each round makes progress.
 Task<Result<void>> DamageSurvey::ask_holders(std::vector<Doubt>* doubts, const RingState* ring) {
   const std::size_t count = std::min(doubts->size(), page_size(protocol::CheckRequest::kPartsMax));
   std::map<Slot, protocol::CheckRequest> requests;

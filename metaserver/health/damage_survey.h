@@ -25,7 +25,7 @@ enum class Harm {
   Damaged,  // all copies of a block that can be had are damaged
 };
 
-/// The holders of a range that answer, and were complete at their last answer.
+/// Returns the holders of a range that answer, and were complete at their last answer.
 std::vector<Slot> readable_holders(const HolderList& list, const RingWatch& watch);
 
 class DamageSurvey {
@@ -42,7 +42,7 @@ class DamageSurvey {
   /// them.
   Task<Count> count(Time deadline);
 
-  /// Asks the dataservers for damage that they could not mend. Whether any file is suspect.
+  /// Asks the dataservers for damage that they could not mend. Returns whether any file is suspect.
   Task<Result<bool>> look_for_suspects();
   /// Returns each file's harm, as of the last look for suspects. Unavailable: a holder does not say.
   Task<Result<std::vector<Harm>>> examine(std::vector<protocol::Attributes> files);
@@ -59,7 +59,7 @@ class DamageSurvey {
   /// The range, inode_high and later_cuts of each declared loss.
   using Losses = std::vector<std::tuple<Range, InodeNumber, std::uint64_t>>;
 
-  /// Whether any file is suspect for another reason than a declared loss.
+  /// Returns whether any file is suspect for another reason than a declared loss.
   Task<Result<bool>> look(Duration patience);
   Task<void> run_counts();
   Task<Result<void>> count_all();

@@ -17,7 +17,8 @@ struct FileColumn {
 /// Returns all columns unless the file has fewer blocks. Holes count, since a read must ask for them too.
 std::vector<FileColumn> columns_of(const Layout& layout, std::uint64_t size);
 
-/// Whether a read gets the blocks from these copies of complete holders, as lib/client/read/read_decision.h decides.
+/// Returns whether a read gets the blocks from these copies of complete holders, as lib/client/read/read_decision.h
+/// decides.
 bool is_readable(const std::vector<protocol::CheckedRun>& copies);
 
 }  // namespace mendfs::metaserver

@@ -70,7 +70,8 @@ std::set<std::string> hosts_with_one_boot(const Health& health) {
   return found;
 }
 
-/// A metaserver begins to lead only if half of the dataservers answer. Empty: any one host of several may be away then.
+/// Returns the host that has more than half of the dataservers, if it is one of several. Without it no metaserver can
+/// begin to lead.
 std::string host_with_most_dataservers(const Health& health) {
   std::map<std::string, std::size_t> counts;
   for (const Health::Dataserver& server : health.dataservers) ++counts[server.host];

@@ -11,7 +11,7 @@ namespace {
 
 using protocol::LoadAmounts;
 
-/// In the order of the rows, a call counts as much as so many bytes.
+/// In the order of the rows, a call counts as much as this many bytes.
 constexpr double kBytesOfACall = 4096;
 
 double to_thousandths(double number) { return std::round(number * 1000) / 1000; }

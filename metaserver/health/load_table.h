@@ -15,7 +15,7 @@
 
 namespace mendfs::metaserver {
 
-/// A client whose newest report is older does not answer.
+/// A client whose newest report is older than this counts as silent.
 constexpr Duration kLoadSilentAfter = protocol::kIdleReportEvery + std::chrono::seconds(2);
 /// Only so many of the busiest mounts are told, and as many users.
 constexpr std::size_t kLoadRowsMax = 500;
@@ -32,7 +32,7 @@ struct ServerCounts {
   protocol::LoadAmounts total;
   Time time{};
 };
-/// `calls`: the answer to node.calls.
+/// `calls` is the answer to node.calls.
 protocol::LoadAmounts amounts_of_calls(const CallTable& calls);
 
 struct ServerLoad {

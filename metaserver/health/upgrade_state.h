@@ -25,13 +25,14 @@ struct UpgradeState {
   Level level = kPromisedLevel;  // the filesystem's
   std::vector<Participant> participants = {};
 
-  /// The one after `level`, if anybody knows that. Otherwise `level`.
+  /// Returns the level after `level` if any participant knows it, and otherwise `level`.
   Level next_level() const;
-  /// There is a next level, or not all run one version.
+  /// Returns true if there is a next level, or not all run one version.
   bool is_under_way() const;
   /// Why no further host should be restarted now: a sentence without its full stop. Empty: the servers are no reason.
   std::string why_to_wait() const;
-  /// Refused, with the names of those that keep the filesystem from its next level. `is_forced`: clients do not.
+  /// Fails with Refused, and names those that keep the filesystem from its next level. With `is_forced`, clients do not
+  /// count.
   Result<void> check_finish(bool is_forced) const;
 };
 

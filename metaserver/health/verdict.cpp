@@ -13,9 +13,9 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// The next segment of the command log does not fit.
+/// With less free space, the next segment of the command log does not fit.
 constexpr std::uint64_t kMetaserverFullBelow = 16u << 20;
-/// A busy disk makes writes wait for less.
+/// Shorter waits can come from a disk that is merely busy.
 constexpr std::uint64_t kBlockedMsMax = 10'000;
 /// `mend snapshot create` waits longer before it sends people to the status.
 constexpr std::uint64_t kJobWaitShownSeconds = 3;
@@ -127,7 +127,8 @@ class Judge {
     return present >= range.write_min && (hosts.contains("") || hosts.size() >= hosts_needed);
   }
 
-  /// All dataservers of its host, if that is one of several hosts and none of them answers. Else only itself.
+  /// Returns all dataservers of the server's host, if that is one of several hosts and none of them answers. Otherwise
+  /// it returns only the server itself.
   std::vector<Slot> absent_with(const Health::Dataserver& server) const {
     const auto host = slots_on_.find(server.host);
     if (host == slots_on_.end() || slots_on_.size() == 1) return {server.slot};

@@ -13,7 +13,7 @@ namespace {
 /// The write mark of a file that was closed a moment ago is still to go.
 constexpr Duration kMarksGoWithin = 4 * timing::kUnmarkAfter;
 constexpr Duration kMarksLookEvery = std::chrono::milliseconds(10);
-/// By then the holders have synced by themselves.
+/// After this time the holders have synced by themselves.
 constexpr Duration kSyncedAfter = 2 * timing::kDataSyncEvery;
 /// No file has this content_change.
 constexpr std::uint64_t kNoChange = UINT64_MAX;
@@ -29,7 +29,7 @@ Task<Result<Outcome>> CloneGate::submit(protocol::CloneRequest request) {
 
 Task<Result<Outcome>> CloneGate::refuse(protocol::CloneRequest request, Error why) {
   if (why.code == ErrorCode::Unavailable) co_return why;  // the mount asks again
-  // So the command is refused, and its reply is kept like any other.
+  // This makes the command fail, and its reply is kept like any other.
   request.source_change = kNoChange;
   if (protocol::is_in_snapshot(request.source))
     if (const Result<SeenInode> seen = leading_.names.see(request.source)) request.source = seen->holder;
@@ -41,7 +41,7 @@ Task<Result<Outcome>> CloneGate::refuse(protocol::CloneRequest request, Error wh
 
 Task<Result<protocol::CloneRequest>> CloneGate::prepare(protocol::CloneRequest request) {
   if (protocol::is_in_snapshot(request.source)) {
-    // Nobody has that one open for writing.
+    // The clone is made from the inode that holds the snapshot's bytes. Nobody has that open for writing.
     MENDFS_CO_TRY(const SeenInode seen, leading_.names.see(request.source));
     request.source = seen.holder;
     request.size = std::min(request.size, seen.record.attributes.size);
@@ -61,7 +61,8 @@ Task<Result<protocol::CloneRequest>> CloneGate::prepare(protocol::CloneRequest r
   // The command is refused if the source is written from here on.
   if (!request.source_change) request.source_change = source.attributes.content_change;
   if (source.is_file() && source.writers.empty()) {
-    // A wrong clock can make it look old, so the holders sync in any case. The clock only excuses those that are away.
+    // A wrong clock can make the source look old, so the holders sync in any case. The clock only excuses those that
+    // are away.
     const bool is_fresh = source.attributes.ctime > leading_.loop.wall_now() - kSyncedAfter.count();
     const auto absent = is_fresh ? LayerSettler::Absent::Fail : LayerSettler::Absent::AreLeftOut;
     const Result<void> synced =

@@ -12,7 +12,7 @@ class CloneGate {
   CloneGate(Leading& leading, LayerSettler& settler) : leading_(leading), settler_(settler) {}
 
   /// Logs the clone once the source is at rest and its bytes survive a power cut: no fsync of the clone asks for them.
-  /// Busy: that takes more than a moment.
+  /// Fails with Busy if that takes more than a moment.
   Task<Result<Outcome>> submit(protocol::CloneRequest request);
   /// Logs a refusal, since another attempt of the same call may be under way and must not make the clone afterwards. If
   /// that one was first, this answers its outcome.

@@ -18,13 +18,13 @@ namespace {
 
 /// A piece waits for a sync on each holder, and for compaction.
 constexpr Duration kPiecePatience = std::chrono::seconds(30);
-/// So much may be stored twice until a merge ends.
+/// This much may be stored twice until a merge ends.
 constexpr std::uint64_t kStoredTwiceMax = 2u << 20;
 constexpr double kFreeForPeople = 0.05;
-/// Below a fifth, the trash is emptied.
+/// This stays above a fifth, below which the trash is emptied.
 constexpr double kFreeAfterLargeCopy = 0.25;
 
-/// About so much, at most, goes to one disk with a piece of each range.
+/// One piece of each range brings a disk about this much at most.
 constexpr double kMovedInRound = 1u << 20;
 /// What a merge may take of a disk that is short of space, before compaction gives it back: some segments.
 constexpr double kTakenPart = 0.001;
@@ -53,7 +53,7 @@ struct LayerHolders::Tally {
   Layout layout;
   std::uint64_t block_count;
   InodeNumber unless = 0;  // blocks that this layer has too do not count
-  // By column.
+  // These are indexed by column.
   std::vector<std::uint64_t> bytes;
   std::vector<BlockIndex> next;
 };

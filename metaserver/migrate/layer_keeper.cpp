@@ -15,15 +15,16 @@ namespace mendfs::metaserver {
 namespace {
 
 constexpr Duration kTidyEvery = std::chrono::seconds(1);
-/// Between two pages of a long queue.
+/// This is the pause between two pages of a long queue.
 constexpr Duration kTidyPause = std::chrono::milliseconds(100);
 constexpr std::size_t kLayersAtOnce = 256;
 /// Each attempt makes the mounts that use the layer ask for their files again. One with a lost block fails for good.
 constexpr Duration kFirstMergePause = std::chrono::seconds(2);
 constexpr Duration kLastMergePause = std::chrono::hours(1);
-/// A file that was closed a moment ago is merged before that.
+/// The first drop waits, because a file that was closed a moment ago is merged within this time anyway.
 constexpr Duration kFirstDropAfter = std::chrono::seconds(12);
-/// A file that stays open goes on hiding blocks. They are looked for again so often, and a tenth of the time at most.
+/// A file that stays open goes on hiding blocks. They are looked for again at this interval, and during a tenth of the
+/// time at most.
 constexpr Duration kDropEvery = std::chrono::seconds(30);
 constexpr int kPausesPerDrop = 10;
 
@@ -94,7 +95,7 @@ Task<void> LayerKeeper::tidy(std::vector<TidyLayer> page) {
   (void)co_await all_of(leading_.loop, std::move(commands));
 }
 
-/// Nobody is writing that the metadata does not know, and all dataservers can hear what is done.
+/// Returns true if the metadata knows all writers, and all holders can hear what is done.
 Result<void> LayerKeeper::check_safe() {
   MENDFS_TRY_VOID(check_holders_answer(leading_.map));
   MENDFS_TRY(const bool are_marks_back, leading_.names.are_marks_back());
@@ -137,7 +138,7 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
   }
   pause.step = step.step;
   pause.end = pause.next_merge;
-  // That needs no room, and is all that a merge would have freed.
+  // Dropping the hidden blocks needs no room, and frees all that a merge would have freed.
   if (!done.ok() && dataservers_merge()) {
     const Time begun = leading_.loop.now();
     const Result<void> dropped = co_await drop_hidden(step.layer);

@@ -24,15 +24,15 @@ class LayerKeeper {
   LayerKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, SessionKeeper& sessions,
               LayerSettler& settler, FileMover& mover);
 
-  /// Once clients may ask, and a restore is over.
+  /// Call it once clients may ask, and a restore is over.
   void start() { job_.start(); }
 
  private:
-  /// Before the layer is worked on again, as long as the same step is due.
+  /// A layer is not worked on again before its pause ends, unless another step becomes due.
   struct Pause {
     LayerStep step = LayerStep::Wait;
     Time end{};
-    // After a merge that failed. Hidden blocks are dropped meanwhile.
+    // These delay the next merge after one that failed. Hidden blocks are dropped meanwhile.
     Duration between_merges{};
     Time next_merge{};
     std::string reason = {};

@@ -26,25 +26,25 @@ class LayerSettler {
   void start() { job_.start(); }
   /// Frozen copies were made: they are seen to now, and not within a second.
   void look_now() { job_.wake(); }
-  /// Notified when some have been settled.
+  /// This signal is notified when frozen copies have been settled.
   Signal& settled() { return settled_; }
 
   /// Settles a sealed layer, and answers where the bytes of it and of those below it end. Unavailable: not now.
   Task<Result<std::uint64_t>> settle(protocol::Attributes layer);
-  /// Only answers that, of any file.
+  /// Returns where the bytes of any file end, without settling it.
   Task<Result<std::uint64_t>> extent(protocol::FileRef file);
-  /// All holders have recorded what the file consists of, and the cuts of that.
+  /// Has all holders record the file's layers and their cuts.
   Task<Result<void>> tell(protocol::FileRef file);
   enum class Absent { Fail, AreLeftOut };
-  /// All that the holders of this ring have stored survives a power cut.
+  /// Has the holders of this ring sync all that they have stored.
   Task<Result<void>> sync_holders(Layout layout, Duration patience, Absent absent);
-  /// The same of all dataservers that are there. Unavailable unless each range is on one of them.
+  /// Has all reachable dataservers sync. Fails with Unavailable unless each range is on one of them.
   Task<Result<void>> sync_all();
 
  private:
   Task<Result<Progress>> step();
   Task<void> settle_copies(RingNumber ring, std::vector<InodeRecord> copies);
-  /// Of one ring. `sizes`: what is known of each; `stored_end` and `first_gap` are filled in.
+  /// The files are of one ring. `sizes` has what is known of each, and gets `stored_end` and `first_gap` filled in.
   Task<Result<void>> settle_all(std::vector<protocol::FileRef> files, std::vector<DeadWritersFile>* sizes);
   template <class Request>
   Task<Result<std::vector<typename Request::Reply>>> ask_holders(SharedRing ring, Layout layout, Request request,

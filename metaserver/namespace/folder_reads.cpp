@@ -14,7 +14,7 @@ namespace {
 /// Of the directories that have had one name, the newest are found: so many at least, and twice as many at most.
 constexpr std::size_t kFormerDirectoriesMin = 64;
 
-/// Up to `count_max` records, with their keys.
+/// Reads up to `count_max` records, with their keys.
 template <class Record>
 Result<std::vector<std::pair<std::string, Record>>> trash_records_in(State& state, const std::string& begin,
                                                                      const std::string& end, std::size_t count_max) {

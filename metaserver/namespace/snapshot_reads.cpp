@@ -35,7 +35,7 @@ Result<SeenInode> see_snapshots_directory(State& state, InodeNumber directory) {
   return seen;
 }
 
-/// The directory itself, or the deleted one that was restored as it.
+/// Returns the directory itself, or the deleted one that was restored as it.
 Result<InodeNumber> origin_in(State& state, SnapshotId id, InodeNumber directory) {
   MENDFS_TRY(const FolderRecord folder, load_folder(state, directory));
   if (folder.former.empty()) return directory;
@@ -51,7 +51,7 @@ Result<InodeNumber> origin_in(State& state, SnapshotId id, InodeNumber directory
   return directory;
 }
 
-/// Up to `count_max` records whose keys have this tag and a number above `after`, with those numbers.
+/// Returns up to `count_max` records whose keys have this tag and a number above `after`, with those numbers.
 template <class Record>
 Result<std::map<std::uint64_t, Record>> numbered_records(State& state, char tag, std::uint64_t after,
                                                          std::size_t count_max) {

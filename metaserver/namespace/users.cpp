@@ -63,7 +63,7 @@ Result<std::vector<std::string>> names_of_home(std::string_view path) {
   return names;
 }
 
-/// Root's rights are given to nobody by default.
+/// No user gets root's rights by default.
 void take_owner(UserRecord& user, const protocol::Attributes& folder) {
   if (user.uid == 0) user.uid = folder.uid != 0 ? folder.uid : protocol::kNobody;
   if (user.groups.empty()) user.groups = {folder.gid != 0 ? folder.gid : protocol::kNobody};

@@ -54,11 +54,11 @@ struct BlockSample {
   double bytes_for_each = 0;
 };
 
-/// By data number: what it has of each block of the sample. One that is not named has nothing.
+/// Maps a data number to its state of each sampled block. A number that is missing has no blocks.
 using SampledLayers = std::map<InodeNumber, std::vector<protocol::BlockState>>;
 
-/// `states`: all that snapshots have on one lowest layer, and the live files of these. Whatever else lies on a layer is
-/// taken to be live, and to have all of it.
+/// `states` has all that snapshots have on one lowest layer, and the live files of these. Whatever else lies on a layer
+/// is taken to be live, and to have all of it.
 void count_held(const std::vector<FileState>& states, const BlockSample& sample, const SampledLayers& found,
                 SnapshotBytes& held);
 

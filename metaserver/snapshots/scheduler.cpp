@@ -87,12 +87,12 @@ Task<Result<void>> Scheduler::follow(InodeNumber folder) {
       Command::Body body = SetSchedule{folder, {}};
       co_return co_await leading_.commit(std::move(body));
     }
-    // What has expired may be what is in the way.
+    // Expired snapshots are deleted even after a failure, since they may be its cause.
     if (!id.ok()) done = id.error();
     if (id.ok()) MENDFS_CO_TRY_VOID(co_await keeper_.until_shown(*id));
     MENDFS_CO_TRY(taken, scheduled_of(folder));
   }
-  // No snapshot goes for one that cannot be read yet.
+  // No old snapshot is deleted in favour of one that cannot be read yet.
   const auto is_pending = [](const SnapshotRecord& snapshot) { return snapshot.state == SnapshotState::Pending; };
   if (std::erase_if(taken, is_pending) > 0) done = Error{ErrorCode::Unavailable, "a scheduled snapshot is pending"};
   const std::vector<WallTime> times = times_of(taken);

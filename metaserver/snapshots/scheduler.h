@@ -21,7 +21,7 @@ class Scheduler {
   Task<Result<Progress>> step();
   /// Tries each folder, and answers the first error.
   Task<Result<void>> follow_all();
-  /// Unavailable: it is to be tried again.
+  /// After Unavailable, it must be tried again.
   Task<Result<void>> follow(InodeNumber folder);
   Result<std::vector<SnapshotRecord>> scheduled_of(InodeNumber folder);
 

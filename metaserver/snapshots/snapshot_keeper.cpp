@@ -129,7 +129,7 @@ Task<Result<bool>> SnapshotKeeper::advance(SnapshotId id) {
 }
 
 Task<Result<void>> SnapshotKeeper::check_showable(SnapshotRecord snapshot) {
-  // A power cut may have taken the write mark of such a session.
+  // A power cut may have taken the write mark of a lapsed session.
   if (const Result<void> fenced = check_lapsed_fenced(sessions_); !fenced.ok()) {
     rare_branch<"snapshot: it waits for a fence">();
     co_return fenced.error();
@@ -153,7 +153,7 @@ Task<Result<void>> SnapshotKeeper::check_showable(SnapshotRecord snapshot) {
   co_return Result<void>();
 }
 
-/// Afterwards its bytes may change. So a checkpoint that still has it must find out that it is gone.
+/// After its release, a snapshot's bytes may change. So a checkpoint that still has it must find out that it is gone.
 Result<bool> SnapshotKeeper::may_release(SnapshotId id) {
   const Time since = hidden_since_.try_emplace(id, leading_.loop.now()).first->second;
   if (leading_.loop.now() < since + kHiddenFor) return false;

@@ -17,12 +17,14 @@ class SnapshotKeeper {
  public:
   SnapshotKeeper(Leading& leading, SessionKeeper& sessions, Delegations& delegations, LayerSettler& settler);
 
-  /// Once clients may ask, and a restore is over.
+  /// Call it once clients may ask, and a restore is over.
   void start();
 
-  /// It is pending at first. Busy: a power cut may hide that a file is open for writing.
+  /// The snapshot is pending at first. Fails with Busy while a power cut may still hide that a file is open for
+  /// writing.
   Task<Result<SnapshotId>> take(TakeSnapshot command);
-  /// Waits for a few seconds until it is pending no more, and all mounts know that. NotFound: it is deleted.
+  /// Waits for a few seconds until the snapshot is no longer pending, and all mounts know that. Fails with NotFound if
+  /// it was deleted.
   Task<Result<SnapshotRecord>> until_shown(SnapshotId id);
   /// Afterwards no mount shows it. Its space is freed in the background.
   Task<Result<void>> remove(SnapshotId id);

@@ -94,7 +94,7 @@ Task<Result<SnapshotBytes>> SnapshotSpace::count_all() {
     for (SavedFile& saved : page) {
       co_await turn_for_long(leading_.loop);
       const Result<protocol::Attributes> file = leading_.names.attributes(saved.holder);
-      // It was freed meanwhile.
+      // The file may have been freed meanwhile.
       if (!file.ok() || saved.snapshots.empty() || file->size == 0) continue;
       MENDFS_CO_TRY(const std::vector<std::uint64_t> references, leading_.names.layer_references(saved.holder));
       const bool is_shared = std::ranges::any_of(references, [](std::uint64_t count) { return count > 1; });
@@ -102,7 +102,7 @@ Task<Result<SnapshotBytes>> SnapshotSpace::count_all() {
         held.add(saved.snapshots, file->size);
         continue;
       }
-      // It only matters whether there are several.
+      // Two IDs are enough, since it only matters whether there are several.
       const std::vector<SnapshotId>& ids = saved.snapshots;
       families.add(file->below.empty() ? file->data() : file->below.back().number, file->size,
                    {{}, saved.file, saved.holder, {ids.begin(), ids.begin() + (ids.size() > 1 ? 2 : 1)}});

@@ -22,9 +22,10 @@ class SnapshotSpace {
 
   /// Counts anew, unless the last count was long and is recent. Waits for that until `deadline` at most.
   Task<void> count(Time deadline);
-  /// The same for somebody who has typed a command: also after a recent count, if that took less than `patience`.
+  /// Works like count(), for somebody who has typed a command. It counts even after a recent count, if that took less
+  /// than `patience`.
   Task<void> count_now(Duration patience);
-  /// The last count that came to its end.
+  /// Returns the last count that came to its end.
   const std::optional<SnapshotBytes>& held() const { return held_; }
   /// The member "snapshots" of ring.status. If the count is old, the next one begins.
   Result<answers::SnapshotsStatus> describe();

@@ -13,7 +13,7 @@ namespace {
 
 using protocol::Attributes;
 
-/// The regular file at the rest of the path, from `depth` on. Other errors say that there is none for this user.
+/// Finds the regular file at the rest of the path, from `depth` on. Other errors say that there is none for this user.
 Result<Attributes> follow_in(Subject& subject, const SnapshotRecord& snapshot, InodeNumber folder, std::size_t depth) {
   MENDFS_TRY(Attributes at, subject.names().directory_in(snapshot, folder));
   for (; depth < subject.path().size(); ++depth) {

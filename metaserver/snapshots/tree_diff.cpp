@@ -53,7 +53,7 @@ Result<bool> are_alike(Namespace& names, const Attributes& one, const Attributes
   MENDFS_TRY(const SeenInode first, names.see(one.inode));
   MENDFS_TRY(const SeenInode second, names.see(other.inode));
   if (first.xattrs != second.xattrs) return false;
-  // Who wrote the earlier one has told of it by the later one, unless that is open too.
+  // A writer of the earlier state has reported by the time of the later one, unless the file is open in that one too.
   const auto moment = [](const Attributes& inode) {
     return protocol::is_in_snapshot(inode.inode) ? inode.change : UINT64_MAX;
   };

@@ -13,8 +13,8 @@
 
 namespace mendfs::metaserver {
 
-/// Whether a backup of the one would do for the other. The names in a directory do not count, nor its times. A file
-/// that was open for writing is like no other.
+/// Returns whether a backup of the one would do for the other. The names in a directory do not count, nor its times. A
+/// file that was open for writing is like no other.
 Result<bool> are_alike(Namespace& names, const protocol::Attributes& one, const protocol::Attributes& other);
 
 class TreeDiff {
@@ -33,9 +33,9 @@ class TreeDiff {
   bool is_done() const { return !top_ && folders_.empty(); }
   /// Looks at one more name.
   Result<std::optional<protocol::PathChange>> next();
-  /// The path that was looked at last.
+  /// Returns the path that was looked at last.
   const std::string& cursor() const { return cursor_; }
-  /// Of those that next() has found.
+  /// Counts the folders that next() has found and the user may not list.
   std::uint64_t passed_over() const { return passed_over_; }
 
  private:
@@ -49,7 +49,7 @@ class TreeDiff {
     std::string done_up_to = {};  // of the names with the first cookie that is to come
   };
 
-  /// Whether its names are next, if it is a folder.
+  /// Descends into the pair if it is a folder that the user may list. Returns whether it did.
   Result<bool> enter(const Pair& pair, std::string path);
   Result<void> read_more(Folder& folder);
 

@@ -20,7 +20,8 @@ class RestoreChoice {
   /// If there are more than `count_max` candidates, the oldest are only counted.
   explicit RestoreChoice(std::size_t count_max) : count_max_(count_max) {}
 
-  /// Stands for a path. 0 is the folder in which all others are. If two paths get one, the older stays in the trash.
+  /// Returns a hash that stands for a path. 0 is the folder in which all others are. If two paths collide, the older
+  /// entry stays in the trash.
   static std::size_t path_number(std::size_t folder, const std::string& name);
 
   struct Candidate {
@@ -37,7 +38,7 @@ class RestoreChoice {
     bool has_name = false;  // the inode still has another name
     bool is_journal = false;
   };
-  /// `folder`: the path_number() of its parent. Requires: next() was not called.
+  /// `folder` is the path_number() of its parent. Requires: next() was not called.
   void add(const TrashRecord& entry, std::size_t folder, const protocol::Attributes& inode);
   /// Counts all entries that were added.
   std::size_t count() const { return count_; }

@@ -37,7 +37,7 @@ Result<void> RestorePlan::put_into(const Target& target, Need need) {
   return add_need(target.folder, need);
 }
 
-/// The folder into which this deleted one is merged: one that has its name now, or gets it by an earlier step.
+/// Returns the folder into which this deleted one is merged: one that has its name now, or gets it by an earlier step.
 Result<std::optional<RestorePlan::Target>> RestorePlan::stand_in_for(const Subject::Folder& folder,
                                                                      const Target& parent) {
   Namespace& names = subject_.names();

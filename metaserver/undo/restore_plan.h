@@ -21,7 +21,8 @@ class RestorePlan {
 
   /// Adds the entry and the deleted folders above it. AccessDenied: the user may not write where it goes.
   Result<void> add(const RestoreChoice::Candidate& chosen);
-  /// After the last add(), until is_checked(): each call checks one folder. OverQuota: what was added does not fit.
+  /// Checks one folder. Call it after the last add(), until is_checked(). Fails with OverQuota if what was added does
+  /// not fit.
   Result<void> check_next_quota();
   bool is_checked() const { return needs_.empty(); }
 
@@ -32,7 +33,7 @@ class RestorePlan {
   };
   /// The steps are sorted by the depth of their parents, since each needs the folders that earlier ones restore.
   const std::map<std::size_t, std::vector<Step>>& steps() const { return steps_; }
-  /// The folder with a name that stands for this parent without being restored. 0: it is restored by a step.
+  /// Returns the live folder that stands for this parent, or 0 if a step restores the parent.
   InodeNumber live(InodeNumber parent) const;
 
  private:

@@ -11,13 +11,13 @@ namespace {
 
 constexpr double kPartKeptFree = 0.2;
 constexpr double kFullBelowPart = 0.02;
-/// The dataservers keep so much for each other.
+/// The dataservers keep this much for each other.
 constexpr double kFullBelowBytes = 16 << 20;
 constexpr double kTooLittlePart = 0.01;
 /// `df` counts the trash as free, so writes do not fail for more than this.
 constexpr double kTooLittleIfFull = 1 << 20;
 
-/// The copies that nobody has been given yet, spread over those who could take them.
+/// Returns the copies that nobody has been given yet, spread over those who could take them.
 SpaceWanted::Bytes copies_to_come(const RingState& ring, const RingWatch& watch, const DiskUse& use, Time given_up) {
   SpaceWanted::Bytes coming;
   const auto stays = [&](const Holder& holder) {

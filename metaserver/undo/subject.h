@@ -17,7 +17,7 @@ namespace mendfs::metaserver {
 
 class Subject {
  public:
-  /// AccessDenied: the user cannot get there. That nothing is there is no error.
+  /// Fails with AccessDenied if the user cannot reach the path. A path at which nothing exists is no error.
   static Result<Subject> of(Namespace& names, const protocol::FolderRequest& request);
 
   Namespace& names() const { return *names_; }
@@ -29,9 +29,10 @@ class Subject {
   std::string path_text() const;
   /// Returns the file or folder that has the path now, if there is one.
   const std::optional<protocol::Attributes>& found() const { return found_; }
-  /// The folder that the path's last name is in; of a path without names, its top. NotFound: it is gone.
+  /// Returns the folder that the path's last name is in, or the top for a path without names. Fails with NotFound if
+  /// that folder is gone.
   Result<InodeNumber> base() const;
-  /// How many names the path of that folder has.
+  /// Returns how many names the path of that folder has.
   std::size_t base_depth() const { return base_depth_; }
 
   /// A directory, with a name or in the trash, as it was when it was first asked for.
@@ -44,16 +45,16 @@ class Subject {
     bool may_search = true;  // it, and all between the top and it
     bool may_list = true;
   };
-  /// StaleHandle: it has left the trash meanwhile.
+  /// Fails with StaleHandle if the directory has left the trash meanwhile.
   Result<const Folder*> folder(InodeNumber directory);
-  /// Whether that name in this folder is the path or below it, and the user can get there.
+  /// Returns whether that name in this folder is the path or below it, and the user can get there.
   bool covers(const Folder& parent, const std::string& name) const;
   /// Returns the path of this name in the form of protocol::TrashEntry::path. Requires: covers().
   std::string rest_of(const Folder& parent, const std::string& name) const;
 
   /// A user sees what is theirs, and what they have deleted.
   bool may_see(const Folder& parent, const TrashRecord& entry, const protocol::Attributes& inode) const;
-  /// AccessDenied unless the user has these rights (protocol/meta/rights.h).
+  /// Fails with AccessDenied unless the user has these rights (protocol/meta/rights.h).
   Result<void> check(const protocol::Attributes& inode, unsigned wanted) const;
 
  private:

@@ -14,7 +14,7 @@ using protocol::FolderReply;
 
 /// So many are handled in one turn of the loop, while other requests wait.
 constexpr std::size_t kEntriesInCommand = 128;
-/// Each takes about 200 bytes of memory while it is restored.
+/// Each entry takes about 200 bytes of memory while it is restored.
 constexpr std::size_t kRestoredAtOnceMax = 1'000'000;
 constexpr std::size_t kBesideToldMax = 10;
 constexpr std::size_t kBesidePathSizeMax = 1024;
@@ -98,7 +98,7 @@ Task<Result<void>> TrashEditor::find_candidates(Subject& subject, RestoreChoice&
   MENDFS_CO_TRY(const bool needs_search, may_be_folder(subject));
   if (!needs_search) {
     MENDFS_CO_TRY(const std::vector<Trashed> versions, trashed_versions(subject));
-    // It may be in a folder that is too old for versions.
+    // If none is found, the file may be in a folder that is too old for versions, and only a search finds it.
     if (!versions.empty() || choice.only_counts()) co_return add_candidates(subject, versions, numbers, choice);
   }
   for (TrashSearch search(subject); !search.is_done();) {
@@ -115,7 +115,7 @@ Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, Resto
     const std::vector<RestoreChoice::Candidate> chosen = choice.next(all);
     for (const RestoreChoice::Candidate& one : chosen) {
       const Result<void> added = plan.add(one);
-      // Its folder has expired meanwhile.
+      // StaleHandle means that the entry's folder has expired meanwhile.
       if (!added.ok() && added.code() != ErrorCode::StaleHandle) co_return added.error();
     }
   }
@@ -126,7 +126,7 @@ Task<Result<void>> TrashEditor::make_plan(RestoreChoice& choice, bool all, Resto
   co_return Result<void>();
 }
 
-/// `directories`: for each item, the inode of the deleted directory, or 0.
+/// `directories` has, for each item, the inode of the deleted directory, or 0.
 Task<Result<void>> TrashEditor::restore_some(Subject& subject, RestoreTrash command,
                                              std::vector<InodeNumber> directories, Copies& copies, FolderReply& reply) {
   // The entries are read first, since the command removes them.

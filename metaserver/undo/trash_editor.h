@@ -25,7 +25,7 @@ class TrashEditor {
 
   /// Take this lock before you make the Subject, and hold it during the calls below.
   Task<Mutex::Lock> turn() { return turn_.lock(); }
-  /// `all`: as in RestoreChoice::next().
+  /// RestoreChoice::next() explains `all`.
   Task<Result<protocol::FolderReply>> restore(Subject& subject, bool all);
   /// A user empties only what is theirs.
   Task<Result<protocol::FolderReply>> empty(Subject& subject);
@@ -34,7 +34,7 @@ class TrashEditor {
  private:
   /// Maps each deleted directory to the one that stands for it now.
   using Copies = std::map<InodeNumber, InodeNumber>;
-  /// The oldest first: a directory is younger than all that was in it.
+  /// The oldest entry comes first, because that of a directory is younger than those of all that was in it.
   using Ids = std::priority_queue<std::uint64_t, std::vector<std::uint64_t>, std::greater<>>;
   Task<Result<void>> make_plan(RestoreChoice& choice, bool all, RestorePlan& plan);
   Task<Result<void>> find_candidates(Subject& subject, RestoreChoice& choice);

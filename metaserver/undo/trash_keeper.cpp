@@ -15,7 +15,7 @@ namespace mendfs::metaserver {
 namespace {
 
 constexpr auto kTrashLookEvery = std::chrono::milliseconds(250);
-/// Others wait for so many at once.
+/// A batch is kept small, because other requests wait while it is handled.
 constexpr std::size_t kDroppedAtOnce = 128;
 constexpr std::uint32_t kNamesCountedAtOnce = 512;
 /// The space of a dropped file is counted on for so long: a renewal of each session, and a heartbeat. It does not come
@@ -162,7 +162,7 @@ void TrashKeeper::look_again_if_due(const SpaceWanted& wanted) {
   if (std::exchange(has_passed_too_many_, false) || std::ranges::any_of(wanted.lacking(), is_due)) passed_.clear();
 }
 
-/// Of those who have a file that may help, the one who has most.
+/// Among the owners with a file that may help, chooses the one who has most in the trash.
 std::optional<TrashKeeper::Turn> TrashKeeper::next_turn(const SpaceWanted& wanted, std::uint64_t small_kept) {
   if (const std::optional<std::uint64_t> grown = shares_.take_grown())
     for (auto& passed : passed_) passed.second = std::min(passed.second, *grown);
@@ -182,7 +182,7 @@ std::optional<TrashKeeper::Turn> TrashKeeper::next_turn(const SpaceWanted& wante
   return turn;
 }
 
-/// If so, that space is expected.
+/// Returns whether dropping the file helps. If so, the space that it frees is booked in `wanted` and `freed`.
 Result<bool> TrashKeeper::frees_space(const InodeRecord& file, const RingState& ring, SpaceWanted& wanted,
                                       Freed& freed) {
   if (!file.is_file() || !file.is_orphan()) return false;
@@ -197,7 +197,7 @@ Result<bool> TrashKeeper::frees_space(const InodeRecord& file, const RingState& 
     has_passed_too_many_ = true;
   }
   MENDFS_TRY(const std::vector<std::uint64_t> references, leading_.names.layer_references(file.inode()));
-  // All its bytes are those of others too, which may come next.
+  // Other files share all its bytes. It frees nothing yet, but they may be dropped next.
   if (file.layering.is_frozen && !references.empty() && references.front() > 1) return true;
   // The snapshot may be deleted soon, so the file goes, but no space is counted on.
   MENDFS_TRY(const bool is_in_snapshot, leading_.names.shares_bytes(file.inode()));

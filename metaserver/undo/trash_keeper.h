@@ -28,7 +28,7 @@ class TrashKeeper {
   void start() { job_.start(); }
 
  private:
-  /// Of entries that were dropped: the heartbeats do not tell of it yet.
+  /// Dropped entries have freed this space, but the heartbeats do not show it yet.
   struct Freed {
     Time at{};
     SpaceWanted::Bytes bytes;

@@ -35,7 +35,7 @@ Result<void> add_trashed(Subject& subject, const Subject::Folder* parent, std::u
   return {};
 }
 
-/// The folders that have or have had this name in one of these.
+/// Returns the folders that have or have had this name in one of these.
 Result<std::vector<InodeNumber>> folders_named(Namespace& names, const std::vector<InodeNumber>& parents,
                                                const std::string& name) {
   std::vector<InodeNumber> live;
@@ -53,7 +53,7 @@ Result<std::vector<InodeNumber>> folders_named(Namespace& names, const std::vect
   return all;
 }
 
-/// The folders that have or have had the first `depth` names of the path.
+/// Returns the folders that have or have had the first `depth` names of the path.
 Result<std::vector<InodeNumber>> folders_on_path(Subject& subject, std::size_t depth) {
   std::vector<InodeNumber> folders{kRootInode};
   for (std::size_t i = 0; i < depth; ++i) {
@@ -62,7 +62,7 @@ Result<std::vector<InodeNumber>> folders_on_path(Subject& subject, std::size_t d
   return folders;
 }
 
-/// The files that have had the subject's path with this behind it, the newest first.
+/// Returns the files that have had the subject's path followed by `ending`, the newest first.
 Result<std::vector<Trashed>> trashed_with_ending(Subject& subject, const char* ending) {
   const std::vector<std::string>& path = subject.path();
   std::vector<Trashed> found;

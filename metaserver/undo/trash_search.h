@@ -14,7 +14,7 @@ struct Trashed {
   TrashRecord entry;
   protocol::Attributes inode;
   const Subject::Folder* parent = nullptr;  // lives as long as the subject
-  /// As FolderRequest::after: a search that begins there finds this one first.
+  /// A search that begins at this cursor finds this entry first.
   std::string cursor;
 };
 
@@ -22,7 +22,7 @@ class TrashSearch {
  public:
   explicit TrashSearch(Subject& subject) : subject_(subject) {}
 
-  /// InvalidArgument: it is no Trashed::cursor.
+  /// Fails with InvalidArgument if this is no Trashed::cursor.
   Result<void> begin_at(const std::string& cursor);
   /// Says where the search goes on.
   std::string cursor() const;
@@ -37,12 +37,12 @@ class TrashSearch {
   bool is_done_ = false;
 };
 
-/// The files that have had the subject's path, the newest first.
+/// Returns the files that have had the subject's path, the newest first.
 Result<std::vector<Trashed>> trashed_versions(Subject& subject);
-/// The same with the backups of editors: vim and Emacs rename a file to NAME~ before they write it anew.
+/// Also returns the backups of editors: vim and Emacs rename a file to NAME~ before they write it anew.
 Result<std::vector<Trashed>> trashed_versions_and_backups(Subject& subject);
 
-/// Whether a folder has or has had the subject's path.
+/// Returns whether a folder has or has had the subject's path.
 Result<bool> may_be_folder(Subject& subject);
 
 protocol::TrashEntry describe(const Subject& subject, const Trashed& trashed);

@@ -16,7 +16,7 @@ constexpr std::uint64_t kIdsInPage = 128;
 /// So many are handled in one turn of the loop, while other requests wait.
 constexpr int kPagesReadAtOnce = 4;
 constexpr Duration kUnsureReadEvery = std::chrono::milliseconds(250);
-/// About what a file takes on a disk beside its bytes.
+/// A file takes about this much on a disk beside its bytes.
 constexpr std::uint64_t kWeightOfRecord = 128;
 /// Sums of sparse files must not overflow.
 constexpr std::uint64_t kWeighedSizeMax = std::uint64_t{1} << 40;

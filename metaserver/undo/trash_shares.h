@@ -16,10 +16,10 @@
 
 namespace mendfs::metaserver {
 
-/// Nobody has deleted an orphan. On a full disk it would be gone before anybody has heard of it.
+/// An orphan never goes early: nobody has deleted it, and on a full disk it would be gone before anybody heard of it.
 inline bool may_go_early(const TrashRecord& entry) { return entry.reason != protocol::TrashReason::Orphaned; }
 
-/// The bytes that count for one entry of this inode. Its names and entries have equal parts.
+/// Returns the bytes that count for one entry of this inode. Its names and entries have equal parts.
 std::uint64_t weight_in_trash(const InodeRecord& file);
 
 /// The weights of one owner's entries, summed by powers of two.
@@ -63,9 +63,9 @@ class TrashShares {
   bool is_current() const { return has_read_all_ && changed_pages_.empty(); }
   /// The key is the owner's uid.
   const std::map<std::uint32_t, Share>& owners() const { return owners_; }
-  /// The entries of a page that are above `after`, of all owners.
+  /// Returns the entries of a page that are above `after`, of all owners.
   Result<std::vector<TrashRecord>> entries_in(std::uint64_t page, std::uint64_t after);
-  /// Files above this id have grown since the last call.
+  /// Returns an ID above which files have grown since the last call, or nothing if none has.
   std::optional<std::uint64_t> take_grown() { return std::exchange(grown_after_, std::nullopt); }
 
  private:

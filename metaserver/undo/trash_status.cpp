@@ -84,7 +84,8 @@ Result<Space> without_trash(Namespace& names, Space space) {
   const double stored_per_byte = 1 + static_cast<double>(sizeof(Digest)) / top.layout.block_size;
   const auto stored = [&](const FolderRecord& of) { return static_cast<double>(of.sums.bytes()) * stored_per_byte; };
   const auto used = static_cast<double>(space.used);
-  // Of sparse files, as much as all other files cannot explain. What a snapshot may still have is not free.
+  // Sparse files count with as much of the used space as all other files cannot explain. What a snapshot may still have
+  // is not free.
   const bool has_snapshots = snapshots.count > 0;
   const double kept = stored(root) + (has_snapshots ? stored(shared) : 0);
   const double unsure = stored(sparse) + (has_snapshots ? 0 : stored(shared));

@@ -21,7 +21,7 @@ class ChunkDecoder {
 
   /// Moves the data among the next bytes of the body to their front, and says how much that is.
   Result<std::size_t> decode(std::span<char> bytes);
-  /// The body has ended. The value of the checksum in its trailer; empty if none was announced.
+  /// Call it when the body has ended. Returns the checksum from its trailer, or an empty text if none was announced.
   Result<std::string> finish();
 
  private:

@@ -40,7 +40,7 @@ class Document {
 };
 
 Reply error_reply(const Failure& failure, std::string_view request_id);
-/// "COMPOSITE" or "FULL_OBJECT".
+/// Returns "COMPOSITE" or "FULL_OBJECT".
 const char* type_of(const Checksum& checksum);
 
 /// A part that CompleteMultipartUpload names.

@@ -10,13 +10,13 @@
 namespace mendfs::gateway::s3 {
 
 enum class Algorithm { Md5, Crc32, Crc32c, Crc64Nvme, Sha1, Sha256 };
-/// Those that a client may choose for the checksum of an object.
+/// A client may choose one of these for the checksum of an object.
 inline constexpr std::array kChecksumAlgorithms{Algorithm::Crc32, Algorithm::Crc32c, Algorithm::Crc64Nvme,
                                                 Algorithm::Sha1, Algorithm::Sha256};
 
-/// "CRC32".
+/// Returns a name such as "CRC32".
 std::string name_of(Algorithm algorithm);
-/// "x-amz-checksum-crc32".
+/// Returns a name such as "x-amz-checksum-crc32".
 std::string field_of(Algorithm algorithm);
 /// Finds one of kChecksumAlgorithms by its name, in upper or lower case.
 std::optional<Algorithm> algorithm_named(std::string_view name);
@@ -26,7 +26,7 @@ class Hasher {
   explicit Hasher(Algorithm algorithm);
   ~Hasher();
   void add(std::string_view bytes);
-  /// The sum of what was added since the last one, as bytes.
+  /// Returns the sum of what was added since the last one, as bytes.
   std::string finish();
 
  private:

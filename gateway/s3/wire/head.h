@@ -30,9 +30,10 @@ Result<Head> head_of(const Request& request, const std::vector<std::string>& own
 
 /// A presigned URL may have fields in its query. Once its signature is verified, they count as fields.
 void take_fields_from_query(Head& head);
-/// NotImplemented if a field asks for something that is not there: encryption, locks, public access and the like.
+/// Fails with NotImplemented if a field asks for something that is not there: encryption, locks, public access and the
+/// like.
 Result<void> check_fields(const Head& head);
-/// A count such as max-keys. More than `max`, or none, count as `max`.
+/// Parses a count such as max-keys. A missing count, or one above `max`, gives `max`.
 Result<std::uint32_t> count_of(const std::optional<std::string>& text, std::uint32_t max);
 
 struct ObjectName {
@@ -44,7 +45,7 @@ struct ObjectName {
 Result<ObjectName> copy_source_of(std::string_view text);
 /// Parses the value of x-amz-copy-source-range, for a source of `size` bytes.
 Result<ByteRange> copy_range_of(const std::optional<std::string>& text, std::uint64_t size);
-/// InvalidArgument unless a version could have this id.
+/// Fails with InvalidArgument unless a version could have this id.
 Result<void> check_version(const std::optional<std::string>& version_id);
 
 }  // namespace mendfs::gateway::s3

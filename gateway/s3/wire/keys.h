@@ -24,7 +24,7 @@ std::string as_key(std::string_view names);
 /// Undoes as_key(). Bytes that are no stand-ins stay as they are.
 std::string as_names(std::string_view key);
 
-/// Whether a folder of this name is a bucket.
+/// Returns whether a folder of this name is a bucket.
 bool is_bucket_name(std::string_view name);
 /// A new bucket must follow S3's rules for names, which are narrower.
 Result<void> check_new_bucket_name(std::string_view name);
@@ -35,7 +35,7 @@ struct Key {
 };
 /// Fails if no file can have this key.
 Result<Key> key_of(const std::string& bucket, std::string_view key);
-/// The same for an object that S3 is to make. A mount can make longer keys.
+/// Works like key_of(), for an object that S3 is to make. A mount can make longer keys.
 Result<Key> new_key_of(const std::string& bucket, std::string_view key);
 
 }  // namespace mendfs::gateway::s3

@@ -26,11 +26,11 @@ struct Record {
   std::string quoted_etag() const { return '"' + etag + '"'; }
 };
 std::string write_record(const Record& record);
-/// For the bytes that `content` names. If the record was made for others, what it says of them is left out, and the
-/// ETag is `content`.
+/// Reads the record for the bytes that `content` names. If the record was made for others, what it says of them is left
+/// out, and the ETag is `content`.
 Record read_record(std::string_view text, const std::string& content);
 
-/// The fields of a request that are kept with its object.
+/// Returns the fields of a request that are kept with its object.
 Result<Fields> metadata_of(const Head& head);
 Result<void> check_tags(const Fields& tags);
 /// Parses the field x-amz-tagging.

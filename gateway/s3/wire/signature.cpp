@@ -81,7 +81,7 @@ Result<void> check_claim(const Head& head, const Claim& claim) {
   return {};
 }
 
-/// All of the canonical request that follows the path.
+/// Returns all of the canonical request that follows the path.
 std::string canonical_rest(const Head& head, const Claim& claim) {
   Fields query = head.query;
   if (claim.is_presigned) query.erase("X-Amz-Signature");

@@ -20,7 +20,7 @@ struct Claim {
   std::string signature;
   bool is_presigned = false;
 };
-/// `now`: in seconds since 1970. A signature that is too old, or does not cover all that matters, is refused here.
+/// `now` is in seconds since 1970. A signature that is too old, or does not cover all that matters, is refused here.
 Result<Claim> claim_of(const Head& head, std::int64_t now);
 
 /// Each signature of a body's chunks goes on from the one before, and the first from that of the head.
@@ -28,7 +28,7 @@ class Signer {
  public:
   Signer() = default;
   Signer(const Claim& claim, std::string_view secret_key);
-  /// `hash`: the SHA-256 of what is signed, as bytes.
+  /// `hash` is the SHA-256 of what is signed, as bytes.
   bool accepts_head(std::string_view hash, std::string_view signature);
   bool accepts_chunk(std::string_view hash, std::string_view signature);
   bool accepts_trailer(std::string_view hash, std::string_view signature);

@@ -8,7 +8,8 @@
 namespace mendfs::metaserver {
 
 Result<CensusRecord> load_census(State& state);
-/// The epoch of these counters is over. Its later numbers were never given out, as far as this metadata knows.
+/// Notes that the epoch of these counters is over. Its later numbers were never given out, as far as this metadata
+/// knows.
 Result<void> end_numbers(State& state, const Counters& counters);
 /// Call this when old metadata is accepted. If it is the wrong one, all newer files look like orphans.
 Result<void> pause_census(Context& context);

@@ -20,8 +20,8 @@ namespace mendfs::metaserver {
 /// Write marks that a power cut took are not seen: wait for Namespace::are_marks_back() first.
 Result<InodeRecord> take_frozen_copy(Context& context, InodeRecord& file, const SessionId& asking = {});
 
-/// It is deleted once nobody has it open. Any command will do. Requires: it has no name, and the trash does not have
-/// it.
+/// The copy is deleted once nobody has it open. Any command will do. Requires: it has no name, and the trash does not
+/// have it.
 void give_back_frozen_copy(Context& context, InodeNumber copy);
 
 /// Before a file is truncated to nothing: keeps it in the trash, if its folder has one and no truncate has left a

@@ -121,7 +121,7 @@ Result<void> freeze(Context& context, InodeRecord& file) {
   MENDFS_TRY(attributes.moved_data, draw_number(context.state));
   file.layering.is_frozen = true;
   raise_inode_change(context, file);
-  // Else the layer on which it lay would count it for ever.
+  // The reference must have been passed on, or the layer on which the file lay would count it for ever.
   MENDFS_ASSERT(file.layering.below == 0);
   return lie_on(context, file, layer.inode(), kEndless);
 }

@@ -80,7 +80,7 @@ Result<void> collapse(Context& context, InodeRecord layer) {
   context.state.remove(keys::layer_of(layer.attributes.data()));
   MENDFS_TRY_VOID(take_bytes(context, file, layer));
   MENDFS_TRY_VOID(limit_layers(context, file, size));
-  // It cuts nothing off. The restore of a checkpoint takes the size from it.
+  // This cut removes no bytes. The restore of a checkpoint takes the size from it.
   if (size < file.attributes.size) {
     rare_branch<"merge: a file is longer than the layer that it takes back">();
     file.attributes.cuts.add({file.attributes.cuts.number() + 1, file.attributes.size});

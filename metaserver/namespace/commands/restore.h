@@ -7,8 +7,8 @@
 
 namespace mendfs::metaserver {
 
-/// Whether what was in the deleted one may go into the other: that has the same owner, and gives nobody more rights.
-/// The ACLs are those of access, or empty.
+/// Returns whether the deleted directory's content may go into the other one. It may if that has the same owner, and
+/// gives nobody more rights. The ACLs are those of access, or empty.
 bool can_merge(const protocol::Attributes& there, std::string_view acl_there, const protocol::Attributes& deleted,
                std::string_view acl_deleted);
 

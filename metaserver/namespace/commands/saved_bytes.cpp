@@ -29,7 +29,7 @@ Result<InodeRecord> copy_only_bytes(Context& context, InodeRecord& file) {
 Result<InodeNumber> save_bytes(Context& context, InodeRecord& file) {
   MENDFS_TRY(const Cover cover, cover_of_bytes(context.state, file));
   if (cover.empty()) return InodeNumber{0};
-  // Who reads the snapshot may know the empty top of a frozen file. That has to be sealed too, and never written.
+  // A reader of the snapshot may know the empty top of a frozen file. That has to be sealed too, and never written.
   MENDFS_TRY_VOID(thaw(context, file));
   MENDFS_TRY(InodeRecord copy, copy_only_bytes(context, file));
   MENDFS_TRY_VOID(hand_bytes_over(context.state, file, copy));

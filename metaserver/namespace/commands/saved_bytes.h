@@ -9,11 +9,11 @@
 
 namespace mendfs::metaserver {
 
-/// Before a write mark or a cut: the snapshots get a frozen copy. Answers it, or 0. Only for commands that
-/// must_be_durable_first().
+/// Call it before a write mark or a cut. It gives the snapshots a frozen copy, and returns that, or 0. It is only for
+/// commands that must_be_durable_first().
 Result<InodeNumber> save_bytes(Context& context, InodeRecord& file);
 /// The snapshots have the bytes of `holder` from now on, which has no name and may be the file itself. The caller
-/// stores both. False: none has the present bytes.
+/// stores both. Returns false if no snapshot has the present bytes.
 Result<bool> hand_bytes_over(State& state, InodeRecord& file, InodeRecord& holder);
 /// Stores and returns a copy of the file that has this number in a snapshot. The copy has no name.
 Result<InodeRecord> copy_from_snapshot(Context& context, InodeNumber number);

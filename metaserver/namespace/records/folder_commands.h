@@ -12,7 +12,7 @@
 
 namespace mendfs::metaserver {
 
-/// Adds so many more names to the sums (CountedNames).
+/// Adds up to `count_max` more names to the sums (CountedNames).
 struct CountNames {
   std::uint32_t count_max = 0;
   template <class V>
@@ -21,7 +21,7 @@ struct CountNames {
   }
 };
 
-/// Busy: not all names are counted yet. InvalidArgument: a quota below what is used.
+/// Fails with Busy until all names are counted, and with InvalidArgument for a quota below what is used.
 struct SetFolder {
   InodeNumber folder = 0;
   protocol::FolderSettings settings;
@@ -45,7 +45,8 @@ struct DropTrash {
 };
 
 /// Entries get their names back, or one beside it that is free. A directory comes back as a copy, since a kernel may
-/// still take the inode for dead. One that has its name may serve (commands/restore.h). No quota refuses this.
+/// still take the inode for dead. A live directory of its name may take its place (commands/restore.h). No quota
+/// refuses this.
 struct RestoreTrash {
   struct Item {
     std::uint64_t id = 0;
@@ -87,7 +88,7 @@ struct RestoreVersion {
   InodeNumber into = 0;
   protocol::Actor by = {};
   std::string client = {};
-  // In place of the entry: a file of a snapshot, of which a clone gets this name.
+  // If this is set, a clone of this file of a snapshot gets the name, in place of the entry.
   InodeNumber from = 0;
   std::string name = {};  // since level 18 an entry gets it too, unless it is empty
   template <class V>

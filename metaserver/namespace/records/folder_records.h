@@ -32,14 +32,15 @@ struct Sums {
   std::uint64_t inodes() const { return files + directories; }
 };
 
-/// Not a part of the inode: mounts would hear of each change below the root. A directory without one has the defaults.
+/// This is no part of the inode, or mounts would hear of each change below the root. A directory without one has the
+/// defaults.
 struct FolderRecord {
   InodeNumber parent = 0;  // in which it counts. 0: it is the root, has lost its name, or is not counted yet
   Sums sums;
   std::uint64_t quota_bytes = 0;  // 0: none
   std::uint64_t quota_files = 0;
   std::optional<std::int64_t> trash;  // nanoseconds; nothing: as its parent
-  // Entries of the trash that had their names in it.
+  // These count the entries of the trash that had their names in this directory.
   std::uint64_t trash_count = 0;
   WallTime trash_until = 0;    // none of them is kept for longer
   std::uint64_t trash_id = 0;  // its own entry, once it is deleted

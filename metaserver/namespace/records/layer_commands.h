@@ -38,7 +38,7 @@ enum class LayerStep : std::uint8_t {
   kMax = Merge,
 };
 
-/// Takes that step. Stale: another one is due by now. The reply to a Merge is the EndMerge for it.
+/// Takes that step. It fails with Stale if another one is due by now. The reply to a Merge is the EndMerge for it.
 struct TidyLayer {
   InodeNumber layer = 0;
   LayerStep step = LayerStep::Wait;

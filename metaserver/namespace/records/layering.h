@@ -21,11 +21,11 @@ struct Layering {
   /// Its top is empty, and dataservers may not know of it: ThawFile comes before a write.
   bool is_frozen = false;
   bool was_appended = false;  // of a frozen copy that is not settled: as in DeadWritersFile
-  // Of a layer: how many inodes lie on it, and the XOR of their numbers. So the last one is known.
+  // A layer notes how many inodes lie on it, and the XOR of their numbers. So the last one is known.
   std::uint64_t references = 0;
   InodeNumber referrers = 0;
-  /// Of an inode that is being deleted: dataservers record this first (protocol::records_of). Only then does it give
-  /// its reference back. So nothing becomes of a layer that a restored checkpoint could not follow.
+  /// When an inode is being deleted, dataservers record this first (protocol::records_of). Only then does it give its
+  /// reference back. So nothing becomes of a layer that a restored checkpoint could not follow.
   std::optional<protocol::FileRef> news = std::nullopt;
 
   bool operator==(const Layering&) const = default;

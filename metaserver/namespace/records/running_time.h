@@ -44,7 +44,8 @@ struct RunningTime {
 
   /// The time never goes back.
   void advance(TimeMark now);
-  /// Never more than the true age. It lacks the time up to the next advance() after the thing was made, and up to 1 %.
+  /// The result is never more than the true age. It lacks the time up to the next advance() after the thing was made,
+  /// and up to 1 %.
   Duration age(Series series, std::uint64_t number) const;
 };
 

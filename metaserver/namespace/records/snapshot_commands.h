@@ -9,7 +9,8 @@
 
 namespace mendfs::metaserver {
 
-/// The reply is its id. Exists: the folder has one of this name. TooManyLinks: it has too many.
+/// The reply is the snapshot's ID. It fails with Exists if the folder has one of this name, and with TooManyLinks if
+/// there are too many.
 struct TakeSnapshot {
   InodeNumber folder = 0;
   std::string name;
@@ -22,7 +23,8 @@ struct TakeSnapshot {
   }
 };
 
-/// Brings a snapshot into its next SnapshotState. Stale: it is in another one than the step is for.
+/// Brings a snapshot into its next SnapshotState. It fails with Stale if the snapshot is in another state than the step
+/// is for.
 struct AdvanceSnapshot {
   enum class Step : std::uint8_t {
     Show,

@@ -10,14 +10,14 @@ namespace mendfs::metaserver {
 
 Result<SnapshotTotals> load_snapshot_totals(State& state);
 Result<FolderSnapshots> load_folder_snapshots(State& state, InodeNumber directory);
-/// Corruption if there is none.
+/// Fails with Corruption if there is no such snapshot.
 Result<SnapshotRecord> load_snapshot(State& state, SnapshotId id);
 /// The directory's own snapshots that are not deleted, the oldest first.
 Result<std::vector<SnapshotRecord>> own_snapshots(State& state, InodeNumber directory);
 
 /// Adds the part of `more` that is above `after`, without the spans that have no snapshot left.
 Result<void> add_to_cover(State& state, Cover& cover, const Cover& more, SnapshotId after = 0);
-/// The ids, of the nearest folder first, and there the oldest first.
+/// Returns the IDs. Those of the nearest folder come first, and within a folder the oldest.
 Result<std::vector<SnapshotId>> snapshots_in(State& state, const Cover& cover);
 
 /// The snapshots that have the directory, wherever it was then. `newest` is that of SnapshotTotals.

@@ -28,9 +28,9 @@ struct Ancestor {
   InodeNumber inode = 0;
   FolderRecord folder;
 };
-/// This directory and those above it, the nearest first. None for 0.
+/// Returns this directory and those above it, the nearest first. The list is empty for 0.
 Result<std::vector<Ancestor>> folders_from(State& state, InodeNumber directory);
-/// All directories that the inode lies below, by any of its names, each once. It is not among them itself.
+/// Returns all directories that the inode lies below, by any of its names, each once. It is not among them itself.
 Result<std::vector<Ancestor>> ancestors_of(State& state, const InodeRecord& record);
 
 }  // namespace mendfs::metaserver

@@ -17,7 +17,7 @@ Result<void> leave_ring(State& state, const InodeRecord& record);
 /// The only way to give an inode another layout. The caller stores it.
 Result<void> change_layout(State& state, InodeRecord& record, const Layout& layout);
 
-/// Whether the counts are those of all inodes.
+/// Returns whether the counts are those of all inodes.
 Result<bool> are_inodes_counted(State& state);
 Result<RingUse> load_ring_use(State& state, RingNumber ring);
 

@@ -14,12 +14,12 @@ namespace mendfs::metaserver {
 /// Call this once, at the end of each command. It costs nothing while there is no snapshot.
 Result<void> save_for_snapshots(State& state);
 
-/// Keeps a record under its key of keys::saved(), for the newest snapshot of its cover. False: there is none left, and
-/// nothing was done.
+/// Keeps a record under its key of keys::saved(), for the newest snapshot of its cover. If no such snapshot is left, it
+/// does nothing and returns false.
 Result<bool> file_saved(State& state, const std::string& saved_key, const SavedRecord& record);
-/// The first one that was saved of `key` from this snapshot on. Nothing: it has not changed since.
+/// Returns the first record that was saved of `key` from this snapshot on, or nothing if the key has not changed since.
 Result<std::optional<SavedRecord>> find_saved(State& state, const std::string& key, SnapshotId snapshot);
-/// The snapshots that have a directory which was removed.
+/// Returns the snapshots that have a directory which was removed.
 Result<std::vector<SnapshotId>> snapshots_with_removed(State& state, InodeNumber directory);
 
 /// Unpacks a saved record, or the value in it.

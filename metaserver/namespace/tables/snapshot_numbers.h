@@ -32,12 +32,12 @@ class SnapshotNumbers {
   };
 
   static Result<SnapshotNumbers> load(State& state);
-  /// Lists the pages of all inodes that there are now. NoSpace: there are too many.
+  /// Lists the pages of all inodes that there are now. Fails with NoSpace if there are too many.
   static Result<void> list_pages(State& state);
 
-  /// Corruption: the inode was made after the last list_pages().
+  /// Fails with Corruption if the inode was made after the last list_pages().
   Result<InodeNumber> join(const Parts& parts) const;
-  /// Nothing: no such number was given out.
+  /// Returns nothing if no such number was given out.
   std::optional<Parts> split(InodeNumber number) const;
 
  private:

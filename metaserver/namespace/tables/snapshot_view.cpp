@@ -17,8 +17,8 @@ constexpr std::uint32_t kNamesLookedAtMax = 4096;
 
 Error snapshot_is_gone() { return {ErrorCode::StaleHandle, "the snapshot was deleted"}; }
 
-/// Keys and values in [begin, end), where a hash stands at `offset`: `count_max` of them, and those that share the last
-/// one's. If there are more, `until` becomes that hash.
+/// Returns keys and values in [begin, end), where a hash stands at `offset`: `count_max` of them, and those that share
+/// the last one's. If there are more, `until` becomes that hash.
 Result<std::vector<NamedValue>> scan_by_hash(State& state, const std::string& begin, const std::string& end,
                                              std::size_t offset, std::uint32_t count_max, std::uint64_t& until) {
   std::vector<NamedValue> found;

@@ -39,7 +39,8 @@ class SnapshotView {
 
   // These read the inode at which the view stands.
   Result<SeenInode> inode() const { return see(place_.origin, place_.depth); }
-  /// StaleHandle for ".." at SnapshotNumbers::kDepthMax. NotFound for it at depth 0: that is the ".snap" of origin().
+  /// A lookup of ".." fails with StaleHandle at SnapshotNumbers::kDepthMax. At depth 0 it fails with NotFound, since
+  /// the parent is the ".snap" of origin().
   Result<protocol::Attributes> lookup(const std::string& name) const;
   Result<NamesRead> read_directory(std::uint64_t cookie, std::uint32_t count_max) const;
   InodeNumber origin() const { return place_.origin; }
@@ -52,7 +53,8 @@ class SnapshotView {
   Result<SeenInode> see(InodeNumber origin, std::uint64_t depth) const;
   Result<void> find_bytes(SeenInode& seen, const std::optional<InodeRecord>& present) const;
   Result<SeenInode> directory() const;
-  /// Adds the names with a hash above `after`, up to one that is answered. It looks at about `count_max` of each kind.
+  /// Adds the names with a hash above `after`, up to the hash that it returns. It looks at about `count_max` of each
+  /// kind.
   Result<std::uint64_t> add_names(std::uint64_t after, std::uint32_t count_max,
                                   std::vector<DirectoryPage::Entry>& names) const;
 

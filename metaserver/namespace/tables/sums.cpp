@@ -81,7 +81,7 @@ void charge_file(Charges& charges, const InodeRecord& file, int sign, bool is_as
   add_charge(charges, directory, one, sign, is_asked);
 }
 
-/// The store takes long to find that it has no such inode.
+/// A new inode is recognised by its number, because the store takes long to find that a key is missing.
 Result<std::optional<InodeRecord>> inode_before(State& state, const std::string& key, InodeNumber inode) {
   MENDFS_TRY(const std::optional<Counters> counters, state.get_record_before<Counters>(keys::counters()));
   if (counters && inode > (counters->epoch << kEpochShift | counters->inodes_made)) return std::optional<InodeRecord>();
@@ -142,7 +142,7 @@ struct Charged {
   std::size_t parent = kTop;  // its place in the list
 };
 
-/// These directories and all above them, each once and after its parent.
+/// Returns these directories and all above them, each once and after its parent.
 Result<std::vector<Charged>> with_ancestors(State& state, const Charges& direct) {
   constexpr std::size_t kUsualDepth = 16;
   std::vector<Charged> all;
