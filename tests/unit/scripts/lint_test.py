@@ -17,8 +17,8 @@ class Lint(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         (self.root / "scripts").mkdir()
-        for name in ("scripts/lint", "scripts/lint_tools.py", "scripts/lint_coroutines.py", "scripts/format",
-                     "scripts/lib.sh", ".clang-format", ".clang-tidy", ".shellcheckrc"):
+        for name in ("scripts/lint", "scripts/lint_tools.py", "scripts/lint_coroutines.py", "scripts/lint_words.py",
+                     "scripts/format", "scripts/lib.sh", ".clang-format", ".clang-tidy", ".shellcheckrc"):
             shutil.copy(ROOT / name, self.root / name)
         self.write(".clang-tidy-exempt", "lib/old.cpp\n")
         self.write("lib/old.cpp", DIVIDES_WRONGLY)
@@ -55,6 +55,10 @@ class Lint(unittest.TestCase):
         for name in ("metaserver/api/d.cpp", "metaserver/main.cpp", "metaserver/migrate/c.h"):
             self.write(name, '#include "client/low/a.h"\n')
             self.assert_finds("includes", f"{name}:1: of the metaserver, only the .cpp files of metaserver/migrate may")
+
+    def test_words(self):
+        self.write("lib/new.cpp", 'auto text = "a holder is away";\n')
+        self.assert_finds("words", 'lib/new.cpp:1: "holder" is a word of the code')
 
     def test_format(self):
         self.write("lib/new.cpp", "int   number;\n")
