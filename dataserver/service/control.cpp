@@ -87,12 +87,13 @@ void Control::add_method(rpc::MethodTable& table, const std::string& help) {
 }
 
 void Control::add_methods(rpc::MethodTable& table) {
-  add_method<protocol::ReserveRequest>(table, "For metaservers: keeps this dataserver for a ring that is being made.");
+  add_method<protocol::ReserveRequest>(table,
+                                       "For metaservers: keeps this dataserver for a cluster that is being made.");
   add_method<protocol::HeartbeatRequest>(
-      table, "For metaservers, each second: who this dataserver is, its term, fences and leave to take writes.");
+      table, "For metaservers, each second: who this dataserver is, its term, fences and write lease.");
   add_method<protocol::ShortHeartbeatRequest>(table, "For metaservers: the last heartbeat once more.");
-  add_method<protocol::LeadRequest>(table, "For metaservers: whom this dataserver obeys, and from now on whom.");
-  add_method<protocol::RefuseGroupRequest>(table, "For metaservers: a group of them that is never obeyed again.");
+  add_method<protocol::LeadRequest>(table, "For metaservers: tells or sets which of them is the active one.");
+  add_method<protocol::RefuseGroupRequest>(table, "For metaservers: a group of them that is refused from now on.");
   add_method<protocol::CutsRequest>(table, "For metaservers: truncations and deletions of files.");
   add_method<protocol::ExtentsRequest>(table, "For metaservers: where the data of files ends here.");
   add_method<protocol::SettleRingRequest>(table, "For metaservers: brings all that was written to all copies.");
@@ -315,7 +316,7 @@ Task<Result<protocol::RefuseGroupReply>> Control::handle(protocol::RefuseGroupRe
   if (superblock.adopted) MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
   const LeaderCalls calls{.started = started_, .heard = heard_};
   MENDFS_CO_TRY_VOID(refuse_group(superblock, request.group, calls, parts_.env.loop.now()));
-  parts_.env.log.warn("a group of metaservers is given up, and never obeyed again group={}", to_string(request.group));
+  parts_.env.log.warn("a group of metaservers is given up, and refused from now on group={}", to_string(request.group));
   MENDFS_CO_TRY_VOID(co_await save());
   co_return protocol::RefuseGroupReply();
 }

@@ -128,12 +128,13 @@ void FsMethods::add_to(rpc::MethodTable& methods) {
   add<ReadLinkRequest>(methods, "A symlink's target.");
   add<ReadDirectoryRequest>(methods, "A page of a directory, with attributes.");
   add<ChangedNamesRequest>(methods, "The names in a directory that have changed since a log entry.");
-  add<OpenRequest>(methods, "Opens an inode; for writing it leaves the session's mark.");
-  add<ReportRequest>(methods, "Size and times that a writer has learnt; drops its mark at close.");
+  add<OpenRequest>(methods, "Opens an inode; a writer's session gets an open-for-write lease.");
+  add<ReportRequest>(methods, "Size and times that a writer has learnt; ends its open-for-write lease at close.");
   add<RecordReadsRequest>(methods, "When inodes were last read.");
-  add<AbandonRequest>(methods, "Cuts off what a writer could not deliver and nobody else counts on.");
+  add<AbandonRequest>(methods, "Truncates what a writer could not deliver and nobody else counts on.");
   add<ReportManyRequest>(methods, "The same of many files.");
-  add<UnmarkRequest>(methods, "Drops a session's marks on files that it has closed and has nothing to tell of.");
+  add<UnmarkRequest>(methods,
+                     "Ends a session's open-for-write leases on files that it has closed and has nothing to tell of.");
   add<CloneRequest>(methods, "Gives an empty file the bytes of another one, without a copy.");
   add<SetXattrRequest>(methods, "Sets an extended attribute.");
   add<RemoveXattrRequest>(methods, "Removes an extended attribute.");

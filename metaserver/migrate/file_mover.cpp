@@ -234,8 +234,9 @@ Task<Result<void>> FileMover::copy_strays(HandleId from, HandleId to, std::uint6
       rare_branch<"migration: strays are copied">();
       // Before that level MoveData refuses such a copy, or cuts it off.
       if (leading_.names.level() < 18)
-        co_return Error{ErrorCode::Busy,
-                        "a mount that was cut off has written beyond its end; it follows after mend upgrade finish"};
+        co_return Error{
+            ErrorCode::Busy,
+            "a mount that was cut off has written beyond its end; it is migrated after mend upgrade finish"};
       client::PreparedWrite piece = client::prepare_write(offset, std::move(bytes), client::block_size_of(to));
       MENDFS_CO_TRY_VOID(co_await filesystem_->write(to, std::move(piece)));
     }

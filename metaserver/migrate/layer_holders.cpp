@@ -95,7 +95,7 @@ Task<Result<void>> LayerHolders::count_in_column(Tally* tally, std::uint32_t col
   for (const std::vector<protocol::CheckedRun>& row : protocol::side_by_side(std::move(answers))) {
     const protocol::CheckedRun& run = row.front();
     if (run.state == protocol::BlockState::Unknown)
-      co_return Error{ErrorCode::Unavailable, "a holder is being rebuilt"};
+      co_return Error{ErrorCode::Unavailable, "a replica is being rebuilt"};
     const bool is_in_both = row.size() > 1 && row.back().state == protocol::BlockState::Data;
     if (run.state == protocol::BlockState::Data && !is_in_both)
       tally->bytes[column] += std::uint64_t{run.count} * layout.block_size;

@@ -71,7 +71,7 @@ Task<bool> HolderKeeper::change_lists(const RingState* ring) {
   Command::Body body = std::move(command);
   const Result<void> refused = co_await leading_.commit_durable(std::move(body));
   if (!refused.ok()) {
-    leading_.env.log.warn("lists of holders stay as they are error=\"{}\"", refused.error().message);
+    leading_.env.log.warn("the replica sets stay as they are error=\"{}\"", refused.error().message);
     co_return true;
   }
   for (const SetHolders::Change& change : changes)

@@ -36,7 +36,8 @@ void set_size_and_tell(Context& context, InodeRecord& record, std::uint64_t size
 Body apply_body(Context& context, const AcknowledgeCuts& command) {
   MENDFS_TRY(InodeRecord record, load_inode(context.state, command.inode));
   CutList& cuts = record.attributes.cuts;
-  if (command.number > cuts.number()) return Error{ErrorCode::InvalidArgument, "the file has no cut of that number"};
+  if (command.number > cuts.number())
+    return Error{ErrorCode::InvalidArgument, "the file has no truncation of that number"};
   CutList unknown;
   for (const Cut& each : cuts.cuts())
     if (each.number >= command.number) unknown.add(each);

@@ -162,7 +162,7 @@ Body apply_body(Context& context, const MakeCluster& command) {
 
 Body apply_body(Context& context, const GrantTerm& command) {
   MENDFS_TRY(SlotRecord slot, load_slot(context.state, command.slot));
-  if (command.start_id.is_zero()) return Error{ErrorCode::InvalidArgument, "a start has an id that is not zero"};
+  if (command.start_id.is_zero()) return Error{ErrorCode::InvalidArgument, "an instance has an ID that is not zero"};
   if (slot.granted_to != command.start_id) {
     MENDFS_TRY(Counters counters, load_counters(context.state));
     slot.granted_term = next_term(counters);

@@ -218,7 +218,7 @@ Body apply_body(Context& context, const RecoverSize& command) {
   if (!record.recovery) return done();
   protocol::Attributes& attributes = record.attributes;
   if (command.cut != attributes.cuts.number())
-    return Error{ErrorCode::Stale, "the file was truncated meanwhile: ask its holders again"};
+    return Error{ErrorCode::Stale, "the file was truncated meanwhile: ask its replicas again"};
   if (command.size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
   MENDFS_TRY(const bool is_mtime_unsure, may_have_old_mtime(context.state, record));
   if (command.size > attributes.size || is_mtime_unsure) {
