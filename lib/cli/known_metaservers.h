@@ -16,7 +16,7 @@ struct KnownMetaservers {
   std::string filesystem;  // its ID; empty: it is not made yet
   std::vector<Address> addresses;
 
-  /// Lines that say neither are skipped.
+  /// Lines with neither the ID nor an address are skipped.
   static KnownMetaservers parse(std::string_view text);
   /// Nothing is known if the file cannot be read.
   static KnownMetaservers read(const std::string& file = kMetaserversFile);
@@ -24,7 +24,7 @@ struct KnownMetaservers {
 
   void add(const std::vector<Address>& more);
   bool has_one_of(const std::vector<Address>& named) const;
-  /// `named`, and all of these behind them if one of them is known.
+  /// Returns `named`. If one of them is known, all other known addresses follow.
   std::vector<Address> around(const std::vector<Address>& named) const;
 };
 

@@ -23,7 +23,7 @@ bool opens_list(std::string_view line) {
          std::count(line.begin(), line.end(), '[') > std::count(line.begin(), line.end(), ']');
 }
 
-/// Each setting on a line of its own.
+/// Puts each setting on a line of its own.
 std::string tidied(std::string_view file) {
   const std::vector<TextLine> lines = content_lines(file);
   std::string text;

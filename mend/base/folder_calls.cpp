@@ -20,13 +20,13 @@ namespace {
 using protocol::FolderReply;
 using protocol::FolderRequest;
 
-/// The folders of its mount in which a path may begin, the highest first: what has had the name of a folder is only
-/// seen from above.
+/// Returns the folders of its mount in which a path may begin, the highest first: what has had the name of a folder is
+/// only seen from above.
 Result<std::vector<std::filesystem::path>> tops_for(const std::filesystem::path& path) {
   std::vector<std::filesystem::path> tops;
   std::optional<dev_t> device;
   for (std::filesystem::path at = path;; at = at.parent_path()) {
-    struct stat status {};
+    struct stat status{};
     if (::stat(at.c_str(), &status) == 0) {
       if (device.value_or(status.st_dev) != status.st_dev) break;
       device = status.st_dev;

@@ -21,7 +21,8 @@ class SecretDraft {
   SecretDraft& operator=(const SecretDraft&) = delete;
   ~SecretDraft();
 
-  /// A symbolic link stays, and its target is replaced. Refused: something else than a file has this name.
+  /// A symbolic link stays, and its target is replaced. Fails with Refused if something other than a file has this
+  /// name.
   Result<void> begin(const std::string& path);
   Result<void> write(std::string_view bytes);
   /// Afterwards it survives a power cut.

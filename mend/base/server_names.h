@@ -11,8 +11,8 @@
 
 namespace mendfs::mend {
 
-/// The slots that are meant by numbers, addresses, hosts or racks. NotFound: there is no such
-/// number. InvalidArgument: a name fits nothing, fits different things, or says nothing new.
+/// Returns the slots that are meant by numbers, addresses, hosts or racks. NotFound: there is no such number.
+/// InvalidArgument: a name fits nothing, fits different things, or says nothing new.
 Result<std::set<std::uint64_t>> find_servers(const answers::ClusterStatus& status,
                                              const std::vector<std::string>& names);
 

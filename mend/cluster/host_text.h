@@ -17,9 +17,9 @@ struct HostGroup {
 /// Sorts them by rack, then by host, with h2 before h10.
 std::vector<HostGroup> group_by_host(const std::vector<answers::Dataserver>& slots);
 
-/// "host h1, rack r1: 2 dataservers, 15.0 GiB free of 20.0 GiB, 4.1 GiB stored"
+/// Returns a line such as "host h1, rack r1: 2 dataservers, 15.0 GiB free of 20.0 GiB, 4.1 GiB stored"
 std::string describe_host(const HostGroup& group);
-/// "15.0 GiB free of 20.0 GiB, 4.1 GiB stored". A disk that several of them share counts once.
+/// Returns a text such as "15.0 GiB free of 20.0 GiB, 4.1 GiB stored". A disk that several of them share counts once.
 std::string describe_disks(const std::vector<answers::Dataserver>& slots);
 
 }  // namespace mendfs::mend

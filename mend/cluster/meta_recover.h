@@ -10,7 +10,7 @@ namespace mendfs::mend {
 
 void add_meta_recover(CLI::App& group, Choice& choice);
 
-/// What may be lost, by the answer of meta.recover(). Pure.
+/// Says what may be lost, by the answer of meta.recover(). Pure.
 std::string describe_recovery(const std::string& address, const answers::RecoveryFindings& findings);
 
 }  // namespace mendfs::mend

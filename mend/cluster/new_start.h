@@ -8,11 +8,11 @@
 
 namespace mendfs::mend {
 
-/// The epoch in which a metaserver serves; nothing while none does.
+/// Returns the epoch in which a metaserver serves, or nothing while none does.
 Task<std::optional<std::uint64_t>> ask_epoch(Servers* servers);
 /// Returns when the metaserver serves again. Prints what it waits for, since the operator may have to act.
 Task<void> await_start(Servers* servers, std::uint64_t epoch_before);
-/// The files that it has found deleted. They may be many, so they are printed as they come.
+/// Prints the files that the metaserver has found deleted. They may be many, so they are printed as they come.
 Task<Result<void>> print_gone(Servers* servers);
 
 }  // namespace mendfs::mend

@@ -46,7 +46,8 @@ Task<Outcome> keep_showing_load(Servers* servers) {
   for (bool is_first = true;; is_first = false) {
     const Time begun = servers->loop().now();
     const auto load = rpc::printable_answer<answers::LoadStatus>(co_await servers->ask("load.status"));
-    // Later the metaserver may be away for a while. At first it is more likely that the wrong one was asked.
+    // Only the first failure ends the command, since it likely means a wrong address. Later, the metaserver may just be
+    // away for a while.
     if (!load.ok() && is_first) co_return complain(load.error());
     const std::optional<Screen> screen = find_screen();
     std::string page = load.ok() ? describe_top(*load, screen) : "No figures: " + load.error().message + "\n";

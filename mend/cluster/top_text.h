@@ -14,9 +14,9 @@ struct Screen {
   std::size_t height = 0;
 };
 
-/// Three tables. On a screen, long names are cut and the idlest rows are left out.
+/// Returns three tables. On a screen, long names are cut and the idlest rows are left out.
 std::string describe_top(const answers::LoadStatus& load, std::optional<Screen> screen);
-/// A sentence about those that do not answer. Empty: all do.
+/// Returns a sentence about those that do not answer, which is empty if all do.
 std::string silence_in(const answers::LoadStatus& load);
 
 }  // namespace mendfs::mend

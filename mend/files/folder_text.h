@@ -11,21 +11,21 @@
 
 namespace mendfs::mend {
 
-/// "24h", "30m", "7d", "off" or "inherit", as FolderSettings::trash. InvalidArgument.
+/// Parses "24h", "30m", "7d", "off" or "inherit" into a FolderSettings::trash. Other text fails with InvalidArgument.
 Result<std::int64_t> parse_retention(std::string_view text);
-/// "24 hours", "90 seconds".
+/// Returns a text such as "24 hours", "90 seconds".
 std::string time_span_text(std::int64_t nanoseconds);
-/// "2026-03-01 14:05:09".
+/// Returns a text such as "2026-03-01 14:05:09".
 std::string moment_text(std::int64_t nanoseconds);
-/// "512 B", "1.5 GiB".
+/// Returns a text such as "512 B", "1.5 GiB".
 std::string bytes_text(std::uint64_t size);
 /// Returns the user's name on this machine, or else the number.
 std::string user_name(std::uint32_t uid);
-/// "file", "directory", "symlink" or "other".
+/// Returns "file", "directory", "symlink" or "other".
 const char* kind_of_mode(std::uint32_t mode);
-/// "added", "removed" or "modified".
+/// Returns "added", "removed" or "modified".
 const char* change_text(protocol::PathChange::Kind kind);
-/// "3 files, 1 folder, 1.5 GiB".
+/// Returns a text such as "3 files, 1 folder, 1.5 GiB".
 std::string amount_text(const protocol::Amount& amount);
 
 // These return whole lines. `path` is as the user has typed it.

@@ -35,7 +35,7 @@ constexpr Duration kSilenceMax = std::chrono::seconds(10);
 Result<void> read_group(ClusterView& view, const answers::GroupStatus& status) {
   for (const answers::GroupMember& member : status.members) {
     MENDFS_TRY(Address address, parse_address(member.address));
-    // A new one may be silent while it stores all names.
+    // A new member may be silent while it stores all names.
     const bool is_new = !member.votes && member.silent_ms && std::chrono::milliseconds(*member.silent_ms) < kAbsenceMax;
     view.members.push_back({.address = std::move(address),
                             .votes = member.votes,
@@ -70,7 +70,7 @@ Task<std::vector<Address>> find_spares(Servers* servers, const ClusterView* view
   for (std::size_t i = 0; i < candidates.size(); ++i) {
     const auto told = rpc::printable_answer<answers::GroupMembers>(answers[i]);
     if (!told.ok() || told->leads) continue;
-    // Its directory is blank, or it was a member before.
+    // A spare has a blank directory, or was a member before.
     const std::string& filesystem = told->cluster;
     if (filesystem.empty() || filesystem == view->filesystem) spares.push_back(candidates[i]);
   }

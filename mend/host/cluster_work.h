@@ -13,7 +13,7 @@ namespace mendfs::mend {
 Task<Result<ClusterView>> look_at_cluster(Servers* servers);
 
 using StepPlanner = std::function<Result<std::vector<Step>>(const ClusterView&)>;
-/// Says and does one step after the other, until `plan` has none; how the cluster is then.
+/// Says and does one step after the other, until `plan` has none. Returns how the cluster is then.
 Task<Result<ClusterView>> carry_out(Servers* servers, StepPlanner plan);
 std::string describe_steps(const std::vector<Step>& steps);
 

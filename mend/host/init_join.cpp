@@ -51,7 +51,8 @@ class Doorbell final : public ConnectionHandler {
   bool has_rung = false;
 };
 
-/// Before anything is written: a name that the others do not know, or a firewall, would leave the host half joined.
+/// This runs before anything is written: a name that the others do not know, or a firewall, would leave the host half
+/// joined.
 Task<Result<void>> check_reached(Servers* servers, Network* network, Address address) {
   Doorbell bell;
   const Address everywhere{address.host.find(':') == std::string::npos ? "0.0.0.0" : "::", address.port};
@@ -77,7 +78,8 @@ Task<Result<void>> check_own_name(Setup* setup) {
                               setup->host.name));
 }
 
-/// Lines for the end. `expected`: the cluster as it will be once this host's servers run; for a dry run.
+/// Returns the lines to print at the end. A dry run uses `expected`, the cluster as it will be once this host's servers
+/// run.
 Task<Result<std::string>> set_host_up(Setup* setup, const HostPlan* plan, Servers* servers, ClusterView expected) {
   const HostWorker worker(setup->options.is_dry_run);
   MENDFS_CO_TRY_VOID(worker.prepare(*plan));

@@ -40,7 +40,8 @@ Result<void> replace_key_lines(const std::string& file, const KeyLines& key) {
 }
 
 Task<Result<std::string>> begin_rotation(Servers* servers, std::string file, bool is_forced) {
-  // First: the servers may say that the last rotation is over, which changes the file.
+  // The cluster is asked before the key is read: the servers may say that the last rotation is over, which changes the
+  // file.
   MENDFS_CO_TRY(const ClusterView view, co_await look_at_cluster(servers));
   MENDFS_CO_TRY(KeyLines key, read_key_lines(file));
   MENDFS_CO_TRY(const Address server, co_await find_token_server(servers, &view));

@@ -22,7 +22,7 @@ namespace {
 
 using Path = std::filesystem::path;
 
-/// Sorted. A new filesystem comes with lost+found, which does not count.
+/// The names are sorted. A new filesystem comes with lost+found, which does not count.
 Result<std::vector<std::string>> names_in_folder(const std::string& folder) {
   std::vector<std::string> names;
   std::error_code error;
@@ -36,7 +36,7 @@ Result<std::vector<std::string>> names_in_folder(const std::string& folder) {
 }
 
 std::uint64_t device_under(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   return ::stat(path.c_str(), &status) == 0 ? status.st_dev : 0;
 }
 
@@ -72,7 +72,7 @@ Result<DiskFacts> look_at_disk(const std::string& named) {
   return disk;
 }
 
-/// Where the package's services keep something.
+/// Returns a directory in which the package's services keep something, or an empty text.
 std::string find_store(const HostFacts& host) {
   std::vector<std::string> places{
       setting_in(host.file(kMetaserverSettings), "dir").value_or(std::string(kStateFolder) + "/metastore")};
@@ -106,7 +106,7 @@ bool is_gateway_running() {
   return false;
 }
 
-/// proc_net(5). State 0A is TCP_LISTEN.
+/// proc_net(5) describes the tables. State 0A is TCP_LISTEN.
 std::set<std::uint16_t> listening_ports() {
   std::set<std::uint16_t> ports;
   for (const char* file : {"/proc/net/tcp", "/proc/net/tcp6"}) {

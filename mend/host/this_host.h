@@ -9,7 +9,8 @@
 
 namespace mendfs::mend {
 
-/// `address`: by which others call this host; empty: as before, or by its name. `disks`: as the command line has them.
+/// Others call this host by `address`. If that is empty, its earlier address or its name is used. `disks` are as the
+/// command line has them.
 Result<HostFacts> look_at_host(const std::string& address, const std::vector<std::string>& disks);
 /// Returns the disks that were set up on this host.
 Result<std::vector<HostDisk>> read_disks();
@@ -30,7 +31,7 @@ class HostWorker {
   bool is_dry_run_;
 };
 
-/// Standard output, at once: the next step may take a while.
+/// Writes to standard output at once, because the next step may take a while.
 void say_now(const std::string& text);
 
 }  // namespace mendfs::mend

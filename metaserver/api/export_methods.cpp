@@ -12,7 +12,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Some milliseconds of the loop.
+/// A piece of this size holds the loop for some milliseconds.
 constexpr std::size_t kExportPieceSize = 128u << 10;
 /// As long as there is a view, the store keeps what is overwritten.
 constexpr auto kExportIdleMax = std::chrono::minutes(1);
@@ -49,9 +49,9 @@ Task<Result<rpc::Value>> ExportMethods::begin() {
   Export begun;
   MENDFS_CO_TRY(begun.view, leading_.member.view_state());
   begun.bytes = begun.writer.begin(head);
-  // It has no change that a power cut could take back.
+  // The export must have no change that a power cut could take back.
   MENDFS_CO_TRY_VOID(co_await leading_.member.sync(head.index));
-  // Those whose callers were killed must not keep a new one out.
+  // Exports whose callers were killed must not keep a new one out.
   const auto last_asked = [](const auto& entry) { return entry.second.asked; };
   if (exports_.size() >= kExportsMax) exports_.erase(std::ranges::min_element(exports_, std::less<>(), last_asked));
   const std::string id = to_string(Uuid{leading_.env.random.next(), leading_.env.random.next()});

@@ -12,7 +12,7 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// Whoever asks waits for not much longer.
+/// The comparison ends after this time, because the caller does not wait much longer.
 constexpr auto kWayBackComparedFor = std::chrono::seconds(3);
 
 answers::SavedCheckpoint describe_saved(const std::string& name, const Result<OnlyInCheckpoint>& only) {

@@ -140,7 +140,7 @@ void HealthMethods::add_to(rpc::MethodTable& methods) {
 std::uint64_t HealthMethods::drain_space_missing(const RingState& ring) const {
   const RingWatch& watch = *leading_.map.watch();
   if (ring.leaving.empty()) return 0;
-  // Of one that is away it is not known what it could take, and its absence is a finding of its own.
+  // Nobody knows what a dataserver that is away could take, and its absence is a finding of its own.
   const auto is_known = [&](Slot slot) { return ring.leaving.contains(slot) || watch.view(slot).reachable; };
   if (!std::ranges::all_of(ring.holders(), is_known)) return 0;
   const std::optional<std::uint64_t> missing = space_missing(plan_, ring, watch, leading_.loop.now());

@@ -27,7 +27,7 @@ class HealthMethods {
   void add_to(rpc::MethodTable& methods);
   /// Returns the verdict of ring.health. Waits `seconds` at most for a new count of the files that cannot be read.
   Task<Result<answers::Verdict>> verdict(std::uint64_t seconds);
-  /// The bytes that the other dataservers lack for what those hold that are being emptied, rounded up to a MiB.
+  /// Returns the bytes that the other dataservers lack for what those hold that are being emptied, rounded up to a MiB.
   std::uint64_t drain_space_missing(const RingState& ring) const;
   Result<answers::SnapshotsStatus> describe_snapshots() { return snapshots_.describe(); }
 

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::size_t kVersionSizeMax = 64;
 
-/// A quota within those that `reply` tells of.
+/// Narrows `reply` to the folder's quota. The quotas of the folders above it were applied before.
 void limit_by_quota(StatFsReply& reply, const FolderRecord& folder) {
   if (folder.quota_bytes != 0) {
     const std::uint64_t room = folder.quota_bytes - std::min(folder.quota_bytes, folder.sums.bytes());
@@ -89,7 +89,7 @@ Result<RenewRequest::Answer> MountCalls::renew(const RenewRequest& request) {
   RenewRequest::Answer answer;
   const Duration left = sessions_.lease_left(request.call.session);
   MENDFS_TRY(answer.unlinked, sessions_.renew(request.call.session, request.not_open));
-  // Before its time: it cannot reach a dataserver, or this one knows newer lists.
+  // A mount renews early if it cannot reach a dataserver, or if a dataserver knows newer lists.
   if (left > timing::kSessionLease - timing::kSessionRenew / 2) heartbeats_.look_now();
   MENDFS_TRY(answer.ring, lists_.info(request.lists, request.digest));
   MENDFS_TRY(answer.broken_locks, locks_.broken(request.call.session));

@@ -30,7 +30,7 @@ class MountCalls {
 
   /// Makes the cluster if there is none, and opens the session.
   Task<Result<protocol::OpenSessionRequest::Answer>> open(protocol::OpenSessionRequest request);
-  /// Refused: the session has ended.
+  /// Fails with Refused if the session has ended.
   Result<protocol::RenewRequest::Answer> renew(const protocol::RenewRequest& request);
   /// Uses the dataservers' last reports, since they may be down.
   Result<protocol::StatFsReply> stat_fs(const protocol::StatFsRequest& request);

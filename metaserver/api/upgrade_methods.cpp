@@ -125,7 +125,7 @@ Task<Result<UpgradeState>> UpgradeMethods::survey() {
       one.release = answer->release;
       one.is_ready = answer->hears_leader && answer->last.index + kEntriesBehindMax >= applied;
     }
-    // This one first: it surely answers.
+    // This metaserver comes first, since it surely answers.
     state.participants.insert(answer == met.begin() ? state.participants.begin() : state.participants.end(), one);
   }
   MENDFS_CO_TRY(const std::vector<Participant> servers, dataservers(asked));
@@ -135,7 +135,8 @@ Task<Result<UpgradeState>> UpgradeMethods::survey() {
   co_return state;
 }
 
-/// Without some host, there is no majority of metaservers, or too few dataservers are left for a leader or a write.
+/// Returns true if, without some host, there is no majority of metaservers, or too few dataservers are left for a
+/// leader or a write.
 Result<bool> UpgradeMethods::do_calls_wait_for_a_restart() {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
   std::vector<std::string> voters;
@@ -191,8 +192,8 @@ Task<Result<rpc::Value>> UpgradeMethods::finish(std::vector<rpc::Value> paramete
     co_await until_dataservers_answer(leading_.loop.now());
   }
   std::set<std::string> old = old_clients(state.participants, next);
-  // They get no new lease. Until the last one is over they rely on their locks and caches, and until its fence holds
-  // they can write.
+  // Old clients get no new lease. Until the last one is over they rely on their locks and caches, and until its fence
+  // holds they can write.
   bool is_fenced = false;
   for (const Time end = leading_.loop.now() + 2 * timing::kSessionLease; !is_fenced && leading_.loop.now() < end;) {
     MENDFS_CO_TRY(const std::vector<Participant> open, clients());
