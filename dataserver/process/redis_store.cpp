@@ -24,8 +24,7 @@ constexpr auto kRedisAskAgainAfter = std::chrono::milliseconds(100);
 
 /// Replaces the characters that could have a special meaning in SCAN or CLIENT SETNAME.
 std::string plain_name(std::string name) {
-  std::ranges::replace_if(
-      name, [](unsigned char letter) { return std::isalnum(letter) == 0 && letter != '.'; }, '-');
+  std::ranges::replace_if(name, [](unsigned char letter) { return std::isalnum(letter) == 0 && letter != '.'; }, '-');
   return name;
 }
 

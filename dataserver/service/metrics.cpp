@@ -14,7 +14,7 @@ struct Metric {
   const char* name;
   const char* type;
   const char* help;
-  std::uint64_t DataserverStatus::*member;
+  std::uint64_t DataserverStatus::* member;
 };
 constexpr Metric kMetrics[] = {
     {"blocks", "gauge", "Blocks stored, all copies.", &DataserverStatus::blocks},

@@ -40,7 +40,7 @@ Error SecretDraft::failure() const {
 }
 
 Result<void> SecretDraft::begin(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (path.empty() || path.ends_with('/') || (::stat(path.c_str(), &status) == 0 && !S_ISREG(status.st_mode)))
     return Error{ErrorCode::Refused, fmt::format("\"{}\" is no ordinary file: name one that may be replaced", path)};
   std::error_code unresolved;

@@ -47,7 +47,7 @@ std::string last_error() { return std::error_code(errno, std::generic_category()
 Outcome make_clone(const CloneOptions& options) {
   // Without O_NONBLOCK, a FIFO would wait for a writer.
   const ClonedFile source(::open(options.source.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
-  struct stat from {};
+  struct stat from{};
   if (source.get() < 0 || ::fstat(source.get(), &from) != 0) return refuse_clone(options.source, last_error());
   if (!S_ISREG(from.st_mode)) return refuse_clone(options.source, "only files are cloned");
   protocol::CloneIoctl call;
@@ -56,7 +56,7 @@ Outcome make_clone(const CloneOptions& options) {
     return refuse_clone(options.source, "this is not in a mount of mendfs");
 
   const std::filesystem::path folder = std::filesystem::path(options.target).parent_path();
-  struct stat into {};
+  struct stat into{};
   if (::stat(folder.empty() ? "." : folder.c_str(), &into) != 0) return refuse_clone(options.target, last_error());
   if (into.st_dev != from.st_dev) return refuse_clone(options.target, "both files must be named in the same mount");
   const ClonedFile target(
@@ -69,7 +69,7 @@ Outcome make_clone(const CloneOptions& options) {
     return {kExitNotWell, "", fmt::format("{} is not cloned: {}", options.source, refusal)};
   }
   // The kernel takes the file for empty until it asks again.
-  struct statx made {};
+  struct statx made{};
   if (::statx(target.get(), "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_SIZE | STATX_INO, &made) != 0)
     return refuse_clone(options.target, last_error());
   const std::uint64_t size = made.stx_size;

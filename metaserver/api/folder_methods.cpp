@@ -46,9 +46,8 @@ Result<void> check_needs(const Subject& subject, folder_op::Needs needs) {
 }
 
 template <class Operation>
-constexpr bool kIsAboutSnapshots = requires(SnapshotAnswers& answers, Subject& subject, Operation operation) {
-  answers.handle(subject, operation);
-};
+constexpr bool kIsAboutSnapshots =
+    requires(SnapshotAnswers& answers, Subject& subject, Operation operation) { answers.handle(subject, operation); };
 
 }  // namespace
 

@@ -110,7 +110,7 @@ Topology::Survival Topology::hosts_survived(std::uint32_t copy_count, std::uint3
   return {.for_reading = used - 1, .for_writing = used - hosts_needed(write_min)};
 }
 
-std::vector<double> Topology::sum_by(std::uint32_t Place::*domain, const std::vector<Slot>& among,
+std::vector<double> Topology::sum_by(std::uint32_t Place::* domain, const std::vector<Slot>& among,
                                      const std::vector<double>& room) const {
   std::map<std::uint32_t, double> by_number;
   for (const Slot slot : among) by_number[places_[slot].*domain] += room[slot];

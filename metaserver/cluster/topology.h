@@ -67,7 +67,7 @@ class Topology {
     std::uint32_t rack = 0;
     bool is_volatile = false;
   };
-  std::vector<double> sum_by(std::uint32_t Place::*domain, const std::vector<Slot>& among,
+  std::vector<double> sum_by(std::uint32_t Place::* domain, const std::vector<Slot>& among,
                              const std::vector<double>& room) const;
 
   std::vector<Place> places_;

@@ -56,7 +56,7 @@ TEST_CASE_METHOD(WaitingJobs, "the status says why a merge waits", "[jobs]") {
 
 TEST_CASE_METHOD(WaitingJobs, "a migration that waits for an open file is a note, and all is well", "[jobs]") {
   const client::HandleId handle = open(*filesystem, "base", true);
-  migrate();
+  human.set_redundancy(3, 2 * kBlock);
   world.run_for(30s);
   CHECK_THAT(note_on("migration"), Catch::Contains("it is open for writing"));
   CHECK(health().is_well());

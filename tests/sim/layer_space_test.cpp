@@ -78,10 +78,7 @@ struct SmallDisks : FrozenFiles {
     const std::uint32_t step = attributes("base").layout.slot_count;
     store::BlockStore* const store = cluster.store(holders("base", block).front());
     return world.run_until(
-        [&] {
-          return store->find(layer, {block, step, 1})->front().state == store::BlockState::Absent;
-        },
-        60s);
+        [&] { return store->find(layer, {block, step, 1})->front().state == store::BlockState::Absent; }, 60s);
   }
 };
 

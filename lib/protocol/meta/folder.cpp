@@ -7,9 +7,7 @@ namespace mendfs::protocol {
 namespace {
 
 template <class Operation>
-constexpr bool kListsArguments = requires(Operation operation, Packer packer) {
-  operation.fields(packer);
-};
+constexpr bool kListsArguments = requires(Operation operation, Packer packer) { operation.fields(packer); };
 
 /// Each request carries the arguments of all operations of level 17. Those of other operations are empty.
 struct FixedArguments {

@@ -35,7 +35,7 @@ std::uint64_t largest_copy(const std::map<Place, std::uint64_t>& places, std::si
   return size;
 }
 
-std::uint64_t fitting(const Placement& placement, std::uint64_t Placement::Disk::*room, std::uint32_t copy_count) {
+std::uint64_t fitting(const Placement& placement, std::uint64_t Placement::Disk::* room, std::uint32_t copy_count) {
   std::map<std::size_t, std::uint64_t> of_host;
   std::map<Slot, std::uint64_t> of_disk;
   for (const auto& [slot, disk] : placement.disks) {

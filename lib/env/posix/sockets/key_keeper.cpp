@@ -26,7 +26,7 @@ constexpr const char* kUsesFile = "token-uses";
 
 /// Returns a text that changes whenever the file does. It is empty for what cannot be read twice, such as a pipe.
 std::string stamp_of(const std::string& file) {
-  struct stat status {};
+  struct stat status{};
   if (::stat(file.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return "";
   return fmt::format("{} {} {}.{}", status.st_ino, status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec);
 }

@@ -33,7 +33,7 @@ Readers Readers::of(const std::string& file) {
   if (error) return {};
   Readers readers;
   for (unsigned wanted = ACL_READ;; wanted = ACL_EXECUTE) {
-    struct stat status {};
+    struct stat status{};
     const std::optional<std::string> acl = acl_of(path);
     if (!acl || ::stat(path.c_str(), &status) != 0) return {};
     readers.gates_.push_back({status.st_uid, status.st_gid, status.st_mode, *acl, wanted});

@@ -28,7 +28,7 @@ bool is_secret_name(std::string_view name) {
 
 /// The owner is checked because the key may lie in a folder where others can make files.
 bool is_of_key_owner(const std::string& path, uid_t owner, mode_t forbidden) {
-  struct stat status {};
+  struct stat status{};
   return ::lstat(path.c_str(), &status) == 0 && (status.st_uid == 0 || status.st_uid == owner) &&
          (status.st_mode & forbidden) == 0;
 }
@@ -91,7 +91,7 @@ Result<Grant> Grant::parse(const std::string& text) {
 
 std::optional<TokenRecord> TokenFolder::find(std::string_view name) const {
   const std::string file = fmt::format("{}/{}", folder_, name);
-  struct stat key {};
+  struct stat key{};
   if (!is_secret_name(name) || ::stat(key_file_.c_str(), &key) != 0 ||
       !is_of_key_owner(folder_, key.st_uid, S_IWGRP | S_IWOTH) || !is_of_key_owner(file, key.st_uid, S_IRWXO))
     return std::nullopt;

@@ -38,7 +38,7 @@ bool fill_file(int file, std::string_view content, const FileRights& rights) {
 }  // namespace
 
 std::optional<FileRights> rights_of_file(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (::stat(path.c_str(), &status) != 0) return std::nullopt;
   std::string acl(XATTR_SIZE_MAX, '\0');
   const ssize_t size = ::getxattr(path.c_str(), kAccessAcl, acl.data(), acl.size());
