@@ -281,8 +281,8 @@ struct ClusterStatus {
   std::uint64_t inodes = 0;
   std::optional<RootSums> sums;
   TrashStatus trash;
-  std::optional<SnapshotsStatus> snapshots;  // 1.0.0 does not tell
-  std::vector<JobStatus> jobs;
+  std::optional<SnapshotsStatus> snapshots;    // 1.0.0 does not tell
+  std::optional<std::vector<JobStatus>> jobs;  // nor this
   std::uint64_t sizes_pending = 0;
   std::uint64_t cuts_pending = 0;
   std::uint64_t epoch = 0;

@@ -58,8 +58,7 @@ Task<Outcome> create_snapshot(FolderCommand command, folder_op::CreateSnapshot c
   const protocol::SnapshotInfo& snapshot = reply->snapshots.at(0);
   const std::string path = protocol::joined_path(command.target.path, "/.snap/" + create.name);
   std::string lines = fmt::format("{}: {}\n", as_one_line(path), amount_text(snapshot.amount));
-  if (snapshot.is_pending)
-    lines += "Its moment is fixed, but it is pending: it appears when a dataserver is back. See mend status.\n";
+  if (snapshot.is_pending) lines += "Its moment is fixed, but it is pending. mend status says what it waits for.\n";
   co_return command.done(SnapshotJson{*reply, snapshot}, std::move(lines));
 }
 

@@ -88,7 +88,7 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
             status.trash.is_short);
   if (status.snapshots) tell_of_snapshots(text, prefix, *status.snapshots);
   text.begin(prefix + "job_waiting_seconds", "gauge", "For how long a job has waited: mend status says why.");
-  for (const answers::JobStatus& job : status.jobs)
+  for (const answers::JobStatus& job : status.jobs.value_or(std::vector<answers::JobStatus>()))
     text.add(static_cast<double>(job.waited_seconds), {{"name", job.name}});
   text.tell(prefix + "sessions", "gauge", "Mounts and gateways.", static_cast<double>(status.sessions.size()));
   text.tell(prefix + "lost_ranges", "gauge", "Placement groups that were given up as lost.",

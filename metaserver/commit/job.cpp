@@ -38,11 +38,7 @@ Task<void> JobRunner::run(Job& job) {
   for (Duration pause = every;;) {
     auto woken = job.woken_.next();
     Result<Progress> step = Progress();
-    if (read_only_.is_on() && !job.options_.runs_while_read_only)
-      step->waits_for = "the filesystem is read-only";
-    else if (is_ready_())
-      step = co_await job.step_();
-
+    if ((!read_only_.is_on() || job.options_.runs_while_read_only) && is_ready_()) step = co_await job.step_();
     job.set_waiting(step.ok() ? step->waits_for : step.error().message);
     if (!step.ok()) job.log_waiting();
     pause = step.ok() ? every : std::min(2 * pause, kJobPauseGrowthMax * every);

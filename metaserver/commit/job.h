@@ -56,6 +56,7 @@ class Job {
     std::string name;
     /// The pause after a step that has no more to do. Errors in a row double it, up to 16 times as long.
     Duration every{};
+    /// Other jobs rest then. That is not told as a wait, since it has an alert of its own.
     bool runs_while_read_only = false;
   };
   using Step = std::function<Task<Result<Progress>>()>;

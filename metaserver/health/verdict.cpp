@@ -247,7 +247,6 @@ class Judge {
 
   /// A job may wait for a file that somebody keeps open, so this is a note. A fault behind it has its own finding.
   void judge_jobs() {
-    if (!health_.read_only.empty()) return;
     for (const answers::JobStatus& job : health_.jobs)
       if (job.waited_seconds >= kJobWaitShownSeconds)
         add(Note, "files", fmt::format("The job `{}` has waited for {}", job.name, rough_time(job.waited_seconds)),

@@ -216,6 +216,8 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   MENDFS_CO_TRY_VOID(co_await leave_bytes_to_snapshots(inode));
   MENDFS_CO_TRY_VOID(co_await mover_.move(inode, *chosen));
   ++folders_[folder].moved_count;
+  // The step may go on for hours. It says at its end what still waits.
+  job_.set_waiting({});
   if (file.link_count > 1) folders_[folder].linked.insert(inode);
   co_return Result<void>();
 }

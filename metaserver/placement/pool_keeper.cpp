@@ -27,7 +27,8 @@ Task<Result<Progress>> PoolKeeper::step() {
   // Counting may take minutes, and new files need their rings meanwhile.
   const Time end = leading_.loop.now() + kPoolsLookEvery;
   do {
-    MENDFS_CO_TRY(progress.has_more, co_await count_inodes());
+    progress = {};
+    progress.add(co_await count_inodes());
   } while (progress.has_more && leading_.loop.now() < end);
   MENDFS_CO_TRY_VOID(co_await decide());
   co_return progress;

@@ -21,8 +21,8 @@ struct WaitingJobs : FrozenFiles {
   void check_that_none_waits() {
     world.run_for(60s);
     const answers::ClusterStatus status = health();
-    CHECK(status.jobs.size() >= 8);
-    for (const answers::JobStatus& job : status.jobs) CHECK(job.waits_for.empty());
+    CHECK(status.jobs->size() >= 8);
+    for (const answers::JobStatus& job : *status.jobs) CHECK(job.waits_for.empty());
   }
 };
 

@@ -132,7 +132,7 @@ TEST_CASE_METHOD(LayeredFiles, "a version has no zeros for a write that its trun
   sync_and_close(*writer, handle);
   CHECK(content("base") == std::string(kSize + 4, '\0') + "end");
   const std::string version = content(versions("base").at(0).inode);
-  CHECK((version == base || (arrives && version == base + "more")));
+  CHECK(version == (arrives ? base + "more" : base));
 }
 
 }  // namespace mendfs::sim

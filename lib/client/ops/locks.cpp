@@ -56,6 +56,7 @@ void Locks::break_locks(const std::vector<InodeNumber>& inodes) {
     std::set<LockOwner> owners;
     for (const FileLock& lock : file->held.of_processes()) owners.insert(lock.owner);
     for (const LockOwner& owner : owners) invalidator_.revoke(*file, owner);
+    if (!owners.empty()) flusher_.undo_extension(inode);
     lock_protocol_.unlock_all(file, {owners.begin(), owners.end()});
   }
 }

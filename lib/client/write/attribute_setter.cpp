@@ -17,6 +17,9 @@ using protocol::SetAttributesRequest;
 
 namespace {
 
+/// A truncate must not depend on a dataserver that is away or full.
+constexpr auto kVersionWait = std::chrono::milliseconds(100);
+
 /// Returns true if the request only sets the owner that the file has already. Even such a chown takes privileges away,
 /// so a file that has any does not count.
 bool sets_same_owner(const SetAttributesRequest& request, const Attributes& known) {
@@ -57,6 +60,8 @@ Task<Result<Attributes>> AttributeSetter::set_on_open_file(File file, SetAttribu
   }
   // A program that sets times, owner or mode has mostly finished writing.
   writer_.send_now(file);
+  // The version that a truncate to nothing may leave ends where the delivered writes do.
+  if (request.size == 0U && file->size() > file->attributes().size) co_await until_delivered(file, kVersionWait);
   // The rollback of a lost write comes first, or a longer file would show the bytes that it has to cut off.
   if (request.size) co_await writer_.until_cut_off(file);
   const Mutex::Lock lock = co_await file->metadata.lock();
@@ -86,17 +91,21 @@ Task<Result<bool>> AttributeSetter::add_to_report(File file, const SetAttributes
     return Reporter::has_write_to_report(*file) && file->use().writer_count <= 1 && !file->writes().has_given_up();
   };
   if (!can_close()) co_return false;
-  const Time deadline = loop_.now() + timing::kReportWait;
-  while (file->writes().has_queued()) {
-    auto changed = file->changed.next();
-    const std::optional<Unit> news = co_await changed.until(deadline);
-    if (!news) co_return false;
-  }
+  co_await until_delivered(file, timing::kReportWait);
+  if (file->writes().has_queued()) co_return false;
   MENDFS_CO_TRY_VOID(co_await reporter_.confirm(file));
   if (file->writes().has_queued() || !can_close()) co_return false;
   reporter_.add_attributes(file, *request);
   MENDFS_CO_TRY_VOID(co_await reporter_.send_report(file, true, Reporter::Asked::ByTheKernel));
   co_return true;
+}
+
+Task<void> AttributeSetter::until_delivered(File file, Duration patience) {
+  for (const Time deadline = loop_.now() + patience; file->writes().has_queued();) {
+    auto changed = file->changed.next();
+    const std::optional<Unit> news = co_await changed.until(deadline);
+    if (!news) co_return;
+  }
 }
 
 Task<Result<void>> AttributeSetter::set_by_itself(File file, SetAttributesRequest request,

@@ -41,6 +41,7 @@ class AttributeSetter {
   Task<Result<protocol::Attributes>> set_on_open_file(File file, protocol::SetAttributesRequest request,
                                                       const MetaClient::Condition* condition);
   Task<Result<bool>> add_to_report(File file, const protocol::SetAttributesRequest* request);
+  Task<void> until_delivered(File file, Duration patience);
   Task<Result<void>> set_by_itself(File file, protocol::SetAttributesRequest request,
                                    const MetaClient::Condition* condition);
 

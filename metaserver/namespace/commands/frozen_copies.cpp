@@ -100,14 +100,12 @@ void give_back_frozen_copy(Context& context, InodeNumber copy) {
 }
 
 Result<void> keep_version(Context& context, InodeRecord& file, const protocol::SetAttributesRequest& request) {
-  if (file.is_orphan() || file.parent == 0 || (file.attributes.size == 0 && !request.cuts_writes)) return {};
+  if (file.is_orphan() || file.parent == 0 || file.attributes.size == 0) return {};
   MENDFS_TRY(const Duration keep, retention_in(context.state, file.parent));
   if (keep.count() == 0) return {};
   MENDFS_TRY(const bool is_too_soon, has_recent_version(context, file));
   if (is_too_soon) return {};
-  // Only the dataservers know how much of such writes has arrived.
-  const SessionId reported = request.cuts_writes ? SessionId{} : request.call.session;
-  MENDFS_TRY(const InodeRecord copy, take_frozen_copy(context, file, reported));
+  MENDFS_TRY(const InodeRecord copy, take_frozen_copy(context, file, request.call.session));
   TrashRecord entry;
   entry.inode = copy.inode();
   entry.parent = file.parent;

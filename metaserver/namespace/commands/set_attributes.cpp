@@ -13,7 +13,7 @@ namespace mendfs::metaserver {
 
 namespace {
 
-Result<void> set_size(Context& context, InodeRecord& record, std::uint64_t size, bool is_cut) {
+Result<void> set_size(Context& context, InodeRecord& record, std::uint64_t size, bool is_cut, bool is_written) {
   if (record.is_directory()) return Error{ErrorCode::IsDirectory, "a directory is not truncated"};
   if (!record.is_file()) return Error{ErrorCode::InvalidArgument, "only files are truncated"};
   if (size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
@@ -21,7 +21,7 @@ Result<void> set_size(Context& context, InodeRecord& record, std::uint64_t size,
     MENDFS_TRY_VOID(cut(context, record, size));
     record.attributes.mode &= ~protocol::kHasStrays;
   }
-  if (has_room_for_hole(record.attributes.size, size)) record.attributes.mode |= protocol::kMayHaveHoles;
+  if (!is_written && has_room_for_hole(record.attributes.size, size)) record.attributes.mode |= protocol::kMayHaveHoles;
   if (size == 0) record.attributes.mode &= ~protocol::kMayHaveHoles;
   if (is_cut || size != record.attributes.size) set_size_and_tell(context, record, size);
   return {};
@@ -30,7 +30,7 @@ Result<void> set_size(Context& context, InodeRecord& record, std::uint64_t size,
 Body set(Context& context, InodeRecord record, const protocol::SetAttributesRequest& request, bool is_cut) {
   protocol::Attributes& attributes = record.attributes;
   const bool changes_bytes = request.size && (is_cut || *request.size != attributes.size);
-  if (request.size) MENDFS_TRY_VOID(set_size(context, record, *request.size, is_cut));
+  if (request.size) MENDFS_TRY_VOID(set_size(context, record, *request.size, is_cut, request.cuts_writes));
   if (request.clear_suid) MENDFS_TRY_VOID(take_privileges(context.state, record));
   MENDFS_TRY_VOID(set_mode_and_owner(context.state, record, request.mode, request.uid, request.gid));
   touch(context, record);

@@ -79,7 +79,7 @@ TEST_CASE_METHOD(Jobs, "no step begins without a filesystem, or in one that is r
   is_ready = true;
   read_only.turn_on("the metadata is old");
   world.run_for(2s);
-  CHECK(state().waits_for == "the filesystem is read-only");
+  CHECK(state().waits_for.empty());
   CHECK(seconds.empty());
 
   Job reader(runner, {.name = "reader", .every = 1h, .runs_while_read_only = true}, [this] { return step(); });
