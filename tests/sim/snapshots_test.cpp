@@ -187,6 +187,15 @@ TEST_CASE_METHOD(FrozenFiles, "10: no snapshot is taken while a power cut may hi
   for (int i = 0; i < 3 && code == ErrorCode::OutcomeUnknown; ++i)
     code = attempt(folder_request(folder_op::CreateSnapshot{"monday"})).code();
   CHECK(code == ErrorCode::Busy);
+
+  // No session ends while the leader stands still.
+  cluster.meta().loop().set_paused(true);
+  world.run_for(50s);
+  cluster.meta().loop().set_paused(false);
+  world.run_for(2s);
+  CHECK(attempt(folder_request(folder_op::CreateSnapshot{"monday"})).code() == ErrorCode::Busy);
+  world.run_for(15s);
+  CHECK(take("monday"));
 }
 
 TEST_CASE_METHOD(FrozenFiles, "11: a restored checkpoint has its snapshot, and the newest bytes", "[snapshots]") {

@@ -428,6 +428,9 @@ void FaultPlan::pause(SimProcess& process) {
   disturbed_at_[&process] = world_.now();
   const Duration length = some_absence(3s);
   log_.debug("pause {} for {} ms", process.name(), length / 1ms);
+  // protocol.md: a leader that stood still gives each session a full lease again, also that of a dead mount.
+  if (&process == &cluster_.meta() && journal_.is_leader_new(world_.now()))
+    journal_.new_leader_at = world_.now() + length;
   world_.after(length, [this, &process] {
     process.loop().set_paused(false);
     if (&process == &cluster_.meta()) meta_runs_since_ = world_.now();
