@@ -77,8 +77,8 @@ struct RebuildProgress {
 /// The answer to node.status.
 struct DataserverStatus {
   DataserverIdentity identity;
-  std::string state;  // waiting, rebuilding, serving or left
-  double uptime_seconds = 0;
+  std::string state;          // waiting, rebuilding, serving or left
+  double uptime_seconds = 0;  // since its store was opened, also by node.start
   std::optional<double> metaserver_heard_seconds_ago;
   std::int64_t time_ns = 0;
   std::uint64_t term = 0;

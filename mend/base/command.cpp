@@ -12,7 +12,7 @@ int exit_code_of(const Error& error) { return error.code == ErrorCode::Refused ?
 Outcome complain(const Error& error) { return {exit_code_of(error), "", error.message}; }
 
 Error about(const std::string& path, const Error& error) {
-  return error.code == ErrorCode::Refused ? Error{error.code, path + ": " + error.message} : error;
+  return error.code == ErrorCode::Refused ? Error{error.code, error.reason, path + ": " + error.message} : error;
 }
 
 Task<Result<std::string>> path_from_root(Servers* servers, std::string path) {

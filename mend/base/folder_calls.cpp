@@ -108,7 +108,7 @@ Task<Result<FolderReply>> ask_for_page(Servers* servers, Target target, FolderRe
   if (!target.is_in_mount && reply.reason() == Reason::NoRights)
     co_return Error{code, "a path from the root needs the filesystem's key; without it, name a path in a mount"};
   if (code == ErrorCode::OutcomeUnknown) co_return Error{code, reply.error().message + advice_after_silence(changes)};
-  co_return about(as_one_line(target.path), Error(ErrorCode::Refused, reply.error().message));
+  co_return about(as_one_line(target.path), Error(ErrorCode::Refused, reply.error().reason, reply.error().message));
 }
 
 }  // namespace

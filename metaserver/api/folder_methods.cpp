@@ -68,6 +68,8 @@ FolderMethods::Answer FolderMethods::answer(FolderRequest request) {
   if (!cluster) co_return Error{ErrorCode::NotFound, "there is no filesystem yet: the first mount makes it"};
   if (request.path.size() > protocol::kPathSizeMax)
     co_return Error{ErrorCode::NameTooLong, "a path has at most 4096 bytes"};
+  if (level_in_use() < request.traits().since)
+    co_return Error{ErrorCode::NotSupported, "this needs a finished upgrade: mend upgrade finish"};
   std::optional<Mutex::Lock> turn;
   if (request.traits().changes == folder_op::Changes::Folders) turn.emplace(co_await editor_.turn());
   if (!request.only_reads()) MENDFS_CO_TRY_VOID(leading_.read_only.check());

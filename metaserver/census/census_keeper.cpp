@@ -34,10 +34,7 @@ void CensusKeeper::add_to(rpc::MethodTable& methods) {
                .rights = Rights::Status});
 }
 
-void CensusKeeper::start() {
-  last_at_ = leading_.loop.now();
-  job_.start();
-}
+void CensusKeeper::start() { last_at_ = leading_.loop.now(); }
 
 /// It runs in a read-only filesystem too, so that whoever has asked hears why there is no census.
 Task<Result<Progress>> CensusKeeper::step() {

@@ -7,7 +7,8 @@
 namespace mendfs::metaserver {
 namespace {
 
-constexpr int kJobPauseGrowthMax = 16;
+/// A step that has failed or was left out is tried again after this at the latest, however rare the job is.
+constexpr Duration kJobRetryWithin = std::chrono::seconds(16);
 /// Each restart of a dataserver makes jobs wait for a shorter time.
 constexpr Duration kWaitLoggedAfter = std::chrono::seconds(30);
 
@@ -22,6 +23,10 @@ void Progress::add(const Result<bool>& piece) {
 
 JobRunner::JobRunner(Env& env, const ReadOnlyMode& read_only, std::function<bool()> is_ready)
     : env_(env), read_only_(read_only), is_ready_(std::move(is_ready)) {}
+
+void JobRunner::start() {
+  for (const auto& entry : jobs_) entry.second->scope_.spawn(run(*entry.second));
+}
 
 std::vector<answers::JobStatus> JobRunner::states() const {
   std::vector<answers::JobStatus> all;
@@ -38,10 +43,12 @@ Task<void> JobRunner::run(Job& job) {
   for (Duration pause = every;;) {
     auto woken = job.woken_.next();
     Result<Progress> step = Progress();
-    if ((!read_only_.is_on() || job.options_.runs_while_read_only) && is_ready_()) step = co_await job.step_();
+    const bool may_step = (!read_only_.is_on() || job.options_.runs_while_read_only) && is_ready_();
+    if (may_step) step = co_await job.step_();
     job.set_waiting(step.ok() ? step->waits_for : step.error().message);
     if (!step.ok()) job.log_waiting();
-    pause = step.ok() ? every : std::min(2 * pause, kJobPauseGrowthMax * every);
+    pause = step.ok() ? every : 2 * pause;
+    if (!may_step || !step.ok()) pause = std::min(pause, kJobRetryWithin);
     if (step.ok() && step->has_more)
       co_await turn_for_long(env_.loop);
     else

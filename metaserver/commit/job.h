@@ -35,6 +35,8 @@ class JobRunner {
   /// No step begins unless `is_ready` says that there is a filesystem to work on.
   JobRunner(Env& env, const ReadOnlyMode& read_only, std::function<bool()> is_ready);
 
+  /// Each job does its first step now. Call it once, when clients may ask and a restore is over.
+  void start();
   /// Lists all jobs in the order of their names.
   std::vector<answers::JobStatus> states() const;
 
@@ -45,7 +47,7 @@ class JobRunner {
   Env& env_;
   const ReadOnlyMode& read_only_;
   std::function<bool()> is_ready_;
-  std::map<std::string, const Job*> jobs_;
+  std::map<std::string, Job*> jobs_;
 };
 
 /// Make it the last member of its owner: a step that is under way ends with it.
@@ -54,7 +56,7 @@ class Job {
   struct Options {
     /// Operators see it, and docs/operating/monitoring.md lists it. No other job has it.
     std::string name;
-    /// The pause after a step that has no more to do. Errors in a row double it, up to 16 times as long.
+    /// The pause after a step that has no more to do. Errors in a row double it, up to 16 s.
     Duration every{};
     /// Other jobs rest then. That is not told as a wait, since it has an alert of its own.
     bool runs_while_read_only = false;
@@ -66,7 +68,6 @@ class Job {
   Job& operator=(const Job&) = delete;
   ~Job();
 
-  void start() { scope_.spawn(runner_.run(*this)); }
   /// Ends the present pause, or the one after the present step.
   void wake() { woken_.notify_all(); }
   /// A long step pauses with this, so that wake() reaches it.

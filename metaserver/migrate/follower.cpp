@@ -50,12 +50,14 @@ Follower::Follower(Leading& leading, HeldBytes& held, SpaceMeter& space, Session
 
 Task<void> Follower::begin() {
   co_await mover_.begin();
-  job_.start();
+  has_begun_ = true;
+  job_.wake();
 }
 
 /// Goes once through all folders. If some have followed, those in them may have to follow now.
 Task<Result<Progress>> Follower::step() {
   Progress progress;
+  if (!has_begun_) co_return progress;
   for (InodeNumber after = 0;;) {
     MENDFS_CO_TRY(const Folders folders, leading_.names.following(after, page_size(kFoldersAtOnce)));
     if (folders.empty()) break;

@@ -85,6 +85,7 @@ class Follower {
   std::map<InodeNumber, Folder> folders_;        // those that are being gone through, or have files that wait
   std::map<InodeNumber, std::uint64_t> moving_;  // files, with their sizes
   std::uint64_t moving_size_ = 0;
+  bool has_begun_ = false;
   Places turns_;  // one folder at a time reads a page of its names, or begins with a file
   Signal moved_;
   // These come last, since their coroutines use all of the above.

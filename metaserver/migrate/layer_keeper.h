@@ -24,9 +24,6 @@ class LayerKeeper {
   LayerKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& calls, SessionKeeper& sessions,
               LayerSettler& settler, FileMover& mover);
 
-  /// Call it once clients may ask, and a restore is over.
-  void start() { job_.start(); }
-
  private:
   /// A layer is not worked on again before its pause ends, unless another step becomes due.
   struct Pause {

@@ -23,7 +23,6 @@ class LayerSettler {
  public:
   LayerSettler(Leading& leading, SlotCalls& calls);
 
-  void start() { job_.start(); }
   /// Frozen copies were made: they are seen to now, and not within a second.
   void look_now() { job_.wake(); }
   /// This signal is notified when frozen copies have been settled.

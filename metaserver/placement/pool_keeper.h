@@ -16,9 +16,6 @@ class PoolKeeper {
   /// `copies_mutex`: that of the ServerKeeper.
   PoolKeeper(Leading& leading, Heartbeats& heartbeats, Mutex& copies_mutex, const PlanOptions& options);
 
-  /// Not before a restore has found where the files are now: their rings would seem to be empty.
-  void start() { job_.start(); }
-
   /// A directory is about to get this setting. Requires: a filesystem, and the caller holds `copies_mutex`.
   Task<Result<void>> ensure_pool(Redundancy setting);
   /// A dataserver has joined: new files use it from now on. Requires the same.

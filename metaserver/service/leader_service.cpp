@@ -213,14 +213,11 @@ Task<void> LeaderService::begin() {
     options_.on_serving();
     parts_->clock.start();
     parts_->gate.start();
-    parts_->pools.start();
-    parts_->trash.start();
     parts_->census.start();
     parts_->follower.start();
-    parts_->settler.start();
-    parts_->layers.start();
     parts_->snapshots.start();
-    parts_->scheduler.start();
+    // Before a restore has found where the files are now, their rings would seem to be empty.
+    parts_->leading.jobs.start();
   } else {
     member_.fail(begun.error());
   }

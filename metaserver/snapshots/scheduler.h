@@ -13,7 +13,6 @@ class Scheduler {
  public:
   Scheduler(Leading& leading, const RunningClock& clock, SnapshotKeeper& keeper);
 
-  void start() { job_.start(); }
   /// If a snapshot is due then, it is taken before the answer.
   Task<Result<void>> set(SetSchedule command);
 

@@ -33,7 +33,6 @@ SnapshotKeeper::SnapshotKeeper(Leading& leading, SessionKeeper& sessions, Delega
 
 void SnapshotKeeper::start() {
   if (!leading_.names.prepare_for_snapshots().ok()) return;  // the metaserver stops
-  job_.start();
   scope_.spawn(hear_of_settled());
 }
 

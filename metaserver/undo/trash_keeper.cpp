@@ -58,6 +58,7 @@ Task<Result<Progress>> TrashKeeper::step() {
 
 Task<Result<bool>> TrashKeeper::update_shares() { co_return shares_.update(leading_.loop.now()); }
 
+/// A filesystem of level 16 has no trash until its names are counted.
 Task<Result<bool>> TrashKeeper::count_names() {
   MENDFS_CO_TRY(const bool are_counted, leading_.names.are_names_counted());
   if (are_counted) co_return false;

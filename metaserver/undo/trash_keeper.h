@@ -24,9 +24,6 @@ class TrashKeeper {
  public:
   TrashKeeper(Leading& leading, const RestoreGate& gate, const RunningClock& clock, const PlanOptions& plan);
 
-  /// It also has the names of a filesystem of level 16 counted, without which there is no trash.
-  void start() { job_.start(); }
-
  private:
   /// Dropped entries have freed this space, but the heartbeats do not show it yet.
   struct Freed {

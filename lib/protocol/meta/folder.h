@@ -214,66 +214,67 @@ struct Traits {
   std::uint8_t number;  // it travels, so it never changes. A new operation takes the next free one
   Changes changes;
   Needs needs;
+  Level since;  // it is refused below this level, which would drop its fields
 };
 
 /// Tells the sums of all that is below the path, and its quotas.
 struct Measure {
-  static constexpr Traits kTraits{0, Changes::Nothing, Needs::RightToList};
+  static constexpr Traits kTraits{0, Changes::Nothing, Needs::RightToList, 17};
 };
 
 /// It is answered as Measure is.
 struct Set {
-  static constexpr Traits kTraits{5, Changes::Folders, Needs::Administrator};
+  static constexpr Traits kTraits{5, Changes::Folders, Needs::Administrator, 17};
   FolderSettings settings;
 };
 
 struct ListTrash {
-  static constexpr Traits kTraits{1, Changes::Nothing, Needs::RightsOfEach};
+  static constexpr Traits kTraits{1, Changes::Nothing, Needs::RightsOfEach, 17};
 };
 
 /// Undoes the last deletion at or below the path.
 struct RestoreTrash {
-  static constexpr Traits kTraits{6, Changes::Folders, Needs::RightsOfEach};
+  static constexpr Traits kTraits{6, Changes::Folders, Needs::RightsOfEach, 17};
   bool all = false;  // also undoes the earlier ones
 };
 
 struct EmptyTrash {
-  static constexpr Traits kTraits{7, Changes::Folders, Needs::RightsOfEach};
+  static constexpr Traits kTraits{7, Changes::Folders, Needs::RightsOfEach, 17};
 };
 
 struct ListVersions {
-  static constexpr Traits kTraits{2, Changes::Nothing, Needs::RightsOfEach};
+  static constexpr Traits kTraits{2, Changes::Nothing, Needs::RightsOfEach, 17};
 };
 
 struct RestoreVersion {
-  static constexpr Traits kTraits{8, Changes::Folders, Needs::RightsOfEach};
+  static constexpr Traits kTraits{8, Changes::Folders, Needs::RightsOfEach, 17};
   std::uint64_t version = 0;  // 1 is the newest
   std::string snapshot = {};  // if one is named, its file is restored, and `version` is ignored
 };
 
 /// Lists the snapshots that contain the folder, and those of the folders below it.
 struct ListSnapshots {
-  static constexpr Traits kTraits{3, Changes::Nothing, Needs::RightToList};
+  static constexpr Traits kTraits{3, Changes::Nothing, Needs::RightToList, 17};
 };
 
 struct CompareSnapshots {
-  static constexpr Traits kTraits{4, Changes::Nothing, Needs::RightToList};
+  static constexpr Traits kTraits{4, Changes::Nothing, Needs::RightToList, 17};
   std::string earlier;
   std::string later = {};  // empty: the present
 };
 
 struct CreateSnapshot {
-  static constexpr Traits kTraits{9, Changes::Snapshots, Needs::Administrator};
+  static constexpr Traits kTraits{9, Changes::Snapshots, Needs::Administrator, 17};
   std::string name;
 };
 
 struct DeleteSnapshot {
-  static constexpr Traits kTraits{10, Changes::Snapshots, Needs::Administrator};
+  static constexpr Traits kTraits{10, Changes::Snapshots, Needs::Administrator, 17};
   std::string name;
 };
 
 struct ScheduleSnapshots {
-  static constexpr Traits kTraits{11, Changes::Snapshots, Needs::Administrator};
+  static constexpr Traits kTraits{11, Changes::Snapshots, Needs::Administrator, 17};
   Schedule schedule;
 };
 

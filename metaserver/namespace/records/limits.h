@@ -30,7 +30,7 @@ constexpr std::size_t kCutCountMax = 256;
 constexpr std::size_t kDirectoryDepthMax = 1u << 24;
 /// Files in the trash that have had one name.
 constexpr std::size_t kTrashedPerNameMax = 10;
-/// A file that is written between all of them has as many layers.
+/// A file that is written between all of them has as many layers. kLayerCountMax limits only clones.
 constexpr std::size_t kSnapshotsPerFolderMax = 256;
 constexpr std::uint64_t kSnapshotCountMax = 65'536;
 /// One command frees so many records of a deleted snapshot, while other commands wait.

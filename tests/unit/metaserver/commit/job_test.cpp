@@ -35,7 +35,7 @@ struct Jobs {
 
 TEST_CASE_METHOD(Jobs, "a job pauses only when it has no more to do, and until it is woken", "[jobs]") {
   more_count = 2;
-  job.start();
+  runner.start();
   world.run_for(2500ms);
   job.wake();
   world.run_for(100ms);
@@ -47,7 +47,7 @@ TEST_CASE_METHOD(Jobs, "a job pauses only when it has no more to do, and until i
 
 TEST_CASE_METHOD(Jobs, "a job backs off after errors, and logs them once", "[jobs]") {
   next = Error{ErrorCode::NoSpace, "the disk is full"};
-  job.start();
+  runner.start();
   world.run_for(50500ms);
   CHECK(state().waits_for == "the disk is full");
   CHECK(state().waited_seconds == 50);
@@ -61,7 +61,7 @@ TEST_CASE_METHOD(Jobs, "a job backs off after errors, and logs them once", "[job
 
 TEST_CASE_METHOD(Jobs, "a wait outlasts its first reason, and only a long one is logged", "[jobs]") {
   next->waits_for = "dataserver 1 does not answer";
-  job.start();
+  runner.start();
   world.run_for(20500ms);
   CHECK(process.log().lines().empty());
   next->waits_for = "dataserver 2 does not answer";
@@ -73,7 +73,7 @@ TEST_CASE_METHOD(Jobs, "a wait outlasts its first reason, and only a long one is
 
 TEST_CASE_METHOD(Jobs, "no step begins without a filesystem, or in one that is read-only", "[jobs]") {
   is_ready = false;
-  job.start();
+  runner.start();
   world.run_for(1500ms);
   CHECK(state().waits_for.empty());
   is_ready = true;
@@ -81,13 +81,20 @@ TEST_CASE_METHOD(Jobs, "no step begins without a filesystem, or in one that is r
   world.run_for(2s);
   CHECK(state().waits_for.empty());
   CHECK(seconds.empty());
-
-  Job reader(runner, {.name = "reader", .every = 1h, .runs_while_read_only = true}, [this] { return step(); });
-  reader.start();
-  world.run_for(2s);
   read_only.turn_off();
   world.run_for(1s);
-  CHECK(seconds == std::vector<long>{3, 6});
+  CHECK(seconds == std::vector<long>{4});
+}
+
+TEST_CASE_METHOD(Jobs, "a rare job does not lose its turn, and may run in a read-only filesystem", "[jobs]") {
+  Job rare(runner, {.name = "rare", .every = 1h, .runs_while_read_only = true}, [this] { return step(); });
+  read_only.turn_on("the metadata is old");
+  is_ready = false;
+  runner.start();
+  world.run_for(1s);
+  is_ready = true;
+  world.run_for(60s);
+  CHECK(seconds == std::vector<long>{16});
 }
 
 }  // namespace mendfs::metaserver::job_test
