@@ -284,7 +284,7 @@ class Namespace {
   /// Commits, and answers the store as it is then.
   Result<std::unique_ptr<KvView>> view();
 
-  // Locks (lock_reads.cpp).
+  // Locks (lock_reads.cpp). Append rights and delegations count, but not what a mount grants under a delegation.
   Result<protocol::FileLocks> locks(InodeNumber inode);
   /// Files on which somebody has a lock, above `after`, in their order.
   Result<std::vector<InodeNumber>> locked_files(InodeNumber after, std::size_t count_max);

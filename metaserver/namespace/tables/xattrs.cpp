@@ -11,6 +11,9 @@
 
 namespace mendfs::metaserver {
 
+static_assert(kXattrCountMax * (kXattrNameSizeMax + 1) <= 65536,
+              "listxattr fails beyond XATTR_LIST_MAX: limit the names in all before you allow more of them");
+
 namespace {
 
 bool is_acl(std::string_view name) { return name == protocol::kAccessAclName || name == protocol::kDefaultAclName; }
