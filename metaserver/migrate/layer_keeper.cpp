@@ -134,7 +134,10 @@ Task<void> LayerKeeper::work_on(TidyLayer step, LayerStack stack) {
     done = co_await try_merge(&step, std::move(stack));
     pause.between_merges = std::clamp(2 * pause.between_merges, kFirstMergePause, kLastMergePause);
     pause.next_merge = leading_.loop.now() + pause.between_merges;
-    if (!done.ok() && done.code() != ErrorCode::StaleHandle) pause.reason = done.error().message;
+    if (!done.ok() && done.code() != ErrorCode::StaleHandle) {
+      pause.reason = done.error().message;
+      leading_.env.log.info("layers are merged later layer={} reason=\"{}\"", step.layer, pause.reason);
+    }
   }
   pause.step = step.step;
   pause.end = pause.next_merge;

@@ -45,9 +45,13 @@ TEST_CASE_METHOD(WaitingJobs, "the status says at once why a snapshot is pending
 TEST_CASE_METHOD(WaitingJobs, "the status says why a merge waits", "[jobs]") {
   clone("base", "clone");
   change("base", 10, "new");
+  const client::HandleId handle = open(*filesystem, "base", true);
+  remove("clone");
+  world.run_for(20s);
+  CHECK(note_on("merges").empty());
   cluster.data(2).kill();
   world.run_for(5s);
-  remove("clone");
+  filesystem->release(handle);
   world.run_for(60s);
   CHECK_THAT(note_on("merges"), Catch::Contains("dataserver 2 does not answer"));
   cluster.start_all();
