@@ -44,7 +44,7 @@ class Replica::Impl {
   ServedTask<ForwardRequest> forward(ForwardRequest request, Buffer data, Caller caller);
   Result<store::Position> store_forwarded(const ForwardRequest& request, std::vector<Run> runs);
   ServedTask<HandshakeRequest> handshake(HandshakeRequest request, Caller caller);
-  Task<Result<void>> record_cuts(std::vector<CutRecord> records);
+  Task<Result<void>> record_cuts(std::vector<CutRecord> records, bool frees_space);
   Task<void> run_housekeeping();
 
   Node node;
@@ -137,9 +137,9 @@ Node& Replica::node() { return impl_->node; }
 const DamageLog& Replica::events() const { return impl_->repairer.events(); }
 DamageLog& Replica::events() { return impl_->repairer.events(); }
 
-Task<Result<void>> Replica::record_cuts(std::vector<CutRecord> records) {
+Task<Result<void>> Replica::record_cuts(std::vector<CutRecord> records, bool frees_space) {
   impl_->node.store.clients().record();
-  return impl_->record_cuts(std::move(records));
+  return impl_->record_cuts(std::move(records), frees_space);
 }
 
 Result<std::vector<std::uint64_t>> Replica::extents(const std::vector<FileRef>& files) {
@@ -439,8 +439,8 @@ ServedTask<HandshakeRequest> Replica::Impl::handshake(HandshakeRequest request, 
   co_return answer;
 }
 
-Task<Result<void>> Replica::Impl::record_cuts(std::vector<CutRecord> records) {
-  Result<store::Position> recorded = node.store.add_cuts(records);
+Task<Result<void>> Replica::Impl::record_cuts(std::vector<CutRecord> records, bool frees_space) {
+  Result<store::Position> recorded = node.store.add_cuts(records, frees_space);
   if (!recorded) {
     node.stop_if_store_failed(recorded.error());
     co_return recorded.error();

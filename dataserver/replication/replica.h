@@ -56,7 +56,7 @@ class Replica final : public protocol::BlockService {
   void fence(const SessionId& session);
 
   /// Records cuts and deletions; they survive a power cut when this ends.
-  Task<Result<void>> record_cuts(std::vector<protocol::CutRecord> records);
+  Task<Result<void>> record_cuts(std::vector<protocol::CutRecord> records, bool frees_space = false);
   /// The end of the last byte that counts here, for each file.
   Result<std::vector<std::uint64_t>> extents(const std::vector<protocol::FileRef>& files);
 

@@ -420,7 +420,7 @@ Task<void> Control::watch_for_silence() {
 Task<Result<protocol::CutsReply>> Control::handle(protocol::CutsRequest request) {
   MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
   MENDFS_CO_TRY_VOID(check_leader(parts_.store.superblock(), request.start));
-  MENDFS_CO_TRY_VOID(co_await parts_.replica.record_cuts(std::move(request.records)));
+  MENDFS_CO_TRY_VOID(co_await parts_.replica.record_cuts(std::move(request.records), request.frees_snapshots));
   co_return protocol::CutsReply{start_id_};
 }
 

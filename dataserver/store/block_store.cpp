@@ -63,12 +63,14 @@ Result<std::vector<protocol::CutRecord>> deletions_among(StoreParts& parts,
 
 /// Cuts that free nothing have used up the disk. Without deletions there would never be room again, so they get space
 /// of the spare file. Those that free something here get more of it. `refused`: if any record is left out.
-Result<void> add_deletions(StoreParts& parts, std::span<const protocol::CutRecord> records, const Error& refused) {
-  for (const bool only_with_runs : {false, true}) {
+Result<void> add_deletions(StoreParts& parts, std::span<const protocol::CutRecord> records, bool frees_space,
+                           const Error& refused) {
+  for (const bool only_freeing : {false, true}) {
     const std::uint64_t lent = parts.space.spare().size();
-    const std::uint64_t left = only_with_runs ? parts.space.least_spare() : parts.space.left_by_deletions();
+    const std::uint64_t left = only_freeing ? parts.space.least_spare() : parts.space.left_by_deletions();
     if (lent <= left) continue;
-    MENDFS_TRY(const std::vector<protocol::CutRecord> deletions, deletions_among(parts, records, only_with_runs));
+    MENDFS_TRY(const std::vector<protocol::CutRecord> deletions,
+               deletions_among(parts, records, only_freeing && !frees_space));
     if (deletions.empty()) break;
     parts.space.spare().resize(left);
     Result<void> added = add_records(parts, deletions);
@@ -175,7 +177,7 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
   return parts.log.end();
 }
 
-Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> records) {
+Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> records, bool frees_space) {
   StoreParts& parts = impl_->parts;
   MENDFS_TRY_VOID(parts.usable());
   Result<void> added = add_records(parts, records);
@@ -184,7 +186,7 @@ Result<Position> BlockStore::add_cuts(std::span<const protocol::CutRecord> recor
     parts.space.make_room_to_free();
     added = add_records(parts, records);
   }
-  if (added.code() == ErrorCode::NoSpace) added = add_deletions(parts, records, added.error());
+  if (added.code() == ErrorCode::NoSpace) added = add_deletions(parts, records, frees_space, added.error());
   MENDFS_TRY_VOID(added);
   return parts.log.end();
 }

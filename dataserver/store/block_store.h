@@ -205,7 +205,8 @@ class BlockStore {
   /// Copies that are more than a segment take several writes, so the first of them may be stored despite an error.
   Result<Position> append(std::span<const Run> runs, SpaceUse use);
   /// Records cuts and deletions of files; nothing is written when all is known already. The space comes back later.
-  Result<Position> add_cuts(std::span<const protocol::CutRecord> records);
+  /// With `frees_space`, deletions of numbers without blocks here get the last of a full disk too.
+  Result<Position> add_cuts(std::span<const protocol::CutRecord> records, bool frees_space = false);
   Result<Position> add_cuts(const protocol::CutRecord& record) { return add_cuts({&record, 1}); }
   /// Records that these numbers are dead. They count as deleted, and all else that is here of them goes later. Answers
   /// how many were news; nothing is written without any. Malformed.

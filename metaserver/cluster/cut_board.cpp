@@ -59,6 +59,7 @@ bool CutBoard::add(Item item) {
   if (item.record.cuts.cuts().size() >= kCutCountMax / 4) long_list_at_ = place;
   places_[item.record.inode] = place;
   ring_places_[item.ring].insert(place);
+  if (item.is_snapshot) snapshot_places_.insert(place);
   items_.emplace(place, std::move(item));
   MENDFS_ASSERT(places_.size() == items_.size());
   return true;
@@ -71,6 +72,7 @@ void CutBoard::erase(std::uint64_t place) {
   of_ring.erase(place);
   if (of_ring.empty()) ring_places_.erase(item->second.ring);
   places_.erase(item->second.record.inode);
+  snapshot_places_.erase(place);
   items_.erase(item);
 }
 
@@ -104,18 +106,27 @@ bool CutBoard::is_time_to_spread(Time now) {
 
 CutBoard::Batch CutBoard::next_batch(Slot slot) const {
   const Server called = server(slot);
-  Batch batch = batch_behind(called.through, true);
+  Batch batch = batch_behind(called.through, [](const Item&) { return true; });
   batch.start = called.start;
   return batch;
 }
 
-CutBoard::Batch CutBoard::deletions_behind(std::uint64_t place) const { return batch_behind(place, false); }
+CutBoard::Batch CutBoard::deletions_behind(std::uint64_t place) const {
+  return batch_behind(place, [](const Item& item) { return item.record.deleted; });
+}
 
-CutBoard::Batch CutBoard::batch_behind(std::uint64_t place, bool takes_cuts) const {
+CutBoard::Batch CutBoard::next_snapshots(Slot slot) const {
+  const Server called = server(slot);
+  Batch batch = batch_behind(called.snapshots_through, [](const Item& item) { return item.is_snapshot; });
+  batch.start = called.start;
+  return batch;
+}
+
+CutBoard::Batch CutBoard::batch_behind(std::uint64_t place, bool (*takes)(const Item&)) const {
   Batch batch{.records = {}, .through = place, .start = {}};
   for (auto next = items_.upper_bound(place); next != items_.end() && batch.records.size() < page_size(kBatchMax);
        ++next) {
-    if (!takes_cuts && !next->second.record.deleted) continue;
+    if (!takes(next->second)) continue;
     batch.records.insert(batch.records.end(), next->second.before.begin(), next->second.before.end());
     batch.records.push_back(next->second.record);
     batch.through = next->first;
@@ -123,13 +134,19 @@ CutBoard::Batch CutBoard::batch_behind(std::uint64_t place, bool takes_cuts) con
   return batch;
 }
 
-bool CutBoard::acknowledge(Slot slot, const Uuid& start, const Batch& batch) {
+bool CutBoard::acknowledge_snapshots(Slot slot, const Uuid& start, const Batch& batch) {
   MENDFS_ASSERT(batch.through <= last_place_);
   // A batch that was made for an earlier process of the dataserver leaves out what that process had recorded.
   if (start.is_zero() || start != batch.start || start != server(slot).start) {
     rare_branch<"cuts: another process answers than was told">();
     return false;
   }
+  servers_[slot].snapshots_through = std::max(servers_[slot].snapshots_through, batch.through);
+  return true;
+}
+
+bool CutBoard::acknowledge(Slot slot, const Uuid& start, const Batch& batch) {
+  if (!acknowledge_snapshots(slot, start, batch)) return false;
   servers_[slot].through = std::max(servers_[slot].through, batch.through);
   return true;
 }
@@ -159,14 +176,23 @@ bool CutBoard::is_at_holders(InodeNumber data) const {
   return place <= at_holders_through(items_.at(place).ring);
 }
 
+bool CutBoard::is_snapshot_done(std::uint64_t place) const {
+  const auto has_it = [&](Slot slot) { return server(slot).snapshots_through >= place; };
+  const auto count = static_cast<std::size_t>(std::ranges::count_if(holders_, has_it));
+  return count > 0 && 2 * count >= holders_.size() && std::ranges::all_of(holders_of(items_.at(place).ring), has_it);
+}
+
 std::vector<CutBoard::Item> CutBoard::done() const {
   std::vector<Item> found;
   if (items_.empty()) return found;
   const std::uint64_t at_half = at_half_through();
   for (const auto& [ring, places] : ring_places_) {
     const auto end = places.upper_bound(std::min(at_half, at_holders_through(ring)));
-    for (auto place = places.begin(); place != end; ++place) found.push_back(items_.at(*place));
+    for (auto place = places.begin(); place != end; ++place)
+      if (!snapshot_places_.contains(*place)) found.push_back(items_.at(*place));
   }
+  for (const std::uint64_t place : snapshot_places_)
+    if (is_snapshot_done(place)) found.push_back(items_.at(place));
   return found;
 }
 

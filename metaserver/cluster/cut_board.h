@@ -35,6 +35,7 @@ class CutBoard {
     protocol::CutRecord record;
     std::vector<protocol::CutRecord> before = {};  // these go with it, and are recorded first
     std::uint64_t truncated_at = 0;                // as in PendingCuts
+    bool is_snapshot = false;
   };
   /// For one call.
   struct Batch {
@@ -60,6 +61,9 @@ class CutBoard {
   Batch deletions_behind(std::uint64_t place) const;
   /// The slot's process `start` has recorded it. Whether that counts.
   bool acknowledge(Slot slot, const Uuid& start, const Batch& batch);
+  /// Deleted snapshots may overtake what a full dataserver refuses, since they keep the files that could make room.
+  Batch next_snapshots(Slot slot) const;
+  bool acknowledge_snapshots(Slot slot, const Uuid& start, const Batch& batch);
 
   /// Whether all holders of the file have what is here under this data number. Requires: there is something.
   bool is_at_holders(InodeNumber data) const;
@@ -73,11 +77,13 @@ class CutBoard {
  private:
   struct Server {
     Uuid start;
-    std::uint64_t through = 0;  // it has all records up to this place
+    std::uint64_t through = 0;            // it has all records up to this place
+    std::uint64_t snapshots_through = 0;  // and those of snapshots up to this one
   };
 
   Server server(Slot slot) const;
-  Batch batch_behind(std::uint64_t place, bool takes_cuts) const;
+  Batch batch_behind(std::uint64_t place, bool (*takes)(const Item&)) const;
+  bool is_snapshot_done(std::uint64_t place) const;
   std::uint64_t at_holders_through(std::uint32_t ring, const std::set<Slot>& except = {}) const;
   std::uint64_t at_half_through() const;
   bool is_time_to_spread(Time now);
@@ -90,6 +96,7 @@ class CutBoard {
   std::map<std::uint64_t, Item> items_;                           // by place
   std::map<InodeNumber, std::uint64_t> places_;                   // by data number
   std::map<std::uint32_t, std::set<std::uint64_t>> ring_places_;  // none is empty
+  std::set<std::uint64_t> snapshot_places_;
   std::uint64_t last_place_ = 0;
   std::uint64_t long_list_at_ = 0;    // the last record whose list of cuts must become shorter soon
   std::uint64_t spread_through_ = 0;  // all dataservers are called for the records up to this place

@@ -56,19 +56,23 @@ Result<std::vector<PendingCuts>> CutTeller::queued(Kind kind, InodeNumber after,
 }
 
 bool CutTeller::add(const PendingCuts& file) {
-  // A deleted snapshot stays hidden, and keeps its bytes, until the dataservers have heard of that.
-  if (file.record.deleted && gate_.holds(file.inode)) {
+  bool is_snapshot = false;
+  if (file.record.deleted) {
     const Result<std::optional<SnapshotRecord>> snapshot = leading_.names.snapshot(file.inode);
-    if (!snapshot.ok() || (*snapshot && (*snapshot)->state == SnapshotState::Hidden)) {
-      rare_branch<"gate: a deleted snapshot keeps its bytes">();
-      return false;
-    }
+    if (!snapshot.ok()) return false;
+    is_snapshot = *snapshot && (*snapshot)->state == SnapshotState::Hidden;
+  }
+  // A deleted snapshot stays hidden, and keeps its bytes, until the dataservers have heard of that.
+  if (is_snapshot && gate_.holds(file.inode)) {
+    rare_branch<"gate: a deleted snapshot keeps its bytes">();
+    return false;
   }
   const bool is_news = board_.add({.inode = file.inode,
                                    .ring = ring_index(file.layout.ring),
                                    .record = file.record,
                                    .before = file.before,
-                                   .truncated_at = file.truncated_at});
+                                   .truncated_at = file.truncated_at,
+                                   .is_snapshot = is_snapshot});
   if (is_news) work_.notify_all();
   return is_news;
 }
@@ -101,14 +105,17 @@ Result<void> CutTeller::refresh_holders() {
   return {};
 }
 
-Task<Result<protocol::CutsReply>> CutTeller::send(Slot slot, std::vector<protocol::CutRecord> records) {
+Task<Result<protocol::CutsReply>> CutTeller::send(Slot slot, std::vector<protocol::CutRecord> records,
+                                                  bool frees_snapshots) {
   // A truncate that adds to a file is answered before it is durable. One that a power cut takes must stay unknown.
   std::uint64_t truncated_at = 0;
   for (const protocol::CutRecord& record : records)
     if (record.truncate) truncated_at = std::max(truncated_at, record.truncate->index);
   if (truncated_at > 0) MENDFS_CO_TRY_VOID(co_await leading_.submitter.sync(truncated_at));
-  protocol::CutsRequest request{
-      .cluster = ring_->cluster.cluster, .start = leading_.incarnation.start, .records = std::move(records)};
+  protocol::CutsRequest request{.cluster = ring_->cluster.cluster,
+                                .start = leading_.incarnation.start,
+                                .records = std::move(records),
+                                .frees_snapshots = frees_snapshots};
   co_return co_await calls_.call<protocol::CutsRequest>(slot, std::move(request), timing::kControlTimeout);
 }
 
@@ -123,11 +130,22 @@ Task<void> CutTeller::tell(Slot slot) {
     recorded_.notify_all();
   } else {
     failing_.insert(slot);
-    if (told.code() == ErrorCode::NoSpace) co_await tell_deletions(slot, batch.through);
+    if (told.code() == ErrorCode::NoSpace) {
+      co_await tell_snapshots(slot);
+      co_await tell_deletions(slot, batch.through);
+    }
     co_await sleep_until(leading_.loop, next_try);
   }
   calling_.erase(slot);
   work_.notify_all();
+}
+
+Task<void> CutTeller::tell_snapshots(Slot slot) {
+  const CutBoard::Batch batch = board_.next_snapshots(slot);
+  if (batch.records.empty()) co_return;
+  const Result<protocol::CutsReply> told = co_await send(slot, batch.records, true);
+  if (!told.ok() || !refresh_holders().ok()) co_return;
+  if (board_.acknowledge_snapshots(slot, told->start_id, batch)) recorded_.notify_all();
 }
 
 /// A dataserver without a free byte refuses cuts. It still takes deletions, and only they make room for those.

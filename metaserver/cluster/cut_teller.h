@@ -41,8 +41,10 @@ class CutTeller {
   Task<void> run();
   Task<void> sweep(Kind kind);
   Task<void> tell(Slot slot);
+  Task<void> tell_snapshots(Slot slot);
   Task<void> tell_deletions(Slot slot, std::uint64_t behind);
-  Task<Result<protocol::CutsReply>> send(Slot slot, std::vector<protocol::CutRecord> records);
+  Task<Result<protocol::CutsReply>> send(Slot slot, std::vector<protocol::CutRecord> records,
+                                         bool frees_snapshots = false);
   Task<void> finish();
   Result<void> refresh_holders();
   Result<std::vector<PendingCuts>> queued(Kind kind, InodeNumber after, std::size_t count_max);

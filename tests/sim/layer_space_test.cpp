@@ -218,6 +218,33 @@ TEST_CASE_METHOD(SmallPagesAndDisks, "20: a deletion overtakes the cuts that fin
   CHECK(shrinks_to(with_large * kBlock / 2 - 8 * kMiB));
 }
 
+TEST_CASE_METHOD(SmallDisks, "20: a snapshot that has all files can be deleted when no cut fits any more", "[layers]") {
+  filesystem->release(make("large"));
+  for (std::uint64_t at = 0; at < 8 * kMiB; at += kMiB / 2) change("large", at, pattern('l', kMiB / 2));
+  REQUIRE(take("monday"));
+  filesystem->release(make("small"));
+  change("small", 0, "text");
+  world.run_for(6s);
+  const std::uint64_t with_large = block_count();
+  for (Slot slot = 0; slot < 3; ++slot) {
+    cluster.data(slot).disk().set_capacity(used(slot));
+    protocol::CutRecord filler{.inode = InodeNumber{1} << 60, .cuts = {}};
+    filler.cuts.add({1, kEndless});
+    while (cluster.store(slot)->add_cuts(filler)) ++filler.inode;
+    filler.deleted = true;
+    while (cluster.store(slot)->add_cuts(filler)) ++filler.inode;
+  }
+  truncate("small", 1);
+  const bool is_file_first = GENERATE(false, true);
+  if (is_file_first) remove("large");
+  world.run_for(10s);
+  drop("monday");
+  world.run_for(10s);
+  if (!is_file_first) remove("large");
+
+  CHECK(shrinks_to(with_large * kBlock / 2 - 8 * kMiB));
+}
+
 TEST_CASE_METHOD(SmallDisks, "20: a file that stays open gives back what it hides or cuts off later", "[layers]") {
   put(0, pattern('a', 64 * kBlock));
   REQUIRE(take("monday"));

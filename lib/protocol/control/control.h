@@ -277,11 +277,14 @@ struct CutsRequest {
   ClusterId cluster;
   Uuid start;  // of the caller
   std::vector<CutRecord> records;
+  /// These are deletions of snapshots. They free nothing themselves, but no file of a snapshot is freed before them.
+  bool frees_snapshots = false;
   template <class V>
   void fields(V& v) {
     v("cluster", cluster);
     v("start", start);
     v("records", records);
+    v.since(18, "frees_snapshots", frees_snapshots);
   }
 };
 

@@ -227,6 +227,12 @@ bool Cluster::has_too_full_holder() {
   return false;
 }
 
+bool Cluster::has_used_up_reserve() {
+  for (Slot slot = 0; slot < slot_count(); ++slot)
+    if (store(slot) != nullptr && data(slot).disk().space()->free_bytes < seats_[slot].reserve_size() / 32) return true;
+  return false;
+}
+
 void Cluster::grow_disks() {
   for (Slot slot = 0; slot < slot_count(); ++slot)
     if (seats_[slot].disk_size < Seat::kLargeDisk) data(slot).disk().set_capacity(seats_[slot].disk_size *= 2);

@@ -126,6 +126,7 @@ class Cluster {
   std::map<Range, std::vector<Slot>> complete_holders();
   /// A dataserver lacks some of what it is to hold, and has only its reserve left.
   bool has_too_full_holder();
+  bool has_used_up_reserve();
   /// As the stores that run have it.
   Placement placement();
   /// See Monitor.

@@ -427,6 +427,7 @@ class Run {
     if (undoer_) co_await undoer_->check_expiry(env.loop, filesystem, deadline_);
     if (undoer_) co_await undoer_->clear(filesystem);
     begin_settling();
+    co_await make_room_for_census(env, filesystem);
     std::set<InodeNumber> inodes = other_inodes();
     for (const auto& file : journal_.files) {
       const Result<protocol::Attributes> found = co_await filesystem.get_attributes(file->inode);
@@ -444,6 +445,17 @@ class Run {
     std::set<std::uint64_t> copy_counts = co_await copies_of_moved_folders(filesystem);
     copy_counts.insert(copies);
     note(co_await find_misplaced(env.loop, cluster_, std::move(rings), std::move(copy_counts), patience()));
+  }
+
+  /// census.md: "A dataserver whose reserve is used up cannot record a census: make room first."
+  Task<void> make_room_for_census(Env& env, client::Filesystem& filesystem) {
+    while (shape_.is_full && full_percent_ > kFullPercent / 4 && cluster_.has_used_up_reserve()) {
+      co_await sleep_for(env.loop, 20s);
+      if (!journal_.excuse(cluster_.has_used_up_reserve(), "a census waits for space")) break;
+      full_percent_ -= kFullPercent / 4;
+      co_await make_room(env, filesystem);
+      begin_settling();
+    }
   }
 
   /// copies.md: what "is moved in from another folder keeps its setting". New files in such a folder need rings, too.
