@@ -61,6 +61,12 @@ class Stretch {
   Time began_{};
 };
 
+/// A crash may keep any beginning of the index's changes. So the runs go before the note that they have to.
+Result<void> end_trimming(StoreParts& parts, const std::vector<InodeNumber>& inodes) {
+  MENDFS_TRY_VOID(parts.complete_index());
+  return parts.checked(parts.cuts->trimmed(inodes));
+}
+
 }  // namespace
 
 Task<Result<bool>> Compactor::trim() {
@@ -95,7 +101,7 @@ Task<Result<void>> Compactor::trim_files(std::vector<InodeNumber> inodes) {
         if (now->deleted == cut.deleted && now->cuts == cut.cuts) trimmed.push_back(inode);
       }
       if (cursor.empty() && !stretch.is_over()) continue;
-      MENDFS_CO_TRY_VOID(parts_.checked(parts_.cuts->trimmed(std::exchange(trimmed, {}))));
+      MENDFS_CO_TRY_VOID(end_trimming(parts_, std::exchange(trimmed, {})));
       co_await sleep_for(parts_.env.loop, breath());
       std::string next = cursor;
       if (next.empty()) next = keys::numbered(keys::kRun, inode + 1);
@@ -105,7 +111,7 @@ Task<Result<void>> Compactor::trim_files(std::vector<InodeNumber> inodes) {
       stretch.begin();
     }
   }
-  co_return parts_.checked(parts_.cuts->trimmed(trimmed));
+  co_return end_trimming(parts_, trimmed);
 }
 
 /// Some of a file's entries; where to go on, or nothing. Requires: the store has all changes of this file's entries.

@@ -128,6 +128,24 @@ TEST_CASE("others have their turn while thousands of deleted files are cleared a
   CHECK(fixture.store->position() == end);
 }
 
+TEST_CASE("a crash in the middle of a flush of the index leaves no blocks of a deleted file", "[store]") {
+  StoreFixture fixture(GENERATE(range(1U, 101U)));
+  fixture.append({.inode = 7, .count = 4, .version = {1, 1}});
+  fixture.flush();
+  REQUIRE(fixture.store->add_cuts(deletion_of(7)));
+  fixture.compact();
+  fixture.sync();
+  {
+    std::optional<Result<void>> flushed;
+    Scope scope;
+    scope.spawn(sim::detail::keep_result(fixture.store->flush_index(), &flushed));
+    REQUIRE(fixture.world.run_until([&] { return fixture.process.kv().copy().at("index").flushing > 0; }));
+  }
+  fixture.restart();
+  fixture.compact();
+  CHECK(fixture.store->list_files(0, 10)->empty());
+}
+
 TEST_CASE("deletions outlive what they were written beside, and take little room", "[store]") {
   StoreFixture fixture;
   constexpr InodeNumber kFiles = 2000;
