@@ -357,6 +357,21 @@ TEST_CASE_METHOD(FrozenFiles, "a snapshot in which a file differs is a version o
   CHECK(frozen("monday/base") == base);
 }
 
+TEST_CASE_METHOD(FrozenFiles, "a file is not modified when its mount gives back the right to append", "[snapshots]") {
+  const client::HandleId handle = open(*filesystem, "base", true);
+  client::WriteFlags flags;
+  flags.append = true;
+  REQUIRE(run(world,
+              filesystem->write(handle, client::prepare_write(kSize, Buffer::copy_of(bytes_of("more")), kBlock), flags))
+              .ok());
+  sync_and_close(*filesystem, handle);
+  REQUIRE(take("monday"));
+  const std::uint64_t change = attributes("base").change;
+  world.run_for(30s);
+  CHECK(attributes("base").change > change);
+  CHECK(ask_folder(folder_request(folder_op::CompareSnapshots{"monday"})).changes.empty());
+}
+
 TEST_CASE_METHOD(FrozenFiles, "a diff has each path once, on however many pages", "[snapshots]") {
   std::multiset<std::string> expected{"base"};
   REQUIRE(take("monday"));

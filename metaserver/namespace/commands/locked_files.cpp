@@ -37,7 +37,9 @@ Result<void> tell_written(Context& context, InodeNumber inode) {
   Result<InodeRecord> record = load_inode(context.state, inode);
   if (record.code() == ErrorCode::StaleHandle) return {};
   if (!record.ok()) return record.error();
-  raise_change(context, *record);
+  // A mount keeps its rights for a while after a close, which has told all. A diff must not see a change in that.
+  const bool is_closed = level_in_use() >= 18 && !size_is_unsure(*record);
+  (is_closed ? raise_inode_change : raise_change)(context, *record);
   store_inode(context.state, *record);
   return {};
 }
