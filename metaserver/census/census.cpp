@@ -48,7 +48,8 @@ Result<void> Census::check_ready() const {
   return {};
 }
 
-Task<Result<void>> Census::take() {
+Task<Result<void>> Census::take(Job& job) {
+  job_ = &job;
   MENDFS_CO_TRY(const CensusRecord before, leading_.names.census());
   restored_at_ = before.restored_at;
   MENDFS_CO_TRY_VOID(co_await patiently(&Census::read_numbers));
@@ -70,7 +71,8 @@ Task<Result<void>> Census::patiently(Step step) {
     if (record.restored_at != restored_at_) co_return Error{ErrorCode::Busy, "old metadata was accepted meanwhile"};
     Result<void> done = check_ready();
     if (done.ok()) done = co_await (this->*step)();
-    waits_for_ = done.ok() ? std::string() : done.error().message;
+    const std::string reason = done.ok() ? std::string() : done.error().message;
+    if (std::exchange(waits_for_, reason) != reason) job_->set_waiting(reason);
     if (done.ok() || leading_.submitter.failure() || leading_.loop.now() >= deadline) co_return done;
     co_await sleep_for(leading_.loop, kCensusAgainAfter);
   }

@@ -20,8 +20,8 @@ class Census {
   Census(Leading& leading, const RestoreGate& gate, SlotCalls& calls, const CensusOptions& options)
       : leading_(leading), gate_(gate), calls_(calls), options_(options) {}
 
-  /// Call it once. It waits for half a minute for what is missing, and then gives up with the reason.
-  Task<Result<void>> take();
+  /// Call it once. It waits for half a minute for what is missing, and then gives up with the reason. `job` is told.
+  Task<Result<void>> take(Job& job);
   /// Fails with Unavailable, and the reason, if a census would have to wait. Requires: there is a filesystem.
   Result<void> check_ready() const;
   /// Returns a sentence, which is empty while the census does not wait.
@@ -42,6 +42,7 @@ class Census {
   const RestoreGate& gate_;
   SlotCalls& calls_;
   const CensusOptions options_;
+  Job* job_ = nullptr;
   WallTime restored_at_ = 0;
   std::string waits_for_;
   Numbers numbers_;

@@ -45,7 +45,7 @@ Task<Result<Progress>> CensusKeeper::step() {
   }
   // A census that fails again and again has waited since its first failure.
   job_.set_waiting(std::exchange(trouble_, {}));
-  const Result<void> taken = co_await running_.emplace(leading_, gate_, calls_, options_).take();
+  const Result<void> taken = co_await running_.emplace(leading_, gate_, calls_, options_).take(job_);
   running_.reset();
   last_at_ = leading_.loop.now();
   if (taken.ok()) co_return Progress();

@@ -7,6 +7,7 @@
 namespace mendfs::metaserver {
 namespace {
 
+constexpr std::size_t kJobReasonsSizeMax = 200;
 /// A step that has failed or was left out is tried again after this at the latest, however rare the job is.
 constexpr Duration kJobRetryWithin = std::chrono::seconds(16);
 /// Each restart of a dataserver makes jobs wait for a shorter time.
@@ -15,10 +16,13 @@ constexpr Duration kWaitLoggedAfter = std::chrono::seconds(30);
 }  // namespace
 
 void Progress::add(const Result<bool>& piece) {
-  if (piece.ok())
+  if (piece.ok()) {
     has_more = has_more || *piece;
-  else if (waits_for.empty())
-    waits_for = piece.error().message;
+    return;
+  }
+  const std::string& reason = piece.error().message;
+  if (waits_for.size() < kJobReasonsSizeMax && waits_for.find(reason) == std::string::npos)
+    waits_for += (waits_for.empty() ? "" : "; ") + reason;
 }
 
 JobRunner::JobRunner(Env& env, const ReadOnlyMode& read_only, std::function<bool()> is_ready)
@@ -74,7 +78,7 @@ void Job::set_waiting(std::string reason) {
   if (waits_for_.empty()) waits_since_ = now;
   waits_for_ = std::move(reason);
   if (waits_for_.empty()) {
-    if (std::exchange(is_wait_logged_, false)) runner_.env_.log.info("a job goes on job={}", options_.name);
+    if (std::exchange(is_wait_logged_, false)) runner_.env_.log.info("a job waits no more job={}", options_.name);
   } else if (now >= waits_since_ + kWaitLoggedAfter) {
     log_waiting();
   }

@@ -24,7 +24,7 @@ struct Progress {
   /// Says to an operator why work that is due cannot be done, as in "dataserver 2 does not answer". It names no file.
   std::string waits_for = {};
 
-  /// Takes in one piece of the step: whether there is more of it, or why it waits. The first reason stays.
+  /// Takes in one piece of the step: whether there is more of it, or why it waits. It keeps a few different reasons.
   void add(const Result<bool>& piece);
 };
 

@@ -22,9 +22,10 @@ constexpr Duration kHiddenFor = timing::kCacheTrust + std::chrono::seconds(1);
 
 }  // namespace
 
-SnapshotKeeper::SnapshotKeeper(Leading& leading, SessionKeeper& sessions, Delegations& delegations,
-                               LayerSettler& settler)
+SnapshotKeeper::SnapshotKeeper(Leading& leading, const RestoreGate& gate, SessionKeeper& sessions,
+                               Delegations& delegations, LayerSettler& settler)
     : leading_(leading),
+      gate_(gate),
       sessions_(sessions),
       delegations_(delegations),
       settler_(settler),
@@ -158,7 +159,8 @@ Result<bool> SnapshotKeeper::may_release(SnapshotId id) {
   if (leading_.loop.now() < since + kHiddenFor) return false;
   MENDFS_TRY(const std::vector<PendingCuts> untold, leading_.names.deletions(id - 1, 1));
   if (untold.empty() || untold.front().inode != id) return true;
-  return Error{ErrorCode::Unavailable, "not all dataservers have heard that a snapshot is deleted"};
+  if (gate_.holds(id)) return false;
+  return Error{ErrorCode::Unavailable, "not all dataservers have recorded that a snapshot is deleted"};
 }
 
 }  // namespace mendfs::metaserver

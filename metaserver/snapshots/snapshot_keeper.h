@@ -7,6 +7,7 @@
 
 #include "env/task.h"
 #include "metaserver/cluster/leading.h"
+#include "metaserver/commit/restore_gate.h"
 #include "metaserver/migrate/layer_settler.h"
 #include "metaserver/sessions/delegations.h"
 #include "metaserver/sessions/session_keeper.h"
@@ -15,7 +16,8 @@ namespace mendfs::metaserver {
 
 class SnapshotKeeper {
  public:
-  SnapshotKeeper(Leading& leading, SessionKeeper& sessions, Delegations& delegations, LayerSettler& settler);
+  SnapshotKeeper(Leading& leading, const RestoreGate& gate, SessionKeeper& sessions, Delegations& delegations,
+                 LayerSettler& settler);
 
   /// Call it once clients may ask, and a restore is over.
   void start();
@@ -39,6 +41,7 @@ class SnapshotKeeper {
   Task<void> until_mounts_know();
 
   Leading& leading_;
+  const RestoreGate& gate_;
   SessionKeeper& sessions_;
   Delegations& delegations_;
   LayerSettler& settler_;

@@ -56,7 +56,7 @@ TEST_CASE_METHOD(Jobs, "a job backs off after errors, and logs them once", "[job
   CHECK(seconds == std::vector<long>{0, 2, 6, 14, 30, 46, 62, 63});
   CHECK(state().waited_seconds == 0);
   CHECK(process.log().count(LogLevel::Warn) == 1);
-  CHECK(process.log().contains("a job goes on job=sweep"));
+  CHECK(process.log().contains("a job waits no more job=sweep"));
 }
 
 TEST_CASE_METHOD(Jobs, "a wait outlasts its first reason, and only a long one is logged", "[jobs]") {
@@ -95,6 +95,16 @@ TEST_CASE_METHOD(Jobs, "a rare job does not lose its turn, and may run in a read
   is_ready = true;
   world.run_for(60s);
   CHECK(seconds == std::vector<long>{16});
+}
+
+TEST_CASE("one reason to wait hides no other, and each is told once", "[jobs]") {
+  Progress progress;
+  for (const char* reason : {"a disk is full", "a server is away", "a disk is full"})
+    progress.add(Error(ErrorCode::Busy, std::string(reason)));
+  progress.add(true);
+  progress.add(false);
+  CHECK(progress.has_more);
+  CHECK(progress.waits_for == "a disk is full; a server is away");
 }
 
 }  // namespace mendfs::metaserver::job_test
