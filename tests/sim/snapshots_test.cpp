@@ -368,6 +368,7 @@ TEST_CASE_METHOD(FrozenFiles, "a file is not modified when its mount gives back 
   REQUIRE(take("monday"));
   const std::uint64_t change = attributes("base").change;
   world.run_for(30s);
+  filesystem = mount(cluster.new_client());
   CHECK(attributes("base").change > change);
   CHECK(ask_folder(folder_request(folder_op::CompareSnapshots{"monday"})).changes.empty());
 }

@@ -75,7 +75,7 @@ class FileWorker {
   /// `model`: it is to be a clone with these bytes.
   Task<bool> create(const FileModel* model = nullptr, std::vector<Layout> layouts = {});
   Task<bool> clone(std::size_t source);
-  Task<bool> fill_clone(Uuid offer, Layout source, Mine& target);
+  Task<bool> fill_clone(Uuid offer, protocol::Attributes source, Mine& target);
   Task<bool> take_over(Journal::File* file);
   Task<bool> step(Mine& mine);
   Task<bool> step_of(Mine& mine);

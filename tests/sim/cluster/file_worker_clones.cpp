@@ -31,13 +31,13 @@ Task<bool> FileWorker::clone(std::size_t source) {
   if (!offer.ok()) co_return failed(mine_[source], "offer", offer.error());
   const bool made = co_await create(&model, file.layouts);
   if (!made) co_return false;
-  const bool filled = co_await fill_clone(*offer, opened->attributes.layout, mine_.back());
+  const bool filled = co_await fill_clone(*offer, opened->attributes, mine_.back());
   filesystem_.release(opened->handle);
   if (!filled) co_return false;
   co_return co_await find_and_open(mine_[source]);
 }
 
-Task<bool> FileWorker::fill_clone(Uuid offer, Layout source, Mine& target) {
+Task<bool> FileWorker::fill_clone(Uuid offer, protocol::Attributes source, Mine& target) {
   Journal::File& file = *target.file;
   const Result<void> cloned = co_await filesystem_.clone(offer, target.handle);
   file.may_be_empty = false;
@@ -53,10 +53,17 @@ Task<bool> FileWorker::fill_clone(Uuid offer, Layout source, Mine& target) {
   const bool blames_restart = cloned.error().message.find("has restarted") != std::string::npos;
   const bool is_held_up =
       blames_restart ? journal_.is_leader_new(doing_since_) : journal_.troubled_until >= doing_since_;
-  const bool may_differ = journal_.may_migrate(source) || journal_.may_migrate(target.made_in);
+  const bool may_differ = journal_.may_migrate(source.layout) || journal_.may_migrate(target.made_in);
   const bool is_refused =
       (cloned.code() == ErrorCode::Busy && is_held_up) || (cloned.code() == ErrorCode::InvalidArgument && may_differ);
   if (journal_.excuse(is_refused, "a clone is refused")) co_return true;
+  if (cloned.code() == ErrorCode::TooManyLinks) {
+    // undo.md, of layers: "A file with 32 is not cloned again". Snapshots add some meanwhile, and merges take some.
+    const Result<client::Opened> now = co_await filesystem_.open(source.inode, client::OpenFlags());
+    if (now.ok()) filesystem_.release(now->handle);
+    const std::size_t layers = std::max(source.below.size(), now.ok() ? now->attributes.below.size() : 0);
+    if (journal_.excuse(layers >= protocol::kLayerCountMax, "a file has too many layers for a clone")) co_return true;
+  }
   co_return failed(target, "clone", cloned.error());
 }
 
