@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/meta/clone.h"
 #include "tests/sim/cluster/file_worker.h"
 
 namespace mendfs::sim {

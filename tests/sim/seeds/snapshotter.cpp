@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "protocol/meta/clone.h"
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
 
@@ -148,6 +149,9 @@ Task<void> Snapshotter::clone_from(client::Filesystem& filesystem, const Kept* k
     has_cloned_ = true;
     co_return;
   }
+  // undo.md, of layers: "A file with 32 is not cloned again".
+  const bool is_too_deep = cloned.code() == ErrorCode::TooManyLinks && file->below.size() >= protocol::kLayerCountMax;
+  if (journal_.excuse(is_too_deep, "a file has too many layers for a clone")) co_return;
   // undo.md: both must "have the same copies and block size", and the source's "dataservers must answer". The target
   // may also have gone with the metaserver's power.
   const bool is_refused = (cloned.code() == ErrorCode::InvalidArgument && !journal_.settings.empty()) ||
