@@ -67,7 +67,9 @@ Result<void> add_deletions(StoreParts& parts, std::span<const protocol::CutRecor
                            const Error& refused) {
   for (const bool only_freeing : {false, true}) {
     const std::uint64_t lent = parts.space.spare().size();
-    const std::uint64_t left = only_freeing ? parts.space.least_spare() : parts.space.left_by_deletions();
+    std::uint64_t left = only_freeing ? parts.space.least_spare() : parts.space.left_by_deletions();
+    // The files that these set free must find room for their own deletions.
+    if (only_freeing && frees_space) left += left / 2;
     if (lent <= left) continue;
     MENDFS_TRY(const std::vector<protocol::CutRecord> deletions,
                deletions_among(parts, records, only_freeing && !frees_space));

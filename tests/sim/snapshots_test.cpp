@@ -358,6 +358,8 @@ TEST_CASE_METHOD(FrozenFiles, "a snapshot in which a file differs is a version o
 }
 
 TEST_CASE_METHOD(FrozenFiles, "a file is not modified when its mount gives back the right to append", "[snapshots]") {
+  // So the mount remembers that it has written.
+  (void)open(*filesystem, "base", false);
   const client::HandleId handle = open(*filesystem, "base", true);
   client::WriteFlags flags;
   flags.append = true;
