@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/limits.h"
 #include "metaserver/namespace/records/session_record.h"
 #include "metaserver/namespace/records/state_keys.h"
