@@ -188,6 +188,8 @@ target_sources(mendfs_gateway PRIVATE ${web_source})
 # Nobody waits for this code: it reads command lines, and prints what servers answer.
 foreach(library cli corrupt mend)
   target_compile_options(mendfs_${library} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+  # g++ 14 refuses headers that were precompiled with -O2.
+  set_target_properties(mendfs_${library} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 endforeach()
 
 mendfs_program(metaserver metaserver mendfs_metaservice mendfs_program)
