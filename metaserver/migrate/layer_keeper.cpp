@@ -49,6 +49,7 @@ Task<Result<Progress>> LayerKeeper::step() {
     MENDFS_CO_TRY(std::vector<TidyLayer> page,
                   leading_.names.untidy_layers(after, page_size(kLayersAtOnce), leading_.loop.wall_now()));
     after = page.size() < page_size(kLayersAtOnce) ? 0 : page.back().layer;
+    MENDFS_CO_TRY_VOID(add_unqueued_merges(page));
     if (progress.waits_for.empty()) progress.waits_for = reason_to_wait(page);
     co_await tidy(std::move(page));
     if (after == 0) break;
@@ -56,6 +57,17 @@ Task<Result<Progress>> LayerKeeper::step() {
   }
   if (!is_merging_) co_await mover_.rest();
   co_return progress;
+}
+
+/// The layer of a frozen file waits until those below it are merged.
+Result<void> LayerKeeper::add_unqueued_merges(std::vector<TidyLayer>& page) {
+  for (const TidyLayer& upper : std::vector(page)) {
+    if (upper.step != LayerStep::Wait) continue;
+    MENDFS_TRY(const auto merge, leading_.names.unqueued_merge_below(upper.layer, leading_.loop.wall_now()));
+    if (merge) page.push_back(*merge);
+  }
+  std::ranges::sort(page, {}, &TidyLayer::layer);
+  return {};
 }
 
 /// No merge is due of a file that is in use, or that the way back from a restore holds.

@@ -36,6 +36,7 @@ class LayerKeeper {
   };
 
   Task<Result<Progress>> step();
+  Result<void> add_unqueued_merges(std::vector<TidyLayer>& page);
   Task<void> tidy(std::vector<TidyLayer> page);
   std::string reason_to_wait(const std::vector<TidyLayer>& page);
   Result<void> check_safe();

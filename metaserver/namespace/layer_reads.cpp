@@ -57,6 +57,18 @@ Result<std::vector<TidyLayer>> Namespace::untidy_layers(InodeNumber after, std::
   return steps;
 }
 
+Result<std::optional<TidyLayer>> Namespace::unqueued_merge_below(InodeNumber layer, WallTime now) {
+  const std::optional<TidyLayer> none;
+  MENDFS_TRY(const InodeRecord upper, load_inode_alone(state_, layer));
+  const InodeNumber below = upper.layering.below;
+  if (below == 0) return none;
+  MENDFS_TRY(const std::optional<std::string> queued, state_.get(keys::queued(keys::kUntidyTag, below)));
+  if (queued) return none;
+  MENDFS_TRY(const InodeRecord lower, load_inode_alone(state_, below));
+  MENDFS_TRY(const LayerStep step, next_step(state_, lower, now));
+  return step == LayerStep::Merge ? TidyLayer{below, step} : none;
+}
+
 Result<std::optional<LayerStack>> Namespace::stack_over(InodeNumber layer) {
   MENDFS_TRY(const InodeRecord record, load_inode(state_, layer));
   return metaserver::stack_over(state_, record);

@@ -244,6 +244,9 @@ class Namespace {
   Result<std::vector<InodeRecord>> unsettled_copies(InodeNumber after, std::size_t count_max);
   /// Layers above `after` that nobody shares, each with the step that is due.
   Result<std::vector<TidyLayer>> untidy_layers(InodeNumber after, std::size_t count_max, WallTime now);
+  /// Returns the merge of the layer below this one, if that is due but missing from untidy_layers(). A restore below
+  /// level 18 leaves such layers.
+  Result<std::optional<TidyLayer>> unqueued_merge_below(InodeNumber layer, WallTime now);
   /// As stack_over() in commands/layers.h.
   Result<std::optional<LayerStack>> stack_over(InodeNumber layer);
 

@@ -434,6 +434,26 @@ TEST_CASE_METHOD(Restores, "nor does a write to a file that only the snapshot ha
   CHECK(frozen("tuesday/base") == base);
 }
 
+TEST_CASE("the layers that a restore has learnt are merged, also below a file that nobody writes", "[way_back]") {
+  const LevelOf level(GENERATE(1, 4));
+  Restores files;
+  const std::string checkpoint = files.make_checkpoint();
+  REQUIRE(files.take("monday"));
+  files.change("base", 10, "between");
+  REQUIRE(files.take("tuesday"));
+  // This seals the second layer, and leaves the file without a top that the dataservers know.
+  files.clone("base", "clone");
+  files.change("clone", 0, "other");
+  files.go_to(checkpoint);
+  REQUIRE(files.attributes("base").below.size() == 2);
+  files.ask("checkpoint.accept", {});
+  // Below level 18, merges pause for a day after a restore, even if it is accepted.
+  if (newest_level() < 18) files.cluster.meta().loop().set_clock_skew(25h);
+  files.world.run_for(kSettlesWithin);
+  CHECK(files.attributes("base").below.empty());
+  CHECK(files.content("base") == Restores::with(files.base, 10, "between"));
+}
+
 TEST_CASE_METHOD(Restores, "a layer that no file needs after a restore stays for the way back", "[way_back]") {
   const std::string wrong = make_checkpoint();
   REQUIRE(take("tuesday"));

@@ -47,6 +47,8 @@ Result<InodeNumber> take_layer(Context& context, const Layer& told, const Layout
   MENDFS_TRY_VOID(leave_layer(context, layer));
   if (lower != 0) MENDFS_TRY_VOID(refer_to(context, layer, lower, limit));
   store_inode(state, layer);
+  MENDFS_TRY(const Counters counters, load_counters(state));
+  if (counters.level >= 18) MENDFS_TRY_VOID(ask_for_tidying(context, layer));
   MENDFS_TRY_VOID(seal(context, layer.inode()));
   return layer.inode();
 }
