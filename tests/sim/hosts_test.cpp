@@ -6,6 +6,7 @@
 #include "block/placement.h"
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
+#include "tests/sim/cluster/file_worker.h"
 #include "tests/sim/cluster/operator.h"
 #include "tests/sim/seeds/ballast.h"
 #include "tests/sim/seeds/disk_watch.h"
@@ -230,6 +231,42 @@ TEST_CASE("a holder that is too full to catch up does not keep another one from 
   cluster.start(cluster.data(1));
   hosts.world.run_for(60s);
   for (const auto& [range, complete] : cluster.complete_holders()) CHECK(complete.size() >= 2);
+}
+
+TEST_CASE("a lost dataserver that nobody had room for is drained when there is room", "[hosts]") {
+  Hosts hosts({{0, kSmall}, {1, kSmall}});
+  REQUIRE(hosts.fill(85).empty());
+  Cluster& cluster = hosts.cluster;
+  Operator human(cluster);
+  cluster.retire(1);
+  human.replace(1);
+  cluster.data(2).disk().set_capacity(kSmall / 2);
+  REQUIRE(hosts.world.run_until([&] { return !human.is_busy(); }, 60s));
+  human.drain_refused();
+  hosts.world.run_for(30s);
+  CHECK(human.is_told_to_make_room());
+  CHECK_FALSE(cluster.healthy());
+  cluster.grow_disks();
+  REQUIRE(hosts.world.run_until([&] { return !human.is_busy() && cluster.healthy(); }, kSettlesWithin));
+  CHECK(hosts.survives_without(0));
+}
+
+TEST_CASE("a worker whose last write is refused leaves the true size to the oracle", "[hosts]") {
+  Hosts hosts({{0, kSmall}, {1, kSmall}});
+  Journal journal;
+  const HolderTable lists = hosts.cluster.lists();
+  for (const auto& [range, list] : lists.lists()) journal.full_holder_at[range] = Time::max();
+  for (const Slot slot : {0, 1}) hosts.cluster.data(slot).disk().set_capacity(hosts.cluster.seat(slot).reserve_size());
+  hosts.world.run_for(5s);
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    FileWorker worker(hosts.machine.env(), *hosts.filesystem, journal, std::to_string(seed), seed,
+                      {.file_count = 1, .operation_count = 1, .client = {}});
+    run(hosts.world, worker.run({}));
+    const Journal::File& file = *journal.files.back();
+    CHECK(run(hosts.world, hosts.filesystem->get_attributes(file.inode))->size == file.model.size());
+  }
+  CHECK(journal.failure.empty());
+  CHECK(journal.full_disks > 0);
 }
 
 }  // namespace mendfs::sim

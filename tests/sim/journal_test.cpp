@@ -47,6 +47,21 @@ TEST_CASE("a file is in doubt only if all holders of one of its own blocks lose 
   CHECK(journal.has_lost_all_copies(file) == !catches_up);
 }
 
+TEST_CASE("a holder that is filled after a power cut does not bring back what that took", "[journal]") {
+  const bool is_filled_before = GENERATE(false, true);
+  std::vector<Slot> complete{0};
+  if (is_filled_before) complete.push_back(1);
+  Journal journal;
+  journal.holders = [&] { return std::map<Range, std::vector<Slot>>{{Range{0}, complete}}; };
+  Journal::File& file = *journal.files.emplace_back(std::make_unique<Journal::File>());
+  file.see_layout({.ring = 1, .slot_count = 1});
+  file.model.write(0, "a");
+  journal.reset(0);
+  journal.lose_unsynced({0});
+  complete = {0, 1};
+  CHECK(journal.has_lost_all_copies(file) == !is_filled_before);
+}
+
 TEST_CASE("EIO is excused only for a damaged block, and while a former holder has it", "[journal]") {
   using namespace std::chrono_literals;
   Journal journal;

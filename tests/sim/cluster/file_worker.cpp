@@ -114,6 +114,11 @@ Task<void> FileWorker::run(Inheritance inheritance) {
   for (Mine& mine : mine_) {
     const bool flushed = co_await flush(mine);
     if (!flushed) co_return;
+    // Whoever writes the file next builds on the size that the oracle has.
+    if ((mine.lost_bytes || mine.file->growth_in_doubt) && !mine.gone) {
+      const bool known = co_await learn_size(mine);
+      if (!known) co_return;
+    }
     filesystem_.release(mine.handle);
     mine.file->deleted = mine.removed;
   }

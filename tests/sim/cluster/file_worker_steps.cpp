@@ -131,6 +131,7 @@ Task<bool> FileWorker::sync(Mine& mine) {
   }
   if (!synced.ok()) co_return failed(mine, "fsync", synced.error());
   for (const Slot slot : reset_before) mine.file->reset.erase(slot);
+  if (mine.file->all_reset_at < doing_since_) mine.file->all_reset_at.reset();
   if (!data_only) mine.mode_set.reset();
   mine.file->loss_untold = false;
   mine.file->grown = Time{-1};

@@ -9,6 +9,13 @@
 #include "tests/members.h"
 
 namespace mendfs::sim {
+namespace {
+
+bool advises_to_make_room(const Result<rpc::Value>& answer) {
+  return !answer.ok() && answer.error().message.find("Delete files") != std::string::npos;
+}
+
+}  // namespace
 
 using namespace std::chrono_literals;
 
@@ -124,10 +131,20 @@ Task<void> Operator::replace_one(Slot slot, std::size_t host) {
   parameters.emplace_back(to_string(cluster_.data_address(heir)));
   const Result<rpc::Value> replaced = co_await ask("ring.replace_server", std::move(parameters));
   if (replaced.ok()) co_return;
-  // The lost one had left already. The new one joins all the same, so that each machine has the number of its slot.
+  if (advises_to_make_room(replaced)) refused_for_space_.push_back(slot);
+  // The new one joins all the same, so that each machine has the number of its slot.
   std::vector<rpc::Value> address;
   address.emplace_back(to_string(cluster_.data_address(heir)));
   (void)co_await ask("ring.add_server", std::move(address));
+}
+
+Task<void> Operator::drain_when_there_is_room() {
+  for (; !refused_for_space_.empty(); co_await sleep_for(env_.loop, 1s)) {
+    std::vector<rpc::Value> parameters;
+    parameters.emplace_back(refused_for_space_.back());
+    const Result<rpc::Value> drained = co_await ask("ring.drain_server", std::move(parameters));
+    if (!advises_to_make_room(drained)) refused_for_space_.pop_back();
+  }
 }
 
 Task<void> Operator::set_one(std::uint32_t copies, std::uint32_t block_size) {

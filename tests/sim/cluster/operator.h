@@ -57,6 +57,10 @@ class Operator {
   const std::optional<Kept>& kept() const { return kept_; }
   /// A file that is to follow waits for that, as `mend set` says.
   bool is_told_to_finish_upgrade() const { return waits_for_.find("upgrade finish") != std::string::npos; }
+  /// `mend server replace` has said that the others lack the space for what a lost dataserver had.
+  bool is_told_to_make_room() const { return !refused_for_space_.empty(); }
+  /// Asks again and again to drain those, until somebody has made the room.
+  void drain_refused() { begin(drain_when_there_is_room()); }
   /// With the same values. Requires: kept().
   void set_again() {
     const Kept kept = *std::exchange(kept_, std::nullopt);
@@ -78,6 +82,7 @@ class Operator {
   Task<void> replace_one(Slot slot, std::size_t host);
   Task<void> give_up_all(std::vector<Slot> slots, bool tries_drain);
   Task<void> set_one(std::uint32_t copies, std::uint32_t block_size);
+  Task<void> drain_when_there_is_room();
   Task<void> until_followed();
   Task<void> ask_for_scrub(Slot slot);
   Task<Result<rpc::Value>> ask(std::string method, std::vector<rpc::Value> parameters);
@@ -88,6 +93,7 @@ class Operator {
   bool is_busy_ = false;
   std::optional<Kept> kept_;
   std::string waits_for_;  // the last reason why a file was kept as before
+  std::vector<Slot> refused_for_space_;
   Scope scope_;
 };
 

@@ -89,6 +89,7 @@ void Journal::lose_unsynced(const std::set<Slot>& slots) {
   const Ranges ranges = ranges_within(slots);
   for (const auto& file : files) {
     if (!have_common_range(ranges_of(file->layouts), ranges)) continue;
+    if (!file->model.is_all_durable() && has_lost_all_copies(*file)) file->all_reset_at = now();
     // The bytes that would have told the size may be gone.
     if (std::exchange(file->size_untold, false)) file->model.lose_writer();
     const FileModel::Hits hits = [ranges, layouts = file->layouts](std::uint64_t offset) {
@@ -111,7 +112,7 @@ Ranges Journal::ranges_within(const std::set<Slot>& slots) const {
 }
 
 bool Journal::has_lost_all_copies(const File& file) const {
-  return have_common_range(ranges_of(file.layouts), ranges_within(file.reset));
+  return file.all_reset_at || have_common_range(ranges_of(file.layouts), ranges_within(file.reset));
 }
 
 bool Journal::has_shared_lost_all_copies(Time since) const {

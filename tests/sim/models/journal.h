@@ -71,6 +71,8 @@ struct Journal {
     bool size_untold = false;
     /// Dataservers that lost un-synced bytes since all of it was durable last.
     std::set<Slot> reset;
+    /// When these last were all complete holders of one of its blocks. Others may have been filled from them since.
+    std::optional<Time> all_reset_at;
     /// All that a mount has used for it.
     std::vector<Layout> layouts;
 

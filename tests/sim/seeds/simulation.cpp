@@ -276,9 +276,10 @@ class Run {
     for (Time room_due = world_.now() + kRoomMadeEvery; journal_.failure.empty();) {
       if (faults_.has_settled() && cluster_.healthy()) break;
       // copies.md: a migration needs room. undo.md: if a dataserver "is too full to catch up: delete snapshots or
-      // files".
+      // files". servers.md: a drain "is refused if the others lack the space".
       const bool is_waiting =
-          world_.now() >= room_due && (!journal_.settings.empty() || cluster_.has_too_full_holder());
+          world_.now() >= room_due &&
+          (!journal_.settings.empty() || cluster_.has_too_full_holder() || faults_.is_told_to_make_room());
       const bool lacks_room = is_waiting && full_percent_ > kFullPercent / 4;
       if (world_.now() >= deadline_) {
         journal_.fail("the cluster does not become whole: " + faults_.describe_waiting() + cluster_.describe());
