@@ -3,10 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <set>
 #include <utility>
+#include <vector>
 
+#include "block/holders.h"
 #include "block/placement.h"
+#include "block/types.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/cluster.h"
 #include "metaserver/namespace/tables/inodes.h"
@@ -209,9 +213,27 @@ Result<void> take_store(State& state, const TakeRing::Store& store) {
   return {};
 }
 
+/// Each ring up to the highest one gets a record, and each copy a holder, so wild numbers would take all memory.
+Result<void> check_list_numbers(const std::vector<HolderList>& lists, std::size_t ring_count) {
+  // Rings are numbered without gaps, and dataservers keep the lists of ended ones too. So a cluster of any age has a
+  // list for each forgotten ring, and this is only a margin. No real log exceeds it, so it needs no level.
+  constexpr std::size_t kUnlistedRingsMax = 4096;
+  for (const HolderList& list : lists) {
+    if (ring_index(list.range) >= ring_count + lists.size() + kUnlistedRingsMax)
+      return Error{
+          ErrorCode::InvalidArgument,
+          fmt::format("a replica set names stripe set {}, far beyond all that are known", ring_index(list.range))};
+    if (list.copy_count < 1 || list.copy_count > kSlotCountMax)
+      return Error{ErrorCode::InvalidArgument,
+                   fmt::format("a replica set has 1 to {} copies, not {}", kSlotCountMax, list.copy_count)};
+  }
+  return {};
+}
+
 /// Rings that this metadata has forgotten keep their numbers, and nothing new is made there.
 Result<void> keep_forgotten_rings(State& state, const std::vector<HolderList>& lists) {
   MENDFS_TRY(const std::vector<RingRecord> rings, load_rings(state));
+  MENDFS_TRY_VOID(check_list_numbers(lists, rings.size()));
   const RingNumber first = rings.front().number;
   std::vector<RingRecord> forgotten;
   for (const HolderList& list : lists) {

@@ -1,6 +1,9 @@
 #include "metaserver/namespace/tables/rings.h"
 
+#include <cstdint>
+
 #include "block/placement.h"
+#include "block/types.h"
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"
 
 namespace mendfs::metaserver {
@@ -224,6 +227,38 @@ TEST_CASE_METHOD(Since, "a ring of which no list is known leaves its number free
   CHECK(names->rings()->size() == 3);
   CHECK(ring_index(layout_of_new(kRootInode, "a").ring) == 0);
   CHECK(names->lists()->get()->find(Range{256}) == nullptr);
+}
+
+TEST_CASE_METHOD(RingsFixture, "a list of a ring far beyond all others is refused", "[namespace]") {
+  const auto take = [&](std::uint32_t range) {
+    TakeRing news;
+    news.lists.push_back({Range{range}, 77, 2, 2, {}});
+    return apply(news).code;
+  };
+  REQUIRE(take(4098 * kSlotCountMax) == ErrorCode::InvalidArgument);
+  CHECK(take(UINT32_MAX) == ErrorCode::InvalidArgument);
+  CHECK(names->rings()->size() == 1);
+  CHECK(take(4097 * kSlotCountMax) == ErrorCode::Ok);
+}
+
+TEST_CASE_METHOD(RingsFixture, "any number of forgotten rings is taken if each has a list", "[namespace]") {
+  TakeRing news;
+  for (std::uint32_t index = 1; index < 5000; ++index)
+    news.lists.push_back({Range{index * kSlotCountMax}, 77, 2, 2, {}});
+  REQUIRE(apply(news).code == ErrorCode::Ok);
+  CHECK(names->rings()->size() == 5000);
+}
+
+TEST_CASE_METHOD(RingsFixture, "a list with a count of copies that no ring can have is refused", "[namespace]") {
+  const auto take = [&](std::uint32_t copy_count) {
+    TakeRing news;
+    news.lists.push_back({Range{kSlotCountMax}, 77, copy_count, 1, {}});
+    return apply(news).code;
+  };
+  for (const std::uint32_t wrong : {0U, kSlotCountMax + 1, UINT32_MAX})
+    REQUIRE(take(wrong) == ErrorCode::InvalidArgument);
+  CHECK(names->rings()->size() == 1);
+  CHECK(take(kSlotCountMax) == ErrorCode::Ok);
 }
 
 TEST_CASE_METHOD(Since, "lists of dataservers that nobody knows are refused, and nothing changes", "[namespace]") {
