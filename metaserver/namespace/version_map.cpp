@@ -1,5 +1,7 @@
 // A map of names to versions with lists of hashes, for clients of another kind (docs/internals/protocol.md,
 // "surfstore"). It has nothing to do with the files of the namespace.
+#include <cstdint>
+
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "metaserver/namespace/tables/operations.h"
@@ -11,6 +13,8 @@ Body apply_body(Context& context, const UpdateVersion& command) {
   const std::string key = keys::version_of(command.name);
   MENDFS_TRY(const std::optional<VersionRecord> known, context.state.get_record<VersionRecord>(key));
   if (known && known->request == command.record.request) return pack(UpdateVersionReply{true});
+  // A client chooses the first version of a name, and none follows the greatest.
+  if (known && known->version == INT64_MAX) return pack(UpdateVersionReply{false});
   if (known && command.record.version != known->version + 1) return pack(UpdateVersionReply{false});
   context.state.put_record(key, command.record);
   return pack(UpdateVersionReply{true});

@@ -1,3 +1,5 @@
+#include <cstdint>
+
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"
 
 namespace mendfs::metaserver {
@@ -21,6 +23,10 @@ TEST_CASE_METHOD(NamespaceFixture, "versions of a name rise by one, and a repeat
   const auto versions = *names->versions();
   REQUIRE(versions.size() == 2);
   CHECK(versions.at("b").hashes.at(0).text == "x");
+  // Versions do not wrap around.
+  CHECK(update("c", INT64_MAX - 1, ++requests));
+  CHECK(update("c", INT64_MAX, ++requests));
+  CHECK_FALSE(update("c", INT64_MIN, ++requests));
 }
 
 }  // namespace
