@@ -123,7 +123,7 @@ mendfs_run(sim_gateway sim sim_gateway)
 if(MENDFS_FUZZ)
   add_subdirectory(fuzz)
 else()
-  add_test(NAME fuzz COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run --seconds 3)
+  add_test(NAME fuzz COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run --runs 100000)
   # It builds with clang first.
   set_tests_properties(fuzz PROPERTIES LABELS fuzz TIMEOUT 3000)
 endif()
