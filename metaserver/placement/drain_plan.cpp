@@ -43,7 +43,10 @@ std::optional<std::uint64_t> space_missing(const PlanOptions& options, const Rin
   for (const HolderList* const present : lists) {
     HolderList list = *present;
     for (const Slot leaver : leavers_of(list, ring, watch)) {
-      if (list.holders.size() - (list.has(leaver) ? 1 : 0) < list.copy_count) {
+      std::vector<Slot> staying = list.slots();
+      std::erase(staying, leaver);
+      // Enough holders may stay, and yet lie on too few hosts.
+      if (staying.size() < list.copy_count || !look.topology.keeps_hosts(list, staying)) {
         const std::optional<Slot> heir = look.choose(list, leaver, RingLook::Purpose::Estimate);
         if (heir) {
           look.give(*heir, list.range);

@@ -269,4 +269,18 @@ TEST_CASE("a worker whose last write is refused leaves the true size to the orac
   CHECK(journal.full_disks > 0);
 }
 
+TEST_CASE("a drain lacks room if the other holders share a host, and the only further host is full", "[hosts]") {
+  Hosts hosts({{0, 4 * kSmall}, {0, 4 * kSmall}, {1, kSmall}}, {.replace_after = 8s});
+  REQUIRE(hosts.fill(85).empty());
+  Cluster& cluster = hosts.cluster;
+  cluster.retire(2);
+  hosts.world.run_for(60s);
+  REQUIRE(cluster.lists().lists().begin()->second.holders.size() == 3);
+  Operator human(cluster);
+  human.replace(2);
+  cluster.data(3).disk().set_capacity(kSmall / 2);
+  hosts.world.run_for(60s);
+  CHECK(human.is_told_to_make_room());
+}
+
 }  // namespace mendfs::sim
