@@ -201,4 +201,19 @@ TEST_CASE_METHOD(LayeredFiles, "18: a restored checkpoint drops what was deleted
   CHECK(content("base") == with(with(base, 0, "one"), 600, "two"));
 }
 
+TEST_CASE_METHOD(LayeredFiles, "a file that comes back from the trash has its layers merged", "[layers]") {
+  keep_trash(3600s);
+  clone("base", "clone");
+  change("base", 700, "changed");
+  remove("base");
+  remove("clone");
+  ask_folder(folder_request(folder_op::EmptyTrash{}, "/clone"));
+  world.run_for(60s);
+  ask_folder(folder_request(folder_op::RestoreTrash{}, "/base"));
+  REQUIRE(attributes("base").below.size() == 1);
+  world.run_for(60s);
+  CHECK(attributes("base").below.empty());
+  CHECK(content("base") == with(base, 700, "changed"));
+}
+
 }  // namespace mendfs::sim

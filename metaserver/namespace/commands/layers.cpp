@@ -105,7 +105,7 @@ Result<void> pass_reference(Context& context, InodeRecord& from, InodeRecord& to
 
 Result<void> ask_for_tidying(Context& context, const InodeRecord& record) {
   if (record.layering.below == 0) return {};
-  MENDFS_TRY(const InodeRecord lower, load_named_inode(context.state, record.layering.below));
+  MENDFS_TRY(const InodeRecord lower, load_inode_alone(context.state, record.layering.below));
   return queue_if_untidy(context, lower);
 }
 

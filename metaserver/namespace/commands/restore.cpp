@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/name_size.h"
+#include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/links.h"
 #include "metaserver/namespace/commands/saved_bytes.h"
 #include "metaserver/namespace/records/limits.h"
@@ -57,6 +58,8 @@ Result<void> give_name(Context& context, InodeRecord& record, InodeRecord& paren
   MENDFS_TRY(Dentries dentries, Dentries::open(context.state, parent.inode()));
   dentries.set(name, record.inode());
   if (!record.is_file() || level_in_use() < 18) return {};
+  // Its layers were not merged while it had no name.
+  MENDFS_TRY_VOID(ask_for_tidying(context, record));
   // The folder's redundancy may have changed while the file was in the trash.
   MENDFS_TRY(const bool is_alike, are_set_alike(context.state, record.attributes.layout, parent.attributes.layout));
   return is_alike ? Result<void>() : begin_following(context, parent.inode(), std::nullopt);
