@@ -30,7 +30,9 @@ Task<Result<Progress>> PoolKeeper::step() {
     progress = {};
     progress.add(co_await count_inodes());
   } while (progress.has_more && leading_.loop.now() < end);
-  MENDFS_CO_TRY_VOID(co_await decide());
+  // The runner would back off after an error, but a small disk fills within seconds.
+  const Result<void> decided = co_await decide();
+  if (!decided.ok()) progress.add(decided.error());
   co_return progress;
 }
 
