@@ -113,6 +113,7 @@ Task<bool> FileWorker::sync(Mine& mine) {
   const bool mode_may_be_lost = mine.mode_set && *mine.mode_set != journal_.meta_losses;
   const bool metadata_may_be_lost = mode_may_be_lost || mine.file->loss_untold;
   const bool bytes_may_be_lost = synced.code() == ErrorCode::Io && journal_.has_lost_all_copies(*mine.file);
+  if ((synced.ok() || bytes_may_be_lost) && mine.file->all_reset_at < doing_since_) mine.file->all_reset_at.reset();
   // fault-model.md: "The next fsync returns EIO for them", and "if changes of a directory or file are lost".
   // One error may stand for both losses, or leave one of them to the next.
   if (journal_.excuse(bytes_may_be_lost, "fsync says EIO after all holders of a block lost power")) {
@@ -131,7 +132,6 @@ Task<bool> FileWorker::sync(Mine& mine) {
   }
   if (!synced.ok()) co_return failed(mine, "fsync", synced.error());
   for (const Slot slot : reset_before) mine.file->reset.erase(slot);
-  if (mine.file->all_reset_at < doing_since_) mine.file->all_reset_at.reset();
   if (!data_only) mine.mode_set.reset();
   mine.file->loss_untold = false;
   mine.file->grown = Time{-1};

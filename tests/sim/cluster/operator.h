@@ -59,8 +59,10 @@ class Operator {
   bool is_told_to_finish_upgrade() const { return waits_for_.find("upgrade finish") != std::string::npos; }
   /// `mend server replace` has said that the others lack the space for what a lost dataserver had.
   bool is_told_to_make_room() const { return !refused_for_space_.empty(); }
-  /// Asks again and again to drain those, until somebody has made the room.
-  void drain_refused() { begin(drain_when_there_is_room()); }
+  /// Asks again and again to drain those, until somebody has made the room. Does nothing while it is busy.
+  void drain_refused() {
+    if (!is_busy() && is_told_to_make_room()) begin(drain_when_there_is_room());
+  }
   /// With the same values. Requires: kept().
   void set_again() {
     const Kept kept = *std::exchange(kept_, std::nullopt);

@@ -306,7 +306,7 @@ void FaultPlan::perform(Ingredient fault) {
 bool FaultPlan::has_settled() {
   meta_operator_.accept();
   if (operator_.is_told_to_finish_upgrade()) (void)finish_upgrade();
-  if (!operator_.is_busy() && operator_.is_told_to_make_room()) operator_.drain_refused();
+  operator_.drain_refused();
   if (stopping_count_ > 0 || !slow_.empty() || meta_operator_.is_busy() || !operator_.switch_off_left()) return false;
   if (!operator_.is_busy() && !operator_.kept()) operator_.await_followers();
   return !operator_.is_busy() && (!upgrader_ || upgrader_->is_done());

@@ -58,7 +58,8 @@ class FaultPlan {
   void switch_off_left() { (void)operator_.switch_off_left(); }
   /// Then: how all files are kept.
   const std::optional<Operator::Kept>& kept() const { return operator_.kept(); }
-  bool is_told_to_make_room() const { return operator_.is_told_to_make_room(); }
+  bool is_told_to_make_room() const { return operator_.is_told_to_make_room() || cluster_.is_drain_short(); }
+  void drain_refused() { operator_.drain_refused(); }
   void set_redundancy_again() { operator_.set_again(); }
   bool has_flipped() const { return has_flipped_; }
   /// Whether each write has had to reach two hosts, from the start until now.

@@ -226,7 +226,8 @@ Task<Result<void>> RestoreDrill::check_newest(client::Filesystem& filesystem, co
 Task<Result<void>> RestoreDrill::overwrite(client::Filesystem& filesystem, Journal::File* file,
                                            client::HandleId handle) {
   const std::string bytes(kBlockSizeDefault, 'W');
-  if (file->model.size() < bytes.size()) co_return Result<void>();
+  // The oracle would take its size for certain after the fsync.
+  if (file->growth_in_doubt || file->model.size() < bytes.size()) co_return Result<void>();
   file->model.write(0, bytes);
   Buffer data = Buffer::copy_of(bytes_of(bytes));
   client::PreparedWrite prepared = client::prepare_write(0, std::move(data), client::block_size_of(handle));

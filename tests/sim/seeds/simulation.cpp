@@ -336,9 +336,11 @@ class Run {
     for (std::uint64_t percent = kFullPercent; !users_.done();) {
       co_await delete_snapshots(env, filesystem);
       faults_.switch_off_left();
+      faults_.drain_refused();
       note(co_await ballast_.make_room(filesystem, shape_.redundancy.copy_count, percent));
       // A damaged block that nobody reads keeps its segment until the scrub, and a small disk has few segments.
-      if (faults_.has_flipped()) percent -= 2;
+      if (faults_.has_flipped()) percent -= std::min<std::uint64_t>(percent, 2);
+      if (faults_.is_told_to_make_room()) percent -= percent / 4;
       const Time freed = env.loop.now() + 10s;
       while (!users_.done() && env.loop.now() < freed) co_await sleep_for(env.loop, 200ms);
     }
