@@ -29,7 +29,7 @@ int main(int argc, char** argv) {
   server_options.filesystem = options.filesystem;
   server_options.copy_count = options.redundancy.copies.value_or(kCopyCountDefault);
   server_options.write_min = options.redundancy.write_min;
-  server_options.plan.replace_after = std::chrono::seconds(options.replace_after);
+  server_options.plan = options.plan;
   server_options.block_size = options.redundancy.block_size.value_or(kBlockSizeDefault);
   server_options.checkpoint_every = std::chrono::minutes(options.checkpoint_minutes);
   server_options.checkpoints_kept = options.checkpoints_kept;

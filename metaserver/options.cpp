@@ -64,8 +64,9 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   line.app().add_flag("--join", options.joins, "Wait in an empty directory until other metaservers add this one");
   cli::add_redundancy(line.app(), options.redundancy);
   line.app()
-      .add_option("--replace-after", options.replace_after,
-                  "Re-replicate a dataserver's blocks after it has been down this many seconds (600)")
+      .add_option_function<unsigned>(
+          "--replace-after", [&](unsigned count) { options.plan.replace_after = std::chrono::seconds(count); },
+          "Re-replicate a dataserver's blocks after it has been down this many seconds (600)")
       ->type_name("SECONDS");
   line.app()
       .add_option("--checkpoint-minutes", options.checkpoint_minutes,

@@ -8,6 +8,7 @@
 #include "base/logger.h"
 #include "cli/redundancy.h"
 #include "env/network.h"
+#include "metaserver/placement/plan_options.h"
 
 namespace mendfs::metaserver {
 
@@ -22,8 +23,8 @@ struct Options {
   std::string log_file;  // empty: standard error
   std::string key_file;  // empty: not named
   std::optional<Address> plain;
-  cli::Redundancy redundancy;    // of a new filesystem
-  unsigned replace_after = 600;  // seconds
+  cli::Redundancy redundancy;  // of a new filesystem
+  PlanOptions plan;
   unsigned checkpoint_minutes = 60;
   std::size_t checkpoints_kept = 24;
 };

@@ -38,8 +38,9 @@ Duration Scrubber::age() const {
 }
 
 void Scrubber::add_methods(rpc::MethodTable& table) {
-  table.add({"scrub.start",
-             "S:", "Reads and verifies all that is stored here, now, and mends it: scrub.status tells how it goes.",
+  table.add({"scrub.start", "S:",
+             "Reads and verifies all that is stored here, now, and mends it: scrub.status tells how it goes. A scrub "
+             "that runs is only sped up.",
              [this](std::vector<rpc::Value>) { return begin(); }});
   table.add({"scrub.status", "S:",
              "The scrub that runs or the last one: running, blocks_checked of about blocks_total, blocks_bad, "

@@ -90,7 +90,8 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
   text.begin(prefix + "job_waiting_seconds", "gauge", "For how long a job has waited: mend status says why.");
   for (const answers::JobStatus& job : status.jobs.value_or(std::vector<answers::JobStatus>()))
     text.add(static_cast<double>(job.waited_seconds), {{"name", job.name}});
-  text.tell(prefix + "sessions", "gauge", "Mounts and gateways.", static_cast<double>(status.sessions.size()));
+  text.tell(prefix + "sessions", "gauge", "Those of mounts, gateways, commands and the metaserver itself.",
+            static_cast<double>(status.sessions.size()));
   text.tell(prefix + "lost_ranges", "gauge", "Placement groups that were given up as lost.",
             static_cast<double>(status.lost_ranges.size()));
   text.tell(prefix + "under_replicated_blocks", "gauge", "Blocks with a copy on a dataserver that lacks it or is away.",

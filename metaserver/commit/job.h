@@ -56,7 +56,7 @@ class Job {
   struct Options {
     /// Operators see it, and docs/operating/monitoring.md lists it. No other job has it.
     std::string name;
-    /// The pause after a step that has no more to do. Errors in a row double it, up to 16 s.
+    /// The pause after a step that has no more to do. Errors in a row double it, but it is 16 s at most then.
     Duration every{};
     /// Other jobs rest then. That is not told as a wait, since it has an alert of its own.
     bool runs_while_read_only = false;

@@ -54,7 +54,7 @@ struct CensusRecord {
   std::uint64_t count = 0;           // of those that have ended
   WallTime ended_at = 0;             // the last one
   CensusResult last;
-  std::vector<Event> events;  // the last times that orphans were found, the oldest first
+  std::vector<Event> events;  // one for each minute with orphans, not for each census; the oldest first
   template <class V>
   void fields(V& v) {
     v("numbers_before", numbers_before);
