@@ -321,6 +321,7 @@ Task<Result<void>> FileIo::flush(HandleId id) {
   if (!handle->flags.write) co_return Result<void>{};
   const File file = handle->file;
   const Result<void> delivered = co_await deliver_all(handle);
+  if (delivered) writer_.record_close(file);
   if (!delivered && !file->is_to_report()) co_return delivered;
   const Result<void> reported = co_await reporter_.report_for_close(file);
   if (!delivered) co_return delivered;

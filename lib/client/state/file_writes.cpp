@@ -88,6 +88,7 @@ void FileWrites::undo_lengthening(std::uint64_t known_size) {
 void FileWrites::limit_settled_end(std::uint64_t limit) {
   stored_end_ = std::min(stored_end_, limit);
   lengthened_end_ = std::min(lengthened_end_, limit);
+  closed_end_ = std::min(closed_end_, limit);
 }
 
 void FileWrites::settle() {
@@ -133,6 +134,8 @@ void FileWrites::cut_by_other(std::uint64_t limit) {
 
 void FileWrites::move_to(const Layout& layout) {
   const QueuedPieces queued = queued_pieces(0, kFileSizeMax);
+  // The migration may have copied what was on its way.
+  if (has_in_flight()) unsure_end_ = std::max(unsure_end_, queued_end());
   lay_out(layout);
   ++move_count_;
   for (const auto& [range, piece] : queued.pieces) {
@@ -150,28 +153,32 @@ void FileWrites::move_to(const Layout& layout) {
   settle();
 }
 
-void FileWrites::give_up(Range range, std::span<const Piece> pieces, std::uint64_t visible_end, bool may_be_stored,
+void FileWrites::record_unsure(Range range, std::span<const Piece> pieces) {
+  for (const Piece& piece : pieces) unsure_end_ = std::max(unsure_end_, offset_of(range, piece.end - 1, layout_) + 1);
+}
+
+void FileWrites::give_up(Range range, std::span<const Piece> pieces, std::uint64_t visible_end,
                          std::uint64_t known_size) {
-  const std::uint64_t known = place_before(range, known_size, layout_);
+  const std::uint64_t known = place_before(range, std::max(known_size, closed_end_), layout_);
   for (const Piece& piece : pieces) {
     const std::uint64_t first = std::max(piece.begin, known);
-    if (first < std::min(piece.end, visible_end)) return end_at(offset_of(range, first, layout_), may_be_stored);
+    if (first < std::min(piece.end, visible_end)) return end_at(offset_of(range, first, layout_));
   }
 }
 
 void FileWrites::give_up_all(std::uint64_t known_size) {
   // The first byte that is queued may lie in the middle of an append.
-  const std::uint64_t first = is_appending_ ? known_size : queued_begin();
+  const std::uint64_t first = is_appending_ ? known_size : std::max(queued_begin(), closed_end_);
   for (WriteQueue& queue : queues_) queue.drop_from(0);
-  if (end_ > known_size) end_at(std::max(first, known_size), true);
+  unsure_end_ = std::max(unsure_end_, end_);
+  if (end_ > known_size) end_at(std::max(first, known_size));
   ++give_up_count_;
   ++change_count_;
 }
 
-void FileWrites::end_at(std::uint64_t offset, bool may_be_stored) {
+void FileWrites::end_at(std::uint64_t offset) {
   if (!given_up_) given_up_ = GivenUp{.from = offset};
   given_up_->from = std::min(given_up_->from, offset);
-  given_up_->may_be_stored = given_up_->may_be_stored || may_be_stored;
   for (const Range range : all_ranges(layout_))
     queues_[column_of(range)].drop_from(place_before(range, offset, layout_));
   std::erase_if(growths_, [offset](const Growth& growth) { return growth.from >= offset; });
@@ -180,11 +187,13 @@ void FileWrites::end_at(std::uint64_t offset, bool may_be_stored) {
 }
 
 bool FileWrites::has_strays(std::uint64_t known_size) const {
-  return given_up_ && (given_up_->may_be_stored || settled_end() > std::max(given_up_->from, known_size));
+  return given_up_ && std::max(settled_end(), unsure_end_) > std::max(given_up_->from, known_size);
 }
 
 void FileWrites::end_cutting_off(std::uint64_t known_size) {
-  limit_settled_end(std::max(given_up_->from, known_size));
+  const std::uint64_t end = std::max(given_up_->from, known_size);
+  limit_settled_end(end);
+  unsure_end_ = std::min(unsure_end_, end);
   given_up_.reset();
 }
 

@@ -118,10 +118,13 @@ class FileWrites {
   /// How often that has happened.
   std::uint64_t move_count() const { return move_count_; }
 
+  /// A close speaks for all that is committed. The metaserver may not know that size, but no give-up goes below it.
+  void record_close() { closed_end_ = committed_end(); }
+  /// A message has failed, but some holder may have stored it. That stays so, whatever becomes of its bytes here.
+  void record_unsure(Range range, std::span<const Piece> pieces);
   /// Gives up a message that is over, of which the bytes before `visible_end` still counted. `known_size`: of the file
   /// at the metaserver, here and below.
-  void give_up(Range range, std::span<const Piece> pieces, std::uint64_t visible_end, bool may_be_stored,
-               std::uint64_t known_size);
+  void give_up(Range range, std::span<const Piece> pieces, std::uint64_t visible_end, std::uint64_t known_size);
   /// Gives up all that is queued. Messages in flight end unanswered.
   void give_up_all(std::uint64_t known_size);
   /// How often that has happened.
@@ -151,8 +154,7 @@ class FileWrites {
   };
   struct GivenUp {
     std::uint64_t from = 0;
-    bool may_be_stored = false;  // by some holder
-    bool is_handled = false;     // somebody is cutting it off
+    bool is_handled = false;  // somebody is cutting it off
   };
 
   /// A write that made the file longer and is not known to be committed, with all before it.
@@ -167,7 +169,7 @@ class FileWrites {
   std::uint64_t queued_end() const;
   std::uint64_t settled_end() const { return std::max(stored_end_, lengthened_end_); }
   void limit_settled_end(std::uint64_t limit);
-  void end_at(std::uint64_t offset, bool may_be_stored);
+  void end_at(std::uint64_t offset);
 
   Layout layout_;
   std::vector<WriteQueue> queues_;  // by column
@@ -176,6 +178,8 @@ class FileWrites {
   std::uint64_t end_ = 0;
   std::uint64_t stored_end_ = 0;      // what was committed reaches up to here
   std::uint64_t lengthened_end_ = 0;  // lengthen() has made the file this long
+  std::uint64_t unsure_end_ = 0;      // failed messages may be stored up to here
+  std::uint64_t closed_end_ = 0;      // the file was this long at its last close
   std::deque<Growth> growths_;        // in their order
   ByteSet holes_;                     // whole units of kHoleUnit
   bool has_many_holes_ = false;       // more than are worth remembering: some will stay

@@ -291,16 +291,17 @@ bool Writer::finish(const Delivery& delivery, const Result<protocol::WriteReply>
     queue.finish(delivery.message.number);
     return false;
   }
+  // A server without space has taken nothing, unless it was asked before.
+  if (reply.code() != ErrorCode::NoSpace || delivery.may_be_stored)
+    writes.record_unsure(delivery.range, delivery.message.pieces);
   if (reply.code() == ErrorCode::Stale) {
-    // Nothing of it was applied. Bytes that our own cut took away stay away; the rest counts as written after the cut.
+    // Bytes that our own cut took away stay away; the rest counts as written after the cut.
     queue.take_back(delivery.message.number);
     return false;
   }
   const std::uint64_t visible_end = queue.finish(delivery.message.number);
   if (writes.give_up_count() != delivery.give_up_count) return false;
-  // A server without space has taken nothing, unless it was asked before.
-  const bool may_be_stored = reply.code() != ErrorCode::NoSpace || delivery.may_be_stored;
-  writes.give_up(delivery.range, delivery.message.pieces, visible_end, may_be_stored, delivery.file->attributes().size);
+  writes.give_up(delivery.range, delivery.message.pieces, visible_end, delivery.file->attributes().size);
   return true;
 }
 

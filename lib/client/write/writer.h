@@ -58,6 +58,8 @@ class Writer {
   Task<void> until_done(File file, Ticket ticket);
   /// The same for all writes so far.
   Task<void> until_all_done(File file) { return until_done(file, file->writes().last_ticket()); }
+  /// A close has found all delivered.
+  void record_close(const File& file) { file->writes_.record_close(); }
   /// An fsync begins. Where each write is followed by one, the next write is made durable at once.
   void record_fsync(const File& file) { file->writes_.record_fsync(); }
   /// Memory of all that is queued, roughly.

@@ -39,6 +39,18 @@ TEST_CASE("closing a new file waits for no report, and many are reported togethe
   CHECK(mount.names.settles.size() == 3);
 }
 
+TEST_CASE("an overwrite that fails takes nothing of a size that is owed since a close", "[client]") {
+  NewFiles mount;
+  const Opened file = mount.create("a");
+  mount.write(file.handle, 0, pattern(8000, 1));
+  mount.flush(file.handle);
+  REQUIRE(mount.names.settles.empty());
+  for (FakeStore& store : mount.cluster.stores) store.write_refusal = Error{ErrorCode::Io, "the block is lost"};
+  mount.write(file.handle, 100, pattern(100, 2));
+  CHECK(mount.cluster.run(mount.filesystem->flush(file.handle)).code() == ErrorCode::Io);
+  CHECK((mount.read(file.handle, 0, 8000) == pattern(8000, 1)));
+}
+
 TEST_CASE("a new file is reported at once when the metaserver asks for it", "[client]") {
   NewFiles mount;
   const auto is_reported = [&] { return !mount.names.settles.empty(); };

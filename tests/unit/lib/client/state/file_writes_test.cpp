@@ -72,7 +72,8 @@ TEST_CASE("a file ends before the first byte that was given up, and one caller c
   const WriteMessage message = *queue.take(4096);
   const std::uint64_t visible_end = queue.finish(message.number);
   writes.commit(2048);
-  writes.give_up(range_of(1, kLayout), message.pieces, visible_end, true, 0);
+  writes.record_unsure(range_of(1, kLayout), message.pieces);
+  writes.give_up(range_of(1, kLayout), message.pieces, visible_end, 0);
   CHECK(writes.end() == 512);
   CHECK(writes.committed_end() == 0);
   CHECK(writes.given_up_from() == 512);
@@ -83,6 +84,30 @@ TEST_CASE("a file ends before the first byte that was given up, and one caller c
   CHECK_FALSE(writes.has_given_up());
   commit(writes, 0, 512);
   CHECK(writes.committed_end() == 512);
+}
+
+TEST_CASE("bytes that may be stored are remembered beyond a later cut, and beyond a migration", "[client]") {
+  FileWrites writes(kLayout);
+  const auto refuse = [&](Range range) {
+    const WriteMessage message = *writes.queue(range).take(4096);
+    writes.give_up(range, message.pieces, writes.queue(range).finish(message.number), 0);
+  };
+  take(writes, 0, 1024);
+  const Range first = range_of(0, kLayout);
+  const WriteMessage message = *writes.queue(first).take(4096);
+  SECTION("cut") {
+    writes.record_unsure(first, message.pieces);
+    writes.queue(first).take_back(message.number);
+    refuse(range_of(1, kLayout));
+    writes.end_cutting_off(0);
+    refuse(first);
+  }
+  SECTION("migration") {
+    writes.move_to(kLayout);
+    take(writes, 0, 512);
+    refuse(first);
+  }
+  CHECK(writes.has_strays(0));
 }
 
 TEST_CASE("an fsync is expected after a write once each write had one", "[client]") {

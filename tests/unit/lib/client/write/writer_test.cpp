@@ -291,6 +291,38 @@ TEST_CASE("what only some of the servers had space for is given up too, and cut 
   CHECK_FALSE(mount.cluster.names.abandoned.empty());
 }
 
+TEST_CASE("a partly stored write is cut off although it was sent anew before it was given up", "[client]") {
+  Mounted mount;
+  const Opened file = mount.create("a");
+  FakeStore& store = mount.cluster.stores[mount.cluster.primary(0, file.attributes.layout)];
+  const auto refuse_once = [&](ErrorCode code) {
+    store.write_refusal = Error{code, "refused"};
+    const std::size_t before = store.writes.size();
+    REQUIRE(mount.cluster.world.run_until([&] { return store.writes.size() > before; }));
+  };
+  mount.write(file.handle, 0, pattern(512, 1));
+  refuse_once(ErrorCode::PartlyStored);
+  mount.cluster.names.inodes.at(file.attributes.inode).cuts.add({1, 512});
+  refuse_once(ErrorCode::Stale);
+  refuse_once(ErrorCode::NoSpace);
+  REQUIRE(store.writes.back().id.sequence != store.writes.front().id.sequence);
+  CHECK(mount.cluster.run(mount.filesystem->flush(file.handle)).code() == ErrorCode::NoSpace);
+  CHECK(mount.cluster.names.abandoned.size() == 1);
+}
+
+TEST_CASE("a partly stored write is cut off although an earlier block was given up before it", "[client]") {
+  Mounted mount;
+  const Opened file = mount.create("a");
+  fill_range(mount, file.attributes.layout, 0);
+  mount.write(file.handle, 0, pattern(512, 1));
+  mount.cluster.world.run_for(timing::kSpaceWait / 2);
+  mount.cluster.stores[mount.cluster.primary(1, file.attributes.layout)].write_refusal =
+      Error{ErrorCode::PartlyStored, "full"};
+  mount.write(file.handle, 512, pattern(512, 2));
+  CHECK(mount.cluster.run(mount.filesystem->flush(file.handle)).code() == ErrorCode::NoSpace);
+  CHECK(mount.cluster.names.abandoned.size() == 1);
+}
+
 TEST_CASE("what is written while the rest is cut off is kept", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
