@@ -342,9 +342,10 @@ class ReadOnly(WithTrash):
     @unittest.skipUnless(os.geteuid() == 0, "only root can remount")
     def test_remounts_and_bind_mounts_count(self):
         top = self.system.mount().path
-        subprocess.run(["mount", "-i", "-o", "remount,ro", top], check=True)
+        helper = [cluster.SHARED.parents[1] / "packaging/mount.mendfs", "mendfs", top]
+        subprocess.run([*helper, "-o", "remount,ro"], check=True)
         self.assert_changes_nothing(top)
-        subprocess.run(["mount", "-i", "-o", "remount,rw", top], check=True)
+        subprocess.run([*helper, "-o", "remount,rw"], check=True)
         bound = self.system.directory / "bound"
         bound.mkdir()
         subprocess.run(["mount", "-o", "bind,ro", top, bound], check=True)
