@@ -10,6 +10,9 @@ import subprocess
 from cluster import BIN, Scenario, eventually
 from processes import DEADLINE, Server
 
+# openssl passwd -6 -salt mendfs "open sesame"
+HASH = "$6$mendfs$VBPszRFmSLVAYo5JdMc1xVb4ACTLI1pLCeWrbquSk4UIw/8.hMOcL35YgetDDFG5uHJO/vyfeEPdlhsnZB5wi1"
+
 
 class Gateway(Server):
     """`gateway` on a free port of a cluster."""

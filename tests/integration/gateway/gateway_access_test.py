@@ -1,6 +1,5 @@
 """Who may use a gateway: the password, and the users of its machine when the filesystem has a key."""
 
-import crypt
 import os
 import secrets
 import signal
@@ -11,7 +10,7 @@ import unittest
 
 import cluster
 from cluster import BIN, Scenario
-from gateway import Gateway, WithGateway
+from gateway import HASH, Gateway, WithGateway
 from processes import DEADLINE
 
 NOBODY = 65534
@@ -27,7 +26,6 @@ with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as connection:
         connection.shutdown(socket.SHUT_WR)
         print(connection.recv(1024).decode())
 """
-HASH = crypt.crypt("open sesame", crypt.METHOD_SHA512)
 
 
 class Passwords(WithGateway):

@@ -1,7 +1,6 @@
 """The gateway over HTTP: the tree under /fs, what it refuses, and what becomes of uploads that end early."""
 
 import base64
-import crypt
 import json
 import os
 import random
@@ -14,7 +13,7 @@ import cluster
 from acls import ACCESS, DEFAULT, FOR_NOBODY
 from cluster import BIN, Scenario, eventually
 from full_disk_test import ON_SMALL_DISK
-from gateway import Gateway, WithGateway, encode
+from gateway import HASH, Gateway, WithGateway, encode
 
 AWKWARD = ['with "quotes"', "<b>bold", "two\nlines", "emoji 🎉", "100%", "a&b=c?d#e", "x" * 255]
 
@@ -272,7 +271,7 @@ class Rules(WithGateway):
 
     def test_a_password(self):
         file = self.system.directory / "password"
-        file.write_text(crypt.crypt("open sesame", crypt.METHOD_SHA512) + "\n")
+        file.write_text(HASH + "\n")
         gateway = self.start_gateway("--password-file", file)
         basic = {"Authorization": "Basic " + base64.b64encode(b"anybody:open sesame").decode()}
         for headers, status in (({}, 401), ({"Authorization": "Bearer wrong"}, 401), (basic, 200), (basic, 200),

@@ -1,6 +1,5 @@
 """Users: `mend user`, what each may see at a gateway, and TLS."""
 
-import crypt
 import http.client
 import json
 import os
@@ -10,7 +9,7 @@ import subprocess
 
 import cluster
 import alone
-from gateway import Gateway, WithGateway, login
+from gateway import HASH, Gateway, WithGateway, login
 
 NOBODY = 65534
 
@@ -104,7 +103,7 @@ class Users(WithGateway):
         ann = self.add_user("ann", "--home", "/ann")
         wrong = {"access_key": "unknown", "secret_key": "open sesame"}
         file = self.system.directory / "password"
-        file.write_text(crypt.crypt("open sesame", crypt.METHOD_SHA512))
+        file.write_text(HASH)
         for options, statuses, text in (([], [401, 401, 404], b"ACCESS_DENIED"),
                                         (["--no-password"], [401, 401, 404], b"ACCESS_DENIED"),
                                         (["--anonymous"], [200, 401, 404], b"FILE_NOT_FOUND"),
