@@ -84,7 +84,7 @@ void add_checkpoint_accept(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<AcceptOptions>();
   CLI::App& app = add_command(
       group, "accept",
-      "Gives up the way back from the last restore before its 7 days are over, and frees the "
+      "Gives up the way back from the last restore before its time is over, and frees the "
       "space that it holds. First says what can no longer come back. Then it asks; without a terminal it needs --yes.",
       choice);
   app.add_flag("--dry-run", options->is_dry, "Only say what can no longer come back");

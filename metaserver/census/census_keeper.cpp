@@ -78,10 +78,11 @@ Task<Result<rpc::Value>> CensusKeeper::ask(Parameters parameters) {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   if (!ring) co_return Error{ErrorCode::NotFound, "there is no filesystem yet: the first mount makes it"};
   if (!is_forced && gate_.is_closed())
-    co_return Error{ErrorCode::Busy,
-                    "the metadata was restored less than a week ago. A census puts the data of all newer files into "
-                    "the trash. If the restore was the right one: mend checkpoint accept. To look at that data "
-                    "first: mend census --force"};
+    co_return Error{
+        ErrorCode::Busy,
+        "the metadata was restored, and the way back is open. A census puts the data of all newer files into "
+        "the trash. If the restore was the right one: mend checkpoint accept. To look at that data "
+        "first: mend census --force"};
   is_asked_ = true;
   job_.wake();
   co_return co_await status();

@@ -61,6 +61,7 @@ class Job {
     /// Other jobs rest then. That is not told as a wait, since it has an alert of its own.
     bool runs_while_read_only = false;
   };
+  /// An error stops the whole step. A piece that fails while others go on is a wait: see Progress::add().
   using Step = std::function<Task<Result<Progress>>()>;
 
   Job(JobRunner& runner, Options options, Step step);

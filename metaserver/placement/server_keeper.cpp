@@ -58,9 +58,10 @@ std::optional<Slot> find_joined(const std::string& address, const RingState& rin
   return std::nullopt;
 }
 
-Error cannot_be_emptied(const std::vector<Slot>& slots, const Error& reason) {
-  return {reason.code, fmt::format("dataserver{} {} cannot be emptied: {}", slots.size() == 1 ? "" : "s",
-                                   fmt::join(slots, ", "), reason.message)};
+Error cannot_be_emptied(const std::vector<Slot>& slots, const Error& why) {
+  return {why.code, why.reason,
+          fmt::format("dataserver{} {} cannot be emptied: {}", slots.size() == 1 ? "" : "s", fmt::join(slots, ", "),
+                      why.message)};
 }
 
 /// Rounded up.
@@ -283,8 +284,9 @@ Task<Result<Slot>> ServerKeeper::replace(Slot slot, std::string address) {
   SetManyLeaving command;
   command.servers.push_back({.slot = slot, .is_leaving = true, .heir = heir});
   if (const Result<void> fits = check_space(command); !fits.ok())
-    co_return refused(
-        fmt::format("dataserver {} has joined, but {}", heir, cannot_be_emptied(slots, fits.error()).message));
+    co_return Error{
+        ErrorCode::Refused, fits.error().reason,
+        fmt::format("dataserver {} has joined, but {}", heir, cannot_be_emptied(slots, fits.error()).message)};
   Command::Body body = std::move(command);
   MENDFS_CO_TRY_VOID(co_await log(std::move(body)));
   // Others have taken its place already: then there is nothing to hand on, and new files use the new one.
