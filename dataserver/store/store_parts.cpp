@@ -19,6 +19,13 @@ RecordBatch batch_of(const NumberPage& dead) {
   return batch;
 }
 
+/// A failed write to the log stops the store, also in work in the background, of which no caller would hear.
+template <class T>
+Result<T> stop_on_io(StoreParts& parts, Result<T> written) {
+  if (written.code() == ErrorCode::Io) parts.fail(written.error(), false);
+  return written;
+}
+
 }  // namespace
 
 std::uint64_t counted_size(InodeNumber inode, const CutEntry& entry) {
@@ -121,17 +128,12 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
     if (use != SpaceUse::Reserve) return admitted;
     space.make_room_to_free();
   }
-  // Also for work in the background, of which no caller would hear.
-  const auto checked = [this](auto result) {
-    if (result.code() == ErrorCode::Io) fail(result.error(), false);
-    return result;
-  };
-  MENDFS_TRY(const Position base, checked(log.prepare(size, sizes.segment_for(segments.live_bytes()))));
+  MENDFS_TRY(const Position base, stop_on_io(*this, log.prepare(size, sizes.segment_for(segments.live_bytes()))));
   const Position recorded = log.durable();
   std::vector<ByteView> pieces = sync_point.encode(base);
   const std::vector<ByteView> rest = batch.encode(base + sync_point.size());
   pieces.insert(pieces.end(), rest.begin(), rest.end());
-  MENDFS_TRY_VOID(checked(log.write(pieces)));
+  MENDFS_TRY_VOID(stop_on_io(*this, log.write(pieces)));
   recorded_durable_ = recorded;
   space.written(size);
   segments.set_size(segment_of(base), offset_of(log.end()));
@@ -145,7 +147,7 @@ Result<void> StoreParts::close_large_segment() {
 }
 
 Result<void> StoreParts::close_segment() {
-  MENDFS_TRY(const Position end, log.prepare(0, 0));
+  MENDFS_TRY(const Position end, stop_on_io(*this, log.prepare(0, 0)));
   segments.set_size(segment_of(end), offset_of(end));
   return {};
 }
