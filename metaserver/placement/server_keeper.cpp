@@ -187,7 +187,8 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
 /// A new leader knows nothing yet of the disks. And one of `slots` may have died since its last heartbeat.
 Task<void> ServerKeeper::until_all_called(std::vector<Slot> slots) {
   const Time asked = leading_.loop.now();
-  const Time deadline = asked + timing::kHeartbeatTimeout + timing::kHeartbeatEvery;
+  // A call may go through another dataserver first, and then directly.
+  const Time deadline = asked + 2 * timing::kHeartbeatTimeout + timing::kHeartbeatEvery;
   const auto is_known = [&](Slot slot) {
     const SlotView& view = leading_.map.watch()->view(slot);
     const bool is_doubted = view.reachable && view.answered <= asked && std::ranges::count(slots, slot) > 0;
@@ -226,8 +227,8 @@ Task<Result<void>> ServerKeeper::drain(std::vector<Slot> slots) {
   bool is_one_more = false;
   for (const Slot slot : slots) {
     std::erase(others, slot);
-    const SlotView& view = leading_.map.watch()->view(slot);
-    const bool is_away = !view.reachable && view.was_called();
+    // It has had the time to answer, even if a new leader's first call is not over yet.
+    const bool is_away = !leading_.map.watch()->view(slot).reachable;
     const auto known = ring.leaving.find(slot);
     is_one_more = is_one_more || known == ring.leaving.end();
     if (known != ring.leaving.end() && (!is_away || known->second.heir != LeavingRecord::kAnybody)) continue;

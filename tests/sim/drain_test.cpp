@@ -97,6 +97,18 @@ TEST_CASE("nobody waits for a dataserver that is away when it is to be emptied",
   CHECK(scenario.read("file") == std::string(kSize, 'b'));
 }
 
+TEST_CASE("nor does a new leader wait, whose first call to it is not over yet", "[drain]") {
+  Scenario scenario(1, 3);
+  Cluster& cluster = scenario.cluster;
+  scenario.make_synced("file", 'a');
+  cluster.retire(1);
+  scenario.world.network().block_both_ways(cluster.meta().id(), cluster.data(1).id());
+  cluster.start(cluster.meta());
+  REQUIRE(scenario.world.run_until([&] { return cluster.meta_host()->serving(); }));
+  scenario.human.drain(1);
+  CHECK(scenario.world.run_until([&] { return cluster.lists().ranges_of(1).empty(); }, 60s));
+}
+
 TEST_CASE("a dataserver may leave once no file has as many copies as there are dataservers", "[drain]") {
   Scenario scenario(1, 4);
   scenario.keep(4);
