@@ -149,4 +149,22 @@ TEST_CASE("a survey names blocks that no file has, and records that lead to byte
   CHECK(fixture.store->add_dead(*unpack<NumberPage>(packed)).code() == ErrorCode::Malformed);
 }
 
+TEST_CASE("the store stops if the segment that follows a sweep cannot be written", "[store]") {
+  StoreFixture fixture;
+  fixture.append({.inode = 7, .count = 80, .version = {1, 1}});
+  REQUIRE(fixture.store->add_cuts(deletion_of(7)));
+  REQUIRE(fixture.store->add_dead(page_with(7, 7)));
+  const std::string next = segment_file_name(segment_of(fixture.store->position()) + 1);
+  bool has_failed = false;
+  fixture.process.disk().set_fault([&](sim::DiskOperation operation, const std::string& name) -> std::optional<Error> {
+    if (operation != sim::DiskOperation::Write || name != next || has_failed) return std::nullopt;
+    has_failed = true;
+    return Error{ErrorCode::Io, "the device does not answer"};
+  });
+  fixture.world.run_for(30s);
+  fixture.process.disk().set_fault({});
+  REQUIRE(has_failed);
+  CHECK(fixture.store->usable().code() == ErrorCode::Io);
+}
+
 }  // namespace mendfs::store::test::dead_numbers
