@@ -91,4 +91,20 @@ TEST_CASE("the shared file is in doubt only for power cuts since its last fsync"
   CHECK_FALSE(journal.has_shared_lost_all_copies(Time(2)));
 }
 
+TEST_CASE("a write may be seen cut short only on a full disk, and only until it is settled", "[journal]") {
+  Journal journal;
+  Journal::File file;
+  file.see_layout({.ring = 1, .slot_count = 1});
+  file.model.write(1, "aaa");
+  file.model.write(0, "bbbb");
+  const auto is_wrong = [&] {
+    return journal.check_read(file, {0, 4}, "baaa", file.model.seen_by_others()).has_value();
+  };
+  CHECK(is_wrong());
+  journal.full_holder_at[Range{0}] = Time(1);
+  CHECK_FALSE(is_wrong());
+  file.model.settle(file.model.mark());
+  CHECK(is_wrong());
+}
+
 }  // namespace mendfs::sim

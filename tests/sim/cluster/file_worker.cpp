@@ -312,7 +312,7 @@ Task<bool> check_file(client::Filesystem& filesystem, Journal& journal, Journal:
   }
   const FileModel::Seen now = file.model.seen_by_others();
   const FileModel::Seen both{std::min(seen.bytes, now.bytes), std::min(seen.size, now.size)};
-  const auto wrong = file.model.check(0, kReadSize, text_of(*bytes), both);
+  const auto wrong = journal.check_read(file, {0, kReadSize}, text_of(*bytes), both);
   if (wrong)
     journal.fail(
         fmt::format("{}: opened {} with {} bytes, and read {}", reader, file.name, opened->attributes.size, *wrong));

@@ -85,7 +85,7 @@ Task<bool> FileWorker::read(Mine& mine) {
   if (!bytes.ok()) co_return failed(mine, "read", bytes.error());
   FileModel::Seen seen = may_have_given_up(mine) ? settled : model.seen_by_writer();
   if (mine.file->growth_in_doubt) seen.size = std::min(seen.size, model.seen_by_others().size);
-  const auto wrong = model.check(offset, size, text_of(*bytes), seen);
+  const auto wrong = journal_.check_read(*mine.file, {offset, size}, text_of(*bytes), seen);
   if (wrong)
     journal_.fail(fmt::format("{}: its own read of {} {}+{} got {}", name_, mine.file->name, offset, size, *wrong));
   ++journal_.reads;

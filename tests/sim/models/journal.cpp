@@ -151,4 +151,19 @@ bool Journal::was_good_copy_away(const Ranges& ranges, Time since) const {
   });
 }
 
+std::optional<std::string> Journal::check_read(const File& file, Extent asked, std::string_view bytes,
+                                               FileModel::Seen seen) {
+  std::optional<std::string> wrong = file.model.check(asked.offset, asked.size, bytes, seen);
+  const Time settled_at = file.told.empty() ? file.made : file.told.back().first;
+  if (!wrong || !was_holder_full(ranges_of(file.layouts, {asked}), settled_at)) return wrong;
+  // Decision 12: the mount "drops everything after it from its queue", also in the middle of a block. And "the
+  // metaserver does not cut below the size that it knows", which a restore may have raised.
+  FileModel refused = file.model;
+  refused.give_up();
+  if (excuse(!refused.check(asked.offset, asked.size, bytes, seen),
+             "a read sees a refused write before its writer does"))
+    wrong.reset();
+  return wrong;
+}
+
 }  // namespace mendfs::sim

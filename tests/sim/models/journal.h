@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -220,6 +221,8 @@ struct Journal {
   bool excuse_no_space(ErrorCode code, const Ranges& ranges, Time since) {
     return excuse(code == ErrorCode::NoSpace && was_holder_full(ranges, since), "ENOSPC");
   }
+  /// As FileModel::check(). The mount may have given writes up of which their writer has not heard yet.
+  std::optional<std::string> check_read(const File& file, Extent asked, std::string_view bytes, FileModel::Seen seen);
   void fail(std::string what) {
     if (failure.empty()) failure = std::move(what);
   }
