@@ -21,7 +21,7 @@ struct Keys {
   Json& object;
   void operator()(const char* key, Json value) { object[key] = std::move(value); }
   template <class View>
-  void flat(View part) {
+  void flat(View&& part) {
     part.fields(*this);
   }
 };
@@ -29,7 +29,7 @@ struct Keys {
 template <class View>
 Json of(View view) {
   Json object;
-  Keys{object}.flat(std::move(view));
+  Keys{object}.flat(view);
   return object;
 }
 
