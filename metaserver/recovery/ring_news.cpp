@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace mendfs::metaserver {
@@ -33,6 +34,56 @@ HolderTable newest_lists(const HolderTable& known, const Answers& answers) {
   for (const RingAnswer& answer : answers)
     for (const HolderList& list : answer.ring.lists) lists.update(list);
   return lists;
+}
+
+/// Everybody is told only the lists above its newest one. Returns the ranges of those that a dataserver has skipped.
+std::set<Range> skipped_ranges(const std::vector<HolderList>& lists, const Answers& answers) {
+  std::set<Range> skipped;
+  for (const RingAnswer& answer : answers) {
+    HolderTable heard;
+    for (const HolderList& list : answer.ring.lists) heard.update(list);
+    const std::uint64_t newest = heard.newest();
+    for (const HolderList& list : lists)
+      if (list.number < newest && heard.update(list)) skipped.insert(list.range);
+  }
+  return skipped;
+}
+
+std::uint64_t last_epoch(const Answers& answers) {
+  std::uint64_t epoch = 0;
+  for (const RingAnswer& answer : answers)
+    epoch = std::max({epoch, answer.ring.leader.epoch, answer.ring.confirmed_term >> kEpochShift});
+  return epoch;
+}
+
+/// The dataservers may have gone on under other metadata before they heard the last lists of this one, as between a
+/// restore and its way back. Such lists get a new number, and the holders that were really in use.
+void renew_unheard(HolderTable& lists, const RingState& ring, const Answers& answers, const Present& present) {
+  const std::vector<HolderList> all = lists.all();
+  const std::set<Range> skipped = skipped_ranges(all, answers);
+  const HolderTable heard = newest_lists({}, answers);
+  const std::uint64_t epoch = last_epoch(answers);
+  // A list's number is a term too, so it is of an epoch that nobody has used. The restore begins one above it.
+  const std::uint64_t number = (std::max(epoch, lists.newest() >> kEpochShift) + 1) << kEpochShift | 1;
+  const auto answers_now = [&](const Holder& holder) { return present.contains(holder.slot); };
+  const auto has_left = [&](const Holder& holder) {
+    return holder.slot < ring.cluster.addresses.size() && ring.cluster.addresses[holder.slot].empty();
+  };
+  for (HolderList list : all) {
+    const HolderList* const in_use = heard.find(list.range);
+    // The other metadata has made a narrower ring with this index. More columns would make its files unreadable.
+    if (in_use == nullptr && heard.column_count(list.range) > 0) continue;
+    const std::uint64_t made_in = list.number >> kEpochShift;
+    const bool is_unheard = in_use != nullptr && in_use->number < list.number && made_in != epoch;
+    // A holder that is away may have heard of the change, and have taken writes under it.
+    const bool is_undone = is_unheard && list.holders != in_use->holders &&
+                           std::ranges::all_of(list.holders, answers_now) &&
+                           std::ranges::none_of(in_use->holders, has_left);
+    if (!is_undone && !(is_unheard && made_in < epoch) && !skipped.contains(list.range)) continue;
+    if (is_undone) list.holders = in_use->holders;
+    list.number = number;
+    lists.update(std::move(list));
+  }
 }
 
 std::pair<std::uint64_t, std::uint64_t> told_when(const RingAnswer& answer) {
@@ -119,7 +170,8 @@ std::vector<LostRange> newer_losses(const RingState& ring, const Answers& answer
 
 NewerRing find_newer_ring(const RingState& ring, const std::vector<RingAnswer>& answers) {
   const Present present = present_of(ring, answers);
-  const HolderTable lists = newest_lists(*ring.lists, answers);
+  HolderTable lists = newest_lists(*ring.lists, answers);
+  renew_unheard(lists, ring, answers, present);
   NewerRing newer;
   HolderTable known = *ring.lists;
   for (const HolderList& list : lists.all()) {

@@ -845,4 +845,27 @@ TEST_CASE_METHOD(LayeredFiles, "a restore does not make a file longer whose last
   CHECK(content("base") == base + "end");
 }
 
+TEST_CASE_METHOD(Restores, "the way back drops a change of replicas that no dataserver has heard of", "[way_back]") {
+  const std::string wrong = make_checkpoint();
+  human.drain(0);
+  const auto has_changed = [&] { return cluster.meta().log().contains("a placement group has other replicas"); };
+  const std::uint64_t heard = cluster.lists().newest();
+  REQUIRE(world.run_until(has_changed));
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.data(slot).kill();
+  const std::string saved = ask_for(wrong);
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.start(cluster.data(slot));
+  restart();
+  REQUIRE(cluster.lists().newest() == heard);
+  change("base", 10, "between");
+  // A folder with another setting gets lists of its own, with higher numbers.
+  REQUIRE(run(world, make_path(*filesystem, "/folder", S_IFDIR | 0755, "")).ok());
+  ask("ns.set_redundancy", {"/folder", 1, 0, 0});
+  REQUIRE(world.run_until([&] { return cluster.lists().newest() > heard; }));
+  world.run_for(2s);
+  go_to(saved);
+  REQUIRE(world.run_until([&] { return cluster.lists().ranges_of(0).empty(); }, kSettlesWithin));
+  change("base", 600, "after");
+  CHECK(content("base") == with(with(base, 10, "between"), 600, "after"));
+}
+
 }  // namespace mendfs::sim::way_back_test

@@ -188,4 +188,35 @@ TEST_CASE("what was declared lost stays so", "[newer_ring]") {
   CHECK_FALSE(find_newer_ring(declared, answers).is_news);
 }
 
+TEST_CASE("a list that nobody heard of before other metadata led is undone, under a new number", "[newer_ring]") {
+  constexpr std::uint64_t kUnheard = std::uint64_t{2} << kEpochShift | 7;
+  HolderList unheard = list_of(0, kUnheard, {1, 2});
+  auto answers = all_answers();
+  for (RingAnswer& answer : answers) answer.ring.leader.epoch = 4;
+  std::vector<Slot> expected{0, 1};
+  SECTION("it moves a replica") {}
+  SECTION("it ends the ring") { unheard.holders.clear(); }
+  SECTION("it stays if one of its holders is away") {
+    answers.pop_back();
+    expected = {1, 2};
+  }
+  RingState ring = checkpoint();
+  const auto take = [&ring](const HolderList& list) {
+    HolderTable lists = *ring.lists;
+    lists.update(list);
+    ring.lists = std::make_shared<const HolderTable>(std::move(lists));
+  };
+  take(unheard);
+  auto same_start = answers;
+  for (RingAnswer& answer : same_start) answer.ring.leader.epoch = 2;
+  CHECK_FALSE(find_newer_ring(ring, same_start).is_news);
+
+  const std::vector<HolderList> news = find_newer_ring(ring, answers).news.lists;
+  REQUIRE(news.size() == 1);
+  CHECK(news[0].slots() == expected);
+  CHECK(news[0].number >> kEpochShift == 5);
+  take(news[0]);
+  CHECK_FALSE(find_newer_ring(ring, answers).is_news);
+}
+
 }  // namespace mendfs::metaserver::ring_news_test
