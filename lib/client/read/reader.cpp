@@ -143,7 +143,8 @@ Task<Result<void>> Reader::ask(Gather gather, SlotBlocks request) {
     const bool is_listed = message.parts.size() + request.listed_count >= request.blocks.size();
     message.parts.push_back({is_listed ? protocol::ReadMode::Index : protocol::ReadMode::Data, run});
   }
-  auto answer = co_await servers_.call(request.slot, std::move(message), {}, loop_.now() + timing::kReadHedgeAfter);
+  const Time deadline = loop_.now() + timing::kReadHedgeAfter;
+  auto answer = co_await servers_.call(request.slot, std::move(message), {}, deadline);
   if (answer) {
     auto parts = gather->accept(request, answer->reply, answer->data);
     if (!parts) {
@@ -159,7 +160,8 @@ Task<Result<void>> Reader::ask(Gather gather, SlotBlocks request) {
   gather->refuse(request);
   if (answer.code() == ErrorCode::Stale || answer.code() == ErrorCode::StaleHandle) co_return answer.error();
   ++counters_.hedged;
-  if (answer.code() == ErrorCode::OutcomeUnknown) servers_.record_slow(request.slot);
+  // A call also ends so when its server leaves any list. The copies of a slow server are not checked for a while.
+  if (answer.code() == ErrorCode::OutcomeUnknown && loop_.now() >= deadline) servers_.record_slow(request.slot);
   co_return Result<void>{};
 }
 

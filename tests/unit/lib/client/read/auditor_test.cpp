@@ -146,6 +146,25 @@ TEST_CASE("what waits for a server whose disk hangs is dropped, and it is asked 
   CHECK(mount.cluster.world.now() - before < timing::kAuditTimeout);
 }
 
+TEST_CASE("a server whose answer was cut short is not taken for slow, and its copies are checked", "[client]") {
+  Audited mount;
+  FakeCluster& cluster = mount.cluster;
+  const auto read_all = [&mount] {
+    REQUIRE(mount.read(mount.file.handle, 0, kPages * kPage).size() == kPages * kPage);
+  };
+  for (FakeStore& store : cluster.stores) store.read_delay = 100ms;
+  cluster.world.after(50ms, [&cluster] {
+    for (const Slot slot : {0, 1})
+      cluster.world.network().break_connections(cluster.client().id(), cluster.server(slot).id());
+  });
+  read_all();
+  mount.run_for(500ms);
+  const std::uint64_t audited = mount.audited();
+  read_all();
+  mount.run_for(1s);
+  CHECK(mount.audited() == audited + kPages * kPage / 512);
+}
+
 TEST_CASE("small reads show that a server is slow, and then less waits for it", "[client]") {
   Audited mount;
   for (FakeStore& store : mount.cluster.stores) store.audits_hang = true;
