@@ -82,7 +82,7 @@ Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart
   for (const store::ReadPiece& piece : pieces.front())
     checked.runs.push_back({piece.blocks.count, piece.state, piece.version, piece.layer});
   // Without any complete holder nothing of the range is read, whatever is stored here: it may be out of date.
-  const bool has_no_source = node.completeness(range) == replication::Completeness::NoSource;
+  const bool has_no_source = node.has_no_source(range);
   for (protocol::CheckedRun& run : checked.runs) {
     if (has_no_source) run.state = protocol::BlockState::Unknown;
     if (run.state != protocol::BlockState::Absent) continue;

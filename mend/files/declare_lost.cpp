@@ -26,7 +26,8 @@ Task<Outcome> declare_lost(Servers* servers, bool is_sure) {
         kExitNotWell,
         fmt::format("no dataserver has a complete copy of the placement groups {}\n", fmt::join(ranges, ", ")),
         "nothing was done. mend damaged lists the files. If the dataservers run in the right directories "
-        "and their old disks are gone, add --yes: it cannot be undone"};
+        "and their old disks are gone, add --yes: it cannot be undone. What a dataserver has from before it was away "
+        "is kept, so such files may show older bytes"};
   Outcome outcome;
   for (std::size_t i = 0; i < ranges.size(); ++i) {
     std::vector<rpc::Value> parameters{ranges[i]};

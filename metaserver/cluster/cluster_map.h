@@ -26,7 +26,7 @@ class ClusterMap {
   /// Returns null until state() has found a cluster. The watch has all slots of the last state(). Do not keep the
   /// pointer across a co_await.
   RingWatch* watch() { return watch_.get(); }
-  /// Forgets what was heard: another metaserver may have called the dataservers until now. Requires: watch().
+  /// Forgets what was heard, and counts each silence from now. Requires: watch().
   void restart_watch();
   /// Returns true if no dataserver takes writes any more of a session that was fenced under this number or a lower one.
   bool fence_enforced(std::uint64_t number) const { return !watch_ || watch_->fence_enforced(number, loop_.now()); }

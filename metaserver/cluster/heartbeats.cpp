@@ -46,9 +46,9 @@ Result<void> Heartbeats::start() {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
   if (!ring) return {};
   MENDFS_ASSERT(win_over_ && !leading_.incarnation.start.is_zero());
-  // If this metaserver is alone, its predecessor had ended before it began. In a group, the former leader may have
-  // called the dataservers until now.
-  if (!leading_.member.is_alone()) leading_.map.restart_watch();
+  // A former leader may have called the dataservers until now. And this one may have waited for long, as in a restore:
+  // a dataserver that nobody has called is not away.
+  leading_.map.restart_watch();
   call_new_servers();
   return {};
 }

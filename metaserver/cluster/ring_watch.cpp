@@ -192,6 +192,11 @@ std::vector<Range> RingWatch::newly_lost(const RingState& ring, Time now) {
     const Time since = sourceless_since_.emplace(range, now).first->second;
     if (now < since + timing::kLostRangeWait) continue;
     if (std::find(declared_.begin(), declared_.end(), range) != declared_.end()) continue;
+    // Those would be read as if they were the newest. Only the operator may accept that.
+    const auto has_older_blocks = [this, &held = list](const Holder& holder) {
+      return progress_of(slots_[holder.slot], held)->has_older_blocks();
+    };
+    if (std::ranges::any_of(list.holders, has_older_blocks)) continue;
     // One that has left is called no more, so what it said last proves nothing.
     for (const Slot other : ring.holders()) {
       if (list.has(other)) continue;

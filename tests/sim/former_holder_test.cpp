@@ -98,6 +98,31 @@ TEST_CASE("the older copy of a holder that was away does not stand in for a dama
   CHECK(scenario.read_code() == ErrorCode::Io);
 }
 
+TEST_CASE("a replica that is back and finds no source says so, and waits for the operator", "[former_holder]") {
+  Stranded scenario(1);
+  Cluster& cluster = scenario.cluster;
+  const Range range = range_of(scenario.block.first, scenario.file.layout);
+  cluster.data(kAway).kill();
+  scenario.write(scenario.handle, 'b');
+  REQUIRE(run(scenario.world, scenario.filesystem->fsync(scenario.handle, false)).ok());
+  REQUIRE(scenario.holders().size() == 1);
+  SimProcess& source = cluster.data(scenario.holders().front());
+  cluster.start(cluster.data(kAway));
+  REQUIRE(scenario.world.run_until([&] { return scenario.holders().size() == 2; }, 60s));
+  source.kill();
+  source.wipe();
+  cluster.start(source);
+  scenario.world.run_for(60s);
+  REQUIRE(scenario.store_of(kAway).superblock().range_state(range)->returned);
+
+  const HolderTable lists = cluster.lists();
+  for (const auto& [each, list] : lists.lists())
+    scenario.human.ask_once("ring.declare_lost", rpc::Value(static_cast<std::uint32_t>(each)));
+  REQUIRE(scenario.world.run_until([&] { return cluster.healthy(); }, 120s));
+  scenario.write(scenario.handle, 'c');
+  CHECK(scenario.read("file") == std::string(SmallFiles::kSize, 'c'));
+}
+
 TEST_CASE("a former holder gives back a range that was declared lost while it was away", "[former_holder]") {
   Stranded scenario;
   Cluster& cluster = scenario.cluster;

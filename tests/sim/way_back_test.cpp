@@ -868,4 +868,15 @@ TEST_CASE_METHOD(Restores, "the way back drops a change of replicas that no data
   CHECK(content("base") == with(with(base, 10, "between"), 600, "after"));
 }
 
+TEST_CASE_METHOD(Restores, "the time for which a restore has waited is no absence of a dataserver", "[way_back]") {
+  (void)ask_for(make_checkpoint());
+  cluster.data(0).kill();
+  cluster.start(cluster.meta());
+  world.run_for(11min);
+  cluster.start(cluster.data(0));
+  world.run_for(30s);
+  CHECK(content("base") == base);
+  CHECK(!cluster.meta().log().contains("a placement group has other replicas"));
+}
+
 }  // namespace mendfs::sim::way_back_test

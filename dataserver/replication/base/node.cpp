@@ -102,15 +102,18 @@ protocol::Channel& Node::channel(Slot peer) {
 
 Completeness Node::completeness(Range range) const {
   const store::RangeState* state = std::as_const(store.superblock()).range_state(range);
-  if (state == nullptr || !state->complete) {
-    auto found = no_source_.find(range);
-    return found != no_source_.end() && found->second ? Completeness::NoSource : Completeness::Incomplete;
-  }
+  if (state == nullptr || !state->complete)
+    return has_no_source(range) ? Completeness::NoSource : Completeness::Incomplete;
   return state->behind ? Completeness::Behind : Completeness::Complete;
 }
 
 std::uint64_t Node::lost_below(Range range) const {
   return is_complete(range) ? std::as_const(store.superblock()).range_state(range)->lost_below : UINT64_MAX;
+}
+
+bool Node::has_no_source(Range range) const {
+  const auto found = no_source_.find(range);
+  return found != no_source_.end() && found->second;
 }
 
 void Node::set_no_source(Range range, bool no_source) {
