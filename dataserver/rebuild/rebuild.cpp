@@ -186,8 +186,9 @@ std::vector<protocol::RangeProgress> Rebuild::Impl::progress() const {
     told.list = node_.list(range)->number;
     const Completeness completeness = node_.completeness(range);
     told.complete = completeness == Completeness::Complete;
-    told.no_source = !told.complete && node_.has_no_source(range);
-    told.behind = completeness == Completeness::Behind && (!node_.has_returned(range) || told.no_source);
+    told.returned = node_.has_returned(range);
+    told.behind = completeness == Completeness::Behind && !told.returned;
+    told.no_source = node_.has_no_source(range);
     // On this word the metaserver takes the range from another holder.
     if (const auto unsaved = unsaved_.find(range); unsaved != unsaved_.end() && told.complete) {
       told.complete = false;

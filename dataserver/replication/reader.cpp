@@ -377,8 +377,7 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   reply.end = listed->end;
   const Completeness completeness = node_.completeness(request.range);
   reply.complete = was_complete && completeness == Completeness::Complete && !listed->damaged;
-  reply.rebuilding = completeness == Completeness::Incomplete || completeness == Completeness::NoSource ||
-                     node_.has_returned(request.range);
+  reply.rebuilding = node_.needs_a_source(request.range);
   reply.generation = node_.store.generation();
   reply.blocks_total = node_.store.block_count(request.range);
   reply.watermark = watermark;

@@ -24,6 +24,19 @@ bool has_own_store(const SlotView& view, const SlotRecord& record) {
          (ranges.empty() || std::ranges::any_of(ranges, is_claimed));
 }
 
+/// Returns the holders whose last word was that they are back with blocks from before an absence.
+std::set<Slot> returned_holders(const std::vector<SlotView>& views, const HolderList& list) {
+  const auto is_returned = [&](const protocol::RangeProgress& held) {
+    return held.range == list.range && held.returned;
+  };
+  std::set<Slot> found;
+  for (const Holder& holder : list.holders) {
+    const auto& last = views[holder.slot].last;
+    if (last && std::ranges::any_of(last->ranges, is_returned)) found.insert(holder.slot);
+  }
+  return found;
+}
+
 }  // namespace
 
 std::set<Slot> RingState::holders() const {
@@ -117,7 +130,10 @@ protocol::HeartbeatRequest RingWatch::heartbeat(Slot slot, const RingState& ring
     if (list == nullptr || !list->has(slot)) continue;
     request.lost.push_back({.range = lost.range, .inode_high = lost.inode_high, .later_cuts = lost.later_cuts});
     const bool is_declared_now = std::find(declared_.begin(), declared_.end(), lost.range) != declared_.end();
-    if (is_declared_now) request.lost_now.push_back(lost.range);
+    if (!is_declared_now) continue;
+    // These hide their last writes until they are complete. So they go first, and the others are rebuilt from them.
+    const std::set<Slot> returned = returned_holders(slots_, *list);
+    if (returned.empty() || returned.contains(slot)) request.lost_now.push_back(lost.range);
   }
   return request;
 }
@@ -192,11 +208,8 @@ std::vector<Range> RingWatch::newly_lost(const RingState& ring, Time now) {
     const Time since = sourceless_since_.emplace(range, now).first->second;
     if (now < since + timing::kLostRangeWait) continue;
     if (std::find(declared_.begin(), declared_.end(), range) != declared_.end()) continue;
-    // Those would be read as if they were the newest. Only the operator may accept that.
-    const auto has_older_blocks = [this, &held = list](const Holder& holder) {
-      return progress_of(slots_[holder.slot], held)->has_older_blocks();
-    };
-    if (std::ranges::any_of(list.holders, has_older_blocks)) continue;
+    // Their blocks would be read as if they were the newest. Only the operator may accept that.
+    if (!returned_holders(slots_, list).empty()) continue;
     // One that has left is called no more, so what it said last proves nothing.
     for (const Slot other : ring.holders()) {
       if (list.has(other)) continue;

@@ -63,7 +63,7 @@ bool RingLook::is_behind(Slot slot, const HolderList& list) const {
   const SlotView& view = watch.view(slot);
   if (!view.reachable || view.last->identity.generation != ring.slots[slot].generation) return false;
   return std::any_of(view.last->ranges.begin(), view.last->ranges.end(), [&](const protocol::RangeProgress& held) {
-    return held.range == list.range && held.list == list.number && held.behind && !held.has_older_blocks();
+    return held.range == list.range && held.list == list.number && held.behind;
   });
 }
 

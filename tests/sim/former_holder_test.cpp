@@ -103,8 +103,7 @@ TEST_CASE("a replica that is back and finds no source says so, and waits for the
   Cluster& cluster = scenario.cluster;
   const Range range = range_of(scenario.block.first, scenario.file.layout);
   cluster.data(kAway).kill();
-  scenario.write(scenario.handle, 'b');
-  REQUIRE(run(scenario.world, scenario.filesystem->fsync(scenario.handle, false)).ok());
+  scenario.world.run_for(5s);
   REQUIRE(scenario.holders().size() == 1);
   SimProcess& source = cluster.data(scenario.holders().front());
   cluster.start(cluster.data(kAway));
@@ -119,6 +118,9 @@ TEST_CASE("a replica that is back and finds no source says so, and waits for the
   for (const auto& [each, list] : lists.lists())
     scenario.human.ask_once("ring.declare_lost", rpc::Value(static_cast<std::uint32_t>(each)));
   REQUIRE(scenario.world.run_until([&] { return cluster.healthy(); }, 120s));
+  for (const Slot slot : scenario.holders())
+    CHECK(scenario.store_of(slot).find(scenario.file.data(), scenario.block)->front().state ==
+          protocol::BlockState::Data);
   scenario.write(scenario.handle, 'c');
   CHECK(scenario.read("file") == std::string(SmallFiles::kSize, 'c'));
 }

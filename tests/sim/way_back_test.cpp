@@ -873,8 +873,10 @@ TEST_CASE_METHOD(Restores, "the time for which a restore has waited is no absenc
   cluster.data(0).kill();
   cluster.start(cluster.meta());
   world.run_for(11min);
+  REQUIRE(!cluster.meta_host()->serving());
   cluster.start(cluster.data(0));
   world.run_for(30s);
+  filesystem = mount(cluster.new_client());
   CHECK(content("base") == base);
   CHECK(!cluster.meta().log().contains("a placement group has other replicas"));
 }

@@ -111,9 +111,15 @@ std::uint64_t Node::lost_below(Range range) const {
   return is_complete(range) ? std::as_const(store.superblock()).range_state(range)->lost_below : UINT64_MAX;
 }
 
+bool Node::needs_a_source(Range range) const {
+  const store::RangeState* state = std::as_const(store.superblock()).range_state(range);
+  // An older leader would declare the loss unasked, and files would show older bytes.
+  return state == nullptr || !state->complete || (state->returned && level_in_use() >= 18);
+}
+
 bool Node::has_no_source(Range range) const {
   const auto found = no_source_.find(range);
-  return found != no_source_.end() && found->second;
+  return found != no_source_.end() && found->second && needs_a_source(range);
 }
 
 void Node::set_no_source(Range range, bool no_source) {

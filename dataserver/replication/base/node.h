@@ -82,6 +82,8 @@ class Node {
   std::uint64_t lost_below(Range range) const;
   /// Remembered in memory only: it is found out anew at each start.
   void set_no_source(Range range, bool no_source);
+  /// It becomes complete only through a complete holder, or if the range is declared lost.
+  bool needs_a_source(Range range) const;
   /// Also true of a holder that has returned, which stays Behind until the loss is declared.
   bool has_no_source(Range range) const;
   /// Changes what the superblock says of a range and saves it.

@@ -95,9 +95,7 @@ struct RangeProgress {
   std::uint64_t list = 0;   // number of the range's list that this is true under
   bool behind = false;      // not complete, but it was: it has all that was acknowledged until it lost power
   std::uint64_t bytes = 0;  // what this server's copy of the range takes on its disk, without dead records
-
-  /// It was complete until it left the list. It is back, and nobody has what was written meanwhile.
-  bool has_older_blocks() const { return behind && no_source; }
+  bool returned = false;    // it was no holder for a while and has not caught up: its blocks may be older ones
   template <class V>
   void fields(V& v) {
     v("range", range);
@@ -108,6 +106,7 @@ struct RangeProgress {
     v("list", list);
     v("behind", behind);
     v.since(17, "bytes", bytes);
+    v.since(18, "returned", returned);
   }
 };
 
