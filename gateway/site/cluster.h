@@ -38,7 +38,7 @@ class Cluster {
   Task<Result<protocol::UserTable>> users(std::string known_edition);
   Task<Result<answers::StatusReport>> status();
 
-  /// The addresses of the dataservers, in the order of their slots.
+  /// The addresses of the dataservers, by slot. One that has left may leave a gap with port 0.
   Task<Result<std::vector<Address>>> dataservers();
   /// Asks the dataserver itself. An error: it is away.
   Task<Result<rpc::Value>> ask(std::uint32_t slot, std::string method, std::vector<rpc::Value> parameters = {});
