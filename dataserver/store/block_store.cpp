@@ -273,7 +273,7 @@ Result<std::uint64_t> BlockStore::first_gap(InodeNumber inode, const Layout& lay
 
 Task<Result<Listed>> BlockStore::list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
                                       Position cuts_from) {
-  return impl_->lister.list(range, above, cursor, run_count_max, above.is_zero() ? 0 : cuts_from);
+  return impl_->lister.list(range, above, cursor, run_count_max, cuts_from);
 }
 
 Task<Result<Listed>> BlockStore::list_cuts(std::uint64_t cursor) { return impl_->lister.list_indexed_cuts(cursor); }

@@ -252,9 +252,9 @@ class BlockStore {
   Result<std::uint64_t> first_gap(InodeNumber inode, const Layout& layout, Range range, std::uint64_t from);
 
   /// Current runs of a range with a version above `above`, from `cursor` (0: the start) on, in the order of the
-  /// segments. With them come the cuts on the way: all from `cuts_from` on, and all there are when `above` is zero. May
-  /// return few or none before the end. A block that is overwritten meanwhile is listed all the same, in one version or
-  /// more; then its writer and digests may be missing.
+  /// segments. With them come the cuts on the way, and all from `cuts_from` on. Opens only segments that have such runs
+  /// or cuts. May return few or none before the end. A block that is overwritten meanwhile is listed all the same, in
+  /// one version or more; then its writer and digests may be missing.
   Task<Result<Listed>> list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
                             Position cuts_from = UINT64_MAX);
   /// The cuts and deletions of all files, and the dead numbers, from `cursor` (0: the start) on. Reads no segment.

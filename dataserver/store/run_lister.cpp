@@ -15,6 +15,8 @@ namespace {
 
 /// One call reads at most so many records, so that it never keeps others waiting for long.
 constexpr std::size_t kRecordsPerCall = 1024;
+/// On a busy disk it ends sooner, long before whoever asked has given up.
+constexpr auto kCallTimeMax = std::chrono::seconds(1);
 /// The same for files with cuts, of which one record may name many.
 constexpr std::size_t kCutsPerCall = 1024;
 /// One page of files ends, at the next file, after so many index entries.
@@ -68,9 +70,18 @@ Result<std::vector<StoredRun>> live_parts(StoreParts& parts, const RunHeader& he
 }
 
 bool RunLister::worth_reading(SegmentNumber number, const SegmentSummary& summary, const Request& request) const {
-  if (!request.range) return summary.live_bytes > 0;
+  if (!request.range) return summary.kept_bytes() > 0;
   return (summary.has_cuts && number >= segment_of(request.cuts_from)) ||
          summary.newest(*request.range) > request.above;
+}
+
+std::optional<SegmentNumber> RunLister::next_to_read(SegmentNumber from, const Request& request) const {
+  if (request.range && parts_.segments.newest(*request.range) <= request.above)
+    from = std::max(from, segment_of(request.cuts_from));
+  const auto& all = parts_.segments.all();
+  for (auto next = all.lower_bound(from); next != all.end() && next->first <= segment_of(request.end); ++next)
+    if (worth_reading(next->first, next->second, request)) return next->first;
+  return std::nullopt;
 }
 
 Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, std::uint64_t cursor,
@@ -83,25 +94,26 @@ Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, 
   request.cuts_from = cuts_from;
   const Position end = request.end = parts_.log.end();
   std::size_t records = 0;
+  const Time deadline = parts_.env.loop.now() + kCallTimeMax;
   const auto is_enough = [&] {
+    if (records > 0 && parts_.env.loop.now() >= deadline) return true;
     const Listed& listed = request.listed;
     return listed.runs.size() >= request.run_count_max || listed.cuts.size() >= page_size(kCutsPerCall) ||
            records >= page_size(kRecordsPerCall) || request.dead_size >= kListedPagesSizeMax;
   };
   while (cursor < end && !is_enough()) {
-    const auto segment = parts_.segments.all().lower_bound(segment_of(cursor));
-    if (segment == parts_.segments.all().end()) {
+    const std::optional<SegmentNumber> next = next_to_read(segment_of(cursor), request);
+    if (!next) {
       cursor = end;
       break;
     }
-    const SegmentNumber number = segment->first;
-    const std::uint64_t size = number == segment_of(end) ? offset_of(end) : segment->second.size;
-    const bool read_it = worth_reading(number, segment->second, request);
+    const SegmentNumber number = *next;
+    const std::uint64_t size = number == segment_of(end) ? offset_of(end) : parts_.segments.at(number).size;
     const Result<std::shared_ptr<File>> file = parts_.log.file(number);
     if (!file && file.code() != ErrorCode::NotFound) co_return file.error();
     if (!file) request.listed.damaged = true;
     cursor = std::max(cursor, position_of(number, 0));
-    if (file && read_it) {
+    if (file) {
       SegmentReader reader(parts_, *file, number, size);
       while (!is_enough()) {
         MENDFS_CO_TRY(std::optional<FoundRecord> record, co_await reader.at(offset_of(cursor)));

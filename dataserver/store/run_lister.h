@@ -49,6 +49,7 @@ class RunLister {
     bool wants(const StoredRun& run) const { return run.version > above && (!range || run.range == *range); }
   };
   bool worth_reading(SegmentNumber number, const SegmentSummary& summary, const Request& request) const;
+  std::optional<SegmentNumber> next_to_read(SegmentNumber from, const Request& request) const;
   Task<Result<void>> list_record(Request* request, SegmentReader* reader, FoundRecord record);
   Result<void> list_successors(Request& request, const ClassKey& key, const StoredRun& run);
   Result<void> list_late_cut(Request& request, InodeNumber inode, std::uint64_t cut);

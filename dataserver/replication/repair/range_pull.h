@@ -36,7 +36,7 @@ class RangePull {
 
   /// Also of files of which nothing else is pulled. A cut hides runs from the listing, so a server that lacks both
   /// would say that they were never written. Call it before the first step.
-  void want_all_cuts() { all_cuts_ = only_cuts_ = !above_.is_zero(); }
+  void want_all_cuts() { all_cuts_ = only_cuts_ = true; }
 
   /// This server has all cuts that one store had recorded before a position of its log.
   struct CutsHeard {
@@ -108,9 +108,9 @@ class RangePull {
   Unverifiable unverifiable_;
 
   Version withdrawn_;
-  bool all_cuts_ = false;   // they must be asked for; a listing from zero has them anyway
+  bool all_cuts_ = false;
   bool only_cuts_ = false;  // the listing is at these, and the runs follow
-  std::uint64_t cuts_from_ = UINT64_MAX;
+  std::uint64_t cuts_from_ = protocol::ListRequest::kNoMoreCuts;
   std::function<void(const RunSummary&)> on_listed_ = [](const RunSummary&) {};
   std::function<void(const Run&)> on_pulled_ = [](const Run&) {};
   std::uint64_t cursor_ = 0;

@@ -173,14 +173,17 @@ struct ListReply {
   }
 };
 /// What a server holds of a range with a version above `above`, in the order of its segments: current runs only,
-/// without their digests, and the cuts and deletions beside them (all, if `above` is zero). The end is reached when the
-/// cursor has passed all that was there at the last request.
+/// without their digests, and the cuts and deletions beside them. The end is reached when the cursor has passed
+/// all that was there at the last request.
 ///
 /// To get all cuts without a walk through all segments, first list with `only_cuts` to the end. Then list the runs,
 /// with the `position` of the first reply as `cuts_from`.
 struct ListRequest {
   static constexpr MessageType kType = MessageType::List;
   using Reply = ListReply;
+  /// Version 1.0.0 sends this as `cuts_from`. If `above` is zero, it counts on getting all cuts.
+  static constexpr std::uint64_t kAllCutsFromZero = UINT64_MAX;
+  static constexpr std::uint64_t kNoMoreCuts = UINT64_MAX - 1;
   std::uint64_t lists = 0;  // as FileRef::lists
   Range range{};
   Version above;
@@ -188,7 +191,7 @@ struct ListRequest {
   std::uint32_t run_count_max = 4096;
   Version withdrawn;       // a primary's: it has promised no version up to this one any more (write_data.h)
   bool only_cuts = false;  // of all files, from the index
-  std::uint64_t cuts_from = UINT64_MAX;  // also all cuts that were recorded from this position on
+  std::uint64_t cuts_from = kNoMoreCuts;  // also all cuts that were recorded from this position on
   template <class V>
   void fields(V& v) {
     v("lists", lists);

@@ -100,8 +100,8 @@ TEST_CASE("an old store learns from a listing what is dead, and frees it", "[sto
   REQUIRE(source.store->add_dead(page_with(8, 9)));
   REQUIRE(source.store->add_dead(page_with(NumberPage::kSize, NumberPage::kSize)));
   if (GENERATE(false, true)) lose_index(source);
-  const Listed listed =
-      GENERATE(false, true) ? indexed_cuts(source) : *sim::run(source.world, source.store->list(Range{0}, {}, 0, 10));
+  const Listed listed = GENERATE(false, true) ? indexed_cuts(source)
+                                              : *sim::run(source.world, source.store->list(Range{0}, {}, 0, 10, 0));
   REQUIRE(listed.dead.size() == 2);
 
   StoreFixture old;

@@ -127,7 +127,7 @@ class StoreFixture {
   Listed list(Range range, Version above = {}) {
     Listed all;
     do {
-      Result<Listed> page = sim::run(world, store->list(range, above, all.cursor, 3));
+      Result<Listed> page = sim::run(world, store->list(range, above, all.cursor, 3, above.is_zero() ? 0 : UINT64_MAX));
       REQUIRE(page);
       all.runs.insert(all.runs.end(), page->runs.begin(), page->runs.end());
       all.cuts.insert(all.cuts.end(), page->cuts.begin(), page->cuts.end());

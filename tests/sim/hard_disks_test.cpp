@@ -1,0 +1,46 @@
+// What people wait for must not grow with the data, and no loop may wait for a disk. These tests count requests.
+#include <catch2/catch.hpp>
+#include <set>
+#include <string>
+
+#include "answers/cluster_status.h"
+#include "rpc/answer.h"
+#include "tests/sim/cluster/frozen_files.h"
+
+namespace mendfs::sim::hard_disks_test {
+
+TEST_CASE_METHOD(FrozenFiles, "a new stripe set or a restart touches no old segment", "[hard_disks]") {
+  // Each start begins a segment, and each segment gets a deletion.
+  for (int round = 0; round < 12; ++round) {
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+      cluster.start(cluster.data(slot));
+      REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
+    }
+    REQUIRE(run(world, make_path(*filesystem, "/kept" + std::to_string(round), S_IFREG | 0644, base)).ok());
+    REQUIRE(run(world, make_path(*filesystem, "/scratch", S_IFREG | 0644, "x")).ok());
+    remove("scratch");
+    world.run_for(10s);
+  }
+  const auto touched = std::make_shared<std::set<std::string>>();
+  cluster.data(0).disk().set_fault([touched](DiskOperation, const std::string& name) {
+    if (name.ends_with(".segment")) touched->insert(name);
+    return std::optional<Error>();
+  });
+  REQUIRE(cluster.data(0).disk().list("segments")->size() >= 12);
+  REQUIRE(run(world, make_path(*filesystem, "/folder", S_IFDIR | 0755, "")).ok());
+  ask("ns.set_redundancy", {"/folder", 3, 0, 0});
+  world.run_for(5s);
+  SECTION("all stay up") {}
+  SECTION("a partner restarts") { cluster.start(cluster.data(1)); }
+  SECTION("a partner loses power") {
+    cluster.data(1).power_cut();
+    cluster.start(cluster.data(1));
+  }
+  REQUIRE(run(world, make_path(*filesystem, "/folder/new", S_IFREG | 0644, base)).ok());
+  world.run_for(10s);
+  CHECK(cluster.healthy());
+  CHECK(!touched->empty());
+  CHECK(touched->size() <= 3);
+}
+
+}  // namespace mendfs::sim::hard_disks_test
