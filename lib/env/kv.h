@@ -56,6 +56,8 @@ enum class Sharing {
   Nothing,  // all is written anew, and checked. NoSpace: the store would be left too little
 };
 
+inline Error not_in_memory() { return {ErrorCode::Busy, "not in memory"}; }
+
 /// Damage found in it (Corruption) makes every later call fail too: report it and stop, do not go on.
 class Kv {
  public:
@@ -72,6 +74,10 @@ class Kv {
   /// Afterwards the first 256 entries with begin <= key < end are in memory, for a moment at least, and mostly their
   /// neighbours. Errors are left to the call that asks for them.
   virtual Task<void> load(std::string begin, std::string end) = 0;
+  /// The same for get() of each of these keys.
+  virtual Task<void> load_keys(std::vector<std::string> keys) = 0;
+  /// While this is on, get() and scan() fail with Busy where they may have to read from the disk.
+  virtual void set_memory_only(bool is_on) = 0;
   virtual Result<void> apply(const KvBatch& batch) = 0;
   /// A flush: everything applied before the call is on disk when it ends. One at a time. NoSpace: it stays in memory,
   /// and the next call tries again.

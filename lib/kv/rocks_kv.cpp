@@ -12,6 +12,7 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "env/future.h"
@@ -28,6 +29,7 @@ namespace {
 constexpr std::size_t kMemtableSizeMax = std::size_t{4} << 30;
 /// Entries that load() brings in.
 constexpr int kLoadedMax = 256;
+constexpr std::size_t kKeysInJob = 32;
 constexpr int kLoadThreads = 4;
 /// Of the entries of a table: with so many removals it is compacted at once.
 constexpr double kRemovalsMax = 0.6;
@@ -113,6 +115,9 @@ class RocksKv final : public Kv {
     std::string value;
     const rocksdb::Status status = db_->Get(read_options_, slice(key), &value);
     if (status.IsNotFound()) return std::optional<std::string>();
+    // Older versions of RocksDB answer with an empty value if a table is not open (TableCache::Get).
+    const bool may_be_on_disk = status.IsIncomplete() || (status.ok() && value.empty());
+    if (may_be_on_disk && read_options_.read_tier == rocksdb::kBlockCacheTier) return not_in_memory();
     MENDFS_TRY_VOID(checked(status, "reading the key-value store"));
     return std::optional<std::string>(std::move(value));
   }
@@ -121,7 +126,7 @@ class RocksKv final : public Kv {
                                                                    std::string_view least) override {
     using Entry = std::optional<std::pair<std::string, std::string>>;
     MENDFS_TRY_VOID(check());
-    rocksdb::ReadOptions options = read_options_;
+    rocksdb::ReadOptions options;
     const rocksdb::Slice lower_bound = slice(least);
     options.iterate_lower_bound = &lower_bound;
     const std::unique_ptr<rocksdb::Iterator> iterator(db_->NewIterator(options));
@@ -135,7 +140,7 @@ class RocksKv final : public Kv {
                     const std::function<bool(std::string_view key, std::string_view value)>& visit) override {
     MENDFS_TRY_VOID(check());
     const Result<void> scanned = scan_store(*db_, read_options_, begin, end, visit);
-    if (!scanned.ok()) reports_->failure = scanned.error();
+    if (!scanned.ok() && scanned.code() != ErrorCode::Busy) reports_->failure = scanned.error();
     return scanned;
   }
 
@@ -149,6 +154,23 @@ class RocksKv final : public Kv {
       return walk(*db, rocksdb::ReadOptions(), begin, end);
     };
     (void)co_await run_on(threads_, loop_, std::move(job));
+  }
+
+  Task<void> load_keys(std::vector<std::string> keys) override {
+    // The store cannot be closed while a thread works, and others wait for a thread. So each job is short.
+    for (std::size_t first = 0; first < keys.size() && !reports_->failure; first += kKeysInJob) {
+      const auto some = std::span(keys).subspan(first, std::min(kKeysInJob, keys.size() - first));
+      std::function<bool()> job = [db = db_.get(), wanted = std::vector(some.begin(), some.end())] {
+        std::string value;
+        for (const std::string& key : wanted) (void)db->Get(rocksdb::ReadOptions(), key, &value);
+        return true;
+      };
+      (void)co_await run_on(threads_, loop_, std::move(job));
+    }
+  }
+
+  void set_memory_only(bool is_on) override {
+    read_options_.read_tier = is_on ? rocksdb::kBlockCacheTier : rocksdb::kReadAllTier;
   }
 
   Result<void> apply(const KvBatch& batch) override {

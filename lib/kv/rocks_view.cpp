@@ -29,6 +29,7 @@ Result<void> scan_store(rocksdb::DB& db, rocksdb::ReadOptions options, std::stri
     if (!visit(view(iterator->key()), view(iterator->value()))) break;
   // At a damaged block an iterator just ends.
   if (iterator->status().ok()) return {};
+  if (iterator->status().IsIncomplete() && options.read_tier == rocksdb::kBlockCacheTier) return not_in_memory();
   return error_from(iterator->status(), "reading the key-value store");
 }
 

@@ -266,7 +266,7 @@ template <class Request>
 Task<Result<Outcome>> FsMethods::look(Request request) {
   const SessionId session = request.call.session;
   for (;;) {
-    auto reply = read(request);
+    auto reply = co_await leading_.names.without_blocking([&] { return read(request); });
     if constexpr (std::is_same_v<Request, ReadDirectoryRequest>) {
       if (reply.ok() && reply->entries.empty() && !reply->end) {
         co_await turn_for_long(leading_.loop);

@@ -132,6 +132,12 @@ class Namespace {
   /// Refused: the session is unknown or fenced, or this reply was forgotten. Malformed: no valid sequence.
   Result<std::optional<Outcome>> remembered(const protocol::CallHeader& call);
 
+  /// For the reads below, if they may find their records on the disk. See State.
+  template <class Read>
+  auto without_blocking(Read read) {
+    return state_.without_blocking(std::move(read));
+  }
+
   // Reads. StaleHandle: the inode is gone. Those up to resolve() also take numbers in snapshots, and find ".snap".
   Result<protocol::Attributes> lookup(InodeNumber parent, const std::string& name);
   Result<protocol::Attributes> attributes(InodeNumber inode);

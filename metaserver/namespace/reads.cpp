@@ -73,10 +73,14 @@ Result<NamesRead> Namespace::read_directory(InodeNumber inode, std::uint64_t coo
   reply.end = page.end;
   reply.entries.reserve(page.entries.size());
   for (DirectoryPage::Entry& entry : page.entries) {
-    MENDFS_TRY(InodeRecord record, load_named_inode(state_, entry.inode));
-    reply.entries.push_back({std::move(entry.name), entry.hash, std::move(record.attributes)});
+    Result<InodeRecord> record = load_named_inode(state_, entry.inode);
+    // All that are not in memory are then loaded together, in the order of the disk.
+    if (record.code() == ErrorCode::Busy) continue;
+    if (!record.ok()) return record.error();
+    reply.entries.push_back({std::move(entry.name), entry.hash, std::move(record->attributes)});
     reply.next = entry.hash;
   }
+  if (reply.entries.size() < page.entries.size()) return not_in_memory();
   return reply;
 }
 

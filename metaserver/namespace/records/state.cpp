@@ -38,7 +38,7 @@ Result<std::optional<std::string>> State::get(const std::string& key) {
 Result<std::optional<std::string>> State::get_before(const std::string& key) {
   for (const Changes* changes : {&group_, &kept_})
     if (auto found = changes->find(key); found != changes->end()) return found->second;
-  MENDFS_TRY(std::optional<std::string> stored, of_store(kv_.get(key)));
+  MENDFS_TRY(std::optional<std::string> stored, of_store(cold_ != nullptr ? cold_->get(key) : kv_.get(key)));
   if (stored ? is_kept_in_memory(key) : key == keys::snapshot_totals()) kept_.emplace(key, stored);
   return stored;
 }
@@ -66,13 +66,15 @@ Result<void> State::scan(const std::string& begin, const std::string& end, const
       pass(change->first);
     }
   };
-  MENDFS_TRY_VOID(of_store(kv_.scan(begin, end, [&](std::string_view key, std::string_view value) {
+  const ScanVisit visit_stored = [&](std::string_view key, std::string_view value) {
     visit_changes_before(key);
     const auto* change = next_change();
     const bool changed = change != nullptr && change->first == key;
     if (go_on && !changed) go_on = visit(key, value);
     return go_on;
-  })));
+  };
+  MENDFS_TRY_VOID(
+      of_store(cold_ != nullptr ? cold_->scan(begin, end, visit_stored) : kv_.scan(begin, end, visit_stored)));
   visit_changes_before(end);
   return {};
 }

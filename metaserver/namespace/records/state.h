@@ -11,11 +11,13 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "base/error.h"
 #include "block/types.h"
 #include "env/kv.h"
+#include "metaserver/namespace/records/cold_reads.h"
 #include "protocol/common/fields.h"
 
 namespace mendfs::metaserver {
@@ -51,6 +53,20 @@ class State {
   using ScanVisit = std::function<bool(std::string_view key, std::string_view value)>;
   /// Entries begin <= key < end in order, until `visit` returns false. `visit` does not call back into the state.
   Result<void> scan(const std::string& begin, const std::string& end, const ScanVisit& visit);
+
+  /// Returns what `read` returns, while threads wait for the disk in place of the loop. It is called again until all
+  /// that it needs is in memory, so it must change nothing. Nothing is applied between its last call and the answer.
+  template <class Read>
+  Task<std::invoke_result_t<Read>> without_blocking(Read read) {
+    ColdReads cold(kv_);
+    for (;;) {
+      cold_ = &cold;
+      auto result = read();
+      cold_ = nullptr;
+      if (!cold.has_missed()) co_return result;
+      co_await cold.load();
+    }
+  }
 
   /// What the command has changed so far: by key, nothing for what it removed.
   using Changes = std::map<std::string, std::optional<std::string>, std::less<>>;
@@ -92,6 +108,7 @@ class State {
   }
 
   Kv& kv_;
+  ColdReads* cold_ = nullptr;  // while without_blocking() reads
   FailureListener on_failure_;
   Changes command_;
   Changes group_;

@@ -74,6 +74,7 @@ class SimKv : public Kv {
 
   Result<std::optional<std::string>> get(std::string_view key) override {
     if (store_->failure) return *store_->failure;
+    if (!bring(key)) return not_in_memory();
     const auto found = store_->current.find(key);
     if (found == store_->current.end()) return std::optional<std::string>{};
     return std::optional<std::string>{found->second};
@@ -92,20 +93,38 @@ class SimKv : public Kv {
 
   Result<void> scan(std::string_view begin, std::string_view end, const Visit& visit) override {
     if (store_->failure) return *store_->failure;
-    scan_map(store_->current, begin, end, visit, read_page_);
+    bool is_there = true;
+    const auto visit_if_there = [&](std::string_view key, std::string_view value) {
+      is_there = bring(key);
+      return is_there && visit(key, value);
+    };
+    scan_map(store_->current, begin, end, std::cref(visit_if_there), is_memory_only_ ? ReadPage([] {}) : read_page_);
+    if (!is_there) return not_in_memory();
     return {};
   }
 
   std::unique_ptr<KvView> view() override { return std::make_unique<SimKvView>(store_, read_page_); }
 
-  Task<void> load(std::string, std::string) override {
+  Task<void> load(std::string begin, std::string end) override {
     ++store_->loads;
+    auto entry = store_->current.lower_bound(begin);
+    for (int left = 256; left > 0 && !store_->cold.empty() && entry != store_->current.end() && entry->first < end;
+         --left)
+      store_->cold.erase((entry++)->first);
     // Mostly it is in memory; a busy disk may take longer than many requests do.
     return sleep_for(loop_, Duration(random_.below(4) == 0 ? random_.below(5'000'000) : 0));
   }
 
+  Task<void> load_keys(std::vector<std::string> keys) override {
+    co_await sleep_for(loop_, Duration(random_.below(5'000'000)));
+    for (const std::string& key : keys) store_->cold.erase(key);
+  }
+
+  void set_memory_only(bool is_on) override { is_memory_only_ = is_on; }
+
   Result<void> apply(const KvBatch& batch) override {
     if (store_->failure) return *store_->failure;
+    for (const KvBatch::Operation& operation : batch.operations()) store_->cold.erase(operation.key);
     apply_to(store_->current, batch);
     for (const KvBatch::Operation& operation : batch.operations())
       store_->unflushed_size += operation.key.size() + (operation.value ? operation.value->size() : 0);
@@ -140,6 +159,15 @@ class SimKv : public Kv {
   }
 
  private:
+  /// Returns false if the key is not in memory, and may not be read from the disk.
+  bool bring(std::string_view key) {
+    const auto found = store_->cold.find(key);
+    if (found == store_->cold.end()) return true;
+    if (is_memory_only_) return false;
+    store_->cold.erase(found);
+    ++store_->blocking_reads;
+    return true;
+  }
   static Task<Result<void>> refused() { co_return Error{ErrorCode::NoSpace, "no space left to flush the store"}; }
   static Task<Result<void>> checkpoint_later(SimLoop& loop, std::shared_ptr<KvStore> store, Duration latency) {
     if (store->failure) co_return *store->failure;
@@ -159,6 +187,7 @@ class SimKv : public Kv {
   std::shared_ptr<bool> is_full_;
   SimRandom random_;
   ReadPage read_page_;
+  bool is_memory_only_ = false;
 };
 
 }  // namespace
@@ -172,6 +201,8 @@ Result<std::unique_ptr<Kv>> SimKvFactory::open(const std::string& name) {
   store->since.clear();
   store->unflushed_size = 0;
   store->current = store->durable;
+  store->cold.clear();
+  for (const auto& [key, value] : store->current) store->cold.insert(store->cold.end(), key);
   store->open = true;
   return std::unique_ptr<Kv>(new SimKv(loop_, stores_, name, is_full_, random_.next(), read_page_));
 }
@@ -219,6 +250,12 @@ void SimKvFactory::corrupt(const std::string& name, ErrorCode how) {
 std::uint64_t SimKvFactory::loads() const {
   std::uint64_t count = 0;
   for (const auto& [name, store] : stores_) count += store->loads;
+  return count;
+}
+
+std::uint64_t SimKvFactory::blocking_reads() const {
+  std::uint64_t count = 0;
+  for (const auto& [name, store] : stores_) count += store->blocking_reads;
   return count;
 }
 

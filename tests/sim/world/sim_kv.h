@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +25,8 @@ struct KvStore {
   std::size_t unflushed_size = 0;
   std::optional<Error> failure;  // of every call
   bool open = false;
+  std::set<std::string, std::less<>> cold;  // keys that nobody has read or written since the store was opened
+  std::uint64_t blocking_reads = 0;
   std::uint64_t loads = 0;
   std::size_t views = 0;
 };
@@ -49,6 +52,8 @@ class SimKvFactory : public KvFactory {
   std::vector<std::string> names() const;
   /// Calls of Kv::load() on all stores so far.
   std::uint64_t loads() const;
+  /// Entries that get() and scan() had to read from the disk so far.
+  std::uint64_t blocking_reads() const;
   /// Those that are open: a real store keeps what is overwritten as long as there is one.
   std::size_t views() const;
   /// Requires: the program is dead.

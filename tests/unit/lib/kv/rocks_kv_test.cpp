@@ -382,5 +382,22 @@ TEST_CASE("killed with -9, a store comes back as exactly what it was after some 
   }
 }
 
+TEST_CASE("what is not in memory is refused on demand, until it is loaded", "[kv]") {
+  Store store;
+  for (int i = 1000; i < 3000; ++i) store.put(std::to_string(i), std::string(100, 'v'));
+  REQUIRE(store.checkpoint().ok());
+  store.reopen();
+  store.kv->set_memory_only(true);
+  CHECK(store.kv->get("1500").code() == ErrorCode::Busy);
+  CHECK(store.kv->scan("2500", "2600", [](auto, auto) { return true; }).code() == ErrorCode::Busy);
+  run_to_end(store.loop, store.kv->load_keys({"1500", "1500x"}));
+  CHECK(get(*store.kv, "1500") == std::string(100, 'v'));
+  CHECK(!get(*store.kv, "1500x"));
+  run_to_end(store.loop, store.kv->load("2500", "2600"));
+  CHECK(scan(*store.kv, "2500", "2600").size() == 100);
+  store.kv->set_memory_only(false);
+  CHECK(scan(*store.kv, "", "").size() == 2000);
+}
+
 }  // namespace
 }  // namespace mendfs

@@ -33,6 +33,8 @@ class PassedOver final : public Kv {
   }
   std::unique_ptr<KvView> view() override { return nullptr; }
   Task<void> load(std::string, std::string) override { co_return; }
+  Task<void> load_keys(std::vector<std::string>) override { co_return; }
+  void set_memory_only(bool) override {}
   Result<void> apply(const KvBatch& batch) override {
     for (const KvBatch::Operation& change : batch.operations()) entries_[change.key] = change.value;
     return {};
