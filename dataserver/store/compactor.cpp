@@ -211,7 +211,8 @@ void Compactor::look_at_space() {
   live_max_ = parts_.options.compaction_live_max;
   const SpaceGuard::Room room = parts_.space.room();
   if (owes_much()) live_max_ = std::max(live_max_, kLiveMaxWhenOwed);
-  if (room == SpaceGuard::Room::Scarce || (room == SpaceGuard::Room::Low && owes_much()))
+  if (room == SpaceGuard::Room::Scarce ||
+      (room == SpaceGuard::Room::Low && (owes_much() || parts_.space.has_much_dead())))
     live_max_ = std::max(live_max_, kLiveMaxWhenScarce);
 }
 

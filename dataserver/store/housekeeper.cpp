@@ -52,6 +52,7 @@ Task<void> Housekeeper::run() {
     appended_ = 0;
     if (!parts_.usable()) co_return;
     keep_spare();
+    dead_.set_needed(parts_.space.needs_dead_bytes());
     if (!compacting_.is_locked() &&
         (!is_early || dead_.are_too_many() || parts_.space.room() != SpaceGuard::Room::Ample))
       scope_.spawn(reclaim());

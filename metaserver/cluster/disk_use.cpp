@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "protocol/common/full_disk.h"
+
 namespace mendfs::metaserver {
 
 DiskUse::DiskUse(const RingState& ring, const RingWatch& watch) : servers_(ring.slots.size()) {
@@ -58,6 +60,7 @@ void DiskUse::measure_disks(const RingWatch& watch) {
     if (found.sharers == 1 || watch.view(slot).reachable) found.free = static_cast<double>(last->free_bytes);
     found.total = static_cast<double>(last->total_bytes);
     found.size += static_cast<double>(last->stored_bytes + last->dead_bytes);
+    found.reclaimable += static_cast<double>(protocol::reclaimable(last->dead_bytes, last->total_bytes));
   }
 }
 
@@ -74,7 +77,7 @@ void DiskUse::settle_disks() {
   if (answered == 0) mean.total = mean.size = mean.free = 1;
   for (const Server& server : servers_)
     if (!server.has_answered) disks_[server.disk] = mean;
-  for (Disk& each : disks_) each.free -= each.coming;
+  for (Disk& each : disks_) each.free += each.reclaimable - each.coming;
 }
 
 /// The limits of stores may add up to more than their disk has. Then copies under way come first, and each store gets

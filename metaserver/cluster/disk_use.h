@@ -42,6 +42,7 @@ class DiskUse {
   double total(Slot slot) const { return disk(slot).total / disk(slot).sharers; }
   double used(Slot slot) const { return servers_[slot].used; }
   double share(Slot slot) const { return used(slot) / size(slot); }
+  /// Dead bytes count as free, as far as compaction is sure to give them back.
   double free(Slot slot) const;
   /// Returns whether `more` bytes would leave `part_kept` of the dataserver's disk free.
   bool fits(Slot slot, double more, double part_kept) const;
@@ -66,6 +67,7 @@ class DiskUse {
     double free = 0;  // below 0: more is on its way than fits
     double sharers = 0;
     double coming = 0;  // what copies under way still need
+    double reclaimable = 0;
   };
   struct Server {
     bool is_member = false;

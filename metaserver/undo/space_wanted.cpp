@@ -5,6 +5,7 @@
 
 #include "block/placement.h"
 #include "metaserver/cluster/disk_use.h"
+#include "protocol/common/full_disk.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -46,7 +47,8 @@ SpaceWanted::SpaceWanted(const RingState& ring, const RingWatch& watch, Time giv
   for (const Slot slot : use.members()) {
     const SlotView& view = watch.view(slot);
     if (!view.reachable || !view.last) continue;
-    const double free = use.free(slot) + static_cast<double>(view.last->dead_bytes);
+    const std::uint64_t counted = protocol::reclaimable(view.last->dead_bytes, view.last->total_bytes);
+    const double free = use.free(slot) + static_cast<double>(view.last->dead_bytes - counted);
     const double lack = use.size(slot) * kPartKeptFree + coming[slot] - free;
     if (free < std::max(kFullBelowBytes, use.size(slot) * kFullBelowPart)) full_.insert(slot);
     if (lack <= 0) continue;

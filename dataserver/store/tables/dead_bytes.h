@@ -16,7 +16,9 @@ class DeadBytes {
   DeadBytes(const SegmentTable& segments, std::uint64_t allowance)
       : segments_(segments), half_(static_cast<std::int64_t>(allowance / 2)), credit_(half_) {}
 
-  bool are_too_many() const { return segments_.dead_bytes() > segments_.live_bytes() + half_; }
+  /// While their space is needed, they are too many however few they are.
+  void set_needed(bool is_needed) { is_needed_ = is_needed; }
+  bool are_too_many() const { return is_needed_ || segments_.dead_bytes() > segments_.live_bytes() + half_; }
   bool must_writers_wait() const { return credit_ < 0 && are_too_many(); }
 
   /// Counts appended bytes, except those that compaction writes.
@@ -34,6 +36,7 @@ class DeadBytes {
   const SegmentTable& segments_;
   std::int64_t half_;    // of the allowance
   std::int64_t credit_;  // bytes that may still be written
+  bool is_needed_ = false;
 };
 
 }  // namespace mendfs::store

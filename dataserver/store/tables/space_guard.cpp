@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "protocol/common/full_disk.h"
+
 namespace mendfs::store {
 namespace {
 
@@ -13,6 +15,8 @@ constexpr std::uint64_t kAskEvery = 4u << 20;
 constexpr std::uint64_t kAskEveryPart = 16;
 /// The reserve of a small disk lasts writers only a moment: space is made long before they reach it.
 constexpr std::uint64_t kScarcePart = 16;
+constexpr std::uint64_t kAboutFullPart = 8;
+constexpr std::uint64_t kMuchDeadPart = 12;
 constexpr std::uint64_t kSparesInReserve = 4;
 // The spare file must have room for a flush of the index. That is small while the store is.
 constexpr std::uint64_t kSpareOfSmallStore = 2u << 20;
@@ -105,6 +109,17 @@ SpaceGuard::Room SpaceGuard::room() {
   const std::uint64_t scarce_below = std::min(2 * reserve_.max, space->total_bytes / kScarcePart);
   if (space->free_bytes < std::max(2 * reserve_size(), scarce_below)) return Room::Scarce;
   return space->free_bytes < space->total_bytes / 4 ? Room::Low : Room::Ample;
+}
+
+bool SpaceGuard::has_much_dead() {
+  const Result<DiskSpace> space = disk_.space();
+  return space && segments_.dead_bytes() > space->total_bytes / kMuchDeadPart;
+}
+
+bool SpaceGuard::needs_dead_bytes() {
+  const Result<DiskSpace> space = disk_.space();
+  return space && space->free_bytes < reserve_size() + space->total_bytes / kAboutFullPart &&
+         protocol::reclaimable(segments_.dead_bytes(), space->total_bytes) > 0;
 }
 
 void SpaceGuard::written(std::uint64_t size) {

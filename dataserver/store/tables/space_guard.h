@@ -39,6 +39,10 @@ class SpaceGuard {
   enum class Room { Ample, Low, Scarce };
   /// Low: what is dead should go before clients need its space. Scarce: worth gaining at a higher price.
   Room room();
+  /// Returns whether a twelfth of the disk is dead bytes.
+  bool has_much_dead();
+  /// Returns whether the disk is about to be full, while the metaserver counts dead bytes as free.
+  bool needs_dead_bytes();
   /// As the disk said last, less what was written since.
   std::uint64_t free_bytes() const { return free_bytes_; }
   Result<void> ask_disk();

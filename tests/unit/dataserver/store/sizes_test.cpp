@@ -2,6 +2,7 @@
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/format/segment_summary.h"
 #include "protocol/common/fields.h"
+#include "protocol/common/full_disk.h"
 #include "tests/unit/dataserver/store/store_fixture.h"
 
 namespace mendfs::store::test {
@@ -159,6 +160,30 @@ TEST_CASE("dead bytes stay below the live ones plus an allowance while clients k
   REQUIRE(fixture.store->add_cuts(deletion_of(inode)));
   fixture.world.run_for(10s);
   CHECK(fixture.store->space()->stored_bytes <= 16 * kMebibyte);
+}
+
+TEST_CASE("the space of files that were written among others comes back when it is needed", "[store][sizes]") {
+  constexpr std::uint64_t kDisk = 256 * kMebibyte;
+  const std::uint64_t percent = GENERATE(70, 88);
+  StoreFixture fixture;
+  reopen_on(fixture, kDisk);
+  RunWriter writer(fixture);
+  const auto space = [&] { return *fixture.store->space(); };
+  std::uint64_t count = 0;
+  for (; space().stored_bytes < kDisk * percent / 100; ++count) REQUIRE(writer.write(7 + count % 3, count));
+  REQUIRE(fixture.store->add_cuts(deletion_of(8)));
+  fixture.world.run_for(60s);
+  CHECK(space().stored_bytes < kDisk * 3 / 4);
+  const std::uint64_t reclaimable = protocol::reclaimable(space().dead_bytes, kDisk);
+  REQUIRE(reclaimable > 0);
+  const std::uint64_t promised = space().live_bytes + space().free_bytes + reclaimable;
+  for (; space().live_bytes + kMebibyte < promised; ++count) {
+    REQUIRE(writer.write(20, count));
+    sim::run(fixture.world, fixture.store->wait_for_compaction());
+    fixture.world.run_for(500us);
+  }
+  fixture.world.run_for(60s);
+  CHECK(space().dead_bytes < kDisk / 10);
 }
 
 }  // namespace
