@@ -43,7 +43,7 @@ StoreParts::StoreParts(Env& environment, StoreOptions given, std::uint64_t disk_
       options(std::move(given)),
       sizes(sizes_for(options, disk_size)),
       log(environment, sizes.zeros_ahead),
-      space(environment.disk, segments, options.name, {sizes.reserve, options.reserve_size}),
+      space(environment.disk, segments, options.name, {sizes.reserve, options.reserve_size, sizes.for_index_max}),
       clients(environment.loop),
       saving_(environment.loop),
       lending_(environment.loop) {}

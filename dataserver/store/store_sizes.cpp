@@ -28,7 +28,8 @@ StoreSizes sizes_for(const StoreOptions& options, std::uint64_t disk_size) {
           .index_flush = std::min(options.index_flush_size, share / 16),
           .zeros_ahead = std::min(kMiB, reserve / 16),
           .nearly_full = std::min(8 * kMiB, reserve / 8),
-          .dead_allowance = std::min(32 * kMiB, 8 * reserve)};
+          .dead_allowance = std::min(32 * kMiB, 8 * reserve),
+          .for_index_max = disk_size / 16};
 }
 
 }  // namespace mendfs::store

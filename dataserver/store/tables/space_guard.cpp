@@ -50,7 +50,9 @@ Result<void> SpaceGuard::ask_disk() {
   return {};
 }
 
-std::uint64_t SpaceGuard::for_index() const { return std::min(index_size_, reserve_.max - reserve_.usual); }
+std::uint64_t SpaceGuard::for_index() const {
+  return std::min(index_size_, std::max(reserve_.for_index_max, reserve_.max - reserve_.usual));
+}
 
 std::uint64_t SpaceGuard::wanted_spare() const {
   return std::min(reserve_.usual / kSparesInReserve,
@@ -100,7 +102,8 @@ std::uint64_t SpaceGuard::reserve_size() const {
 std::uint64_t SpaceGuard::with_spare() const {
   const std::uint64_t largest = segments_.largest_size();
   const std::uint64_t for_largest = largest - std::min(largest, reserve_.usual / kSegmentsInReserve);
-  return std::min(reserve_.max, reserve_.usual + for_index() + for_largest);
+  const std::uint64_t least = reserve_.usual + for_index();
+  return std::max(least, std::min(reserve_.max, least + for_largest));
 }
 
 SpaceGuard::Room SpaceGuard::room() {

@@ -20,7 +20,8 @@ class SpaceGuard {
  public:
   struct Reserve {
     std::uint64_t usual = 0;
-    std::uint64_t max = 0;  // it grows with the index, and while there are segments too large for it
+    std::uint64_t max = 0;            // it grows with the index, and while there are segments too large for it
+    std::uint64_t for_index_max = 0;  // the index of a large disk may take it beyond `max`
   };
   /// `disk` and `segments` outlive it.
   SpaceGuard(Disk& disk, const SegmentTable& segments, std::string owner, Reserve reserve)

@@ -186,5 +186,15 @@ TEST_CASE("the space of files that were written among others comes back when it 
   CHECK(space().dead_bytes < kDisk / 10);
 }
 
+TEST_CASE("a large disk keeps room to write its index anew", "[store][sizes]") {
+  constexpr std::uint64_t kIndexSize = 1100 * kMebibyte;
+  StoreFixture fixture;
+  Disk& disk = fixture.process.disk();
+  REQUIRE(disk.make_directory("index"));
+  REQUIRE((*disk.open("index/table", OpenMode::CreateNew))->preallocate(kIndexSize));
+  reopen_on(fixture, 16ULL << 40);
+  CHECK(disk.space()->free_bytes - fixture.store->space()->free_bytes > kIndexSize + 128 * kMebibyte);
+}
+
 }  // namespace
 }  // namespace mendfs::store::test
