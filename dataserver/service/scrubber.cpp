@@ -1,6 +1,7 @@
 #include "dataserver/service/scrubber.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "answers/dataserver_status.h"
@@ -21,6 +22,10 @@ constexpr std::uint32_t kRunsPerPage = 16;
 constexpr const char* kScrubFile = "scrub";
 constexpr std::size_t kScrubFileSizeMax = 4096;
 constexpr auto kScrubSaveEvery = std::chrono::seconds(10);
+/// It reads for so long, or so much, between two pauses. Each pause may cost a hard disk a seek.
+constexpr auto kScrubTurn = std::chrono::milliseconds(50);
+constexpr std::uint64_t kScrubTurnBytes = 4U << 20;
+constexpr auto kScrubPauseMax = std::chrono::seconds(1);
 /// The other holders can be asked by then.
 constexpr auto kScrubAfterStart = std::chrono::seconds(10);
 
@@ -95,11 +100,16 @@ Task<void> Scrubber::save() {
 
 Task<Result<void>> Scrubber::scrub() {
   if (!pass_.is_running) pass_ = ScrubRecord{pass_.all_read, pass_.has_passed, true};
-  bytes_before_ = pass_.bytes_read;
+  bytes_before_ = bytes_rested_ = pass_.bytes_read;
+  rested_ = env_.loop.now();
   passed_over_.clear();
   if (!store_.superblock().adopted) co_return Result<void>();
   MENDFS_CO_TRY(const store::StoreSpace space, store_.space());
   pass_.blocks_total = space.block_count;
+  // What is written from now on is left to the next pass, or a fast writer would keep this one from its end.
+  std::map<Range, Version> newest;
+  for (const Range range : replica_.node().ranges())
+    if (replica_.node().is_complete(range)) newest[range] = store_.newest(range);
   bool lacks_a_segment = false;
   for (Time next_save = env_.loop.now();;) {
     if (env_.loop.now() >= next_save) {
@@ -107,7 +117,11 @@ Task<Result<void>> Scrubber::scrub() {
       next_save = env_.loop.now() + kScrubSaveEvery;
     }
     MENDFS_CO_TRY(const store::Listed page, co_await store_.list_all(pass_.cursor, page_size(kRunsPerPage)));
-    for (const RunSummary& listed : page.runs) MENDFS_CO_TRY_VOID(co_await scrub_listed(listed.header));
+    for (const RunSummary& listed : page.runs) {
+      const auto last = newest.find(range_of(listed.header.blocks.first, listed.header.layout));
+      if (last != newest.end() && listed.header.version > last->second) continue;
+      MENDFS_CO_TRY_VOID(co_await scrub_listed(listed.header));
+    }
     lacks_a_segment = lacks_a_segment || page.damaged;
     if (page.end) break;
     pass_.cursor = page.cursor;
@@ -190,13 +204,19 @@ Task<Result<void>> Scrubber::mend(RunHeader header, std::vector<BlockRun> bad) {
   co_return Result<void>();
 }
 
+/// Beside clients it takes half of the disk's time, whatever the size of the records.
 Task<void> Scrubber::keep_pace() {
-  co_await store_.clients().make_way(store::BackgroundWork::Scrub);
-  if (is_hasty_) co_return;
-  const auto due = std::chrono::duration<double>(static_cast<double>(pass_.bytes_read - bytes_before_) /
-                                                 static_cast<double>(options_.bytes_per_second));
-  auto wanted = wanted_.next();
-  (void)co_await wanted.until(begun_ + std::chrono::duration_cast<Duration>(due));
+  const Duration worked = env_.loop.now() - rested_;
+  if (worked < kScrubTurn && pass_.bytes_read < bytes_rested_ + kScrubTurnBytes) co_return;
+  if (store_.clients().is_serving()) co_await sleep_for(env_.loop, std::min<Duration>(worked, kScrubPauseMax));
+  if (!is_hasty_) {
+    const auto due = std::chrono::duration<double>(static_cast<double>(pass_.bytes_read - bytes_before_) /
+                                                   static_cast<double>(options_.bytes_per_second));
+    auto wanted = wanted_.next();
+    (void)co_await wanted.until(begun_ + std::chrono::duration_cast<Duration>(due));
+  }
+  rested_ = env_.loop.now();
+  bytes_rested_ = pass_.bytes_read;
 }
 
 Task<Result<rpc::Value>> Scrubber::begin() {

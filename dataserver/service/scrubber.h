@@ -54,6 +54,8 @@ class Scrubber {
   Time begun_{};
   Time ended_{};
   std::uint64_t bytes_before_ = 0;  // that the pass had read at `begun_`
+  Time rested_{};                   // the end of the last pause
+  std::uint64_t bytes_rested_ = 0;  // that the pass had read then
   std::uint64_t passes_ = 0;        // that came to their end
   std::set<Range> passed_over_;     // by this pass: it had their blocks, and was no holder
   std::string unchecked_;           // why the last pass does not speak for all copies that belong here

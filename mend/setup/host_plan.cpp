@@ -149,6 +149,8 @@ class Planner {
 
     text = host_.file(kDataserverSettings);
     for (const char* name : {"key", "ports", "metaserver"}) text = without_setting(text, name);
+    // Hard disks are rated for some hundred TB of reads in a year.
+    if (host_.disks.empty() && !setting_in(text, "scrub-every")) text = with_setting(text, "scrub-every", "14");
     write(kDataserverSettings, with_setting(listening(text), "join", metaservers));
 
     text = without_setting(without_setting(host_.file(kGatewaySettings), "key"), "dataservers");

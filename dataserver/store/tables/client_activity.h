@@ -11,7 +11,6 @@
 namespace mendfs::store {
 
 enum class BackgroundWork {
-  Scrub,       // a step reads one run
   Rebuild,     // a step fetches one page of a listing
   Compaction,  // a step moves records, and the next small write then waits until these are durable too
 };
@@ -23,14 +22,13 @@ class ClientActivity {
   /// A client, or a server on behalf of one, asks for something at this moment.
   void record() { last_served_ = loop_.now(); }
 
+  bool is_serving() const { return loop_.now() < last_served_ + std::chrono::milliseconds(100); }
+
   /// Zero while nobody is being served.
   Duration pause_of(BackgroundWork work) const {
     using namespace std::chrono_literals;
-    constexpr Duration kRecent = 100ms;
-    if (loop_.now() >= last_served_ + kRecent) return {};
+    if (!is_serving()) return {};
     switch (work) {
-      case BackgroundWork::Scrub:
-        return 5ms;
       case BackgroundWork::Rebuild:
         return 10ms;
       case BackgroundWork::Compaction:

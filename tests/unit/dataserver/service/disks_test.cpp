@@ -177,5 +177,31 @@ TEST_CASE_METHOD(TwoServers, "a scrub goes on after a restart where it was", "[d
   CHECK(number_in(status, "blocks_bad") == 2);
 }
 
+TEST_CASE_METHOD(TwoServers, "a scrub of small records ends beside a writer, at half of its speed",
+                 "[dataserver][scrub]") {
+  constexpr int kBlocks = 1000;
+  const std::shared_ptr<Host> host = start(options(0));
+  REQUIRE(start(options(1))->serving());
+  make_all_ready();
+  int block = 0;
+  for (; block < kBlocks; ++block) (void)call_struct(block % 2, "block.put", {7, block, kData, 0});
+  process(0).disk().set_latency(200us, 200us);
+  const auto time_of_scrub = [&](bool is_busy) {
+    const Time begun = world.now();
+    (void)call_struct(0, "scrub.start");
+    while (rpc::flag(call_struct(0, "scrub.status"), "running") && world.now() < begun + 3s) {
+      if (!is_busy) continue;
+      host->server().store()->clients().record();
+      (void)call_struct(0, "block.put", {7, block += 2, kData, 0});
+    }
+    CHECK(number_in(call_struct(0, "scrub.status"), "blocks_checked") == kBlocks);
+    return world.now() - begun;
+  };
+  const Duration alone = time_of_scrub(false);
+  const Duration beside = time_of_scrub(true);
+  CHECK(beside > alone * 3 / 2);
+  CHECK(beside < alone * 3);
+}
+
 }  // namespace
 }  // namespace mendfs::dataserver::test
