@@ -50,6 +50,13 @@ Result<void> check_all_complete(const replication::Node& node, std::uint64_t lis
   return Error{ErrorCode::Unavailable, "it is being rebuilt"};
 }
 
+std::optional<protocol::SlowDisk> slow_disk_of(const store::DiskTimes& times, const std::string& directory) {
+  const auto median_ms = static_cast<std::uint64_t>(times.median / std::chrono::milliseconds(1));
+  const auto oldest_ms = static_cast<std::uint64_t>(times.oldest / std::chrono::milliseconds(1));
+  if (median_ms < protocol::SlowDisk::kSlowMs && oldest_ms < protocol::SlowDisk::kHangsMs) return std::nullopt;
+  return protocol::SlowDisk{directory, median_ms, oldest_ms};
+}
+
 }  // namespace
 
 Control::Control(Parts parts, Settings settings)
@@ -279,6 +286,7 @@ protocol::HeartbeatReply Control::make_reply() const {
   reply.ranges = parts_.rebuild.progress();
   for (protocol::RangeProgress& range : reply.ranges) range.bytes = parts_.store.run_bytes(range.range);
   reply.location = settings_.place.location;
+  reply.slow_disk = slow_disk_of(parts_.store.disk_times(), settings_.place.directory);
   reply.left = rebuild::left_ranges(superblock);
   reply.durable_index = superblock.metadata_index;
   reply.inode_high = superblock.inode_high;

@@ -28,6 +28,8 @@ constexpr Metric kMetrics[] = {
     {"blocked_ops", "gauge", "Writes that wait for another dataserver.", &DataserverStatus::writes_blocked},
     {"free_bytes", "gauge", "Free disk space.", &DataserverStatus::free_bytes},
     {"size_bytes", "gauge", "Disk space in all.", &DataserverStatus::total_bytes},
+    {"disk_requests_total", "counter", "Reads and syncs that took the disk a millisecond or more.",
+     &DataserverStatus::disk_requests},
 };
 
 }  // namespace
@@ -42,6 +44,10 @@ std::string write_metrics(const answers::DataserverStatus& status, const CallTab
   for (const answers::RebuildProgress& range : status.ranges) left += range.blocks_left;
   text.tell(prefix + "rebuild_blocks_left", "gauge", "Blocks that are still to be fetched from other dataservers.",
             static_cast<double>(left));
+  text.tell(prefix + "disk_busy_seconds_total", "counter", "Time that the disk took for reads and syncs.",
+            status.disk_busy_seconds);
+  text.tell(prefix + "disk_waiting_seconds", "gauge", "Age of the oldest read or sync that has not ended.",
+            status.disk_waiting_seconds);
   text.tell(prefix + "takes_writes", "gauge", "Whether it takes writes.", status.takes_writes);
   text.tell(prefix + "scrub_age_seconds", "gauge", "Time since all blocks were read and checked, or since the start.",
             std::chrono::duration<double>(scrub_age).count());

@@ -107,6 +107,10 @@ Result<answers::DataserverStatus> NodeMethods::status_struct() const {
   members.free_bytes = space.free_bytes;
   members.live_bytes = space.live_bytes;
   members.stored_bytes = space.stored_bytes;
+  const store::DiskTimes disk = store_.disk_times();
+  members.disk_requests = disk.requests;
+  members.disk_busy_seconds = std::chrono::duration<double>(disk.busy).count();
+  members.disk_waiting_seconds = std::chrono::duration<double>(disk.oldest).count();
   return members;
 }
 

@@ -322,6 +322,8 @@ bool BlockStore::is_nearly_full() {
   return parts.space.free_bytes() < parts.space.reserve_size() + parts.sizes.nearly_full;
 }
 
+DiskTimes BlockStore::disk_times() const { return impl_->parts.log.timer().times(); }
+
 void BlockStore::set_flush_blob(std::function<std::string()> make) { impl_->parts.make_blob = std::move(make); }
 Task<Result<void>> BlockStore::flush_index() { return impl_->flusher.flush(); }
 Task<Result<void>> BlockStore::compact() { return impl_->housekeeper.compact(); }

@@ -26,6 +26,7 @@
 #include "dataserver/store/format/record_format.h"
 #include "dataserver/store/format/superblock.h"
 #include "dataserver/store/tables/client_activity.h"
+#include "dataserver/store/tables/disk_timer.h"
 #include "env/env.h"
 #include "env/task.h"
 #include "protocol/block/data.h"
@@ -281,6 +282,7 @@ class BlockStore {
   Result<StoreSpace> space() const;
   /// Little but the reserve is left. Cheap: the disk is asked now and then.
   bool is_nearly_full();
+  DiskTimes disk_times() const;
 
   // Housekeeping, which the store also does by itself when due.
 

@@ -57,6 +57,7 @@ Task<Result<Buffer>> read_by_pages(StoreParts& parts, Extent extent) {
 }  // namespace
 
 Task<Result<Buffer>> read_segment(StoreParts& parts, Extent extent) {
+  const DiskTimer::Wait wait(parts.log.timer(), 1, extent.size);
   Result<Buffer> bytes = co_await extent.file->read(extent.offset, extent.size, extent.how);
   if (bytes || bytes.code() != ErrorCode::Io) co_return bytes;
   const Result<void> written = co_await parts.save_superblock();
@@ -68,6 +69,9 @@ Task<Result<Buffer>> read_segment(StoreParts& parts, Extent extent) {
 }
 
 Task<Result<std::vector<Buffer>>> read_segments(StoreParts& parts, std::vector<Extent> extents) {
+  std::uint64_t size = 0;
+  for (const Extent& extent : extents) size += extent.size;
+  const DiskTimer::Wait wait(parts.log.timer(), extents.size(), size);
   std::vector<Extent> same = extents;
   Result<std::vector<Buffer>> read = co_await read_all(parts.env.loop, std::move(same));
   if (read || read.code() != ErrorCode::Io) co_return read;

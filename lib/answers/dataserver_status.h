@@ -94,6 +94,9 @@ struct DataserverStatus {
   std::uint64_t free_bytes = 0;
   std::uint64_t live_bytes = 0;
   std::uint64_t stored_bytes = 0;
+  std::uint64_t disk_requests = 0;
+  double disk_busy_seconds = 0;
+  double disk_waiting_seconds = 0;  // the age of the oldest request that has not ended
   std::vector<RebuildProgress> ranges;
 
   template <class V>
@@ -116,6 +119,9 @@ struct DataserverStatus {
     v("free_bytes", free_bytes);
     v("live_bytes", live_bytes);
     v("stored_bytes", stored_bytes);
+    v("disk_requests", disk_requests);
+    v("disk_busy_seconds", disk_busy_seconds);
+    v("disk_waiting_seconds", disk_waiting_seconds);
     v("ranges", ranges);
   }
 };

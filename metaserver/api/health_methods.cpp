@@ -52,6 +52,7 @@ Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& v
   server.writes_blocked = view.last->writes_blocked;
   server.blocked_on = view.last->blocked_on;
   server.blocked_ms = view.last->blocked_ms;
+  server.slow_disk = view.last->slow_disk;
   return server;
 }
 

@@ -27,6 +27,7 @@ std::string without_counters(protocol::HeartbeatReply reply) {
   reply.blocks = reply.blocks_mended = 0;
   reply.writes_blocked = reply.blocked_on = 0;
   reply.blocked_ms = 0;
+  reply.slow_disk.reset();
   reply.durable_index = reply.inode_high = 0;
   for (protocol::RangeProgress& range : reply.ranges) range.blocks_left = range.blocks_per_second = range.bytes = 0;
   return pack(reply);

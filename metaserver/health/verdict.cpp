@@ -17,6 +17,8 @@ namespace {
 constexpr std::uint64_t kMetaserverFullBelow = 16u << 20;
 /// Shorter waits can come from a disk that is merely busy.
 constexpr std::uint64_t kBlockedMsMax = 10'000;
+/// A sound hard disk can take so long for a request while it writes much.
+constexpr std::uint64_t kBusyDiskMsMax = 400;
 /// `mend snapshot create` waits longer before it sends people to the status.
 constexpr std::uint64_t kJobWaitShownSeconds = 3;
 
@@ -45,6 +47,7 @@ class Judge {
     judge_metaservers();
     for (const Health::Dataserver& server : health_.dataservers) judge_presence(server);
     for (const Health::Dataserver& server : health_.dataservers) judge_disk(server);
+    for (const Health::Dataserver& server : health_.dataservers) judge_speed(server);
     for (const Health::Dataserver& server : health_.dataservers) judge_writes(server);
     judge_restore();
     judge_drains();
@@ -193,6 +196,22 @@ class Judge {
     else if (free_percent < 10)
       add(Note, "dataservers", fmt::format("The disk of dataserver {} is {} % full", server.slot, 99 - free_percent),
           "When it is full, writes to its blocks get ENOSPC. " + how_to_make_room());
+  }
+
+  void judge_speed(const Health::Dataserver& server) {
+    if (!server.slow_disk) return;
+    const protocol::SlowDisk& disk = *server.slow_disk;
+    const std::string name = fmt::format("The disk of dataserver {} ({})", server.slot, disk.directory);
+    const std::string advice = fmt::format(
+        "On the machine of {}, look at its health and at what else uses it. `mend server drain {}` moves its blocks to "
+        "other disks.",
+        server.address, server.slot);
+    if (disk.oldest_ms >= protocol::SlowDisk::kHangsMs)
+      add(Warn, "dataservers", name + " hangs",
+          fmt::format("A request has waited for {}. {}", rough_time(disk.oldest_ms / 1000), advice));
+    else
+      add(disk.median_ms < kBusyDiskMsMax ? Note : Warn, "dataservers", name + " is slow",
+          fmt::format("A request takes {} ms. {}", disk.median_ms, advice));
   }
 
   std::string how_to_make_room() const {

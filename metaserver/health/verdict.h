@@ -8,6 +8,7 @@
 
 #include "answers/cluster_status.h"
 #include "block/types.h"
+#include "protocol/control/control.h"
 
 namespace mendfs::metaserver {
 
@@ -30,6 +31,7 @@ struct Health {
     std::string host = {};  // of host_names(); empty: not known
     std::string boot = {};  // of its machine; empty: not known
     bool is_volatile = false;
+    std::optional<protocol::SlowDisk> slow_disk = {};
   };
   /// Who holds a range.
   struct Copies {

@@ -43,4 +43,17 @@ TEST_CASE_METHOD(FrozenFiles, "a new stripe set or a restart touches no old segm
   CHECK(touched->size() <= 3);
 }
 
+TEST_CASE_METHOD(FrozenFiles, "the verdict names a slow or hanging disk within 30 s, and no busy one", "[hard_disks]") {
+  const auto [latency, headline] =
+      GENERATE(table<Duration, std::string>({{15ms, "All is well"}, {600ms, ") is slow"}, {60s, ") hangs"}}));
+  const auto verdict = [&] { return *rpc::from_value<answers::ClusterStatus>(ask("ring.health", {}))->verdict; };
+  world.run_for(20s);
+  cluster.data(1).disk().set_latency(latency, latency, Serving::InTurn);
+  for (const Time end = world.now() + 26s; world.now() < end; world.run_for(500ms)) REQUIRE(content("base") == base);
+  CHECK_THAT(verdict().headline, Catch::EndsWith(headline));
+  cluster.data(1).disk().set_latency(1ms, 1ms);
+  world.run_for(3min);
+  CHECK(verdict().is_well);
+}
+
 }  // namespace mendfs::sim::hard_disks_test

@@ -90,6 +90,7 @@ Result<void> SegmentLog::write(std::span<const ByteView> pieces) {
   for (const ByteView piece : pieces) size += piece.size();
   end_ += size;
   if (unsynced_.empty() || unsynced_.back().file != current_) unsynced_.push_back({segment_of(end_), current_});
+  written_since_sync_ += size;
   written_since_writeback_ += size;
   if (written_since_writeback_ >= kWritebackEvery) {
     written_since_writeback_ = 0;
@@ -155,6 +156,7 @@ Task<void> SegmentLog::run_sync() {
 }
 
 Task<Result<void>> SegmentLog::write_out(std::vector<Unsynced> files) {
+  const DiskTimer::Wait wait(timer_, files.size(), std::exchange(written_since_sync_, 0));
   for (const Unsynced& unsynced : files) MENDFS_CO_TRY_VOID(co_await unsynced.file->sync());
   while (names_in_flight_) {
     const Result<void> synced = co_await env_.disk.sync_directory(kSegmentDirectory);

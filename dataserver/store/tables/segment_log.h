@@ -18,6 +18,7 @@
 #include "base/buffer.h"
 #include "base/error.h"
 #include "dataserver/store/format/record_format.h"
+#include "dataserver/store/tables/disk_timer.h"
 #include "env/env.h"
 #include "env/future.h"
 #include "env/task.h"
@@ -32,7 +33,8 @@ std::optional<SegmentNumber> parse_segment_name(std::string_view name);
 class SegmentLog {
  public:
   /// `zeros_ahead`: how many are written at a time.
-  SegmentLog(Env& env, std::uint64_t zeros_ahead) : env_(env), zeros_ahead_(zeros_ahead), synced_(env.loop) {}
+  SegmentLog(Env& env, std::uint64_t zeros_ahead)
+      : env_(env), zeros_ahead_(zeros_ahead), timer_(env.loop), synced_(env.loop) {}
 
   /// The first append begins segment `next`. `previous_end`: of the segment before it; all up to there is durable.
   void start(const Generation& generation, SegmentNumber next, Position previous_end);
@@ -55,6 +57,8 @@ class SegmentLog {
   Task<Result<void>> remove(SegmentNumber number);
   /// Whether no more is written to it.
   bool closed(SegmentNumber number) const { return number != segment_of(end_) || current_ == nullptr; }
+  /// The log times its syncs. Whoever reads a file times that.
+  DiskTimer& timer() { return timer_; }
 
  private:
   struct Unsynced {
@@ -70,6 +74,8 @@ class SegmentLog {
 
   Env& env_;
   std::uint64_t zeros_ahead_;
+  DiskTimer timer_;
+  std::uint64_t written_since_sync_ = 0;
   std::uint64_t segment_size_ = 0;
   Generation generation_;
   Position previous_end_ = 0;

@@ -110,6 +110,21 @@ struct RangeProgress {
   }
 };
 
+/// A dataserver tells of its disk only if that is slow or hangs.
+struct SlowDisk {
+  static constexpr std::uint64_t kSlowMs = 100;
+  static constexpr std::uint64_t kHangsMs = 20'000;
+  std::string directory;
+  std::uint64_t median_ms = 0;  // of its last requests
+  std::uint64_t oldest_ms = 0;  // the age of the oldest request that has not ended
+  template <class V>
+  void fields(V& v) {
+    v("directory", directory);
+    v("median_ms", median_ms);
+    v("oldest_ms", oldest_ms);
+  }
+};
+
 struct HeartbeatReply {
   NodeIdentity identity;
   Uuid start_id;                   // random, of this process: asks for a term when it is new
@@ -138,6 +153,7 @@ struct HeartbeatReply {
   std::uint64_t whole_disk_id = 0;
   std::uint64_t whole_free_bytes = 0;
   std::uint64_t log_synced = 0;  // the end of a record in its log that is durable, or 0: comes back as `heard_synced`
+  std::optional<SlowDisk> slow_disk = {};
   template <class V>
   void fields(V& v) {
     v("identity", identity);
@@ -165,6 +181,7 @@ struct HeartbeatReply {
     v.since(17, "whole_disk_id", whole_disk_id);
     v.since(17, "whole_free_bytes", whole_free_bytes);
     v.since(18, "log_synced", log_synced);
+    v.since(18, "slow_disk", slow_disk);
   }
 };
 
