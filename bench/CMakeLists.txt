@@ -4,6 +4,11 @@ foreach(tool load wire)
   target_link_libraries(bench_${tool} PRIVATE mendfs_flags Threads::Threads)
 endforeach()
 
+# bench/disks.py puts one under each dataserver.
+add_executable(bench_hard_disk hard_disk/main.cpp)
+target_include_directories(bench_hard_disk PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(bench_hard_disk PRIVATE mendfs_flags PkgConfig::fuse3 Threads::Threads)
+
 option(MENDFS_BENCH "Build the benchmarks" OFF)
 if(NOT MENDFS_BENCH)
   return()

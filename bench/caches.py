@@ -1,15 +1,22 @@
-"""Two ways to make the next step cold."""
+"""Ways to make the next step cold."""
 
 import mmap
 import os
 import pathlib
 
 
+def forget_file(path: pathlib.Path) -> None:
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+    finally:
+        os.close(descriptor)
+
+
 def forget_large_files(folder: pathlib.Path) -> None:
     """Any user may drop the mount's pages of these files. The servers keep theirs."""
     for path in folder.glob("large*"):
-        with open(path, "rb") as file:
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        forget_file(path)
 
 
 def drop_all(needed_mib: int) -> None:

@@ -11,19 +11,21 @@ from system import DATASERVERS, System, fetch, require, when_ready
 
 
 class MooseFs(System):
+    mount_options: tuple[str, ...] = ()
+
     def start(self) -> None:
         master = self.folder("master")
         (master / "metadata.mfs").write_text("MFSM NEW")
         (master / "exports").write_text("* / rw,alldirs,maproot=0,ignoregid\n")
         self.serve("mfsmaster", master, EXPORTS_FILENAME=master / "exports")
         when_ready(lambda: socket.create_connection((SERVERS, 9421)).close())
-        disks = [self.folder(f"disk{number}") for number in range(DATASERVERS)]
+        disks = self.stores()
         for number, disk in enumerate(disks):
             folder = self.folder(f"chunkserver{number}")
             (folder / "disks").write_text(f"{disk}\n")
             self.serve("mfschunkserver", folder, HDD_CONF_FILENAME=folder / "disks", HDD_LEAVE_SPACE_DEFAULT="64MiB",
                        MASTER_HOST=SERVERS, BIND_HOST=SERVERS, CSSERV_LISTEN_PORT=9430 + number)
-        self.spawn("mount", *self.link.enter, "mfsmount", "-f", "-H", SERVERS, self.mount)
+        self.spawn("mount", *self.link.enter, "mfsmount", "-f", "-H", SERVERS, *self.mount_options, self.mount)
         when_ready(lambda: require(os.path.ismount(self.mount), "MooseFS is not mounted"))
         # By default, deleted files keep their space for a day.
         for setting in (("mfssetgoal", "2"), ("mfssettrashtime", "0")):
@@ -34,6 +36,10 @@ class MooseFs(System):
             require(all(any(disk.glob("*/chunk_*")) for disk in disks), "a chunkserver of MooseFS gets no chunks")
 
         when_ready(write_to_all)
+
+    def stores(self) -> list[pathlib.Path]:
+        """Each of these folders gets a chunkserver."""
+        return [self.folder(f"disk{number}") for number in range(DATASERVERS)]
 
     def serve(self, program: str, folder: pathlib.Path, **settings: object) -> None:
         settings.update(DATA_PATH=folder, WORKING_USER="root", WORKING_GROUP="root")

@@ -14,6 +14,7 @@ from network import Link
 
 DATASERVERS = 4
 READY_WITHIN_S = 90
+COMMAND_WITHIN_S = 900
 
 Rows = dict[str, float]  # figures by the names of their rows
 
@@ -74,30 +75,40 @@ class System(abc.ABC):
 class Cluster(System):
     """mendfs with two copies, on free ports."""
 
-    def __init__(self, programs: str, directory: str, link: Link = Link(), metaservers: int = 1) -> None:
+    metaserver_options: tuple[str, ...] = ()
+
+    def __init__(self, programs: str, directory: str, link: Link = Link(), metaservers: int = 1,
+                 dataservers: int = DATASERVERS) -> None:
         super().__init__(directory, link)
         self.programs = os.path.abspath(programs)
         self.metaservers = metaservers
+        self.dataservers = dataservers
 
     def run(self, name: str, *arguments: str) -> None:
         self.spawn(name, os.path.join(self.programs, name), *arguments)
 
     def start(self) -> None:
-        addresses = [f"{self.link.host}:{port}" for port in free_ports(DATASERVERS + self.metaservers)]
-        data, meta = addresses[:DATASERVERS], addresses[DATASERVERS:]
+        addresses = [f"{self.link.host}:{port}" for port in free_ports(self.dataservers + self.metaservers)]
+        self.data, meta = addresses[:self.dataservers], addresses[self.dataservers:]
         self.metaserver = ",".join(meta)
         if len(meta) == 1:
-            self.run("metaserver", *meta)
+            self.run("metaserver", *meta, *self.metaserver_options)
         else:
             members = "".join(f"metadata{index}: {address}\n" for index, address in enumerate(meta))
             pathlib.Path(self.directory, "cluster.conf").write_text(f"M: {len(meta)}\n{members}")
             for index in range(len(meta)):
-                self.run("metaserver", "--config", "cluster.conf", str(index))
-        for index in range(DATASERVERS):
-            self.run("dataserver", str(index), *data)
+                self.run("metaserver", "--config", "cluster.conf", str(index), *self.metaserver_options)
+        for index in range(self.dataservers):
+            self.start_dataserver(index)
         when_ready(lambda: [fetch(f"http://{address}/health") for address in meta])
-        subprocess.run([*self.link.enter, os.path.join(self.programs, "fuseclient"), self.mount, self.metaserver, *data],
-                       cwd=self.directory, check=True)
+        self.start_mount()
+
+    def start_dataserver(self, index: int) -> None:
+        self.run("dataserver", str(index), *self.data)
+
+    def start_mount(self) -> None:
+        command = [*self.link.enter, os.path.join(self.programs, "fuseclient"), self.mount, self.metaserver, *self.data]
+        subprocess.run(command, cwd=self.directory, check=True)
 
 
 def require(is_true: bool, complaint: str) -> None:
@@ -105,9 +116,15 @@ def require(is_true: bool, complaint: str) -> None:
         raise RuntimeError(complaint)
 
 
-def when_ready(work: Callable[[], object]) -> None:
+def output_of(*command: str | pathlib.Path) -> str:
+    done = subprocess.run(command, capture_output=True, text=True, timeout=COMMAND_WITHIN_S)
+    require(done.returncode == 0, f"{command[0]} has failed: {(done.stdout + done.stderr).strip()}")
+    return done.stdout.strip()
+
+
+def when_ready(work: Callable[[], object], within_s: float = READY_WITHIN_S, pause_s: float = 0.05) -> None:
     """Repeats the work until it succeeds."""
-    deadline = time.monotonic() + READY_WITHIN_S
+    deadline = time.monotonic() + within_s
     while True:
         try:
             work()
@@ -115,7 +132,7 @@ def when_ready(work: Callable[[], object]) -> None:
         except (OSError, RuntimeError):
             if time.monotonic() > deadline:
                 raise
-            time.sleep(0.05)
+            time.sleep(pause_s)
 
 
 def fetch(url: str) -> bytes:
