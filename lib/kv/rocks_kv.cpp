@@ -129,7 +129,7 @@ class RocksKv final : public Kv {
     rocksdb::ReadOptions options;
     const rocksdb::Slice lower_bound = slice(least);
     options.iterate_lower_bound = &lower_bound;
-    const std::unique_ptr<rocksdb::Iterator> iterator(db_->NewIterator(options));
+    const std::unique_ptr<rocksdb::Iterator> iterator = iterate(*db_, options);
     iterator->SeekForPrev(slice(key));
     MENDFS_TRY_VOID(checked(iterator->status(), "reading the key-value store"));
     if (!iterator->Valid()) return Entry();
@@ -220,7 +220,7 @@ class RocksKv final : public Kv {
   static bool walk(rocksdb::DB& db, rocksdb::ReadOptions options, const std::string& begin, const std::string& end) {
     const rocksdb::Slice upper_bound = slice(end);
     options.iterate_upper_bound = &upper_bound;
-    const std::unique_ptr<rocksdb::Iterator> iterator(db.NewIterator(options));
+    const std::unique_ptr<rocksdb::Iterator> iterator = iterate(db, options);
     int left = kLoadedMax;
     for (iterator->Seek(begin); iterator->Valid() && left > 0; iterator->Next()) --left;
     return iterator->status().ok();

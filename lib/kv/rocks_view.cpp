@@ -20,11 +20,18 @@ Error error_from(const rocksdb::Status& status, std::string_view what) {
   return {code, fmt::format("{}: {}", what, status.ToString())};
 }
 
+std::unique_ptr<rocksdb::Iterator> iterate(rocksdb::DB& db, rocksdb::ReadOptions options) {
+  // There are none. While RocksDB 7.8 looks for them, it drops an error at the start of a table, and with it the rest
+  // of that level (table/merging_iterator.cc).
+  options.ignore_range_deletions = true;
+  return std::unique_ptr<rocksdb::Iterator>(db.NewIterator(options));
+}
+
 Result<void> scan_store(rocksdb::DB& db, rocksdb::ReadOptions options, std::string_view begin, std::string_view end,
                         const std::function<bool(std::string_view key, std::string_view value)>& visit) {
   const rocksdb::Slice upper_bound = slice(end);
   if (!end.empty()) options.iterate_upper_bound = &upper_bound;
-  const std::unique_ptr<rocksdb::Iterator> iterator(db.NewIterator(options));
+  const std::unique_ptr<rocksdb::Iterator> iterator = iterate(db, options);
   for (iterator->Seek(slice(begin)); iterator->Valid(); iterator->Next())
     if (!visit(view(iterator->key()), view(iterator->value()))) break;
   // At a damaged block an iterator just ends.

@@ -18,6 +18,8 @@ inline std::string_view view(const rocksdb::Slice& text) { return {text.data(), 
 bool has_no_space(const rocksdb::Status& status);
 /// `what` was tried.
 Error error_from(const rocksdb::Status& status, std::string_view what);
+/// Use it in place of DB::NewIterator().
+std::unique_ptr<rocksdb::Iterator> iterate(rocksdb::DB& db, rocksdb::ReadOptions options);
 
 /// See Kv::scan().
 Result<void> scan_store(rocksdb::DB& db, rocksdb::ReadOptions options, std::string_view begin, std::string_view end,

@@ -1,8 +1,10 @@
 #include "kv/rocks_kv.h"
 
+#include <rocksdb/db.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <csignal>
 #include <cstdlib>
@@ -397,6 +399,34 @@ TEST_CASE("what is not in memory is refused on demand, until it is loaded", "[kv
   CHECK(scan(*store.kv, "2500", "2600").size() == 100);
   store.kv->set_memory_only(false);
   CHECK(scan(*store.kv, "", "").size() == 2000);
+}
+
+TEST_CASE("a scan fails if it cannot begin the next table of a level", "[kv]") {
+  Store store;
+  for (const std::string prefix : {"a", "b"}) {
+    for (int i = 1000; i < 1200; ++i) store.put(prefix + std::to_string(i), std::string(100, 'v'));
+    REQUIRE(store.checkpoint().ok());
+  }
+  store.kv.reset();
+  {
+    // The tables do not overlap, so they are moved down as they are.
+    rocksdb::DB* opened = nullptr;
+    REQUIRE(rocksdb::DB::Open(rocksdb::Options(), store.directory.path() + "/store", &opened).ok());
+    REQUIRE(std::unique_ptr<rocksdb::DB>(opened)->CompactRange({}, nullptr, nullptr).ok());
+  }
+  REQUIRE(tables_of(store).size() == 2);
+  const auto scan_all = [&] { return store.kv->scan("a", "c", [](auto, auto) { return true; }).code(); };
+  SECTION("it is damaged") {
+    std::fstream(std::ranges::max(tables_of(store)), std::ios::in | std::ios::out) << "damage";
+    store.reopen();
+    CHECK(scan_all() == ErrorCode::Corruption);
+  }
+  SECTION("it is not in memory") {
+    store.reopen();
+    REQUIRE(scan(*store.kv, "a", "c", 200).size() == 200);
+    store.kv->set_memory_only(true);
+    CHECK(scan_all() == ErrorCode::Busy);
+  }
 }
 
 }  // namespace
