@@ -56,4 +56,33 @@ TEST_CASE_METHOD(FrozenFiles, "the verdict names a slow or hanging disk within 3
   CHECK(verdict().is_well);
 }
 
+TEST_CASE_METHOD(FrozenFiles, "a cold listing reads nothing on the metaserver's loop", "[hard_disks]") {
+  constexpr std::size_t kNames = 600;
+  REQUIRE(run(world, make_path(*filesystem, "/photos", S_IFDIR | 0755, "")).ok());
+  for (std::size_t i = 0; i < kNames; ++i)
+    REQUIRE(run(world, make_path(*filesystem, "/photos/" + std::to_string(i), S_IFREG | 0644, "")).ok());
+  world.run_for(10s);
+  REQUIRE(take("monday"));
+  const InodeNumber folder = find(GENERATE("/photos", "/.snap/monday/photos"))->inode;
+  (void)make_checkpoint();
+  cluster.start(cluster.meta());
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
+  const auto reader = mount(cluster.new_client());
+  world.run_for(15s);  // the leader's jobs read what they need
+  const SimKvFactory& stores = cluster.meta().kv();
+  const std::uint64_t blocking_reads = stores.blocking_reads();
+  const std::uint64_t loads = stores.loads();
+  std::set<std::string> names;
+  for (std::uint64_t cookie = 0;;) {
+    const auto page = run(world, reader->read_directory(folder, cookie, 500));
+    REQUIRE(page.ok());
+    for (const protocol::Dentry& entry : page->entries) names.insert(entry.name);
+    if (page->end) break;
+    cookie = page->entries.back().cookie;
+  }
+  CHECK(names.size() == kNames);
+  CHECK(stores.blocking_reads() == blocking_reads);
+  CHECK(stores.loads() > loads);
+}
+
 }  // namespace mendfs::sim::hard_disks_test

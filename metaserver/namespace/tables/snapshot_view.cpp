@@ -159,12 +159,19 @@ Result<NamesRead> SnapshotView::read_directory(std::uint64_t cookie, std::uint32
     looked_at += count;
   }
   std::ranges::sort(names, {}, [](const DirectoryPage::Entry& entry) { return std::tie(entry.hash, entry.name); });
+  std::size_t count = 0;
   for (DirectoryPage::Entry& entry : names) {
-    if (reply.entries.size() >= count_max && reply.entries.back().cookie != entry.hash) return reply;
-    MENDFS_TRY(SeenInode found, see(entry.inode, place_.depth + 1));
-    reply.entries.push_back({std::move(entry.name), entry.hash, std::move(found.record.attributes)});
+    if (count >= count_max && reply.next != entry.hash) break;
+    ++count;
     reply.next = entry.hash;
+    Result<SeenInode> found = see(entry.inode, place_.depth + 1);
+    // All that are not in memory are then loaded together.
+    if (found.code() == ErrorCode::Busy) continue;
+    if (!found.ok()) return found.error();
+    reply.entries.push_back({std::move(entry.name), entry.hash, std::move(found->record.attributes)});
   }
+  if (reply.entries.size() < count) return not_in_memory();
+  if (count < names.size()) return reply;
   reply.next = cookie;
   reply.end = cookie >= kLastHash;
   return reply;
