@@ -328,7 +328,6 @@ Task<void> Rebuild::Impl::stream(Range range, Source* source) {
     progress.total = source->pull.blocks_total();
     progress.pulled = source->pull.blocks_pulled();
     co_await store_.clients().make_way(store::BackgroundWork::Rebuild);
-    co_await store_.wait_for_compaction();
   }
 }
 

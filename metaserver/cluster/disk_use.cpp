@@ -60,7 +60,9 @@ void DiskUse::measure_disks(const RingWatch& watch) {
     if (found.sharers == 1 || watch.view(slot).reachable) found.free = static_cast<double>(last->free_bytes);
     found.total = static_cast<double>(last->total_bytes);
     found.size += static_cast<double>(last->stored_bytes + last->dead_bytes);
-    found.reclaimable += static_cast<double>(protocol::reclaimable(last->dead_bytes, last->total_bytes));
+    // Writes wait only for their own store's compaction, so nobody may count on that of another one.
+    const bool is_sure = found.sharers == 1 && watch.view(slot).reachable;
+    found.reclaimable = is_sure ? static_cast<double>(protocol::reclaimable(last->dead_bytes, last->total_bytes)) : 0;
   }
 }
 
@@ -140,6 +142,8 @@ double DiskUse::bytes(Range range) const {
 }
 
 double DiskUse::free(Slot slot) const { return std::max(disk(slot).free, 0.0) / disk(slot).sharers; }
+
+double DiskUse::free_now(Slot slot) const { return std::max(free(slot) - disk(slot).reclaimable, 0.0); }
 
 bool DiskUse::fits(Slot slot, double more, double part_kept) const {
   return disk(slot).free - more >= disk(slot).size * part_kept;

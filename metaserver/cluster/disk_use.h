@@ -44,6 +44,8 @@ class DiskUse {
   double share(Slot slot) const { return used(slot) / size(slot); }
   /// Dead bytes count as free, as far as compaction is sure to give them back.
   double free(Slot slot) const;
+  /// The same without any dead bytes.
+  double free_now(Slot slot) const;
   /// Returns whether `more` bytes would leave `part_kept` of the dataserver's disk free.
   bool fits(Slot slot, double more, double part_kept) const;
 

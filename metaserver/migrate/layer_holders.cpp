@@ -185,7 +185,7 @@ Result<LayerHolders::Rooms> LayerHolders::rooms(const Layout& layout, const std:
   }
   const DiskUse use(*ring, *leading_.map.watch());
   Rooms all;
-  for (const auto& [slot, bytes] : taken) all[slot] = {use.free(slot) - bytes, use.size(slot), bytes};
+  for (const auto& [slot, bytes] : taken) all[slot] = {use.free_now(slot) - bytes, use.size(slot), bytes};
   return all;
 }
 

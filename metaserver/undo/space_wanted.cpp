@@ -5,7 +5,6 @@
 
 #include "block/placement.h"
 #include "metaserver/cluster/disk_use.h"
-#include "protocol/common/full_disk.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -47,8 +46,7 @@ SpaceWanted::SpaceWanted(const RingState& ring, const RingWatch& watch, Time giv
   for (const Slot slot : use.members()) {
     const SlotView& view = watch.view(slot);
     if (!view.reachable || !view.last) continue;
-    const std::uint64_t counted = protocol::reclaimable(view.last->dead_bytes, view.last->total_bytes);
-    const double free = use.free(slot) + static_cast<double>(view.last->dead_bytes - counted);
+    const double free = use.free_now(slot) + static_cast<double>(view.last->dead_bytes);
     const double lack = use.size(slot) * kPartKeptFree + coming[slot] - free;
     if (free < std::max(kFullBelowBytes, use.size(slot) * kFullBelowPart)) full_.insert(slot);
     if (lack <= 0) continue;

@@ -97,6 +97,9 @@ Task<Result<void>> RangePull::pull_page() {
     std::vector<Result<void>> pulled = co_await all_of(node_.env.loop, std::move(pulls));
     for (const Result<void>& result : pulled)
       if (!result) co_return result.error();
+    // A rebuild may have been promised dead bytes, and would take the clients' space first. Writes do not wait for it.
+    while (node_.store.is_compaction_behind() && node_.completeness(range_) == Completeness::Incomplete)
+      co_await node_.store.wait_for_compaction();
   }
   for (const RunSummary& run : page.runs) {
     blocks_listed_ += run.header.blocks.count;

@@ -50,9 +50,7 @@ Result<void> SpaceGuard::ask_disk() {
   return {};
 }
 
-std::uint64_t SpaceGuard::for_index() const {
-  return std::min(index_size_, std::max(reserve_.for_index_max, reserve_.max - reserve_.usual));
-}
+std::uint64_t SpaceGuard::for_index() const { return std::min(index_size_, reserve_.max - reserve_.usual); }
 
 std::uint64_t SpaceGuard::wanted_spare() const {
   return std::min(reserve_.usual / kSparesInReserve,
@@ -96,14 +94,15 @@ void SpaceGuard::shorten_spare(std::uint64_t size) {
 }
 
 std::uint64_t SpaceGuard::reserve_size() const {
-  return with_spare() - std::min(spare_.size(), reserve_.usual / kSparesInReserve);
+  // Only clients leave all of this. Repairs and compaction must go on where others have taken it.
+  const std::uint64_t with_index = reserve_.usual + std::min(index_size_, reserve_.for_index_max);
+  return std::max(with_spare(), with_index) - std::min(spare_.size(), reserve_.usual / kSparesInReserve);
 }
 
 std::uint64_t SpaceGuard::with_spare() const {
   const std::uint64_t largest = segments_.largest_size();
   const std::uint64_t for_largest = largest - std::min(largest, reserve_.usual / kSegmentsInReserve);
-  const std::uint64_t least = reserve_.usual + for_index();
-  return std::max(least, std::min(reserve_.max, least + for_largest));
+  return std::min(reserve_.max, reserve_.usual + for_index() + for_largest);
 }
 
 SpaceGuard::Room SpaceGuard::room() {

@@ -122,4 +122,21 @@ TEST_CASE("stores with limits on one disk promise no more than it has", "[space]
   }
 }
 
+TEST_CASE("dead bytes count as free as far as compaction is sure to give them back", "[space]") {
+  Disks disks(4);
+  const auto use = [&] {
+    (void)disks.space();
+    return DiskUse(disks.ring, disks.watch);
+  };
+  disks.replies[1].total_bytes = 1000U << 20;
+  disks.replies[1].dead_bytes = 100U << 20;
+  CHECK(use().free(1) == 1700);
+  disks.replies[1].dead_bytes = 308U << 20;
+  CHECK(use().free(1) == 1700 + (200U << 20));
+  CHECK(use().free_now(1) == 1700);
+  CHECK(use().fits(1, 150U << 20, 0.05));
+  disks.replies[GENERATE(0, 2)].disk_id = 1;
+  CHECK(use().free(1) == 850);
+}
+
 }  // namespace mendfs::metaserver
