@@ -125,6 +125,7 @@ Task<Result<void>> Scrubber::scrub() {
     lacks_a_segment = lacks_a_segment || page.damaged;
     if (page.end) break;
     pass_.cursor = page.cursor;
+    co_await keep_pace();
     co_await turn_for_long(env_.loop);
   }
   if (lacks_a_segment)
