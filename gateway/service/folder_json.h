@@ -27,9 +27,9 @@ struct Keys {
 };
 
 template <class View>
-Json of(View view) {
+Json of(const View& view) {
   Json object;
-  Keys{object}.flat(view);
+  Keys{object}.flat(View(view));  // some fields() are not const
   return object;
 }
 
