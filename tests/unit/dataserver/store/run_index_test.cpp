@@ -69,6 +69,8 @@ struct CountingKv final : Kv {
     return kv.scan(begin, end, visit);
   }
   std::unique_ptr<KvView> view() override { return kv.view(); }
+  Task<void> load_keys(std::vector<std::string>) override { co_return; }
+  void set_memory_only(bool) override {}
   Task<void> load(std::string begin, std::string end) override {
     ++loads;
     return kv.load(std::move(begin), std::move(end));

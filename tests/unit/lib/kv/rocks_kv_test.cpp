@@ -42,6 +42,11 @@ struct Store {
     REQUIRE(kv->apply(batch).ok());
   }
   Result<void> checkpoint() { return run_to_end(loop, kv->checkpoint()); }
+  void await(Task<void> loading) { REQUIRE(run_to_end(loop, ended(std::move(loading))).ok()); }
+  static Task<Result<void>> ended(Task<void> loading) {
+    co_await std::move(loading);
+    co_return Result<void>{};
+  }
 };
 
 std::optional<std::string> get(Kv& kv, std::string_view key) {
@@ -293,13 +298,7 @@ TEST_CASE("what was loaded is read from memory", "[kv]") {
   store.reopen();
   const bool is_loaded = GENERATE(true, false);
   if (is_loaded) {
-    struct Loading {
-      static Task<Result<void>> run(Kv& kv) {
-        co_await kv.load("100500", "100510");
-        co_return Result<void>{};
-      }
-    };
-    REQUIRE(run_to_end(store.loop, Loading::run(*store.kv)).ok());
+    store.await(store.kv->load("100500", "100510"));
   }
   std::filesystem::resize_file(tables_of(store).at(0), 0);
   CHECK(store.kv->get("100505").ok() == is_loaded);
@@ -392,10 +391,10 @@ TEST_CASE("what is not in memory is refused on demand, until it is loaded", "[kv
   store.kv->set_memory_only(true);
   CHECK(store.kv->get("1500").code() == ErrorCode::Busy);
   CHECK(store.kv->scan("2500", "2600", [](auto, auto) { return true; }).code() == ErrorCode::Busy);
-  run_to_end(store.loop, store.kv->load_keys({"1500", "1500x"}));
+  store.await(store.kv->load_keys({"1500", "1500x"}));
   CHECK(get(*store.kv, "1500") == std::string(100, 'v'));
   CHECK(!get(*store.kv, "1500x"));
-  run_to_end(store.loop, store.kv->load("2500", "2600"));
+  store.await(store.kv->load("2500", "2600"));
   CHECK(scan(*store.kv, "2500", "2600").size() == 100);
   store.kv->set_memory_only(false);
   CHECK(scan(*store.kv, "", "").size() == 2000);

@@ -109,6 +109,8 @@ struct FullKv final : Kv {
     return full();
   }
   std::unique_ptr<KvView> view() override { return nullptr; }
+  Task<void> load_keys(std::vector<std::string>) override { co_return; }
+  void set_memory_only(bool) override {}
   Task<void> load(std::string, std::string) override { co_return; }
   Result<void> apply(const KvBatch&) override { return full(); }
   Task<Result<void>> checkpoint() override { co_return full(); }
