@@ -18,6 +18,8 @@ constexpr std::size_t kFencesPerCall = 4096;
 constexpr auto kLookAgainAfter = std::chrono::milliseconds(100);
 /// For this long after a dataserver has gone, decisions wait for short timeouts. So each failed call wakes them.
 constexpr auto kJustSilent = std::chrono::seconds(5);
+/// A start takes so long if one dataserver hangs. The others then have time to answer before they count as silent.
+constexpr auto kUsualStart = timing::kHeartbeatTimeout + std::chrono::milliseconds(500);
 
 /// Packs the reply without the counters that change through mere reading, writing and rebuilding.
 std::string without_counters(protocol::HeartbeatReply reply) {
@@ -47,9 +49,10 @@ Result<void> Heartbeats::start() {
   MENDFS_TRY(const SharedRing ring, leading_.map.state());
   if (!ring) return {};
   MENDFS_ASSERT(win_over_ && !leading_.incarnation.start.is_zero());
-  // A former leader may have called the dataservers until now. And this one may have waited for long, as in a restore:
-  // a dataserver that nobody has called is not away.
-  leading_.map.restart_watch();
+  // If this metaserver is alone, its predecessor had ended before it began. In a group, the former leader may have
+  // called the dataservers until now. And after a longer wait, as in a restore, all would count as away unasked.
+  const bool has_waited = leading_.loop.now() > leading_.map.watch()->view(0).since + kUsualStart;
+  if (has_waited || !leading_.member.is_alone()) leading_.map.restart_watch();
   call_new_servers();
   return {};
 }
