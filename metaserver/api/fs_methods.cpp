@@ -207,6 +207,9 @@ Task<std::string> FsMethods::serve(std::string packed) {
 
 template <class Request>
 Task<Result<Outcome>> FsMethods::answer(Request request) {
+  // This brings the inode into memory for all that follows.
+  if constexpr (std::is_same_v<Request, GetAttributesRequest> || std::is_same_v<Request, OpenRequest>)
+    (void)co_await leading_.names.without_blocking([&] { return leading_.names.attributes(request.inode); });
   if constexpr (kTellsOfInode<Request>) {
     std::vector<InodeNumber> inodes{request.inode};
     MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(inodes), request.call.session));
