@@ -3,6 +3,7 @@
 
 #include "dataserver/rebuild/hand_over.h"
 #include "tests/sim/cluster/small_files.h"
+#include "tests/sim/seeds/disk_watch.h"
 
 namespace mendfs::sim {
 namespace {
@@ -163,6 +164,20 @@ TEST_CASE("a former holder gives back a range that was declared lost while it wa
   CHECK(!cluster.data(kAway).disk().content(rebuild::kGiveBackName));
   cluster.data(kAway).kill();
   CHECK(read_block() == "a");
+}
+
+TEST_CASE("the oracle knows of a good copy whose dataserver went down before the damage", "[former_holder]") {
+  Stranded scenario;
+  Journal journal;
+  const DiskWatch watch(scenario.cluster, journal);
+  scenario.world.run_for(1s);
+  scenario.cluster.data(kAway).kill();
+  journal.damaged.insert(range_of(scenario.block.first, scenario.file.layout));
+  scenario.world.run_for(60s);
+  CHECK(journal.was_good_copy_away(journal.damaged, scenario.world.now()));
+  scenario.cluster.start(scenario.cluster.data(kAway));
+  scenario.world.run_for(60s);
+  CHECK(!journal.was_good_copy_away(journal.damaged, scenario.world.now()));
 }
 
 }  // namespace mendfs::sim

@@ -56,7 +56,7 @@ void DiskWatch::note_full(const std::vector<Slot>& slots) {
 }
 
 void DiskWatch::look() {
-  if (!journal_.damaged.empty()) look_for_former_holders();
+  look_for_former_holders();
   std::vector<Slot> full;
   for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
     const Result<DiskSpace> space = cluster_.data(slot).disk().space();
