@@ -180,4 +180,13 @@ TEST_CASE("the oracle knows of a good copy whose dataserver went down before the
   CHECK(!journal.was_good_copy_away(journal.damaged, scenario.world.now()));
 }
 
+TEST_CASE("the faults take no cluster for healthy whose replica has just been replaced", "[former_holder]") {
+  Stranded scenario;
+  for (const auto& other : scenario.world.processes())
+    scenario.world.network().block_both_ways(scenario.cluster.data(kAway).id(), other->id());
+  scenario.human.drain(kAway);
+  REQUIRE(scenario.world.run_until([&] { return std::ranges::count(scenario.holders(), kAway) == 0; }, 60s));
+  CHECK(!scenario.cluster.healthy());
+}
+
 }  // namespace mendfs::sim

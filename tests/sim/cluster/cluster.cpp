@@ -284,10 +284,13 @@ bool Cluster::are_dataservers_healthy() {
   }
   const std::optional<Time> all_up = monitor_.all_up_at();
   if (!all_up || *all_up <= started_at_ + kReportAgeMax || *all_up + 2s <= world_.now()) return false;
-  // A move may have begun since that report, or writes have gone on without a holder.
+  // A move may have begun since that report, a holder have been replaced, or writes have gone on without one.
   const HolderTable table = lists();
-  const auto is_changing = [](const auto& known) { return known.second.holders.size() != known.second.copy_count; };
-  return std::ranges::none_of(table.lists(), is_changing);
+  std::map<Range, std::vector<Slot>> complete = complete_holders();
+  return std::ranges::all_of(table.lists(), [&](const auto& known) {
+    const auto& [range, list] = known;
+    return list.holders.size() == list.copy_count && complete[range].size() == list.copy_count;
+  });
 }
 
 std::string Cluster::describe() {

@@ -416,6 +416,7 @@ void FaultPlan::partition() {
     }
   }
   const Duration length = some_absence(3s);
+  cut_off_until_ = std::max(cut_off_until_, world_.now() + length);
   world_.after(length, [this, a, count] {
     for (ProcessId other = 0; other < count; ++other) {
       world_.network().unblock(a, other);

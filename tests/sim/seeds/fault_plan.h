@@ -77,6 +77,7 @@ class FaultPlan {
   void count(Ingredient fault);
   /// A fault lasts so long from now.
   void trouble_for(Duration length);
+  bool may_lose_a_store();
   void schedule_next();
   void age_files();
   void strike();
@@ -161,6 +162,7 @@ class FaultPlan {
   std::deque<std::vector<FileModel::Mark>> settled_;
   std::deque<SharedModel::Moment> shared_moments_;  // of the same seconds
   std::map<Slot, std::uint64_t> start_counts_;      // a second ago
+  Time cut_off_until_{-1};                          // the end of the last partition
   std::map<const SimProcess*, Time> disturbed_at_;  // so that it may not have synced
   std::set<const SimProcess*> slow_;                // their disks are
   std::set<Slot> drained_;                          // or refused

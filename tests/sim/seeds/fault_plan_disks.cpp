@@ -63,8 +63,13 @@ void FaultPlan::flip_bits() {
   if (size > Pages::kPageSize && random_.one_in(2)) disk.make_unreadable(name, random_.below(size - Pages::kPageSize));
 }
 
+/// The drain of a dataserver that is cut off gives up its copies at any moment. A wipe would then be the second loss.
+bool FaultPlan::may_lose_a_store() {
+  return cluster_.healthy() && (!operator_.is_busy() || world_.now() > cut_off_until_ + 1s);
+}
+
 void FaultPlan::wipe_victim() {
-  if (!cluster_.healthy() || cluster_.is_retired(victim_)) return;
+  if (!may_lose_a_store() || cluster_.is_retired(victim_)) return;
   SimProcess& process = cluster_.data(victim_);
   count(Ingredient::WipeVictim);
   log_.debug("wipe {}", process.name());
@@ -86,7 +91,7 @@ void FaultPlan::back_up_victim() {
 
 /// backup.md: "a dataserver that comes back with an old directory counts as outdated, and is rebuilt from the others".
 void FaultPlan::put_back_victim() {
-  if (!backup_ || !cluster_.healthy() || cluster_.is_retired(backup_->first)) return;
+  if (!backup_ || !may_lose_a_store() || cluster_.is_retired(backup_->first)) return;
   const Slot slot = backup_->first;
   SimProcess& process = cluster_.data(slot);
   count(Ingredient::OldCopy);
