@@ -41,7 +41,9 @@ Delivery::Delivery(File written, Outgoing outgoing)
   request.id = outgoing.id;
   request.file = file->ref();
   request.parts = message.parts;
-  request.durable = outgoing.is_for_fsync || file->writes().expects_fsync();
+  // Holders answer a first write that comes directly without a sync.
+  const bool may_go_unsynced = outgoing.is_first && outgoing.promise;
+  request.durable = !may_go_unsynced && (outgoing.is_for_fsync || file->writes().expects_fsync());
   request.is_first = outgoing.is_first;
 }
 

@@ -1,0 +1,24 @@
+// What an fsync has returned for survives a power cut of all dataservers.
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "tests/sim/cluster/layered_files.h"
+
+namespace mendfs::sim::fsync_test {
+
+TEST_CASE_METHOD(LayeredFiles, "an fsync that sends the first write of a file waits for the disks", "[fsync]") {
+  // This write brings the promises under which the first one to the next file goes to all holders at once.
+  const client::HandleId earlier = make("earlier");
+  write_at(*filesystem, earlier, 0, base);
+  REQUIRE(run(world, filesystem->flush(earlier)).ok());
+  const client::HandleId sized = make("sized");
+  truncate("sized", kSize);
+  write_at(*filesystem, sized, 0, base);
+  sync_and_close(*filesystem, sized);
+  sync_and_close(*filesystem, earlier);
+  cut_power_of_dataservers();
+  CHECK(content("sized") == base);
+  CHECK(content("earlier") == base);
+}
+
+}  // namespace mendfs::sim::fsync_test
