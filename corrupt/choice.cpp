@@ -36,9 +36,8 @@ Error explain_absence(const LocatedFile& file, Slot slot, const Wish& wish) {
     }
     return {ErrorCode::NotFound, fmt::format("{} has no such copy of block {}: {}", server, *wish.block, holders)};
   }
-  // Placement goes round robin, so the first blocks name all slots that any block is on.
   std::set<std::string> elsewhere;
-  for (BlockIndex block = 0; block < std::min<std::uint64_t>(file.block_count(), file.layout.slot_count); ++block) {
+  for (const BlockIndex block : column_starts(0, file.block_count(), file.layout)) {
     for (const Slot holder : file.holders_of(block)) elsewhere.insert(file.addresses.at(holder));
   }
   return {ErrorCode::NotFound,

@@ -257,7 +257,7 @@ protocol::ServedTask<MapRequest> Reader::map(MapRequest request) {
   Served<MapRequest> answer;
   for (const Range range : node_.ranges()) {
     if (ring_index(range) != ring_index(layout.ring)) continue;
-    const BlockIndex first = share_of(request.first, layout.slot_count, range, layout).first;
+    const BlockIndex first = first_in_range(request.first, range, layout);
     MENDFS_CO_TRY_VOID(admit_cuts_to_look(node_, request.file));
     const auto is_complete = [&] { return completeness_for(protocol::Role::Client, range) == Completeness::Complete; };
     const bool was_complete = is_complete();
@@ -308,7 +308,8 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
   MENDFS_CO_TRY_VOID(check_source(node_, licence_, request.lists, request.range));
   std::uint64_t block_count = 0;
   for (const protocol::FetchPart& part : request.parts) {
-    if (part.blocks.count == 0 || part.blocks.step != node_.column_count(request.range))
+    if (part.blocks.count == 0 || !part.blocks.step.is_valid() ||
+        part.blocks.step.columns() != node_.column_count(request.range))
       co_return Error{ErrorCode::Malformed, "a fetch of impossible blocks"};
     block_count += part.blocks.count;
   }

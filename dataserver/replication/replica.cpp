@@ -161,7 +161,7 @@ Task<Result<std::vector<Range>>> Replica::settle(Layout layout, std::uint64_t li
 
 Task<Result<MergePieceReply>> Replica::merge_piece(MergePieceRequest request) {
   MENDFS_CO_TRY_VOID(impl_->node.check_file(request.layers));
-  const BlockRun first{request.first, request.layers.layout.slot_count, 1};
+  const BlockRun first{request.first, request.layers.layout.striping(), 1};
   MENDFS_CO_TRY(const Range range, impl_->node.check_blocks(request.layers, first));
   const std::shared_ptr<Primary> primary = impl_->primaries.find(range);
   if (!primary) co_return Error{ErrorCode::Unavailable, "another dataserver is the primary of the placement group"};

@@ -107,9 +107,8 @@ Result<std::vector<BlockRun>> BlockMethods::columns_of(const BlockSpan& span) {
   MENDFS_TRY(const std::optional<Layout> layout, store_.find_layout(span.inode));
   std::vector<BlockRun> columns;
   if (!layout) return columns;
-  const std::uint32_t step = layout->slot_count;
-  for (std::uint32_t i = 0; i < std::min(step, span.count); ++i)
-    columns.push_back({.first = span.first + i, .step = step, .count = (span.count - i + step - 1) / step});
+  for (const BlockIndex first : column_starts(span.first, span.first + span.count, *layout))
+    columns.push_back(share_of(span.first, span.count, range_of(first, *layout), *layout));
   return columns;
 }
 
@@ -166,6 +165,8 @@ Result<protocol::FileRef> BlockMethods::file_of(InodeNumber inode, const ToldFil
   file.layout = *layout;
   if (told.start) file.layout.start = *told.start;
   MENDFS_TRY_VOID(check_layout(file.layout));
+  if (file.layout.stripe_blocks > 1 && level_in_use() < 18)
+    return Error{ErrorCode::NotSupported, "stripes work only after `mend upgrade finish`"};
   MENDFS_TRY(const store::FileCuts cuts, store_.cuts(inode));
   file.cuts = cuts.cuts;
   file.lists = superblock.lists.newest();
@@ -200,7 +201,7 @@ BlockMethods::Reply BlockMethods::write(protocol::FileRef file, BlockIndex block
     co_return Error{ErrorCode::Refused, fmt::format("dataserver {} orders the writes of this block: call {}", primary,
                                                     superblock.addresses.at(primary))};
   protocol::WritePart part;
-  part.blocks = {.first = block, .step = file.layout.slot_count, .count = 1};
+  part.blocks = {.first = block, .step = file.layout.striping(), .count = 1};
   part.last_end = file.layout.block_size;
   part.kind = content ? RunKind::Data : RunKind::Hole;
   Buffer data;
@@ -254,7 +255,7 @@ BlockMethods::Reply BlockMethods::repair(Parameters parameters) {
     MENDFS_CO_TRY(count, rpc::as_integer(parameters, 3, "count"));
   }
   request.blocks.push_back({.first = span.first,
-                            .step = request.file.layout.slot_count,
+                            .step = request.file.layout.striping(),
                             .count = static_cast<std::uint32_t>(std::min<std::uint64_t>(count, UINT32_MAX))});
   protocol::Caller caller;
   caller.role = protocol::Role::Tool;

@@ -67,7 +67,7 @@ Task<Result<protocol::CheckedPart>> CheckMethods::check_part(protocol::CheckPart
 
   MENDFS_CO_TRY(const store::DataBlocks data, co_await replication::list_layers(node, &file, part.blocks.first, false));
   const BlockIndex first_data = data.runs.empty() ? data.known_until : data.runs.front().first;
-  const std::uint64_t empty = std::min<std::uint64_t>((first_data - part.blocks.first) / part.blocks.step, UINT32_MAX);
+  const std::uint64_t empty = part.blocks.count_before(first_data);
   const std::uint64_t cost = part.verifies ? part.layout.block_size : kBlockSizeMin;
   const std::uint64_t count = std::min<std::uint64_t>(part.blocks.count, empty + (*work_left + cost - 1) / cost);
   *work_left -= std::min(*work_left, (count - std::min(count, empty) + 1) * cost);

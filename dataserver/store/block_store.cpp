@@ -291,7 +291,7 @@ Result<std::vector<FileCount>> BlockStore::list_files(InodeNumber after, std::si
 
 Result<std::optional<Layout>> BlockStore::find_layout(InodeNumber inode) { return impl_->lister.find_layout(inode); }
 
-Task<Result<DataBlocks>> BlockStore::list_data(InodeNumber inode, BlockIndex first, std::uint32_t step) {
+Task<Result<DataBlocks>> BlockStore::list_data(InodeNumber inode, BlockIndex first, Striping step) {
   return impl_->lister.list_data(inode, first, step);
 }
 

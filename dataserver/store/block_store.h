@@ -277,7 +277,7 @@ class BlockStore {
 
   /// Every `step`-th block of the file from `first` on that holds data here, Lost included; some hundred runs at a
   /// time. Once it looks, it waits for nothing.
-  Task<Result<DataBlocks>> list_data(InodeNumber inode, BlockIndex first, std::uint32_t step);
+  Task<Result<DataBlocks>> list_data(InodeNumber inode, BlockIndex first, Striping step);
 
   Result<StoreSpace> space() const;
   /// Little but the reserve is left. Cheap: the disk is asked now and then.

@@ -120,7 +120,7 @@ Result<std::string> Compactor::trim_runs(InodeNumber inode, const CutEntry& cut,
   const auto visit = [&](std::string_view entry_key, std::string_view value) {
     const auto parsed = keys::parse_run(entry_key);
     Result<StoredRun> run = unpack<StoredRun>(value);
-    if (!parsed || !run || run->step == 0) return true;  // whoever needs it finds it damaged
+    if (!parsed || !run || !run->step.is_valid()) return true;  // whoever needs it finds it damaged
     run->first = parsed->unit;
     step.push_back({parsed->key, *run});
     return step.size() < page_size(kTrimStep);

@@ -13,10 +13,10 @@ Result<std::uint64_t> find_first_gap(StoreParts& parts, InodeNumber inode, const
   MENDFS_TRY(const CutEntry* const found, parts.checked(parts.cuts->get(inode)));
   const CutEntry cut = *found;
   const std::uint64_t block_size = layout.block_size;
-  const BlockRun first = share_of(from / block_size, layout.slot_count, range, layout);
+  const BlockRun first{first_in_range(from / block_size, range, layout), layout.striping(), 1};
   const ClassKey key = class_of(inode, first);
-  const auto begin_of = [&](Unit unit) { return (key.residue + unit * layout.slot_count) * block_size; };
-  for (Unit unit = unit_of(first.first, first.step);;) {
+  const auto begin_of = [&](Unit unit) { return first.step.block_at(key.residue, unit) * block_size; };
+  for (Unit unit = first.step.unit_of(first.first);;) {
     MENDFS_TRY(const std::vector<StoredRun> runs, parts.checked(parts.index->overlapping(key, unit, unit + 1)));
     if (runs.empty() || runs.front().kind == RunKind::Unwritten) return std::max(from, begin_of(unit));
     const StoredRun& run = runs.front();

@@ -32,8 +32,9 @@ constexpr std::uint64_t kAtDeadNumbers = NumberPage::kNumbersEnd;
 Layout layout_of(const Superblock& superblock, const ClassKey& key, const StoredRun& run) {
   Layout layout;
   layout.ring = superblock.ring_of(run.range);
-  layout.slot_count = run.step;
-  layout.start = (column_of(run.range) + run.step - key.residue % run.step) % run.step;
+  layout.slot_count = run.step.columns();
+  layout.stripe_blocks = run.step.stripe_blocks();
+  layout.start = (column_of(run.range) + layout.slot_count - key.residue % layout.slot_count) % layout.slot_count;
   layout.block_size = run.block_size();
   if (const HolderList* const list = superblock.lists.find(run.range)) layout.copy_count = list->copy_count;
   return layout;
@@ -361,7 +362,7 @@ Result<std::optional<Layout>> RunLister::find_layout(InodeNumber inode) {
   const auto visit = [&](std::string_view entry_key, std::string_view value) {
     const auto parsed = keys::parse_run(entry_key);
     const Result<StoredRun> run = unpack<StoredRun>(value);
-    is_damaged = !parsed || !run || run->step == 0;
+    is_damaged = !parsed || !run || !run->step.is_valid();
     if (!is_damaged) layout = layout_of(parts_.superblock, parsed->key, *run);
     return false;
   };
@@ -372,10 +373,10 @@ Result<std::optional<Layout>> RunLister::find_layout(InodeNumber inode) {
   return layout;
 }
 
-Task<Result<DataBlocks>> RunLister::list_data(InodeNumber inode, BlockIndex first, std::uint32_t step) {
+Task<Result<DataBlocks>> RunLister::list_data(InodeNumber inode, BlockIndex first, Striping step) {
   MENDFS_CO_TRY_VOID(parts_.usable());
-  const ClassKey key{inode, static_cast<std::uint32_t>(first % step)};
-  const Unit begin = unit_of(first, step);
+  const ClassKey key{inode, step.residue_of(first)};
+  const Unit begin = step.unit_of(first);
   const std::string end = keys::run_class({inode, key.residue + 1});
   co_await parts_.cuts->load(inode);
   co_await parts_.kv->load(keys::run(key, begin), end);
@@ -413,8 +414,8 @@ Task<Result<DataBlocks>> RunLister::list_data(InodeNumber inode, BlockIndex firs
     if (is_damaged) return false;
     run->first = parsed->unit;
     // A mount can do nothing with a map that ends in the hole unit in which it begins.
-    const bool is_enough =
-        ++entries > page_size(kDataEntriesPerCall) && (run->first - begin) * step * run->block_size() >= kHoleUnit;
+    const bool is_enough = ++entries > page_size(kDataEntriesPerCall) &&
+                           (step.block_at(key.residue, run->first) - first) * run->block_size() >= kHoleUnit;
     if (is_enough)
       blocks.known_until = blocks_of(key, *run).first;
     else

@@ -35,7 +35,7 @@ class RunLister {
   Task<Result<Listed>> list_indexed_cuts(std::uint64_t cursor);
   Result<std::vector<FileCount>> list_files(InodeNumber after, std::size_t count_max);
   Result<std::optional<Layout>> find_layout(InodeNumber inode);
-  Task<Result<DataBlocks>> list_data(InodeNumber inode, BlockIndex first, std::uint32_t step);
+  Task<Result<DataBlocks>> list_data(InodeNumber inode, BlockIndex first, Striping step);
 
  private:
   struct Request {

@@ -31,15 +31,15 @@ BlockState state_of(RunKind kind) {
 }
 
 bool is_what_index_names(const RunHeader& header, const ClassKey& key, const StoredRun& run) {
-  const BlockRun blocks = {key.residue + (run.first - run.skip) * run.step, run.step, run.record_count};
+  const BlockRun blocks = {run.step.block_at(key.residue, run.first - run.skip), run.step, run.record_count};
   return header.inode == key.inode && header.kind == run.kind && header.blocks == blocks && header.cut == run.cut &&
          header.version == run.version && header.last_size == run.last_size &&
          header.layout.block_size == run.block_size();
 }
 
 Result<void> check_blocks(const BlockRun& blocks) {
-  const bool possible = blocks.count > 0 && blocks.step > 0 && blocks.first <= kBlockIndexMax &&
-                        std::uint64_t{blocks.count - 1} * blocks.step <= kBlockIndexMax - blocks.first;
+  const bool possible =
+      blocks.count > 0 && blocks.step.is_valid() && blocks.first <= kBlockIndexMax && blocks.last() <= kBlockIndexMax;
   if (possible) return {};
   return Error{ErrorCode::Malformed, "impossible blocks"};
 }
@@ -58,11 +58,11 @@ Buffer zeros(std::size_t size) {
 template <class With, class Without>
 void cover(const ClassKey& key, const BlockRun& blocks, const std::vector<StoredRun>& runs, With with,
            Without without) {
-  Unit at = unit_of(blocks.first, blocks.step);
+  Unit at = blocks.step.unit_of(blocks.first);
   const Unit end = at + blocks.count;
   const auto gap_until = [&](Unit until) {
     if (at < until)
-      without(BlockRun{key.residue + at * blocks.step, blocks.step, static_cast<std::uint32_t>(until - at)});
+      without(BlockRun{blocks.step.block_at(key.residue, at), blocks.step, static_cast<std::uint32_t>(until - at)});
   };
   for (const StoredRun& run : runs) {
     gap_until(run.first);
@@ -169,13 +169,13 @@ void add_data(const RunReader::Source& source, const RunReader::Loaded& loaded, 
 Task<void> RunReader::load_index(InodeNumber inode, BlockRun blocks) {
   if (!parts_.usable() || !check_blocks(blocks)) co_return;
   co_await parts_.cuts->load(inode);
-  const Unit begin = unit_of(blocks.first, blocks.step);
+  const Unit begin = blocks.step.unit_of(blocks.first);
   co_await parts_.index->load(class_of(inode, blocks), begin, begin + blocks.count);
 }
 
 bool RunReader::may_have(InodeNumber inode, const BlockRun& blocks) {
   if (!parts_.usable() || !check_blocks(blocks)) return true;
-  const Unit begin = unit_of(blocks.first, blocks.step);
+  const Unit begin = blocks.step.unit_of(blocks.first);
   return parts_.index->may_have(class_of(inode, blocks), begin, begin + blocks.count);
 }
 
@@ -183,7 +183,7 @@ Result<std::vector<StoredRun>> RunReader::current(InodeNumber inode, const Block
   MENDFS_TRY_VOID(parts_.usable());
   MENDFS_TRY_VOID(check_blocks(blocks));
   const ClassKey key = class_of(inode, blocks);
-  const Unit begin = unit_of(blocks.first, blocks.step);
+  const Unit begin = blocks.step.unit_of(blocks.first);
   const Unit end = begin + blocks.count;
   MENDFS_TRY(const CutEntry* const cut, parts_.checked(parts_.cuts->get(inode)));
   MENDFS_TRY(const std::vector<StoredRun> overlapping, parts_.checked(parts_.index->overlapping(key, begin, end)));

@@ -259,8 +259,7 @@ bool Tree::is_writable(const Layout& layout, Bytes bytes) const {
   const std::shared_ptr<const HolderTable> lists = filesystem_.lists();
   const BlockIndex first = bytes.offset / layout.block_size;
   const BlockIndex end = (bytes.offset + bytes.size + layout.block_size - 1) / layout.block_size;
-  // After so many blocks the ranges repeat.
-  for (BlockIndex block = first; block < std::min<BlockIndex>(end, first + layout.slot_count); ++block) {
+  for (const BlockIndex block : column_starts(first, end, layout)) {
     const HolderList* list = lists->find(range_of(block, layout));
     if (list == nullptr) continue;  // not known yet
     const std::vector<Slot> holders = list->slots();

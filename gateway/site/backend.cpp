@@ -64,8 +64,7 @@ std::vector<std::uint32_t> slots_of(const Backend& backend, const protocol::Attr
   if (size == 0 || layout.slot_count == 0) return slots;
   const BlockIndex first = offset / layout.block_size;
   const BlockIndex last = (offset + size - 1) / layout.block_size;
-  // After so many blocks they repeat.
-  for (BlockIndex block = first; block <= last && block < first + layout.slot_count; ++block)
+  for (const BlockIndex block : column_starts(first, last + 1, layout))
     for (const Slot slot : holders_of(backend, block, layout)) slots.push_back(slot);
   std::sort(slots.begin(), slots.end());
   slots.erase(std::unique(slots.begin(), slots.end()), slots.end());

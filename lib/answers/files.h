@@ -113,6 +113,8 @@ struct Redundancy {
   std::uint32_t copies = 0;
   std::uint32_t write_min = 0;
   std::uint32_t block_size = 0;
+  std::uint32_t stripe_size = 0;  // 0: a metaserver of 1.0.0, whose stripe is the block
+  bool audit = true;
   std::string survives;
   std::string warning;
   std::uint64_t following = 0;  // how many folders are still being migrated
@@ -123,6 +125,8 @@ struct Redundancy {
     v("copies", copies);
     v("write_min", write_min);
     v("block_size", block_size);
+    v("stripe_size", stripe_size);
+    v("audit", audit);
     v("survives", survives);
     v("warning", warning);
     v("following", following);

@@ -15,8 +15,7 @@ std::uint32_t start_slot(std::string_view absolute_path, std::uint32_t slot_coun
 }
 
 std::uint32_t column_of(BlockIndex block, const Layout& layout) {
-  // block % N first: start + block may overflow for no block below kFileSizeMax, but outside values are not trusted.
-  return static_cast<std::uint32_t>((layout.start + block % layout.slot_count) % layout.slot_count);
+  return (layout.start + layout.striping().residue_of(block)) % layout.slot_count;
 }
 
 std::uint32_t ring_index(RingNumber ring) {
@@ -26,11 +25,25 @@ std::uint32_t ring_index(RingNumber ring) {
 
 Range range_at(std::uint32_t column, RingNumber ring) { return Range{ring_index(ring) * kSlotCountMax + column}; }
 
-BlockRun share_of(BlockIndex first, std::uint64_t count, Range range, const Layout& layout) {
+BlockIndex first_in_range(BlockIndex block, Range range, const Layout& layout) {
   const std::uint32_t n = layout.slot_count;
-  const std::uint64_t skip = (column_of(range) + n - column_of(first, layout)) % n;
-  if (skip >= count) return {first, n, 0};
-  return {first + skip, n, static_cast<std::uint32_t>((count - skip + n - 1) / n)};
+  const std::uint64_t skip = (column_of(range) + n - column_of(block, layout)) % n;
+  return skip == 0 ? block : layout.striping().stripe_end(block) + (skip - 1) * layout.stripe_blocks;
+}
+
+std::vector<BlockIndex> column_starts(BlockIndex first, BlockIndex end, const Layout& layout) {
+  std::vector<BlockIndex> starts;
+  starts.reserve(layout.slot_count);
+  for (; first < end && starts.size() < layout.slot_count; first = layout.striping().stripe_end(first))
+    starts.push_back(first);
+  return starts;
+}
+
+BlockRun share_of(BlockIndex first, std::uint64_t count, Range range, const Layout& layout) {
+  const Striping step = layout.striping();
+  const BlockIndex begin = first_in_range(first, range, layout);
+  if (begin - first >= count) return {first, step, 0};
+  return {begin, step, static_cast<std::uint32_t>(step.count_between(begin, first + count))};
 }
 
 Result<void> check_layout(const Layout& layout) {
@@ -46,6 +59,8 @@ Result<void> check_layout(const Layout& layout) {
     return Error{ErrorCode::InvalidArgument, "a file has 1 to N copies of each block"};
   if (!std::has_single_bit(layout.block_size) || layout.block_size < kBlockSizeMin || layout.block_size > kBlockSizeMax)
     return Error{ErrorCode::InvalidArgument, "the block size is a power of two from 512 to 1048576"};
+  if (!std::has_single_bit(layout.stripe_blocks) || layout.stripe_size() > kStripeSizeMax)
+    return Error{ErrorCode::InvalidArgument, "the stripe is a power of two from one block to 64 MiB"};
   return {};
 }
 

@@ -1,8 +1,9 @@
-// Where each block of a file lives. Only this file knows the rule.
+// Where each block of a file lives. Only this file and striping.h know the rule.
 //
-// Blocks go round robin over the columns of the layout's ring, beginning at the layout's start:
+// Stripes go round robin over the columns of the layout's ring, beginning at the layout's start. By default a stripe is
+// one block.
 //
-//   block          0   1   2   3   4
+//   stripe         0   1   2   3   4
 //   column         1   2   0   1   2     3 columns, start = 1
 //
 // All blocks of a column are one *range*. The blocks of a range have the same holders, which holders.h lists; so
@@ -11,6 +12,7 @@
 #pragma once
 
 #include <string_view>
+#include <vector>
 
 #include "base/error.h"
 #include "block/types.h"
@@ -59,6 +61,10 @@ class AllRanges {
 /// Of the ring of this layout.
 inline AllRanges all_ranges(const Layout& layout) { return {range_at(0, layout.ring), layout.slot_count}; }
 
+/// The first block from `block` on that is in `range`.
+BlockIndex first_in_range(BlockIndex block, Range range, const Layout& layout);
+/// Of each column that has some of the blocks [first, end), the first of those. They ascend.
+std::vector<BlockIndex> column_starts(BlockIndex first, BlockIndex end, const Layout& layout);
 /// The blocks of [first, first + count) that are in `range`; count 0 when there are none.
 BlockRun share_of(BlockIndex first, std::uint64_t count, Range range, const Layout& layout);
 

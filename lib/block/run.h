@@ -24,7 +24,7 @@ struct RunHeader {
   RunKind kind = RunKind::Data;
   InodeNumber inode = 0;
   Layout layout;
-  BlockRun blocks;         // step == layout.slot_count
+  BlockRun blocks;         // step == layout.striping()
   std::uint32_t copy = 0;  // which copy of these blocks this is
   std::uint64_t cut = 0;   // the file's cut number it was written under
   Version version;         // one for all its blocks

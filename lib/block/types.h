@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "block/striping.h"
+
 namespace mendfs {
 
 /// A file, for ever: never used again, not even when a power cut loses the end of the log, because the high 24 bits
@@ -21,12 +23,11 @@ using RingNumber = std::uint64_t;
 using Slot = std::uint32_t;
 /// The blocks of a column of a ring (placement.h). They share their holders (holders.h).
 enum class Range : std::uint32_t {};
-/// A block of a file, counted from 0.
-using BlockIndex = std::uint64_t;
 
 constexpr std::uint32_t kBlockSizeDefault = 512;
 constexpr std::uint32_t kBlockSizeMin = 512;
 constexpr std::uint32_t kBlockSizeMax = 1u << 20;
+constexpr std::uint32_t kStripeSizeMax = Striping::kStripeBlocksMax * kBlockSizeMin;
 constexpr std::uint32_t kCopyCountMax = 5;
 constexpr std::uint32_t kCopyCountDefault = 2;  // of new rings
 constexpr std::uint32_t kSlotCountMax = 256;
@@ -60,7 +61,10 @@ struct Layout {
   std::uint32_t start = 0;       // x, 0 .. N-1
   std::uint32_t block_size = kBlockSizeDefault;
   std::uint32_t copy_count = kCopyCountDefault;  // R, 1 .. N
+  std::uint32_t stripe_blocks = 1;               // so many blocks in a row are in one column; a power of two
 
+  Striping striping() const { return {slot_count, stripe_blocks}; }
+  std::uint64_t stripe_size() const { return std::uint64_t{stripe_blocks} * block_size; }
   bool operator==(const Layout&) const = default;
   template <class V>
   void fields(V& v) {
@@ -69,6 +73,7 @@ struct Layout {
     v("start", start);
     v("block_size", block_size);
     v("copy_count", copy_count);
+    v.since(18, "stripe_blocks", stripe_blocks);
   }
 };
 
@@ -171,22 +176,26 @@ struct Layer {
 
 using Digest = std::array<std::byte, 32>;
 
-/// Blocks first, first + step, ... (count of them) of one file: what one server holds of a range.
+/// Blocks of one file that follow each other in a column: what one server holds of a range.
 struct BlockRun {
   BlockIndex first = 0;
-  std::uint32_t step = 1;  // N of the layout; 1 for every block
+  Striping step = {};  // of the layout; the default is for every block
   std::uint32_t count = 0;
 
-  BlockIndex at(std::uint32_t index) const { return first + std::uint64_t{index} * step; }
+  BlockIndex at(std::uint32_t index) const { return step.advance(first, index); }
   BlockIndex last() const { return at(count - 1); }
+  /// Returns how many of them lie before `block`.
+  std::uint32_t count_before(BlockIndex block) const {
+    return static_cast<std::uint32_t>(std::min<std::uint64_t>(count, step.count_between(first, block)));
+  }
   bool contains(BlockIndex block) const {
-    return count > 0 && block >= first && block <= last() && (block - first) % step == 0;
+    return count > 0 && block >= first && block <= last() && step.residue_of(block) == step.residue_of(first);
   }
   bool operator==(const BlockRun&) const = default;
   template <class V>
   void fields(V& v) {
     v("first", first);
-    v("step", step);
+    v("step", step.packed());
     v("count", count);
   }
 };

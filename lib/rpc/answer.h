@@ -54,6 +54,10 @@ class KeyWriter {
     if (member) put(key, to_value(*member));
   }
   template <class T>
+  void since(int /*level*/, const char* key, const T& member) {
+    (*this)(key, member);
+  }
+  template <class T>
   void flat(const T& part) {
     const_cast<T&>(part).fields(*this);  // fields() also serves for reading, so it is not const
   }
@@ -86,6 +90,10 @@ class KeyReader {
     if (value != nullptr && !read_value(*value, member.emplace())) member.reset();
   }
   template <class T>
+  void since(int /*level*/, const char* key, T& member) {
+    (*this)(key, member);
+  }
+  template <class T>
   void flat(T& part) {
     part.fields(*this);
   }
@@ -109,9 +117,13 @@ class KeyReader {
 };
 
 template <class T>
-concept HasKeys = requires(T& answer, KeyWriter& writer) { answer.fields(writer); };
+concept HasKeys = requires(T& answer, KeyWriter& writer) {
+  answer.fields(writer);
+};
 template <class T>
-concept IsMapByName = std::same_as<typename T::key_type, std::string> && requires { typename T::mapped_type; };
+concept IsMapByName = std::same_as<typename T::key_type, std::string> && requires {
+  typename T::mapped_type;
+};
 
 template <class T>
 bool read_value(const Value& value, T& into) {

@@ -42,7 +42,7 @@ Task<std::vector<BlockCopies>> look(Servers* servers, CheckedFile* checked, Bloc
   const LocatedFile& file = checked->file;
   std::vector<BlockCopies> found;
   while (first < end) {
-    const BlockRun blocks = protocol::column_from(first, file.layout.slot_count, end);
+    const BlockRun blocks = protocol::column_from(first, file.layout.striping(), end);
     std::vector<Task<Answer>> questions;
     for (const Slot slot : file.holders_of(first)) questions.push_back(ask_for_blocks(servers, checked, slot, blocks));
     const std::vector<Answer> answers = co_await all_of(servers->loop(), std::move(questions));
@@ -89,7 +89,10 @@ Task<Result<LocatedFile>> locate(Servers* servers, std::string path) {
   std::vector<rpc::Value> parameters{rpc::text_or_bytes(path)};
   const auto answer = co_await servers->ask("ns.locate", std::move(parameters));
   if (!answer.ok()) co_return about(path, answer.error());
-  co_return read_located(path, *answer);
+  MENDFS_CO_TRY(LocatedFile file, read_located(path, *answer));
+  // No answer has told the level, and below this one the layout would be sent without its stripe.
+  if (file.layout.stripe_blocks > 1) use_level(18);
+  co_return file;
 }
 
 Task<Result<std::uint64_t>> mend_run(Servers* servers, const LocatedFile* file, Slot slot, InodeNumber data_number,
@@ -117,7 +120,7 @@ Task<Result<CheckedFile>> check_copies(Servers* servers, std::string path) {
     CheckedFile checked;
     checked.file = file;
     std::vector<Task<std::vector<BlockCopies>>> checks;
-    for (BlockIndex first = 0; first < file.layout.slot_count; ++first)
+    for (const BlockIndex first : column_starts(0, file.block_count(), file.layout))
       checks.push_back(check_column(servers, &checked, first));
     const std::vector<std::vector<BlockCopies>> columns = co_await all_of(servers->loop(), std::move(checks));
     for (const std::vector<BlockCopies>& column : columns)

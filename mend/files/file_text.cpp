@@ -44,9 +44,11 @@ std::uint64_t unplaced_of(const BlockCopies& run, const LocatedFile& file) {
 }
 
 std::string describe_run(const BlockRun& blocks, const BlockCopies& run, const LocatedFile& file) {
-  std::string line = blocks.count == 1 ? fmt::format("block {}:", blocks.first)
-                                       : fmt::format("{} blocks from {} to {}, one in {}:", blocks.count, blocks.first,
-                                                     blocks.last(), blocks.step);
+  std::string line =
+      blocks.count == 1
+          ? fmt::format("block {}:", blocks.first)
+          : fmt::format("{} blocks from {} to {}, one {}in {}:", blocks.count, blocks.first, blocks.last(),
+                        blocks.step.stripe_blocks() > 1 ? "stripe " : "", blocks.step.columns());
   for (std::uint32_t copy = 0; copy < run.copies.size(); ++copy)
     line += fmt::format("{} {} on dataserver {}", copy == 0 ? "" : ",", to_text(run.copies[copy]),
                         file.holders_of(blocks.first)[copy]);
@@ -80,6 +82,7 @@ std::string describe(const CheckedFile& checked, bool with_blocks) {
   std::string lines =
       fmt::format("{}: {} bytes, inode {}, {} blocks of {} bytes, {} copies of each\n", file.path, file.size,
                   file.inode, count_copies(checked).blocks, file.layout.block_size, file.layout.copy_count);
+  if (file.layout.stripe_blocks > 1) lines += fmt::format("in stripes of {} blocks\n", file.layout.stripe_blocks);
   if (!file.below.empty())
     lines += fmt::format("{} blocks are shared with clones, versions or snapshots; {} below its own\n",
                          count_shared(checked), count_of(file.below.size(), "layer lies", "layers lie"));
@@ -112,6 +115,7 @@ ordered_json to_json(const CheckedFile& checked, bool with_blocks) {
                     {"data_number", std::to_string(file.data_number)},
                     {"size", std::to_string(file.size)},
                     {"block_size", file.layout.block_size},
+                    {"stripe_size", file.layout.stripe_size()},
                     {"blocks", counts.blocks},
                     {"blocks_shared", count_shared(checked)},
                     {"layers", file.below.size()},

@@ -1,6 +1,8 @@
 // `mend set`: how many copies there are of what is in a folder, its quota and its trash.
 #include <fmt/core.h>
 
+#include <algorithm>
+#include <bit>
 #include <charconv>
 #include <memory>
 #include <utility>
@@ -35,6 +37,8 @@ struct SetOptions {
   std::string path;
   std::string path_in_mount;  // as it was typed, if that mount is to say who may set a quota or a trash
   cli::Redundancy wanted;
+  std::optional<std::uint32_t> stripe_size;
+  std::optional<bool> audit;
   protocol::FolderSettings settings;
   bool as_json = false;
 };
@@ -51,6 +55,18 @@ Result<std::uint64_t> parse_quota_of_files(std::string_view text) {
   if (is_no_quota(text) || (error == std::errc{} && end == text.data() + text.size() && count <= INT64_MAX))
     return count;
   return Error{ErrorCode::InvalidArgument, fmt::format("'{}' is no number of files, nor off", as_one_line(text))};
+}
+
+Result<std::uint32_t> parse_stripe(std::string_view text) {
+  MENDFS_TRY(const std::uint64_t size, parse_byte_size(text));
+  if (std::has_single_bit(size) && size >= kBlockSizeMin && size <= kStripeSizeMax)
+    return static_cast<std::uint32_t>(size);
+  return Error{ErrorCode::InvalidArgument, "the stripe is 512, 1K, 2K, 4K, ... up to 64M"};
+}
+
+Result<bool> parse_on_or_off(std::string_view text) {
+  if (text == "on" || text == "off") return text == "on";
+  return Error{ErrorCode::InvalidArgument, fmt::format("'{}' is neither on nor off", as_one_line(text))};
 }
 
 template <class T>
@@ -115,19 +131,25 @@ Task<Result<void>> check_quota_and_trash(Servers* servers, SetOptions options) {
 
 Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   const cli::Redundancy& wanted = options.wanted;
-  const bool migrates = wanted.copies || wanted.write_min || wanted.block_size;
-  if (migrates) {
+  const bool migrates = wanted.copies || wanted.write_min || wanted.block_size || options.stripe_size;
+  if (migrates || options.audit) {
     const Result<void> fits = co_await check_quota_and_trash(servers, options);
     if (!fits.ok()) co_return complain(fits.error());
   }
   std::vector<rpc::Value> parameters{options.path, wanted.copies.value_or(0), wanted.write_min.value_or(0),
                                      wanted.block_size.value_or(0)};
+  if (options.stripe_size || options.audit) parameters.emplace_back(options.stripe_size.value_or(0));
+  if (options.audit) parameters.emplace_back(*options.audit);
   const auto answer = co_await servers->change("ns.set_redundancy", std::move(parameters));
   const auto kept = rpc::printable_answer<answers::Redundancy>(answer);
   if (!kept.ok()) co_return complain(about(options.path, kept.error()));
+  if ((options.stripe_size || options.audit) && kept->stripe_size == 0)
+    co_return complain(
+        {ErrorCode::NotSupported, "the stripe and the audit can be set only after `mend upgrade finish`"});
   const Result<std::optional<protocol::FolderReply>> limits = co_await set_quota_and_trash(servers, options);
   if (!limits.ok())
-    co_return complain({limits.code(), limits.error().message + (migrates ? "; only how files are kept was set" : "")});
+    co_return complain({limits.code(), limits.error().message +
+                                           (migrates || options.audit ? "; only how files are kept was set" : "")});
   const std::optional<protocol::FolderReply>& folder = *limits;
   std::string trash_warning;
   if (folder && folder->trash != 0) trash_warning = co_await warn_of_crowded_trash(servers);
@@ -139,6 +161,8 @@ Task<Outcome> set_redundancy(Servers* servers, SetOptions options) {
   }
   std::string lines = fmt::format("{}: copies {}, write-min {}, block size {}: {}\n", options.path, kept->copies,
                                   kept->write_min, size_text(kept->block_size), kept->survives);
+  lines += fmt::format("stripe {}, audit {}\n", size_text(std::max(kept->stripe_size, kept->block_size)),
+                       kept->audit ? "on: a read checks all copies" : "off: a read checks one copy, and the scrub all");
   if (folder) lines += describe_settings(*folder) + describe_retention(*folder, options.settings.trash.has_value());
   if (!trash_warning.empty()) lines += "warning: " + trash_warning + "\n";
   if (options.settings.quota_bytes == 0U) lines += "quota: off for bytes\n";
@@ -168,6 +192,12 @@ void add_set(CLI::App& group, Choice& choice) {
                               "named stays as it is.",
                               choice);
   cli::add_redundancy(app, options->wanted);
+  add_setting(app, "--stripe", options->stripe_size, &parse_stripe,
+              "So many bytes in a row go to one dataserver, from one block (the default) up to 64M. Hard disks want 4M")
+      ->type_name("SIZE");
+  add_setting(app, "--audit", options->audit, &parse_on_or_off,
+              "Whether a read also checks the other copies (on). Off saves disk time, and leaves them to the scrub")
+      ->type_name("on|off");
   protocol::FolderSettings& settings = options->settings;
   add_setting(app, "--trash", settings.trash, &parse_retention,
               "Keep deleted and replaced files for so long, as in 24h or 7d, while the disks have 20 % free; off; or "

@@ -120,6 +120,8 @@ rpc::Call call_of(const Step& step) {
   switch (step.kind) {
     case Step::Kind::AddDataserver:
       return {"ring.add_server", {address}};
+    case Step::Kind::SetStripes:
+      return {"ns.set_redundancy", {"/", 0, 0, kFirstBlockSize, kFirstStripeSize, false}};
     case Step::Kind::SetCopies:
       return {"ns.set_redundancy", {"/", kProtectedCopies, kProtectedWriteMin, 0}};
     case Step::Kind::AddMetaserver:
@@ -201,6 +203,7 @@ Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
                                      co_await servers->ask("ns.set_redundancy", std::move(question))));
   view.copies = root.copies;
   view.write_min = root.write_min;
+  view.has_stripes = root.stripe_size != kBlockSizeDefault;
   view.is_migrating = root.following > 0;
   // A filesystem of an earlier version cannot tell while it counts its files. Its settings stay as they are.
   const Result<protocol::FolderReply> folder = co_await ask_about_root(servers, folder_op::Measure());

@@ -40,6 +40,16 @@ void wait_for_votes(std::vector<Step>& steps, const std::vector<ClusterView::Met
 
 Step set_trash() { return {StepKind::SetTrash, fmt::format("keep deleted files for {} hours", kProtectedTrashHours)}; }
 
+/// The trash is set last, because it shows that all of this was done.
+void set_up_root(std::vector<Step>& steps, const ClusterView& view) {
+  if (view.has_trash) return;
+  if (!view.has_stripes)
+    steps.push_back({StepKind::SetStripes,
+                     fmt::format("store files in stripes of {} MiB and blocks of {} KiB; a read checks one copy",
+                                 kFirstStripeSize >> 20, kFirstBlockSize >> 10)});
+  steps.push_back(set_trash());
+}
+
 /// The copies are set last, because they show that all of this was done.
 void protect_root(std::vector<Step>& steps, const ClusterView& view) {
   if (view.copies != kFirstCopies || view.write_min != kFirstCopies) return;
@@ -123,10 +133,10 @@ std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDi
   std::vector<Step> steps;
   if (view.filesystem.empty()) {
     steps.push_back({StepKind::Create, "make the filesystem of the dataservers " + to_string(missing), missing});
-    steps.push_back(set_trash());
+    set_up_root(steps, view);
     return steps;
   }
-  if (is_new && !view.has_trash) steps.push_back(set_trash());
+  if (is_new) set_up_root(steps, view);
   ClusterView after = view;
   for (const Address& address : missing) {
     steps.push_back(step_for(StepKind::AddDataserver, "add the dataserver {}", address));

@@ -21,6 +21,9 @@ constexpr std::uint32_t kProtectedCopies = 3;
 constexpr std::uint32_t kProtectedWriteMin = 2;
 /// Every new filesystem keeps deleted files this long.
 constexpr std::uint32_t kProtectedTrashHours = 24;
+/// Every new filesystem is set for hard disks. bench/disks.py has chosen these.
+constexpr std::uint32_t kFirstBlockSize = 4U << 10;
+constexpr std::uint32_t kFirstStripeSize = 4U << 20;
 
 struct ClusterView {
   struct Dataserver {
@@ -44,6 +47,7 @@ struct ClusterView {
   // These describe the root folder.
   std::uint64_t copies = 0;
   std::uint64_t write_min = 0;
+  bool has_stripes = false;  // or blocks that somebody has chosen
   bool has_trash = false;
   bool is_migrating = false;
 
@@ -59,6 +63,7 @@ struct Step {
   enum class Kind {
     Create,
     AddDataserver,
+    SetStripes,
     SetTrash,
     SetCopies,
     AddMetaserver,

@@ -78,7 +78,8 @@ void NameMethods::add_to(rpc::MethodTable& methods) {
       "'77', ...}]",
       &NameMethods::list);
   add(methods, "ns.locate", "S:s,S:6",
-      "ns.locate(path): where a file's blocks are: block i is on the servers holders[(start + i) mod slot_count], the "
+      "ns.locate(path): where a file's blocks are: block i is on the servers holders[(start + i / stripe_blocks) mod "
+      "slot_count], the "
       "primary first. Dataservers know the file by its data_number. Blocks that it has never written come from the "
       "first of its `layers` that has them. Example: ns.locate('/a') -> {'inode': ..., "
       "'data_number': ..., 'start': 3, 'slot_count': 5, 'block_size': 512, 'holders': [[0, 1], [1, 2], ...], "

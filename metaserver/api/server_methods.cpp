@@ -64,8 +64,9 @@ void ServerMethods::add_to(rpc::MethodTable& methods) {
       "which "
       "may be dead. Answers its number. Example: ring.replace_server(3, 'd7:2222') -> 5",
       &ServerMethods::replace_server);
-  add(methods, "ns.set_redundancy", "S:siii,S:6iii",
-      "ns.set_redundancy(path, copies, write_min, block_size): how files in this folder are kept; 0: as it is. What is "
+  add(methods, "ns.set_redundancy", "S:siii,S:6iii,S:siiii,S:6iiii,S:siiiib,S:6iiiib",
+      "ns.set_redundancy(path, copies, write_min, block_size[, stripe_size[, audit]]): how files in this folder are "
+      "kept; 0 for a number: as it is. What is "
       "there already is migrated: 'following' folders have files that are still kept as before, and those in 'waiting' "
       "could not be migrated yet. Example: ns.set_redundancy('/thesis', 3, 2, 0) -> {'copies': 3, 'write_min': 2, "
       "'block_size': 512, 'survives': 'survives the loss of 2 hosts for reading, 1 for writing', 'warning': '', "
@@ -108,9 +109,18 @@ Task<Result<rpc::Value>> ServerMethods::set_redundancy(Parameters parameters) {
   if (copies != 0) wanted.copy_count = copies;
   if (write_min != 0) wanted.write_min = write_min;
   if (block_size != 0) wanted.block_size = block_size;
-  const bool is_question = copies == 0 && write_min == 0 && block_size == 0;
+  if (parameters.size() > 4) {
+    MENDFS_CO_TRY(const std::uint64_t stripe_size, rpc::as_integer(parameters, 4, "stripe_size"));
+    if (stripe_size != 0) wanted.stripe_size = stripe_size;
+  }
+  if (parameters.size() > 5) {
+    const bool* const audit = parameters[5].get<bool>();
+    if (audit == nullptr) co_return Error{ErrorCode::InvalidArgument, "audit is true or false"};
+    wanted.audit = *audit;
+  }
+  const bool is_question = copies == 0 && write_min == 0 && block_size == 0 && !wanted.stripe_size && !wanted.audit;
   MENDFS_CO_TRY(const protocol::Attributes found, leading_.names.resolve(path));
-  Result<Redundancy> redundancy = redundancy_.of(found.inode);
+  Result<StorageSetting> redundancy = redundancy_.of(found.inode);
   if (!is_question) MENDFS_CO_TRY_VOID(leading_.read_only.check());
   if (!is_question) redundancy = co_await redundancy_.set(found.inode, std::move(wanted));
   if (!redundancy.ok()) co_return redundancy.error();
@@ -120,6 +130,8 @@ Task<Result<rpc::Value>> ServerMethods::set_redundancy(Parameters parameters) {
   out.copies = redundancy->copy_count;
   out.write_min = redundancy->write_min;
   out.block_size = redundancy->block_size;
+  out.stripe_size = static_cast<std::uint32_t>(redundancy->stripe_size());
+  out.audit = redundancy->audit;
   out.survives = protection.survives;
   out.warning = protection.warning;
   out.following = left.folder_count;

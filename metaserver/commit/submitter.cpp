@@ -29,7 +29,7 @@ bool is_of_files_or_sessions(const Command& command) {
                    UpdateVersion, KeepBytes, MakeCopy, MoveData, DropDeleted, TakeData, TakePlace, EndFollowing,
                    CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion, ThawFile,
                    SettleCopy, TidyLayer, EndMerge, TakeSnapshot, AdvanceSnapshot, SetSchedule, TrashOrphans, EndCensus,
-                   LogRunningTime>(command.body);
+                   LogRunningTime, SetAudit>(command.body);
 }
 
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.

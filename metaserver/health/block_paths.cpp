@@ -193,7 +193,7 @@ Task<bool> BlockPaths::has(protocol::Attributes file, Place place, Time deadline
 
   const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(place.count, protocol::kUnmendedSpan));
   protocol::CheckRequest request;
-  request.parts.push_back({file.data(), file.layout, {place.first, file.layout.slot_count, count}, false, file.below});
+  request.parts.push_back({file.data(), file.layout, {place.first, file.layout.striping(), count}, false, file.below});
   const Result<protocol::CheckReply> reply = co_await protocol::call_control<protocol::CheckRequest>(
       leading_.env.network, *server, std::move(request), deadline);
   if (!reply.ok() || !protocol::goes_on(*reply, 1)) co_return true;

@@ -55,7 +55,7 @@ struct DamageSurvey::Doubt {
       has_bad_copy |= is_bad;
       // Beyond the end only a damaged copy shows that a block was written.
       if (next < file_end || is_bad) is_unreadable = is_unreadable || !is_readable(copies);
-      next += std::uint64_t{copies.front().count} * part.blocks.step;
+      next = part.blocks.step.advance(next, copies.front().count);
     }
     part.blocks = protocol::column_from(next, part.blocks.step, end);
   }
@@ -228,7 +228,7 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
   const auto doubt = [&](BlockIndex begin, BlockIndex end, InodeNumber damaged) {
     Doubt& added = doubts.emplace_back();
     added.file = index;
-    added.part = {file.data(), layout, protocol::column_from(begin, layout.slot_count, end), damaged != 0, file.below};
+    added.part = {file.data(), layout, protocol::column_from(begin, layout.striping(), end), damaged != 0, file.below};
     added.damaged = damaged;
     added.begin = begin;
     added.end = end;
@@ -251,11 +251,11 @@ Harm DamageSurvey::suspect(const protocol::Attributes& file, std::size_t index, 
   for (std::uint32_t layer = 0; layer < (protocol::is_layer(file.mode) ? 1 : layers.layer_count()); ++layer) {
     const auto places = unmended_.find(layers.number_of(layer));
     if (places == unmended_.end()) continue;
-    const std::uint64_t span = std::uint64_t{protocol::kUnmendedSpan} * layout.slot_count;
     const std::uint64_t block_count_max = (kFileSizeMax + layout.block_size - 1) / layout.block_size;
     for (const auto& [first, news] : places->second)
       if (!holders_of(range_of(first, layout)).empty())
-        doubt(first, std::min(block_count_max, first + span), places->first);
+        doubt(first, std::min(block_count_max, layout.striping().advance(first, protocol::kUnmendedSpan)),
+              places->first);
   }
   return Harm::None;
 }

@@ -8,7 +8,7 @@ namespace mendfs::metaserver {
 
 std::vector<FileColumn> columns_of(const Layout& layout, std::uint64_t size) {
   std::vector<FileColumn> columns;
-  for (BlockIndex block = 0; block < layout.slot_count && block * layout.block_size < size; ++block)
+  for (const BlockIndex block : column_starts(0, (size + layout.block_size - 1) / layout.block_size, layout))
     columns.push_back({range_of(block, layout), block});
   return columns;
 }

@@ -110,12 +110,12 @@ Task<Result<std::uint64_t>> FileMover::used_size(protocol::Attributes file) {
   }
 }
 
-Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring) {
+Task<Result<void>> FileMover::move(InodeNumber inode, RingNumber ring, std::uint32_t stripe_blocks) {
   MENDFS_CO_TRY(const std::vector<SessionId> writers, leading_.names.writers(inode));
   if (!writers.empty()) co_return Error{ErrorCode::Busy, "it is open for writing"};
   MENDFS_CO_TRY(const protocol::Attributes before, leading_.names.attributes(inode));
   MENDFS_CO_TRY_VOID(co_await mount());
-  Command::Body body = MakeCopy{.of = inode, .ring = ring};
+  Command::Body body = MakeCopy{.of = inode, .ring = ring, .stripe_blocks = stripe_blocks};
   // Else a power cut may leave bytes on dataservers that nobody knows.
   const Result<Outcome> made = co_await leading_.submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(made));

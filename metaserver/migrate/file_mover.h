@@ -28,7 +28,7 @@ class FileMover {
   Task<void> begin();
   /// The file lies in this ring then, or in the one that has taken its place. Busy: somebody has it open for writing,
   /// or has changed it meanwhile. StaleHandle: it is gone, or the copy is. Many files may be moved at once.
-  Task<Result<void>> move(InodeNumber inode, RingNumber ring);
+  Task<Result<void>> move(InodeNumber inode, RingNumber ring, std::uint32_t stripe_blocks);
   /// Writes all that the upper layer has before `end` into the lower one, durably. Nobody sees that: the upper one
   /// hides just these blocks. Io: one of them is lost. `may_go_on` is asked now and then. Requires: it is settled.
   /// For level 17: from 18 on, the dataservers merge (layer_holders.h).

@@ -81,7 +81,7 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
     // Files that are renamed meanwhile may have been passed over: once more, until there is nothing left to do.
     for (std::uint64_t moved_before = UINT64_MAX; moved_before != folders_[folder].moved_count;) {
       moved_before = folders_[folder].moved_count;
-      std::vector<Redundancy> before = record.before;
+      std::vector<StorageSetting> before = record.before;
       const Result<void> walked = co_await walk(folder, std::move(before));
       co_await until_files_are_tried(folder);
       if (!walked.ok() && walked.code() != ErrorCode::StaleHandle) co_return walked.error();
@@ -101,7 +101,7 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
   co_return true;
 }
 
-Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<Redundancy> before) {
+Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<StorageSetting> before) {
   for (std::uint64_t cookie = 0;;) {
     {
       const std::optional<Places::Guard> turn = co_await turns_.take(Time::max());
@@ -119,21 +119,24 @@ Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<Redundancy> be
 }
 
 /// One that was set as its parent was had inherited that. It is set anew, and then comes to its turn itself.
-Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<Redundancy> before) {
-  const Result<Redundancy> present = redundancy_.of(folder);
+Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber folder,
+                                              std::vector<StorageSetting> before) {
+  const Result<StorageSetting> present = redundancy_.of(folder);
   if (!present.ok() || std::find(before.begin(), before.end(), *present) == before.end()) co_return Result<void>();
-  MENDFS_CO_TRY(const Redundancy wanted, redundancy_.of(parent));
+  MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(parent));
   RedundancyKeeper::Wanted as_parent;
   as_parent.block_size = wanted.block_size;
   as_parent.copy_count = wanted.copy_count;
   as_parent.write_min = wanted.write_min;
+  as_parent.stripe_size = wanted.stripe_size();
+  as_parent.audit = wanted.audit;
   MENDFS_CO_TRY_VOID(co_await redundancy_.set(folder, std::move(as_parent)));
   co_return Result<void>();
 }
 
 bool Follower::is_to_follow(InodeNumber folder, InodeNumber inode) {
-  const Result<Redundancy> wanted = redundancy_.of(folder);
-  const Result<Redundancy> present = redundancy_.of(inode);
+  const Result<StorageSetting> wanted = redundancy_.of(folder);
+  const Result<StorageSetting> present = redundancy_.of(inode);
   return wanted.ok() && present.ok() && *present != *wanted && !folders_[folder].linked.contains(inode);
 }
 
@@ -164,7 +167,7 @@ bool Follower::may_begin(InodeNumber inode, std::uint64_t size) const {
 Task<void> Follower::follow_as_file(InodeNumber folder, InodeNumber inode, std::string name) {
   Result<void> moved = co_await until_safe();
   const Time begun = leading_.loop.now();
-  if (moved.ok() && is_to_follow(folder, inode)) moved = co_await move(folder, inode);
+  if (moved.ok() && is_to_follow(folder, inode)) moved = co_await give_setting(folder, inode);
   record_attempt(folder, inode, std::move(name), moved, leading_.loop.now() - begun);
   MENDFS_ASSERT(moving_.contains(inode) && folders_[folder].moving_count > 0);
   moving_size_ -= moving_.extract(inode).mapped();
@@ -192,6 +195,23 @@ Task<void> Follower::until_files_are_tried(InodeNumber folder) {
   while (folders_[folder].moving_count > 0) (void)co_await moved_.next();
 }
 
+/// Moves no bytes if only the audit differs.
+Task<Result<void>> Follower::give_setting(InodeNumber folder, InodeNumber inode) {
+  MENDFS_CO_TRY(const protocol::Attributes file, leading_.names.attributes(inode));
+  MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(folder));
+  MENDFS_CO_TRY(StorageSetting present, redundancy_.of(inode));
+  if (std::exchange(present.audit, wanted.audit) != wanted.audit) {
+    Command::Body body = SetAudit{.file = inode, .audit = wanted.audit};
+    MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
+  }
+  if (present != wanted) MENDFS_CO_TRY_VOID(co_await move(folder, inode));
+  ++folders_[folder].moved_count;
+  // The step may go on for hours. It says at its end what still waits.
+  job_.set_waiting({});
+  if (file.link_count > 1) folders_[folder].linked.insert(inode);
+  co_return Result<void>();
+}
+
 Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
   // Nothing: a copy of this size has no room.
   const auto choose_ring = [this, folder, inode](std::uint64_t size) -> Result<std::optional<RingNumber>> {
@@ -214,14 +234,10 @@ Task<Result<void>> Follower::move(InodeNumber folder, InodeNumber inode) {
     MENDFS_CO_TRY(chosen, choose_ring(used));
   }
   if (!chosen) co_return Error{ErrorCode::NoSpace, "the dataservers have no space for one more copy of it"};
+  MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(folder));
   MENDFS_CO_TRY_VOID(co_await held_.freeze(inode));
   MENDFS_CO_TRY_VOID(co_await leave_bytes_to_snapshots(inode));
-  MENDFS_CO_TRY_VOID(co_await mover_.move(inode, *chosen));
-  ++folders_[folder].moved_count;
-  // The step may go on for hours. It says at its end what still waits.
-  job_.set_waiting({});
-  if (file.link_count > 1) folders_[folder].linked.insert(inode);
-  co_return Result<void>();
+  co_return co_await mover_.move(inode, *chosen, wanted.stripe_blocks);
 }
 
 /// Dataservers record a move under the file's top. A checkpoint may not know an empty one that is newer than a

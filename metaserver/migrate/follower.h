@@ -63,8 +63,8 @@ class Follower {
   Task<void> begin();
   /// Answers whether there may be more to do, or why the folder has to wait.
   Task<Result<bool>> follow(InodeNumber folder, FollowingRecord record);
-  Task<Result<void>> walk(InodeNumber folder, std::vector<Redundancy> before);
-  Task<Result<void>> follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<Redundancy> before);
+  Task<Result<void>> walk(InodeNumber folder, std::vector<StorageSetting> before);
+  Task<Result<void>> follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<StorageSetting> before);
   bool is_to_follow(InodeNumber folder, InodeNumber inode);
   Task<void> begin_file(InodeNumber folder, InodeNumber inode, std::string name);
   bool may_begin(InodeNumber inode, std::uint64_t size) const;
@@ -72,6 +72,7 @@ class Follower {
   void record_attempt(InodeNumber folder, InodeNumber inode, std::string name, const Result<void>& moved,
                       Duration taken);
   Task<void> until_files_are_tried(InodeNumber folder);
+  Task<Result<void>> give_setting(InodeNumber folder, InodeNumber inode);
   Task<Result<void>> move(InodeNumber folder, InodeNumber inode);
   Task<Result<void>> leave_bytes_to_snapshots(InodeNumber inode);
   Task<Result<void>> until_safe();

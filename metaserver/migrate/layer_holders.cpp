@@ -44,7 +44,7 @@ struct LayerHolders::Tally {
   Tally(InodeNumber layer, const Layout& of, std::uint64_t begin, std::uint64_t end)
       : number(layer), layout(of), block_count((end + of.block_size - 1) / of.block_size), bytes(of.slot_count) {
     for (const Range range : all_ranges(layout))
-      next.push_back(share_of(begin / layout.block_size, layout.slot_count, range, layout).first);
+      next.push_back(first_in_range(begin / layout.block_size, range, layout));
   }
   bool is_done() const { return std::ranges::min(next) >= block_count; }
   std::uint64_t sum() const { return std::accumulate(bytes.begin(), bytes.end(), std::uint64_t{0}); }
@@ -77,7 +77,7 @@ Task<Result<void>> LayerHolders::count_some(Tally* tally) {
 Task<Result<void>> LayerHolders::count_in_column(Tally* tally, std::uint32_t column) {
   const Layout layout = tally->layout;
   BlockIndex& next = tally->next[column];
-  const BlockRun blocks = protocol::column_from(next, layout.slot_count, tally->block_count);
+  const BlockRun blocks = protocol::column_from(next, layout.striping(), tally->block_count);
   std::vector<protocol::CheckedPart> answers;
   for (const InodeNumber number : {tally->number, tally->unless}) {
     if (number == 0) break;
@@ -99,7 +99,7 @@ Task<Result<void>> LayerHolders::count_in_column(Tally* tally, std::uint32_t col
     const bool is_in_both = row.size() > 1 && row.back().state == protocol::BlockState::Data;
     if (run.state == protocol::BlockState::Data && !is_in_both)
       tally->bytes[column] += std::uint64_t{run.count} * layout.block_size;
-    next += std::uint64_t{run.count} * layout.slot_count;
+    next = layout.striping().advance(next, run.count);
   }
   co_return Result<void>();
 }
@@ -126,7 +126,7 @@ Task<Result<void>> LayerHolders::merge(protocol::FileRef layers, protocol::Merge
   MENDFS_ASSERT(way == protocol::MergeWay::DropHidden ? !layers.below.empty() : layers.below.size() == 1);
   std::vector<std::optional<BlockIndex>> next;
   next.reserve(layers.layout.slot_count);
-  for (BlockIndex first = 0; first < layers.layout.slot_count; ++first) next.emplace_back(first);
+  for (const BlockIndex first : column_starts(0, kEndless, layers.layout)) next.emplace_back(first);
   protocol::MergePieceRequest request;
   request.start = leading_.incarnation.start;
   request.layers = std::move(layers);

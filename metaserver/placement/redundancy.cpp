@@ -16,11 +16,14 @@ namespace {
 constexpr std::string_view kCopiesName = "user.mendfs.copies";
 constexpr std::string_view kWriteMinName = "user.mendfs.write_min";
 constexpr std::string_view kBlockSizeName = "user.mendfs.block_size";
+constexpr std::string_view kStripeSizeName = "user.mendfs.stripe_size";
+constexpr std::string_view kAuditName = "user.mendfs.audit";
 constexpr std::string_view kWordsName = "user.mendfs.redundancy";
 
 Error wrong(std::string message) { return {ErrorCode::InvalidArgument, std::move(message)}; }
 
-Result<Redundancy> check(const Redundancy& present, const RedundancyKeeper::Wanted& wanted, std::size_t server_count) {
+Result<StorageSetting> check(const StorageSetting& present, const RedundancyKeeper::Wanted& wanted,
+                             std::size_t server_count) {
   const std::uint64_t copies = wanted.copy_count.value_or(present.copy_count);
   if (copies < 1 || copies > kCopyCountMax) return wrong(fmt::format("files have 1 to {} copies", kCopyCountMax));
   if (copies > server_count)
@@ -37,9 +40,16 @@ Result<Redundancy> check(const Redundancy& present, const RedundancyKeeper::Want
   const std::uint64_t block_size = wanted.block_size.value_or(present.block_size);
   if (!std::has_single_bit(block_size) || block_size < kBlockSizeMin || block_size > kBlockSizeMax)
     return wrong("the block size is 512, 1024, 2048, 4096, ... up to 1048576");
-  return Redundancy{.block_size = static_cast<std::uint32_t>(block_size),
-                    .copy_count = static_cast<std::uint32_t>(copies),
-                    .write_min = static_cast<std::uint32_t>(write_min)};
+  const std::uint64_t stripe_before = present.stripe_blocks == 1 ? 0 : present.stripe_size();
+  const std::uint64_t stripe_size = wanted.stripe_size.value_or(std::max(stripe_before, block_size));
+  if (!std::has_single_bit(stripe_size) || stripe_size < block_size || stripe_size > kStripeSizeMax)
+    return wrong(fmt::format("the stripe is a power of two from the block size, {} bytes, up to 64M", block_size));
+  const std::uint64_t audit = wanted.audit.value_or(present.audit);
+  if (audit > 1) return wrong("the audit is 1 for on, or 0 for off");
+  const Redundancy redundancy{.block_size = static_cast<std::uint32_t>(block_size),
+                              .copy_count = static_cast<std::uint32_t>(copies),
+                              .write_min = static_cast<std::uint32_t>(write_min)};
+  return StorageSetting{redundancy, static_cast<std::uint32_t>(stripe_size / block_size), audit == 1};
 }
 
 std::string survival_text(const char* unit, std::size_t for_reading, std::size_t for_writing) {
@@ -68,26 +78,31 @@ Result<Protection> RedundancyKeeper::protection_by(const Redundancy& redundancy)
   return protection;
 }
 
-Result<Redundancy> RedundancyKeeper::of(InodeNumber inode) {
+Result<StorageSetting> RedundancyKeeper::of(InodeNumber inode) {
   MENDFS_TRY(const protocol::Attributes attributes, leading_.names.attributes(inode));
   if (!S_ISREG(attributes.mode) && !S_ISDIR(attributes.mode)) return wrong("only files and folders have copies");
-  return leading_.names.setting_of(attributes.layout);
+  MENDFS_TRY(const Redundancy redundancy, leading_.names.setting_of(attributes.layout));
+  return StorageSetting{redundancy, attributes.layout.stripe_blocks, attributes.audit};
 }
 
-Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted) {
+Task<Result<StorageSetting>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted) {
   const Mutex::Lock lock = co_await copies_mutex_.lock();
-  MENDFS_CO_TRY(const Redundancy present, of(folder));
+  MENDFS_CO_TRY(const StorageSetting present, of(folder));
   MENDFS_CO_TRY(const protocol::Attributes attributes, leading_.names.attributes(folder));
   if (!S_ISDIR(attributes.mode))
     co_return wrong("a file is kept as its folder says: set the folder, and its files are migrated");
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
-  MENDFS_CO_TRY(const Redundancy next, check(present, wanted, servers_for_new_rings(*ring).size()));
+  MENDFS_CO_TRY(const StorageSetting next, check(present, wanted, servers_for_new_rings(*ring).size()));
+  if ((next.stripe_blocks > 1 || !next.audit) && leading_.names.level() < 18)
+    co_return Error{ErrorCode::NotSupported, "the stripe and the audit can be set only after `mend upgrade finish`"};
   MENDFS_CO_TRY_VOID(co_await pools_.ensure_pool(next));
   Command::Body body = SetRedundancy{.directory = folder,
                                      .block_size = next.block_size,
                                      .copy_count = next.copy_count,
                                      .write_min = next.write_min,
-                                     .servers = {}};
+                                     .servers = {},
+                                     .stripe_blocks = next.stripe_blocks,
+                                     .audit = next.audit};
   const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
   MENDFS_CO_TRY_VOID(refusal_of(outcome));
   std::vector<InodeNumber> changed(1, folder);
@@ -96,16 +111,19 @@ Task<Result<Redundancy>> RedundancyKeeper::set(InodeNumber folder, Wanted wanted
 }
 
 bool RedundancyKeeper::is_attribute(std::string_view name) {
-  return name == kCopiesName || name == kWriteMinName || name == kBlockSizeName || name == kWordsName;
+  return name == kCopiesName || name == kWriteMinName || name == kBlockSizeName || name == kStripeSizeName ||
+         name == kAuditName || name == kWordsName;
 }
 
 Result<std::string> RedundancyKeeper::attribute(InodeNumber inode, std::string_view name) {
-  const Result<Redundancy> redundancy = of(inode);
+  const Result<StorageSetting> redundancy = of(inode);
   if (redundancy.code() == ErrorCode::InvalidArgument) return Error{ErrorCode::NoAttribute, redundancy.error().message};
   if (!redundancy.ok()) return redundancy.error();
   if (name == kCopiesName) return std::to_string(redundancy->copy_count);
   if (name == kWriteMinName) return std::to_string(redundancy->write_min);
   if (name == kBlockSizeName) return std::to_string(redundancy->block_size);
+  if (name == kStripeSizeName) return std::to_string(redundancy->stripe_size());
+  if (name == kAuditName) return std::string(redundancy->audit ? "1" : "0");
   MENDFS_TRY(const Protection protection, protection_by(*redundancy));
   return fmt::format("{} copies of each block: {}", redundancy->copy_count, protection.survives);
 }
@@ -116,9 +134,13 @@ Task<Result<Outcome>> RedundancyKeeper::set_attribute(protocol::SetXattrRequest 
   std::uint64_t number = 0;
   const auto [rest, error] = std::from_chars(value.data(), value.data() + value.size(), number);
   if (name == kWordsName || error != std::errc{} || rest != value.data() + value.size())
-    co_return wrong("set user.mendfs.copies, .write_min or .block_size to a number");
+    co_return wrong("set user.mendfs.copies, .write_min, .block_size, .stripe_size or .audit to a number");
   Wanted wanted;
-  (name == kCopiesName ? wanted.copy_count : name == kWriteMinName ? wanted.write_min : wanted.block_size) = number;
+  if (name == kCopiesName) wanted.copy_count = number;
+  if (name == kWriteMinName) wanted.write_min = number;
+  if (name == kBlockSizeName) wanted.block_size = number;
+  if (name == kStripeSizeName) wanted.stripe_size = number;
+  if (name == kAuditName) wanted.audit = number;
   MENDFS_CO_TRY_VOID(co_await set(request.inode, std::move(wanted)));
   Outcome outcome;
   outcome.body = pack(protocol::Nothing{});

@@ -26,7 +26,7 @@ class RedundancyKeeper {
       : leading_(leading), pools_(pools), copies_mutex_(copies_mutex) {}
 
   /// Of a file, as it is kept now; of a folder, as it is set.
-  Result<Redundancy> of(InodeNumber inode);
+  Result<StorageSetting> of(InodeNumber inode);
   /// With the hosts that there are now.
   Result<Protection> protection_by(const Redundancy& redundancy);
   /// What is not named stays, as far as it can. Setting what is set already has files follow that came from elsewhere.
@@ -34,10 +34,13 @@ class RedundancyKeeper {
     std::optional<std::uint64_t> block_size = {};
     std::optional<std::uint64_t> copy_count = {};
     std::optional<std::uint64_t> write_min = {};
+    std::optional<std::uint64_t> stripe_size = {};
+    std::optional<std::uint64_t> audit = {};  // 0 or 1
   };
-  Task<Result<Redundancy>> set(InodeNumber folder, Wanted wanted);
+  Task<Result<StorageSetting>> set(InodeNumber folder, Wanted wanted);
 
-  /// The same as extended attributes: user.mendfs.copies, .write_min and .block_size, and .redundancy in words.
+  /// The same as extended attributes: user.mendfs.copies, .write_min, .block_size, .stripe_size and .audit, and
+  /// .redundancy in words.
   static bool is_attribute(std::string_view name);
   Result<std::string> attribute(InodeNumber inode, std::string_view name);
   /// Whoever asks twice gets the same.

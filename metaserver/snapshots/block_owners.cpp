@@ -100,18 +100,22 @@ void SnapshotBytes::add(const std::vector<SnapshotId>& snapshots, std::uint64_t 
 }
 
 BlockSample::BlockSample(const Layout& layout, std::uint64_t size, std::uint64_t runs_max) {
-  const std::uint32_t step = layout.slot_count;
+  const Striping step = layout.striping();
   const std::uint64_t block_count = (size + layout.block_size - 1) / layout.block_size;
-  for (BlockIndex first = 0; first < std::min<std::uint64_t>(step, block_count); ++first) {
+  const std::uint64_t most = step.count_between(0, block_count);
+  for (const BlockIndex first : column_starts(0, block_count, layout)) {
     std::vector<BlockRun>& runs = columns.emplace_back();
-    const std::uint64_t count = (block_count - first + step - 1) / step;
-    if (count <= runs_max * kSampledInRun) runs.push_back({first, step, static_cast<std::uint32_t>(count)});
-    for (std::uint64_t i = 0; count > runs_max * kSampledInRun && i < runs_max; ++i) {
+    const std::uint64_t count = step.count_between(first, block_count);
+    // Columns differ by up to a stripe, and each sampled block is to stand for as many bytes.
+    const std::uint64_t run_count = std::max<std::uint64_t>((runs_max * count + most / 2) / most, 1);
+    const bool is_whole = most <= runs_max * kSampledInRun || count <= run_count * kSampledInRun;
+    if (is_whole) runs.push_back({first, step, static_cast<std::uint32_t>(count)});
+    for (std::uint64_t i = 0; !is_whole && i < run_count; ++i) {
       // The run's place in its stretch varies, since files are often written at even distances.
-      const std::uint64_t begin = count * i / runs_max;
-      const std::uint64_t places = count * (i + 1) / runs_max - begin - kSampledInRun + 1;
-      const std::uint64_t scattered = ((i * step + first + 1) * 0x9e3779b97f4a7c15) >> 8;
-      runs.push_back({first + (begin + scattered % places) * step, step, kSampledInRun});
+      const std::uint64_t begin = count * i / run_count;
+      const std::uint64_t places = count * (i + 1) / run_count - begin - kSampledInRun + 1;
+      const std::uint64_t scattered = ((step.advance(first, i) + 1) * 0x9e3779b97f4a7c15) >> 8;
+      runs.push_back({step.advance(first, begin + scattered % places), step, kSampledInRun});
     }
     for (const BlockRun& run : runs)
       for (std::uint32_t i = 0; i < run.count; ++i) offsets.push_back(run.at(i) * layout.block_size);

@@ -72,10 +72,10 @@ void SpaceWanted::expect(Slot slot, double bytes) {
 SpaceWanted::Bytes SpaceWanted::taken_by(const Layout& layout, std::uint64_t size, const HolderTable& lists) {
   Bytes taken;
   const std::uint64_t blocks = (size + layout.block_size - 1) / layout.block_size;
-  for (BlockIndex first = 0; first < std::min<std::uint64_t>(blocks, layout.slot_count); ++first) {
+  for (const BlockIndex first : column_starts(0, blocks, layout)) {
     const HolderList* const list = lists.find(range_of(first, layout));
     if (list == nullptr) continue;
-    const std::uint64_t count = (blocks - first + layout.slot_count - 1) / layout.slot_count;
+    const std::uint64_t count = layout.striping().count_between(first, blocks);
     const std::uint64_t bytes = std::min(size, count * layout.block_size) + count * sizeof(Digest);
     for (const Holder& holder : list->holders) taken[holder.slot] += static_cast<double>(bytes);
   }

@@ -20,14 +20,14 @@ struct ClassSpan {
 
 ClassSpan span_of(const BlockRun& blocks) { return {blocks.first, blocks.at(blocks.count)}; }
 
-BlockRun run_of(const ClassSpan& span, std::uint32_t step) {
-  return {span.begin, step, static_cast<std::uint32_t>((span.end - span.begin) / step)};
+BlockRun run_of(const ClassSpan& span, Striping step) {
+  return {span.begin, step, static_cast<std::uint32_t>(step.count_between(span.begin, span.end))};
 }
 
 /// Returns the first block of the class of `first`, from there on, that has no byte before `limit`.
 BlockIndex end_at(std::uint64_t limit, BlockIndex first, const Layout& layout) {
   const BlockIndex end = std::min(limit, kFileSizeMax) / layout.block_size + (limit % layout.block_size != 0 ? 1 : 0);
-  return end <= first ? first : first + (end - first + layout.slot_count - 1) / layout.slot_count * layout.slot_count;
+  return layout.striping().advance(first, layout.striping().count_between(first, end));
 }
 
 /// Returns `limit`, or less if the layer has cuts that a full store could not record. All its runs are older than those
@@ -113,7 +113,7 @@ struct LayerSpans {
 
 /// Walks from the top layer down, and may wait between two layers.
 Task<Result<LayerSpans>> walk_layers(Node& node, const FileRef* file, BlockIndex first) {
-  const std::uint32_t step = file->layout.slot_count;
+  const Striping step = file->layout.striping();
   LayerSpans all;
   std::uint64_t limit = kEndless;
   for (std::uint32_t layer = 0; layer < file->layer_count(); ++layer) {
@@ -198,7 +198,7 @@ Task<Result<std::vector<std::vector<store::ReadPiece>>>> read_layers(Node& node,
 }
 
 Task<Result<store::DataBlocks>> list_layers(Node& node, const FileRef* file, BlockIndex first, bool with_holes) {
-  const std::uint32_t step = file->layout.slot_count;
+  const Striping step = file->layout.striping();
   MENDFS_CO_TRY(LayerSpans found, co_await walk_layers(node, file, first));
   if (found.has_drops) {
     // A merge may have moved blocks up into a layer that the walk had passed.
@@ -211,7 +211,7 @@ Task<Result<store::DataBlocks>> list_layers(Node& node, const FileRef* file, Blo
   for (ClassSpan span : with_holes ? joined(found.data, found.holes) : found.data) {
     span.end = std::min(span.end, all.known_until);
     while (span.begin < span.end) {
-      const BlockIndex end = std::min(span.end, span.begin + std::uint64_t{UINT32_MAX} * step);
+      const BlockIndex end = std::min(span.end, step.advance(span.begin, UINT32_MAX));
       all.runs.push_back(run_of({std::exchange(span.begin, end), end}, step));
     }
   }
@@ -240,8 +240,7 @@ Result<std::uint64_t> extent_of_layers(const Node& node, const FileRef& file) {
 Result<std::uint64_t> first_gap_of_layers(const Node& node, const FileRef& file, Range range, std::uint64_t from) {
   const Layout& layout = file.layout;
   const auto in_range = [&](std::uint64_t offset) {
-    return std::max(offset,
-                    share_of(offset / layout.block_size, layout.slot_count, range, layout).first * layout.block_size);
+    return std::max(offset, first_in_range(offset / layout.block_size, range, layout) * layout.block_size);
   };
   // One layer may go on where another one ends.
   for (std::uint64_t gap = in_range(from);;) {

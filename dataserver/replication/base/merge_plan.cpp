@@ -103,7 +103,7 @@ Result<MergePlan> plan_moves(const MergeWindow& window, const std::vector<MergeR
     if (!is_absent) emptied_until = plan.next;
   }
   // One record drops all these blocks. A record for each run could take more space than a fragmented layer gives back.
-  const auto count = static_cast<std::uint32_t>((emptied_until - first) / window.blocks.step);
+  const auto count = static_cast<std::uint32_t>(window.blocks.step.count_between(first, emptied_until));
   if (count > 0 && (is_upwards || !window.is_beyond_limit)) plan.dropped.push_back({first, window.blocks.step, count});
   return plan;
 }

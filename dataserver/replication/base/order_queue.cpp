@@ -9,9 +9,7 @@ namespace mendfs::replication {
 bool share_blocks(const BlockRun& a, const BlockRun& b) {
   if (a.count == 0 || b.count == 0 || a.last() < b.first || b.last() < a.first) return false;
   if (a.step != b.step) return true;  // cannot say cheaply: the careful answer
-  const BlockIndex low = std::min(a.first, b.first);
-  const BlockIndex high = std::max(a.first, b.first);
-  return (high - low) % a.step == 0;
+  return a.step.residue_of(a.first) == a.step.residue_of(b.first);
 }
 
 bool OrderQueue::overlap(const Entry& a, const Entry& b) {

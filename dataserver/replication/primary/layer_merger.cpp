@@ -78,7 +78,7 @@ struct LayerMerger::Job {
     const std::uint32_t count = layers.layer_count();
     const std::uint32_t block_size = layers.layout.block_size;
     for (const Layer& layer : layers.below) limit = std::min(limit, layer.limit);
-    window = {request.way, {request.first, layers.layout.slot_count, 0}, block_size};
+    window = {request.way, {request.first, layers.layout.striping(), 0}, block_size};
     source = some_layers(layers, count - 1, count);
     other = some_layers(layers, 0, count - 1);
     if (is_downwards()) std::swap(source, other);
@@ -93,7 +93,7 @@ struct LayerMerger::Job {
   bool moves() const { return window.way != protocol::MergeWay::DropHidden; }
   /// Returns how many blocks of the range lie from the first one to before `block`.
   std::uint64_t count_until(BlockIndex block) const {
-    return block > window.blocks.first ? (block - window.blocks.first - 1) / window.blocks.step + 1 : 0;
+    return window.blocks.step.count_between(window.blocks.first, block);
   }
 
   protocol::FileRef layers;
@@ -155,7 +155,7 @@ Task<Result<BlockIndex>> LayerMerger::find_work(Job* job) {
   if (!job->is_downwards() && !job->window.is_beyond_limit) {
     MENDFS_CO_TRY(const store::DataBlocks cover, co_await list_layers(node_, &job->other, first, true));
     end = std::min(end, cover.known_until);
-    const BlockIndex beyond = first + job->count_until(job->end) * job->window.blocks.step;
+    const BlockIndex beyond = job->window.blocks.step.advance(first, job->count_until(job->end));
     if (!job->moves()) next = std::min(first_in_both(own, cover), beyond);
   }
   job->window.blocks.count = static_cast<std::uint32_t>(std::min(job->count_until(end), kMergeWindowMax));

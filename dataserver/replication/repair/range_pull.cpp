@@ -33,7 +33,7 @@ RunHeader fetchable_part(const RunHeader& whole, std::uint32_t begin) {
 }
 
 /// Requires: the blocks come in order.
-void add_block(std::vector<BlockRun>& runs, BlockIndex block, std::uint32_t step) {
+void add_block(std::vector<BlockRun>& runs, BlockIndex block, Striping step) {
   if (!runs.empty() && runs.back().at(runs.back().count) == block)
     ++runs.back().count;
   else

@@ -8,13 +8,11 @@
 
 namespace mendfs::store {
 
-ClassKey class_of(InodeNumber inode, const BlockRun& blocks) {
-  return {inode, static_cast<std::uint32_t>(blocks.first % blocks.step)};
-}
+ClassKey class_of(InodeNumber inode, const BlockRun& blocks) { return {inode, blocks.step.residue_of(blocks.first)}; }
 
 StoredRun stored_run(const RunHeader& header, Position position, std::size_t meta_size) {
   StoredRun run;
-  run.first = unit_of(header.blocks.first, header.blocks.step);
+  run.first = header.blocks.step.unit_of(header.blocks.first);
   run.count = header.blocks.count;
   run.kind = header.kind;
   run.block_bits = static_cast<std::uint8_t>(std::countr_zero(header.layout.block_size));
@@ -32,9 +30,7 @@ StoredRun stored_run(const RunHeader& header, Position position, std::size_t met
 std::uint32_t count_before(const ClassKey& key, const StoredRun& run, std::uint64_t limit) {
   if (limit == UINT64_MAX) return run.count;
   const std::uint64_t block_end = (limit >> run.block_bits) + ((limit & (run.block_size() - 1)) != 0 ? 1 : 0);
-  const BlockIndex first = blocks_of(key, run).first;
-  if (first >= block_end) return 0;
-  return static_cast<std::uint32_t>(std::min<std::uint64_t>(run.count, (block_end - first + run.step - 1) / run.step));
+  return blocks_of(key, run).count_before(block_end);
 }
 
 StoredRun part_of(const StoredRun& run, Unit begin, Unit end) {

@@ -1,7 +1,7 @@
 // What the index knows of a run, and how a new one is laid over those already there. Pure.
 //
-// A server's blocks of one file fall into residue classes (block modulo N); within one, blocks are counted in units:
-// unit u is block `residue + u * N`. So a stored run is an interval of units, and the current runs of a class never
+// A server's blocks of one file fall into residue classes (stripe modulo N); within one, blocks are counted in units
+// (block/striping.h). So a stored run is an interval of units, and the current runs of a class never
 // overlap: where a newer one covers part of an older one, the older one is split and keeps pointing into its record.
 #pragma once
 
@@ -30,7 +30,7 @@ struct StoredRun {
   std::uint32_t count = 0;
   RunKind kind = RunKind::Data;
   std::uint8_t block_bits = 0;  // B == 1 << block_bits
-  std::uint32_t step = 0;       // N
+  Striping step = {};
   Range range{};
   std::uint32_t skip = 0;          // units of the record before `first`
   std::uint32_t record_count = 0;  // units of the record
@@ -53,7 +53,7 @@ struct StoredRun {
     v("count", count);
     v("kind", kind);
     v("block_bits", block_bits);
-    v("step", step);
+    v("step", step.packed());
     v("range", range);
     v("skip", skip);
     v("record_count", record_count);
@@ -66,8 +66,6 @@ struct StoredRun {
 };
 
 ClassKey class_of(InodeNumber inode, const BlockRun& blocks);
-/// Requires: blocks.step > 0.
-inline Unit unit_of(BlockIndex block, std::uint32_t step) { return block / step; }
 /// `meta_size`: of the header in its record. Only who reads the record by this entry needs it.
 StoredRun stored_run(const RunHeader& header, Position position, std::size_t meta_size = kRunMetaSize);
 inline RunOffsets run_offsets(const StoredRun& run) {
@@ -76,7 +74,7 @@ inline RunOffsets run_offsets(const StoredRun& run) {
 
 /// The blocks of `run`, a run of the class `key`.
 inline BlockRun blocks_of(const ClassKey& key, const StoredRun& run) {
-  return {key.residue + run.first * run.step, run.step, run.count};
+  return {run.step.block_at(key.residue, run.first), run.step, run.count};
 }
 /// How many of its units hold a byte before offset `limit` of the file.
 std::uint32_t count_before(const ClassKey& key, const StoredRun& run, std::uint64_t limit);

@@ -22,7 +22,7 @@ constexpr std::size_t kPendingMax = 256;
 Result<StoredRun> parse(std::string_view key, std::string_view value) {
   const auto parsed = keys::parse_run(key);
   Result<StoredRun> run = unpack<StoredRun>(value);
-  if (!parsed || !run || run->count == 0 || run->step == 0 || run->block_bits > 31)
+  if (!parsed || !run || run->count == 0 || !run->step.is_valid() || run->block_bits > 31)
     return Error{ErrorCode::Corruption, "the index has an impossible entry"};
   run->first = parsed->unit;
   return run;

@@ -5,21 +5,19 @@
 namespace mendfs::client {
 
 BlockIndex first_block_of(Range range, const Layout& layout) {
-  return (column_of(range) + layout.slot_count - layout.start) % layout.slot_count;
+  return BlockIndex{(column_of(range) + layout.slot_count - layout.start) % layout.slot_count} * layout.stripe_blocks;
 }
 
 std::uint64_t offset_of(Range range, std::uint64_t place, const Layout& layout) {
-  const BlockIndex block = first_block_of(range, layout) + place / layout.block_size * layout.slot_count;
+  const BlockIndex block = layout.striping().advance(first_block_of(range, layout), place / layout.block_size);
   return block * layout.block_size + place % layout.block_size;
 }
 
 std::uint64_t place_before(Range range, std::uint64_t offset, const Layout& layout) {
   const BlockIndex block = offset / layout.block_size;
-  const BlockIndex first = first_block_of(range, layout);
-  if (block < first) return 0;
-  const std::uint64_t row = (block - first) / layout.slot_count;
-  const bool is_within = (block - first) % layout.slot_count == 0;
-  return is_within ? row * layout.block_size + offset % layout.block_size : (row + 1) * layout.block_size;
+  const std::uint64_t whole = layout.striping().count_between(first_block_of(range, layout), block);
+  const bool is_within = column_of(block, layout) == column_of(range);
+  return whole * layout.block_size + (is_within ? offset % layout.block_size : 0);
 }
 
 std::vector<ShareBytes> split_by_range(std::uint64_t offset, std::uint64_t size, const Layout& layout) {
@@ -27,7 +25,7 @@ std::vector<ShareBytes> split_by_range(std::uint64_t offset, std::uint64_t size,
   if (size == 0) return shares;
   const BlockIndex first = offset / layout.block_size;
   const BlockIndex last = (offset + size - 1) / layout.block_size;
-  for (BlockIndex block = first; block <= last && block - first < layout.slot_count; ++block) {
+  for (const BlockIndex block : column_starts(first, last + 1, layout)) {
     const Range range = range_of(block, layout);
     shares.push_back({range, place_before(range, offset, layout), place_before(range, offset + size, layout)});
   }
@@ -39,7 +37,7 @@ BlockRun blocks_of(const ShareBytes& bytes, const Layout& layout) {
   const std::uint64_t first_row = bytes.begin / layout.block_size;
   const std::uint64_t last_row = (bytes.end - 1) / layout.block_size;
   MENDFS_ASSERT(last_row - first_row < UINT32_MAX);
-  return {first_block_of(bytes.range, layout) + first_row * layout.slot_count, layout.slot_count,
+  return {layout.striping().advance(first_block_of(bytes.range, layout), first_row), layout.striping(),
           static_cast<std::uint32_t>(last_row - first_row + 1)};
 }
 
@@ -47,7 +45,7 @@ Buffer gather(ByteView file_bytes, std::uint64_t offset, const ShareBytes& bytes
   Buffer gathered = Buffer::allocate(bytes.end - bytes.begin);
   std::byte* target = gathered.writable().data();
   for (std::uint64_t place = bytes.begin; place < bytes.end;) {
-    const std::uint64_t size = std::min(bytes.end - place, layout.block_size - place % layout.block_size);
+    const std::uint64_t size = std::min(bytes.end - place, layout.stripe_size() - place % layout.stripe_size());
     const std::uint64_t source = offset_of(bytes.range, place, layout) - offset;
     MENDFS_ASSERT(source <= file_bytes.size() && size <= file_bytes.size() - source);
     std::memcpy(target, file_bytes.data() + source, size);
@@ -60,7 +58,7 @@ Buffer gather(ByteView file_bytes, std::uint64_t offset, const ShareBytes& bytes
 void scatter(ByteView source, const ShareBytes& bytes, std::uint64_t offset, std::span<std::byte> file_bytes,
              const Layout& layout) {
   for (std::uint64_t place = bytes.begin; place < bytes.end;) {
-    const std::uint64_t size = std::min(bytes.end - place, layout.block_size - place % layout.block_size);
+    const std::uint64_t size = std::min(bytes.end - place, layout.stripe_size() - place % layout.stripe_size());
     const std::uint64_t at = offset_of(bytes.range, place, layout) - offset;
     MENDFS_ASSERT(at <= file_bytes.size() && size <= file_bytes.size() - at);
     std::byte* target = file_bytes.data() + at;

@@ -209,7 +209,7 @@ ReadGather::Verdict ReadGather::verify(const Part& part) {
 void ReadGather::take(const Part& part, const Verdict& verdict) {
   Share& share = share_with(part.blocks.first);
   const std::uint32_t copy = copy_on(share, part.slot);
-  const auto begin = static_cast<std::uint32_t>((part.blocks.first - share.blocks.first) / share.blocks.step);
+  const std::uint32_t begin = share.blocks.count_before(part.blocks.first);
   if (verdict.is_good.empty()) {
     const bool is_listed = part.state == protocol::BlockState::Data && part.digests.empty();
     const CopyState state = is_listed ? CopyState::Unasked : copy_state_of(part.state);
@@ -256,7 +256,7 @@ void ReadGather::serve(const Share& share, Stretch& stretch, std::uint32_t copy)
 void ReadGather::refuse(const SlotBlocks& asked) {
   for (const BlockRun& run : asked.blocks) {
     Share& share = share_with(run.first);
-    const auto begin = static_cast<std::uint32_t>((run.first - share.blocks.first) / share.blocks.step);
+    const std::uint32_t begin = share.blocks.count_before(run.first);
     std::size_t at = share.split_at(begin);
     for (const std::size_t after = share.split_at(begin + run.count); at < after; ++at)
       share.stretches[at].copies[copy_on(share, asked.slot)].state = CopyState::NoAnswer;

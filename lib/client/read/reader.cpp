@@ -124,7 +124,9 @@ Task<Result<Reader::Gather>> Reader::gather(File file, std::uint64_t offset, std
 Task<Result<void>> Reader::run_rounds(InodeNumber inode, Gather gather, bool only_quick) {
   if (servers_.has_ended(range_of(gather->first(), gather->file().layout)))
     co_return Error{ErrorCode::StaleHandle, "the file is gone"};
-  const std::uint64_t rotation = inode + gather->first() * gather->file().layout.block_size / kRotationBytes;
+  const Layout& layout = gather->file().layout;
+  const std::uint64_t rotation =
+      inode + gather->first() * layout.block_size / std::max(kRotationBytes, layout.stripe_size());
   for (;;) {
     std::vector<SlotBlocks> requests = gather->next_round(
         [&](Slot slot) { return only_quick ? servers_.is_quick(slot) : !servers_.is_down(slot); }, rotation);

@@ -13,6 +13,20 @@ std::uint64_t first_byte_of(BlockIndex block, const Layout& layout) {
   return block > UINT64_MAX / layout.block_size ? UINT64_MAX : block * layout.block_size;
 }
 
+/// Between the stripes of a run lie those of other ranges, which were mostly written with them. So where the stripes
+/// are single blocks, or too many, all between them counts as data.
+void add_run(DataMap& map, BlockRun run, const Layout& layout) {
+  constexpr std::uint32_t kStripesMax = 256;
+  const bool by_stripe = layout.stripe_blocks > 1 && run.count / layout.stripe_blocks <= kStripesMax;
+  for (std::uint32_t done = 0, count = 0; done < run.count; done += count) {
+    const BlockIndex first = run.at(done);
+    count = run.count - done;
+    if (by_stripe) count = std::min(count, static_cast<std::uint32_t>(layout.striping().stripe_end(first) - first));
+    map.data.add(hole_unit_before(first_byte_of(first, layout)),
+                 hole_unit_after(first_byte_of(run.at(done + count - 1) + 1, layout)));
+  }
+}
+
 }  // namespace
 
 DataMap join_maps(std::span<const protocol::MapReply> answers, const Layout& layout, BlockIndex first) {
@@ -26,11 +40,7 @@ DataMap join_maps(std::span<const protocol::MapReply> answers, const Layout& lay
       is_known[column] = true;
       if (range.known_until != protocol::RangeMap::kAll)
         map.until = std::min(map.until, hole_unit_before(first_byte_of(range.known_until, layout)));
-      // Between the blocks of a run lie those of other ranges, which were mostly written with them.
-      for (const BlockRun& run : range.data)
-        if (run.count > 0)
-          map.data.add(hole_unit_before(first_byte_of(run.first, layout)),
-                       hole_unit_after(first_byte_of(run.last() + 1, layout)));
+      for (const BlockRun& run : range.data) add_run(map, run, layout);
     }
   }
   const std::uint64_t begin = hole_unit_before(first_byte_of(first, layout));

@@ -44,9 +44,8 @@ Task<void> Writer::connect(File file, std::uint64_t offset, std::uint64_t size) 
   const BlockIndex first = offset / layout.block_size;
   const std::uint64_t blocks = (offset % layout.block_size + size + layout.block_size - 1) / layout.block_size;
   std::vector<Range> unknown;
-  // After so many blocks the ranges repeat.
-  for (std::uint64_t i = 0; i < std::min<std::uint64_t>(blocks, layout.slot_count); ++i)
-    if (const Range range = range_of(first + i, layout); !sender_.knows_holders(range)) unknown.push_back(range);
+  for (const BlockIndex block : column_starts(first, first + blocks, layout))
+    if (const Range range = range_of(block, layout); !sender_.knows_holders(range)) unknown.push_back(range);
   for (const Range range : unknown) co_await sender_.connect(range);
 }
 

@@ -17,7 +17,7 @@ namespace mendfs::protocol {
 ///   bytes       ..####  ######    ###...       first_begin = 2, last_end = 3
 struct WritePart {
   RunKind kind = RunKind::Data;   // Hole: zeros, no data travels
-  BlockRun blocks;                // step == N, all with the same primary
+  BlockRun blocks;                // of one column, so all with the same primary
   std::uint32_t first_begin = 0;  // bytes of the first block before those written
   std::uint32_t last_end = 0;     // end of the bytes written, within the last block; 1 .. B
   std::vector<Digest> digests;    // one for each block, none for a hole: SHA-256 of whole blocks, which the holders

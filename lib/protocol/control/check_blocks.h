@@ -116,8 +116,8 @@ inline BlockRun blocks_from(const BlockRun& run, std::uint32_t index, std::uint3
 }
 
 /// Returns the blocks of a column from `first` on, in a file of `block_count` blocks; as many as a run can have.
-inline BlockRun column_from(BlockIndex first, std::uint32_t step, std::uint64_t block_count) {
-  const std::uint64_t count = first < block_count ? (block_count - first + step - 1) / step : 0;
+inline BlockRun column_from(BlockIndex first, Striping step, std::uint64_t block_count) {
+  const std::uint64_t count = step.count_between(first, block_count);
   return {first, step, static_cast<std::uint32_t>(std::min<std::uint64_t>(count, UINT32_MAX))};
 }
 

@@ -27,6 +27,9 @@ Result<Layout> read_layout(const rpc::Struct& members) {
   MENDFS_TRY(layout.slot_count, small_integer_in(members, "slot_count"));
   MENDFS_TRY(layout.block_size, small_integer_in(members, "block_size"));
   MENDFS_TRY(layout.copy_count, small_integer_in(members, "copy_count"));
+  if (members.contains("stripe_blocks")) {
+    MENDFS_TRY(layout.stripe_blocks, small_integer_in(members, "stripe_blocks"));
+  }
   MENDFS_TRY_VOID(check_layout(layout));
   return layout;
 }

@@ -1,5 +1,5 @@
 // The layout of a file in the calls that people make: the members ring, start, slot_count, block_size and copy_count of
-// what ns.locate answers, and of what block.* takes. Pure; any thread.
+// what ns.locate answers, and of what block.* takes. stripe_blocks may be left out if it is 1. Pure; any thread.
 #pragma once
 
 #include "base/error.h"

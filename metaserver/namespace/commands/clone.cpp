@@ -53,10 +53,11 @@ Result<void> check_settings(State& state, const Layout& source, const Layout& ta
   MENDFS_TRY(const std::optional<RingRecord> from, load_ring(state, ring_index(source.ring)));
   MENDFS_TRY(const std::optional<RingRecord> to, load_ring(state, ring_index(target.ring)));
   const bool is_same = from && to && source.block_size == target.block_size && source.copy_count == target.copy_count &&
-                       from->write_min == to->write_min;
+                       source.stripe_blocks == target.stripe_blocks && from->write_min == to->write_min;
   if (is_same) return {};
-  return Error{ErrorCode::InvalidArgument,
-               "the target's folder has other copies or another block size (mend set): copy the file instead"};
+  return Error{
+      ErrorCode::InvalidArgument,
+      "the target's folder has another stripe, other copies or another block size (mend set): copy the file instead"};
 }
 
 }  // namespace

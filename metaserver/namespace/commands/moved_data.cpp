@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/rare.h"
+#include "block/placement.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
 #include "metaserver/namespace/records/state_keys.h"
@@ -50,11 +51,20 @@ Body apply_body(Context& context, const MakeCopy& command) {
   copy.attributes.mode = S_IFREG;
   MENDFS_TRY(copy.attributes.layout, layout_for_copy(context.state, ring, copy.inode()));
   copy.attributes.layout.start = file.attributes.layout.start % copy.attributes.layout.slot_count;
+  copy.attributes.layout.stripe_blocks = command.stripe_blocks;
+  if (command.stripe_blocks != 1) MENDFS_TRY_VOID(check_layout(copy.attributes.layout));
   MENDFS_TRY_VOID(enter_ring(context.state, copy));
   touch_content(context, copy);
   store_inode(context.state, copy);
   context.queues.add(context.state, keys::kOrphanTag, copy.inode());
   return pack(copy.attributes);
+}
+
+Body apply_body(Context& context, const SetAudit& command) {
+  MENDFS_TRY(InodeRecord file, load_inode(context.state, command.file));
+  file.attributes.audit = command.audit;
+  store_inode(context.state, file);
+  return done();
 }
 
 Body apply_body(Context& context, const MoveData& command) {

@@ -61,12 +61,12 @@ Result<void> give_name(Context& context, InodeRecord& record, InodeRecord& paren
   // Its layers were not merged while it had no name.
   MENDFS_TRY_VOID(ask_for_tidying(context, record));
   // The folder's redundancy may have changed while the file was in the trash.
-  MENDFS_TRY(const bool is_alike, are_set_alike(context.state, record.attributes.layout, parent.attributes.layout));
+  MENDFS_TRY(const bool is_alike, are_set_alike(context.state, record.attributes, parent.attributes));
   return is_alike ? Result<void>() : begin_following(context, parent.inode(), std::nullopt);
 }
 
 /// Makes an empty directory with the same attributes, which has no name yet.
-Result<InodeRecord> copy_directory(State& state, const InodeRecord& old, const Layout& layout) {
+Result<InodeRecord> copy_directory(State& state, const InodeRecord& old, const protocol::Attributes& set_like) {
   InodeRecord copy = old;
   copy.trash_count = 0;
   copy.attributes.link_count = 2;
@@ -74,7 +74,8 @@ Result<InodeRecord> copy_directory(State& state, const InodeRecord& old, const L
   MENDFS_TRY(copy.attributes.inode, next_inode_number(counters));
   ++counters.inode_count;
   store_counters(state, counters);
-  MENDFS_TRY(copy.attributes.layout, layout_for_new(state, layout));
+  MENDFS_TRY(copy.attributes.layout, layout_for_new(state, set_like.layout));
+  copy.attributes.audit = set_like.audit;
   MENDFS_TRY_VOID(enter_ring(state, copy));
 
   std::vector<std::pair<std::string, std::string>> xattrs;
@@ -129,7 +130,7 @@ Result<RestoreReply::Item> restore_entry(Context& context, TrashRecord entry, In
       if (merges && !was_restored) MENDFS_TRY_VOID(bring_settings(state, *taken, entry.inode));
       if (merges) return RestoreReply::Item{*taken, ""};
     }
-    MENDFS_TRY(record, copy_directory(state, old, (entry.is_set_as_parent ? parent : old).attributes.layout));
+    MENDFS_TRY(record, copy_directory(state, old, (entry.is_set_as_parent ? parent : old).attributes));
     MENDFS_TRY_VOID(bring_settings(state, record.inode(), entry.inode));
   } else {
     MENDFS_TRY(record, take_from_trash(state, entry));

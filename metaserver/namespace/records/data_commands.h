@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/release.h"
 #include "block/types.h"
 
 namespace mendfs::metaserver {
@@ -15,10 +16,24 @@ namespace mendfs::metaserver {
 struct MakeCopy {
   InodeNumber of = 0;
   RingNumber ring = 0;
+  std::uint32_t stripe_blocks = 1;
   template <class V>
   void fields(V& v) {
     v("of", of);
     v("ring", ring);
+    v.since(18, "stripe_blocks", stripe_blocks);
+  }
+};
+
+/// Sets Attributes::audit of a file. No time changes, so a backup does not take the file for changed.
+struct SetAudit {
+  static constexpr Level kSince = 18;
+  InodeNumber file = 0;
+  bool audit = true;
+  template <class V>
+  void fields(V& v) {
+    v("file", file);
+    v("audit", audit);
   }
 };
 

@@ -88,6 +88,7 @@ struct InodeRecord {
     v.since(17, "knows_snapshots", knows_snapshots);
     if (knows_snapshots) v.since(17, "snapshots", snapshots);
     v.since(18, "untold_truncate", untold_truncate);
+    v.since(18, "audit", attributes.audit);
     v.tail("moved_data", attributes.moved_data);
     v.tail("moved_to", moved_to);
   }

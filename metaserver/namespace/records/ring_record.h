@@ -38,7 +38,7 @@ struct ClusterRecord {
   }
 };
 
-/// How files are kept.
+/// What all files of a ring have in common.
 struct Redundancy {
   std::uint32_t block_size = kBlockSizeDefault;
   std::uint32_t copy_count = kCopyCountDefault;
@@ -52,10 +52,25 @@ struct Redundancy {
   }
 };
 
+/// How files are kept. Files that differ only in what is added here share their rings.
+struct StorageSetting : Redundancy {
+  std::uint32_t stripe_blocks = 1;
+  bool audit = true;
+
+  std::uint64_t stripe_size() const { return std::uint64_t{stripe_blocks} * block_size; }
+  bool operator==(const StorageSetting&) const = default;
+  template <class V>
+  void fields(V& v) {
+    Redundancy::fields(v);
+    v.since(18, "stripe_blocks", stripe_blocks);
+    v.since(18, "audit", audit);
+  }
+};
+
 /// A folder was set anew, and what is below it follows: its files, and those folders that were set as it was.
 struct FollowingRecord {
-  std::uint64_t since = 0;         // index of the log entry that has set it
-  std::vector<Redundancy> before;  // as it was set, since all last followed
+  std::uint64_t since = 0;             // index of the log entry that has set it
+  std::vector<StorageSetting> before;  // as it was set, since all last followed
   template <class V>
   void fields(V& v) {
     v("since", since);

@@ -216,6 +216,8 @@ struct SetRedundancy {
   std::uint32_t copy_count = kCopyCountDefault;
   std::uint32_t write_min = kCopyCountDefault;
   std::vector<Slot> servers;
+  std::uint32_t stripe_blocks = 1;
+  bool audit = true;
   template <class V>
   void fields(V& v) {
     v("directory", directory);
@@ -223,6 +225,8 @@ struct SetRedundancy {
     v("copy_count", copy_count);
     v("write_min", write_min);
     v("servers", servers);
+    v.since(18, "stripe_blocks", stripe_blocks);
+    v.since(18, "audit", audit);
   }
 };
 

@@ -78,7 +78,7 @@ Result<Layout> layout_for_file(State& state, const Layout& directory, InodeNumbe
                  "there are dataservers: mend set --copies"};
   if (pool.rings.empty()) return own;
   MENDFS_TRY(const RingRecord chosen, find_ring(state, pool.ring_for(inode)));
-  return layout_of(chosen);
+  return layout_of(chosen, own.stripe_blocks);
 }
 
 Result<void> store_pool(State& state, const ClusterRecord& cluster, PoolRecord pool,

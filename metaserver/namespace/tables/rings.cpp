@@ -66,7 +66,7 @@ Result<void> check_holders(const SetHolders::Change& change, const HolderTable& 
 
 }  // namespace
 
-Result<void> begin_following(Context& context, InodeNumber folder, std::optional<Redundancy> before) {
+Result<void> begin_following(Context& context, InodeNumber folder, std::optional<StorageSetting> before) {
   const std::string key = keys::following(folder);
   MENDFS_TRY(std::optional<FollowingRecord> record, context.state.get_record<FollowingRecord>(key));
   if (!record) record.emplace();
@@ -76,20 +76,23 @@ Result<void> begin_following(Context& context, InodeNumber folder, std::optional
   return {};
 }
 
-Result<bool> are_set_alike(State& state, const Layout& one, const Layout& other) {
-  if (one.block_size != other.block_size) return false;
-  if (one.ring == other.ring) return true;
-  MENDFS_TRY(const std::optional<RingRecord> first, load_ring(state, ring_index(one.ring)));
-  MENDFS_TRY(const std::optional<RingRecord> second, load_ring(state, ring_index(other.ring)));
+Result<bool> are_set_alike(State& state, const protocol::Attributes& one, const protocol::Attributes& other) {
+  if (one.layout.block_size != other.layout.block_size || one.layout.stripe_blocks != other.layout.stripe_blocks ||
+      one.audit != other.audit)
+    return false;
+  if (one.layout.ring == other.layout.ring) return true;
+  MENDFS_TRY(const std::optional<RingRecord> first, load_ring(state, ring_index(one.layout.ring)));
+  MENDFS_TRY(const std::optional<RingRecord> second, load_ring(state, ring_index(other.layout.ring)));
   return first && second && first->copy_count == second->copy_count && first->write_min == second->write_min;
 }
 
-Layout layout_of(const RingRecord& ring) {
+Layout layout_of(const RingRecord& ring, std::uint32_t stripe_blocks) {
   return {.ring = ring.number,
           .slot_count = ring.servers.empty() ? ring.column_count : static_cast<std::uint32_t>(ring.servers.size()),
           .start = 0,
           .block_size = ring.block_size,
-          .copy_count = ring.copy_count};
+          .copy_count = ring.copy_count,
+          .stripe_blocks = stripe_blocks};
 }
 
 Result<std::optional<RingRecord>> load_ring(State& state, std::uint32_t index) {
@@ -140,7 +143,7 @@ Result<Layout> layout_for_new(State& state, const Layout& layout) {
     MENDFS_TRY(const std::optional<RingRecord> successor,
                state.get_record<RingRecord>(keys::ring(ring_index(ring->successor))));
     if (!successor) return state.damaged("the metadata store lacks a stripe set");
-    newest = layout_of(*successor);
+    newest = layout_of(*successor, layout.stripe_blocks);
   }
 }
 
@@ -328,9 +331,13 @@ Body apply_body(Context& context, const SetRedundancy& command) {
   if (known != rings.end()) wanted = *known;
   if (known == rings.end()) MENDFS_TRY_VOID(add_ring(context.state, wanted));
   MENDFS_TRY_VOID(keep_first_ring(context.state));
-  MENDFS_TRY_VOID(
-      begin_following(context, command.directory, rings.at(ring_index(directory.attributes.layout.ring)).setting()));
-  MENDFS_TRY_VOID(change_layout(context.state, directory, layout_of(wanted)));
+  const protocol::Attributes& old = directory.attributes;
+  const StorageSetting before{rings.at(ring_index(old.layout.ring)).setting(), old.layout.stripe_blocks, old.audit};
+  MENDFS_TRY_VOID(begin_following(context, command.directory, before));
+  const Layout layout = layout_of(wanted, command.stripe_blocks);
+  if (command.stripe_blocks != 1) MENDFS_TRY_VOID(check_layout(layout));
+  directory.attributes.audit = command.audit;
+  MENDFS_TRY_VOID(change_layout(context.state, directory, layout));
   touch(context, directory);
   store_inode(context.state, directory);
   return done();

@@ -19,13 +19,13 @@ void store_ring(State& state, const RingRecord& ring);
 Result<HolderTable> load_lists(State& state);
 
 /// Of a directory whose files are made in this ring.
-Layout layout_of(const RingRecord& ring);
+Layout layout_of(const RingRecord& ring, std::uint32_t stripe_blocks = 1);
 /// Of a directory that is made in one with this layout: its ring's, or that of the one that has taken its place.
 Result<Layout> layout_for_new(State& state, const Layout& layout);
 /// Whether both have the same block size, copies and write minimum.
-Result<bool> are_set_alike(State& state, const Layout& one, const Layout& other);
+Result<bool> are_set_alike(State& state, const protocol::Attributes& one, const protocol::Attributes& other);
 /// The files in the folder are migrated to its setting, and the folders in it that are set as `before`.
-Result<void> begin_following(Context& context, InodeNumber folder, std::optional<Redundancy> before);
+Result<void> begin_following(Context& context, InodeNumber folder, std::optional<StorageSetting> before);
 
 /// Until this was called, the first ring is what the cluster and its root directory say. Before these change.
 Result<void> keep_first_ring(State& state);

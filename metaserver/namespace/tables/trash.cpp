@@ -139,7 +139,7 @@ Result<void> put_in_trash(Context& context, TrashRecord entry, Duration keep) {
     own.trash_id = entry.id;
     store_folder(state, entry.inode, own);
     MENDFS_TRY(const InodeRecord above, load_named_inode(state, entry.parent));
-    MENDFS_TRY(entry.is_set_as_parent, are_set_alike(state, record.attributes.layout, above.attributes.layout));
+    MENDFS_TRY(entry.is_set_as_parent, are_set_alike(state, record.attributes, above.attributes));
   }
   MENDFS_TRY(FolderRecord parent, load_folder(state, entry.parent));
   parent.trash_until = ++parent.trash_count == 1 ? entry.until : std::max(parent.trash_until, entry.until);

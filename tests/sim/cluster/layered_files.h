@@ -127,7 +127,7 @@ struct LayeredFiles : SmallFiles {
   }
   void damage_top(const std::string& name, BlockIndex block, Slot slot, store::DamageMode mode) {
     const protocol::Attributes file = attributes(name);
-    REQUIRE(run(world, cluster.store(slot)->damage(file.data(), {block, file.layout.slot_count, 1}, mode, 1)).ok());
+    REQUIRE(run(world, cluster.store(slot)->damage(file.data(), {block, file.layout.striping(), 1}, mode, 1)).ok());
   }
   void cut_power_of_dataservers() {
     for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.data(slot).power_cut();

@@ -40,7 +40,10 @@ void Operator::replace(Slot slot) { begin(replace_one(slot, cluster_.seat(slot).
 void Operator::give_up_host(std::vector<Slot> slots, bool tries_drain) {
   begin(give_up_all(std::move(slots), tries_drain));
 }
-void Operator::set_redundancy(std::uint32_t copies, std::uint32_t block_size) { begin(set_one(copies, block_size)); }
+void Operator::set(Kept wanted) {
+  kept_.reset();
+  begin(set_one(wanted));
+}
 
 /// The answer to the last attempt; a refusal is an answer.
 Task<Result<rpc::Value>> Operator::ask(std::string method, std::vector<rpc::Value> parameters) {
@@ -51,7 +54,8 @@ Task<Result<rpc::Value>> Operator::ask(std::string method, std::vector<rpc::Valu
     const Result<rpc::Value> answer = co_await metaservers_.call(std::move(name), std::move(copy), 10s);
     if (answer.ok()) co_return answer;
     env_.log.info("{}: {}", method, answer.error().message);
-    const bool is_final = answer.code() == ErrorCode::Refused || answer.code() == ErrorCode::InvalidArgument;
+    const bool is_final = answer.code() == ErrorCode::Refused || answer.code() == ErrorCode::InvalidArgument ||
+                          answer.code() == ErrorCode::NotSupported;
     if (is_final) co_return answer;
     co_await sleep_for(env_.loop, 1s);
   }
@@ -147,8 +151,9 @@ Task<void> Operator::drain_when_there_is_room() {
   }
 }
 
-Task<void> Operator::set_one(std::uint32_t copies, std::uint32_t block_size) {
-  std::vector<rpc::Value> parameters{"/", copies, 0, block_size};
+Task<void> Operator::set_one(Kept wanted) {
+  std::vector<rpc::Value> parameters{"/", wanted.copies, 0, wanted.block_size, wanted.stripe_size};
+  if (wanted.audit) parameters.emplace_back(*wanted.audit);
   (void)co_await ask("ns.set_redundancy", std::move(parameters));
 }
 
@@ -164,7 +169,8 @@ Task<void> Operator::until_followed() {
     const Result<rpc::Value> answer = co_await ask("ns.set_redundancy", std::move(question));
     const auto* members = answer.ok() ? answer->get<rpc::Struct>() : nullptr;
     if (members != nullptr && rpc::number(*members, "following") == 0) {
-      kept_ = Kept{rpc::number(*members, "copies"), rpc::number(*members, "block_size")};
+      kept_ = Kept{rpc::number(*members, "copies"), rpc::number(*members, "block_size"),
+                   rpc::number(*members, "stripe_size"), *members->at("audit").get<bool>()};
       co_return;
     }
     if (members != nullptr) env_.log.info("{} files have yet to follow", rpc::number(*members, "following"));

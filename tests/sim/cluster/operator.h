@@ -46,14 +46,18 @@ class Operator {
   /// Asks for one, whatever else is going on. Nobody waits for it.
   void scrub(Slot slot) { scope_.spawn(ask_for_scrub(slot)); }
   /// All files have so many copies from now on, and blocks of this size. Those that are there already follow.
-  void set_redundancy(std::uint32_t copies, std::uint32_t block_size);
+  void set_redundancy(std::uint32_t copies, std::uint32_t block_size) { set({copies, block_size}); }
   /// Waits until they have.
   void await_followers() { begin(until_followed()); }
   /// How they are kept then, as far as the metaserver has said so; nothing before await_followers() was done.
   struct Kept {
     std::uint64_t copies = 0;
     std::uint64_t block_size = 0;
+    std::uint64_t stripe_size = 0;
+    std::optional<bool> audit = {};
   };
+  /// What is left out stays as it is.
+  void set(Kept wanted);
   const std::optional<Kept>& kept() const { return kept_; }
   /// A file that is to follow waits for that, as `mend set` says.
   bool is_told_to_finish_upgrade() const { return waits_for_.find("upgrade finish") != std::string::npos; }
@@ -64,10 +68,7 @@ class Operator {
     if (!is_busy() && is_told_to_make_room()) begin(drain_when_there_is_room());
   }
   /// With the same values. Requires: kept().
-  void set_again() {
-    const Kept kept = *std::exchange(kept_, std::nullopt);
-    set_redundancy(static_cast<std::uint32_t>(kept.copies), static_cast<std::uint32_t>(kept.block_size));
-  }
+  void set_again() { set(*kept_); }
   /// Dataservers that have left with the metaserver's consent are switched off, once they have handed over what they
   /// had. False: some dataserver that runs has still a range that it has left.
   bool switch_off_left();
@@ -83,7 +84,7 @@ class Operator {
   Task<bool> ask_to_drain(Slot slot);
   Task<void> replace_one(Slot slot, std::size_t host);
   Task<void> give_up_all(std::vector<Slot> slots, bool tries_drain);
-  Task<void> set_one(std::uint32_t copies, std::uint32_t block_size);
+  Task<void> set_one(Kept wanted);
   Task<void> drain_when_there_is_room();
   Task<void> until_followed();
   Task<void> ask_for_scrub(Slot slot);

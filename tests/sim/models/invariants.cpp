@@ -128,10 +128,11 @@ void Invariants::check_completeness(Server& server, const ServerView& before) {
         return block.second.lost_power.contains(now.slot) && !is_with_a_holder(held.range, block.second);
       });
       if (share.blocks.empty()) continue;
-      const std::uint32_t step = share.layout.slot_count;
+      const Striping step = share.layout.striping();
       const BlockIndex first = share.blocks.begin()->first;
       const BlockIndex last = share.blocks.rbegin()->first;
-      check_copy(now.slot, key.first, key.second, {first, step, static_cast<std::uint32_t>((last - first) / step + 1)});
+      check_copy(now.slot, key.first, key.second,
+                 {first, step, static_cast<std::uint32_t>(step.count_between(first, last + 1))});
       for (auto& [block, committed] : share.blocks) committed.holders.try_emplace(now.slot, now.position);
     }
   }

@@ -33,8 +33,7 @@ Ranges ranges_of(const std::vector<Layout>& layouts, const std::vector<Extent>& 
     for (const Extent& extent : extents) {
       const BlockIndex first = extent.offset / layout.block_size;
       const BlockIndex end = (extent.offset + extent.size + layout.block_size - 1) / layout.block_size;
-      for (BlockIndex block = first; block < std::min(end, first + layout.slot_count); ++block)
-        ranges.insert(range_of(block, layout));
+      for (const BlockIndex block : column_starts(first, end, layout)) ranges.insert(range_of(block, layout));
     }
   }
   return ranges;
@@ -53,7 +52,7 @@ void Journal::see_layout(InodeNumber inode, const Layout& layout) {
 }
 
 bool Journal::may_migrate(const Layout& layout) const {
-  return settings.size() > settings.count({layout.copy_count, layout.block_size});
+  return settings.size() > settings.count({layout.copy_count, layout.block_size, layout.stripe_size()});
 }
 
 void Journal::File::lose_meta_power(Time synced_at) {

@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -124,8 +125,8 @@ struct Journal {
   std::function<Time()> now = [] { return Time(); };
   /// Which servers hold a block together now.
   std::function<std::map<Range, std::vector<Slot>>()> holders;
-  /// The copies and the block sizes that the operator has asked for.
-  std::set<std::pair<std::uint32_t, std::uint32_t>> settings;
+  /// The copies, block sizes and stripe sizes that the operator has asked for.
+  std::set<std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>> settings;
   /// The data numbers that the leader has read or written since a setting was asked for, or since this was cleared.
   std::set<InodeNumber> migrated;
   /// The last moment at which a fault was still felt.

@@ -201,8 +201,8 @@ void FaultPlan::strike() {
 void FaultPlan::count(Ingredient fault) {
   ++counts_[static_cast<std::size_t>(fault)];
   using enum Ingredient;
-  const bool is_harmless =
-      fault == Scrub || fault == DeclareLost || fault == BreakLocks || fault == WrongClock || fault == ReturnServer;
+  const bool is_harmless = fault == Scrub || fault == DeclareLost || fault == BreakLocks || fault == WrongClock ||
+                           fault == ReturnServer || fault == Stripes || fault == NoAudit;
   if (!is_harmless) trouble_for(3s);
 }
 

@@ -61,6 +61,11 @@ class FaultPlan {
   bool is_told_to_make_room() const { return operator_.is_told_to_make_room() || cluster_.is_drain_short(); }
   void drain_refused() { operator_.drain_refused(); }
   void set_redundancy_again() { operator_.set_again(); }
+  /// Sets the stripe and the audit of an empty filesystem, as `mend init` does. Level 17 refuses that.
+  void set_first();
+  /// Sets them if they had to wait for an upgrade. Then turns the audit on, so that reads repair all copies. False:
+  /// nothing is left to set. Requires: kept().
+  bool set_at_rest();
   bool has_flipped() const { return has_flipped_; }
   /// Whether each write has had to reach two hosts, from the start until now.
   bool keeps_hosts_apart() const;
@@ -126,6 +131,7 @@ class FaultPlan {
   void break_locks();
   void scrub();
   void set_redundancy();
+  void migrate_to(std::uint64_t copies, std::uint64_t block_size);
   void reset(const std::vector<Slot>& slots);
   bool meta_is_in_time();
   Time metadata_kept_until() const;

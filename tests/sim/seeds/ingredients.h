@@ -38,6 +38,8 @@ enum class Ingredient {
   LongAbsences,
   LostMessages,
   SmallPages,
+  Stripes,
+  NoAudit,
   // From here on, the FaultPlan makes them happen.
   KillData,
   KillMeta,
@@ -119,6 +121,8 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "long absences",
                                                                    "lost messages",
                                                                    "small pages",
+                                                                   "stripes",
+                                                                   "audit off",
                                                                    "kill data",
                                                                    "kill meta",
                                                                    "kill client",

@@ -54,6 +54,11 @@ std::uint64_t Shape::any_disk_size(SimRandom& random) const {
   return disk_unit == 0 ? Cluster::Seat::kLargeDisk : disk_unit * kUnits.at(random.below(kUnits.size()));
 }
 
+std::uint32_t Shape::any_stripe_blocks(SimRandom& random) const {
+  if (!has(Ingredient::Stripes)) return 1;
+  return 2U << random.below(random.one_in(3) ? 15 : 4);
+}
+
 std::string Shape::describe() const {
   std::string text;
   for (std::size_t i = 0; i < seats.size(); ++i) {

@@ -27,6 +27,8 @@ struct Shape {
   bool has(Ingredient ingredient) const { return drawn.has(ingredient); }
   std::size_t host_count() const { return seats.back().host + 1; }
   std::uint64_t any_disk_size(SimRandom& random) const;
+  /// Mostly so few that files have many stripes. Without the ingredient it is 1.
+  std::uint32_t any_stripe_blocks(SimRandom& random) const;
   std::string describe() const;
 };
 

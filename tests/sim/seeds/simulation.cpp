@@ -100,6 +100,10 @@ class Run {
     cluster_.start_all();
     const DiskWatch disks(cluster_, journal_);
     begin_settling();
+    if (shape_.has(Ingredient::Stripes) || shape_.has(Ingredient::NoAudit)) {
+      perform("making the filesystem", &Run::only_mount);
+      faults_.set_first();
+    }
     if (undoer_) perform("setting a trash", &Run::prepare_undoer);
     if (shape_.is_full) perform("filling the disks", &Run::fill);
     start_users();
@@ -220,7 +224,7 @@ class Run {
     do {
       begin_settling();
       if (!becomes_whole()) return;
-    } while (faults_.strike_at_rest() || faults_.finish_upgrade());
+    } while (faults_.strike_at_rest() || faults_.finish_upgrade() || faults_.set_at_rest());
     drill_.accept_again();
     journal_.damaged.clear();
     perform("the last audit", &Run::audit);
@@ -323,6 +327,7 @@ class Run {
     if (!wrong.empty()) journal_.fail(wrong);
   }
 
+  Task<void> only_mount(Env&, client::Filesystem&) { co_return; }
   Task<void> prepare_undoer(Env&, client::Filesystem& filesystem) { return undoer_->prepare(filesystem); }
 
   Task<void> fill(Env& env, client::Filesystem& filesystem) {
@@ -567,6 +572,8 @@ class Run {
     else if (file->layout.copy_count != kept.copies || file->layout.block_size != kept.block_size)
       journal_.fail(fmt::format("{} has {} copies in blocks of {} bytes, and its folder says {} and {}", name,
                                 file->layout.copy_count, file->layout.block_size, kept.copies, kept.block_size));
+    else if (file->layout.stripe_size() != kept.stripe_size || file->audit != kept.audit)
+      journal_.fail(name + " has another stripe or audit than its folder");
   }
 
   /// For the report of a failure: what the servers have now.

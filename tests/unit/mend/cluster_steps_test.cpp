@@ -37,7 +37,8 @@ Kinds kinds_of(const std::vector<Step>& steps) {
 }
 
 TEST_CASE("the third host makes three metaservers and three copies", "[mend]") {
-  CHECK(kinds_of(steps_to_add({}, {{{"h1", 2222}, "/a"}, {{"h1", 2223}, "/b"}})) == Kinds{Create, SetTrash});
+  CHECK(kinds_of(steps_to_add({}, {{{"h1", 2222}, "/a"}, {{"h1", 2223}, "/b"}})) ==
+        Kinds{Create, SetStripes, SetTrash});
   CHECK(kinds_of(steps_to_add(cluster_of(2, 1), {{{"h2", 2223}, "/b"}})) == Kinds{AddDataserver});
   ClusterView view = cluster_of(3, 1);
   view.dataservers.pop_back();
@@ -65,11 +66,13 @@ TEST_CASE("a host has joined only when a majority knows that its metaserver vote
   CHECK(steps_to_add(view, disks).empty());
 }
 
-TEST_CASE("only a new filesystem gets a trash on one host", "[mend]") {
+TEST_CASE("only a new filesystem gets stripes and a trash on one host", "[mend]") {
   ClusterView view = cluster_of(1, 1);
   const std::vector<HostDisk> disks{{{"h1", 2222}, "/a"}};
-  CHECK(kinds_of(steps_to_add(view, disks, true)) == Kinds{SetTrash});
+  CHECK(kinds_of(steps_to_add(view, disks, true)) == Kinds{SetStripes, SetTrash});
   CHECK(steps_to_add(view, disks, false).empty());
+  view.has_stripes = true;
+  CHECK(kinds_of(steps_to_add(view, disks, true)) == Kinds{SetTrash});
   view.has_trash = true;
   CHECK(steps_to_add(view, disks, true).empty());
 }

@@ -110,4 +110,38 @@ TEST_CASE("impossible layouts are refused", "[placement]") {
   CHECK(refused([](Layout& l) { l.block_size = 2u << 20; }));
 }
 
+TEST_CASE("with stripes, a share has just the blocks of its column", "[placement]") {
+  const std::uint32_t stripe = GENERATE(1U, 2U, 8U);
+  const Layout layout{.ring = 1, .slot_count = 3, .start = 2, .stripe_blocks = stripe};
+  const Striping step = layout.striping();
+  for (BlockIndex first = 0; first < 30; ++first) {
+    REQUIRE(step.block_at(step.residue_of(first), step.unit_of(first)) == first);
+    for (BlockIndex end = first; end < 60; ++end) {
+      std::vector<BlockIndex> starts;
+      for (const Range range : all_ranges(layout)) {
+        const BlockRun share = share_of(first, end - first, range, layout);
+        std::uint32_t count = 0;
+        for (BlockIndex block = first; block < end; ++block) {
+          const bool is_in = (2 + block / stripe) % 3 == column_of(range);
+          REQUIRE(share.contains(block) == is_in);
+          REQUIRE(share.count_before(block) == count);
+          if (is_in) REQUIRE(share.at(count++) == block);
+        }
+        REQUIRE(share.count == count);
+        if (count > 0) starts.push_back(share.first);
+      }
+      std::ranges::sort(starts);
+      REQUIRE(column_starts(first, end, layout) == starts);
+    }
+  }
+}
+
+TEST_CASE("impossible stripes are refused", "[placement]") {
+  CHECK(check_layout({.ring = 1, .slot_count = 2, .stripe_blocks = Striping::kStripeBlocksMax}).ok());
+  for (const std::uint32_t stripe : {0U, 3U, 2 * Striping::kStripeBlocksMax})
+    CHECK_FALSE(check_layout({.ring = 1, .slot_count = 2, .stripe_blocks = stripe}).ok());
+  CHECK(Striping(3, 1024).packed() == 0xa0003);
+  for (const std::uint32_t packed : {0U, 0x10000U, 0x120003U, 0x200003U}) CHECK_FALSE(Striping(packed).is_valid());
+}
+
 }  // namespace mendfs

@@ -94,7 +94,8 @@ std::vector<Command> one_of_each() {
       RaiseLevel{17},
       LogRunningTime{5},
       AcceptRestore{},
-      EndRestore{}};
+      EndRestore{},
+      SetAudit{5, false}};
   REQUIRE(bodies.size() == std::variant_size_v<Command::Kinds>);
   std::vector<Command> commands;
   for (Command::Body& body : bodies) {

@@ -179,13 +179,13 @@ TEST_CASE_METHOD(MovedDataFixture, "a folder remembers how it was set until what
   set_anew(folder);
   const Redundancy usual;
   const FollowingRecord first = names->following(0, 10)->at(folder);
-  CHECK(first.before == std::vector<Redundancy>{usual});
+  CHECK(first.before == std::vector<StorageSetting>{{usual}});
   REQUIRE(apply(SetRedundancy{folder, 512, 2, 2, {0, 1, 2, 3, 4}}).code == ErrorCode::Ok);
   set_anew(kRootInode);
   CHECK(names->following(0, 10)->size() == 2);
   CHECK(names->following(0, 1)->size() == 1);
   const FollowingRecord second = names->following(kRootInode, 10)->at(folder);
-  CHECK(second.before == std::vector<Redundancy>{usual, {4096, 3, 2}});
+  CHECK(second.before == std::vector<StorageSetting>{{usual}, {{4096, 3, 2}}});
   CHECK(apply(EndFollowing{folder, first.since}).code == ErrorCode::Stale);
   REQUIRE(apply(EndFollowing{folder, second.since}).code == ErrorCode::Ok);
   CHECK(apply(EndFollowing{folder, second.since}).code == ErrorCode::Ok);

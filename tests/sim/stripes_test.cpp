@@ -1,0 +1,72 @@
+// The stripe and the audit of a folder. The seeds cross both with all else.
+#include <catch2/catch.hpp>
+#include <set>
+#include <string>
+
+#include "tests/sim/cluster/frozen_files.h"
+
+namespace mendfs::sim::stripes_test {
+
+struct StripedFiles : FrozenFiles {
+  void set(std::uint64_t block_size, std::uint64_t stripe_size, bool audit) {
+    human.set({0, block_size, stripe_size, audit});
+    REQUIRE(world.run_until([&] { return !human.is_busy(); }, 60s));
+    human.await_followers();
+    REQUIRE(world.run_until([&] { return !human.is_busy(); }, 60s));
+  }
+  std::size_t count_disks_read_for(const std::string& name) {
+    world.run_for(20s);
+    const auto disks = std::make_shared<std::set<Slot>>();
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+      cluster.data(slot).disk().set_fault([disks, slot](DiskOperation operation, const std::string& file) {
+        if (operation == DiskOperation::Read && file.ends_with(".segment")) disks->insert(slot);
+        return std::optional<Error>();
+      });
+    CHECK(content(name) == base);
+    world.run_for(2s);
+    return disks->size();
+  }
+};
+
+TEST_CASE_METHOD(StripedFiles, "a file within one stripe is read from one disk, or two with the audit", "[stripes]") {
+  CHECK(count_disks_read_for("base") == 3);
+  set(0, 4 << 20, true);
+  CHECK(count_disks_read_for("base") == 2);
+  const protocol::Attributes before = attributes("base");
+  set(0, 0, false);
+  CHECK(count_disks_read_for("base") == 1);
+  protocol::Attributes after = attributes("base");
+  CHECK_FALSE(after.audit);
+  CHECK(after.data() == before.data());
+  CHECK(after.ctime == before.ctime);
+}
+
+TEST_CASE_METHOD(StripedFiles, "without the audit, a read still repairs the copy that it gets", "[stripes]") {
+  set(0, 4 << 20, false);
+  const std::vector<Slot> both = holders("base", 0);
+  damage_top("base", 1, both[0], store::DamageMode::Flip);
+  damage_top("base", 2, both[1], store::DamageMode::Flip);
+  CHECK(content("base") == base);
+  world.run_for(2s);
+  const protocol::Attributes file = attributes("base");
+  const auto is_intact = [&](Slot slot) {
+    return run(world, cluster.store(slot)->fetch(file.data(), {0, file.layout.striping(), 3}))->misses.empty();
+  };
+  CHECK(std::ranges::count_if(both, is_intact) == 1);
+}
+
+TEST_CASE_METHOD(StripedFiles, "a stripe keeps its bytes when the block size changes", "[stripes]") {
+  const auto stripe_after = [&](std::uint64_t block_size, std::uint64_t stripe_size) {
+    set(block_size, stripe_size, true);
+    CHECK(content("base") == base);
+    return attributes("base").layout.stripe_size();
+  };
+  CHECK(stripe_after(1024, 0) == 1024);
+  CHECK(stripe_after(512, 0) == 512);
+  CHECK(stripe_after(0, 2048) == 2048);
+  CHECK(stripe_after(1024, 0) == 2048);
+  for (const std::uint64_t refused : {512U, 3072U, 2 * kStripeSizeMax}) CHECK(stripe_after(0, refused) == 2048);
+  CHECK(stripe_after(4096, 0) == 4096);
+}
+
+}  // namespace mendfs::sim::stripes_test
