@@ -67,6 +67,7 @@ std::string list_blocks_as_json(const std::string& path, const LocatedFile& file
   json["inode"] = file.inode;
   json["size"] = file.size;
   json["block_size"] = layout.block_size;
+  json["stripe_blocks"] = layout.stripe_blocks;
   json["x"] = layout.start;
   json["addresses"] = file.addresses;
   json["blocks"] = Json::array();

@@ -211,7 +211,7 @@ ServedTask<DirectWriteRequest> Replica::serve(DirectWriteRequest request, Buffer
   return impl_->direct_writes.write(std::move(request), std::move(data));
 }
 ServedTask<ReadRequest> Replica::serve(ReadRequest request, Buffer, Caller caller) {
-  impl_->node.store.clients().record();
+  if (caller.role == Role::Client) impl_->node.store.clients().record();
   return impl_->reader.read(std::move(request), caller.role);
 }
 ServedTask<AuditRequest> Replica::serve(AuditRequest request, Buffer, Caller caller) {

@@ -117,11 +117,16 @@ Task<Result<void>> Scrubber::scrub() {
       next_save = env_.loop.now() + kScrubSaveEvery;
     }
     MENDFS_CO_TRY(const store::Listed page, co_await store_.list_all(pass_.cursor, page_size(kRunsPerPage)));
+    std::vector<RunHeader> scrubbed;
     for (const RunSummary& listed : page.runs) {
       const auto last = newest.find(range_of(listed.header.blocks.first, listed.header.layout));
       if (last != newest.end() && listed.header.version > last->second) continue;
       MENDFS_CO_TRY_VOID(co_await scrub_listed(listed.header));
+      scrubbed.push_back(listed.header);
     }
+    const MissingCopies::Counts elsewhere = co_await missing_copies_.repair(&replica_.node(), std::move(scrubbed));
+    pass_.blocks_bad += elsewhere.missing;
+    pass_.blocks_mended += elsewhere.repaired;
     lacks_a_segment = lacks_a_segment || page.damaged;
     if (page.end) break;
     pass_.cursor = page.cursor;

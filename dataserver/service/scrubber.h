@@ -11,6 +11,7 @@
 
 #include "block/run.h"
 #include "dataserver/replication/replica.h"
+#include "dataserver/service/missing_copies.h"
 #include "dataserver/service/scrub_options.h"
 #include "dataserver/service/scrub_record.h"
 #include "dataserver/store/block_store.h"
@@ -47,6 +48,7 @@ class Scrubber {
   store::BlockStore& store_;
   replication::Replica& replica_;
   ScrubOptions options_;
+  MissingCopies missing_copies_;
   ScrubRecord pass_;
   // Since this process has started:
   bool is_reading_ = false;  // a pass that was interrupted runs too, but waits at first

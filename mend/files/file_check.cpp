@@ -120,14 +120,18 @@ Task<Result<CheckedFile>> check_copies(Servers* servers, std::string path) {
     CheckedFile checked;
     checked.file = file;
     std::vector<Task<std::vector<BlockCopies>>> checks;
-    for (const BlockIndex first : column_starts(0, file.block_count(), file.layout))
-      checks.push_back(check_column(servers, &checked, first));
+    const std::vector<BlockIndex> starts = column_starts(0, file.block_count(), file.layout);
+    checks.reserve(starts.size());
+    for (const BlockIndex first : starts) checks.push_back(check_column(servers, &checked, first));
     const std::vector<std::vector<BlockCopies>> columns = co_await all_of(servers->loop(), std::move(checks));
     for (const std::vector<BlockCopies>& column : columns)
       checked.blocks.insert(checked.blocks.end(), column.begin(), column.end());
     std::ranges::sort(checked.blocks, {}, [](const BlockCopies& copies) { return copies.blocks.first; });
     std::vector<Task<Unit>> questions;
-    for (const Slot slot : file.slots()) questions.push_back(ask_whether_it_reads(servers, &checked, slot));
+    std::set<Slot> holders;
+    for (const BlockIndex first : starts) holders.insert(file.holders_of(first).begin(), file.holders_of(first).end());
+    questions.reserve(holders.size());
+    for (const Slot slot : holders) questions.push_back(ask_whether_it_reads(servers, &checked, slot));
     co_await all_of(servers->loop(), std::move(questions));
     // Bytes that were moved or cut off meanwhile look like holes.
     MENDFS_CO_TRY(file, co_await locate(servers, path));

@@ -34,6 +34,20 @@ constexpr std::uint64_t kMovingSizeMax = 2u << 20;
 /// A copy takes space before its file gives some free. The last percents are for people.
 constexpr std::uint64_t kSpaceKeptFree = 20;  // one part in so many
 
+/// The redundancy, the stripe and the audit are each inherited if the folder has them as its parent had `before`.
+RedundancyKeeper::Wanted inherited(const StorageSetting& own, const std::vector<StorageSetting>& before,
+                                   const StorageSetting& parent) {
+  RedundancyKeeper::Wanted wanted;
+  if (std::ranges::any_of(before, [&](const Redundancy& old) { return old == static_cast<const Redundancy&>(own); }))
+    wanted = {parent.block_size, parent.copy_count, parent.write_min};
+  if (own.chosen_stripe() != parent.chosen_stripe() &&
+      std::ranges::count(before, own.chosen_stripe(), &StorageSetting::chosen_stripe) > 0)
+    wanted.stripe_size = std::max(parent.chosen_stripe(), wanted.block_size.value_or(own.block_size));
+  if (own.audit != parent.audit && std::ranges::count(before, own.audit, &StorageSetting::audit) > 0)
+    wanted.audit = parent.audit;
+  return wanted;
+}
+
 }  // namespace
 
 Follower::Follower(Leading& leading, HeldBytes& held, SpaceMeter& space, SessionKeeper& sessions,
@@ -122,15 +136,11 @@ Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<StorageSetting
 Task<Result<void>> Follower::follow_as_folder(InodeNumber parent, InodeNumber folder,
                                               std::vector<StorageSetting> before) {
   const Result<StorageSetting> present = redundancy_.of(folder);
-  if (!present.ok() || std::find(before.begin(), before.end(), *present) == before.end()) co_return Result<void>();
+  if (!present.ok()) co_return Result<void>();
   MENDFS_CO_TRY(const StorageSetting wanted, redundancy_.of(parent));
-  RedundancyKeeper::Wanted as_parent;
-  as_parent.block_size = wanted.block_size;
-  as_parent.copy_count = wanted.copy_count;
-  as_parent.write_min = wanted.write_min;
-  as_parent.stripe_size = wanted.stripe_size();
-  as_parent.audit = wanted.audit;
-  MENDFS_CO_TRY_VOID(co_await redundancy_.set(folder, std::move(as_parent)));
+  const RedundancyKeeper::Wanted as_parent = inherited(*present, before, wanted);
+  if (as_parent.copy_count || as_parent.stripe_size || as_parent.audit)
+    MENDFS_CO_TRY_VOID(co_await redundancy_.set(folder, as_parent));
   co_return Result<void>();
 }
 

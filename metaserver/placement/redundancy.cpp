@@ -40,8 +40,7 @@ Result<StorageSetting> check(const StorageSetting& present, const RedundancyKeep
   const std::uint64_t block_size = wanted.block_size.value_or(present.block_size);
   if (!std::has_single_bit(block_size) || block_size < kBlockSizeMin || block_size > kBlockSizeMax)
     return wrong("the block size is 512, 1024, 2048, 4096, ... up to 1048576");
-  const std::uint64_t stripe_before = present.stripe_blocks == 1 ? 0 : present.stripe_size();
-  const std::uint64_t stripe_size = wanted.stripe_size.value_or(std::max(stripe_before, block_size));
+  const std::uint64_t stripe_size = wanted.stripe_size.value_or(std::max(present.chosen_stripe(), block_size));
   if (!std::has_single_bit(stripe_size) || stripe_size < block_size || stripe_size > kStripeSizeMax)
     return wrong(fmt::format("the stripe is a power of two from the block size, {} bytes, up to 64M", block_size));
   const std::uint64_t audit = wanted.audit.value_or(present.audit);

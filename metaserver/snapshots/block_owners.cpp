@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "block/placement.h"
+
 namespace mendfs::metaserver {
 namespace {
 

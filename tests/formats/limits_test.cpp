@@ -101,6 +101,7 @@ TEST_CASE_METHOD(KeptLimits, "each other limit that commands apply has the value
   CHECK_LIMIT(kFileSizeMax, {17, 0x7fff'ffff'ffff'f000});
   CHECK_LIMIT(kBlockSizeMin, {17, 512});
   CHECK_LIMIT(kBlockSizeMax, {17, 1'048'576});
+  CHECK_LIMIT(kStripeSizeMax, {17, 67'108'864});
   CHECK_LIMIT(kSlotCountMax, {17, 256});
   CHECK_LIMIT(FormerAddresses::kCountMax, {17, 64});
   CHECK_LIMIT(protocol::kLinkCountMax, {17, 65'000});

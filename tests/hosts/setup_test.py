@@ -153,7 +153,7 @@ class Setup(InstalledScenario):
     def test_the_only_metaserver_waits_for_a_restore_with_a_blank_directory(self):
         [h1] = self.machines("h1")
         self.assertIn("keep deleted files for 24 hours", h1.set_up(f"mend init {DISKS}"))
-        self.assertIn("stripe 4M, audit off", h1.run("mend set /"))
+        self.assertIn("stripe 4M, audit off", h1.type("mend set /"))
         h1.type(f"mount -t mendfs h1:/ {MNT} && echo kept > {MNT}/file && rm {MNT}/file && umount {MNT}")
         h1.type("mend checkpoint export /media/c/metadata.export")
         self.lose_metadata(h1)

@@ -35,9 +35,9 @@ class Stripes(cluster.Scenario):
         block = 70
         column = (where["start"] + block // where["stripe_blocks"]) % where["slot_count"]
         self.system.dataservers[where["holders"][column][1]].rpc.block.corrupt(where["data_number"], block, "flip")
-        self.assertIn(f"block {block}:", self.mend("file", "check", path, code=1))
-        self.mend("file", "repair", path)
-        self.assertEqual(json.loads(self.mend("file", "info", "--json", path))["copies_good"], 2 * (9 * 16 + 1))
+        self.assertIn(f"block {block}:", self.mend("verify", path, code=1))
+        self.mend("heal", path)
+        self.assertEqual(json.loads(self.mend("info", "--json", path))["copies_good"], 2 * (9 * 16 + 1))
 
     def test_holes_between_the_stripes_of_one_server(self):
         self.mend("set", "--stripe", "64K", self.top)

@@ -69,4 +69,35 @@ TEST_CASE_METHOD(StripedFiles, "a stripe keeps its bytes when the block size cha
   CHECK(stripe_after(4096, 0) == 4096);
 }
 
+TEST_CASE_METHOD(StripedFiles, "a scrub finds a block that the other replica has forgotten", "[stripes]") {
+  set(0, 4 << 20, false);
+  const std::vector<Slot> both = holders("base", 0);
+  const protocol::Attributes file = attributes("base");
+  const auto state = [&] {
+    return cluster.store(both[1])->find(file.data(), {5, file.layout.striping(), 1})->at(0).state;
+  };
+  world.run_for(2s);
+  damage_top("base", 5, both[1], store::DamageMode::Delete);
+  world.run_for(20s);
+  REQUIRE(state() == store::BlockState::Absent);
+  human.scrub(both[0]);
+  world.run_for(5s);
+  CHECK(state() == store::BlockState::Data);
+}
+
+TEST_CASE_METHOD(StripedFiles, "a folder keeps only that part of its setting which is its own", "[stripes]") {
+  for (const char* folder : {"/copies", "/audit"})
+    REQUIRE(run(world, make_path(*filesystem, folder, S_IFDIR | 0755, "")).ok());
+  ask("ns.set_redundancy", {"/copies", 1, 0, 0});
+  ask("ns.set_redundancy", {"/audit", 0, 0, 0, 0, false});
+  ask("ns.set_redundancy", {"/", 3, 0, 0, 4096});
+  world.run_for(60s);
+  const auto setting = [&](const char* path) {
+    const protocol::Attributes folder = *find(path);
+    return std::tuple(folder.layout.copy_count, folder.layout.stripe_blocks, folder.audit);
+  };
+  CHECK(setting("/copies") == std::tuple(1U, 8U, true));
+  CHECK(setting("/audit") == std::tuple(3U, 8U, false));
+}
+
 }  // namespace mendfs::sim::stripes_test

@@ -58,6 +58,8 @@ struct StorageSetting : Redundancy {
   bool audit = true;
 
   std::uint64_t stripe_size() const { return std::uint64_t{stripe_blocks} * block_size; }
+  /// Returns 0 for a stripe of one block, which changes with the block size.
+  std::uint64_t chosen_stripe() const { return stripe_blocks == 1 ? 0 : stripe_size(); }
   bool operator==(const StorageSetting&) const = default;
   template <class V>
   void fields(V& v) {

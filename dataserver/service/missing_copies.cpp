@@ -1,0 +1,58 @@
+#include "dataserver/service/missing_copies.h"
+
+#include <utility>
+
+#include "block/placement.h"
+#include "env/future.h"
+#include "protocol/common/timing.h"
+
+namespace mendfs::dataserver {
+
+Task<MissingCopies::Counts> MissingCopies::repair(replication::Node* node, std::vector<RunHeader> runs) {
+  std::vector<Task<Counts>> repairs;
+  for (const RunHeader& run : runs) {
+    const Range range = range_of(run.blocks.first, run.layout);
+    if (run.kind != RunKind::Data || !node->holds(range) || !node->is_complete(range)) continue;
+    for (const Slot holder : node->other_holders(range))
+      if (node->env.loop.now() >= left_out_until_[holder]) repairs.push_back(repair_on(node, holder, run));
+  }
+  const std::vector<Counts> each = co_await all_of(node->env.loop, std::move(repairs));
+  Counts all;
+  for (const Counts& counts : each) all = {all.missing + counts.missing, all.repaired + counts.repaired};
+  co_return all;
+}
+
+Task<MissingCopies::Counts> MissingCopies::repair_on(replication::Node* node, Slot holder, RunHeader run) {
+  const Result<store::FileCuts> cuts = node->store.cuts(run.inode);
+  if (!cuts || cuts->deleted) co_return Counts();
+  protocol::RepairRequest lacking;
+  lacking.file = {run.inode, run.layout, cuts->cuts};
+  protocol::ReadRequest question{lacking.file, {}};
+  question.parts.push_back({protocol::ReadMode::Index, run.blocks});
+  Time deadline = node->env.loop.now() + timing::kPeerCallTimeout;
+  auto answer = co_await node->channel(holder).call(std::move(question), std::vector<Buffer>(), deadline);
+  if (!answer && (answer.code() == ErrorCode::OutcomeUnknown || node->env.loop.now() >= deadline))
+    left_out_until_[holder] = node->env.loop.now() + std::chrono::minutes(1);
+  if (!answer) co_return Counts();
+
+  Counts counts;
+  for (const protocol::ReadRun& theirs : answer->reply.runs) {
+    if (theirs.state != protocol::BlockState::Absent || !theirs.version.is_zero()) continue;
+    // The file may have been cut since the run was listed.
+    const Result<std::vector<store::Piece>> own = node->store.find(run.inode, theirs.blocks);
+    if (!own) continue;
+    for (const store::Piece& piece : *own) {
+      if (piece.state != protocol::BlockState::Data || piece.version != run.version) continue;
+      lacking.blocks.push_back(piece.blocks);
+      counts.missing += piece.blocks.count;
+    }
+  }
+  if (counts.missing == 0) co_return counts;
+  deadline = node->env.loop.now() + timing::kForwardTimeout;
+  auto repaired = co_await node->channel(holder).call(std::move(lacking), std::vector<Buffer>(), deadline);
+  // The others were on their way, or are damaged here, which the scrub has counted.
+  if (repaired) counts.missing = counts.repaired = repaired->reply.repaired;
+  co_return counts;
+}
+
+}  // namespace mendfs::dataserver
