@@ -101,6 +101,7 @@ Task<std::string> CopyAudit::read(protocol::FileRef file, Range range, Slot slot
   protocol::ReadPart part;
   part.mode = protocol::ReadMode::Digest;
   part.blocks = share_of(0, kBlocksLooked, range, file.layout);
+  if (part.blocks.count == 0) co_return std::string();
   protocol::ReadRequest request;
   request.file = std::move(file);
   request.parts.push_back(part);
