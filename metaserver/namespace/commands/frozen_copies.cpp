@@ -88,7 +88,11 @@ Result<InodeRecord> take_frozen_copy(Context& context, InodeRecord& file, const 
     context.queues.add(state, keys::kUnsettledTag, copy.inode());
     // Writers tell the time of a write before or after its bytes arrive, so the file's mtime may be that of other
     // bytes.
-    if (counters.level >= 18) touch_content(context, copy);
+    if (counters.level >= 18) {
+      touch_content(context, copy);
+      // Not the ctime: after the clock was set back, the file's next write gets the same one.
+      copy.attributes.mtime = context.time;
+    }
   }
   MENDFS_TRY_VOID(resolve_layers(state, copy));
   store_inode(state, copy);

@@ -226,6 +226,7 @@ TEST_CASE_METHOD(SnapshotsFixture, "from level 18 on, an open file has the time 
   const InodeNumber closed = file_of(kRootInode, "closed", 100);
   expect_ok(open_for_write(open));
   const WallTime before = attributes(open).mtime;
+  now -= GENERATE(0, 30) * kSecond;  // a clock that is set back
   const WallTime taken = (*names->snapshot(take(kRootInode, "monday")))->time;
   CHECK(names->resolve("/.snap/monday/open")->mtime == (level == 17 ? before : taken));
   CHECK(names->resolve("/.snap/monday/closed")->mtime == attributes(closed).mtime);
