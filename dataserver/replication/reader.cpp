@@ -153,8 +153,12 @@ protocol::ServedTask<ReadRequest> Reader::read(ReadRequest request, protocol::Ro
   MENDFS_CO_TRY_VOID(node_.check_file(request.file));
   std::uint64_t block_count = 0;
   std::uint64_t data_size = 0;
+  std::size_t elsewhere_count = 0;
   for (const protocol::ReadPart& part : request.parts) {
-    MENDFS_CO_TRY_VOID(node_.check_blocks(request.file, part.blocks));
+    // A range that has gone to others is answered as unknown, so that the copies of the rest are still checked.
+    const Result<Range> held = node_.check_blocks(request.file, part.blocks);
+    if (!held && (held.code() != ErrorCode::Unavailable || ++elsewhere_count == request.parts.size()))
+      co_return held.error();
     block_count += part.blocks.count;
     if (part.mode == protocol::ReadMode::Data)
       data_size += std::uint64_t{part.blocks.count} * request.file.layout.block_size;
@@ -175,7 +179,8 @@ protocol::ServedTask<ReadRequest> Reader::read(ReadRequest request, protocol::Ro
   std::vector<Completeness> before;
   std::vector<store::ReadWish> wishes;
   for (const protocol::ReadPart& part : request.parts) {
-    before.push_back(completeness_for(caller, range_of(part.blocks.first, request.file.layout)));
+    const Range range = range_of(part.blocks.first, request.file.layout);
+    before.push_back(node_.holds(range) ? completeness_for(caller, range) : Completeness::Incomplete);
     if (before.back() != Completeness::Complete) continue;
     wishes.push_back({part.blocks, lacks_cuts ? store::ReadWhat::VerifiedData : what_of(part.mode)});
   }

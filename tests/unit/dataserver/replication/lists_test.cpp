@@ -376,4 +376,19 @@ TEST_CASE("whatever becomes of the lists, no acknowledged write is lost or undon
   }
 }
 
+TEST_CASE("a server that has left one list still answers for the other ranges of a read", "[lists]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  for (const BlockIndex block : {0U, 1U}) REQUIRE(ring.write(kFile, block, kOld).ok());
+  ReadRequest request{ring.file(kFile), {{ReadMode::Data, {0, 3, 1}}, {ReadMode::Data, {1, 3, 1}}}};
+  ring.change(kRange, {0});
+  ring.tell_all();
+  const auto answer =
+      sim::run(ring.world, ring.channel(1).call(std::move(request), std::vector<Buffer>(), ring.world.now() + 5s));
+  REQUIRE(answer.ok());
+  CHECK(answer->reply.runs.at(0).state == BlockState::Unknown);
+  CHECK(answer->reply.runs.at(1).state == BlockState::Data);
+  CHECK(ring.read(1, kFile, 0).code() == ErrorCode::Unavailable);
+}
+
 }  // namespace mendfs::test::lists_test
