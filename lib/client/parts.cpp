@@ -145,6 +145,7 @@ void Filesystem::Parts::follow(const protocol::RingInfo& ring) {
 /// A server that comes back may have lost what it had not synced: the others are asked to sync that at once, so that
 /// only machines that go down together can take un-synced bytes with them.
 void Filesystem::Parts::on_server_return() {
+  last_server_return = loop.now();
   kernel.kept_pages.forget_all();  // they may have what a power cut took from the servers
   syncer.sync_in_background(open_files());
 }
@@ -187,11 +188,15 @@ Task<void> Filesystem::Parts::run_housekeeping() {
       if (file->is_to_report() && !Reporter::is_told_soon(*file) && !file->metadata.is_locked())
         background.spawn(reporter.report_progress(file));
     const Time now = loop.now();
-    inodes.forget([now](const OpenFile& file) {
+    inodes.forget([this, now](const OpenFile& file) {
       if (file.use().handle_count > 0 || file.writes().has_queued() || Reporter::is_busy(file)) return false;
       // An fsync through another handle also covers the bytes of closed ones, so the file is kept while these may not
       // be durable.
-      return file.unsynced().empty() || file.is_gone() || now - file.use().last_used > 2 * timing::kDataSyncEvery;
+      if (file.unsynced().empty() || file.is_gone()) return true;
+      // A power cut takes longer than the servers need to sync by themselves.
+      constexpr Duration kKeptIfMaybeLost = std::chrono::hours(24);
+      const bool may_be_lost = last_server_return > file.use().last_used || syncer.has_absent_holder(file);
+      return now - file.use().last_used > (may_be_lost ? kKeptIfMaybeLost : Duration(2 * timing::kDataSyncEvery));
     });
     inodes.rooms.forget_unused();
     names.forget_durable();

@@ -21,4 +21,22 @@ TEST_CASE_METHOD(LayeredFiles, "an fsync that sends the first write of a file wa
   CHECK(content("earlier") == base);
 }
 
+TEST_CASE_METHOD(LayeredFiles, "a closed file that a long power cut took replaces no other", "[fsync]") {
+  const client::HandleId handle = make("new");
+  write_at(*filesystem, handle, 0, base);
+  REQUIRE(run(world, filesystem->flush(handle)).ok());
+  filesystem->release(handle);
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.data(slot).power_cut();
+  world.run_for(2min);
+  cluster.start_all();
+  world.run_for(1min);
+  REQUIRE(content("new") != base);
+  protocol::RenameRequest rename;
+  rename.parent = rename.new_parent = kRootInode;
+  rename.name = "new";
+  rename.new_name = "base";
+  CHECK(run(world, filesystem->rename(rename)).code() == ErrorCode::Io);
+  CHECK(content("base") == base);
+}
+
 }  // namespace mendfs::sim::fsync_test

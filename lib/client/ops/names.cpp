@@ -135,9 +135,9 @@ Task<Result<void>> Names::rename(RenameRequest request) {
 Task<Result<void>> Names::protect_source(const RenameRequest* request) {
   if (!may_be_unsynced(request->parent, request->name)) co_return Result<void>{};
   const Result<Attributes> target = co_await lookup(request->new_parent, request->new_name);
-  if (!target) co_return Result<void>{};
+  if (!target) co_return target.code() == ErrorCode::NotFound ? Result<void>{} : target.error();
   const Result<Attributes> source = co_await lookup(request->parent, request->name);
-  if (!source) co_return Result<void>{};
+  if (!source) co_return source.code() == ErrorCode::NotFound ? Result<void>{} : source.error();
   const File file = inodes_.find(source->inode);
   if (file == nullptr) co_return Result<void>{};
   co_await writer_.until_all_done(file);

@@ -39,8 +39,11 @@ class Unsynced {
   const std::vector<UnsyncedPart>& parts() const { return parts_; }
   /// Of this part, or of what was written beside it later.
   bool has(const UnsyncedPart& part) const { return find(part) != parts_.end(); }
+  /// Rises whenever a sync has found bytes lost, and has removed them.
+  std::uint64_t loss_count() const { return loss_count_; }
 
   // The rest is for the owner.
+  void count_loss() { ++loss_count_; }
   void add(UnsyncedPart part) {
     std::sort(part.holders.begin(), part.holders.end(),
               [](const protocol::HolderPosition& a, const protocol::HolderPosition& b) { return a.slot < b.slot; });
@@ -72,6 +75,7 @@ class Unsynced {
   }
 
   std::vector<UnsyncedPart> parts_;
+  std::uint64_t loss_count_ = 0;
 };
 
 }  // namespace mendfs::client

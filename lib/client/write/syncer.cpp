@@ -28,6 +28,10 @@ bool is_kept(const protocol::HolderPosition& written, const protocol::SyncReply&
   });
 }
 
+Error lost_unsynced() {
+  return {ErrorCode::Io, "every server that held these bytes lost power before they were synced"};
+}
+
 Error away() { return {ErrorCode::Unavailable, "the dataserver is away"}; }
 
 }  // namespace
@@ -40,7 +44,8 @@ void Syncer::record_committed(const File& file, const WrittenTerm& written,
 }
 
 void Syncer::add_needs(const File& file, Needs* needs) {
-  for (const UnsyncedPart& part : file->unsynced().parts()) needs->push_back({file, part});
+  for (const UnsyncedPart& part : file->unsynced().parts())
+    needs->push_back({file, part, file->unsynced().loss_count()});
 }
 
 Syncer::Positions Syncer::positions_of(const Need& need) const {
@@ -79,6 +84,12 @@ void Syncer::sync_in_background(const std::vector<File>& files) {
   Needs needs;
   for (const File& file : files) add_needs(file, &needs);
   if (!needs.empty()) background_.spawn(settle_quietly(std::move(needs)));
+}
+
+bool Syncer::has_absent_holder(const OpenFile& file) const {
+  const auto is_absent = [this](const protocol::HolderPosition& holder) { return !servers_.is_reachable(holder.slot); };
+  return std::ranges::any_of(file.unsynced().parts(),
+                             [&](const UnsyncedPart& part) { return std::ranges::any_of(part.holders, is_absent); });
 }
 
 Task<void> Syncer::settle_quietly(Needs needs) { (void)co_await settle(std::move(needs), Patience::Background); }
@@ -134,12 +145,17 @@ Task<Result<void>> Syncer::settle(Needs needs, Patience patience) {
     const bool is_lost = restored[i] && !*restored[i];
     if (is_lost) {
       rare_branch<"mount: all holders lost bytes before they were synced">();
-      result = Error{ErrorCode::Io, "every server that held these bytes lost power before they were synced"};
+      result = lost_unsynced();
     } else if (!restored[i] && result) {
       result = restored[i].error();
     }
     if (!restored[i] || (is_lost && patience != Patience::Fsync)) continue;
-    for (const Need& need : groups[i]) need.file->unsynced_.remove(need.part);
+    for (const Need& need : groups[i]) {
+      need.file->unsynced_.remove(need.part);
+      if (is_lost) need.file->unsynced_.count_loss();
+      // Another sync of the same bytes has found them lost meanwhile.
+      if (need.file->unsynced().loss_count() != need.losses_before) result = lost_unsynced();
+    }
   }
   co_return result;
 }

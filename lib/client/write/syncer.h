@@ -45,12 +45,15 @@ class Syncer {
   /// Begins the same as sync() for all these files, as far as the servers can be reached now, and nothing more for
   /// those of the last call. A loss is left for sync() to tell.
   void sync_in_background(const std::vector<File>& files);
+  /// Whether a server cannot be reached that has yet to sync some of the file.
+  bool has_absent_holder(const OpenFile& file) const;
 
  private:
   /// Bytes to be made durable.
   struct Need {
     File file;
     UnsyncedPart part;
+    std::uint64_t losses_before = 0;
     std::set<Slot> kept = {};  // they are durable there, and were never lost
   };
   using Needs = std::vector<Need>;

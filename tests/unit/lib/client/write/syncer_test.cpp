@@ -331,5 +331,26 @@ TEST_CASE("fsync finds bytes that were on the devices before all holders restart
   }
 }
 
+TEST_CASE("all fsyncs that wait for the same lost bytes fail", "[client]") {
+  Mounted mount(2);
+  const Opened file = mount.create("a");
+  mount.write(file.handle, 0, pattern(4000, 1));
+  mount.flush(file.handle);
+  for (FakeStore& store : mount.cluster.stores) {
+    store.boot = {20, 1};
+    store.lost_below = kAfter;
+    store.is_complete = false;
+  }
+  std::vector<std::optional<Result<void>>> results(3);
+  Scope scope;
+  for (auto& result : results) {
+    scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(file.handle, true), &result));
+    mount.cluster.world.run_for(700ms);
+  }
+  for (FakeStore& store : mount.cluster.stores) store.is_complete = true;
+  mount.cluster.world.run_for(10s);
+  for (const auto& result : results) CHECK(result.value().code() == ErrorCode::Io);
+}
+
 }  // namespace
 }  // namespace mendfs::client
