@@ -21,7 +21,7 @@ constexpr std::uint32_t kProtectedCopies = 3;
 constexpr std::uint32_t kProtectedWriteMin = 2;
 /// Every new filesystem keeps deleted files this long.
 constexpr std::uint32_t kProtectedTrashHours = 24;
-/// Every new filesystem is set for hard disks. bench/disks.py has chosen these.
+/// Every new filesystem is set for hard disks.
 constexpr std::uint32_t kFirstBlockSize = 4U << 10;
 constexpr std::uint32_t kFirstStripeSize = 4U << 20;
 
