@@ -117,13 +117,9 @@ class KeyReader {
 };
 
 template <class T>
-concept HasKeys = requires(T& answer, KeyWriter& writer) {
-  answer.fields(writer);
-};
+concept HasKeys = requires(T& answer, KeyWriter& writer) { answer.fields(writer); };
 template <class T>
-concept IsMapByName = std::same_as<typename T::key_type, std::string> && requires {
-  typename T::mapped_type;
-};
+concept IsMapByName = std::same_as<typename T::key_type, std::string> && requires { typename T::mapped_type; };
 
 template <class T>
 bool read_value(const Value& value, T& into) {
