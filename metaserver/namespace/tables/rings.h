@@ -7,6 +7,7 @@
 #include "metaserver/namespace/records/ring_record.h"
 #include "metaserver/namespace/records/state.h"
 #include "metaserver/namespace/tables/context.h"
+#include "protocol/meta/meta_reply.h"
 
 namespace mendfs::metaserver {
 
