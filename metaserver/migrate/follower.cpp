@@ -12,6 +12,7 @@
 #include "metaserver/migrate/preconditions.h"
 #include "metaserver/placement/pool_plan.h"
 #include "protocol/common/timing.h"
+#include "protocol/meta/snapshot_numbers.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -92,13 +93,12 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
   MENDFS_ASSERT(folders_[folder].moving_count == 0);
   if (folders_[folder].since != since) {
     folders_[folder] = {};
-    // Files that are renamed meanwhile may have been passed over: once more, until there is nothing left to do.
-    for (std::uint64_t moved_before = UINT64_MAX; moved_before != folders_[folder].moved_count;) {
-      moved_before = folders_[folder].moved_count;
+    for (bool has_seen_all = false; !has_seen_all;) {
       std::vector<StorageSetting> before = record.before;
-      const Result<void> walked = co_await walk(folder, std::move(before));
+      const Result<bool> walked = co_await walk(folder, std::move(before));
       co_await until_files_are_tried(folder);
       if (!walked.ok() && walked.code() != ErrorCode::StaleHandle) co_return walked.error();
+      has_seen_all = !walked.ok() || *walked;
     }
     folders_[folder].since = since;
   } else {
@@ -115,21 +115,35 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
   co_return true;
 }
 
-Task<Result<void>> Follower::walk(InodeNumber folder, std::vector<StorageSetting> before) {
-  for (std::uint64_t cookie = 0;;) {
+/// A rename can take a file to a page that was read already. So with each page come the names that have changed.
+Task<Result<bool>> Follower::walk(InodeNumber folder, std::vector<StorageSetting> before) {
+  bool has_seen_all = true;
+  protocol::ChangedNamesRequest::Answer changed = leading_.feed.changed_names(folder, {});
+  for (NamesRead page; !page.end || changed.has_more;) {
     {
       const std::optional<Places::Guard> turn = co_await turns_.take(Time::max());
       co_await turn_for_long(leading_.loop);
     }
-    MENDFS_CO_TRY(const NamesRead page, leading_.names.read_directory(folder, cookie, kNamesAtOnce));
-    for (const protocol::Dentry& entry : page.entries) {
+    if (!page.end) {
+      MENDFS_CO_TRY(page, leading_.names.read_directory(folder, page.next, kNamesAtOnce));
+    }
+    std::vector<protocol::Dentry> entries = std::exchange(page.entries, {});
+    changed = leading_.feed.changed_names(folder, changed.up_to);
+    has_seen_all = has_seen_all && changed.is_known;
+    for (const protocol::ChangedName& one : changed.names) {
+      const Result<protocol::Attributes> found = leading_.names.lookup(folder, one.name);
+      if (found.code() == ErrorCode::NotFound) continue;
+      if (!found.ok()) co_return found.error();
+      if (!protocol::is_in_snapshot(found->inode)) entries.push_back({one.name, 0, *found});
+    }
+    for (const protocol::Dentry& entry : entries) {
       const protocol::Attributes& found = entry.attributes;
       if (S_ISDIR(found.mode)) MENDFS_CO_TRY_VOID(co_await follow_as_folder(folder, found.inode, before));
-      if (S_ISREG(found.mode)) co_await begin_file(folder, found.inode, entry.name);
+      if (S_ISREG(found.mode) && !folders_[folder].files.contains(found.inode))
+        co_await begin_file(folder, found.inode, entry.name);
     }
-    if (page.end) co_return Result<void>();
-    cookie = page.next;
   }
+  co_return has_seen_all;
 }
 
 /// One that was set as its parent was had inherited that. It is set anew, and then comes to its turn itself.
@@ -215,7 +229,6 @@ Task<Result<void>> Follower::give_setting(InodeNumber folder, InodeNumber inode)
     MENDFS_CO_TRY_VOID(co_await leading_.commit(std::move(body)));
   }
   if (present != wanted) MENDFS_CO_TRY_VOID(co_await move(folder, inode));
-  ++folders_[folder].moved_count;
   // The step may go on for hours. It says at its end what still waits.
   job_.set_waiting({});
   if (file.link_count > 1) folders_[folder].linked.insert(inode);

@@ -54,7 +54,6 @@ class Follower {
     std::uint64_t since = 0;  // as FollowingRecord, once all files in it were tried; 0: not yet
     std::map<InodeNumber, Waiting> files;
     std::size_t moving_count = 0;
-    std::uint64_t moved_count = 0;
     /// Those with several names that have followed. Another folder may want them otherwise, and take them back.
     std::set<InodeNumber> linked;
   };
@@ -63,7 +62,8 @@ class Follower {
   Task<void> begin();
   /// Answers whether there may be more to do, or why the folder has to wait.
   Task<Result<bool>> follow(InodeNumber folder, FollowingRecord record);
-  Task<Result<void>> walk(InodeNumber folder, std::vector<StorageSetting> before);
+  /// Answers false if so much has changed meanwhile that it may have missed a renamed file.
+  Task<Result<bool>> walk(InodeNumber folder, std::vector<StorageSetting> before);
   Task<Result<void>> follow_as_folder(InodeNumber parent, InodeNumber folder, std::vector<StorageSetting> before);
   bool is_to_follow(InodeNumber folder, InodeNumber inode);
   Task<void> begin_file(InodeNumber folder, InodeNumber inode, std::string name);

@@ -1,5 +1,6 @@
 #include <catch2/catch.hpp>
 #include <string>
+#include <vector>
 
 #include "answers/cluster_status.h"
 #include "metaserver/api/metrics.h"
@@ -66,6 +67,31 @@ TEST_CASE_METHOD(WaitingJobs, "a migration that waits for an open file is a note
   CHECK(health().is_well());
   sync_and_close(*filesystem, handle);
   check_that_none_waits();
+}
+
+// Seed 7000097. The files are open, so the walk moves none. They are more than it begins at once, so it has to wait.
+TEST_CASE_METHOD(WaitingJobs, "a migration finds files that are renamed while it waits", "[jobs]") {
+  constexpr std::size_t kFileCount = 150;
+  remove("base");
+  std::vector<client::HandleId> handles(kFileCount);
+  for (std::size_t i = 0; i < kFileCount; ++i) handles[i] = make("old" + std::to_string(i));
+  cluster.data(0).kill();
+  world.run_for(5s);
+  human.set_redundancy(2, 2 * kBlock);
+  world.run_for(10s);
+  for (std::size_t i = 0; i < kFileCount; ++i) {
+    protocol::RenameRequest rename;
+    rename.parent = rename.new_parent = kRootInode;
+    rename.name = "old" + std::to_string(i);
+    rename.new_name = "new" + std::to_string(i);
+    REQUIRE(run(world, filesystem->rename(rename)).ok());
+  }
+  cluster.start_all();
+  world.run_for(30s);
+  for (const client::HandleId handle : handles) sync_and_close(*filesystem, handle);
+  check_that_none_waits();
+  for (std::size_t i = 0; i < kFileCount; ++i)
+    REQUIRE(attributes("new" + std::to_string(i)).layout.block_size == 2 * kBlock);
 }
 
 }  // namespace mendfs::sim::jobs_test
