@@ -13,16 +13,17 @@ Task<MissingCopies::Counts> MissingCopies::repair(replication::Node* node, std::
   for (const RunHeader& run : runs) {
     const Range range = range_of(run.blocks.first, run.layout);
     if (run.kind != RunKind::Data || !node->holds(range) || !node->is_complete(range)) continue;
-    for (const Slot holder : node->other_holders(range))
-      if (node->env.loop.now() >= left_out_until_[holder]) repairs.push_back(repair_on(node, holder, run));
+    for (const Slot holder : node->other_holders(range)) repairs.push_back(repair_on(node, holder, run));
   }
   const std::vector<Counts> each = co_await all_of(node->env.loop, std::move(repairs));
   Counts all;
-  for (const Counts& counts : each) all = {all.missing + counts.missing, all.repaired + counts.repaired};
+  for (const Counts& counts : each)
+    all = {all.missing + counts.missing, all.repaired + counts.repaired, all.unheard ? all.unheard : counts.unheard};
   co_return all;
 }
 
 Task<MissingCopies::Counts> MissingCopies::repair_on(replication::Node* node, Slot holder, RunHeader run) {
+  if (node->env.loop.now() < left_out_until_[holder]) co_return Counts{.unheard = holder};
   const Result<store::FileCuts> cuts = node->store.cuts(run.inode);
   if (!cuts || cuts->deleted) co_return Counts();
   protocol::RepairRequest lacking;
@@ -33,7 +34,9 @@ Task<MissingCopies::Counts> MissingCopies::repair_on(replication::Node* node, Sl
   auto answer = co_await node->channel(holder).call(std::move(question), std::vector<Buffer>(), deadline);
   if (!answer && (answer.code() == ErrorCode::OutcomeUnknown || node->env.loop.now() >= deadline))
     left_out_until_[holder] = node->env.loop.now() + std::chrono::minutes(1);
-  if (!answer) co_return Counts();
+  // It has heard of a later truncate or deletion.
+  if (answer.code() == ErrorCode::Stale || answer.code() == ErrorCode::StaleHandle) co_return Counts();
+  if (!answer) co_return Counts{.unheard = holder};
 
   Counts counts;
   for (const protocol::ReadRun& theirs : answer->reply.runs) {

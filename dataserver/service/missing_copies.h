@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "block/run.h"
@@ -17,6 +18,7 @@ class MissingCopies {
   struct Counts {
     std::uint64_t missing = 0;
     std::uint64_t repaired = 0;
+    std::optional<Slot> unheard = {};  // a replica that has not said what it has
   };
   /// The others read only their indexes. One that does not answer is left out for a minute.
   Task<Counts> repair(replication::Node* node, std::vector<RunHeader> runs);

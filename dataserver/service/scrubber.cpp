@@ -1,5 +1,7 @@
 #include "dataserver/service/scrubber.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -8,6 +10,7 @@
 #include "base/page_size.h"
 #include "block/placement.h"
 #include "dataserver/replication/repair/repairer.h"
+#include "dataserver/service/missing_copies.h"
 #include "protocol/common/fields.h"
 #include "rpc/answer.h"
 #include "rpc/arguments.h"
@@ -103,6 +106,8 @@ Task<Result<void>> Scrubber::scrub() {
   bytes_before_ = bytes_rested_ = pass_.bytes_read;
   rested_ = env_.loop.now();
   passed_over_.clear();
+  unheard_.reset();
+  MissingCopies missing_copies;
   if (!store_.superblock().adopted) co_return Result<void>();
   MENDFS_CO_TRY(const store::StoreSpace space, store_.space());
   pass_.blocks_total = space.block_count;
@@ -124,9 +129,10 @@ Task<Result<void>> Scrubber::scrub() {
       MENDFS_CO_TRY_VOID(co_await scrub_listed(listed.header));
       scrubbed.push_back(listed.header);
     }
-    const MissingCopies::Counts elsewhere = co_await missing_copies_.repair(&replica_.node(), std::move(scrubbed));
+    const MissingCopies::Counts elsewhere = co_await missing_copies.repair(&replica_.node(), std::move(scrubbed));
     pass_.blocks_bad += elsewhere.missing;
     pass_.blocks_mended += elsewhere.repaired;
+    if (elsewhere.unheard) unheard_ = elsewhere.unheard;
     lacks_a_segment = lacks_a_segment || page.damaged;
     if (page.end) break;
     pass_.cursor = page.cursor;
@@ -151,6 +157,7 @@ std::string Scrubber::what_is_lacking() const {
   const replication::Node& node = replica_.node();
   for (const Range range : node.ranges())
     if (!node.is_complete(range)) return "it is still catching up";
+  if (unheard_) return fmt::format("dataserver {} did not say whether it has its copies of these blocks", *unheard_);
   return "";
 }
 

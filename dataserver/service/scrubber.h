@@ -5,13 +5,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "block/run.h"
 #include "dataserver/replication/replica.h"
-#include "dataserver/service/missing_copies.h"
 #include "dataserver/service/scrub_options.h"
 #include "dataserver/service/scrub_record.h"
 #include "dataserver/store/block_store.h"
@@ -48,7 +48,7 @@ class Scrubber {
   store::BlockStore& store_;
   replication::Replica& replica_;
   ScrubOptions options_;
-  MissingCopies missing_copies_;
+  std::optional<Slot> unheard_;  // in this pass
   ScrubRecord pass_;
   // Since this process has started:
   bool is_reading_ = false;  // a pass that was interrupted runs too, but waits at first

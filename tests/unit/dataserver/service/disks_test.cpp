@@ -137,6 +137,10 @@ TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[datase
   for (int block = 0; block < 20; ++block) (void)call_struct(block % 2, "block.put", {7, block, kData, 0});
 
   SECTION("nothing is lacking") { CHECK(unchecked().empty()); }
+  SECTION("the other replica is silent") {
+    process(0).loop().set_paused(true);
+    CHECK_THAT(unchecked(), Catch::Contains("dataserver 0 did not say"));
+  }
   SECTION("a segment is gone") {
     REQUIRE(process(1).disk().remove_now(store::segment_file_name(2)).ok());
     CHECK_THAT(unchecked(), Catch::Contains("a file of its store is missing"));
