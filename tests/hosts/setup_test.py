@@ -55,10 +55,12 @@ class Setup(InstalledScenario):
         cl.type(f"mount -t mendfs h1:/lab {MNT}")
 
         self.assertEqual(self.metaservers(cl), ["h1:1111", "h2:1111", "h3:1111"])
-        without_key = "setpriv --reuid 65534 --regid 65534 --clear-groups mend status"
+
+        def answers_without_key(machine):
+            page = machine.attempt("setpriv --reuid 65534 --regid 65534 --clear-groups mend status").stdout
+            return page != "" and "No metaserver" not in page
         for machine in (h1, h2, h3):
-            eventually(lambda machine=machine: "No metaserver" not in machine.attempt(without_key).stdout,
-                       "a user without the key gets the status")
+            eventually(lambda machine=machine: answers_without_key(machine), "a user without the key gets an answer")
         root = json.loads(cl.type("mend set --json /"))
         self.assertEqual((root["copies"], root["write_min"]), (3, 2))
         cl.type(f"echo draft > {MNT}/deleted && rm {MNT}/deleted")
