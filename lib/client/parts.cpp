@@ -145,9 +145,8 @@ void Filesystem::Parts::follow(const protocol::RingInfo& ring) {
 /// A server that comes back may have lost what it had not synced: the others are asked to sync that at once, so that
 /// only machines that go down together can take un-synced bytes with them.
 void Filesystem::Parts::on_server_return() {
-  last_server_return = loop.now();
   kernel.kept_pages.forget_all();  // they may have what a power cut took from the servers
-  syncer.sync_in_background(open_files());
+  syncer.sync_after_return(open_files());
 }
 
 void Filesystem::Parts::on_recalls(const std::vector<protocol::Recall>& recalls) {
@@ -195,8 +194,8 @@ Task<void> Filesystem::Parts::run_housekeeping() {
       if (file.unsynced().empty() || file.is_gone()) return true;
       // A power cut takes longer than the servers need to sync by themselves.
       constexpr Duration kKeptIfMaybeLost = std::chrono::hours(24);
-      const bool may_be_lost = last_server_return > file.use().last_used || syncer.has_absent_holder(file);
-      return now - file.use().last_used > (may_be_lost ? kKeptIfMaybeLost : Duration(2 * timing::kDataSyncEvery));
+      return now - file.use().last_used >
+             (syncer.may_be_lost(file) ? kKeptIfMaybeLost : Duration(2 * timing::kDataSyncEvery));
     });
     inodes.rooms.forget_unused();
     names.forget_durable();

@@ -50,7 +50,6 @@ struct Filesystem::Parts {
   Logger& log;
   const Options options;
   const Hooks hooks;
-  Time last_server_return = Time::min();
   bool is_started = false;
   std::uint64_t recall_count = 0;
 

@@ -1,4 +1,4 @@
-// What an fsync has returned for survives a power cut of all dataservers.
+// What an fsync has returned for survives a power cut.
 #include <catch2/catch.hpp>
 #include <string>
 
@@ -31,12 +31,30 @@ TEST_CASE_METHOD(LayeredFiles, "a closed file that a long power cut took replace
   cluster.start_all();
   world.run_for(1min);
   REQUIRE(content("new") != base);
+  filesystem->release(open(*filesystem, "new", false));
+  world.run_for(1min);
   protocol::RenameRequest rename;
   rename.parent = rename.new_parent = kRootInode;
   rename.name = "new";
   rename.new_name = "base";
   CHECK(run(world, filesystem->rename(rename)).code() == ErrorCode::Io);
   CHECK(content("base") == base);
+}
+
+TEST_CASE_METHOD(LayeredFiles, "an fsync covers a chmod from just before the open", "[fsync]") {
+  protocol::SetAttributesRequest request;
+  request.inode = attributes("base").inode;
+  // A power cut keeps some of what is not synced.
+  for (std::uint32_t mode = 0600; mode < 0610; ++mode) {
+    world.run_for(30s);
+    request.mode = mode;
+    REQUIRE(run(world, filesystem->set_attributes(request)).ok());
+    sync_and_close(*filesystem, open(*filesystem, "base", false));
+    cluster.meta().power_cut();
+    cluster.start_all();
+    world.run_for(30s);
+    REQUIRE((attributes("base").mode & 0777) == mode);
+  }
 }
 
 }  // namespace mendfs::sim::fsync_test

@@ -281,8 +281,8 @@ Task<Result<void>> Names::change_xattr(Request request) {
   const InodeNumber inode = request.inode;
   auto answer = co_await meta_.call(std::move(request), inode);
   if (!answer) co_return answer.error();
+  reporter_.record_set(inode, answer->change);
   if (const File file = inodes_.find(inode)) {
-    reporter_.record_set(file, answer->change);
     // An ACL is seen in the mode, and who writes has to know of capabilities.
     MENDFS_CO_TRY_VOID(co_await inodes_.refresh_uncut(file));
   }

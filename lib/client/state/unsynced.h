@@ -22,6 +22,7 @@ struct WrittenTerm {
 struct UnsyncedPart {
   WrittenTerm written;
   std::vector<protocol::HolderPosition> holders;  // up to where it is in the log of each, by slot
+  bool is_in_doubt = false;                       // a server has returned since, perhaps from a power cut
 
   /// Both are in the same lives of the same logs.
   bool is_beside(const UnsyncedPart& other) const {
@@ -44,6 +45,9 @@ class Unsynced {
 
   // The rest is for the owner.
   void count_loss() { ++loss_count_; }
+  void doubt() {
+    for (UnsyncedPart& part : parts_) part.is_in_doubt = true;
+  }
   void add(UnsyncedPart part) {
     std::sort(part.holders.begin(), part.holders.end(),
               [](const protocol::HolderPosition& a, const protocol::HolderPosition& b) { return a.slot < b.slot; });

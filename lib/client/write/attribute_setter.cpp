@@ -47,6 +47,7 @@ Task<Result<Attributes>> AttributeSetter::set(SetAttributesRequest request, Meta
   }
   auto answer = co_await meta_.call(request, inode);
   if (!answer) co_return answer.error();
+  reporter_.record_set(inode, answer->change);
   co_return inodes_.view(answer->reply, answer->change.epoch);
 }
 
@@ -130,7 +131,7 @@ Task<Result<void>> AttributeSetter::set_by_itself(File file, SetAttributesReques
     co_return answer.error();
   }
   file->learn(answer->reply, answer->change.epoch);
-  reporter_.record_set(file, answer->change);
+  reporter_.record_set(file->inode, answer->change);
   if (size && file->attributes().cuts.number() != cut_before) writer_.cut(file, *size);
   writer_.send_now(file);
   Reporter::remove_attributes(file, request);

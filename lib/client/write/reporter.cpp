@@ -24,6 +24,10 @@ void remember_set(FileReport& report, const MetaClient& meta) {
     report.last_set = report.last_change;
 }
 
+bool is_yet_to_be_synced(const Change& change, const MetaClient& meta) {
+  return change.epoch == meta.epoch() && !meta.is_durable(change);
+}
+
 /// Adds to `condition` that the size of a report is not taken back. Else the next session would repeat it.
 MetaClient::Condition while_size_stands(const File& file, const MetaClient::Condition* condition) {
   return [file, undos = file->writes().undo_count(),
@@ -67,9 +71,21 @@ void Reporter::record_open(const File& file, bool for_writing, const SessionId& 
   report.last_change = std::max(report.last_change, change);
 }
 
-void Reporter::record_set(const File& file, const Change& change) {
-  record_change(file, change);
-  remember_set(file->report_, meta_);
+void Reporter::record_set(InodeNumber inode, const Change& change) {
+  while (!recent_sets_.empty() && !is_yet_to_be_synced(recent_sets_.front().second, meta_)) recent_sets_.pop_front();
+  recent_sets_.emplace_back(inode, change);
+  if (const File file = inodes_.find(inode)) {
+    record_change(file, change);
+    remember_set(file->report_, meta_);
+  }
+}
+
+void Reporter::record_fsync(const File& file) {
+  for (const auto& [inode, change] : recent_sets_) {
+    if (inode != file->inode || change <= file->report_.last_set || !is_yet_to_be_synced(change, meta_)) continue;
+    record_change(file, change);
+    remember_set(file->report_, meta_);
+  }
 }
 
 void Reporter::record_change(const File& file, const Change& change) {

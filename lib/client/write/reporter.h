@@ -7,7 +7,9 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "client/base/background.h"
@@ -56,7 +58,9 @@ class Reporter {
   /// It has become a clone. The metaserver has told others its size, so nothing is owed any more.
   static void record_clone(const File& file, const Change& change);
   /// An attribute was changed, which nobody reports again.
-  void record_set(const File& file, const Change& change);
+  void record_set(InodeNumber inode, const Change& change);
+  /// Call it when an fsync begins. That also covers what was set just before the file was opened.
+  void record_fsync(const File& file);
   /// A chown has changed nothing but the ctime. Requires: may_owe().
   void record_same_owner(const File& file);
   /// The metaserver may have lost the write mark.
@@ -140,6 +144,7 @@ class Reporter {
   std::set<InodeNumber> unmarked_early_;  // while they were being made or opened
   std::size_t unmarks_ = 0;               // under way, for such files
   Signal unmarked_;
+  std::deque<std::pair<InodeNumber, Change>> recent_sets_;  // until they are durable
 };
 
 }  // namespace mendfs::client

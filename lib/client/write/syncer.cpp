@@ -86,10 +86,16 @@ void Syncer::sync_in_background(const std::vector<File>& files) {
   if (!needs.empty()) background_.spawn(settle_quietly(std::move(needs)));
 }
 
-bool Syncer::has_absent_holder(const OpenFile& file) const {
+void Syncer::sync_after_return(const std::vector<File>& files) {
+  for (const File& file : files) file->unsynced_.doubt();
+  sync_in_background(files);
+}
+
+bool Syncer::may_be_lost(const OpenFile& file) const {
   const auto is_absent = [this](const protocol::HolderPosition& holder) { return !servers_.is_reachable(holder.slot); };
-  return std::ranges::any_of(file.unsynced().parts(),
-                             [&](const UnsyncedPart& part) { return std::ranges::any_of(part.holders, is_absent); });
+  return std::ranges::any_of(file.unsynced().parts(), [&](const UnsyncedPart& part) {
+    return part.is_in_doubt || std::ranges::any_of(part.holders, is_absent);
+  });
 }
 
 Task<void> Syncer::settle_quietly(Needs needs) { (void)co_await settle(std::move(needs), Patience::Background); }

@@ -45,8 +45,10 @@ class Syncer {
   /// Begins the same as sync() for all these files, as far as the servers can be reached now, and nothing more for
   /// those of the last call. A loss is left for sync() to tell.
   void sync_in_background(const std::vector<File>& files);
-  /// Whether a server cannot be reached that has yet to sync some of the file.
-  bool has_absent_holder(const OpenFile& file) const;
+  /// The same when a server is back. What these files have not synced counts as maybe lost, until it is.
+  void sync_after_return(const std::vector<File>& files);
+  /// Whether a server is away, or has been, while some of the file is not known to be synced.
+  bool may_be_lost(const OpenFile& file) const;
 
  private:
   /// Bytes to be made durable.
