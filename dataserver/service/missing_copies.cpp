@@ -31,6 +31,8 @@ Task<MissingCopies::Counts> MissingCopies::repair_on(replication::Node* node, Sl
   protocol::ReadRequest question{lacking.file, {}};
   question.parts.push_back({protocol::ReadMode::Index, run.blocks});
   Time deadline = node->env.loop.now() + timing::kPeerCallTimeout;
+  // It may have restarted a moment ago.
+  (void)co_await node->channel(holder).until_up(deadline);
   auto answer = co_await node->channel(holder).call(std::move(question), std::vector<Buffer>(), deadline);
   if (!answer && (answer.code() == ErrorCode::OutcomeUnknown || node->env.loop.now() >= deadline))
     left_out_until_[holder] = node->env.loop.now() + std::chrono::minutes(1);

@@ -48,11 +48,12 @@ std::string why_unchecked(const ServerScrub& state) { return state.scrub.running
 std::string describe_scrub(const ServerScrub& state) {
   const std::string who = fmt::format("dataserver {} {:<21} ", state.slot.slot, state.slot.address);
   if (!state.has_answered) return who + "does not answer: mend status says more\n";
-  if (const std::string why = why_unchecked(state); !why.empty()) return who + "not all was checked: " + why + "\n";
+  const std::string found = fmt::format("{} damaged, {} mended", state.scrub.blocks_bad, state.scrub.blocks_mended);
+  if (const std::string why = why_unchecked(state); !why.empty())
+    return fmt::format("{}not all was checked: {} ({})\n", who, why, found);
   const bool is_running = state.scrub.running;
   if (!is_running && state.scrub.passes == 0) return who + "not scrubbed since it was started\n";
   if (state.is_cut_short) return who + "did not get to the end: its log says why\n";
-  const std::string found = fmt::format("{} damaged, {} mended", state.scrub.blocks_bad, state.scrub.blocks_mended);
   return fmt::format("{}{} {} blocks{}, {}\n", who, is_running ? "scrubbing:" : "scrubbed", state.scrub.blocks_checked,
                      is_running ? fmt::format(" of about {}", state.scrub.blocks_total) : "", found);
 }
