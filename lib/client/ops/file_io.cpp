@@ -332,7 +332,6 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
   const File file = handle->file;
   writer_.record_fsync(file);
-  reporter_.record_fsync(file);
   // A longer file is reported once its bytes are there.
   if (file->size() > file->attributes().size) {
     MENDFS_CO_TRY_VOID(co_await deliver_all(handle));

@@ -72,7 +72,7 @@ void Reporter::record_open(const File& file, bool for_writing, const SessionId& 
 }
 
 void Reporter::record_set(InodeNumber inode, const Change& change) {
-  while (!recent_sets_.empty() && !is_yet_to_be_synced(recent_sets_.front().second, meta_)) recent_sets_.pop_front();
+  forget_old_sets();
   recent_sets_.emplace_back(inode, change);
   if (const File file = inodes_.find(inode)) {
     record_change(file, change);
@@ -80,7 +80,12 @@ void Reporter::record_set(InodeNumber inode, const Change& change) {
   }
 }
 
-void Reporter::record_fsync(const File& file) {
+void Reporter::forget_old_sets() {
+  while (!recent_sets_.empty() && !is_yet_to_be_synced(recent_sets_.front().second, meta_)) recent_sets_.pop_front();
+}
+
+void Reporter::record_handle(const File& file) {
+  forget_old_sets();
   for (const auto& [inode, change] : recent_sets_) {
     if (inode != file->inode || change <= file->report_.last_set || !is_yet_to_be_synced(change, meta_)) continue;
     record_change(file, change);

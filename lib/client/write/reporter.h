@@ -59,8 +59,8 @@ class Reporter {
   static void record_clone(const File& file, const Change& change);
   /// An attribute was changed, which nobody reports again.
   void record_set(InodeNumber inode, const Change& change);
-  /// Call it when an fsync begins. That also covers what was set just before the file was opened.
-  void record_fsync(const File& file);
+  /// Call it with each new handle: its fsync also covers what was set just before the open.
+  void record_handle(const File& file);
   /// A chown has changed nothing but the ctime. Requires: may_owe().
   void record_same_owner(const File& file);
   /// The metaserver may have lost the write mark.
@@ -132,6 +132,7 @@ class Reporter {
   Task<void> report_together(std::vector<File> files);
   Task<void> report_anyway(File file);
   Task<void> unmark(protocol::UnmarkRequest request);
+  void forget_old_sets();
 
   Loop& loop_;
   Background& background_;
