@@ -119,7 +119,9 @@ Task<Result<bool>> Follower::follow(InodeNumber folder, FollowingRecord record) 
 Task<Result<bool>> Follower::walk(InodeNumber folder, std::vector<StorageSetting> before) {
   bool has_seen_all = true;
   protocol::ChangedNamesRequest::Answer changed = leading_.feed.changed_names(folder, {});
-  for (NamesRead page; !page.end || changed.has_more;) {
+  for (NamesRead page; !page.end || changed.has_more || folders_[folder].moving_count > 0;) {
+    // The last files may take long, and others may be moved in meanwhile.
+    if (page.end && !changed.has_more) co_await until_files_are_tried(folder);
     {
       const std::optional<Places::Guard> turn = co_await turns_.take(Time::max());
       co_await turn_for_long(leading_.loop);

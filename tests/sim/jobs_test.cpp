@@ -94,4 +94,21 @@ TEST_CASE_METHOD(WaitingJobs, "a migration finds files that are renamed while it
     REQUIRE(attributes("new" + std::to_string(i)).layout.block_size == 2 * kBlock);
 }
 
+TEST_CASE_METHOD(WaitingJobs, "a migration finds a file that comes from a subfolder after the last page", "[jobs]") {
+  REQUIRE(run(world, make_path(*filesystem, "/sub", S_IFDIR | 0755, "")).ok());
+  REQUIRE(run(world, make_path(*filesystem, "/sub/late", S_IFREG | 0644, "")).ok());
+  cluster.data(0).kill();
+  world.run_for(5s);
+  human.set_redundancy(2, 2 * kBlock);
+  world.run_for(10s);
+  protocol::RenameRequest rename;
+  rename.parent = find("/sub")->inode;
+  rename.new_parent = kRootInode;
+  rename.name = rename.new_name = "late";
+  REQUIRE(run(world, filesystem->rename(rename)).ok());
+  cluster.start_all();
+  check_that_none_waits();
+  CHECK(attributes("late").layout.block_size == 2 * kBlock);
+}
+
 }  // namespace mendfs::sim::jobs_test
