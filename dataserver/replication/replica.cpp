@@ -124,7 +124,10 @@ void Replica::follow_lists(const std::vector<Range>& changed) {
   // Whoever joins later begins with the newest.
   if (impl_->node.joined()) impl_->primaries.follow_lists(changed);
 }
-void Replica::confirm_term(std::uint64_t term) { impl_->primaries.confirm_term(term); }
+void Replica::confirm_term(std::uint64_t term) {
+  impl_->licence.confirm_start();
+  impl_->primaries.confirm_term(term);
+}
 void Replica::grant_writes_until(Time until) {
   if (!impl_->licence.is_fresh(impl_->node.env.loop.now())) impl_->node.changed.notify_all();
   impl_->licence.grant_until(until);
@@ -350,6 +353,7 @@ ServedTask<ForwardRequest> Replica::Impl::forward(ForwardRequest request, Buffer
   if (request.term < node.refused_below(request.range))
     co_return Error{ErrorCode::Refused, "a forward of an earlier term"};
   MENDFS_CO_TRY_VOID(check_confirmed(node));
+  MENDFS_CO_TRY_VOID(licence.check_start_confirmed());
   if (request.runs.empty()) co_return Error{ErrorCode::Malformed, "a forward of nothing"};
   std::vector<RunSummary> summaries = std::move(request.runs);
   Result<std::vector<Run>> runs = take_runs(node, request.range, std::move(summaries), data);

@@ -86,4 +86,31 @@ TEST_CASE_METHOD(LayeredFiles, "fsync does not count on a store that may be an o
   CHECK(version() == written);
 }
 
+// Seed 656338524001246.
+TEST_CASE_METHOD(LayeredFiles, "a start that the metaserver has not seen takes no write", "[rolled_back]") {
+  const client::HandleId handle = open(*filesystem, "base", true);
+  const protocol::Attributes file = attributes("base");
+  const std::vector<Slot> both = holders("base", 0);
+  SimProcess& second = cluster.data(both[1]);
+  world.run_for(6s);
+  second.kill();
+  const SimProcess::Backup copy = second.back_up();
+  for (Slot any = 0; any < cluster.slot_count(); ++any)
+    world.network().block_both_ways(cluster.meta().id(), cluster.data(any).id());
+  cluster.start(second);
+  write_at(*filesystem, handle, 0, std::string(kBlock, 'w'));
+  world.run_for(4s);
+
+  second.kill();
+  second.put_back(copy);
+  cluster.start(second);
+  world.network().heal_all();
+  sync_and_close(*filesystem, handle);
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 120s));
+  const auto version_on = [&](Slot holder) {
+    return cluster.store(holder)->find(file.data(), {0, file.layout.slot_count, 1})->at(0).version;
+  };
+  CHECK(version_on(both[0]) == version_on(both[1]));
+}
+
 }  // namespace mendfs::sim::rollback_of_store_test

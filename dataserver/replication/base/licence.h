@@ -19,6 +19,8 @@ class Licence {
   void grant_until(Time until) { until_ = until; }
   /// It is enough for all reads, and so for writes.
   bool is_fresh(Time now) const { return now + (timing::kWriteGrant - timing::kReadGrant) < until_; }
+  /// The metaserver has confirmed the term of this start.
+  void confirm_start() { is_start_confirmed_ = true; }
   /// Takes no write of this session any more. Idempotent.
   void fence(const SessionId& session) { fenced_.insert(session); }
 
@@ -30,6 +32,11 @@ class Licence {
   Result<void> check_was_granted() const {
     if (until_ != Time::min()) return {};
     return Error{ErrorCode::Unavailable, "this dataserver does not know yet whether its store is out of date"};
+  }
+  /// Only by that term can the metaserver tell this store from a copy of it that was made before the start.
+  Result<void> check_start_confirmed() const {
+    if (is_start_confirmed_) return {};
+    return Error{ErrorCode::Unavailable, "this dataserver has just started, and has no confirmed term yet"};
   }
   /// Who has just started may have been taken off any list since it was last called. So may any server, of ranges that
   /// are written on without a holder that is away, once the metaserver has not reached it for a while
@@ -55,6 +62,7 @@ class Licence {
 
  private:
   Time until_ = Time::min();
+  bool is_start_confirmed_ = false;
   std::set<SessionId> fenced_;
   std::map<Range, Version> withdrawn_;
 };

@@ -87,6 +87,7 @@ Result<void> DirectWrites::store_copy(const WriteRequest& request, Range range, 
     if (held != range) return Error{ErrorCode::Malformed, "blocks of another placement group"};
   }
   MENDFS_TRY_VOID(node_.check_knows_list(request.file.lists, range));
+  MENDFS_TRY_VOID(licence_.check_start_confirmed());
   MENDFS_TRY_VOID(licence_.check_granted(node_.env.loop.now()));
   MENDFS_TRY_VOID(licence_.check_session(request.id.session));
   MENDFS_TRY_VOID(check_promise(range, promise));
