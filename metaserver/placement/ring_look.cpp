@@ -37,11 +37,28 @@ RingLook::RingLook(const PlanOptions& options, const Trust& trust, const RingSta
   for (const auto& [range, list] : ring.lists->lists()) {
     for (const Holder& holder : list.holders) {
       ++servers_[holder.slot].held;
-      if (!watch.is_complete(holder.slot, list)) ++servers_[holder.slot].fillings;
+      if (watch.is_complete(holder.slot, list)) continue;
+      ++servers_[holder.slot].fillings;
+      if (is_size_awaited(list)) servers_[holder.slot].gets_unknown_size = true;
     }
     if (list.holders.size() > list.copy_count) expect_leaver(list);
   }
   blockers_ = find_blockers();
+}
+
+/// A new leader learns the size of a range from a holder that has all of it.
+bool RingLook::is_size_awaited(const HolderList& list) const {
+  const auto is_unheard = [&](const Holder& holder) {
+    return !watch.view(holder.slot).last && !stays_away(holder.slot);
+  };
+  const auto is_all = [&](const protocol::RangeProgress& held) {
+    return held.range == list.range && (held.complete || held.behind);
+  };
+  const auto has_told = [&](const Holder& holder) {
+    const auto& last = watch.view(holder.slot).last;
+    return last && std::ranges::any_of(last->ranges, is_all);
+  };
+  return std::ranges::any_of(list.holders, is_unheard) && std::ranges::none_of(list.holders, has_told);
 }
 
 bool RingLook::has_failed(Slot slot) const {

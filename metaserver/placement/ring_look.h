@@ -41,8 +41,10 @@ class RingLook {
 
   /// It answers with its own store, takes writes, and has not failed a moment ago.
   bool is_well(Slot slot) const;
-  /// It is being given as many copies as it may at a time.
-  bool is_busy(Slot slot) const { return servers_[slot].fillings >= options_.fillings_max; }
+  /// It is being given as many copies as it may at a time, or one that may take all its free space.
+  bool is_busy(Slot slot) const {
+    return servers_[slot].fillings >= options_.fillings_max || servers_[slot].gets_unknown_size;
+  }
 
   /// Why a copy is made.
   enum class Purpose {
@@ -71,6 +73,7 @@ class RingLook {
   struct Server {
     std::size_t held = 0;      // copies of ranges
     std::size_t fillings = 0;  // of these, not complete
+    bool gets_unknown_size = false;
   };
   const Server& server(Slot slot) const { return servers_[slot]; }
 
@@ -86,6 +89,7 @@ class RingLook {
   std::optional<Slot> awaited(const HolderList& list) const;
   std::set<Slot> find_blockers() const;
   bool may_inherit(Slot heir) const;
+  bool is_size_awaited(const HolderList& list) const;
 
   const PlanOptions& options_;
   const Trust& trust_;

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "metaserver/placement/drain_plan.h"
+#include "metaserver/placement/ring_look.h"
 #include "tests/unit/metaserver/placement/cluster_model.h"
 
 namespace mendfs::metaserver {
@@ -226,6 +227,26 @@ TEST_CASE("df promises no more than a small second host can take", "[hosts]") {
   REQUIRE(available() > 800 * kMiB);
   model.add({.host = "small", .size = 150 * kMiB});
   CHECK(available() <= 150 * kMiB);
+}
+
+// Seed 258052779000098.
+TEST_CASE("a new leader gives no more copies to a disk that gets one of unknown size", "[hosts]") {
+  ClusterModel model(hosts_with(3, {200}));
+  const HolderList list = model.lists().lists().begin()->second;
+  const Slot source = list.holders[0].slot;
+  const Slot taker = list.holders[1].slot;
+  RingWatch watch(3, model.now);
+  protocol::HeartbeatReply reply = *model.watch.view(taker).last;
+  std::erase_if(reply.ranges, [&](const protocol::RangeProgress& held) { return held.range == list.range; });
+  watch.heard(taker, reply, model.now);
+  const Trust trust(model.options);
+  const auto is_busy_at = [&](Time time) {
+    return RingLook(model.options, trust, model.ring, watch, time).is_busy(taker);
+  };
+  CHECK(is_busy_at(model.now));
+  CHECK_FALSE(is_busy_at(model.now + model.options.replace_after));
+  watch.heard(source, *model.watch.view(source).last, model.now);
+  CHECK_FALSE(is_busy_at(model.now));
 }
 
 }  // namespace mendfs::metaserver
