@@ -36,7 +36,10 @@ void FaultPlan::slow_disk(Ingredient fault, SimProcess& process, Duration latenc
 
 /// fault-model.md: "If the sector belongs to the index, the server ends, and its next start builds the index again."
 void FaultPlan::damage_index() {
-  SimProcess& process = cluster_.data(static_cast<Slot>(random_.below(cluster_.slot_count())));
+  const auto slot = static_cast<Slot>(random_.below(cluster_.slot_count()));
+  // With damaged segments the store is complete for nothing afterwards. A drain may have given up the other copy.
+  if (slot == victim_ && has_flipped_ && !drained_.empty() && !may_lose_a_store()) return;
+  SimProcess& process = cluster_.data(slot);
   count(Ingredient::DamageIndex);
   log_.debug("damage the index of {}", process.name());
   process.kill();
