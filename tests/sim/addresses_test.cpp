@@ -6,6 +6,7 @@
 #include "metaserver/group/restore.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/operator.h"
 
 namespace mendfs::sim::addresses_test {
 namespace {
@@ -122,6 +123,23 @@ TEST_CASE("dataservers that all have other addresses are found by a metaserver t
   }
   cluster.start_all();
   CHECK(scenario.goes_on(60s));
+}
+
+// Seed 976384707000517.
+TEST_CASE("a restore goes on once an empty dataserver is at the address that it names", "[addresses]") {
+  Scenario scenario;
+  Cluster& cluster = scenario.cluster;
+  cluster.meta().kill();
+  cluster.meta().disk().put(metaserver::kRestoreName, "-\n");
+  cluster.data(1).kill();
+  cluster.data(1).wipe();
+  cluster.move_data(1);
+  cluster.start_all();
+  cluster.world().run_for(20s);
+  REQUIRE_FALSE(cluster.meta_host()->serving());
+  Operator human(cluster);
+  human.tell_address(1, 0s);
+  CHECK(cluster.world().run_until([&] { return cluster.healthy(); }, 120s));
 }
 
 }  // namespace mendfs::sim::addresses_test

@@ -114,6 +114,11 @@ class Cluster {
   /// From the next start on, the server has another address. Nobody is told.
   void move_meta() { meta_port_ += 1000; }
   void move_data(Slot slot) { data_ports_[slot] += 1000; }
+  /// Both require: it has moved.
+  Address former_address(Slot slot) const {
+    return {"127.0.0.1", static_cast<std::uint16_t>(data_ports_[slot] - 1000)};
+  }
+  void move_data_back(Slot slot) { data_ports_[slot] = former_address(slot).port; }
 
   /// From the next start of a metaserver on.
   void limit_trash(std::uint64_t count) { trash_count_max_ = count; }

@@ -100,6 +100,14 @@ Task<void> Operator::move_one(Slot slot, Duration after) {
     const Result<rpc::Value> moved = co_await metaservers_.call("ring.move_server", std::move(parameters), 10s);
     if (!moved.ok()) env_.log.info("ring.move_server: {}", moved.error().message);
     if (moved.ok() || moved.code() == ErrorCode::Refused || moved.code() == ErrorCode::InvalidArgument) break;
+    // backup.md: "If its disk is lost, start it with an empty directory, at the address that `mend` names."
+    store::BlockStore* const its_store = cluster_.store(slot);
+    const bool is_awaited = moved.error().message.find("must answer first") != std::string::npos;
+    if (!is_awaited || its_store == nullptr || its_store->superblock().adopted) continue;
+    if (moved.error().message.find(to_string(cluster_.former_address(slot))) == std::string::npos) continue;
+    cluster_.move_data_back(slot);
+    cluster_.start(cluster_.data(slot));
+    break;
   }
 }
 
