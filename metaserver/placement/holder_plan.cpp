@@ -65,6 +65,18 @@ bool waits_only_for_room(const RingLook& look, const HolderList& list) {
          std::ranges::all_of(list.holders, is_done_or_full);
 }
 
+/// A server that is back gets its own ranges whether they fit or not. Others must not take the space that these need.
+void put_returns_first(const RingLook& look, std::vector<const HolderList*>& lists) {
+  std::set<Range> kept;
+  for (Slot slot = 0; slot < look.ring.slots.size(); ++slot) {
+    const auto& last = look.watch.view(slot).last;
+    if (last && look.is_well(slot)) kept.insert(last->left.begin(), last->left.end());
+  }
+  std::stable_partition(lists.begin(), lists.end(), [&](const HolderList* list) {
+    return list->holders.size() < list->copy_count && kept.contains(list->range);
+  });
+}
+
 bool has_leaving_holder(const RingLook& look, const HolderList& list) {
   return std::ranges::any_of(list.holders,
                              [&](const Holder& holder) { return look.ring.leaving.contains(holder.slot); });
@@ -110,6 +122,7 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
     return list == nullptr || list->holders.size() >= list->copy_count;
   });
   look.put_largest_first(unsettled);
+  put_returns_first(look, unsettled);
   std::vector<SetHolders::Change> changes;
   for (const HolderList* const list : unsettled) {
     std::optional<std::vector<Slot>> holders = next_holders(look, *list);

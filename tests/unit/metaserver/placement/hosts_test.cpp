@@ -249,4 +249,31 @@ TEST_CASE("a new leader gives no more copies to a disk that gets one of unknown 
   CHECK_FALSE(is_busy_at(model.now));
 }
 
+// Seed 756048988000303.
+TEST_CASE("a server that is back takes its own ranges before those of another one", "[hosts]") {
+  const ClusterModel model(hosts_with(3, {200}));
+  const Range own{0};
+  const Range larger{1};
+  HolderTable lists;
+  protocol::HeartbeatReply source = *model.watch.view(0).last;
+  source.ranges.clear();
+  for (const Range range : {own, larger}) {
+    lists.update({range, 50, 2, 1, {{0, 0}}});
+    source.ranges.push_back(
+        {.range = range, .complete = true, .list = 50, .bytes = (range == own ? 100U : 150U) << 20});
+  }
+  protocol::HeartbeatReply back = *model.watch.view(1).last;
+  back.ranges.clear();
+  back.left = {own};
+  RingState ring = model.ring;
+  ring.lists = std::make_shared<const HolderTable>(lists);
+  ring.cluster.addresses[2].clear();
+  RingWatch watch(3, model.now);
+  watch.heard(0, source, model.now);
+  watch.heard(1, back, model.now);
+  const std::vector<SetHolders::Change> changes = HolderPlan(model.options).next(ring, watch, model.now);
+  REQUIRE(changes.size() == 1);
+  CHECK(changes[0].range == own);
+}
+
 }  // namespace mendfs::metaserver
