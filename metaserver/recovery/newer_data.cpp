@@ -35,6 +35,14 @@ CutList without_seal(const CutList& all) {
   return cuts;
 }
 
+/// The metadata forgets cuts that all dataservers have recorded. One that is back with an old store lacks them.
+void add_known_cuts(std::vector<Layer>& layers, const protocol::FileRef& known) {
+  std::map<InodeNumber, const CutList*> cuts{{known.inode, &known.cuts}};
+  for (const Layer& layer : known.below) cuts[layer.number] = &layer.cuts;
+  for (Layer& layer : layers)
+    if (const auto found = cuts.find(layer.number); found != cuts.end()) layer.cuts.merge(*found->second);
+}
+
 }  // namespace
 
 Task<Result<void>> NewerData::take() {
@@ -377,6 +385,7 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
     protocol::FileRef& asked = request.files.emplace_back(taken.ok() ? protocol::ref_of(*taken) : file.now.file);
     if (!file.is_frozen()) asked.cuts = file.now.file.cuts;
     if (!taken.ok()) asked.below.clear();
+    add_known_cuts(asked.below, file.now.file);
     asked.owner = 0;
     if (has_strays(file)) request.known_sizes.push_back(file.now.least_size);
   }

@@ -1,6 +1,7 @@
 // The disk of a dataserver is rolled back to a snapshot that was made while it ran.
 #include <catch2/catch.hpp>
 
+#include "metaserver/group/restore.h"
 #include "tests/sim/cluster/layered_files.h"
 
 namespace mendfs::sim::rollback_of_store_test {
@@ -111,6 +112,35 @@ TEST_CASE_METHOD(LayeredFiles, "a start that the metaserver has not seen takes n
     return cluster.store(holder)->find(file.data(), {0, file.layout.slot_count, 1})->at(0).version;
   };
   CHECK(version_on(both[0]) == version_on(both[1]));
+}
+
+// Seed 290163260001270.
+TEST_CASE_METHOD(LayeredFiles, "an old copy of a store does not undo a truncate in a restore", "[rolled_back]") {
+  SimProcess& server = cluster.data(0);
+  world.run_for(6s);
+  server.kill();
+  const SimProcess::Backup copy = server.back_up();
+  cluster.start(server);
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 120s));
+  truncate("base", 10);
+  ask_folder(folder_request(folder_op::CreateSnapshot{"monday"}));
+  world.run_for(6s);
+  change("base", 0, "n");
+  world.run_for(6s);
+  // A dead writer's size is found with these cuts alone.
+  CHECK(attributes("base").below.at(0).cuts.limit_for(0) == 10);
+
+  cluster.meta().kill();
+  cluster.meta().disk().put(metaserver::kRestoreName, "-\n");
+  server.kill();
+  server.put_back(copy);
+  for (Slot other = 1; other < cluster.slot_count(); ++other)
+    world.network().block_both_ways(server.id(), cluster.data(other).id());
+  cluster.start_all();
+  world.run_for(20s);
+  world.network().heal_all();
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 120s));
+  CHECK(attributes("base").size == 10);
 }
 
 }  // namespace mendfs::sim::rollback_of_store_test

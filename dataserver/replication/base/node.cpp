@@ -213,10 +213,11 @@ Result<void> Node::admit_cuts(const protocol::FileRef& file) {
     return Error{ErrorCode::Stale, "the file has been truncated since: fetch its inode anew"};
   std::vector<protocol::CutRecord> news;
   for (const Layer& layer : file.below) {
-    MENDFS_TRY(const store::FileCuts lower, store.cuts(layer.number));
+    MENDFS_TRY(store::FileCuts lower, store.cuts(layer.number));
     if (lower.deleted || lower.cuts.number() > layer.cuts.number())
       return Error{ErrorCode::Stale, "layers of the file were merged: fetch its inode anew"};
-    if (lower.cuts.number() < layer.cuts.number()) news.push_back({layer.number, layer.cuts});
+    // An old copy of the store may have heard of the seal, and not of the truncate before it.
+    if (lower.cuts.merge(layer.cuts)) news.push_back({layer.number, layer.cuts});
   }
   CutList merged = known.cuts;
   if (merged.merge(theirs)) news.push_back({file.inode, merged});

@@ -38,9 +38,13 @@ Body apply_body(Context& context, const AcknowledgeCuts& command) {
   CutList& cuts = record.attributes.cuts;
   if (command.number > cuts.number())
     return Error{ErrorCode::InvalidArgument, "the file has no truncation of that number"};
+  // The last truncate stays below a seal too. An old copy of a store lacks it, and would tell too large a size.
+  std::uint64_t first_kept = command.number;
+  if (level_in_use() >= 18 && cuts.is_sealed() && cuts.cuts().size() > 1)
+    first_kept = std::min(first_kept, cuts.cuts().end()[-2].number);
   CutList unknown;
   for (const Cut& each : cuts.cuts())
-    if (each.number >= command.number) unknown.add(each);
+    if (each.number >= first_kept) unknown.add(each);
   cuts = std::move(unknown);
   if (record.untold_truncate && record.untold_truncate->index == command.truncated_at) record.untold_truncate.reset();
   if (command.number == cuts.number() && !record.untold_truncate) {
