@@ -129,7 +129,13 @@ bool RestoreDrill::accept_old_metadata() {
   cluster_.start(cluster_.meta());
   // backup.md: "A metaserver restores a checkpoint while it is alone." So the others of a group have left by now.
   const auto is_whole = [&] { return cluster_.meta_host()->serving() && cluster_.are_dataservers_healthy(); };
-  if (!world_.run_until(is_whole, kSettlesWithin)) {
+  bool has_settled = world_.run_until(is_whole, kSettlesWithin);
+  // undo.md: a dataserver may be "too full to catch up". The drill compares all files, so it can delete none.
+  if (!has_settled && journal_.excuse(cluster_.has_too_full_holder(), "the disks had to grow")) {
+    cluster_.grow_disks();
+    has_settled = world_.run_until(is_whole, kSettlesWithin);
+  }
+  if (!has_settled) {
     journal_.fail("the cluster does not become whole after a start of the metaserver: " + cluster_.describe());
     return false;
   }
