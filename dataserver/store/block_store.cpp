@@ -263,8 +263,9 @@ Result<std::uint64_t> BlockStore::extent(InodeNumber inode, const Layout& layout
   return end.value_or(0);
 }
 Result<std::optional<std::uint64_t>> BlockStore::extent_above(InodeNumber inode, const Layout& layout,
-                                                              std::uint64_t known, std::uint64_t runs_max) {
-  return impl_->reader.extent_above(inode, layout, known, runs_max);
+                                                              std::uint64_t known, std::uint64_t runs_max,
+                                                              const CutList& unrecorded) {
+  return impl_->reader.extent_above(inode, layout, known, runs_max, unrecorded);
 }
 
 Result<std::uint64_t> BlockStore::first_gap(InodeNumber inode, const Layout& layout, Range range, std::uint64_t from) {

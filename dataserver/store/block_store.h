@@ -247,8 +247,9 @@ class BlockStore {
   /// not caught up with since, only the other holders can tell what was written last.
   Result<std::uint64_t> extent(InodeNumber inode, const Layout& layout);
   /// The same, but at least `known`. Nothing: more than `runs_max` runs without data would have to be passed.
+  /// The cuts in `unrecorded` count beside those that the store has.
   Result<std::optional<std::uint64_t>> extent_above(InodeNumber inode, const Layout& layout, std::uint64_t known,
-                                                    std::uint64_t runs_max);
+                                                    std::uint64_t runs_max, const CutList& unrecorded = {});
   /// The first byte from `from` on that lies in this range and was never written here.
   Result<std::uint64_t> first_gap(InodeNumber inode, const Layout& layout, Range range, std::uint64_t from);
 

@@ -360,7 +360,7 @@ bool RunReader::may_count(const StoredRun& run) const {
 }
 
 Result<std::optional<std::uint64_t>> RunReader::extent_above(InodeNumber inode, const Layout& layout,
-                                                             std::uint64_t known, std::uint64_t runs_max) {
+                                                             std::uint64_t known, std::uint64_t runs_max, const CutList& unrecorded) {
   MENDFS_TRY_VOID(parts_.usable());
   MENDFS_TRY_VOID(check_layout(layout));
   MENDFS_TRY(const CutEntry* const found, parts_.checked(parts_.cuts->get(inode)));
@@ -372,7 +372,7 @@ Result<std::optional<std::uint64_t>> RunReader::extent_above(InodeNumber inode, 
       MENDFS_TRY(const std::optional<StoredRun> run, parts_.checked(parts_.index->last_before(key, end)));
       if (!run || blocks_of(key, *run).last() < extent / run->block_size()) break;
       end = run->first;
-      const std::uint64_t limit = cut.limit_for(run->cut);
+      const std::uint64_t limit = std::min(cut.limit_for(run->cut), unrecorded.limit_for(run->cut));
       const std::uint32_t visible = count_before(key, *run, limit);
       const bool has_bytes = run->kind == RunKind::Data || run->kind == RunKind::Lost;
       if (visible == 0 || !has_bytes || !may_count(*run)) {

@@ -22,7 +22,7 @@ class RunReader {
   Task<Result<std::vector<std::vector<ReadPiece>>>> read_all(InodeNumber inode, std::vector<ReadWish> wishes);
   Task<Result<Fetched>> fetch(InodeNumber inode, BlockRun blocks);
   Result<std::optional<std::uint64_t>> extent_above(InodeNumber inode, const Layout& layout, std::uint64_t known,
-                                                    std::uint64_t runs_max);
+                                                    std::uint64_t runs_max, const CutList& unrecorded);
 
   /// Part of a record: its header, and the digests and data of some of its blocks.
   struct Loaded {

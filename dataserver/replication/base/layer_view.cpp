@@ -228,9 +228,8 @@ Result<std::uint64_t> extent_of_layers(const Node& node, const FileRef& file) {
       limit = file.limit_of(layer, limit);
       if (limit <= extent) break;
       MENDFS_TRY(const std::optional<std::uint64_t> own,
-                 node.store.extent_above(file.number_of(layer), file.layout, extent, runs_max));
-      MENDFS_TRY(const std::uint64_t own_limit, with_unrecorded_cuts(node, file, layer, limit));
-      if (own) extent = std::max(extent, std::min(*own, own_limit));
+                 node.store.extent_above(file.number_of(layer), file.layout, extent, runs_max, file.cuts_of(layer)));
+      if (own) extent = std::max(extent, std::min(*own, limit));
       is_known = is_known && own;
     }
     if (is_known) return extent;

@@ -71,4 +71,17 @@ TEST_CASE("a store without a free byte says where the bytes are after a truncati
   CHECK(ring.server(0).store->cuts(5)->cuts.number() == 0);
 }
 
+TEST_CASE("a store without a free byte heeds a truncation that it has missed before a later one", "[replica]") {
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  REQUIRE(ring.write(5, 0, filled(3 * kBlock, 'a')).ok());
+  FileRef file = ring.file(5);
+  file.cuts.add({2, 100 * kBlock});
+  REQUIRE(ring.server(0).replica->extents({file}).value().front() == 7 * kBlock);
+  ring.process(0).disk().set_capacity(0);
+  file.cuts.add({1, 10});
+  CHECK(ring.server(0).replica->extents({file}).value().front() == 10);
+  CHECK(ring.server(0).store->cuts(5)->cuts.limit_for(0) == 100 * kBlock);
+}
+
 }  // namespace mendfs::test
