@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "dataserver/rebuild/hand_over.h"
+#include "dataserver/store/store_parts.h"
 #include "tests/sim/cluster/small_files.h"
 #include "tests/sim/seeds/disk_watch.h"
 
@@ -164,6 +165,38 @@ TEST_CASE("a former holder gives back a range that was declared lost while it wa
   CHECK(!cluster.data(kAway).disk().content(rebuild::kGiveBackName));
   cluster.data(kAway).kill();
   CHECK(read_block() == "a");
+}
+
+// Seed 483562826002027.
+TEST_CASE("a drained server keeps its copy if the only replica has started on a damaged log", "[former_holder]") {
+  Stranded scenario;
+  Cluster& cluster = scenario.cluster;
+  // So all of the first file is in the half of the log that gets damaged.
+  for (const char* name : {"second", "third"}) scenario.write(scenario.make(name), 'b');
+  scenario.world.run_for(6s);
+  cluster.data(kAway).kill();
+  scenario.world.run_for(2s);
+  scenario.world.network().block_both_ways(cluster.data(0).id(), cluster.data(2).id());
+  scenario.human.drain(kAway);
+  REQUIRE(scenario.world.run_until([&] { return std::ranges::count(scenario.holders(), kAway) == 0; }, 60s));
+  SimProcess& last = cluster.data(scenario.holders().front());
+  last.kill();
+  for (const std::string& name : last.disk().file_names())
+    if (name.ends_with(".segment"))
+      for (std::uint64_t at = 0; at < last.disk().written_size(name) / 2; at += 16)
+        (void)last.disk().flip_bit(name, at, 0);
+  last.kv().corrupt(store::kIndexName);
+  scenario.world.network().heal_all();
+  cluster.start_all();
+  scenario.world.run_for(10s);
+  const Range range = range_of(scenario.block.first, scenario.file.layout);
+  scenario.human.ask_once("ring.declare_lost", rpc::Value(static_cast<std::uint32_t>(range)));
+  scenario.world.run_for(2min);
+  REQUIRE(scenario.read_code() == ErrorCode::Io);
+  CHECK(cluster.data(kAway).log().contains("keeps the last copy"));
+  cluster.data(kAway).disk().put(rebuild::kGiveBackName, "");
+  scenario.world.run_for(1min);
+  CHECK(scenario.read("file") == std::string(SmallFiles::kSize, 'a'));
 }
 
 TEST_CASE("the oracle knows of a good copy whose dataserver went down before the damage", "[former_holder]") {

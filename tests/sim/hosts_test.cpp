@@ -233,6 +233,30 @@ TEST_CASE("a holder that is too full to catch up does not keep another one from 
   for (const auto& [range, complete] : cluster.complete_holders()) CHECK(complete.size() >= 2);
 }
 
+// Seed 155. undo.md: "So it is while one is too full to catch up: delete snapshots or files then."
+TEST_CASE("a dataserver without a free byte catches up after a power cut, once files are deleted", "[hosts]") {
+  Hosts hosts({{0, kSmall}, {1, kSmall}}, {.copy_count = 2, .write_min = 1});
+  Cluster& cluster = hosts.cluster;
+  const auto make = [&](const char* path, std::uint64_t size) {
+    REQUIRE(run(hosts.world, make_path(*hosts.filesystem, path, S_IFREG | 0644, std::string(size, 'x'))).ok());
+  };
+  make("/old", kSmall / 2);
+  hosts.world.run_for(10s);
+  SimDisk& disk = cluster.data(0).disk();
+  cluster.data(0).power_cut();
+  make("/new", kSmall / 8);
+  const DiskSpace before = disk.space().value();
+  disk.set_capacity(before.total_bytes - before.free_bytes);
+  cluster.start(cluster.data(0));
+  hosts.world.run_for(30s);
+  REQUIRE(cluster.has_too_full_holder());
+  protocol::RemoveRequest removal;
+  removal.parent = kRootInode;
+  removal.name = "old";
+  REQUIRE(run(hosts.world, hosts.filesystem->remove(removal)).ok());
+  CHECK(hosts.world.run_until([&] { return cluster.healthy(); }, 120s));
+}
+
 TEST_CASE("a lost dataserver that nobody had room for is drained when there is room", "[hosts]") {
   Hosts hosts({{0, kSmall}, {1, kSmall}});
   REQUIRE(hosts.fill(85).empty());

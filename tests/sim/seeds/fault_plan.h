@@ -83,6 +83,7 @@ class FaultPlan {
   /// A fault lasts so long from now.
   void trouble_for(Duration length);
   bool may_lose_a_store();
+  bool may_start_on_damage();
   void schedule_next();
   void age_files();
   void strike();

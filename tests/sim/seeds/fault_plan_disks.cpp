@@ -37,8 +37,7 @@ void FaultPlan::slow_disk(Ingredient fault, SimProcess& process, Duration latenc
 /// fault-model.md: "If the sector belongs to the index, the server ends, and its next start builds the index again."
 void FaultPlan::damage_index() {
   const auto slot = static_cast<Slot>(random_.below(cluster_.slot_count()));
-  // With damaged segments the store is complete for nothing afterwards. A drain may have given up the other copy.
-  if (slot == victim_ && has_flipped_ && !drained_.empty() && !may_lose_a_store()) return;
+  if (slot == victim_ && has_flipped_ && !may_start_on_damage()) return;
   SimProcess& process = cluster_.data(slot);
   count(Ingredient::DamageIndex);
   log_.debug("damage the index of {}", process.name());
@@ -55,7 +54,8 @@ void FaultPlan::flip_bits() {
   if (segments.empty()) return;
   const std::string& name = segments[random_.below(segments.size())];
   const std::uint64_t size = disk.written_size(name);
-  if (size == 0) return;
+  // The next start may read the newest segment into the index again.
+  if (size == 0 || (name == std::ranges::max(segments) && !may_start_on_damage())) return;
   has_flipped_ = true;
   journal_.damaged.insert(journal_.held[victim_].begin(), journal_.held[victim_].end());
   count(Ingredient::FlipBits);
@@ -70,6 +70,10 @@ void FaultPlan::flip_bits() {
 bool FaultPlan::may_lose_a_store() {
   return cluster_.healthy() && (!operator_.is_busy() || world_.now() > cut_off_until_ + 1s);
 }
+
+/// A store that meets damage while it builds its index is complete for nothing. If a drain has given up the other
+/// copy, that is the second loss (runbook.md, "A lost group turns up").
+bool FaultPlan::may_start_on_damage() { return drained_.empty() || may_lose_a_store(); }
 
 void FaultPlan::wipe_victim() {
   if (!may_lose_a_store() || cluster_.is_retired(victim_)) return;
