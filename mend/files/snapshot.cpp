@@ -38,7 +38,7 @@ std::string describe_snapshots(const std::string& path, const FolderReply& reply
     if (!snapshot.path.empty()) what += ", of " + protocol::joined_path(path, as_one_line(snapshot.path));
     if (snapshot.frees) what += "; deleting it frees about " + bytes_text(*snapshot.frees);
     lines += fmt::format("{}  {:<24}  {}{}\n", moment_text(snapshot.time), as_one_line(snapshot.name), what,
-                         snapshot.is_pending ? "  (pending: it waits for a dataserver)" : "");
+                         snapshot.is_pending ? "  (pending: mend status says why)" : "");
   }
   if (const std::uint64_t held = reply.held_by_snapshots.value_or(0); held > 0 && !reply.snapshots.empty())
     lines += fmt::format("All snapshots of the filesystem hold about {}. What several have is freed with the last.\n",

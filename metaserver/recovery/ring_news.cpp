@@ -90,7 +90,7 @@ std::pair<std::uint64_t, std::uint64_t> told_when(const RingAnswer& answer) {
   return {answer.ring.leader.epoch, answer.ring.durable_index};
 }
 
-/// By whoever was told last.
+/// Returns the addresses known to the dataserver that was told last.
 std::vector<std::string> addresses_told_last(const Answers& answers) {
   const auto last = std::ranges::max_element(answers, {}, told_when);
   return last == answers.end() ? std::vector<std::string>() : last->ring.addresses;
