@@ -8,26 +8,28 @@
 
 namespace mendfs::dataserver {
 
-Task<MissingCopies::Counts> MissingCopies::repair(replication::Node* node, std::vector<RunHeader> runs) {
-  std::vector<Task<Counts>> repairs;
+Task<Result<MissingCopies::Counts>> MissingCopies::repair(replication::Node* node, std::vector<RunHeader> runs) {
+  std::vector<Task<Result<Counts>>> repairs;
   for (const RunHeader& run : runs) {
     const Range range = range_of(run.blocks.first, run.layout);
     if (run.kind != RunKind::Data || !node->holds(range) || !node->is_complete(range)) continue;
     for (const Slot holder : node->other_holders(range)) repairs.push_back(repair_on(node, holder, run));
   }
-  const std::vector<Counts> each = co_await all_of(node->env.loop, std::move(repairs));
+  const std::vector<Result<Counts>> each = co_await all_of(node->env.loop, std::move(repairs));
   Counts all;
-  for (const Counts& counts : each)
+  for (const Result<Counts>& result : each) {
+    MENDFS_CO_TRY(const Counts counts, result);
     all = {all.missing + counts.missing, all.repaired + counts.repaired, all.unheard ? all.unheard : counts.unheard};
+  }
   co_return all;
 }
 
-Task<MissingCopies::Counts> MissingCopies::repair_on(replication::Node* node, Slot holder, RunHeader run) {
+Task<Result<MissingCopies::Counts>> MissingCopies::repair_on(replication::Node* node, Slot holder, RunHeader run) {
   if (node->env.loop.now() < left_out_until_[holder]) co_return Counts{.unheard = holder};
-  const Result<store::FileCuts> cuts = node->store.cuts(run.inode);
-  if (!cuts || cuts->deleted) co_return Counts();
+  MENDFS_CO_TRY(const store::FileCuts cuts, node->store.cuts(run.inode));
+  if (cuts.deleted) co_return Counts();
   protocol::RepairRequest lacking;
-  lacking.file = {run.inode, run.layout, cuts->cuts};
+  lacking.file = {run.inode, run.layout, cuts.cuts};
   protocol::ReadRequest question{lacking.file, {}};
   question.parts.push_back({protocol::ReadMode::Index, run.blocks});
   Time deadline = node->env.loop.now() + timing::kPeerCallTimeout;
@@ -44,9 +46,8 @@ Task<MissingCopies::Counts> MissingCopies::repair_on(replication::Node* node, Sl
   for (const protocol::ReadRun& theirs : answer->reply.runs) {
     if (theirs.state != protocol::BlockState::Absent || !theirs.version.is_zero()) continue;
     // The file may have been cut since the run was listed.
-    const Result<std::vector<store::Piece>> own = node->store.find(run.inode, theirs.blocks);
-    if (!own) continue;
-    for (const store::Piece& piece : *own) {
+    MENDFS_CO_TRY(const std::vector<store::Piece> own, node->store.find(run.inode, theirs.blocks));
+    for (const store::Piece& piece : own) {
       if (piece.state != protocol::BlockState::Data || piece.version != run.version) continue;
       lacking.blocks.push_back(piece.blocks);
       counts.missing += piece.blocks.count;

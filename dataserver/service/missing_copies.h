@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/error.h"
 #include "block/run.h"
 #include "dataserver/replication/base/node.h"
 #include "env/task.h"
@@ -20,11 +21,12 @@ class MissingCopies {
     std::uint64_t repaired = 0;
     std::optional<Slot> unheard = {};  // a replica that has not said what it has
   };
-  /// The others read only their indexes. One that does not answer is left out for a minute.
-  Task<Counts> repair(replication::Node* node, std::vector<RunHeader> runs);
+  /// The others read only their indexes. One that does not answer is left out for a minute. An error is one of
+  /// this server's own index.
+  Task<Result<Counts>> repair(replication::Node* node, std::vector<RunHeader> runs);
 
  private:
-  Task<Counts> repair_on(replication::Node* node, Slot holder, RunHeader run);
+  Task<Result<Counts>> repair_on(replication::Node* node, Slot holder, RunHeader run);
 
   std::map<Slot, Time> left_out_until_;
 };

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
+#include "block/types.h"
 #include "env/loop.h"
 
 namespace mendfs::dataserver {
@@ -17,6 +19,7 @@ struct ScrubRecord {
   std::uint64_t blocks_bad = 0;
   std::uint64_t blocks_mended = 0;
   std::uint64_t bytes_read = 0;
+  std::optional<Slot> unheard = {};  // a replica that has not said whether it has its copies
   template <class V>
   void fields(V& v) {
     v("all_read", all_read);
@@ -28,6 +31,7 @@ struct ScrubRecord {
     v("blocks_bad", blocks_bad);
     v("blocks_mended", blocks_mended);
     v("bytes_read", bytes_read);
+    v.since(18, "unheard", unheard);
   }
 };
 

@@ -34,6 +34,11 @@ constexpr auto kScrubAfterStart = std::chrono::seconds(10);
 
 double seconds_in(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
+std::string describe_unheard(const ScrubRecord& pass) {
+  if (!pass.unheard) return "";
+  return fmt::format("dataserver {} did not say whether it has its copies of these blocks", *pass.unheard);
+}
+
 }  // namespace
 
 Scrubber::Scrubber(Env& env, store::BlockStore& store, replication::Replica& replica, const ScrubOptions& options)
@@ -61,6 +66,7 @@ Task<void> Scrubber::run() {
   const Result<std::string> file = read_small_file(env_.disk, kScrubFile, kScrubFileSizeMax);
   const Result<ScrubRecord> kept = file ? unpack<ScrubRecord>(*file) : Result<ScrubRecord>(file.error());
   if (kept) pass_ = *kept;
+  if (!pass_.is_running) unchecked_ = describe_unheard(pass_);
   begun_ = ended_ = env_.loop.now();
   // The clock may have been set back.
   if (pass_.all_read <= 0 || pass_.all_read > env_.loop.wall_now()) {
@@ -106,7 +112,6 @@ Task<Result<void>> Scrubber::scrub() {
   bytes_before_ = bytes_rested_ = pass_.bytes_read;
   rested_ = env_.loop.now();
   passed_over_.clear();
-  unheard_.reset();
   MissingCopies missing_copies;
   if (!store_.superblock().adopted) co_return Result<void>();
   MENDFS_CO_TRY(const store::StoreSpace space, store_.space());
@@ -129,10 +134,11 @@ Task<Result<void>> Scrubber::scrub() {
       MENDFS_CO_TRY_VOID(co_await scrub_listed(listed.header));
       scrubbed.push_back(listed.header);
     }
-    const MissingCopies::Counts elsewhere = co_await missing_copies.repair(&replica_.node(), std::move(scrubbed));
+    MENDFS_CO_TRY(const MissingCopies::Counts elsewhere,
+                  co_await missing_copies.repair(&replica_.node(), std::move(scrubbed)));
     pass_.blocks_bad += elsewhere.missing;
     pass_.blocks_mended += elsewhere.repaired;
-    if (elsewhere.unheard) unheard_ = elsewhere.unheard;
+    if (elsewhere.unheard) pass_.unheard = elsewhere.unheard;
     lacks_a_segment = lacks_a_segment || page.damaged;
     if (page.end) break;
     pass_.cursor = page.cursor;
@@ -157,8 +163,7 @@ std::string Scrubber::what_is_lacking() const {
   const replication::Node& node = replica_.node();
   for (const Range range : node.ranges())
     if (!node.is_complete(range)) return "it is still catching up";
-  if (unheard_) return fmt::format("dataserver {} did not say whether it has its copies of these blocks", *unheard_);
-  return "";
+  return describe_unheard(pass_);
 }
 
 Task<Result<void>> Scrubber::scrub_listed(RunHeader header) {

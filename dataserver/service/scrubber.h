@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -48,7 +47,6 @@ class Scrubber {
   store::BlockStore& store_;
   replication::Replica& replica_;
   ScrubOptions options_;
-  std::optional<Slot> unheard_;  // in this pass
   ScrubRecord pass_;
   // Since this process has started:
   bool is_reading_ = false;  // a pass that was interrupted runs too, but waits at first

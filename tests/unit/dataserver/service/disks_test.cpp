@@ -138,8 +138,16 @@ TEST_CASE_METHOD(TwoServers, "a scrub says why it has not checked all", "[datase
 
   SECTION("nothing is lacking") { CHECK(unchecked().empty()); }
   SECTION("the other replica is silent") {
+    protocol::HeartbeatRequest request = heartbeat(1);
+    request.level = kLevel;
+    request.heard_start = beat(request).value().start_id;
+    REQUIRE(beat(request).ok());
     process(0).loop().set_paused(true);
     CHECK_THAT(unchecked(), Catch::Contains("dataserver 0 did not say"));
+    world.run_for(1s);
+    process(1).kill();
+    REQUIRE(start(given)->serving());
+    CHECK_THAT(rpc::text(call_struct(1, "scrub.status"), "unchecked"), Catch::Contains("dataserver 0 did not say"));
   }
   SECTION("a segment is gone") {
     REQUIRE(process(1).disk().remove_now(store::segment_file_name(2)).ok());
