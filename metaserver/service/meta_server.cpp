@@ -229,6 +229,14 @@ Task<void> MetaServer::Parts::on_stream(std::shared_ptr<FrameStream> stream) {
 
 bool MetaServer::is_serving() const { return parts_->is_serving(); }
 
+bool MetaServer::votes() const {
+  if (!parts_->member || parts_->member->replica() == nullptr) return false;
+  const raft::Status status = parts_->member->replica()->status();
+  for (const raft::MemberStatus& each : status.members)
+    if (each.is_self) return each.member.votes;
+  return false;
+}
+
 bool MetaServer::fence_enforced(std::uint64_t number) const {
   return parts_->is_serving() && parts_->service->fence_enforced(number);
 }

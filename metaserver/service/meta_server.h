@@ -76,6 +76,8 @@ class MetaServer {
 
   /// Whether it leads, and answers mounts.
   bool is_serving() const;
+  /// Whether it knows itself as a voter. With a new directory, that is so once it was added and has caught up.
+  bool votes() const;
   /// Whether no dataserver takes writes any more of a session that was fenced under this number or a lower one.
   bool fence_enforced(std::uint64_t number) const;
   /// The answer to ring.status, for a caller in this process. An error unless it leads.

@@ -132,4 +132,21 @@ TEST_CASE("a mount that dies with the leader holds up an append for less than 5 
   CHECK(world.now() - begun < 5s);
 }
 
+// Seed 288404294001256.
+TEST_CASE("the faults take no wiped metaserver for a member before it has caught up", "[leaders]") {
+  SimWorld world;
+  Cluster cluster(world, 2, 3);
+  cluster.start_all();
+  REQUIRE(world.run_until([&] { return cluster.all_metaservers_vote(); }, 60s));
+  SimProcess& wiped = cluster.meta(2);
+  wiped.kill();
+  wiped.wipe();
+  for (const std::size_t other : {0U, 1U}) world.network().block_both_ways(wiped.id(), cluster.meta(other).id());
+  cluster.start(wiped);
+  world.run_for(30s);
+  CHECK_FALSE(cluster.all_metaservers_vote());
+  world.network().heal_all();
+  CHECK(world.run_until([&] { return cluster.all_metaservers_vote(); }, 60s));
+}
+
 }  // namespace mendfs::sim::leaders_test

@@ -276,6 +276,12 @@ bool Cluster::healthy() {
   return are_dataservers_healthy();
 }
 
+bool Cluster::all_metaservers_vote() {
+  for (std::size_t member = 0; member < meta_.size(); ++member)
+    if (MetaHost* host = meta_host(member); host == nullptr || !host->server().votes()) return false;
+  return true;
+}
+
 bool Cluster::are_dataservers_healthy() {
   for (Slot slot = 0; slot < slot_count(); ++slot) {
     if (is_retired(slot)) continue;

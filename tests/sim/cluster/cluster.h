@@ -146,6 +146,8 @@ class Cluster {
   /// Every server runs, and the metaserver has heard since the last one started
   /// that all dataservers are complete and take writes.
   bool healthy();
+  /// A metaserver with a blank directory runs, but is no copy of the metadata.
+  bool all_metaservers_vote();
   /// The same, while some metaservers may be away.
   bool are_dataservers_healthy();
   /// See Monitor.

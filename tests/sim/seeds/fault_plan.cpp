@@ -454,7 +454,7 @@ void FaultPlan::set_clock() {
 
 /// One of three, while the other two have all.
 void FaultPlan::wipe_meta() {
-  if (meta_operator_.is_busy() || !cluster_.healthy()) return;
+  if (meta_operator_.is_busy() || !cluster_.healthy() || !cluster_.all_metaservers_vote()) return;
   SimProcess& process = any_meta();
   count(Ingredient::WipeMeta);
   log_.debug("wipe {}", process.name());
@@ -464,7 +464,7 @@ void FaultPlan::wipe_meta() {
 }
 
 void FaultPlan::rejoin_meta() {
-  if (meta_operator_.is_busy() || !cluster_.healthy()) return;
+  if (meta_operator_.is_busy() || !cluster_.healthy() || !cluster_.all_metaservers_vote()) return;
   const std::size_t member = random_.below(cluster_.member_count());
   count(Ingredient::RejoinMeta);
   log_.debug("{} leaves, and joins again", cluster_.meta(member).name());
