@@ -44,14 +44,20 @@ Task<Result<Progress>> CensusKeeper::step() {
     if (!due.has_more) co_return due;
   }
   // A census that fails again and again has waited since its first failure.
-  job_.set_waiting(std::exchange(trouble_, {}));
+  job_.set_waiting(back_off_reason_);
+  trouble_.clear();
   const Result<void> taken = co_await running_.emplace(leading_, gate_, calls_, options_).take(job_);
   running_.reset();
   last_at_ = leading_.loop.now();
+  back_off_reason_.clear();
   if (taken.ok()) co_return Progress();
   trouble_ = taken.error().message;
+  // A dataserver or a mount is seen to come back. Only another census shows whether any other cause is gone.
+  if (check_ready().ok()) back_off_reason_ = "the last census has failed (" + trouble_ + ")";
   co_return taken.error();
 }
+
+Result<void> CensusKeeper::check_ready() const { return Census(leading_, gate_, calls_, options_).check_ready(); }
 
 Result<bool> CensusKeeper::is_due() {
   if (leading_.read_only.is_on()) return false;
@@ -63,9 +69,10 @@ Result<bool> CensusKeeper::is_due() {
   MENDFS_TRY(facts.inodes, leading_.names.inode_count());
   facts.is_new_epoch = leading_.incarnation.epoch > std::max<std::uint64_t>(record.last.epoch, 1);
   facts.since_last = leading_.loop.now() - last_at_;
-  if (gate_.is_closed() || !is_census_due(facts, options_)) return false;
-  if (!trouble_.empty() && facts.since_last < options_.every_if_many) return Error{ErrorCode::Unavailable, trouble_};
-  MENDFS_TRY_VOID(Census(leading_, gate_, calls_, options_).check_ready());
+  if (gate_.is_closed() || (trouble_.empty() && !is_census_due(facts, options_))) return false;
+  MENDFS_TRY_VOID(check_ready());
+  if (!back_off_reason_.empty() && facts.since_last < options_.every_if_many)
+    return Error{ErrorCode::Unavailable, back_off_reason_};
   return true;
 }
 

@@ -23,7 +23,8 @@ class CensusKeeper {
  private:
   using Parameters = std::vector<rpc::Value>;
   Task<Result<Progress>> step();
-  /// An error says what a census that is due waits for.
+  Result<void> check_ready() const;
+  /// A census that has failed stays due. An error says what a census that is due waits for.
   Result<bool> is_due();
   Task<Result<rpc::Value>> ask(Parameters parameters);
   Task<Result<rpc::Value>> status();
@@ -35,7 +36,8 @@ class CensusKeeper {
   std::optional<Census> running_;
   bool is_asked_ = false;
   std::string trouble_;             // why the last one did not end
-  Time last_at_{};                  // when it ended, well or not, or this leader began
+  std::string back_off_reason_;     // empty if the next one may follow at once
+  Time last_at_{};                  // when the last one ended, well or not, or this leader began
   std::int64_t given_up_seen_ = 0;  // at the last look
   Job job_;
 };

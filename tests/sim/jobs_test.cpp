@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/census.h"
 #include "answers/cluster_status.h"
 #include "metaserver/api/metrics.h"
 #include "rpc/answer.h"
@@ -57,6 +58,19 @@ TEST_CASE_METHOD(WaitingJobs, "the status says why a merge waits", "[jobs]") {
   CHECK_THAT(note_on("merges"), Catch::Contains("dataserver 2 does not answer"));
   cluster.start_all();
   check_that_none_waits();
+}
+
+TEST_CASE_METHOD(WaitingJobs, "a census waits as long as a dataserver is away, and no longer", "[jobs]") {
+  const auto count = [this] { return rpc::from_value<answers::CensusStatus>(ask("census.status", {}))->count; };
+  const auto before = count();
+  cluster.data(2).kill();
+  ask("census.start", {});
+  world.run_for(70s);
+  CHECK_THAT(note_on("census"), Catch::Contains("dataserver 2 does not answer"));
+  CHECK(count() == before);
+  cluster.start_all();
+  check_that_none_waits();
+  CHECK(count() == before + 1);
 }
 
 TEST_CASE_METHOD(WaitingJobs, "a migration that waits for an open file is a note, and all is well", "[jobs]") {
