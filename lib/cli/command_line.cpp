@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/release.h"
+#include "base/text.h"
 #include "cli/settings_file.h"
 #include "env/addresses.h"
 
@@ -27,7 +28,13 @@ const std::map<std::string, LogLevel> kLogLevels{
 constexpr std::string_view kUnknownOption = "INI was not able to parse ";
 
 /// In one line.
-std::string sentence_of(const CLI::Error& wrong) {
+std::string sentence_of(const CLI::Error& wrong, const CLI::App& app) {
+  // CLI11 says only that a subcommand is required if one is misspelt.
+  const CLI::App* last = &app;
+  while (!last->get_subcommands().empty()) last = last->get_subcommands().front();
+  const std::vector<std::string> unknown = app.remaining(true);
+  if (last->get_require_subcommand_min() > 0 && !unknown.empty() && !unknown.front().starts_with('-'))
+    return fmt::format("there is no command \"{}\"", as_one_line(unknown.front()));
   const std::string text = wrong.what();
   const std::string line = text.substr(0, text.find('\n'));
   if (!line.starts_with(kUnknownOption)) return line;
@@ -100,7 +107,7 @@ std::optional<int> CommandLine::parse(int argc, const char* const* argv) {
   } catch (const CLI::Success& wanted) {
     return app_.exit(wanted);
   } catch (const CLI::Error& wrong) {
-    std::fprintf(stderr, "%s: %s (see %s --help)\n", program_.c_str(), sentence_of(wrong).c_str(),
+    std::fprintf(stderr, "%s: %s (see %s --help)\n", program_.c_str(), sentence_of(wrong, app_).c_str(),
                  name_of(app_).c_str());
     return kExitUsage;
   }

@@ -122,6 +122,7 @@ CLI::Option* add_target(CLI::App& app, Target& target, const std::string& descri
   };
   return app.add_option_function<std::string>("path", take, description + ", in a mount or as /path from the root")
       ->type_name("PATH")
+      ->check(refusal_of_local_path)
       ->required();
 }
 

@@ -34,6 +34,11 @@ std::string mount_around(const std::string& path) {
   return "";
 }
 
+std::string refusal_of_local_path(const std::string& path) {
+  if (path.starts_with('/') || !mount_around(path).empty() || !device_of(path)) return "";
+  return "this is in no mount of mendfs. A path from the root of the filesystem begins with /";
+}
+
 PathInMount path_in_mount(const std::string& path, const std::string& mount) {
   PathInMount as_it_is{.path = path.starts_with('/') ? path : "/" + path};
   if (mount.empty()) return as_it_is;

@@ -211,6 +211,7 @@ void add_set(CLI::App& group, Choice& choice) {
       ->type_name("N");
   app.add_flag("--json", options->as_json, "Print JSON");
   add_path(app, "path", options->path, "The folder, in a mount, or as /folder from the root of the filesystem", choice)
+      ->check(refusal_of_local_path)
       ->required();
   app.callback([options, &choice] {
     if (!mount_around(options->path).empty()) options->path_in_mount = options->path;

@@ -169,6 +169,12 @@ class Mend(Scenario):
                 self.assertEqual((code, output, complaint.count("\n")), (2, "", 1), complaint)
                 self.assertIn(said, complaint)
 
+    def test_a_misspelt_command_is_named(self):
+        for words, wrong in ((["quota", "/a"], "quota"), (["snapshot", "creat", "/a", "b"], "creat")):
+            done = subprocess.run([BIN / "mend", *words], capture_output=True, text=True)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn(f'there is no command "{wrong}"', done.stderr)
+
     def test_every_subcommand_has_help(self):
         for arguments in ([], ["status"], ["server"], ["server", "list"], ["server", "move"]):
             with self.subTest(arguments=arguments):

@@ -165,6 +165,18 @@ class Trash(WithTrash):
         self.assertEqual(self.told("trash", "empty", self.mnt)["files"], 1)
         self.refused("trash", "restore", "/long/file")
 
+    def test_a_local_folder_is_not_taken_for_the_one_of_that_name_in_the_filesystem(self):
+        for top in (self.mnt, self.system.directory):
+            (top / "src").mkdir()
+        (self.mnt / "src" / "file").write_text("kept")
+        (self.mnt / "src" / "file").unlink()
+        for words in (["trash", "empty", "src"], ["trash", "empty", "."], ["set", "--trash", "off", "src"]):
+            done = subprocess.run([BIN / "mend", *words, "--metaserver", str(self.system.metaserver.port)],
+                                  cwd=self.system.directory, capture_output=True, text=True)
+            self.assertEqual(done.returncode, 2)
+            self.assertIn("in no mount", done.stderr)
+        self.assertEqual(self.trashed("/"), ["/src/file"])
+
     def test_bad_input_changes_nothing(self):
         (self.mnt / "file").write_text("12345")
         for arguments in (["set", "--trash", "-1h", "/"], ["set", "--trash", "24", "/"],
