@@ -65,7 +65,7 @@ Task<Outcome> take_census(Servers* servers, CensusOptions options) {
   if (trouble.empty() && is_cut_short) trouble = "the metaserver was restarted, or another one leads";
   if (trouble.empty()) co_return outcome;
   outcome.exit_code = kExitNotWell;
-  outcome.complaint = fmt::format("the census has not come to its end: {}. See mend status", trouble);
+  outcome.complaint = fmt::format("the census has not come to its end: {}. Try again when all is well", trouble);
   co_return outcome;
 }
 

@@ -139,6 +139,7 @@ void FaultPlan::stop() {
 Ingredients FaultPlan::struck() const {
   Ingredients all;
   for (std::size_t i = 0; i < kIngredientCount; ++i) all.set(static_cast<Ingredient>(i), counts_[i] > 0);
+  all.set(Ingredient::UpgradeGoesBack, upgrader_ && upgrader_->has_gone_back());
   return all;
 }
 

@@ -292,7 +292,7 @@ class Run {
         perform("making room", &Run::make_room);
         room_due = world_.now() + kRoomMadeEvery;
       } else if (shape_.is_full && is_waiting && journal_.short_disk_at + 1s > world_.now() && !has_grown_) {
-        // Nothing is left to delete, and a disk is still short of space.
+        // Nothing is left to delete. fault-model.md: "until you delete files or give it a larger disk".
         has_grown_ = journal_.excuse(true, "the disks had to grow");
         cluster_.grow_disks();
         begin_settling();

@@ -52,7 +52,11 @@ Level Upgrader::release_for(const SimProcess& process) {
   // A new filesystem has the newest level of its first leader.
   if (phase_ == Phase::Founding && process.name().starts_with("meta")) return from_;
   if (!may_kill_users_ && process.name().starts_with("client")) return next_;
-  return random_.one_in(2) ? from_ : next_;
+  const bool is_old = random_.one_in(2);
+  const bool is_server = process.name().starts_with("meta") || process.name().starts_with("data");
+  if (is_server && !is_old) once_new_.insert(&process);
+  if (is_old && phase_ == Phase::Mixed && once_new_.contains(&process)) has_gone_back_ = true;
+  return is_old ? from_ : next_;
 }
 
 void Upgrader::begin() {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "protocol/meta/metaservers.h"
@@ -29,6 +30,8 @@ class Upgrader {
   bool finish_now();
   /// All servers use the next level, or it waits.
   bool is_done();
+  /// A server has started with the old release after it had run with the new one.
+  bool has_gone_back() const { return has_gone_back_; }
   std::string describe() const;
 
  private:
@@ -55,6 +58,8 @@ class Upgrader {
   enum class Phase { Founding, Mixed, Forward, Finished } phase_ = Phase::Founding;
   bool waits_;
   bool is_stopped_ = false;
+  std::set<const SimProcess*> once_new_;
+  bool has_gone_back_ = false;
   std::uint64_t restart_count_ = 0;
   Time finished_at_{};
   Scope scope_;
