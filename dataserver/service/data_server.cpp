@@ -43,6 +43,13 @@ struct Service {
     check_methods.add_methods(table);
     event_methods.add_methods(table);
     scrubber.add_methods(table);
+    scope.spawn(stop_with_store());
+  }
+
+  /// The store may fail in its own housekeeping, where no request notices it.
+  Task<void> stop_with_store() {
+    const Error why = co_await store->failed();
+    replica.node().stop_if_store_failed(why);
   }
 
   std::unique_ptr<store::BlockStore> store;
@@ -56,6 +63,7 @@ struct Service {
   CheckMethods check_methods;
   EventMethods event_methods;
   Scrubber scrubber;
+  Scope scope;
 };
 
 HttpReply stopped_reply() {

@@ -135,6 +135,8 @@ ClientActivity& BlockStore::clients() { return impl_->parts.clients; }
 
 Result<void> BlockStore::usable() const { return impl_->parts.usable(); }
 
+Task<Error> BlockStore::failed() { return impl_->parts.failed(); }
+
 const Recovery& BlockStore::recovery() const { return impl_->recovery; }
 void BlockStore::forget_recovery() {
   // Where the log ended is compared with the first heartbeat.

@@ -184,6 +184,8 @@ class BlockStore {
 
   /// Io, with the reason, once the store refuses everything.
   Result<void> usable() const;
+  /// Ends with that reason, once the store has tried to save it for the next start. Call it once.
+  Task<Error> failed();
 
   const Recovery& recovery() const;
   /// Requires: called once, when what it says is no longer needed.

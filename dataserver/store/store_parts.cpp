@@ -46,7 +46,8 @@ StoreParts::StoreParts(Env& environment, StoreOptions given, std::uint64_t disk_
       space(environment.disk, segments, options.name, {sizes.reserve, options.reserve_size, sizes.for_index_max}),
       clients(environment.loop),
       saving_(environment.loop),
-      lending_(environment.loop) {}
+      lending_(environment.loop),
+      failed_(make_promise<Error>(environment.loop)) {}
 
 Result<void> StoreParts::usable() const {
   if (failure_) return *failure_;
@@ -67,7 +68,10 @@ void StoreParts::fail(const Error& why, bool index_is_damaged) {
 Task<void> StoreParts::save_failure() {
   const Result<void> saved = co_await save_superblock();
   if (!saved) env.log.error("the superblock could not be saved either: {}", saved.error().message);
+  failed_.first.set(usable().error());
 }
+
+Task<Error> StoreParts::failed() { co_return co_await failed_.second; }
 
 Task<Result<void>> StoreParts::save_superblock() {
   const Mutex::Lock lock = co_await saving_.lock();

@@ -8,6 +8,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "dataserver/store/block_store.h"
 #include "dataserver/store/format/record_batch.h"
@@ -21,6 +22,7 @@
 #include "dataserver/store/tables/segment_table.h"
 #include "dataserver/store/tables/space_guard.h"
 #include "env/env.h"
+#include "env/future.h"
 #include "env/mutex.h"
 #include "env/task.h"
 
@@ -55,6 +57,8 @@ struct StoreParts {
   Result<void> usable() const;
   /// From now on everything is refused for this reason. `index_is_damaged`: the next start builds it anew.
   void fail(const Error& why, bool index_is_damaged);
+  /// See BlockStore::failed().
+  Task<Error> failed();
   /// An error of the index ends the store; one that is damaged or cannot be read is built anew at the next start.
   template <class T>
   Result<T> checked(Result<T> result) {
@@ -131,6 +135,7 @@ struct StoreParts {
   Position recorded_durable_ = 0;  // by the newest sync record
   Mutex saving_;
   Mutex lending_;
+  std::pair<Promise<Error>, Future<Error>> failed_;
   Scope scope_;
 };
 

@@ -47,6 +47,22 @@ TEST_CASE_METHOD(TwoServers, "a dataserver without its disk ends before it is ad
   CHECK_FALSE(host->server().store()->superblock().adopted);
 }
 
+TEST_CASE_METHOD(TwoServers, "a dataserver ends if its store fails outside any request", "[dataserver][disks]") {
+  const std::shared_ptr<Host> host = start(options(0));
+  REQUIRE(beat(heartbeat(0)).ok());
+  world.run_for(5s);
+  process(0).disk().set_fault([](sim::DiskOperation operation, const std::string& name) -> std::optional<Error> {
+    if (operation != sim::DiskOperation::Write || !name.ends_with(".segment")) return std::nullopt;
+    return Error{ErrorCode::Io, "the device does not answer"};
+  });
+  protocol::CutRecord deletion;
+  deletion.inode = 7;
+  deletion.deleted = true;
+  REQUIRE_FALSE(host->server().store()->add_cuts(deletion).ok());
+  world.run_for(1s);
+  CHECK_THAT(host->ended(), Catch::Contains("the device does not answer"));
+}
+
 TEST_CASE_METHOD(TwoServers, "an empty store in the place of one that was used is an event", "[dataserver][disks]") {
   start_all();
   REQUIRE(beat(heartbeat(0)).ok());
