@@ -416,4 +416,15 @@ TEST_CASE("the blob of the last flush and the writes since come back", "[store]"
   CHECK(fixture.store->recovery().replayed_runs == 1);
 }
 
+TEST_CASE("many copies at once are spread over segments that a full disk can compact", "[store]") {
+  StoreFixture fixture;
+  std::vector<Run> runs(40);
+  for (std::uint64_t i = 0; i < runs.size(); ++i)
+    runs[i] = make_run({.first = 96 * i, .count = 32, .version = {1, i + 1}});
+  REQUIRE(fixture.store->append(runs, SpaceUse::Copies));
+  for (const std::string& name : fixture.segments())
+    CHECK(fixture.process.disk().written_size(name) <= 2 * fixture.options.segment_size);
+  CHECK(fixture.read_one(runs.back().header.blocks.first).state == BlockState::Data);
+}
+
 }  // namespace mendfs::store::test

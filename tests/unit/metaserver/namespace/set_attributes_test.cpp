@@ -155,6 +155,16 @@ TEST_CASE_METHOD(NamespaceFixture, "who changes the size of a file that only he 
   CHECK(code(SetAttributes{set_size(directory(kRootInode, "d"), 0)}) == ErrorCode::IsDirectory);
 }
 
+TEST_CASE_METHOD(NamespaceFixture, "a truncate cuts the writes that its mount has not reported", "[namespace]") {
+  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
+  const AtLevel logged_at(18);
+  const InodeNumber inode = file(kRootInode, "f");
+  expect_ok(open_for_write(inode));
+  SetAttributes truncate{set_size(inode, 100), true};
+  truncate.cuts_writes = true;
+  CHECK(cuts_of(expect_ok(truncate)) == Cuts{{1, 100}});
+}
+
 TEST_CASE_METHOD(NamespaceFixture, "acknowledged cuts leave the newest", "[namespace]") {
   const InodeNumber inode = file(kRootInode, "f");
   expect_ok(set_size(inode, 1000));
