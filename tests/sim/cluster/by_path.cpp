@@ -49,7 +49,8 @@ Task<Result<InodeNumber>> make_path(client::Filesystem& filesystem, std::string 
   co_return opened.attributes.inode;
 }
 
-Task<Result<void>> clone_to_path(client::Filesystem& filesystem, InodeNumber source, std::string path) {
+Task<Result<void>> clone_to_path(client::Filesystem& filesystem, InodeNumber source, std::string path,
+                                 Layout* made_in) {
   MENDFS_CO_TRY(const protocol::Attributes parent, co_await find_path(filesystem, parent_path_of(path)));
   protocol::MakeRequest request;
   request.parent = parent.inode;
@@ -58,6 +59,7 @@ Task<Result<void>> clone_to_path(client::Filesystem& filesystem, InodeNumber sou
   client::OpenFlags flags;
   flags.write = true;
   MENDFS_CO_TRY(const client::Opened to, co_await filesystem.create(std::move(request), flags));
+  *made_in = to.attributes.layout;
   const Result<client::Opened> from = co_await filesystem.open_found(source, client::OpenFlags());
   const Result<Uuid> offer = from.ok() ? filesystem.offer(from->handle) : from.error();
   Result<void> done = offer.ok() ? Result<void>() : offer.error();

@@ -12,8 +12,8 @@ Task<Result<protocol::Attributes>> find_path(client::Filesystem& filesystem, std
 /// A directory, a symlink or a file. `content`: of the last two. A file is closed, and synced if `is_synced`.
 Task<Result<InodeNumber>> make_path(client::Filesystem& filesystem, std::string path, std::uint32_t mode,
                                     std::string content = "", bool is_synced = true);
-/// As `mend clone`, with a sync. After an error the new file may be there.
-Task<Result<void>> clone_to_path(client::Filesystem& filesystem, InodeNumber source, std::string path);
+/// As `mend clone`, with a sync. After an error the new file may be there. `made_in` gets the layout of the empty file.
+Task<Result<void>> clone_to_path(client::Filesystem& filesystem, InodeNumber source, std::string path, Layout* made_in);
 /// As `>` of a shell, with a sync.
 Task<Result<void>> overwrite_path(client::Filesystem& filesystem, std::string path, std::string content);
 /// Of a file or a symlink, whether it has a name or not.

@@ -121,10 +121,6 @@ bool Journal::has_shared_lost_all_copies(Time since) const {
   return have_common_range(shared.ranges(), ranges_within(slots));
 }
 
-bool Journal::was_disk_full(Time since) const {
-  return full_disk_at >= Time(0) && full_disk_at + kFullDiskKnownFor >= since;
-}
-
 bool Journal::is_leader_new(Time since) const {
   return new_leader_at >= Time(0) && new_leader_at + kMountsSpeakWithin >= since;
 }

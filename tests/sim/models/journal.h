@@ -156,7 +156,8 @@ struct Journal {
   std::set<Slot> old_copies;
   /// When the present leader began to serve, if it is not the first one.
   Time new_leader_at{-1};
-  bool has_wrong_clock = false;  // at some time
+  /// All by which the clock of a metaserver has been off.
+  std::set<Duration> meta_skews{Duration(0)};
   /// When a disk last had so little room that a write may be refused, and that the trash gives way. -1: never.
   Time full_disk_at{-1};
   Time short_disk_at{-1};
@@ -198,11 +199,12 @@ struct Journal {
   bool has_shared_lost_all_copies(Time since) const;
   Ranges ranges_within(const std::set<Slot>& slots) const;
   /// At some moment from `since` on.
-  bool was_disk_full(Time since) const;
   bool was_holder_full(const Ranges& ranges, Time since) const;
   bool was_holder_short(const Ranges& ranges, Time since) const;
   bool was_good_copy_away(const Ranges& ranges, Time since) const;
   bool is_leader_new(Time since) const;
+  /// How far the times in the metadata can have gone back until now.
+  Duration clock_set_back() const { return *meta_skews.rbegin() - *meta_skews.begin(); }
 
   /// Counts the excuse if it applies, and answers whether it does.
   bool excuse(bool applies, const char* reason) {

@@ -447,7 +447,8 @@ void FaultPlan::set_clock() {
                                             : any_server();
   const Duration skew = std::chrono::seconds(std::int64_t{1} << random_.below(26)) * (random_.one_in(2) ? 1 : -1);
   count(Ingredient::WrongClock);
-  journal_.has_wrong_clock = true;
+  for (std::size_t member = 0; member < cluster_.member_count(); ++member)
+    if (&process == &cluster_.meta(member)) journal_.meta_skews.insert(skew);
   furthest_ahead_ = std::max(furthest_ahead_, skew);
   log_.debug("the clock of {} is {} s off", process.name(), skew / 1s);
   process.loop().set_clock_skew(skew);

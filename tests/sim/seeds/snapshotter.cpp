@@ -92,7 +92,7 @@ Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem)
     const auto is_shown = [](const auto& snapshot) { return snapshot.is_scheduled && !snapshot.is_pending; };
     const bool are_others_pending = count > 0 && std::ranges::count_if(all->snapshots, is_shown) <= kScheduledKept + 1;
     const bool is_overdue = loop.now() >= begun + kPendingAwaitedIfFull;
-    if (journal_.excuse(are_others_pending && is_overdue && journal_.was_disk_full(loop.now()),
+    if (journal_.excuse(are_others_pending && is_overdue && cluster_.has_too_full_holder(),
                         "a snapshot waits for space"))
       co_return;
     if (loop.now() >= begun + kSettlesWithin / 2)
@@ -143,7 +143,8 @@ Task<void> Snapshotter::clone_from(client::Filesystem& filesystem, const Kept* k
   clones_[path];
   const Time begun = journal_.now();
   const std::uint64_t losses = journal_.meta_losses;
-  const Result<void> cloned = co_await clone_to_path(filesystem, file->inode, path);
+  Layout made_in = file->layout;
+  const Result<void> cloned = co_await clone_to_path(filesystem, file->inode, path, &made_in);
   if (cloned.ok()) {
     clones_[path] = source->second;
     has_cloned_ = true;
@@ -154,7 +155,8 @@ Task<void> Snapshotter::clone_from(client::Filesystem& filesystem, const Kept* k
   if (journal_.excuse(is_too_deep, "a file has too many layers for a clone")) co_return;
   // undo.md: both must "have the same copies and block size", and the source's "dataservers must answer". The target
   // may also have gone with the metaserver's power.
-  const bool is_refused = (cloned.code() == ErrorCode::InvalidArgument && !journal_.settings.empty()) ||
+  const bool may_differ = journal_.may_migrate(file->layout) || journal_.may_migrate(made_in);
+  const bool is_refused = (cloned.code() == ErrorCode::InvalidArgument && may_differ) ||
                           (cloned.code() == ErrorCode::Busy && journal_.troubled_until >= begun);
   if (!journal_.excuse(is_refused || losses != journal_.meta_losses, "a clone is refused"))
     journal_.fail("a clone from a snapshot fails: " + cloned.error().message);
@@ -410,8 +412,7 @@ Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
     if (all.ok() && std::ranges::none_of(all->snapshots, &protocol::SnapshotInfo::is_pending)) break;
     // undo.md: "So it is while one is too full to catch up".
     const bool is_overdue = loop.now() >= deadline - kSettlesWithin + kPendingAwaitedIfFull;
-    if (journal_.excuse(all.ok() && is_overdue && journal_.was_disk_full(loop.now()), "a snapshot waits for space"))
-      break;
+    if (journal_.excuse(all.ok() && is_overdue && cluster_.has_too_full_holder(), "a snapshot waits for space")) break;
     if (loop.now() >= deadline) {
       journal_.fail(all.ok() ? "a snapshot is pending although all is well" : all.error().message);
       break;

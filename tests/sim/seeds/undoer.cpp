@@ -120,8 +120,9 @@ Task<Result<void>> Undoer::step(client::Filesystem& filesystem, std::uint64_t dr
     co_return written;
   }
   protocol::FolderRequest request = folder_request(folder_op::RestoreVersion{1}, kUndonePaper);
-  MENDFS_CO_TRY_VOID(co_await filesystem.ask_folder(std::move(request)));
-  co_return Result<void>();
+  const Result<protocol::FolderReply> restored = co_await filesystem.ask_folder(std::move(request));
+  has_restored_by_wrong_clock_ = journal_.clock_set_back() > 0s;
+  co_return restored.ok() ? Result<void>() : restored.error();
 }
 
 Task<void> Undoer::look(client::Filesystem& filesystem) {
@@ -168,7 +169,7 @@ Task<Result<std::string>> Undoer::compare_versions(client::Filesystem& filesyste
       co_return std::string("a version has other bytes than it had");
     // undo.md: those of snapshots "stand among the others by their times", and restoring one "makes a clone".
     if (left.erase(inode) == 0 &&
-        !journal_.excuse((may_be_gone || journal_.has_wrong_clock) && !versions_.contains(inode),
+        !journal_.excuse((may_be_gone || has_restored_by_wrong_clock_) && !versions_.contains(inode),
                          "a version was restored from a snapshot"))
       co_return std::string("a version is there twice, or is another file than it was");
   }
@@ -266,9 +267,10 @@ Task<void> Undoer::check(client::Filesystem& filesystem) {
 Task<void> Undoer::check_expiry(Loop& loop, client::Filesystem& filesystem, Time deadline) {
   if (options_.kept_elsewhere > kSettlesWithin) co_return;
   const auto is_due = [this](const protocol::TrashEntry& entry) {
-    // undo.md: "If the clock was set back between a folder's files and the folder itself".
-    const bool is_prolonged =
-        S_ISDIR(entry.mode) && journal_.has_wrong_clock && Duration(entry.until - entry.time) > options_.kept_elsewhere;
+    // undo.md: "If the clock was set back between a folder's files and the folder itself, the empty folder stays so
+    // much longer."
+    const Duration longer = Duration(entry.until - entry.time) - options_.kept_elsewhere;
+    const bool is_prolonged = S_ISDIR(entry.mode) && longer > 0s && longer <= journal_.clock_set_back();
     return !entry.path.starts_with("/undo") &&
            !journal_.excuse(is_prolonged, "a folder stays longer in the trash after the clock was set back");
   };

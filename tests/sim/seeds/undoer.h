@@ -78,6 +78,7 @@ class Undoer {
   std::vector<Layout> paper_layouts_;
   std::vector<Layout> notes_layouts_;
   std::vector<Notes> notes_;  // all that was written into one file, in its order
+  bool has_restored_by_wrong_clock_ = false;
   bool was_emptied_ = false;
   bool is_stopping_ = false;
   bool is_done_ = true;
