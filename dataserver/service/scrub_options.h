@@ -10,7 +10,7 @@
 namespace mendfs::dataserver {
 
 struct ScrubOptions {
-  Duration first = std::chrono::hours(1);  // after the first start
+  Duration first = std::chrono::hours(1);  // after the first start, and at most after a pass that failed
   Duration every = std::chrono::days(7);   // from the end of one pass to the start of the next
   std::uint64_t bytes_per_second = 32u << 20;
 };

@@ -1,4 +1,4 @@
-// All subcommands of `mend`. Each function declares one (command.h says how).
+// All subcommands of `mend`. Each function declares one, or a few related ones (command.h says how).
 #pragma once
 
 #include "mend/base/command.h"

@@ -8,7 +8,7 @@
 namespace mendfs::metaserver {
 
 Result<void> resolve_layers(State& state, InodeRecord& record) {
-  // This is far more than clones and snapshots may make: a circle in a damaged store ends here.
+  // Each snapshot of the filesystem can add a layer. A circle in a damaged store ends here.
   constexpr std::size_t kDepthMax = 1u << 16;
   std::vector<Layer>& below = record.attributes.below;
   below.clear();
