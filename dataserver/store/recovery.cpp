@@ -37,6 +37,8 @@ Task<Result<Recovery>> StoreRecovery::run() {
   MENDFS_CO_TRY_VOID(open_index());
   MENDFS_CO_TRY_VOID(co_await survey());
   if (const std::string_view why = why_index_is_unusable(); !why.empty()) {
+    // Only the old index can tell a missing segment from one that compaction has removed.
+    MENDFS_CO_TRY_VOID(co_await save_losses());
     MENDFS_CO_TRY_VOID(reset_index(why));
     MENDFS_CO_TRY_VOID(co_await survey());
   }
@@ -309,6 +311,16 @@ bool StoreRecovery::is_torn(const Gap& gap) const {
   return gap.position >= durable_ && (recovery_.rebooted || (gap.unfinished && gap.position > last_intact_));
 }
 
+/// Marks all ranges as incomplete, if durable records are known to be lost.
+Task<Result<void>> StoreRecovery::save_losses() {
+  recovery_.records_lost |= !std::ranges::all_of(gaps_, [this](const Gap& gap) { return is_torn(gap); });
+  if (!recovery_.records_lost) co_return Result<void>{};
+  rare_branch<"store: a start finds that durable records are lost">();
+  for (RangeState& range : parts_.superblock.ranges) range.complete = false;
+  parts_.superblock.complete_at_birth = false;
+  co_return co_await parts_.save_superblock();
+}
+
 Task<Result<void>> StoreRecovery::judge_gaps() {
   for (const Gap& gap : gaps_) {
     if (is_torn(gap)) {
@@ -319,14 +331,8 @@ Task<Result<void>> StoreRecovery::judge_gaps() {
     parts_.env.log.error("{} of {} is damaged at byte {}: {} bytes are no records",
                          segment_file_name(segment_of(gap.position)), parts_.options.name, offset_of(gap.position),
                          gap.size);
-    recovery_.records_lost = true;
   }
-  if (recovery_.records_lost) {
-    rare_branch<"store: a start finds that durable records are lost">();
-    for (RangeState& range : parts_.superblock.ranges) range.complete = false;
-    parts_.superblock.complete_at_birth = false;
-    MENDFS_CO_TRY_VOID(co_await parts_.save_superblock());
-  }
+  MENDFS_CO_TRY_VOID(co_await save_losses());
   // A damaged record that ends in zeros looks like one that a kill has torn, but it may have been acknowledged. That is
   // stored before the gap is closed, since the next start would not see it.
   if (!recovery_.rebooted && recovery_.discarded_bytes > 0) {

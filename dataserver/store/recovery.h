@@ -58,6 +58,7 @@ class StoreRecovery {
   Result<void> replay_deletions(const FoundRecord& record);
   Result<void> replay_dead(const FoundRecord& record);
   bool is_torn(const Gap& gap) const;
+  Task<Result<void>> save_losses();
   Task<Result<void>> judge_gaps();
   Task<Result<void>> close_gap(Gap gap);
   Position kept_until() const;

@@ -208,6 +208,23 @@ TEST_CASE("a missing segment makes the store incomplete", "[store]") {
   CHECK_FALSE(fixture.store->recovery().records_lost);
 }
 
+TEST_CASE("a missing segment is not forgotten if the start that finds it is interrupted", "[store]") {
+  bool has_opened = false;
+  for (int events = 1; !has_opened; ++events) {
+    CAPTURE(events);
+    StoreFixture fixture;
+    fill(fixture, 300);
+    fixture.flush();
+    fixture.stop(false);
+    REQUIRE(fixture.process.disk().remove_now(fixture.segments().at(1)));
+    REQUIRE(sim::run(fixture.world, fixture.process.disk().sync_directory("segments")));
+    int left = events;
+    has_opened = fixture.open_until([&] { return left-- <= 0; });
+    fixture.restart(true);
+    REQUIRE_FALSE(complete(fixture));
+  }
+}
+
 TEST_CASE("a lost index is built anew from the segments", "[store]") {
   StoreFixture fixture;
   fill(fixture, 200);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <catch2/catch.hpp>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -85,6 +86,18 @@ class StoreFixture {
     const Result<void> opened = try_open();
     INFO((opened ? std::string() : opened.error().message));
     REQUIRE(opened);
+  }
+  /// Gives the start up as soon as the condition holds. Returns whether the store was open before.
+  bool open_until(const std::function<bool()>& is_interrupted) {
+    Scope starting;
+    starting.spawn(open_in_background());
+    REQUIRE(world.run_until([&] { return store != nullptr || is_interrupted(); }));
+    return store != nullptr;
+  }
+  Task<void> open_in_background() {
+    StoreOptions copy = options;
+    Result<std::unique_ptr<BlockStore>> opened = co_await BlockStore::open(process.env(), std::move(copy));
+    if (opened) store = std::move(*opened);
   }
   void stop(bool power_cut) {
     store.reset();
