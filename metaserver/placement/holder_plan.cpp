@@ -82,9 +82,10 @@ bool has_leaving_holder(const RingLook& look, const HolderList& list) {
                              [&](const Holder& holder) { return look.ring.leaving.contains(holder.slot); });
 }
 
-/// A holder is being filled, or may come back soon.
+/// A holder is being filled, or may come back soon. One that has no room for that needs its other ranges moved first.
 bool awaits_a_holder(const RingLook& look, const HolderList& list) {
   return std::ranges::any_of(list.holders, [&](const Holder& holder) {
+    if (look.watch.view(holder.slot).reachable && look.is_overbooked(holder.slot)) return false;
     return !look.watch.is_source(holder.slot, list, look.ring) && !look.stays_away(holder.slot);
   });
 }

@@ -55,4 +55,13 @@ TEST_CASE("a new server gets copies while files come and go", "[evenness]") {
   CHECK(model.is_whole());
 }
 
+TEST_CASE("a dataserver that is too full to catch up gives its other copies away", "[evenness]") {
+  HolderModel model(4, 2, 2);
+  for (HolderModel::Server& server : model.servers) server.range_bytes = 100U << 20;
+  model.servers[1].size = 200U << 20;
+  model.servers[1].to_fetch[Range{0}] = 1'000'000;
+  model.run(std::chrono::seconds(100));
+  CHECK(model.lists.ranges_of(1) == std::vector{Range{0}});
+}
+
 }  // namespace mendfs::metaserver
