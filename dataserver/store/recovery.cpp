@@ -25,6 +25,7 @@ constexpr std::uint64_t kRecordsPerBreath = 512;
 /// The first number not used by anything that lies before `position`.
 SegmentNumber number_after(Position position) { return segment_of(position) + (offset_of(position) > 0 ? 1 : 0); }
 
+constexpr std::string_view kFoundDamaged = "it was found damaged before";
 constexpr std::size_t kSeenWritesMax = 1'000'000;
 
 }  // namespace
@@ -101,8 +102,10 @@ Result<void> StoreRecovery::open_index() {
   if (!opened && !is_damaged) return opened.error();
   if (!opened) return reset_index(opened.error().message);
   parts_.kv = std::move(*opened);
-  if (index_is_damaged_ || parts_.superblock.index_damaged) return reset_index("it was found damaged before");
   if (Result<void> read = read_checkpoint(); !read) return reset_index(read.error().message);
+  index_is_damaged_ |= parts_.superblock.index_damaged;
+  // Even a damaged index is asked which segments there should be, if it knows.
+  if (index_is_damaged_ && replay_from_ == 0) return reset_index(kFoundDamaged);
   return {};
 }
 
@@ -161,6 +164,7 @@ Result<void> StoreRecovery::read_checkpoint() {
 
 std::string_view StoreRecovery::why_index_is_unusable() const {
   if (recovery_.index_rebuilt) return {};
+  if (index_is_damaged_) return kFoundDamaged;
   if (recovery_.rebooted && parts_.index_end > durable_) return "it is ahead of what was durable";
   if (recovery_.records_lost) return "segments are missing or cut short";
   return {};

@@ -196,6 +196,8 @@ TEST_CASE("a missing segment makes the store incomplete", "[store]") {
   REQUIRE(fixture.segments().size() >= 4);
   const bool flushed = GENERATE(false, true);
   if (flushed) fixture.flush();
+  fixture.store->superblock().index_damaged = GENERATE(false, true);
+  if (fixture.store->superblock().index_damaged) REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
   fixture.stop(false);
   // Flushed, the index names it; not flushed, the segment after it says where it ended.
   REQUIRE(fixture.process.disk().remove_now(fixture.segments()[2]));
