@@ -29,9 +29,12 @@ struct Service {
   Service(Env& env, std::unique_ptr<store::BlockStore> opened, const Control::Settings& settings,
           const ScrubOptions& scrub, std::function<void(Error)> fail)
       : store(std::move(opened)),
-        replica(env, *store, fail),
+        replica(env, *store,
+                [this, fail](Error why) {
+                  if (store->usable()) fail(std::move(why));
+                }),
         rebuild(env, *store, replica),
-        control({env, *store, replica, rebuild, std::move(fail)}, settings),
+        control({env, *store, replica, rebuild, fail}, settings),
         node_methods(env, *store, replica, rebuild, control),
         block_methods(env, *store, replica),
         check_methods(env.loop, *store, replica),
@@ -43,13 +46,14 @@ struct Service {
     check_methods.add_methods(table);
     event_methods.add_methods(table);
     scrubber.add_methods(table);
-    scope.spawn(stop_with_store());
+    scope.spawn(stop_with_store(std::move(fail)));
   }
 
-  /// The store may fail in its own housekeeping, where no request notices it.
-  Task<void> stop_with_store() {
+  /// A store that fails tells the next start why. The process must not end before, whoever has noticed the failure.
+  Task<void> stop_with_store(std::function<void(Error)> fail) {
     const Error why = co_await store->failed();
     replica.node().stop_if_store_failed(why);
+    fail(why);
   }
 
   std::unique_ptr<store::BlockStore> store;

@@ -26,6 +26,13 @@ Result<T> stop_on_io(StoreParts& parts, Result<T> written) {
   return written;
 }
 
+/// A disk that has failed may never end another write.
+Task<void> fail_anyway(Loop& loop, Promise<Error> failed, Error why) {
+  constexpr auto kFailureSavedWithin = std::chrono::seconds(2);
+  co_await sleep_for(loop, kFailureSavedWithin);
+  failed.set(std::move(why));
+}
+
 }  // namespace
 
 std::uint64_t counted_size(InodeNumber inode, const CutEntry& entry) {
@@ -62,6 +69,7 @@ void StoreParts::fail(const Error& why, bool index_is_damaged) {
   superblock.boot_id.clear();
   superblock.index_damaged = superblock.index_damaged || index_is_damaged;
   scope_.spawn(save_failure());
+  scope_.spawn(fail_anyway(env.loop, failed_.first, *failure_));
 }
 
 /// The next start learns from the superblock that the store has failed.

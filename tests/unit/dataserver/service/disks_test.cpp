@@ -63,6 +63,22 @@ TEST_CASE_METHOD(TwoServers, "a dataserver ends if its store fails outside any r
   CHECK_THAT(host->ended(), Catch::Contains("the device does not answer"));
 }
 
+TEST_CASE_METHOD(TwoServers, "a dataserver saves that its index is damaged before it ends", "[dataserver][disks]") {
+  const bool hangs = GENERATE(false, true);
+  const std::shared_ptr<Host> host = start(options(0));
+  REQUIRE(beat(heartbeat(0)).ok());
+  const Duration latency = hangs ? 1h : 20ms;
+  process(0).disk().set_latency(latency, latency);
+  process(0).kv().corrupt("index");
+  protocol::CutsRequest request;
+  request.cluster = heartbeat(0).cluster;
+  request.records.push_back({7, {}, true});
+  REQUIRE_FALSE(
+      sim::run(world, protocol::call_control<protocol::CutsRequest>(env.network, address(0), request, soon())).ok());
+  REQUIRE(world.run_until([&] { return !host->ended().empty(); }, 3s));
+  CHECK(store::load_superblock(process(0).disk())->index_damaged == !hangs);
+}
+
 TEST_CASE_METHOD(TwoServers, "an empty store in the place of one that was used is an event", "[dataserver][disks]") {
   start_all();
   REQUIRE(beat(heartbeat(0)).ok());
