@@ -461,4 +461,20 @@ TEST_CASE_METHOD(FrozenFiles, "the seeds wait for a pending snapshot, but not fo
   CHECK(journal.failure == (is_back ? "" : "a snapshot is pending although all is well"));
 }
 
+TEST_CASE_METHOD(FrozenFiles, "the seeds let a snapshot wait for a replica that has no room for a write",
+                 "[snapshots]") {
+  Journal journal;
+  Snapshotter snapshotter(cluster, journal);
+  const client::HandleId handle = open(*filesystem, "base", true);
+  SimDisk& disk = cluster.data(1).disk();
+  disk.set_copy_on_write(true);
+  disk.set_capacity(0);
+  write_at(*filesystem, handle, 0, base);
+  world.run_for(1s);
+  run(world, snapshotter.take(*filesystem));
+  run(world, snapshotter.clear(cluster.new_client().loop(), *filesystem));
+  CHECK(journal.failure.empty());
+  CHECK(journal.excused["a snapshot waits for space"] == 1);
+}
+
 }  // namespace mendfs::sim

@@ -26,6 +26,16 @@ constexpr std::uint64_t kSnapshotReadSize = std::uint64_t{128} * 1024;
 /// A number in a snapshot ends as that of the inode did.
 constexpr InodeNumber kOriginBits = (InodeNumber{1} << 22) - 1;
 
+/// It may refuse a forward or a seal, and then lacks these although it counts as complete.
+bool has_holder_in_reserve(Cluster& cluster) {
+  const HolderTable lists = cluster.lists();
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+    const std::uint64_t free_bytes = cluster.data(slot).disk().space()->free_bytes;
+    if (free_bytes < cluster.seat(slot).reserve_size() && !lists.ranges_of(slot).empty()) return true;
+  }
+  return false;
+}
+
 bool surely_has_name(const Journal::File& file) { return !file.unlinked && !file.may_be_gone && !file.in_doubt; }
 
 void add_names_of(const Journal::File& file, std::set<std::string>& names) {
@@ -92,7 +102,7 @@ Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem)
     const auto is_shown = [](const auto& snapshot) { return snapshot.is_scheduled && !snapshot.is_pending; };
     const bool are_others_pending = count > 0 && std::ranges::count_if(all->snapshots, is_shown) <= kScheduledKept + 1;
     const bool is_overdue = loop.now() >= begun + kPendingAwaitedIfFull;
-    if (journal_.excuse(are_others_pending && is_overdue && cluster_.has_too_full_holder(),
+    if (journal_.excuse(are_others_pending && is_overdue && has_holder_in_reserve(cluster_),
                         "a snapshot waits for space"))
       co_return;
     if (loop.now() >= begun + kSettlesWithin / 2)
@@ -412,7 +422,7 @@ Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
     if (all.ok() && std::ranges::none_of(all->snapshots, &protocol::SnapshotInfo::is_pending)) break;
     // undo.md: "So it is while one is too full to catch up".
     const bool is_overdue = loop.now() >= deadline - kSettlesWithin + kPendingAwaitedIfFull;
-    if (journal_.excuse(all.ok() && is_overdue && cluster_.has_too_full_holder(), "a snapshot waits for space")) break;
+    if (journal_.excuse(all.ok() && is_overdue && has_holder_in_reserve(cluster_), "a snapshot waits for space")) break;
     if (loop.now() >= deadline) {
       journal_.fail(all.ok() ? "a snapshot is pending although all is well" : all.error().message);
       break;
