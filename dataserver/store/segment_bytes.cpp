@@ -7,6 +7,8 @@
 #include <cstring>
 #include <utility>
 
+#include "dataserver/store/format/coalesced_reads.h"
+
 namespace mendfs::store {
 namespace {
 
@@ -69,12 +71,14 @@ Task<Result<Buffer>> read_segment(StoreParts& parts, Extent extent) {
 }
 
 Task<Result<std::vector<Buffer>>> read_segments(StoreParts& parts, std::vector<Extent> extents) {
+  const CoalescedReads reads(extents);
+  std::vector<Extent> requests = reads.requests();
   std::uint64_t size = 0;
-  for (const Extent& extent : extents) size += extent.size;
-  const DiskTimer::Wait wait(parts.log.timer(), extents.size(), size);
-  std::vector<Extent> same = extents;
-  Result<std::vector<Buffer>> read = co_await read_all(parts.env.loop, std::move(same));
-  if (read || read.code() != ErrorCode::Io) co_return read;
+  for (const Extent& request : requests) size += request.size;
+  const DiskTimer::Wait wait(parts.log.timer(), requests.size(), size);
+  const Result<std::vector<Buffer>> read = co_await read_all(parts.env.loop, std::move(requests));
+  if (read) co_return reads.split(*read);
+  if (read.code() != ErrorCode::Io) co_return read.error();
   std::vector<Buffer> buffers;
   for (Extent& extent : extents) {
     MENDFS_CO_TRY(Buffer bytes, co_await read_segment(parts, std::move(extent)));

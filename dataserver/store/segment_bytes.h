@@ -19,7 +19,7 @@ namespace mendfs::store {
 
 /// As File::read(). Io: the device has failed. Unavailable: it cannot be told now whether it has.
 Task<Result<Buffer>> read_segment(StoreParts& parts, Extent extent);
-/// The same for several, side by side.
+/// The same for several, side by side. Those that lie close together take one request.
 Task<Result<std::vector<Buffer>>> read_segments(StoreParts& parts, std::vector<Extent> extents);
 
 /// Makes it possible to write at [offset, offset + size), or to cut off from there: of a page that cannot be read no

@@ -4,6 +4,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <functional>
 #include <utility>
@@ -49,11 +50,10 @@ bool FileReads::copy_cached(std::uint64_t offset, std::span<std::byte> target) c
   return count == static_cast<ssize_t>(target.size());
 }
 
+/// The kernel is already reading at `offset`. For anything before it, a hard disk would have to seek back.
 void FileReads::fetch_around(std::uint64_t offset, std::size_t size) const {
-  const std::uint64_t window = around_.window();
-  const std::uint64_t begin = offset / window * window;
-  const std::uint64_t end = (offset + size + window - 1) / window * window;
-  (void)::posix_fadvise(descriptor_->get(), static_cast<off_t>(begin), static_cast<off_t>(end - begin),
+  const std::uint64_t length = std::max<std::uint64_t>(size, around_.window());
+  (void)::posix_fadvise(descriptor_->get(), static_cast<off_t>(offset), static_cast<off_t>(length),
                         POSIX_FADV_WILLNEED);
 }
 
