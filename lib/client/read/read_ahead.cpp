@@ -147,7 +147,11 @@ void ReadAhead::fetch_what_comes_next(Handle& handle, std::uint64_t asked) {
   const bool is_time = few ? begin <= ahead.expected + window / 2 : begin < ahead.expected;
   if (!is_time) return;
   if (begin <= asked) ahead.pieces.clear();
-  const std::uint64_t end = std::min(file->size(), (from + window) / kPieceGrain * kPieceGrain);
+  std::uint64_t end = std::min(file->size(), (from + window) / kPieceGrain * kPieceGrain);
+  // A piece that ends within a large stripe costs its disk one more seek.
+  const std::uint64_t stripe_begin = end - end % file->layout().stripe_size();
+  const bool has_large_stripes = file->layout().stripe_size() > kPieceGrain;
+  if (has_large_stripes && stripe_begin > begin && stripe_begin >= ahead.expected) end = stripe_begin;
   if (begin >= end || end < ahead.expected || *held_ + (end - begin) > timing::kReadAheadBytesMax) return;
   auto piece = std::make_shared<AheadPiece>(loop_, held_, begin, end);
   piece->mark = content_mark_of(*file);

@@ -125,8 +125,9 @@ Task<Result<void>> Reader::run_rounds(InodeNumber inode, Gather gather, bool onl
   if (servers_.has_ended(range_of(gather->first(), gather->file().layout)))
     co_return Error{ErrorCode::StaleHandle, "the file is gone"};
   const Layout& layout = gather->file().layout;
-  const std::uint64_t rotation =
-      inode + gather->first() * layout.block_size / std::max(kRotationBytes, layout.stripe_size());
+  // Within one round of stripes, a server gives all the neighbouring ones that it has. They lie together in its log.
+  const std::uint64_t round_size = layout.stripe_size() * layout.slot_count;
+  const std::uint64_t rotation = inode + gather->first() * layout.block_size / std::max(kRotationBytes, round_size);
   for (;;) {
     std::vector<SlotBlocks> requests = gather->next_round(
         [&](Slot slot) { return only_quick ? servers_.is_quick(slot) : !servers_.is_down(slot); }, rotation);
