@@ -12,6 +12,9 @@ namespace {
 
 using protocol::WritePart;
 
+/// To read one block, a hard disk passes over its record from the head on. A longer record would cost a second seek.
+constexpr std::uint32_t kRecordDataSizeMax = 512U << 10;
+
 Error malformed(const char* why) { return Error{ErrorCode::Malformed, std::string("impossible write: ") + why}; }
 
 Result<void> check_part(const WritePart& part, std::uint32_t block_size) {
@@ -37,7 +40,7 @@ BlockRun sub_run(const BlockRun& blocks, std::uint32_t begin, std::uint32_t end)
   return {blocks.at(begin), blocks.step, end - begin};
 }
 
-/// Splits off the first and the last block when they are partial.
+/// Splits off the first and the last block when they are partial, and cuts what lies between into records.
 void split_part(const WritePart& part, std::uint32_t block_size, std::size_t offset, std::vector<PlannedRun>& runs) {
   const std::uint32_t count = part.blocks.count;
   const bool is_data = part.kind == RunKind::Data;
@@ -63,7 +66,11 @@ void split_part(const WritePart& part, std::uint32_t block_size, std::size_t off
   const std::uint32_t whole_begin = part.first_begin > 0 ? 1 : 0;
   const std::uint32_t whole_end = part.last_end < block_size ? count - 1 : count;
   if (whole_begin > 0) add(0, 1, part.first_begin, block_size);
-  if (whole_begin < whole_end) add(whole_begin, whole_end, 0, block_size);
+  const std::uint32_t step = is_data ? std::max(kRecordDataSizeMax / block_size, 1U) : count;
+  for (std::uint32_t begin = whole_begin, end = 0; begin < whole_end; begin = end) {
+    end = begin + std::min(step, whole_end - begin);
+    add(begin, end, 0, block_size);
+  }
   if (whole_end < count) add(whole_end, count, 0, part.last_end);
 }
 

@@ -18,6 +18,7 @@
 #include "client/base/byte_set.h"
 #include "client/base/share.h"
 #include "client/state/write_queue.h"
+#include "client/state/write_stream.h"
 #include "env/loop.h"
 #include "protocol/block/data.h"
 
@@ -37,6 +38,8 @@ struct WriteGathering {
     Time since{};
   };
   std::optional<CutShort> cut_short;
+  WriteStream stream;
+  bool is_stream_timed = false;  // what it holds sets out when it is due
 };
 
 /// What was queued of some bytes, by range, and how the file was laid out then.

@@ -65,7 +65,7 @@ std::uint64_t WriteQueue::oldest_waiting() const {
   return oldest == waiting_.end() ? 0 : oldest->first;
 }
 
-std::optional<WriteMessage> WriteQueue::take(std::size_t size_max, Ticket end) {
+std::optional<WriteMessage> WriteQueue::take(std::size_t size_max, Ticket end, std::uint64_t held) {
   Selection selection;
   selection.size_left = size_max;
   selection.zeros_left = kHoleBlocksMax * layout_.block_size;
@@ -84,8 +84,9 @@ std::optional<WriteMessage> WriteQueue::take(std::size_t size_max, Ticket end) {
 
   const std::uint64_t start = oldest_waiting() / layout_.block_size * layout_.block_size;
   split_at(start);
-  select(selection, start, UINT64_MAX, end);
-  select(selection, 0, start, end);
+  split_at(held);
+  select(selection, start, held, end);
+  select(selection, 0, std::min(start, held), end);
   if (selection.pieces.empty()) return std::nullopt;
 
   WriteMessage message;

@@ -57,8 +57,8 @@ class WriteQueue {
 
   /// The next message, of about `size_max` bytes of data at most, or nothing: all that waits touches blocks in flight,
   /// or nothing waits. It begins with the oldest piece, so that none waits behind busier ones or a file that grows. It
-  /// is in flight from then on. Only of writes before `end`.
-  std::optional<WriteMessage> take(std::size_t size_max, Ticket end = kNoTicket);
+  /// is in flight from then on. Only of writes before `end`, and of places before `held`, where a block must begin.
+  std::optional<WriteMessage> take(std::size_t size_max, Ticket end = kNoTicket, std::uint64_t held = UINT64_MAX);
   /// Every copy has it, or it is given up. The place up to which it still counted.
   std::uint64_t finish(std::uint64_t number);
   /// It was refused and nothing of it will be applied: what still counts of it waits again, below what came later.

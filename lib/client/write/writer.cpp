@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/rare.h"
 #include "block/placement.h"
 #include "client/base/share.h"
 #include "protocol/common/timing.h"
@@ -29,6 +30,12 @@ bool has_unrecoverable_append(const OpenFile& file) {
   if (!writes.is_appending() || !file.is_longer_than_reported()) return false;
   const bool is_owed = (file.attributes().mode & protocol::kSizeIsOwed) != 0;
   return writes.has_left_gap() || (writes.end() % file.layout().block_size == 0 && !is_owed);
+}
+
+std::uint64_t first_held_place(const WriteStream& stream, Range range, const Layout& layout) {
+  const std::optional<std::uint64_t> offset = stream.held_from(layout);
+  if (!offset || range_of(*offset / layout.block_size, layout) != range) return UINT64_MAX;
+  return split_by_range(*offset, 1, layout).front().begin;
 }
 
 }  // namespace
@@ -69,6 +76,7 @@ Ticket Writer::write(const File& file, const PreparedWrite& bytes) {
   writes.leave_hole(file->size(), bytes.offset);
   writes.fill(bytes.offset, bytes.offset + size);
   writes.extend(last, file->size(), bytes.offset + size);
+  gathering.stream.record_write(bytes.offset, size, file->layout(), loop_.now());
   // The kernel cuts large writes where its pages end, which is within a block if the writer's memory does not begin
   // with a page. The rest comes next, and nothing is sent before it: so what is stored together is what was written at
   // once, and what a read in order asks for.
@@ -92,6 +100,8 @@ Ticket Writer::write(const File& file, const PreparedWrite& bytes) {
   }
   const bool has_more = gathering.size > 0 || gathering.cut_short;
   if (has_more && !std::exchange(gathering.is_timed, true)) scope_.spawn(send_gathered(file));
+  if (gathering.stream.held_from(file->layout()) && !std::exchange(gathering.is_stream_timed, true))
+    scope_.spawn(send_held(file));
   return last;
 }
 
@@ -112,7 +122,7 @@ void Writer::add(const File& file, const PreparedWrite& bytes, Part part, Ticket
   count_queued(file);
 }
 
-/// Nothing waits longer than kWriteGather, whenever it came.
+/// Nothing but what a stream holds waits longer than kWriteGather, whenever it came.
 Task<void> Writer::send_gathered(File file) {
   const std::optional<WriteGathering::CutShort>& cut_short = file->gathering_.cut_short;
   co_await sleep_for(loop_, timing::kWriteGather);
@@ -121,7 +131,19 @@ Task<void> Writer::send_gathered(File file) {
     co_await sleep_for(loop_, cut_short->since + timing::kWriteGather - loop_.now());
   }
   file->gathering_.is_timed = false;
-  send_now(file);
+  file->gathering_.cut_short.reset();
+  send_waiting(file);
+}
+
+Task<void> Writer::send_held(File file) {
+  const WriteStream& stream = file->gathering_.stream;
+  while (stream.held_from(file->layout()) && loop_.now() < stream.due()) co_await sleep_until(loop_, stream.due());
+  file->gathering_.is_stream_timed = false;
+  if (stream.held_from(file->layout())) {
+    rare_branch<"mount: a stream of writes pauses within a stripe">();
+    file->gathering_.stream.end();
+  }
+  send_waiting(file);
 }
 
 Ticket Writer::write_hole(const File& file, std::uint64_t offset, std::uint64_t size) {
@@ -147,11 +169,13 @@ bool Writer::is_blocked(const OpenFile& file, std::uint64_t offset, std::uint64_
 }
 
 void Writer::send_now(const File& file) {
+  file->gathering_.stream.end();
   file->gathering_.cut_short.reset();
   send_waiting(file);
 }
 
 void Writer::send_durably(const File& file) {
+  file->gathering_.stream.end();
   file->gathering_.cut_short.reset();
   send_waiting(file, true);
 }
@@ -222,10 +246,13 @@ void Writer::send_waiting(const File& file, bool is_for_fsync) {
   const Ticket end = gathering.cut_short ? gathering.cut_short->from : kNoTicket;
   std::vector<Outgoing> messages;
   std::vector<WriteId> ids;  // those that set out together to different primaries have one
+  const bool is_stream = gathering.stream.is_running(file->layout());
+  const std::size_t size_max = is_stream ? WriteStream::kBatchSizeMax : timing::kWriteMessageSizeMax;
   for (const Range range : all_ranges(file->layout())) {
     WriteQueue& queue = writes.queue(range);
+    const std::uint64_t held = first_held_place(gathering.stream, range, file->layout());
     for (std::size_t i = 0; queue.has_waiting() && queue.in_flight_count() < kMessagesInFlightMax; ++i) {
-      std::optional<WriteMessage> message = queue.take(timing::kWriteMessageSizeMax, end);
+      std::optional<WriteMessage> message = queue.take(size_max, end, held);
       if (!message) break;
       if (i == ids.size()) ids.push_back(sender_.new_id());
       sender_.begin(ids[i]);

@@ -38,7 +38,7 @@ class Writer {
   Task<void> connect(File file, std::uint64_t offset, std::uint64_t size);
   /// Waits until there is room for more bytes of this file.
   Task<void> until_room(File file);
-  /// Takes the bytes and sends them on their way, within kWriteGather; the ticket to wait for.
+  /// Takes the bytes and sends them on their way, within kWriteGather or as WriteStream says; the ticket to wait for.
   Ticket write(const File& file, const PreparedWrite& bytes);
   /// The same for zeros over [offset, offset + size), which take no memory.
   Ticket write_hole(const File& file, std::uint64_t offset, std::uint64_t size);
@@ -105,6 +105,7 @@ class Writer {
   void count_queued(const File& file);
   void add(const File& file, const PreparedWrite& bytes, Part part, Ticket ticket);
   Task<void> send_gathered(File file);
+  Task<void> send_held(File file);
   Task<void> send_after_freeze(File file);
   void send_waiting(const File& file, bool is_for_fsync = false);
   std::shared_ptr<DirectWrite> send_directly(const File& file, std::vector<Outgoing>* messages);

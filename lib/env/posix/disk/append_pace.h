@@ -16,7 +16,7 @@ class AppendPace {
  public:
   /// Smaller appends save too little for the wait, and larger ones hold the loop for too long.
   static constexpr std::size_t kSizeMin = 128u << 10;
-  static constexpr std::size_t kSizeMax = 2u << 20;
+  static constexpr std::size_t kSizeMax = (2u << 20) + (256u << 10);  // the largest message, with its digests
   /// This many bytes go through the cache once the time is used up. Each trial of a slow device may wait behind all
   /// that the cache is writing out, so the pause doubles with each one that fails.
   static constexpr std::uint64_t kPauseMin = 64u << 20;

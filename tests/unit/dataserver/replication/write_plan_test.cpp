@@ -148,6 +148,27 @@ TEST_CASE("impossible writes are refused", "[write_plan]") {
   CHECK(refused([](auto& request) { request.parts.push_back(request.parts[0]); }));
 }
 
+TEST_CASE("a large write is cut into records of 512 KiB, and keeps all its bytes", "[write_plan]") {
+  sim::SimRandom random(1);
+  const std::string bytes = random_bytes(random, (1U << 20) + 2 * kBlock + 100);
+  const auto size = static_cast<std::uint32_t>(bytes.size());
+  const protocol::WriteRequest request = request_of(part_of_bytes(RunKind::Data, 0, 0, bytes, size));
+  const Result<WritePlan> plan = plan_write(request, Buffer::copy_of(bytes_of(bytes)));
+  REQUIRE(plan);
+  RunHeader header;
+  header.layout = request.file.layout;
+  std::vector<std::uint32_t> counts;
+  std::string stored;
+  for (const Run& run : make_runs(*plan, header, {Buffer()})) {
+    CHECK(run.header.blocks.first == stored.size() / kBlock * kSlots);
+    CHECK((run.digests == digests_of(run.data, kBlock)));
+    counts.push_back(run.header.blocks.count);
+    stored += text_of(run.data);
+  }
+  CHECK(counts == std::vector<std::uint32_t>{1024, 1024, 3});
+  CHECK((stored == bytes));
+}
+
 TEST_CASE("parts of one block must not overlap, and come in their order", "[write_plan]") {
   const std::string bytes(10, 'x');
   const auto code_of = [&](std::uint32_t first, std::uint32_t second) {

@@ -109,6 +109,7 @@ struct FakeNamespace {
   InodeNumber next_inode = 10;
   RingNumber ring = 1;                           // of new files
   std::uint32_t block_size = kBlockSizeDefault;  // of new files
+  std::uint32_t stripe_blocks = 1;               // of new files
   std::map<InodeNumber, protocol::Attributes> inodes;
   std::map<std::string, InodeNumber> names;
   std::set<std::pair<InodeNumber, SessionId>> marks;
