@@ -18,6 +18,7 @@ KIB = 1 << 10
 MIB = 1 << 20
 PAGE = 4 * KIB
 CONTENT = random.Random(1).randbytes(MIB)
+DEFRAGMENTED_AFTER_S = 60  # A dataserver begins after 15 to 20 s, and tries again what compaction has disturbed.
 WRITEBACK_S = 35  # The kernel keeps dirty pages for 30 s, and looks for them every 5 s.
 
 
@@ -126,6 +127,8 @@ class Work:
         path = self.large_file()
         self.write_at_random("random write of 4 KiB with fsync", path, 100, sync_each=True)
         self.write_at_random("random write of 4 KiB", path, self.mib * MIB // PAGE // 20, sync_each=False)
+        with self.meter.row("upkeep after that, a MiB of the file", self.mib, writes=True):
+            time.sleep(DEFRAGMENTED_AFTER_S)
         # Each piece is cold, as in a file so large that the neighbours of a new page leave the cache before their turn.
         self.read_at_random("cold read of a MiB after 5 % were overwritten at random", path, MIB, 8)
 

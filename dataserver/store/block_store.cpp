@@ -90,14 +90,25 @@ class BlockStore::Impl {
  public:
   Impl(Env& env, StoreOptions options, std::uint64_t disk_size)
       : parts(env, std::move(options), disk_size),
-        reader(parts),
+        fragments(parts.options.defragment_after),
+        reader(parts, fragments),
         lister(parts),
         flusher(parts),
         remover(parts),
         damager(parts, reader, flusher),
-        housekeeper(parts, reader, flusher) {}
+        housekeeper(parts, reader, flusher, fragments) {}
+
+  Result<void> index_appended(const RunHeader& header, Position position, std::size_t meta_size) {
+    const std::uint64_t block_count = parts.segments.block_count();
+    MENDFS_TRY_VOID(parts.index_run(header, position, meta_size));
+    const bool overwrites = parts.segments.block_count() < block_count + header.blocks.count;
+    if (overwrites && header.kind == RunKind::Data)
+      fragments.note(class_of(header.inode, header.blocks), stored_run(header, position), parts.env.loop.now());
+    return {};
+  }
 
   StoreParts parts;
+  FragmentQueue fragments;
   RunReader reader;
   RunLister lister;
   IndexFlusher flusher;
@@ -172,7 +183,7 @@ Result<Position> BlockStore::append(std::span<const Run> runs, SpaceUse use) {
     MENDFS_TRY_VOID(parts.write(batch, drops && parts.space.admit_drop(batch.size()) ? SpaceUse::Reserve : use));
     const std::uint64_t live_bytes = parts.segments.live_bytes();
     for (std::size_t i = 0; i < count; ++i)
-      MENDFS_TRY_VOID(parts.index_run(runs[i].header, batch.position(i), batch.meta_size(i)));
+      MENDFS_TRY_VOID(impl_->index_appended(runs[i].header, batch.position(i), batch.meta_size(i)));
     impl_->housekeeper.on_appended(batch.size());
     const std::uint64_t with_new = live_bytes + (drops ? 0 : batch.size());
     if (drops || is_merged) impl_->housekeeper.on_dropped(with_new - std::min(with_new, parts.segments.live_bytes()));

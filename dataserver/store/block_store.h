@@ -44,6 +44,7 @@ struct StoreOptions {
   std::uint64_t replay_size_max = 1u << 30;   // of segments that a restart reads again
   std::size_t cached_runs_max = 200'000;      // index entries in memory, about 150 bytes each
   std::uint64_t compaction_bytes_per_second = 64u << 20;
+  Duration defragment_after = std::chrono::seconds(15);  // without an overwrite or a read of those 4 MiB
   double compaction_live_max = 0.5;  // segments with a smaller live share are emptied, fuller ones on a full disk
 };
 

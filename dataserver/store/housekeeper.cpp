@@ -8,20 +8,24 @@ namespace {
 constexpr auto kHousekeepingEvery = std::chrono::seconds(1);
 /// Housekeeping also runs each time that this fraction of the allowance for dead bytes has been written.
 constexpr std::uint64_t kLooksPerAllowance = 8;
+/// Compaction looks at all segments. Unless space is short, a store of 16 TB does that only every 24 s.
+constexpr auto kRestPerSegment = std::chrono::microseconds(100);
 /// This stays below one second, after which a write counts as blocked.
 constexpr auto kWriterWaitMax = std::chrono::milliseconds(800);
 
 }  // namespace
 
-Housekeeper::Housekeeper(StoreParts& parts, RunReader& reader, IndexFlusher& flusher)
+Housekeeper::Housekeeper(StoreParts& parts, RunReader& reader, IndexFlusher& flusher, FragmentQueue& fragments)
     : parts_(parts),
       flusher_(flusher),
       dead_(parts.segments, parts.sizes.dead_allowance),
       compactor_(parts, reader, flusher, dead_),
+      defragmenter_(parts, reader, fragments, dead_),
       has_work_(parts.env.loop),
       freed_(parts.env.loop),
       trimming_(parts.env.loop),
-      compacting_(parts.env.loop) {}
+      compacting_(parts.env.loop),
+      defragmenting_(parts.env.loop) {}
 
 void Housekeeper::on_appended(std::uint64_t size) {
   dead_.on_written(size);
@@ -53,14 +57,19 @@ Task<void> Housekeeper::run() {
     if (!parts_.usable()) co_return;
     keep_spare();
     dead_.set_needed(parts_.space.needs_dead_bytes());
-    if (!compacting_.is_locked() &&
-        (!is_early || dead_.are_too_many() || parts_.space.room() != SpaceGuard::Room::Ample))
-      scope_.spawn(reclaim());
+    if (!compacting_.is_locked() && is_time_to_compact(is_early)) scope_.spawn(reclaim());
+    if (!defragmenting_.is_locked()) scope_.spawn(defragment());
     if (!trimming_.is_locked()) scope_.spawn(trim_beside());
     if (!flusher_.due()) continue;
     const Result<void> flushed = co_await flusher_.flush();
     log_problem(flushed, &flush_problem_);
   }
+}
+
+bool Housekeeper::is_time_to_compact(bool is_early) {
+  const SpaceGuard::Room room = parts_.space.room();
+  if (dead_.are_too_many() || room == SpaceGuard::Room::Scarce) return true;
+  return parts_.env.loop.now() >= next_walk_ && (!is_early || room == SpaceGuard::Room::Low);
 }
 
 /// Trimming runs beside compaction, which goes slowly while the store is in use. Only trimming shows that deletions
@@ -79,6 +88,13 @@ Task<Result<bool>> Housekeeper::trim_some() {
 Task<void> Housekeeper::reclaim() {
   const Result<void> done = co_await compact();
   log_problem(done, &compaction_problem_);
+  next_walk_ = parts_.env.loop.now() + kRestPerSegment * static_cast<std::int64_t>(parts_.segments.all().size());
+}
+
+Task<void> Housekeeper::defragment() {
+  const Mutex::Lock lock = co_await defragmenting_.lock();
+  const Result<void> done = co_await defragmenter_.work();
+  log_problem(done, &defragment_problem_);
 }
 
 Task<Result<void>> Housekeeper::compact() {

@@ -1,5 +1,5 @@
-// What a store does by itself: it flushes its index, trims, and compacts, each when it is due and beside the others.
-// Loop thread only.
+// What a store does by itself: it flushes its index, trims, compacts and defragments, each when it is due and beside
+// the others. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +7,7 @@
 
 #include "base/error.h"
 #include "dataserver/store/compactor.h"
+#include "dataserver/store/defragmenter.h"
 #include "dataserver/store/index_flusher.h"
 #include "dataserver/store/store_parts.h"
 #include "dataserver/store/tables/dead_bytes.h"
@@ -19,7 +20,7 @@ namespace mendfs::store {
 class Housekeeper {
  public:
   /// The arguments outlive this object.
-  Housekeeper(StoreParts& parts, RunReader& reader, IndexFlusher& flusher);
+  Housekeeper(StoreParts& parts, RunReader& reader, IndexFlusher& flusher, FragmentQueue& fragments);
 
   /// Call it once the store is open.
   void start() { scope_.spawn(run()); }
@@ -38,7 +39,9 @@ class Housekeeper {
  private:
   Task<void> run();
   Task<void> trim_beside();
+  bool is_time_to_compact(bool is_early);
   Task<void> reclaim();
+  Task<void> defragment();
   Task<Result<bool>> trim_some();
   Task<Result<void>> compact_locked();
   void keep_spare();
@@ -48,15 +51,19 @@ class Housekeeper {
   IndexFlusher& flusher_;
   DeadBytes dead_;
   Compactor compactor_;
-  std::uint64_t appended_ = 0;  // since run() has looked
-  std::uint64_t dropped_ = 0;   // since free_dropped() has waited
+  Defragmenter defragmenter_;
+  Time next_walk_ = Time::min();  // over all segments, for compaction
+  std::uint64_t appended_ = 0;    // since run() has looked
+  std::uint64_t dropped_ = 0;     // since free_dropped() has waited
   Signal has_work_;
   Signal freed_;
   Mutex trimming_;
   Mutex compacting_;
+  Mutex defragmenting_;
   std::string flush_problem_;
   std::string trim_problem_;
   std::string compaction_problem_;
+  std::string defragment_problem_;
   Scope scope_;  // last: its coroutines use all of the above
 };
 

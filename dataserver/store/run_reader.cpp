@@ -14,6 +14,8 @@ namespace {
 
 /// Beyond so many bytes at once the rest of a large read is loaded afterwards.
 constexpr std::size_t kLoadSizeMax = 2u << 20;
+/// One overwritten block makes so many jumps in a read.
+constexpr std::size_t kJumpsToNote = 2;
 constexpr BlockIndex kBlockIndexMax = kFileSizeMax;
 
 BlockState state_of(RunKind kind) {
@@ -258,6 +260,7 @@ Task<Result<std::vector<std::vector<ReadPiece>>>> RunReader::read_all(InodeNumbe
     MENDFS_CO_TRY(const std::vector<StoredRun> runs, current(number, blocks));
     MENDFS_CO_TRY(const CutEntry* const cut, parts_.checked(parts_.cuts->get(number)));
     const ClassKey key = class_of(number, blocks);
+    if (count_jumps(runs) >= kJumpsToNote) fragments_.note(key, runs[runs.size() / 2], parts_.env.loop.now());
     cover(
         key, blocks, runs,
         [&](const StoredRun& run) {

@@ -8,12 +8,14 @@
 
 #include "dataserver/store/block_store.h"
 #include "dataserver/store/store_parts.h"
+#include "dataserver/store/tables/fragment_queue.h"
 
 namespace mendfs::store {
 
 class RunReader {
  public:
-  explicit RunReader(StoreParts& parts) : parts_(parts) {}
+  /// Reads tell `fragments` where they have to seek.
+  RunReader(StoreParts& parts, FragmentQueue& fragments) : parts_(parts), fragments_(fragments) {}
 
   Task<void> load_index(InodeNumber inode, BlockRun blocks);
   bool may_have(InodeNumber inode, const BlockRun& blocks);
@@ -50,6 +52,7 @@ class RunReader {
   bool may_count(const StoredRun& run) const;
 
   StoreParts& parts_;
+  FragmentQueue& fragments_;
 };
 
 /// Whether each block of some loaded data is what its digest says.

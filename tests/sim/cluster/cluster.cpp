@@ -175,6 +175,7 @@ dataserver::DataServerOptions Cluster::data_options(Slot slot) const {
   options.store.index_flush_size = 32 << 10;
   options.store.replay_size_max = 1 << 20;
   options.store.cached_runs_max = 100;
+  options.store.defragment_after = std::chrono::seconds(1);
   return options;
 }
 
