@@ -202,6 +202,7 @@ Result<HelloReply> Replica::on_hello(const HelloRequest& request) {
 
 ServedTask<WriteRequest> Replica::serve(WriteRequest request, Buffer data, Caller) {
   impl_->node.store.clients().record();
+  co_await impl_->node.metadata_guard().before_write();
   MENDFS_CO_TRY(const std::shared_ptr<Primary> primary, impl_->primaries.find(request));
   Result<WriteReply> reply = co_await primary->write(std::move(request), std::move(data));
   if (!reply) co_return reply.error();
@@ -349,6 +350,7 @@ ServedTask<SyncRequest> Replica::Impl::sync(SyncRequest request, Caller caller) 
 }
 
 ServedTask<ForwardRequest> Replica::Impl::forward(ForwardRequest request, Buffer data, Caller caller) {
+  co_await node.metadata_guard().before_write();
   MENDFS_CO_TRY_VOID(check_primary(node, caller, request.lists, request.range));
   if (request.term < node.refused_below(request.range))
     co_return Error{ErrorCode::Refused, "a forward of an earlier term"};
@@ -460,6 +462,7 @@ Task<void> Replica::Impl::run_housekeeping() {
     co_await sleep_for(node.env.loop, timing::kDataSyncEvery / 2);
     // A signal keeps a place for each waiter until it is next given, also for those whose time is up.
     node.changed.notify_all();
+    node.metadata_guard().look();
     (void)co_await node.sync(UINT64_MAX);
   }
 }

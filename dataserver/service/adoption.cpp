@@ -194,13 +194,13 @@ HeartbeatEffects apply_heartbeat(store::Superblock& superblock, const protocol::
     effects.lists_changed = rebuild::take_lists(superblock, request);
     // Of other servers' ranges it hears again after a restart, before it is asked for anything.
     for (const Range range : effects.lists_changed) effects.save |= superblock.range_state(range) != nullptr;
-    effects.save_some_time |= !effects.lists_changed.empty();
     effects.save |= apply_term(superblock, request, start_id, effects);
   }
   effects.save |= apply_fences(superblock, request, effects);
   effects.save |= raise(superblock.metadata_epoch, request.epoch);
-  effects.save_some_time |= raise(superblock.metadata_index, request.durable_index);
-  effects.save_some_time |= raise(superblock.inode_high, request.inode_high);
+  // No promise rests on these, so replication::MetadataGuard says when they are saved.
+  superblock.metadata_index = std::max(superblock.metadata_index, request.durable_index);
+  superblock.inode_high = std::max(superblock.inode_high, request.inode_high);
   return effects;
 }
 

@@ -55,7 +55,6 @@ bool has_left(const store::Superblock& superblock);
 struct HeartbeatEffects {
   bool adopted = false;                          // just now
   bool save = false;                             // before anything is answered or done
-  bool save_some_time = false;                   // no promise rests on it
   std::vector<Range> lists_changed;              // ranges with a new list of holders
   std::vector<SessionId> fenced;                 // anew
   std::optional<std::uint64_t> term_to_confirm;  // this start's, confirmed

@@ -163,12 +163,10 @@ Task<Result<protocol::HeartbeatReply>> Control::handle(protocol::ShortHeartbeatR
   MENDFS_CO_TRY_VOID(check_leader(superblock, request.start));
   const protocol::HeartbeatRequest* whole = last_heartbeat_.expand(request);
   if (whole == nullptr) co_return Error{ErrorCode::Refused, "this dataserver needs a whole heartbeat first"};
-  const Time now = parts_.env.loop.now();
-  heard_ = now;
-  const bool is_further = whole->durable_index > superblock.metadata_index || whole->inode_high > superblock.inode_high;
+  heard_ = parts_.env.loop.now();
   superblock.metadata_index = std::max(superblock.metadata_index, whole->durable_index);
   superblock.inode_high = std::max(superblock.inode_high, whole->inode_high);
-  if (is_further && now >= saved_ + timing::kToldSaveEvery) scope_.spawn(save_told());
+  guard().look();
   parts_.rebuild.forget(whole->forget);
   extend_grants(*whole);
   protocol::HeartbeatReply reply = make_reply();
@@ -201,15 +199,12 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
   for (const SessionId& session : effects.fenced) parts_.replica.fence(session);
   // Kept beside a save that fails, as `unsaved_` is.
   lists_changed_.insert(lists_changed_.end(), effects.lists_changed.begin(), effects.lists_changed.end());
-  const bool is_due = effects.save_some_time && now >= saved_ + timing::kToldSaveEvery;
   unsaved_ |= effects.save;
   if (unsaved_) {
-    MENDFS_CO_TRY_VOID(co_await save());
+    MENDFS_CO_TRY_VOID(co_await guard().save());
     unsaved_ = false;
-  } else if (is_due) {
-    // No promise rests on it, and a busy disk may take longer than the metaserver waits.
-    scope_.spawn(save_told());
   }
+  guard().look();
 
   parts_.replica.node().follow_addresses();
   if (superblock.adopted && !parts_.replica.node().joined()) {
@@ -240,22 +235,10 @@ Task<Result<void>> Control::enter_level(Level level) {
   if (level <= level_in_use()) co_return Result<void>();
   Level& stored = parts_.store.superblock().level;
   stored = std::max(stored, level);
-  MENDFS_CO_TRY_VOID(co_await save());
+  MENDFS_CO_TRY_VOID(co_await guard().save());
   use_level(level);
   parts_.env.log.info("the filesystem has a new level level={}", level);
   co_return Result<void>();
-}
-
-Task<Result<void>> Control::save() {
-  saved_ = parts_.env.loop.now();
-  Result<void> saved = co_await parts_.store.save_superblock();
-  if (!saved.ok()) parts_.replica.node().stop_if_store_failed(saved.error());
-  co_return saved;
-}
-
-Task<void> Control::save_told() {
-  const Result<void> saved = co_await save();
-  if (!saved) parts_.env.log.warn("how far the metadata has come could not be saved: {}", saved.error().message);
 }
 
 protocol::HeartbeatReply Control::make_reply() const {
@@ -314,7 +297,7 @@ Task<Result<protocol::LeadReply>> Control::handle(protocol::LeadRequest request)
                         superblock.leader.epoch);
   }
   if (superblock.leader != before || std::pair(superblock.refused_groups, superblock.stores) != facts_before) {
-    MENDFS_CO_TRY_VOID(co_await save());
+    MENDFS_CO_TRY_VOID(co_await guard().save());
   }
   co_return reply;
 }
@@ -325,7 +308,7 @@ Task<Result<protocol::RefuseGroupReply>> Control::handle(protocol::RefuseGroupRe
   const LeaderCalls calls{.started = started_, .heard = heard_};
   MENDFS_CO_TRY_VOID(refuse_group(superblock, request.group, calls, parts_.env.loop.now()));
   parts_.env.log.warn("a group of metaservers is given up, and refused from now on group={}", to_string(request.group));
-  MENDFS_CO_TRY_VOID(co_await save());
+  MENDFS_CO_TRY_VOID(co_await guard().save());
   co_return protocol::RefuseGroupReply();
 }
 
@@ -427,6 +410,7 @@ Task<void> Control::watch_for_silence() {
 
 Task<Result<protocol::CutsReply>> Control::handle(protocol::CutsRequest request) {
   MENDFS_CO_TRY_VOID(check_cluster(request.cluster));
+  if (!request.records.empty()) co_await guard().before_write();
   MENDFS_CO_TRY_VOID(check_leader(parts_.store.superblock(), request.start));
   MENDFS_CO_TRY_VOID(co_await parts_.replica.record_cuts(std::move(request.records), request.frees_snapshots));
   co_return protocol::CutsReply{start_id_};

@@ -76,8 +76,7 @@ class Control {
   Task<Result<void>> handle_heartbeat(protocol::HeartbeatRequest request);
   void extend_grants(const protocol::HeartbeatRequest& request);
   Task<Result<void>> enter_level(Level level);
-  Task<Result<void>> save();
-  Task<void> save_told();
+  replication::MetadataGuard& guard() { return parts_.replica.node().metadata_guard(); }
   Result<void> check_cluster(const ClusterId& cluster) const;
   protocol::HeartbeatReply make_reply() const;
   std::vector<Address> metaservers_to_tell() const;
@@ -92,7 +91,6 @@ class Control {
   Time started_;
   std::optional<Time> heard_;
   Time granted_until_{};
-  Time saved_{};
   bool unsaved_ = false;              // the superblock has changed, and the last save failed or was given up
   std::vector<Range> lists_changed_;  // the replica does not know yet
   LastHeartbeat last_heartbeat_;

@@ -240,6 +240,10 @@ Task<void> DataServer::stop() {
   if (!parts_->service) co_return;
   const Result<store::Position> synced = co_await parts_->service->store->sync();
   if (!synced.ok()) parts_->env.log.error("the store could not be synced error=\"{}\"", synced.error().message);
+  replication::MetadataGuard& guard = parts_->service->replica.node().metadata_guard();
+  if (guard.is_saved()) co_return;
+  const Result<void> saved = co_await guard.save();
+  if (!saved.ok()) parts_->env.log.error("the superblock could not be saved error=\"{}\"", saved.error().message);
 }
 
 }  // namespace mendfs::dataserver

@@ -86,6 +86,8 @@ Task<Result<void>> StoreParts::save_superblock() {
   ++superblock.save_number;
   superblock.durable = std::max(superblock.durable, log.durable());
   Superblock content = superblock;
+  // A write may wait for this alone, so a disk that hangs here must be noticed. Two files and their folder are synced.
+  const DiskTimer::Wait wait(log.timer(), 3, 0);
   // Without room for new copies, the write gives up the second one for a moment. Cuts would take its space.
   if (space.spare().size() == 0 || has_room(4 * pack(content).size(), SpaceUse::Reserve)) {
     Result<void> saved = co_await write_superblock(env.disk, content);

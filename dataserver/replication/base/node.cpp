@@ -23,6 +23,13 @@ bool is_about_own_files(ErrorCode code) {
 
 }  // namespace
 
+Node::Node(Env& environment, store::BlockStore& block_store, std::function<void(Error)> stop)
+    : env(environment),
+      store(block_store),
+      changed(environment.loop),
+      stop_(std::move(stop)),
+      metadata_guard_(environment, block_store, [this](const Error& error) { stop_if_store_failed(error); }) {}
+
 void Node::join_ring() {
   if (std::exchange(joined_, true)) return;
   follow_lists();
@@ -242,6 +249,8 @@ Result<void> Node::record(std::span<const protocol::CutRecord> news) {
 
 Task<Result<protocol::HolderPosition>> Node::sync(store::Position position) {
   if (store.durable() < std::min(position, store.position())) {
+    // Repairs, and cuts that a reader has brought, are stored without a wait.
+    co_await metadata_guard_.before_write();
     Result<store::Position> synced = co_await store.sync();
     if (!synced) {
       stop_if_store_failed(synced.error());

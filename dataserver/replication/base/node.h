@@ -12,6 +12,7 @@
 
 #include "base/error.h"
 #include "block/holders.h"
+#include "dataserver/replication/base/metadata_guard.h"
 #include "dataserver/store/block_store.h"
 #include "env/env.h"
 #include "env/future.h"
@@ -29,14 +30,15 @@ enum class Completeness {
 
 class Node {
  public:
-  Node(Env& environment, store::BlockStore& block_store, std::function<void(Error)> stop)
-      : env(environment), store(block_store), changed(environment.loop), stop_(std::move(stop)) {}
+  Node(Env& environment, store::BlockStore& block_store, std::function<void(Error)> stop);
 
   Env& env;
   store::BlockStore& store;
   /// Notified when completeness changes, or anything else that decides whether writes can be taken.
   Signal changed;
   std::uint64_t blocks_mended = 0;  // since the start
+
+  MetadataGuard& metadata_guard() { return metadata_guard_; }
 
   /// From now on the other slots that the superblock names can be called. Once.
   void join_ring();
@@ -134,6 +136,7 @@ class Node {
   bool stopped_ = false;
   std::map<Range, bool> no_source_;
   std::map<Slot, std::unique_ptr<protocol::Channel>> channels_;
+  MetadataGuard metadata_guard_;  // last: its coroutine uses the above
 };
 
 }  // namespace mendfs::replication

@@ -28,6 +28,7 @@ std::uint64_t data_size(const DirectPart& part, std::uint32_t block_size) {
 }  // namespace
 
 protocol::ServedTask<DirectWriteRequest> DirectWrites::write(DirectWriteRequest request, Buffer data) {
+  co_await node_.metadata_guard().before_write();
   MENDFS_CO_TRY_VOID(node_.check_file(request.file));
   for (const protocol::CopiedPart& copied : request.on_all_copies)
     if (const std::shared_ptr<Primary> primary = primaries_.find(copied.range))

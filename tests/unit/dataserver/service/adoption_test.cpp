@@ -68,14 +68,14 @@ TEST_CASE("lists and terms are taken from those who have heard of this start", "
   request.lists = {{Range{2}, 50, 2, 1, {{2, 0}}}};
   const HeartbeatEffects others = apply_heartbeat(superblock, request, kStart);
   CHECK(others.lists_changed == std::vector<Range>{Range{2}});
-  CHECK((!others.save && others.save_some_time));
+  CHECK_FALSE(others.save);
 }
 
 TEST_CASE("the same heartbeat again changes nothing", "[adoption]") {
   store::Superblock superblock = adopted();
   REQUIRE(check(superblock, heartbeat()).ok());
   const HeartbeatEffects effects = apply_heartbeat(superblock, heartbeat(), kStart);
-  CHECK_FALSE((effects.adopted || effects.save || effects.save_some_time));
+  CHECK_FALSE((effects.adopted || effects.save));
 }
 
 TEST_CASE("an adopted store refuses every other identity", "[adoption]") {
@@ -216,17 +216,15 @@ TEST_CASE("fences are taken once, in order", "[adoption]") {
   CHECK(superblock.fenced.size() == 3);
 }
 
-TEST_CASE("how far the metadata has come only rises, and is saved some time", "[adoption]") {
+TEST_CASE("how far the metadata has come only rises, and no heartbeat waits for its save", "[adoption]") {
   store::Superblock superblock = adopted();
   protocol::HeartbeatRequest request = heartbeat();
   request.durable_index = 10;
   request.inode_high = 20;
-  HeartbeatEffects effects = apply_heartbeat(superblock, request, kStart);
-  CHECK((effects.save_some_time && !effects.save));
+  CHECK_FALSE(apply_heartbeat(superblock, request, kStart).save);
   request.durable_index = 9;
   request.inode_high = 19;
-  effects = apply_heartbeat(superblock, request, kStart);
-  CHECK_FALSE(effects.save_some_time);
+  CHECK_FALSE(apply_heartbeat(superblock, request, kStart).save);
   CHECK((superblock.metadata_index == 10 && superblock.inode_high == 20));
   request.epoch = 2;
   CHECK(apply_heartbeat(superblock, request, kStart).save);
