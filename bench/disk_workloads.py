@@ -1,6 +1,7 @@
 """The work behind each row of bench/disks.py."""
 
 import contextlib
+import dataclasses
 import os
 import pathlib
 import random
@@ -160,8 +161,13 @@ class Work:
                 disk.mount_anew()
         with self.meter.row("start without its index, likewise", mib, writes=True), system.killed(0):
             shutil.rmtree(disk.store / "index")
-        with self.meter.row("rebuild of a wiped server, likewise", mib, writes=True), system.killed(0):
+        row = "rebuild of a wiped server, likewise"
+        with self.meter.row(row, mib, writes=True), system.killed(0):
             shutil.rmtree(disk.store)
+        cost = self.meter.rows[row]
+        source = max(cost.disks[1:], key=lambda counts: counts["read_ns"] + counts["write_ns"])
+        self.meter.rows["of that, its own disk"] = dataclasses.replace(cost, disks=cost.disks[:1])
+        self.meter.rows["of that, the busiest other disk"] = dataclasses.replace(cost, disks=[source])
 
 
 WORKLOADS = {work.__name__: work for work in (Work.read, Work.four, Work.small, Work.overwrite, Work.idle, Work.upkeep)}

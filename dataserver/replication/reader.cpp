@@ -27,6 +27,8 @@ constexpr std::uint64_t kReadBlocksMax = 1u << 16;
 /// Of all files together: their bytes are in memory at the same time.
 constexpr std::uint64_t kAuditBlocksMax = 1u << 14;
 constexpr std::uint32_t kListRunsMax = 4096;
+/// Of one fetch. They keep the disk busy while others are verified, and each may hold a segment open.
+constexpr std::size_t kPartsAtOnce = 16;
 
 Result<void> check_source(const Node& node, const Licence& licence, std::uint64_t lists, Range range) {
   MENDFS_TRY_VOID(node.check_lists(lists));
@@ -309,7 +311,15 @@ Result<std::uint64_t> Reader::first_gap(const protocol::FileRef& file, std::uint
   return first;
 }
 
+/// A pull has several fetches in flight, each for a stretch of the log. Side by side, they would make a hard disk seek
+/// for each record. A repair asks for one part, and does not wait for them.
 protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
+  if (request.parts.size() <= 1) co_return co_await fetch_now(std::move(request));
+  const Mutex::Lock lock = co_await fetching_.lock();
+  co_return co_await fetch_now(std::move(request));
+}
+
+protocol::ServedTask<FetchRequest> Reader::fetch_now(FetchRequest request) {
   MENDFS_CO_TRY_VOID(check_source(node_, licence_, request.lists, request.range));
   std::uint64_t block_count = 0;
   for (const protocol::FetchPart& part : request.parts) {
@@ -320,40 +330,49 @@ protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
   }
   if (block_count > FetchRequest::kBlocksMax)
     co_return Error{ErrorCode::Malformed, "a fetch of more than fits into one answer"};
-  // Whoever becomes complete meanwhile was not when it looked.
-  const bool complete = node_.is_complete(request.range);
   Served<FetchRequest> answer;
-  answer.reply.complete = complete;
+  // Whoever becomes complete meanwhile was not when it looked.
+  answer.reply.complete = node_.is_complete(request.range);
   std::size_t size = 0;
-  for (const protocol::FetchPart& part : request.parts) {
-    Result<store::Fetched> fetched = co_await node_.store.fetch(part.inode, part.blocks);
-    if (!fetched) {
-      node_.stop_if_store_failed(fetched.error());
-      co_return fetched.error();
-    }
-    for (Run& run : fetched->runs) {
-      if (node_.is_in_doubt(request.range, run.header.version)) {
-        rare_branch<"pull: a fetch meets a run that is in doubt">();
-        answer.reply.misses.push_back({{part.inode, run.header.blocks}, BlockState::Unknown, {}});
-        continue;
-      }
-      size += run.data.size();
-      answer.reply.runs.push_back({std::move(run.header), std::move(run.digests)});
-      if (!run.data.empty()) answer.data.push_back(std::move(run.data));
+  for (std::size_t begin = 0; begin < request.parts.size(); begin += page_size(kPartsAtOnce)) {
+    const std::size_t count = std::min(page_size(kPartsAtOnce), request.parts.size() - begin);
+    std::vector<Task<Result<store::Fetched>>> reads;
+    reads.reserve(count);
+    for (std::size_t i = begin; i < begin + count; ++i)
+      reads.push_back(node_.store.fetch(request.parts[i].inode, request.parts[i].blocks));
+    std::vector<Result<store::Fetched>> fetched = co_await all_of(node_.env.loop, std::move(reads));
+    for (std::size_t i = 0; i < count; ++i) {
+      if (!fetched[i]) node_.stop_if_store_failed(fetched[i].error());
+      if (!fetched[i]) co_return fetched[i].error();
+      for (const Run& run : fetched[i]->runs) size += run.data.size();
+      MENDFS_CO_TRY_VOID(add_fetched(request.range, request.parts[begin + i].inode, std::move(*fetched[i]), &answer));
     }
     if (size > kFrameDataSizeMax) co_return Error{ErrorCode::Malformed, "a fetch of more than fits into one answer"};
-    for (const store::FetchMiss& miss : fetched->misses) {
-      const bool unknown = miss.state == BlockState::Absent && !complete;
-      answer.reply.misses.push_back(
-          {{part.inode, miss.blocks}, unknown ? BlockState::Unknown : miss.state, miss.version});
-    }
-    Result<store::FileCuts> cuts = node_.store.cuts(part.inode);
-    if (!cuts) co_return cuts.error();
-    // The file may have been cut since its part before.
-    if (!answer.reply.cuts.empty() && answer.reply.cuts.back().inode == part.inode) answer.reply.cuts.pop_back();
-    if (!cuts->is_empty()) answer.reply.cuts.push_back(std::move(*cuts));
   }
   co_return answer;
+}
+
+Result<void> Reader::add_fetched(Range range, InodeNumber inode, store::Fetched fetched,
+                                 Served<FetchRequest>* answer) const {
+  protocol::FetchReply& reply = answer->reply;
+  for (Run& run : fetched.runs) {
+    if (node_.is_in_doubt(range, run.header.version)) {
+      rare_branch<"pull: a fetch meets a run that is in doubt">();
+      reply.misses.push_back({{inode, run.header.blocks}, BlockState::Unknown, {}});
+      continue;
+    }
+    reply.runs.push_back({std::move(run.header), std::move(run.digests)});
+    if (!run.data.empty()) answer->data.push_back(std::move(run.data));
+  }
+  for (const store::FetchMiss& miss : fetched.misses) {
+    const bool unknown = miss.state == BlockState::Absent && !reply.complete;
+    reply.misses.push_back({{inode, miss.blocks}, unknown ? BlockState::Unknown : miss.state, miss.version});
+  }
+  MENDFS_TRY(store::FileCuts cuts, node_.store.cuts(inode));
+  // The file may have been cut since its part before.
+  if (!reply.cuts.empty() && reply.cuts.back().inode == inode) reply.cuts.pop_back();
+  if (!cuts.is_empty()) reply.cuts.push_back(std::move(cuts));
+  return {};
 }
 
 protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {

@@ -3,6 +3,7 @@
 
 #include "dataserver/replication/base/licence.h"
 #include "dataserver/replication/base/node.h"
+#include "env/mutex.h"
 #include "protocol/block/data.h"
 #include "protocol/block/map_data.h"
 #include "protocol/block/ring_data.h"
@@ -13,7 +14,7 @@ namespace mendfs::replication {
 class Reader {
  public:
   /// Both outlive it.
-  Reader(Node& node, const Licence& licence) : node_(node), licence_(licence) {}
+  Reader(Node& node, const Licence& licence) : node_(node), licence_(licence), fetching_(node.env.loop) {}
 
   protocol::ServedTask<protocol::ReadRequest> read(protocol::ReadRequest request, protocol::Role caller);
   protocol::ServedTask<protocol::AuditRequest> audit(protocol::AuditRequest request);
@@ -30,11 +31,17 @@ class Reader {
   void add_part(const protocol::FileRef& file, std::uint32_t index, const protocol::ReadPart& part,
                 std::vector<store::ReadPiece> pieces, protocol::Served<protocol::ReadRequest>* answer) const;
 
+  protocol::ServedTask<protocol::FetchRequest> fetch_now(protocol::FetchRequest request);
+  /// Appends what was fetched of a part, and the cuts of its file.
+  Result<void> add_fetched(Range range, InodeNumber inode, store::Fetched fetched,
+                           protocol::Served<protocol::FetchRequest>* answer) const;
+
   /// What this server may say to a client of what is absent, or present, in the range.
   Completeness completeness_for(protocol::Role caller, Range range) const;
 
   Node& node_;
   const Licence& licence_;
+  Mutex fetching_;
 };
 
 }  // namespace mendfs::replication

@@ -147,6 +147,7 @@ class SimFile : public File {
 
   static Task<Result<Buffer>> read_later(SimDisk& disk, std::string name, std::shared_ptr<FileNode> node,
                                          std::uint64_t offset, std::size_t size) {
+    if (disk.recording_) disk.note(fmt::format("read {} {}+{}", name, offset, size));
     co_await sleep_for(disk.loop_, disk.draw_latency());
     if (auto error = disk.fault(DiskOperation::Read, name)) co_return *error;
     if (!node->can_read(offset, size)) co_return unreadable(name);

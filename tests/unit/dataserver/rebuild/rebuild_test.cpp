@@ -1,6 +1,8 @@
 #include "dataserver/rebuild/rebuild.h"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
+#include <sstream>
 
 #include "protocol/common/timing.h"
 #include "tests/unit/dataserver/rebuild/rebuild_fixture.h"
@@ -59,6 +61,44 @@ void punch(Ring& ring, InodeNumber inode, BlockIndex first, std::uint32_t count)
   hole.blocks.count = count;
   hole.digests.clear();
   REQUIRE(sim::run(ring.world, ring.send(std::move(request), "", ring.soon())).ok());
+}
+
+TEST_CASE("a rebuild reads each record once, in the order of the log, and seldom syncs", "[rebuild]") {
+  constexpr std::size_t kRecords = 48;
+  constexpr std::size_t kRecordSize = 256 << 10;
+  Ring ring;
+  attach_rebuild(ring);
+  REQUIRE(ring.become_ready());
+  // On server 0, the records that server 1 needs lie between as many others.
+  for (InodeNumber inode = 10; inode < 10 + kRecords; ++inode)
+    for (const BlockIndex first : {0, 2}) REQUIRE(ring.write(inode, first, filled(kRecordSize, 'x')).ok());
+  ring.world.run_for(10s);
+  wipe(ring, 1);
+  for (const Slot slot : {0, 1}) ring.process(slot).disk().record_operations(true);
+  ring.start(1, false);
+  REQUIRE(ring.until_complete(1));
+
+  std::vector<std::pair<std::string, std::size_t>> records;
+  std::size_t read_count = 0;
+  std::size_t read_size = 0;
+  for (const std::string& operation : ring.process(0).disk().take_operations()) {
+    std::string kind;
+    std::string name;
+    std::size_t offset = 0;
+    std::size_t size = 0;
+    std::istringstream(operation) >> kind >> name >> offset >> size;
+    if (kind != "read") continue;
+    ++read_count;
+    read_size += size;
+    if (size >= kRecordSize) records.emplace_back(name, offset);
+  }
+  CHECK(records.size() == kRecords);
+  CHECK(std::ranges::is_sorted(records));
+  // The listing reads the head of each record, also of the others.
+  CHECK(read_count <= 3 * kRecords + 8);
+  CHECK(read_size <= kRecords * kRecordSize * 17 / 10);
+  const std::vector<std::string> written = ring.process(1).disk().take_operations();
+  CHECK(std::ranges::count_if(written, [](const auto& line) { return line.starts_with("sync segments"); }) <= 4);
 }
 
 TEST_CASE("an emptied dataserver takes over holes of any length and number", "[rebuild]") {
