@@ -137,7 +137,7 @@ class Work:
         time.sleep(WRITEBACK_S)
         with self.meter.row("idle, a minute", 1, writes=True, same_mount=True, sync=False):
             time.sleep(60)
-        with self.meter.row("a minute with a mkdir every 5 s", 1, writes=True):
+        with self.meter.row("a minute with a mkdir every 5 s", 1, writes=True, sync=False):
             for number in range(12):
                 (self.mount / f"folder{number}").mkdir()
                 time.sleep(5)
