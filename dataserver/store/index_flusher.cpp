@@ -1,5 +1,8 @@
 #include "dataserver/store/index_flusher.h"
 
+#include <utility>
+
+#include "base/rare.h"
 #include "dataserver/store/format/index_keys.h"
 #include "protocol/common/fields.h"
 
@@ -9,6 +12,7 @@ bool IndexFlusher::due() const {
   const Position end = parts_.log.end();
   // The first flush comes soon: without one a missing segment is not noticed.
   if (parts_.flushed == 0) return !parts_.segments.all().empty();
+  if (!parts_.has_inventory && !has_tried_inventory_ && may_take_inventory()) return true;
   const std::uint64_t replay_segments = segment_of(end) - segment_of(parts_.flushed);
   return parts_.kv->unflushed_size() >= parts_.sizes.index_flush ||
          replay_segments * parts_.sizes.segment >= parts_.options.replay_size_max;
@@ -49,6 +53,7 @@ Task<void> IndexFlusher::run_flush() {
 
 Task<Result<void>> IndexFlusher::flush_once() {
   const std::set<SegmentNumber> retired = retired_;
+  MENDFS_CO_TRY_VOID(co_await take_inventory(retired));
   // What was written while the write-out ran is little; when it is not, the next write-out is shorter.
   Result<void> synced = Error{ErrorCode::Busy, {}};
   while (!synced && synced.code() == ErrorCode::Busy) {
@@ -62,13 +67,46 @@ Task<Result<void>> IndexFlusher::flush_once() {
   MENDFS_CO_TRY_VOID(co_await parts_.kv->checkpoint());
   parts_.flushed = position;
   parts_.measure_index();
+  if (retired.empty()) co_return Result<void>{};
+  MENDFS_CO_TRY_VOID(co_await remove_segments(retired));
+  // If it has found no space, there is some now.
+  if (!parts_.has_inventory) MENDFS_CO_TRY_VOID(co_await take_inventory(std::set<SegmentNumber>()));
+  co_return Result<void>{};
+}
+
+/// The first inventory would vouch for whatever is there. So it waits until a store in doubt has fetched what it lacks.
+bool IndexFlusher::may_take_inventory() const {
+  return level_in_use() >= 18 && (parts_.has_inventory || !parts_.is_in_doubt());
+}
+
+Task<Result<void>> IndexFlusher::take_inventory(std::set<SegmentNumber> going) {
+  if (!may_take_inventory()) co_return Result<void>{};
+  has_tried_inventory_ = true;
+  Inventory inventory{parts_.superblock.generation, parts_.log.end(), parts_.segments.sum(), {}};
+  for (const SegmentNumber number : going) {
+    inventory.going.push_back(number);
+    // A flush that failed may have taken it from the table.
+    if (parts_.segments.all().contains(number)) inventory.sum.subtract(number, parts_.segments.at(number).size);
+  }
+  MENDFS_CO_TRY_VOID(co_await parts_.sync());
+  const Result<void> saved = co_await save_inventory(parts_.env.disk, std::move(inventory));
+  parts_.has_inventory = parts_.has_inventory || saved.ok();
+  if (saved.code() != ErrorCode::NoSpace && saved.code() != ErrorCode::Unavailable) co_return saved;
+  // The old one stays true as long as no segment goes.
+  if (going.empty() && parts_.has_inventory) co_return Result<void>{};
+  rare_branch<"store: a full disk has no room for the inventory">();
+  co_return co_await parts_.drop_inventory();
+}
+
+Task<Result<void>> IndexFlusher::remove_segments(std::set<SegmentNumber> retired) {
   for (const SegmentNumber number : retired) {
     retired_.erase(number);
     // One that stays behind is found and removed at the next start.
     const Result<void> removed = co_await parts_.log.remove(number);
     if (!removed) parts_.env.log.warn("an emptied segment could not be removed: {}", removed.error().message);
   }
-  co_return Result<void>{};
+  // The next inventory leaves them out, so they must not come back.
+  co_return co_await sync_names(parts_.env, kSegmentDirectory);
 }
 
 /// Each Sync record has all watermarks.

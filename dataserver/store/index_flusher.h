@@ -1,8 +1,8 @@
 // Puts the index on disk, so that a restart reads only the segments' tail again, and removes the segments that nothing
 // needs any more once it is there.
 //
-// Order: segments first, then the index that covers them, then away with the emptied segments: whenever the power
-// goes, the index names nothing that is not there.
+// Order: segments first, then the inventory and the index that cover them, then away with the emptied segments:
+// whenever the power goes, neither of the two names anything that is not there.
 #pragma once
 
 #include <set>
@@ -29,12 +29,16 @@ class IndexFlusher {
  private:
   Task<void> run_flush();
   Task<Result<void>> flush_once();
+  bool may_take_inventory() const;
+  Task<Result<void>> take_inventory(std::set<SegmentNumber> going);
+  Task<Result<void>> remove_segments(std::set<SegmentNumber> retired);
   void forget_former_ranges();
   Result<void> apply_checkpoint(const std::set<SegmentNumber>& retired);
 
   StoreParts& parts_;
   std::set<SegmentNumber> retired_;
   bool running_ = false;
+  bool has_tried_inventory_ = false;
   std::uint64_t flush_count_ = 0;
   Result<void> last_;
   Signal flushed_;

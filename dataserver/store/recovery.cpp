@@ -35,15 +35,19 @@ Task<Result<Recovery>> StoreRecovery::run() {
   parts_.space.make_room_to_start();
   MENDFS_CO_TRY_VOID(co_await open_superblock());
   MENDFS_CO_TRY_VOID(co_await find_segments());
+  inventory_ = load_inventory(parts_.env.disk, parts_.superblock.generation);
   MENDFS_CO_TRY_VOID(open_index());
-  MENDFS_CO_TRY_VOID(co_await survey());
+  durable_ = std::max({durable_, parts_.superblock.durable, inventory_ ? inventory_->end : 0});
+  look_for_known();
+  if (!recovery_.index_rebuilt) MENDFS_CO_TRY_VOID(co_await survey());
   if (const std::string_view why = why_index_is_unusable(); !why.empty()) {
-    // Only the old index can tell a missing segment from one that compaction has removed.
+    // Without an inventory, only the old index can tell a missing segment from one that compaction has removed.
     MENDFS_CO_TRY_VOID(co_await save_losses());
+    has_old_index_vouched_ = !recovery_.index_rebuilt && !parts_.is_in_doubt();
     MENDFS_CO_TRY_VOID(reset_index(why));
-    MENDFS_CO_TRY_VOID(co_await survey());
   }
   MENDFS_CO_TRY_VOID(adopt_summaries());
+  if (recovery_.index_rebuilt) MENDFS_CO_TRY_VOID(co_await rebuild());
   MENDFS_CO_TRY_VOID(co_await write_tail_again());
   MENDFS_CO_TRY_VOID(co_await replay());
   if (are_counts_stale_) MENDFS_CO_TRY_VOID(co_await count_runs());
@@ -117,9 +121,7 @@ Result<void> StoreRecovery::reset_index(std::string_view why) {
   parts_.kv.reset();
   MENDFS_TRY_VOID(parts_.env.kv.destroy(kIndexName));
   MENDFS_TRY(parts_.kv, parts_.env.kv.open(kIndexName));
-  KvBatch mark;
-  mark.put(std::string(keys::kBuiltAnew), "");
-  MENDFS_TRY_VOID(parts_.kv->apply(mark));
+  index_is_damaged_ = false;
   recovery_.index_rebuilt = true;
   recovery_.blob.clear();
   known_.clear();
@@ -139,7 +141,7 @@ Result<void> StoreRecovery::read_checkpoint() {
   if (!saved) {
     // Either nothing was ever flushed, then no segment was ever removed either; or what was flushed is gone.
     MENDFS_TRY(const std::optional<std::string> anew, parts_.kv->get(keys::kBuiltAnew));
-    recovery_.index_rebuilt = !sizes_.empty() && (!end || anew);
+    recovery_.index_rebuilt = (!sizes_.empty() || inventory_) && (!end || anew);
     return {};
   }
   MENDFS_TRY(Checkpoint checkpoint, unpack<Checkpoint>(*saved));
@@ -163,30 +165,38 @@ Result<void> StoreRecovery::read_checkpoint() {
 }
 
 std::string_view StoreRecovery::why_index_is_unusable() const {
-  if (recovery_.index_rebuilt) return {};
   if (index_is_damaged_) return kFoundDamaged;
   if (recovery_.rebooted && parts_.index_end > durable_) return "it is ahead of what was durable";
   if (recovery_.records_lost) return "segments are missing or cut short";
   return {};
 }
 
+void StoreRecovery::look_for_known() {
+  for (const auto& [number, summary] : known_) {
+    const auto file = sizes_.find(number);
+    if (file != sizes_.end() && file->second >= summary.size) continue;
+    parts_.env.log.error("segment {} of {} is {}", number, parts_.options.name,
+                         file == sizes_.end() ? "missing" : "cut short");
+    recovery_.records_lost = true;
+  }
+}
+
 Result<void> StoreRecovery::adopt_summaries() {
   for (auto segment = sizes_.begin(); segment != sizes_.end();) {
-    const auto [number, size] = *segment;
+    const SegmentNumber number = segment->first;
     const auto known = known_.find(number);
     if (known != known_.end()) {
       are_counts_stale_ = are_counts_stale_ || !known->second.has_bytes_of_ranges();
-      parts_.segments.adopt(number, known->second);
-      // Behind a segment that was closed zeros may be left.
-      if (number >= segment_of(replay_from_)) parts_.segments.set_size(number, size);
+      // The file of a segment that was closed may be longer than its records.
+      if (number < segment_of(replay_from_)) segment->second = known->second.size;
+      parts_.segments.adopt(number, std::move(known->second));
+      known_.erase(known);
     } else if (number < segment_of(replay_from_)) {
       // Emptied before, and the kill came before its removal.
       rare_branch<"store: a start finds a segment that was emptied">();
       MENDFS_TRY_VOID(parts_.env.disk.remove_now(segment_file_name(number)));
       segment = sizes_.erase(segment);
       continue;
-    } else {
-      parts_.segments.set_size(number, size);
     }
     ++segment;
   }
@@ -196,14 +206,6 @@ Result<void> StoreRecovery::adopt_summaries() {
 }
 
 Task<Result<void>> StoreRecovery::survey() {
-  durable_ = std::max(durable_, parts_.superblock.durable);
-  for (const auto& [number, summary] : known_) {
-    const auto file = sizes_.find(number);
-    if (file != sizes_.end() && file->second >= summary.size) continue;
-    parts_.env.log.error("segment {} of {} is {}", number, parts_.options.name,
-                         file == sizes_.end() ? "missing" : "cut short");
-    recovery_.records_lost = true;
-  }
   for (auto segment = sizes_.lower_bound(segment_of(replay_from_)); segment != sizes_.end(); ++segment)
     MENDFS_CO_TRY_VOID(co_await survey_segment(segment->first));
   if (durable_ > 0) expect_segment_before(durable_);
@@ -272,9 +274,11 @@ Result<void> StoreRecovery::check_begin(const FoundRecord& record) {
 
 /// False when it is not known whether a segment that reached up to `end` is to be there.
 bool StoreRecovery::expect_segment_before(Position end) {
-  if (recovery_.index_rebuilt && !sizes_.contains(segment_of(end))) {
-    // Of an index built anew nobody knows which segments compaction had removed.
-    unknown_from_ = std::min(unknown_from_, position_of(segment_of(end), 0));
+  const SegmentNumber number = segment_of(end);
+  const bool may_be_removed = !inventory_ || number < segment_of(inventory_->end);
+  if (recovery_.index_rebuilt && may_be_removed && !sizes_.contains(number)) {
+    // An index that is built anew does not know which segments compaction has removed.
+    if (position_of(number, 0) >= durable_) breaks_.insert(position_of(number, 0));
     return false;
   }
   expect_end(end);
@@ -378,7 +382,8 @@ Task<Result<void>> StoreRecovery::close_gap(Gap gap) {
 Position StoreRecovery::kept_until() const {
   // After a failed write-out the page cache may show what the device has not.
   if (parts_.superblock.boot_id.empty()) return durable_;
-  Position broken = unknown_from_ >= durable_ ? unknown_from_ : UINT64_MAX;
+  const auto first_break = breaks_.lower_bound(durable_);
+  Position broken = first_break == breaks_.end() ? UINT64_MAX : *first_break;
   for (const Gap& gap : gaps_) broken = std::min(broken, gap.position);
   if (broken < durable_ || (broken < UINT64_MAX && offset_of(broken) > 0)) return broken;
   // What is at the front of a segment says where the one before it ended. Without it, or when the power cut left the
@@ -422,6 +427,9 @@ Task<Result<void>> StoreRecovery::finish() {
                                        number_after(replay_from_), number_after(parts_.index_end)});
   parts_.log.start(parts_.superblock.generation, next, end);
   parts_.flushed = replay_from_;
+  // A loss is saved by now, and must not be found again.
+  parts_.has_inventory = inventory_ && !recovery_.records_lost;
+  if (!parts_.has_inventory) MENDFS_CO_TRY_VOID(co_await parts_.drop_inventory());
   recovery_.end = std::max(end, durable_);  // compaction may have taken the last segment
   if (recovery_.rebooted) begin_new_boot();
   const bool is_more_here = note_ranges();
@@ -446,6 +454,8 @@ bool StoreRecovery::log_progress(std::string_view what, SegmentNumber number) {
 // The second reading of the log's tail: what it says is brought into the index.
 
 Task<Result<void>> StoreRecovery::replay() {
+  for (auto segment = sizes_.lower_bound(segment_of(replay_from_)); segment != sizes_.end(); ++segment)
+    parts_.segments.set_size(segment->first, segment->second);
   for (auto segment = sizes_.lower_bound(segment_of(replay_from_)); segment != sizes_.end(); ++segment)
     MENDFS_CO_TRY_VOID(co_await replay_segment(segment->first));
   co_return Result<void>{};

@@ -10,10 +10,15 @@
 //
 // Then a void record is laid over them, so that they are judged once. A segment ends where only zeros follow
 // (segment_tail.h); the rest of its file is cut off.
+//
+// Without the index, the inventory (format/inventory.h) says whether segments are missing. If there is none either, all
+// ranges are compared with the other replicas.
 #pragma once
 
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -43,6 +48,7 @@ class StoreRecovery {
   Result<void> read_checkpoint();
   /// Whether the index may name what a power cut has taken, or what is gone.
   std::string_view why_index_is_unusable() const;
+  void look_for_known();
   Result<void> adopt_summaries();
   Task<Result<void>> survey();
   Task<Result<void>> survey_segment(SegmentNumber number);
@@ -71,6 +77,11 @@ class StoreRecovery {
   bool log_progress(std::string_view what, SegmentNumber number);
   Uuid random_id();
 
+  // These are in recovery_rebuild.cpp.
+  Task<Result<void>> rebuild();
+  void check_inventory();
+  void doubt_all_ranges();
+
   StoreParts& parts_;
   bool index_is_damaged_;
   Recovery recovery_;
@@ -81,7 +92,9 @@ class StoreRecovery {
   Position durable_ = 0;                           // newest known sync point
   Position last_intact_ = 0;                       // position of the last intact record
   std::map<SegmentNumber, Position> intact_ends_;  // of the last intact record of each segment surveyed
-  Position unknown_from_ = UINT64_MAX;  // where a segment is gone that compaction or a power cut may have removed
+  std::set<Position> breaks_;                      // where a power cut may have taken something that is no gap
+  std::optional<Inventory> inventory_;
+  bool has_old_index_vouched_ = false;  // before it was given up, it has said which segments there should be
   std::vector<Gap> gaps_;
   Time progress_logged_{};
   std::uint64_t records_seen_ = 0;

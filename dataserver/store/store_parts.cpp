@@ -142,7 +142,7 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
     if (use != SpaceUse::Reserve) return admitted;
     space.make_room_to_free();
   }
-  MENDFS_TRY(const Position base, stop_on_io(*this, log.prepare(size, sizes.segment_for(segments.live_bytes()))));
+  MENDFS_TRY(const Position base, prepare(size, sizes.segment_for(segments.live_bytes())));
   const Position recorded = log.durable();
   std::vector<ByteView> pieces = sync_point.encode(base);
   const std::vector<ByteView> rest = batch.encode(base + sync_point.size());
@@ -161,9 +161,15 @@ Result<void> StoreParts::close_large_segment() {
 }
 
 Result<void> StoreParts::close_segment() {
-  MENDFS_TRY(const Position end, stop_on_io(*this, log.prepare(0, 0)));
-  segments.set_size(segment_of(end), offset_of(end));
+  MENDFS_TRY_VOID(prepare(0, 0));
   return {};
+}
+
+Result<Position> StoreParts::prepare(std::uint64_t size, std::uint64_t segment_size) {
+  const Position before = log.end();
+  MENDFS_TRY(const Position end, stop_on_io(*this, log.prepare(size, segment_size)));
+  if (end != before) segments.set_size(segment_of(end), offset_of(end));
+  return end;
 }
 
 void StoreParts::measure_index() {
@@ -268,6 +274,20 @@ std::vector<Watermark> StoreParts::watermark_list() const {
   std::vector<Watermark> list;
   for (const auto& [range, version] : watermarks) list.push_back({range, version});
   return list;
+}
+
+bool StoreParts::is_in_doubt() const {
+  return std::ranges::any_of(superblock.ranges, [this](const RangeState& state) {
+    const auto watermark = watermarks.find(state.range);
+    return state.complete && state.behind && (watermark == watermarks.end() || watermark->second.is_zero());
+  });
+}
+
+Task<Result<void>> StoreParts::drop_inventory() {
+  has_inventory = false;
+  MENDFS_CO_TRY(const bool was_there, remove_inventory(env.disk));
+  if (!was_there) co_return Result<void>{};
+  co_return co_await sync_names(env, "");
 }
 
 }  // namespace mendfs::store

@@ -106,6 +106,10 @@ struct StoreParts {
 
   Task<Result<Position>> sync();
   std::vector<Watermark> watermark_list() const;
+  /// Whether a range has yet to be compared with the other replicas from its beginning.
+  bool is_in_doubt() const;
+  /// Afterwards nobody knows, without the index, which segments there should be.
+  Task<Result<void>> drop_inventory();
 
   Env& env;
   StoreOptions options;
@@ -122,12 +126,14 @@ struct StoreParts {
   Position index_end = 0;               // the index has seen the log up to here
   Position flushed = 0;                 // a restart replays from here
   Position moved_end = 0;               // no listing ends before it: records have gone, and their successors lie below
+  bool has_inventory = false;           // on the disk
   ClientActivity clients;
   std::function<std::string()> make_blob;
   std::set<std::string> unreadable_places;  // those logged
 
  private:
   Task<void> save_failure();
+  Result<Position> prepare(std::uint64_t size, std::uint64_t segment_size);
   Result<void> release_old_cuts(InodeNumber inode);
   std::uint64_t space_left_by(SpaceUse use) const;
 

@@ -143,6 +143,7 @@ void check_dataserver(KeptBytes& kept) {
   kept.check<CutsMeta>("CutsMeta");
   kept.check<DeadEntry>("DeadEntry");
   kept.check<DeletionsMeta>("DeletionsMeta");
+  kept.check<Inventory>("Inventory");
   kept.check<NumberPage>("NumberPage");
   kept.check<RunHeader>("RunHeader");
   kept.check<SegmentSummary>("SegmentSummary");

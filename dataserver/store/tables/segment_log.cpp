@@ -33,6 +33,14 @@ std::optional<SegmentNumber> parse_segment_name(std::string_view name) {
   return number;
 }
 
+Task<Result<void>> sync_names(Env& env, std::string directory) {
+  for (;;) {
+    const Result<void> synced = co_await env.disk.sync_directory(directory);
+    if (synced.code() != ErrorCode::Unavailable) co_return synced;
+    co_await sleep_for(env.loop, kDescriptorPause);
+  }
+}
+
 void SegmentLog::start(const Generation& generation, SegmentNumber next, Position previous_end) {
   generation_ = generation;
   previous_end_ = previous_end;
@@ -158,12 +166,7 @@ Task<void> SegmentLog::run_sync() {
 Task<Result<void>> SegmentLog::write_out(std::vector<Unsynced> files) {
   const DiskTimer::Wait wait(timer_, files.size(), std::exchange(written_since_sync_, 0));
   for (const Unsynced& unsynced : files) MENDFS_CO_TRY_VOID(co_await unsynced.file->sync());
-  while (names_in_flight_) {
-    const Result<void> synced = co_await env_.disk.sync_directory(kSegmentDirectory);
-    // It takes a descriptor: nothing is lost while none is free.
-    if (synced.code() != ErrorCode::Unavailable) co_return synced;
-    co_await sleep_for(env_.loop, kDescriptorPause);
-  }
+  if (names_in_flight_) MENDFS_CO_TRY_VOID(co_await sync_names(env_, kSegmentDirectory));
   co_return Result<void>{};
 }
 

@@ -29,6 +29,8 @@ constexpr const char* kSegmentDirectory = "segments";
 std::string segment_file_name(SegmentNumber number);
 /// The number in a name without its directory; nothing when it is no segment's.
 std::optional<SegmentNumber> parse_segment_name(std::string_view name);
+/// As Disk::sync_directory(), but waits while no descriptor is free.
+Task<Result<void>> sync_names(Env& env, std::string directory);
 
 class SegmentLog {
  public:

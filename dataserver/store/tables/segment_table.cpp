@@ -14,7 +14,7 @@ RangeSize size_of_run(const StoredRun& run) { return {run.kind == RunKind::Data 
 
 void SegmentTable::adopt(SegmentNumber number, SegmentSummary summary) {
   MENDFS_ASSERT(!segments_.contains(number));
-  stored_bytes_ += summary.size;
+  sum_.add(number, summary.size);
   cut_bytes_ += summary.cut_bytes;
   largest_size_ = std::max(largest_size_, summary.size);
   SegmentSummary& segment = segments_[number] = std::move(summary);
@@ -26,7 +26,8 @@ void SegmentTable::adopt(SegmentNumber number, SegmentSummary summary) {
 }
 
 void SegmentTable::set_size(SegmentNumber number, std::uint64_t size) {
-  stored_bytes_ += size - std::exchange(segments_[number].size, size);
+  sum_.subtract(number, std::exchange(segments_[number].size, size));
+  sum_.add(number, size);
   largest_size_ = std::max(largest_size_, size);
   changed_.insert(number);
 }
@@ -36,7 +37,7 @@ void SegmentTable::erase(SegmentNumber number) {
   if (found == segments_.end()) return;
   SegmentSummary& segment = found->second;
   for (const RangeShare& share : segment.ranges) subtract(segment, share.range, {share.block_count, share.live_bytes});
-  stored_bytes_ -= segment.size;
+  sum_.subtract(number, segment.size);
   cut_bytes_ -= segment.cut_bytes;
   const bool was_largest = segment.size == largest_size_;
   segments_.erase(found);

@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "dataserver/store/format/inventory.h"
 #include "dataserver/store/format/segment_summary.h"
 
 namespace mendfs::store {
@@ -44,12 +45,13 @@ class SegmentTable {
   const std::set<SegmentNumber>& changed() const { return changed_; }
   void clear_changed() { changed_.clear(); }
 
-  std::uint64_t stored_bytes() const { return stored_bytes_; }
+  const SegmentSum& sum() const { return sum_; }
+  std::uint64_t stored_bytes() const { return sum_.bytes; }
   /// Returns the bytes of the live runs.
   std::uint64_t run_bytes() const { return runs_.bytes; }
   /// Returns the bytes of the live runs, cuts and deletions.
   std::uint64_t live_bytes() const { return runs_.bytes + cut_bytes_; }
-  std::uint64_t dead_bytes() const { return stored_bytes_ - std::min(stored_bytes_, live_bytes()); }
+  std::uint64_t dead_bytes() const { return sum_.bytes - std::min(sum_.bytes, live_bytes()); }
   std::uint64_t block_count() const { return runs_.block_count; }
   RangeSize size_of(Range range) const;
   /// Returns the greatest version of the range that the segments have had.
@@ -67,7 +69,7 @@ class SegmentTable {
   std::map<Range, RangeSize> ranges_;  // of which something counts
   std::map<Range, Version> newest_;
   RangeSize runs_;
-  std::uint64_t stored_bytes_ = 0;
+  SegmentSum sum_;
   std::uint64_t cut_bytes_ = 0;
   std::uint64_t largest_size_ = 0;
 };

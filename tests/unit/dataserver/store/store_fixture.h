@@ -68,7 +68,12 @@ inline protocol::CutRecord deletion_of(InodeNumber inode, InodeNumber moved_to =
 
 class StoreFixture {
  public:
-  explicit StoreFixture(std::uint64_t seed = 1) : world(seed), process(world.process("dataserver")) {
+  /// With a `level`, the test itself runs at the levels of the store's process.
+  explicit StoreFixture(std::uint64_t seed = 1, Level level = 0) : world(seed), process(world.process("dataserver")) {
+    if (level != 0) {
+      levels_.emplace(process.loop().levels());
+      use_level(level);
+    }
     options.name = "dataserver 3 (./datastore3)";
     options.segment_size = 64u << 10;
     open();
@@ -161,6 +166,9 @@ class StoreFixture {
   sim::SimProcess& process;
   StoreOptions options;
   std::unique_ptr<BlockStore> store;
+
+ private:
+  std::optional<WithLevels> levels_;
 };
 
 /// The bytes of a piece of data, joined.

@@ -55,7 +55,7 @@ struct Model {
 
 class ModelTest {
  public:
-  explicit ModelTest(std::uint64_t seed) : fixture_(seed), random_(seed) {
+  explicit ModelTest(std::uint64_t seed) : fixture_(seed, seed % 3 == 0 ? kPromisedLevel : kLevel), random_(seed) {
     fixture_.store.reset();
     fixture_.options.segment_size = 24u << 10;
     fixture_.options.cached_runs_max = 20;  // so that the index is really asked

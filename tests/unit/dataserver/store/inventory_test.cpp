@@ -1,0 +1,156 @@
+#include "dataserver/store/format/inventory.h"
+
+#include "tests/unit/dataserver/store/numbered_blocks.h"
+
+namespace mendfs::store::test::recovery_test {
+namespace {
+
+constexpr std::uint64_t kKept = 400;
+
+/// The blocks of the second half follow a hole in the numbers of the segments, once the store is compacted.
+void fill_around_dead(StoreFixture& fixture) {
+  fill(fixture, kKept / 2);
+  for (std::uint64_t i = 0; i < 60; ++i) fixture.append({.inode = 8, .first = 24 * i, .count = 8, .version = {1, 1}});
+  for (std::uint64_t i = kKept / 2; i < kKept; ++i) fixture.append(spec_of(i));
+  fixture.store->set_committed(Range{0}, spec_of(kKept - 1).version);
+  fixture.sync();
+  REQUIRE(fixture.store->add_cuts({8, {}, true}));
+  fixture.flush();
+}
+
+void fill_with_hole(StoreFixture& fixture) {
+  fill_around_dead(fixture);
+  const std::size_t before = fixture.segments().size();
+  fixture.compact();
+  REQUIRE(fixture.segments().size() < before);
+}
+
+/// Whether it says of blocks at or below its watermark that what it lacks was never written.
+bool vouches_for_old_blocks(StoreFixture& fixture) {
+  const bool is_behind = fixture.store->superblock().range_state(Range{0})->behind;
+  return complete(fixture) && (!is_behind || !fixture.store->watermark(Range{0}).is_zero());
+}
+
+}  // namespace
+
+TEST_CASE("a segment that is lost with the index is noticed", "[store]") {
+  const Level level = GENERATE(Level{17}, Level{18});
+  const bool is_cut_short = GENERATE(false, true);
+  for (std::size_t victim = 0;; ++victim) {
+    CAPTURE(int{level}, is_cut_short, victim);
+    StoreFixture fixture(1, level);
+    fill_with_hole(fixture);
+    fixture.stop(false);
+    if (victim == fixture.segments().size()) break;
+    delete_index(fixture);
+    const std::string name = fixture.segments()[victim];
+    if (is_cut_short) {
+      fixture.process.disk().put(name, "");
+    } else {
+      REQUIRE(fixture.process.disk().remove_now(name));
+    }
+    fixture.open();
+    CHECK_FALSE(vouches_for_old_blocks(fixture));
+    CHECK((level < 18 || !complete(fixture)));
+    fixture.restart();
+    CHECK_FALSE(fixture.store->recovery().records_lost);
+    CHECK_FALSE(vouches_for_old_blocks(fixture));
+  }
+}
+
+TEST_CASE("an index is lost at any step of a compaction, and no segment seems to be missing", "[store]") {
+  const bool power_cut = GENERATE(false, true);
+  std::optional<Result<void>> compacted;
+  for (int events = 0; !compacted; ++events) {
+    CAPTURE(events, power_cut);
+    StoreFixture fixture(static_cast<std::uint64_t>(events) + 1, 18);
+    fill_around_dead(fixture);
+    {
+      Scope scope;
+      scope.spawn(sim::detail::keep_result(fixture.store->compact(), &compacted));
+      int left = events;
+      REQUIRE(fixture.world.run_until([&] { return compacted || left-- <= 0; }));
+    }
+    fixture.stop(power_cut);
+    // A start with the index removes what the compaction has left.
+    if (events % 2 == 0) {
+      fixture.open();
+      fixture.stop(false);
+    }
+    delete_index(fixture);
+    fixture.open();
+    REQUIRE(vouches_for_old_blocks(fixture));
+    REQUIRE(count_good(fixture, kKept) == kKept);
+  }
+}
+
+TEST_CASE("a store without index and inventory stays in doubt until it has caught up", "[store]") {
+  StoreFixture fixture(1, 17);
+  fill_with_hole(fixture);
+  fixture.store->superblock().level = 18;
+  REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
+  // In the second round the index is only damaged. It is one that a store in doubt has built.
+  for (const bool is_deleted : {true, false, true}) {
+    fixture.store->superblock().index_damaged = !is_deleted;
+    REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
+    fixture.stop(false);
+    if (is_deleted) delete_index(fixture);
+    fixture.open();
+    CHECK(complete(fixture));
+    CHECK_FALSE(vouches_for_old_blocks(fixture));
+    fixture.flush();
+    fixture.restart();
+    CHECK_FALSE(vouches_for_old_blocks(fixture));
+  }
+  CHECK(count_good(fixture, kKept) == kKept);
+  fixture.store->superblock().range_state(Range{0})->behind = false;
+  REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
+  fixture.world.run_for(3s);
+  fixture.stop(false);
+  delete_index(fixture);
+  fixture.open();
+  CHECK(vouches_for_old_blocks(fixture));
+}
+
+TEST_CASE("an old segment that comes back does not hide a lost one", "[store]") {
+  StoreFixture fixture(1, 18);
+  fill_around_dead(fixture);
+  const sim::SimDisk::Copy before = fixture.process.disk().copy();
+  fixture.compact();
+  fixture.flush();
+  fixture.stop(false);
+  delete_index(fixture);
+  sim::SimDisk::Copy after = fixture.process.disk().copy();
+  after.files.insert(before.files.begin(), before.files.end());
+  after.files.erase(fixture.segments().front());
+  fixture.process.disk().put_back(after);
+  fixture.open();
+  CHECK_FALSE(vouches_for_old_blocks(fixture));
+}
+
+TEST_CASE("segments go although the inventory finds no space, and none seems to be missing", "[store]") {
+  StoreFixture fixture(1, 18);
+  fill_around_dead(fixture);
+  const std::size_t before = fixture.segments().size();
+  const bool stays_full = GENERATE(false, true);
+  fixture.process.disk().set_fault([&](sim::DiskOperation operation, const std::string& name) -> std::optional<Error> {
+    if (operation != sim::DiskOperation::Write || !name.starts_with("inventory")) return std::nullopt;
+    if (!stays_full && fixture.segments().size() < before) return std::nullopt;
+    return Error{ErrorCode::NoSpace, "no space left"};
+  });
+  fixture.compact();
+  CHECK(fixture.segments().size() < before);
+  fixture.stop(false);
+  delete_index(fixture);
+  fixture.open();
+  CHECK(complete(fixture));
+  CHECK(vouches_for_old_blocks(fixture) == !stays_full);
+}
+
+TEST_CASE("a store of level 17 has no inventory", "[store]") {
+  StoreFixture fixture(1, 17);
+  fill_with_hole(fixture);
+  CHECK_FALSE(fixture.process.disk().content("inventory"));
+}
+
+}  // namespace mendfs::store::test::recovery_test
