@@ -74,9 +74,9 @@ Task<Result<void>> IndexFlusher::flush_once() {
   co_return Result<void>{};
 }
 
-/// The first inventory would vouch for whatever is there. So it waits until a store in doubt has fetched what it lacks.
+/// The first inventory would vouch for whatever is there. So it waits until the store has fetched what it may lack.
 bool IndexFlusher::may_take_inventory() const {
-  return level_in_use() >= 18 && (parts_.has_inventory || !parts_.is_in_doubt());
+  return level_in_use() >= 18 && (parts_.has_inventory || !parts_.may_lack_segments());
 }
 
 Task<Result<void>> IndexFlusher::take_inventory(std::set<SegmentNumber> going) {
@@ -131,9 +131,7 @@ Result<void> IndexFlusher::apply_checkpoint(const std::set<SegmentNumber>& retir
   forget_former_ranges();
   KvBatch batch;
   for (const SegmentNumber number : retired) batch.remove(keys::numbered(keys::kSegment, number));
-  for (const SegmentNumber number : parts_.segments.changed())
-    batch.put(keys::numbered(keys::kSegment, number), pack(parts_.segments.at(number)));
-  parts_.segments.clear_changed();
+  parts_.add_changed_summaries(batch);
   batch.remove(std::string(keys::kRunsChanged));
   Checkpoint checkpoint;
   checkpoint.generation = parts_.superblock.generation;

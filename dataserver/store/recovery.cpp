@@ -10,7 +10,7 @@
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/run_lister.h"
 #include "dataserver/store/segment_bytes.h"
-#include "dataserver/store/segment_tail.h"
+#include "dataserver/store/segment_walk.h"
 #include "protocol/common/fields.h"
 #include "protocol/common/timing.h"
 
@@ -43,7 +43,7 @@ Task<Result<Recovery>> StoreRecovery::run() {
   if (const std::string_view why = why_index_is_unusable(); !why.empty()) {
     // Without an inventory, only the old index can tell a missing segment from one that compaction has removed.
     MENDFS_CO_TRY_VOID(co_await save_losses());
-    has_old_index_vouched_ = !recovery_.index_rebuilt && !parts_.is_in_doubt();
+    has_old_index_vouched_ = !recovery_.index_rebuilt && !parts_.may_lack_segments();
     MENDFS_CO_TRY_VOID(reset_index(why));
   }
   MENDFS_CO_TRY_VOID(adopt_summaries());
@@ -134,7 +134,7 @@ Result<void> StoreRecovery::reset_index(std::string_view why) {
 
 Result<void> StoreRecovery::read_checkpoint() {
   MENDFS_TRY(const std::optional<std::string> end, parts_.kv->get(keys::kEnd));
-  MENDFS_TRY(const std::optional<std::string> saved, parts_.kv->get(keys::kCheckpoint));
+  MENDFS_TRY(std::optional<std::string> saved, parts_.kv->get(keys::kCheckpoint));
   MENDFS_TRY(parts_.index_end, end ? unpack<Position>(*end) : Result<Position>(Position{0}));
   MENDFS_TRY(const std::optional<std::string> changed, parts_.kv->get(keys::kRunsChanged));
   are_counts_stale_ = changed || parts_.superblock.level == kFirstLevel;
@@ -142,7 +142,8 @@ Result<void> StoreRecovery::read_checkpoint() {
     // Either nothing was ever flushed, then no segment was ever removed either; or what was flushed is gone.
     MENDFS_TRY(const std::optional<std::string> anew, parts_.kv->get(keys::kBuiltAnew));
     recovery_.index_rebuilt = (!sizes_.empty() || inventory_) && (!end || anew);
-    return {};
+    MENDFS_TRY(saved, parts_.kv->get(keys::kBuiltUntil));
+    if (!saved) return {};
   }
   MENDFS_TRY(Checkpoint checkpoint, unpack<Checkpoint>(*saved));
   if (checkpoint.generation != parts_.superblock.generation)
@@ -216,6 +217,11 @@ std::uint32_t StoreRecovery::first_offset(SegmentNumber number) const {
   return number == segment_of(replay_from_) ? offset_of(replay_from_) : 0;
 }
 
+std::uint64_t StoreRecovery::size_with_contents(SegmentNumber number) const {
+  const auto contents = contents_sizes_.find(number);
+  return sizes_.at(number) + (contents == contents_sizes_.end() ? 0 : contents->second);
+}
+
 Result<std::shared_ptr<File>> StoreRecovery::open_segment(SegmentNumber number) {
   MENDFS_TRY(std::unique_ptr<File> file, parts_.env.disk.open(segment_file_name(number), OpenMode::Existing));
   return std::shared_ptr<File>(std::move(file));
@@ -223,36 +229,34 @@ Result<std::shared_ptr<File>> StoreRecovery::open_segment(SegmentNumber number) 
 
 Task<Result<void>> StoreRecovery::survey_segment(SegmentNumber number) {
   MENDFS_CO_TRY(std::shared_ptr<File> file, open_segment(number));
-  SegmentTail tail(parts_, file, number, sizes_[number]);
-  MENDFS_CO_TRY(const std::uint64_t written_end, co_await tail.written_end());
-  SegmentReader reader(parts_, file, number, written_end);
-  for (std::uint64_t offset = first_offset(number);;) {
-    MENDFS_CO_TRY(std::optional<FoundRecord> record, co_await reader.at(offset));
-    if (!record) {
-      sizes_[number] = std::min(sizes_[number], offset);
-      co_return Result<void>{};
-    }
-    if (!record->intact && offset + record->size >= written_end) {
-      MENDFS_CO_TRY(FoundRecord last, co_await tail.last_record(offset));
-      if (last.intact) record = std::move(last);
-    }
-    offset += record->size;
+  SegmentWalk walk(parts_, std::move(file), position_of(number, first_offset(number)));
+  for (;;) {
+    MENDFS_CO_TRY(const std::optional<FoundRecord> record, co_await walk.next());
+    if (!record) break;
     if (log_progress("surveyed", number)) co_await sleep_for(parts_.env.loop, 1us);
-    if (!record->intact) {
-      gaps_.push_back({record->position, record->size, record->unfinished});
-      continue;
-    }
-    last_intact_ = record->position;
-    intact_ends_[number] = record->position + record->size;
-    if (record->prefix.type == RecordType::Begin) MENDFS_CO_TRY_VOID(check_begin(*record));
-    if (record->prefix.type != RecordType::Sync) continue;
-    MENDFS_CO_TRY(const SyncMeta sync, decode_meta<SyncMeta>(record->prefix, record->head));
-    durable_ = std::max(durable_, sync.durable);
-    for (const Watermark& watermark : sync.watermarks) {
-      Version& known = parts_.watermarks[watermark.range];
-      known = std::max(known, watermark.version);
-    }
+    MENDFS_CO_TRY_VOID(survey_record(*record));
   }
+  sizes_[number] = walk.records_end();
+  contents_sizes_[number] = walk.contents_size();
+  co_return Result<void>{};
+}
+
+Result<void> StoreRecovery::survey_record(const FoundRecord& record) {
+  if (!record.intact) {
+    gaps_.push_back({record.position, record.size, record.unfinished});
+    return {};
+  }
+  last_intact_ = record.position;
+  intact_ends_[segment_of(record.position)] = record.position + record.size;
+  if (record.prefix.type == RecordType::Begin) return check_begin(record);
+  if (record.prefix.type != RecordType::Sync) return {};
+  MENDFS_TRY(const SyncMeta sync, decode_meta<SyncMeta>(record.prefix, record.head));
+  durable_ = std::max(durable_, sync.durable);
+  for (const Watermark& watermark : sync.watermarks) {
+    Version& known = parts_.watermarks[watermark.range];
+    known = std::max(known, watermark.version);
+  }
+  return {};
 }
 
 Result<void> StoreRecovery::check_begin(const FoundRecord& record) {
@@ -262,7 +266,7 @@ Result<void> StoreRecovery::check_begin(const FoundRecord& record) {
     return Error{ErrorCode::Corruption,
                  fmt::format("{} of {} belongs to another store", segment_file_name(number), parts_.options.name)};
   }
-  if (begin.previous_end <= replay_from_) return {};
+  if (begin.previous_end <= (recovery_.index_rebuilt ? 0 : replay_from_)) return {};
   if (!expect_segment_before(begin.previous_end)) return {};
   const bool missing = !sizes_.contains(segment_of(begin.previous_end));
   if (!missing || is_torn({position_of(segment_of(begin.previous_end), 0), 0, false})) return {};
@@ -306,10 +310,10 @@ void StoreRecovery::expect_end(Position end) {
 Task<Result<void>> StoreRecovery::write_tail_again() {
   if (recovery_.rebooted && !parts_.superblock.boot_id.empty()) co_return Result<void>{};
   for (auto segment = sizes_.lower_bound(segment_of(durable_)); segment != sizes_.end(); ++segment) {
-    const auto [number, size] = *segment;
+    const SegmentNumber number = segment->first;
     MENDFS_CO_TRY(const std::shared_ptr<File> file, open_segment(number));
     const std::uint64_t begin = number == segment_of(durable_) ? offset_of(durable_) : 0;
-    MENDFS_CO_TRY_VOID(co_await write_again(file, begin, size));
+    MENDFS_CO_TRY_VOID(co_await write_again(file, begin, size_with_contents(number)));
   }
   co_return Result<void>{};
 }
@@ -354,28 +358,44 @@ Task<Result<void>> StoreRecovery::judge_gaps() {
   co_return Result<void>{};
 }
 
-/// Makes it a void record, or the end of the last segment.
 Task<Result<void>> StoreRecovery::close_gap(Gap gap) {
   const SegmentNumber number = segment_of(gap.position);
-  const std::uint32_t offset = offset_of(gap.position);
   MENDFS_CO_TRY(std::unique_ptr<File> opened, parts_.env.disk.open(segment_file_name(number), OpenMode::OpenOrCreate));
   const std::shared_ptr<File> file = std::move(opened);
-  MENDFS_CO_TRY_VOID(co_await make_writable(file, offset, kPrefixSize));
+  MENDFS_CO_TRY(const std::uint64_t file_size, file->size());
+  if (const std::uint64_t size = sizes_[number]; file_size > size) {
+    // A table of contents would bring the record back that the void hides. It goes first, whenever the power does.
+    if (contents_sizes_[number] > 0) rare_branch<"store: a gap ends a table of contents">();
+    MENDFS_CO_TRY_VOID(file->truncate(size));
+    MENDFS_CO_TRY_VOID(co_await file->sync());
+  }
+  contents_sizes_.erase(number);
+  MENDFS_CO_TRY_VOID(co_await make_writable(file, offset_of(gap.position), kPrefixSize));
+  MENDFS_CO_TRY_VOID(lay_void(*file, gap));
+  // The later ones are synced together.
+  if (number < segment_of(replay_from_)) MENDFS_CO_TRY_VOID(co_await file->sync());
+  co_return Result<void>{};
+}
+
+/// Makes it a void record, or the end of the last segment.
+Result<void> StoreRecovery::lay_void(File& file, const Gap& gap) {
+  const SegmentNumber number = segment_of(gap.position);
+  const std::uint32_t offset = offset_of(gap.position);
   std::uint64_t& size = sizes_[number];
   const std::uint64_t end = offset + gap.size;
   if (gap.size < kPrefixSize || (end == size && number == sizes_.rbegin()->first)) {
     size = offset;
     parts_.segments.set_size(number, size);
-    co_return file->truncate(offset);
+    return file.truncate(offset);
   }
   const std::string head =
       encode_head(RecordType::Void, gap.position, {}, {}, static_cast<std::uint32_t>(gap.size - kPrefixSize));
   const std::array<ByteView, 1> pieces{bytes_of(head)};
-  MENDFS_CO_TRY_VOID(file->write(offset, pieces));
-  if (end <= size) co_return Result<void>{};
+  MENDFS_TRY_VOID(file.write(offset, pieces));
+  if (end <= size) return {};
   size = end;
   parts_.segments.set_size(number, size);
-  co_return file->truncate(end);
+  return file.truncate(end);
 }
 
 /// Up to where nothing of what the life before wrote is missing. Requires: what was found is durable.
@@ -413,7 +433,7 @@ Task<Result<Position>> StoreRecovery::sync_found() {
     if (number < segment_of(replay_from_)) continue;
     MENDFS_CO_TRY(const std::shared_ptr<File> file, open_segment(number));
     MENDFS_CO_TRY(const std::uint64_t file_size, file->size());
-    if (file_size > size) MENDFS_CO_TRY_VOID(file->truncate(size));
+    if (file_size > size_with_contents(number)) MENDFS_CO_TRY_VOID(file->truncate(size_with_contents(number)));
     MENDFS_CO_TRY_VOID(co_await file->sync());
   }
   MENDFS_CO_TRY_VOID(co_await parts_.env.disk.sync_directory(kSegmentDirectory));
@@ -426,7 +446,7 @@ Task<Result<void>> StoreRecovery::finish() {
   const SegmentNumber next = std::max({sizes_.empty() ? 1 : sizes_.rbegin()->first + 1, number_after(durable_),
                                        number_after(replay_from_), number_after(parts_.index_end)});
   parts_.log.start(parts_.superblock.generation, next, end);
-  parts_.flushed = replay_from_;
+  parts_.flushed = recovery_.index_rebuilt ? 0 : replay_from_;
   // A loss is saved by now, and must not be found again.
   parts_.has_inventory = inventory_ && !recovery_.records_lost;
   if (!parts_.has_inventory) MENDFS_CO_TRY_VOID(co_await parts_.drop_inventory());
@@ -478,34 +498,50 @@ Task<Result<void>> StoreRecovery::replay_segment(SegmentNumber number) {
         *known = {record->position, record->size, false};
       continue;
     }
-    if (record->prefix.type == RecordType::Cuts) MENDFS_CO_TRY_VOID(replay_cuts(*record));
-    if (record->prefix.type == RecordType::Deletions) MENDFS_CO_TRY_VOID(replay_deletions(*record));
-    if (record->prefix.type == RecordType::Dead) MENDFS_CO_TRY_VOID(replay_dead(*record));
-    if (record->prefix.type == RecordType::Run) MENDFS_CO_TRY_VOID(co_await replay_run(&reader, std::move(*record)));
+    MENDFS_CO_TRY(const bool is_half_written, co_await has_torn_data(&reader, &*record));
+    if (is_half_written) {
+      rare_branch<"store: a power cut left a record with torn data">();
+      gaps_.push_back({record->position, record->size, false});
+      continue;
+    }
+    MENDFS_CO_TRY_VOID(replay_record(*record));
     if (parts_.kv->unflushed_size() < parts_.sizes.index_flush) continue;
     // Memory stays bounded. The remembered position stays as well: a start after a crash now replays the same again.
     MENDFS_CO_TRY_VOID(co_await file->sync());
-    MENDFS_CO_TRY_VOID(parts_.complete_index());
-    // On a full disk it stays in memory, as it does while the store runs.
-    const Result<void> flushed = co_await parts_.kv->checkpoint();
-    if (!flushed && flushed.code() != ErrorCode::NoSpace) co_return flushed;
+    MENDFS_CO_TRY_VOID(co_await flush_replayed());
   }
 }
 
-Task<Result<void>> StoreRecovery::replay_run(SegmentReader* reader, FoundRecord record) {
+Task<Result<void>> StoreRecovery::flush_replayed() {
+  MENDFS_CO_TRY_VOID(parts_.complete_index());
+  const Result<void> flushed = co_await parts_.kv->checkpoint();
+  // On a full disk it stays in memory, as it does while the store runs.
+  if (flushed.code() == ErrorCode::NoSpace) co_return Result<void>{};
+  co_return flushed;
+}
+
+/// A kill leaves a record short, but what is there is right; a power cut may leave any part of it.
+Task<Result<bool>> StoreRecovery::has_torn_data(SegmentReader* reader, const FoundRecord* record) {
+  if (!recovery_.rebooted || record->position < durable_ || record->prefix.type != RecordType::Run) co_return false;
+  const Result<RunHeader> header = decode_run(record->prefix, record->head);
+  if (!header) co_return true;
+  MENDFS_CO_TRY(const bool intact, co_await reader->data_is_intact(record, header->layout.block_size));
+  co_return !intact;
+}
+
+Result<void> StoreRecovery::replay_record(const FoundRecord& record) {
+  if (record.prefix.type == RecordType::Cuts) return replay_cuts(record);
+  if (record.prefix.type == RecordType::Deletions) return replay_deletions(record);
+  if (record.prefix.type == RecordType::Dead) return replay_dead(record);
+  if (record.prefix.type == RecordType::Run) return replay_run(record);
+  return {};
+}
+
+Result<void> StoreRecovery::replay_run(const FoundRecord& record) {
   const Result<RunHeader> header = decode_run(record.prefix, record.head);
   if (!header) {
     gaps_.push_back({record.position, record.size, false});
-    co_return Result<void>{};
-  }
-  // A kill leaves a record short, but what is there is right; a power cut may leave any part of it.
-  if (recovery_.rebooted && record.position >= durable_) {
-    MENDFS_CO_TRY(const bool intact, co_await reader->data_is_intact(&record, header->layout.block_size));
-    if (!intact) {
-      rare_branch<"store: a power cut left a record with torn data">();
-      gaps_.push_back({record.position, record.size, false});
-      co_return Result<void>{};
-    }
+    return {};
   }
   ++recovery_.replayed_runs;
   const StoredRun run = stored_run(*header, record.position);
@@ -514,12 +550,12 @@ Task<Result<void>> StoreRecovery::replay_run(SegmentReader* reader, FoundRecord 
     if (writes.size() == kSeenWritesMax) writes.erase(writes.begin(), writes.begin() + kSeenWritesMax / 2);
     writes.push_back({header->writer, run.range, run.version});
   }
-  MENDFS_CO_TRY(const std::vector<StoredRun> already, live_parts(parts_, *header, record.position));
-  if (already.empty()) co_return parts_.index_run(*header, record.position, record.prefix.meta_size);
+  MENDFS_TRY(const std::vector<StoredRun> already, live_parts(parts_, *header, record.position));
+  if (already.empty()) return parts_.index_run(*header, record.position, record.prefix.meta_size);
   // The index came back from after its last flush; only the counts are older.
   rare_branch<"store: a replayed run is in the index already">();
   parts_.segments.add_version(run);
-  co_return Result<void>{};
+  return {};
 }
 
 /// A walk over the whole index: after an upgrade, or a crash during a replay.

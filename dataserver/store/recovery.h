@@ -11,8 +11,9 @@
 // Then a void record is laid over them, so that they are judged once. A segment ends where only zeros follow
 // (segment_tail.h); the rest of its file is cut off.
 //
-// Without the index, the inventory (format/inventory.h) says whether segments are missing. If there is none either, all
-// ranges are compared with the other replicas.
+// Without the index, the segments before the newest known sync point are read once, or only their tables of contents
+// (format/segment_contents.h). The inventory (format/inventory.h) says whether segments are missing. If there is none,
+// all ranges are compared with the other replicas.
 #pragma once
 
 #include <map>
@@ -52,13 +53,17 @@ class StoreRecovery {
   Result<void> adopt_summaries();
   Task<Result<void>> survey();
   Task<Result<void>> survey_segment(SegmentNumber number);
+  Result<void> survey_record(const FoundRecord& record);
   Result<void> check_begin(const FoundRecord& record);
   bool expect_segment_before(Position end);
   void expect_end(Position end);
   Task<Result<void>> write_tail_again();
   Task<Result<void>> replay();
   Task<Result<void>> replay_segment(SegmentNumber number);
-  Task<Result<void>> replay_run(SegmentReader* reader, FoundRecord record);
+  Task<Result<bool>> has_torn_data(SegmentReader* reader, const FoundRecord* record);
+  Result<void> replay_record(const FoundRecord& record);
+  Result<void> replay_run(const FoundRecord& record);
+  Task<Result<void>> flush_replayed();
   Task<Result<void>> count_runs();
   Result<void> replay_cuts(const FoundRecord& record);
   Result<void> replay_deletions(const FoundRecord& record);
@@ -67,11 +72,13 @@ class StoreRecovery {
   Task<Result<void>> save_losses();
   Task<Result<void>> judge_gaps();
   Task<Result<void>> close_gap(Gap gap);
+  Result<void> lay_void(File& file, const Gap& gap);
   Position kept_until() const;
   void begin_new_boot();
   Task<Result<Position>> sync_found();
   bool note_ranges();
   Task<Result<void>> finish();
+  std::uint64_t size_with_contents(SegmentNumber number) const;
   std::uint32_t first_offset(SegmentNumber number) const;
   Result<std::shared_ptr<File>> open_segment(SegmentNumber number);
   bool log_progress(std::string_view what, SegmentNumber number);
@@ -79,14 +86,18 @@ class StoreRecovery {
 
   // These are in recovery_rebuild.cpp.
   Task<Result<void>> rebuild();
+  Task<Result<void>> replay_durable();
+  Task<Result<bool>> replay_at_once(SegmentNumber number);
+  Task<Result<void>> note_progress();
   void check_inventory();
-  void doubt_all_ranges();
+  void distrust_ranges();
 
   StoreParts& parts_;
   bool index_is_damaged_;
   Recovery recovery_;
-  std::map<SegmentNumber, std::uint64_t> sizes_;   // of the files there are, without the zeros behind the last record
+  std::map<SegmentNumber, std::uint64_t> sizes_;   // of the files there are, up to the end of their records
   std::map<SegmentNumber, SegmentSummary> known_;  // as of the index's last flush
+  std::map<SegmentNumber, std::uint64_t> contents_sizes_;  // of those surveyed that end with a table of contents
   bool are_counts_stale_ = false;                  // those of known_ are not those of the runs in the index
   Position replay_from_ = 0;
   Position durable_ = 0;                           // newest known sync point

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "dataserver/store/format/index_keys.h"
 #include "protocol/common/fields.h"
 
 namespace mendfs::store {
@@ -144,10 +145,7 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
   }
   MENDFS_TRY(const Position base, prepare(size, sizes.segment_for(segments.live_bytes())));
   const Position recorded = log.durable();
-  std::vector<ByteView> pieces = sync_point.encode(base);
-  const std::vector<ByteView> rest = batch.encode(base + sync_point.size());
-  pieces.insert(pieces.end(), rest.begin(), rest.end());
-  MENDFS_TRY_VOID(stop_on_io(*this, log.write(pieces)));
+  MENDFS_TRY_VOID(stop_on_io(*this, log.write(sync_point, batch)));
   recorded_durable_ = recorded;
   space.written(size);
   segments.set_size(segment_of(base), offset_of(log.end()));
@@ -167,7 +165,10 @@ Result<void> StoreParts::close_segment() {
 
 Result<Position> StoreParts::prepare(std::uint64_t size, std::uint64_t segment_size) {
   const Position before = log.end();
-  MENDFS_TRY(const Position end, stop_on_io(*this, log.prepare(size, segment_size)));
+  // A table of contents takes nothing of what is needed to free space.
+  const std::uint64_t needed = lending_.is_locked() ? UINT64_MAX : size + space.left_by_copies();
+  const std::uint64_t room = space.free_bytes() - std::min(space.free_bytes(), needed);
+  MENDFS_TRY(const Position end, stop_on_io(*this, log.prepare(size, segment_size, room)));
   if (end != before) segments.set_size(segment_of(end), offset_of(end));
   return end;
 }
@@ -253,6 +254,12 @@ Position StoreParts::advance_index_end(Position position) {
   return index_end;
 }
 
+void StoreParts::add_changed_summaries(KvBatch& batch) {
+  for (const SegmentNumber number : segments.changed())
+    batch.put(keys::numbered(keys::kSegment, number), pack(segments.at(number)));
+  segments.clear_changed();
+}
+
 void StoreParts::account(const RunChange& change) {
   for (const StoredRun& run : change.removed) segments.remove_live(run);
   for (const StoredRun& run : change.added) segments.add_live(run);
@@ -276,7 +283,7 @@ std::vector<Watermark> StoreParts::watermark_list() const {
   return list;
 }
 
-bool StoreParts::is_in_doubt() const {
+bool StoreParts::may_lack_segments() const {
   return std::ranges::any_of(superblock.ranges, [this](const RangeState& state) {
     const auto watermark = watermarks.find(state.range);
     return state.complete && state.behind && (watermark == watermarks.end() || watermark->second.is_zero());

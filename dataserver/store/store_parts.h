@@ -100,6 +100,8 @@ struct StoreParts {
   void release_cuts(InodeNumber inode, const CutEntry& entry);
   /// Before the key-value store is read beside `index`, or a checkpoint of it is made.
   Result<void> complete_index() { return checked(index->write_pending()); }
+  /// For a checkpoint. The summaries count as saved afterwards.
+  void add_changed_summaries(KvBatch& batch);
   void account(const RunChange& change);
   /// What to tell the index with a change that comes from the record at `position`.
   Position advance_index_end(Position position);
@@ -107,7 +109,7 @@ struct StoreParts {
   Task<Result<Position>> sync();
   std::vector<Watermark> watermark_list() const;
   /// Whether a range has yet to be compared with the other replicas from its beginning.
-  bool is_in_doubt() const;
+  bool may_lack_segments() const;
   /// Afterwards nobody knows, without the index, which segments there should be.
   Task<Result<void>> drop_inventory();
 

@@ -8,6 +8,7 @@
 //   "d"                      nothing: runs have changed since the summaries of the segments were put
 //   "g" first number         DeadEntry        "w" first     nothing: the index may have more of its dead numbers
 //   "a"                      Position: end of the log when numbers were last found dead
+//   "b"                      Checkpoint of an index that is being built, from level 18 on. "p" overrules it
 #pragma once
 
 #include <cstdint>
@@ -23,6 +24,7 @@ namespace mendfs::store::keys {
 constexpr std::string_view kCheckpoint = "p";
 constexpr std::string_view kEnd = "e";
 constexpr std::string_view kBuiltAnew = "n";
+constexpr std::string_view kBuiltUntil = "b";
 constexpr std::string_view kRunsChanged = "d";
 constexpr std::string_view kDeadNews = "a";
 constexpr char kRun = 'r';

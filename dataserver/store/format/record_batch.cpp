@@ -40,6 +40,7 @@ void RecordBatch::add(Entry entry) {
 
 std::vector<ByteView> RecordBatch::encode(Position base) {
   base_ = base;
+  heads_.clear();
   std::vector<ByteView> pieces;
   pieces.reserve(entries_.size() * 4);
   for (const Entry& entry : entries_) {

@@ -25,6 +25,8 @@ class RecordBatch {
   /// After encode(): of the record that was added as number `index`.
   Position position(std::size_t index) const { return base_ + entries_[index].offset; }
   std::size_t meta_size(std::size_t index) const { return entries_[index].meta.size(); }
+  /// After encode(): prefix and meta of each record.
+  const std::list<std::string>& heads() const { return heads_; }
 
  private:
   struct Entry {

@@ -63,7 +63,8 @@ enum class RecordType : std::uint8_t {
   Void = 5,       // recovery laid it over bytes that never became a record; its data means nothing
   Deletions = 6,  // DeletionsMeta
   Dead = 7,       // a NumberPage: all dead numbers of that page up to then
-  kMax = Dead,
+  Contents = 8,   // behind the last record of a closed segment, from level 18 on: segment_contents.h
+  kMax = Contents,
 };
 
 struct BeginMeta {

@@ -48,28 +48,38 @@ void SegmentLog::start(const Generation& generation, SegmentNumber next, Positio
   durable_ = end_;
 }
 
-Result<Position> SegmentLog::prepare(std::uint64_t size, std::uint64_t segment_size) {
+Result<Position> SegmentLog::prepare(std::uint64_t size, std::uint64_t segment_size, std::uint64_t room) {
   segment_size_ = segment_size;
   if (failure_) return *failure_;
   MENDFS_TRY_VOID(cut_left_over());
-  if (current_ != nullptr && offset_of(end_) + size > segment_size_) close_current();
+  if (current_ != nullptr && offset_of(end_) + size > segment_size_) MENDFS_TRY_VOID(close_current(room));
   if (current_ == nullptr) MENDFS_TRY_VOID(begin_segment());
   return end_;
 }
 
-void SegmentLog::close_current() {
+Result<void> SegmentLog::close_current(std::uint64_t room) {
+  std::uint64_t file_size = offset_of(end_);
+  const std::optional<std::string> contents = contents_.encode(generation_, end_);
+  if (contents && contents->size() <= room && level_in_use() >= 18) {
+    const std::array<ByteView, 1> pieces{bytes_of(*contents)};
+    const Result<void> written = write_at_end(pieces);
+    if (!written && (written.code() != ErrorCode::NoSpace || has_left_over_)) return written;
+    if (written) file_size += contents->size();
+  }
   // What stays behind if this fails, the next start takes off.
-  if (zeros_end_ > offset_of(end_)) (void)current_->truncate(offset_of(end_));
+  if (zeros_end_ > file_size) (void)current_->truncate(file_size);
   current_->start_writeback();
   current_ = nullptr;
   previous_end_ = end_;
   end_ = position_of(segment_of(end_) + 1, 0);
+  return {};
 }
 
 Result<void> SegmentLog::begin_segment() {
   const SegmentNumber number = segment_of(end_);
   MENDFS_TRY(std::unique_ptr<File> file, env_.disk.open(segment_file_name(number), OpenMode::CreateNew));
-  const std::string begin = encode_small(RecordType::Begin, end_, pack(BeginMeta{generation_, previous_end_}));
+  const std::string meta = pack(BeginMeta{generation_, previous_end_});
+  const std::string begin = encode_small(RecordType::Begin, end_, meta);
   const std::array<ByteView, 1> pieces{bytes_of(begin)};
   if (Result<void> written = file->write(0, pieces); !written) {
     file.reset();
@@ -80,24 +90,34 @@ Result<void> SegmentLog::begin_segment() {
   current_ = std::move(file);
   zeros_end_ = 0;
   end_ += begin.size();
+  contents_ = {};
+  contents_.add(std::string_view(begin).substr(0, kPrefixSize + meta.size()));
   new_names_ = true;
   unsynced_.push_back({number, current_});
   return {};
 }
 
-Result<void> SegmentLog::write(std::span<const ByteView> pieces) {
+Result<void> SegmentLog::write_at_end(std::span<const ByteView> pieces) {
+  if (unsynced_.empty() || unsynced_.back().file != current_) unsynced_.push_back({segment_of(end_), current_});
+  Result<void> written = current_->write(offset_of(end_), pieces);
+  if (written) return written;
+  zeros_end_ = 0;
+  has_left_over_ = true;
+  (void)cut_left_over();
+  return written;
+}
+
+Result<void> SegmentLog::write(RecordBatch& first, RecordBatch& second) {
   if (failure_) return *failure_;
   MENDFS_ASSERT(current_ != nullptr);
-  if (Result<void> written = current_->write(offset_of(end_), pieces); !written) {
-    zeros_end_ = 0;
-    has_left_over_ = true;
-    (void)cut_left_over();
-    return written;
-  }
-  std::uint64_t size = 0;
-  for (const ByteView piece : pieces) size += piece.size();
+  std::vector<ByteView> pieces = first.encode(end_);
+  const std::vector<ByteView> rest = second.encode(end_ + first.size());
+  pieces.insert(pieces.end(), rest.begin(), rest.end());
+  MENDFS_TRY_VOID(write_at_end(pieces));
+  for (const RecordBatch* const batch : {&first, &second})
+    for (const std::string& head : batch->heads()) contents_.add(head);
+  const std::uint64_t size = first.size() + second.size();
   end_ += size;
-  if (unsynced_.empty() || unsynced_.back().file != current_) unsynced_.push_back({segment_of(end_), current_});
   written_since_sync_ += size;
   written_since_writeback_ += size;
   if (written_since_writeback_ >= kWritebackEvery) {

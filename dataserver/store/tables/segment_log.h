@@ -17,7 +17,9 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
+#include "dataserver/store/format/record_batch.h"
 #include "dataserver/store/format/record_format.h"
+#include "dataserver/store/format/segment_contents.h"
 #include "dataserver/store/tables/disk_timer.h"
 #include "env/env.h"
 #include "env/future.h"
@@ -42,9 +44,10 @@ class SegmentLog {
   void start(const Generation& generation, SegmentNumber next, Position previous_end);
 
   /// Makes room for `size` bytes at the position it returns, in a new segment if this one would pass `segment_size`.
-  Result<Position> prepare(std::uint64_t size, std::uint64_t segment_size);
-  /// Writes at the position prepare() gave. After an error nothing of it counts.
-  Result<void> write(std::span<const ByteView> pieces);
+  /// A segment that ends gets a table of contents, unless that takes more than `room`.
+  Result<Position> prepare(std::uint64_t size, std::uint64_t segment_size, std::uint64_t room);
+  /// Writes both as one, at the position prepare() gave. After an error nothing of it counts.
+  Result<void> write(RecordBatch& first, RecordBatch& second);
   Position end() const { return end_; }
   Position durable() const { return durable_; }
 
@@ -72,7 +75,8 @@ class SegmentLog {
   void extend_with_zeros();
   Task<void> run_sync();
   Task<Result<void>> write_out(std::vector<Unsynced> files);
-  void close_current();
+  Result<void> write_at_end(std::span<const ByteView> pieces);
+  Result<void> close_current(std::uint64_t room);
 
   Env& env_;
   std::uint64_t zeros_ahead_;
@@ -82,6 +86,7 @@ class SegmentLog {
   Generation generation_;
   Position previous_end_ = 0;
   std::shared_ptr<File> current_;
+  ContentsWriter contents_;  // of the current file
   Position end_ = 0;
   bool has_left_over_ = false;  // bytes of a failed write lie behind the end
   std::uint64_t written_since_writeback_ = 0;

@@ -43,7 +43,18 @@ void FaultPlan::damage_index() {
   log_.debug("damage the index of {}", process.name());
   process.kill();
   process.kv().corrupt(store::kIndexName);
-  restart_later(process);
+  // disk-format.md: it "may be deleted". A store of level 17 has none.
+  if (random_.one_in(4)) (void)process.disk().remove_now("inventory");
+  if (cluster_.is_retired(slot) || random_.one_in(2)) return restart_later(process);
+  // It is killed while it builds the index.
+  cluster_.start(process);
+  world_.after(some_time(80ms), [this, &process, slot] {
+    Cluster::DataHost* const host = cluster_.data_host(slot);
+    if (!active_ || !process.alive() || host == nullptr || host->server().store() != nullptr) return;
+    log_.debug("kill {} while it starts", process.name());
+    process.kill();
+    restart_later(process);
+  });
 }
 
 void FaultPlan::flip_bits() {

@@ -84,12 +84,12 @@ TEST_CASE("an index is lost at any step of a compaction, and no segment seems to
   }
 }
 
-TEST_CASE("a store without index and inventory stays in doubt until it has caught up", "[store]") {
+TEST_CASE("a store without index and inventory vouches for nothing until it has caught up", "[store]") {
   StoreFixture fixture(1, 17);
   fill_with_hole(fixture);
   fixture.store->superblock().level = 18;
   REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
-  // In the second round the index is only damaged. It is one that a store in doubt has built.
+  // In the second round the index is only damaged. It knows no more than the first round did.
   for (const bool is_deleted : {true, false, true}) {
     fixture.store->superblock().index_damaged = !is_deleted;
     REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
@@ -110,6 +110,18 @@ TEST_CASE("a store without index and inventory stays in doubt until it has caugh
   delete_index(fixture);
   fixture.open();
   CHECK(vouches_for_old_blocks(fixture));
+}
+
+TEST_CASE("a replica that is back keeps its watermark if it may lack segments", "[store]") {
+  StoreFixture fixture(1, 17);
+  fill_with_hole(fixture);
+  fixture.store->superblock().range_state(Range{0})->returned = true;
+  REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
+  fixture.stop(false);
+  delete_index(fixture);
+  fixture.open();
+  CHECK_FALSE(complete(fixture));
+  CHECK(fixture.store->watermark(Range{0}) == spec_of(kKept - 1).version);
 }
 
 TEST_CASE("an old segment that comes back does not hide a lost one", "[store]") {

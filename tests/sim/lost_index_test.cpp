@@ -1,0 +1,80 @@
+// Dataservers that lose their index, and what the cluster does meanwhile.
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <string>
+#include <vector>
+
+#include "answers/cluster_status.h"
+#include "dataserver/store/store_parts.h"
+#include "rpc/answer.h"
+#include "tests/sim/cluster/frozen_files.h"
+
+namespace mendfs::sim::lost_index_test {
+namespace {
+
+/// Each store has "base" in its oldest segment, and a hole in the numbers of the others.
+struct CompactedStores : FrozenFiles {
+  CompactedStores() {
+    for (const std::string name : {"scratch", "later", "last"}) {
+      // Each start begins a segment.
+      for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+        cluster.start(cluster.data(slot));
+        REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
+      }
+      REQUIRE(run(world, make_path(*filesystem, "/" + name, S_IFREG | 0644, base)).ok());
+      world.run_for(10s);
+    }
+    remove("scratch");
+    const auto is_compacted = [&] { return !cluster.data(0).disk().content(store::segment_file_name(2)); };
+    REQUIRE(world.run_until(is_compacted, 120s));
+    world.run_for(10s);
+  }
+  void lose_index(Slot slot, bool keeps_inventory) {
+    SimProcess& process = cluster.data(slot);
+    process.kill();
+    REQUIRE(process.kv().destroy(store::kIndexName).ok());
+    if (!keeps_inventory) REQUIRE(process.disk().remove_now("inventory").ok());
+  }
+  void start_all_and_heal() {
+    cluster.start_all();
+    REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
+  }
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(CompactedStores, "a segment that is lost with the index is fetched again", "[lost_index]") {
+  const auto blocks = [&] { return cluster.data_host(0)->server().store()->space()->block_count; };
+  const std::uint64_t before = blocks();
+  lose_index(0, GENERATE(false, true));
+  REQUIRE(cluster.data(0).disk().remove_now(store::segment_file_name(1)).ok());
+  start_all_and_heal();
+  CHECK(blocks() == before);
+  cluster.data(1).kill();
+  CHECK(content("base") == base);
+}
+
+TEST_CASE_METHOD(CompactedStores, "all replicas lose their index, and no file", "[lost_index]") {
+  const bool keeps_inventory = GENERATE(false, true);
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) lose_index(slot, keeps_inventory);
+  start_all_and_heal();
+  CHECK(cluster.data(0).log().contains("cannot tell whether segments are missing") == !keeps_inventory);
+  for (const char* name : {"base", "later", "last"}) CHECK(content(name) == base);
+  change("base", 0, "new");
+}
+
+TEST_CASE_METHOD(CompactedStores, "the others serve while a dataserver builds its index", "[lost_index]") {
+  lose_index(0, true);
+  cluster.data(0).disk().set_latency(10s, 10s);
+  cluster.start_all();
+  world.run_for(30s);
+  CHECK(content("base") == base);
+  REQUIRE(cluster.data_host(0)->server().store() == nullptr);
+  const answers::ClusterStatus status = *rpc::from_value<answers::ClusterStatus>(ask("ring.health", {}));
+  CHECK_THAT(status.verdict->headline, Catch::Contains("does not answer"));
+  CHECK(cluster.meta().log().contains("the store is being opened"));
+  cluster.data(0).disk().set_latency(1ms, 1ms);
+  CHECK(world.run_until([&] { return cluster.healthy(); }, 60s));
+}
+
+}  // namespace mendfs::sim::lost_index_test
