@@ -95,10 +95,10 @@ class StoreRecovery {
   StoreParts& parts_;
   bool index_is_damaged_;
   Recovery recovery_;
-  std::map<SegmentNumber, std::uint64_t> sizes_;   // of the files there are, up to the end of their records
-  std::map<SegmentNumber, SegmentSummary> known_;  // as of the index's last flush
+  std::map<SegmentNumber, std::uint64_t> sizes_;           // of the files there are, up to the end of their records
+  std::map<SegmentNumber, SegmentSummary> known_;          // as of the index's last flush
   std::map<SegmentNumber, std::uint64_t> contents_sizes_;  // of those surveyed that end with a table of contents
-  bool are_counts_stale_ = false;                  // those of known_ are not those of the runs in the index
+  bool are_counts_stale_ = false;                          // those of known_ are not those of the runs in the index
   Position replay_from_ = 0;
   Position durable_ = 0;                           // newest known sync point
   Position last_intact_ = 0;                       // position of the last intact record

@@ -9,6 +9,7 @@
 #include "block/placement.h"
 #include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/run_reader.h"
+#include "dataserver/store/segment_walk.h"
 
 namespace mendfs::store {
 namespace {
@@ -224,9 +225,7 @@ Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord dama
     rare_branch<"store: a listing meets a damaged record">();
     parts_.env.log.error("{} of {} is damaged at byte {}: {} bytes are no records",
                          segment_file_name(segment_of(begin)), parts_.options.name, offset_of(begin), damage.size);
-    Unreadable found;
-    MENDFS_CO_TRY(found.runs, co_await find_indexed(begin, end));
-    MENDFS_CO_TRY(found.cut_files, co_await find_indexed_cuts(begin, end));
+    MENDFS_CO_TRY(Unreadable found, co_await find_unreadable(begin, end));
     unreadable_[{begin, end}] = std::move(found);
     // What was replaced before the walk came to it is not among these.
     parts_.moved_end = parts_.log.end();
@@ -250,6 +249,42 @@ Task<Result<void>> RunLister::list_unreadable(Request* request, FoundRecord dama
     MENDFS_CO_TRY_VOID(list_late_cut(*request, indexed.key.inode, indexed.run.cut));
   }
   co_return Result<void>{};
+}
+
+/// What the index has of the records in [begin, end). The table of contents says where to look.
+Task<Result<RunLister::Unreadable>> RunLister::find_unreadable(Position begin, Position end) {
+  std::optional<ContentsReader> contents;
+  if (const Result<std::shared_ptr<File>> file = parts_.log.file(segment_of(begin))) {
+    MENDFS_CO_TRY(contents, co_await read_contents(parts_, *file, segment_of(begin)));
+  }
+  Unreadable found;
+  if (!contents) {
+    MENDFS_CO_TRY(found.runs, co_await find_indexed(begin, end));
+    MENDFS_CO_TRY(found.cut_files, co_await find_indexed_cuts(begin, end));
+    co_return found;
+  }
+  rare_branch<"store: a table of contents names a damaged record">();
+  while (contents->next() && contents->prefix().position < end)
+    if (contents->prefix().position >= begin)
+      MENDFS_CO_TRY_VOID(add_indexed(found, contents->prefix(), contents->head()));
+  co_return found;
+}
+
+Result<void> RunLister::add_indexed(Unreadable& found, const RecordPrefix& prefix, ByteView head) {
+  if (prefix.type == RecordType::Cuts) {
+    MENDFS_TRY(const CutsMeta stored, decode_meta<CutsMeta>(prefix, head));
+    MENDFS_TRY(const CutEntry* const entry, parts_.checked(parts_.cuts->get(stored.inode)));
+    if (entry->position == prefix.position) found.cut_files.push_back(stored.inode);
+  }
+  const Result<RunHeader> header = decode_run(prefix, head);
+  if (!header) return {};
+  const ClassKey key = class_of(header->inode, header->blocks);
+  const StoredRun whole = stored_run(*header, prefix.position);
+  MENDFS_TRY(const std::vector<StoredRun> current,
+             parts_.checked(parts_.index->overlapping(key, whole.first, whole.end())));
+  for (const StoredRun& run : current)
+    if (run.position == prefix.position) found.runs.push_back({key, run});
+  return {};
 }
 
 /// Entries of the index that point to records in [begin, end). A walk over all of it, with breaks.

@@ -71,6 +71,8 @@ class RunLister {
     std::vector<IndexedRun> runs;
     std::vector<InodeNumber> cut_files;
   };
+  Task<Result<Unreadable>> find_unreadable(Position begin, Position end);
+  Result<void> add_indexed(Unreadable& found, const RecordPrefix& prefix, ByteView head);
 
   StoreParts& parts_;
   // What the index had, when first asked, of each damaged place: later it can only have less. By begin and end, since

@@ -39,12 +39,14 @@ void SegmentTable::erase(SegmentNumber number) {
   for (const RangeShare& share : segment.ranges) subtract(segment, share.range, {share.block_count, share.live_bytes});
   sum_.subtract(number, segment.size);
   cut_bytes_ -= segment.cut_bytes;
-  const bool was_largest = segment.size == largest_size_;
+  const std::uint64_t size = segment.size;
   segments_.erase(found);
   changed_.erase(number);
-  if (!was_largest) return;
+  if (size < largest_size_) return;
+  // Either many segments have this size, and one of them comes soon, or it is rare that the largest goes.
   largest_size_ = 0;
-  for (const auto& [other, summary] : segments_) largest_size_ = std::max(largest_size_, summary.size);
+  for (auto other = segments_.begin(); other != segments_.end() && largest_size_ < size; ++other)
+    largest_size_ = std::max(largest_size_, other->second.size);
 }
 
 void SegmentTable::add_version(const StoredRun& run) {

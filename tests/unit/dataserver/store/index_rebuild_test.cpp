@@ -184,6 +184,29 @@ TEST_CASE("a damaged head that the table of contents hides is found by all who n
   CHECK(fixture.count_in(BlockState::Data) == fixture.count);
 }
 
+TEST_CASE("a listing finds what a damaged place held without a walk over the index", "[store]") {
+  LargeRuns fixture(1);
+  CutList cuts;
+  cuts.add({1, 100});
+  REQUIRE(fixture.store->add_cuts({9, cuts, false}));
+  fixture.append_next();
+  while (fixture.segments().size() < 2) fixture.append_next();
+  for (InodeNumber inode = 10; inode < 300; ++inode) fixture.append({.inode = inode, .version = {1, 1}});
+  fixture.flush();
+  fixture.restart();
+  const std::uint64_t end = fixture.head_of(1);
+  for (std::uint64_t at = fixture.head_of(0); at <= end; at += 4)
+    REQUIRE(fixture.process.disk().flip_bit(fixture.segments().front(), at, 0));
+  const std::uint64_t before = fixture.process.kv().blocking_reads();
+  const Listed listed = *sim::run(fixture.world, fixture.store->list(Range{0}, {}, 0, 2));
+  REQUIRE(listed.runs.size() == 2);
+  CHECK(listed.runs[0].header.kind == RunKind::Lost);
+  CHECK(listed.runs[1].header.kind == RunKind::Lost);
+  REQUIRE(listed.cuts.size() == 1);
+  CHECK(listed.cuts[0].cuts == cuts);
+  CHECK(fixture.process.kv().blocking_reads() - before < 30);
+}
+
 TEST_CASE("an interrupted start goes on building the index, and forgets no loss", "[store]") {
   enum class Loss { None, Head, Segment };
   const Loss loss = GENERATE(Loss::None, Loss::Head, Loss::Segment);
