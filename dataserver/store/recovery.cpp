@@ -248,6 +248,8 @@ Result<void> StoreRecovery::survey_record(const FoundRecord& record) {
   }
   last_intact_ = record.position;
   intact_ends_[segment_of(record.position)] = record.position + record.size;
+  // A start may have laid it, and have ended before it saved what was kept.
+  if (record.prefix.type == RecordType::Void) breaks_.insert(record.position);
   if (record.prefix.type == RecordType::Begin) return check_begin(record);
   if (record.prefix.type != RecordType::Sync) return {};
   MENDFS_TRY(const SyncMeta sync, decode_meta<SyncMeta>(record.prefix, record.head));

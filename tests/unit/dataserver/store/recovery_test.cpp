@@ -133,6 +133,30 @@ TEST_CASE("after a power cut the store knows up to where its earlier life was ke
   }
 }
 
+TEST_CASE("a write that a power cut has torn does not count as kept if the next start is interrupted", "[store]") {
+  bool has_opened = false;
+  for (int events = 1; !has_opened; ++events) {
+    CAPTURE(events);
+    StoreFixture fixture;
+    fill(fixture, 10);
+    const Uuid boot = fixture.store->boot();
+    const Position torn = fixture.append(spec_of(10));
+    fixture.append(spec_of(11));
+    fixture.stop(false);
+    sim::SimDisk& disk = fixture.process.disk();
+    REQUIRE(disk.flip_bit(fixture.segments().front(), offset_of(torn) - 100, 0));
+    REQUIRE(sim::run(fixture.world, disk.open(fixture.segments().front(), OpenMode::Existing).value()->sync()));
+    fixture.process.power_cut();
+    fixture.process.start();
+    int left = events;
+    has_opened = fixture.open_until([&] { return left-- <= 0; });
+    fixture.restart();
+    const protocol::EarlierLife& life = fixture.store->superblock().earlier.front();
+    REQUIRE(life.boot == boot);
+    CHECK(life.kept_until < torn);
+  }
+}
+
 TEST_CASE("of a life that ended with a failed write-out only what was durable counts as kept", "[store]") {
   StoreFixture fixture;
   fixture.append(spec_of(0));
