@@ -61,7 +61,8 @@ struct StripedMount : Mounted {
 
 TEST_CASE("a long stream goes to the servers in halves of a stripe, however its writes are cut", "[streams]") {
   StripedMount mount;
-  mount.stream(12 * kMiB + kStep, GENERATE(kStep, 3 * kStep, std::uint64_t{100'000}));
+  const std::uint64_t step = GENERATE(256U << 10, 768U << 10, 100'000U);
+  mount.stream(12 * kMiB + kStep, step);
   CHECK(mount.sent_from(6 * kMiB) == std::multiset{2 * kMiB, 2 * kMiB, 2 * kMiB});
   CHECK(mount.queued() > 0);
   CHECK(mount.reads_back());
