@@ -53,7 +53,8 @@ Result<void> check_all_complete(const replication::Node& node, std::uint64_t lis
 std::optional<protocol::SlowDisk> slow_disk_of(const store::DiskTimes& times, const std::string& directory) {
   const auto median_ms = static_cast<std::uint64_t>(times.median / std::chrono::milliseconds(1));
   const auto oldest_ms = static_cast<std::uint64_t>(times.oldest / std::chrono::milliseconds(1));
-  if (median_ms < protocol::SlowDisk::kSlowMs && oldest_ms < protocol::SlowDisk::kHangsMs) return std::nullopt;
+  // The metaserver must also know which disks are nearly slow: then a slow one is no exception.
+  if (median_ms < protocol::SlowDisk::kSlowMs / 2 && oldest_ms < protocol::SlowDisk::kHangsMs) return std::nullopt;
   return protocol::SlowDisk{directory, median_ms, oldest_ms};
 }
 

@@ -167,9 +167,12 @@ Result<Health> HealthMethods::gather() {
   found.crowded = trash.crowded;
   const RingWatch& watch = *leading_.map.watch();
   const std::vector<std::string> hosts = host_names(*ring);
-  for (Slot slot = 0; slot < ring->slots.size(); ++slot)
-    if (!ring->cluster.addresses[slot].empty())
-      found.dataservers.push_back(health_of(slot, *ring, watch.view(slot), hosts[slot]));
+  for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
+    if (ring->cluster.addresses[slot].empty()) continue;
+    found.dataservers.push_back(health_of(slot, *ring, watch.view(slot), hosts[slot]));
+    if (const std::optional<Duration> rest = holders_.rest_left(slot); rest && !ring->leaving.contains(slot))
+      found.dataservers.back().rest_seconds = static_cast<std::uint64_t>(*rest / std::chrono::seconds(1)) + 1;
+  }
   for (const auto& [range, list] : ring->lists->lists()) {
     Health::Copies& copies = found.ranges.emplace_back();
     copies.holders = list.slots();

@@ -13,6 +13,7 @@
 #include "metaserver/health/damage_survey.h"
 #include "metaserver/health/verdict.h"
 #include "metaserver/namespace/tree_walk.h"
+#include "metaserver/placement/holder_keeper.h"
 #include "metaserver/placement/plan_options.h"
 #include "metaserver/snapshots/snapshot_space.h"
 #include "rpc/method_table.h"
@@ -21,8 +22,15 @@ namespace mendfs::metaserver {
 
 class HealthMethods {
  public:
-  HealthMethods(Leading& leading, const RestoreGate& gate, const PlanOptions& plan, SnapshotSpace& snapshots)
-      : leading_(leading), gate_(gate), plan_(plan), snapshots_(snapshots), survey_(leading), block_paths_(leading) {}
+  HealthMethods(Leading& leading, const RestoreGate& gate, const PlanOptions& plan, const HolderKeeper& holders,
+                SnapshotSpace& snapshots)
+      : leading_(leading),
+        gate_(gate),
+        plan_(plan),
+        holders_(holders),
+        snapshots_(snapshots),
+        survey_(leading),
+        block_paths_(leading) {}
 
   void add_to(rpc::MethodTable& methods);
   /// Returns the verdict of ring.health. Waits `seconds` at most for a new count of the files that cannot be read.
@@ -45,6 +53,7 @@ class HealthMethods {
   Leading& leading_;
   const RestoreGate& gate_;
   const PlanOptions plan_;
+  const HolderKeeper& holders_;
   SnapshotSpace& snapshots_;
   DamageSurvey survey_;
   BlockPaths block_paths_;

@@ -199,19 +199,25 @@ class Judge {
   }
 
   void judge_speed(const Health::Dataserver& server) {
-    if (!server.slow_disk) return;
-    const protocol::SlowDisk& disk = *server.slow_disk;
-    const std::string name = fmt::format("The disk of dataserver {} ({})", server.slot, disk.directory);
-    const std::string advice = fmt::format(
+    if (!server.answers) return;
+    const protocol::SlowDisk disk = server.slow_disk.value_or(protocol::SlowDisk());
+    std::string name = fmt::format("The disk of dataserver {}", server.slot);
+    if (server.slow_disk) name += fmt::format(" ({})", disk.directory);
+    std::string advice = fmt::format(
         "On the machine of {}, look at its health and at what else uses it. `mend server drain {}` moves its blocks to "
         "other disks.",
         server.address, server.slot);
+    if (server.rest_seconds)
+      advice = fmt::format("Writes go on without it where they may, and it is tried again in {}. {}",
+                           rough_time(*server.rest_seconds), advice);
     if (disk.oldest_ms >= protocol::SlowDisk::kHangsMs)
       add(Warn, "dataservers", name + " hangs",
           fmt::format("A request has waited for {}. {}", rough_time(disk.oldest_ms / 1000), advice));
-    else
-      add(disk.median_ms < kBusyDiskMsMax ? Note : Warn, "dataservers", name + " is slow",
+    else if (disk.median_ms >= protocol::SlowDisk::kSlowMs)
+      add(disk.median_ms < kBusyDiskMsMax && !server.rest_seconds ? Note : Warn, "dataservers", name + " is slow",
           fmt::format("A request takes {} ms. {}", disk.median_ms, advice));
+    else if (server.rest_seconds)
+      add(Warn, "dataservers", name + " is slow", advice);
   }
 
   std::string how_to_make_room() const {
@@ -276,8 +282,11 @@ class Judge {
     const auto is_short = [](const Health::Copies& range) { return range.complete < range.wanted; };
     if (std::ranges::none_of(health_.ranges, is_short)) return;
     const bool is_under_way = std::ranges::any_of(health_.dataservers, &Health::Dataserver::is_filling);
+    const auto rests = [](const Health::Dataserver& server) { return server.answers && server.rest_seconds; };
     add(is_under_way ? Busy : Warn, "copies", "Some blocks have fewer copies than they should",
-        "Other dataservers make them, if there are enough of them with space.");
+        std::ranges::any_of(health_.dataservers, rests)
+            ? "The slow disk catches up when it is tried again."
+            : "Other dataservers make them, if there are enough of them with space.");
   }
 
   const Health& health_;

@@ -32,6 +32,8 @@ struct Health {
     std::string boot = {};  // of its machine; empty: not known
     bool is_volatile = false;
     std::optional<protocol::SlowDisk> slow_disk = {};
+    /// It has left replica sets for its slow disk, and is taken back after so long.
+    std::optional<std::uint64_t> rest_seconds = {};
   };
   /// Who holds a range.
   struct Copies {

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/assert.h"
@@ -41,6 +42,12 @@ void HolderKeeper::start(const PlanOptions& options) {
   scope_.spawn(run());
 }
 
+std::optional<Duration> HolderKeeper::rest_left(Slot slot) const {
+  const std::optional<Time> until = plan_ ? plan_->rests_until(slot, leading_.loop.now()) : std::nullopt;
+  if (!until) return std::nullopt;
+  return *until - leading_.loop.now();
+}
+
 Task<void> HolderKeeper::run() {
   Time awake_at = leading_.loop.now();
   while (!leading_.submitter.failure()) {
@@ -58,7 +65,13 @@ Task<void> HolderKeeper::run() {
 }
 
 Task<bool> HolderKeeper::change_lists(const RingState* ring) {
+  std::set<Slot> at_work = plan_->not_to_be_called();
+  std::erase_if(at_work, [this](Slot slot) { return rest_left(slot).has_value(); });
   SetHolders command{plan_->next(*ring, *leading_.map.watch(), leading_.loop.now())};
+  for (const Slot slot : at_work)
+    if (const std::optional<Duration> rest = rest_left(slot))
+      leading_.env.log.warn("writes go on without a slow disk slot={} address={} seconds={}", slot,
+                            ring->cluster.addresses[slot], std::chrono::ceil<std::chrono::seconds>(*rest).count());
   heartbeats_.do_not_call(plan_->not_to_be_called());
   if (command.changes.empty())
     if (auto change = primary_plan_.next(*ring, *leading_.map.watch(), leading_.loop.now()))

@@ -17,6 +17,8 @@ class HolderKeeper {
   HolderKeeper(Leading& leading, Heartbeats& heartbeats) : leading_(leading), heartbeats_(heartbeats) {}
 
   void start(const PlanOptions& options);
+  /// How long the dataserver still stays out of the lists that it has left for its slow disk. Nothing: it does not.
+  std::optional<Duration> rest_left(Slot slot) const;
 
  private:
   Task<void> run();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/rare.h"
 #include "metaserver/placement/primaries.h"
 
 namespace mendfs::metaserver {
@@ -112,10 +113,11 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
   const auto is_fit = [&](Slot slot, const HolderList& list) {
     return look.is_well(slot) && watch.is_source(slot, list, ring);
   };
+  slow_disks_.note(look);
   std::vector<const HolderList*> unsettled;
   for (const auto& [range, list] : ring.lists->lists()) {
-    const bool is_emptied = has_leaving_holder(look, list);
-    if (list.holders.size() == list.copy_count && !is_emptied && look.is_whole(list) && !look.blocker(list)) continue;
+    const bool has_leaver = has_leaving_holder(look, list) || slow_disks_.leaver(range, now);
+    if (list.holders.size() == list.copy_count && !has_leaver && look.is_whole(list) && !look.blocker(list)) continue;
     unsettled.push_back(&list);
   }
   std::erase_if(missing_, [&](const auto& known) {
@@ -139,7 +141,8 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
   const auto goes_first = [&](const HolderList* list) {
     if (!has_leaving_holder(look, *list) && sources_of(look, *list).size() >= list->copy_count) return false;
     const auto missing = missing_.find(list->range);
-    const bool is_awaited = missing != missing_.end() && now < missing->second.since + options_.replace_after;
+    const bool is_awaited = missing != missing_.end() && now < missing->second.since + options_.replace_after &&
+                            !awaits_slow(look, missing->second);
     return is_awaited || awaits_a_holder(look, *list);
   };
   if (!changes.empty() || !muted_.empty() || std::ranges::any_of(unsettled, goes_first)) return changes;
@@ -149,11 +152,16 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
 std::optional<std::vector<Slot>> HolderPlan::next_holders(RingLook& look, const HolderList& list) {
   if (list.holders.size() < list.copy_count) missing_.try_emplace(list.range, Missing{look.now, {}});
   if (auto holders = without_failed(look, list)) return holders;
+  if (auto holders = with_slow_back(look, list)) return holders;
   if (auto holders = with_replacements(look, list)) return holders;
   if (auto holders = without_given_up(look, list)) return holders;
   // Primaries::order() then puts such a source first.
   const auto is_well = [&](Slot slot) { return look.is_well(slot); };
   if (has_outdated_primary(look, list) && std::ranges::any_of(sources_of(look, list), is_well)) return list.slots();
+  // A move that is done ends first, so that the holder which it is to take away does not stay.
+  const bool is_moved = list.holders.size() > list.copy_count && look.is_whole(list);
+  if (const auto slow = slow_disks_.leaver(list.range, look.now); slow && !is_moved)
+    return without_slow(look, list, *slow);
   // One filling at a time.
   if (!look.is_whole(list) && !waits_only_for_room(look, list)) return without_overbooked(look, list);
   if (list.holders.size() > list.copy_count) return without(list.slots(), {look.leaver(list.range)});
@@ -185,6 +193,40 @@ std::optional<std::vector<Slot>> HolderPlan::without_failed(RingLook& look, cons
   if (staying.size() < list.copy_count)
     missing_.try_emplace(list.range, Missing{look.now, {}}).first->second.left.insert(failed.begin(), failed.end());
   return staying;
+}
+
+std::optional<std::vector<Slot>> HolderPlan::without_slow(RingLook& look, const HolderList& list, Slot slow) {
+  if (!look.is_silent(slow)) {
+    look.muted.insert(slow);
+    return std::nullopt;
+  }
+  rare_branch<"lists: a slow disk leaves">();
+  trust_.note_slowness(slow, look.now);
+  if (list.holders.size() <= list.copy_count) missing_[list.range] = {look.now, {slow}, slow};
+  return without(list.slots(), {slow});
+}
+
+/// Speed is worth one copy at most. If a second one is in doubt, the slow disk is back at once, and writes need not
+/// wait for the holder that has failed.
+std::optional<std::vector<Slot>> HolderPlan::with_slow_back(RingLook& look, const HolderList& list) {
+  const auto missing = missing_.find(list.range);
+  if (missing == missing_.end() || !missing->second.slow || list.has(*missing->second.slow)) return std::nullopt;
+  const bool is_needed = list.holders.size() + 1 < list.copy_count || look.has_trouble(list);
+  if (!is_needed || !look.has_source(list, list.slots())) return std::nullopt;
+  const Slot slow = *missing->second.slow;
+  trust_.end_rest(slow, look.now);
+  if (!look.is_well(slow)) return std::nullopt;
+  rare_branch<"lists: a slow disk is needed before its time">();
+  missing->second.slow.reset();
+  look.give(slow, list.range);
+  trust_.note_return(slow);
+  return exchanged(list, slow, slow);
+}
+
+/// It is alive and has nearly all of the range, so nobody takes its place, however short `replace_after` is.
+bool HolderPlan::awaits_slow(const RingLook& look, const Missing& missing) const {
+  if (!missing.slow || look.ring.leaving.contains(*missing.slow)) return false;
+  return trust_.rests_until(*missing.slow, look.now) && !look.stays_away(*missing.slow) && !look.hangs(*missing.slow);
 }
 
 /// In one step, so that there are never fewer holders than writes need. If only a host that has a copy has room, it
@@ -234,7 +276,8 @@ std::optional<std::vector<Slot>> HolderPlan::with_one_more(RingLook& look, const
       else if (!look.ring.cluster.addresses[slot].empty())
         is_awaited = true;
     }
-    const bool is_overdue = look.now >= missing->second.since + options_.replace_after;
+    const bool is_overdue =
+        look.now >= missing->second.since + options_.replace_after && !awaits_slow(look, missing->second);
     if (!next && (!is_awaited || is_overdue)) next = look.choose(list, leaver, RingLook::Purpose::Repair);
   } else {
     const auto leaver =

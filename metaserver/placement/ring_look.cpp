@@ -76,6 +76,16 @@ bool RingLook::stays_away(Slot slot, Duration longer) const {
 
 bool RingLook::is_given_up(Slot slot) const { return ring.leaving.contains(slot) && stays_away(slot, kGiveUpAfter); }
 
+bool RingLook::hangs(Slot slot) const {
+  const SlotView& view = watch.view(slot);
+  return view.reachable && view.last->slow_disk && view.last->slow_disk->oldest_ms >= protocol::SlowDisk::kHangsMs;
+}
+
+bool RingLook::is_being_filled(Slot slot) const {
+  const SlotView& view = watch.view(slot);
+  return view.reachable && !std::ranges::all_of(view.last->ranges, &protocol::RangeProgress::complete);
+}
+
 bool RingLook::is_behind(Slot slot, const HolderList& list) const {
   const SlotView& view = watch.view(slot);
   if (!view.reachable || view.last->identity.generation != ring.slots[slot].generation) return false;
@@ -126,13 +136,24 @@ bool RingLook::is_whole(const HolderList& list) const {
   });
 }
 
+bool RingLook::has_trouble(const HolderList& list) const {
+  const auto is_lacking = [&](const protocol::RangeProgress& held) {
+    return held.range == list.range && held.list == list.number && !held.complete;
+  };
+  const auto is_in_trouble = [&](const Holder& holder) {
+    const SlotView& view = watch.view(holder.slot);
+    return has_failed(holder.slot) || (view.reachable && std::ranges::any_of(view.last->ranges, is_lacking));
+  };
+  return blocker(list) || std::ranges::any_of(list.holders, is_in_trouble);
+}
+
 bool RingLook::is_well(Slot slot) const {
   const SlotView& view = watch.view(slot);
   const SlotRecord& record = ring.slots[slot];
   return !ring.cluster.addresses[slot].empty() && view.reachable && !ring.leaving.contains(slot) &&
          !muted.contains(slot) && view.last->identity.generation == record.generation && record.confirmed_term != 0 &&
          record.confirmed_term == record.granted_term && view.last->start_id == record.granted_to &&
-         trust_.has(slot, now);
+         trust_.has(slot, now) && !hangs(slot);
 }
 
 bool RingLook::fits(Slot slot, Range range, Purpose purpose) const {

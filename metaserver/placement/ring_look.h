@@ -30,6 +30,10 @@ class RingLook {
   bool stays_away(Slot slot, Duration longer = {}) const;
   /// A person has said that it will not come back, or has it emptied and it stays away.
   bool is_given_up(Slot slot) const;
+  /// It answers, and says that a request to its disk has not ended for a long time.
+  bool hangs(Slot slot) const;
+  /// It answers, and says that it lacks some of what it is to hold.
+  bool is_being_filled(Slot slot) const;
   /// It was complete until it lost power: at most what was not synced then is missing.
   bool is_behind(Slot slot, const HolderList& list) const;
   /// Who keeps the range's writes waiting.
@@ -38,8 +42,10 @@ class RingLook {
   bool has_source(const HolderList& list, const std::vector<Slot>& among) const;
   /// All its holders are complete.
   bool is_whole(const HolderList& list) const;
+  /// A holder has failed, blocks writes, or says that it is not complete.
+  bool has_trouble(const HolderList& list) const;
 
-  /// It answers with its own store, takes writes, and has not failed a moment ago.
+  /// It answers with its own store, takes writes, and has not failed or been slow a moment ago.
   bool is_well(Slot slot) const;
   /// It is being given as many copies as it may at a time, or one that may take all its free space.
   bool is_busy(Slot slot) const {
@@ -82,7 +88,7 @@ class RingLook {
   const Time now;
   const Topology topology;
   DiskUse disks;
-  /// These answer, but block writes: they count as not well.
+  /// These answer, but block writes or slow them: they count as not well.
   std::set<Slot> muted;
 
  private:

@@ -78,7 +78,7 @@ struct LeaderService::Parts {
         snapshot_answers(leading, snapshots, scheduler, snapshot_space),
         mounts(leading, gate, heartbeats, lists, creator, space, locks, sessions),
         paths(leading),
-        health(leading, gate, options.plan, snapshot_space),
+        health(leading, gate, options.plan, holders, snapshot_space),
         fs_methods(leading, held, lists, cuts, locks, sessions, delegations, truncates, redundancy, clones, mounts),
         folder_methods(leading, delegations, snapshot_answers),
         name_methods(leading, delegations),

@@ -14,6 +14,8 @@ constexpr std::size_t kSamplesMax = 128;
 // A disk that spins up, or a process that was stopped, makes one long request. That is no slow disk.
 constexpr std::size_t kSamplesMin = 3;
 constexpr auto kSampledTimeMin = std::chrono::seconds(5);
+// Nor is it a quick one. So its time is told, but as less than that of a slow disk.
+constexpr Duration kUnprovenTimeMax = std::chrono::milliseconds(75);
 
 }  // namespace
 
@@ -41,9 +43,11 @@ DiskTimes DiskTimer::times() const {
   std::vector<Duration> recent;
   for (auto sample = samples_.rbegin(); sample != samples_.rend() && now < sample->ended + kSamplesCountFor; ++sample)
     recent.push_back(sample->each);
-  if (recent.size() < kSamplesMin || std::reduce(recent.begin(), recent.end()) < kSampledTimeMin) return found;
+  if (recent.empty()) return found;
   std::ranges::sort(recent);
   found.median = recent[(recent.size() - 1) / 2];
+  if (recent.size() < kSamplesMin || std::reduce(recent.begin(), recent.end()) < kSampledTimeMin)
+    found.median = std::min(found.median, kUnprovenTimeMax);
   return found;
 }
 

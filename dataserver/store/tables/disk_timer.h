@@ -15,7 +15,7 @@ namespace mendfs::store {
 struct DiskTimes {
   std::uint64_t requests = 0;  // since the start
   Duration busy{};             // with these
-  Duration median{};           // of a request in the last 30 s; zero if the disk has hardly been busy
+  Duration median{};           // of a request in the last 30 s; 75 ms at most if the disk has hardly been busy
   Duration oldest{};           // the age of the oldest request that has not ended
 };
 

@@ -110,7 +110,7 @@ struct RangeProgress {
   }
 };
 
-/// A dataserver tells of its disk only if that is slow or hangs.
+/// A dataserver tells of its disk only if that hangs, is slow, or takes at least half as long as a slow one.
 struct SlowDisk {
   static constexpr std::uint64_t kSlowMs = 100;
   static constexpr std::uint64_t kHangsMs = 20'000;

@@ -26,6 +26,10 @@ class HolderModel {
     std::map<Range, int> to_fetch;        // steps until it has everything of the range; absent: it has nothing of it
     std::map<Range, std::uint64_t> list;  // of the heartbeat before
     std::set<Range> behind;               // it had everything, until it lost power
+    std::uint64_t disk_ms = 0;            // what a request takes; it says so only while it holds something
+    std::uint64_t oldest_ms = 0;          // of a request that has not ended
+    std::uint64_t dead_bytes = 0;
+    std::uint64_t dead_bytes_a_step = 0;  // what is overwritten
   };
 
   HolderModel(Slot count, std::uint32_t copies, std::uint32_t write_min, PlanOptions options = {})
@@ -105,6 +109,7 @@ class HolderModel {
 
   std::vector<Server> servers;
   std::set<Slot> cut_off;  // from each other
+  bool is_written = true;
   HolderTable lists;
   RingState ring;
   HolderPlan plan;
@@ -130,6 +135,10 @@ class HolderModel {
     reply.total_bytes = server.size;
     reply.stored_bytes = server.range_bytes * lists.ranges_of(slot).size();
     reply.free_bytes = server.size - reply.stored_bytes;
+    reply.dead_bytes = server.dead_bytes += server.dead_bytes_a_step;
+    if (is_written) reply.log_synced = static_cast<std::uint64_t>(now.count());
+    if (server.oldest_ms > 0 || (server.disk_ms > 0 && !lists.ranges_of(slot).empty()))
+      reply.slow_disk = protocol::SlowDisk{"/disk", server.disk_ms, server.oldest_ms};
     for (const auto& [range, left] : server.to_fetch) {
       const HolderList& list = *lists.find(range);
       if (!list.has(slot)) {

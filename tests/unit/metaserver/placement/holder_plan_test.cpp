@@ -61,6 +61,92 @@ TEST_CASE("a server that blocks writes is not called until it may leave, and pau
   CHECK(second <= 4);
 }
 
+TEST_CASE("a slow disk leaves, catches up, and stays out longer each time", "[plan]") {
+  HolderModel model(GENERATE(3U, 5U), 3, 2, {.replace_after = 20s});
+  model.servers[1].disk_ms = 120;
+  CHECK(model.run(30s) == 0);
+  std::vector<long> minutes_out;
+  for (int round = 0; round < 6; ++round) {
+    for (int i = 0; i < 100 && !model.lists.ranges_of(1).empty(); ++i) model.step();
+    REQUIRE(model.lists.ranges_of(1).empty());
+    const Time left = model.now;
+    // Nobody takes its place.
+    while (model.lists.ranges_of(1).empty()) {
+      for (const auto& [range, list] : model.lists.lists())
+        REQUIRE(list.holders.size() == 3 - model.servers[1].to_fetch.count(range));
+      REQUIRE(model.now < left + 1h);
+      model.step();
+    }
+    minutes_out.push_back((model.now - left) / 1min);
+    model.run(10s);
+    CHECK(model.is_whole());
+  }
+  CHECK(minutes_out == std::vector<long>{1, 2, 4, 8, 10, 10});
+  model.servers[1].disk_ms = 0;
+  CHECK(model.run(45s) == 0);
+}
+
+TEST_CASE("a slow disk leaves only when it cannot answer reads any more", "[plan]") {
+  HolderModel model(3, 3, 2);
+  model.servers[1].disk_ms = 120;
+  for (int i = 0; i < 100 && model.plan.not_to_be_called().empty(); ++i) REQUIRE(model.step() == 0);
+  CHECK(model.plan.not_to_be_called() == std::set<Slot>{1});
+  CHECK(model.run(2500ms) == 0);
+  CHECK(model.run(1s) == 3);
+  CHECK(model.plan.not_to_be_called().empty());
+}
+
+TEST_CASE("a disk costs no copy unless it alone is slow, for no reason, and writes wait for it", "[plan]") {
+  HolderModel model(3, 3, 1);
+  model.servers[1].disk_ms = 300;
+  SECTION("all are busy") { model.servers[0].disk_ms = model.servers[2].disk_ms = 60; }
+  SECTION("another one is slow too") { model.servers[0].disk_ms = 300; }
+  SECTION("it is nearly slow") { model.servers[1].disk_ms = 99; }
+  SECTION("it writes much") { model.servers[1].dead_bytes_a_step = 5U << 20; }
+  SECTION("nothing is written") { model.is_written = false; }
+  SECTION("it is being filled") { model.servers[1].to_fetch[Range{0}] = 10'000; }
+  SECTION("the others are being filled") {
+    for (const Range range : model.lists.ranges_of(0)) model.servers[0].to_fetch[range] = 10'000;
+  }
+  SECTION("it was slow for a moment") {
+    model.run(29s);
+    model.servers[1].disk_ms = 0;
+  }
+  CHECK(model.run(20min) == 0);
+}
+
+TEST_CASE("a slow disk stays where the write minimum needs it", "[plan]") {
+  HolderModel model(4, 2, 2);
+  model.servers[1].disk_ms = 300;
+  model.servers[1].oldest_ms = GENERATE(0U, 60'000U);
+  CHECK(model.run(20min) == 0);
+}
+
+TEST_CASE("a slow disk is back at once if another holder fails", "[plan]") {
+  const std::uint32_t write_min = GENERATE(1U, 2U);
+  HolderModel model(3, 3, write_min);
+  model.servers[1].disk_ms = 120;
+  REQUIRE(model.run(40s) == 3);
+  model.servers[2].state = Condition::Dead;
+  model.run(5s);
+  CHECK(model.lists.ranges_of(2).empty());
+  CHECK(model.lists.ranges_of(1).size() == 3);
+  model.run(20min);
+  CHECK(model.lists.ranges_of(1).size() == 3);
+}
+
+TEST_CASE("others take the place of a slow disk that is drained, dies or hangs while it is out", "[plan]") {
+  HolderModel model(4, 3, 2, {.replace_after = 20s});
+  model.servers[1].disk_ms = 120;
+  REQUIRE(model.run(40s) == 3);
+  SECTION("it is drained") { model.ring.leaving[1] = {}; }
+  SECTION("it dies") { model.servers[1].state = Condition::Dead; }
+  SECTION("it hangs") { model.servers[1].oldest_ms = 60'000; }
+  model.run(40s);
+  CHECK(model.lists.ranges_of(1).empty());
+  CHECK(model.is_whole());
+}
+
 TEST_CASE("of two servers that cannot reach each other one leaves, and after a short time none", "[plan]") {
   HolderModel model(3, 3, 1);
   model.run(5s);
