@@ -154,6 +154,7 @@ FolderMethods::Answer FolderMethods::handle(Subject& subject, folder_op::ListTra
   const Time end = leading_.loop.now() + kPageTakesMax;
   while (!search.is_done() && page.next.empty()) {
     co_await turn_for_long(leading_.loop);
+    co_await search.load();
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
     for (const Trashed& one : found) {
       if (one.entry.is_restored || add_to_page(page, size, describe(subject, one))) continue;

@@ -225,6 +225,7 @@ Task<Result<rpc::Value>> HealthMethods::damaged(Parameters parameters) {
 
 Task<Result<void>> HealthMethods::list_page(TreeWalk* walk, std::vector<answers::DamagedFile>* listed) {
   co_await turn_for_long(leading_.loop);
+  co_await walk->load();
   const Result<std::vector<TreeWalk::Entry>> entries = walk->next();
   if (entries.code() == ErrorCode::StaleHandle) co_return Result<void>();
   if (!entries.ok()) co_return entries.error();

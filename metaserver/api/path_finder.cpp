@@ -83,6 +83,7 @@ Task<void> PathFinder::search(std::set<InodeNumber> wanted) {
   const Time end = leading_.loop.now() + kSearchMax;
   TreeWalk walk(leading_.names);
   while (!wanted.empty() && !walk.is_done() && leading_.loop.now() < end) {
+    co_await walk.load();
     Result<std::vector<TreeWalk::Entry>> found = walk.next();
     if (found.ok())
       for (TreeWalk::Entry& entry : *found) {

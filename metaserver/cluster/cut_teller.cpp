@@ -40,7 +40,8 @@ Task<void> CutTeller::sweep(Kind kind) {
     if (board_.size() > kPendingMax / 2) board_.drop_waiting_for(failing_);
     bool has_news = false;
     if (board_.size() < kPendingMax) {
-      const Result<std::vector<PendingCuts>> page = queued(kind, after, page_size(CutBoard::kBatchMax));
+      const Result<std::vector<PendingCuts>> page =
+          co_await leading_.names.without_blocking([&] { return queued(kind, after, page_size(CutBoard::kBatchMax)); });
       if (!page.ok()) co_return;
       for (const PendingCuts& file : *page) has_news |= add(file);
       after = page->size() < page_size(CutBoard::kBatchMax) ? 0 : page->back().inode;

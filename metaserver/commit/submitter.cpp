@@ -32,6 +32,12 @@ bool is_of_files_or_sessions(const Command& command) {
                    LogRunningTime, SetAudit>(command.body);
 }
 
+/// Whether it is a step of long work, which reads many records and may as well come a moment later.
+bool is_long_work(const Command::Body& body) {
+  if (const auto* advance = std::get_if<AdvanceSnapshot>(&body)) return advance->step == AdvanceSnapshot::Step::Free;
+  return is_one_of<DropTrash, RestoreTrash, CountNames>(body);
+}
+
 /// The inode whose attributes are in the reply, beside those that were touched; 0 for none.
 InodeNumber answered_inode(const Command::Body& body) {
   return std::visit(
@@ -81,6 +87,11 @@ Error Submitter::unavailable() const {
 }
 
 Task<Result<Outcome>> Submitter::submit(Command::Body body) {
+  // Once it is in the log, all later commands would wait for its reads.
+  if (is_long_work(body)) {
+    Command command{.time = loop_.wall_now(), .epoch = epoch_, .body = body};
+    co_await member_.names().load_for(std::move(command));
+  }
   if (failure()) co_return unavailable();
   auto [promise, future] = make_promise<Result<Outcome>>(loop_);
   queue_.push_back({std::move(body), promise});

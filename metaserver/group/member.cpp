@@ -16,10 +16,13 @@ constexpr std::size_t kSegmentsKeptMax = 16;
 constexpr std::size_t kQuickSaveSize = 16u << 20;
 /// Whether what is applied has reached the log on this device is looked at so often.
 constexpr auto kLogLookEvery = std::chrono::milliseconds(1);
+/// Each try of a command begins anew. One that misses more records than this reads the rest on the loop, so that it
+/// ends.
+constexpr std::size_t kColdTriesMax = 2048;
 
 /// Nothing for an entry that is no command.
 Result<std::optional<std::pair<Command, Outcome>>> apply_entry(Namespace& names, LogIndex index,
-                                                               const raft::Entry& entry) {
+                                                               const raft::Entry& entry, ColdReads* cold = nullptr) {
   using Applied = std::optional<std::pair<Command, Outcome>>;
   if (entry.kind != raft::EntryKind::Command) {
     names.skip(index, entry.kind == raft::EntryKind::Start);
@@ -29,7 +32,7 @@ Result<std::optional<std::pair<Command, Outcome>>> apply_entry(Namespace& names,
   if (!command.ok())
     return Error{ErrorCode::Corruption,
                  fmt::format("entry {} of the command log is no command: {}", index, command.error().message)};
-  MENDFS_TRY(Outcome outcome, names.apply(index, *command));
+  MENDFS_TRY(Outcome outcome, names.apply(index, *command, cold));
   return Applied(std::in_place, std::move(*command), std::move(outcome));
 }
 
@@ -86,24 +89,41 @@ void Member::on_standing(const raft::Standing& standing) {
   changed_.notify_all();
 }
 
-void Member::apply(raft::Apply committed) {
-  LogIndex index = committed.first;
-  for (const raft::Entry& entry : committed.entries) {
-    if (failure_) return;
-    const Result<void> applied = apply_one(index++, entry);
-    if (!applied.ok()) return fail(applied.error());
+raft::Apply Member::apply(raft::Apply committed) {
+  auto entry = committed.entries.begin();
+  for (; entry != committed.entries.end() && !failure_; ++entry, ++committed.first) {
+    if (!waiting_) waiting_.emplace(state_.kv());
+    const Result<void> applied = apply_one(committed.first, *entry);
+    if (waiting_->reads.has_missed()) {
+      if (++waiting_->tries == 1) waiting_->command = entry->bytes;
+      break;
+    }
+    waiting_.reset();
+    if (!applied.ok()) fail(applied.error());
   }
+  if (failure_) return {};
+  committed.entries.erase(committed.entries.begin(), entry);
   if (!is_saving_) scope_.spawn(save_when_due());
+  return committed;
+}
+
+/// Nothing takes the place of names() meanwhile: a new leader and a snapshot wait until all entries are applied.
+Task<void> Member::load() {
+  co_await waiting_->reads.load();
+  if (waiting_->command.empty()) co_return;
+  Result<Command> command = decode_command(std::exchange(waiting_->command, {}));
+  if (command.ok() && std::holds_alternative<DropTrash>(command->body)) co_await names().load_for(std::move(*command));
 }
 
 Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
-  bytes_since_save_ += entry.bytes.size();
   if (entry.kind == raft::EntryKind::Members) {
     MENDFS_TRY(const std::vector<raft::Member> members, unpack<std::vector<raft::Member>>(entry.bytes));
     member_count_ = members.size();
     changed_.notify_all();
   }
-  MENDFS_TRY(auto applied, apply_entry(names(), index, entry));
+  ColdReads* const cold = waiting_->tries < kColdTriesMax ? &waiting_->reads : nullptr;
+  MENDFS_TRY(auto applied, apply_entry(names(), index, entry, cold));
+  bytes_since_save_ += entry.bytes.size();
   use_level(names().level());
   // So the state shrinks too, and a restart does not replay the deletions. And it finds the new level at once.
   if (applied && is_one_of<EndCensus, RaiseLevel>(applied->first.body)) bytes_since_save_ += options_.checkpoint_bytes;

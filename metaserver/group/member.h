@@ -34,7 +34,7 @@ struct MemberOptions {
   std::size_t checkpoint_bytes = 0;  // of un-flushed state, or of log: the state is flushed
   /// A group keeps so many entries for members that are away for a moment: they need no snapshot then.
   LogIndex entries_kept = 20'000;
-  std::size_t piece_size = 512u << 10;  // of a snapshot
+  std::size_t piece_size = 128u << 10;  // of a snapshot. The loop reads it from the disk
   raft::Options raft = {};
   raft::Observer* observer = nullptr;
 };
@@ -116,6 +116,14 @@ class Member final : private raft::StateMachine {
   Task<Result<void>> end_restore();
 
  private:
+  /// What is known of the next entry while it waits for the disk.
+  struct Waiting {
+    explicit Waiting(Kv& kv) : reads(kv) {}
+    ColdReads reads;
+    std::size_t tries = 0;
+    std::string command;  // as it is logged, from the first try until load()
+  };
+
   Task<Result<void>> enter_group();
   Task<void> found_group();
   Task<std::optional<raft::Introduction>> ask(std::string address);
@@ -123,7 +131,8 @@ class Member final : private raft::StateMachine {
   void receive(raft::Message message);
   std::string address_of(const raft::MemberId& member) const;
 
-  void apply(raft::Apply committed) override;
+  raft::Apply apply(raft::Apply committed) override;
+  Task<void> load() override;
   Result<void> apply_one(LogIndex index, const raft::Entry& entry);
   void on_standing(const raft::Standing& standing) override;
   void on_failure(const Error& error) override { fail(error); }
@@ -142,6 +151,7 @@ class Member final : private raft::StateMachine {
   std::unique_ptr<SegmentedLog> log_;
   std::unique_ptr<raft::MemberStore> store_;
   StateKeeper state_;
+  std::optional<Waiting> waiting_;
   Peers peers_;
   std::size_t member_count_ = 0;  // as of the last entry applied
   raft::Standing standing_;

@@ -121,6 +121,7 @@ Task<void> BlockPaths::search(std::set<Place> wanted) {
 
 Task<void> BlockPaths::search_tree(TreeWalk walk, KeptIn kept_in, Candidates* candidates, Time end) {
   while (!walk.is_done() && leading_.loop.now() < end && !are_all_tops(*candidates)) {
+    co_await walk.load();
     const Result<std::vector<TreeWalk::Entry>> entries = walk.next();
     if (entries.ok())
       for (const TreeWalk::Entry& entry : *entries)

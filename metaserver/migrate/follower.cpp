@@ -127,7 +127,8 @@ Task<Result<bool>> Follower::walk(InodeNumber folder, std::vector<StorageSetting
       co_await turn_for_long(leading_.loop);
     }
     if (!page.end) {
-      MENDFS_CO_TRY(page, leading_.names.read_directory(folder, page.next, kNamesAtOnce));
+      const auto read_page = [&] { return leading_.names.read_directory(folder, page.next, kNamesAtOnce); };
+      MENDFS_CO_TRY(page, co_await leading_.names.without_blocking(read_page));
     }
     std::vector<protocol::Dentry> entries = std::exchange(page.entries, {});
     changed = leading_.feed.changed_names(folder, changed.up_to);

@@ -61,6 +61,13 @@ Result<void> check_epoch(State& state, const Command& command) {
   return {};
 }
 
+Result<std::string> carry_out(Context& context, const Command::Body& command) {
+  MENDFS_TRY(std::string reply, std::visit([&](const auto& body) { return apply_body(context, body); }, command));
+  MENDFS_TRY_VOID(save_for_snapshots(context.state));
+  MENDFS_TRY_VOID(update_sums(context, quotas_for(command)));
+  return reply;
+}
+
 }  // namespace
 
 Result<void> Namespace::load() {
@@ -86,10 +93,15 @@ Result<std::optional<Outcome>> Namespace::remembered(const protocol::CallHeader&
   return std::optional<Outcome>(outcome_of(std::move(*reply)));
 }
 
-Result<Outcome> Namespace::apply(std::uint64_t index, const Command& command) {
+Result<Outcome> Namespace::apply(std::uint64_t index, const Command& command, ColdReads* cold) {
   MENDFS_ASSERT(index == applied_index_ + 1);
   const AtLevel of_state(level_);
-  Result<Outcome> outcome = apply_once(index, command);
+  const auto once = [&] { return apply_once(index, command); };
+  Result<Outcome> outcome = cold != nullptr ? state_.from_memory(*cold, once) : once();
+  if (cold != nullptr && cold->has_missed()) {
+    state_.discard();
+    return not_in_memory();
+  }
   if (!outcome.ok()) return outcome;
   applied_index_ = index;
   if (is_one_of<BeginEpoch, RaiseLevel>(command.body)) {
@@ -109,6 +121,7 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
   }
 
   Result<std::string> body = apply_new(index, command);
+  if (state_.has_missed()) return not_in_memory();
   if (!body.ok()) state_.discard();
   if (!body.ok() && is_damage(body.code())) return body.error();
   Outcome outcome;
@@ -136,6 +149,7 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
     reply.body = outcome.body;
     MENDFS_TRY_VOID(keep_reply(state_, kept_sequences_, *call, std::move(reply)));
   }
+  if (state_.has_missed()) return not_in_memory();
   state_.accept();
   return outcome;
 }
@@ -143,10 +157,31 @@ Result<Outcome> Namespace::apply_once(std::uint64_t index, const Command& comman
 Result<std::string> Namespace::apply_new(std::uint64_t index, const Command& command) {
   MENDFS_TRY_VOID(check_epoch(state_, command));
   Context context{state_, paths_, queues_, index, command.time, command.epoch};
-  MENDFS_TRY(std::string reply, std::visit([&](const auto& body) { return apply_body(context, body); }, command.body));
-  MENDFS_TRY_VOID(save_for_snapshots(state_));
-  MENDFS_TRY_VOID(update_sums(context, quotas_for(command.body)));
-  return reply;
+  return carry_out(context, command.body);
+}
+
+Task<void> Namespace::load_for(Command command) {
+  std::vector<Command> parts;
+  // A try ends at the first record that is missing. Many small ones find all that is missing in a few rounds.
+  if (const auto* drop = std::get_if<DropTrash>(&command.body)) {
+    for (const std::uint64_t id : drop->ids)
+      parts.push_back({.time = command.time, .epoch = command.epoch, .body = DropTrash{.ids = {id}}});
+  } else {
+    parts.push_back(std::move(command));
+  }
+  return load_each(std::move(parts), [this](const Command& part) { return rehearse(part); });
+}
+
+/// It has caches of its own, as these would keep what never happens.
+Result<void> Namespace::rehearse(const Command& command) {
+  const AtLevel of_state(level_);
+  DirectoryPaths paths;
+  WorkQueues queues;
+  Context context{state_, paths, queues, applied_index_ + 1, command.time, command.epoch};
+  const Result<std::string> reply = carry_out(context, command.body);
+  state_.discard();
+  if (!reply.ok()) return reply.error();
+  return {};
 }
 
 void Namespace::skip(std::uint64_t index, bool is_start) {

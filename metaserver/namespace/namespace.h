@@ -119,7 +119,10 @@ class Namespace {
   Level level() const { return level_; }
 
   /// Requires: index == applied_index() + 1.
-  Result<Outcome> apply(std::uint64_t index, const Command& command);
+  /// With `cold` it reads only what is in memory. Busy: nothing has happened. Call it again after ColdReads::load().
+  Result<Outcome> apply(std::uint64_t index, const Command& command, ColdReads* cold = nullptr);
+  /// Brings into memory what the command would read if it were applied now. It changes nothing.
+  Task<void> load_for(Command command);
   /// Entry `index` of the log is no command. `is_start`: the commands after it are those of another start of a
   /// metaserver.
   void skip(std::uint64_t index, bool is_start);
@@ -136,6 +139,15 @@ class Namespace {
   template <class Read>
   auto without_blocking(Read read) {
     return state_.without_blocking(std::move(read));
+  }
+  /// Brings into memory what `read` needs for each of the items. All that is missing is loaded together.
+  template <class Item, class Read>
+  Task<void> load_each(std::vector<Item> items, Read read) {
+    const auto read_all = [&] {
+      for (const Item& item : items) (void)read(item);
+      return true;
+    };
+    (void)co_await without_blocking(read_all);
   }
 
   // Reads. StaleHandle: the inode is gone. Those up to resolve() also take numbers in snapshots, and find ".snap".
@@ -327,6 +339,7 @@ class Namespace {
  private:
   Result<Outcome> apply_once(std::uint64_t index, const Command& command);
   Result<std::string> apply_new(std::uint64_t index, const Command& command);
+  Result<void> rehearse(const Command& command);
   Result<InodeRecord> find(InodeNumber parent, const std::string& name);
   Result<protocol::Attributes> find_snapshots_directory(InodeNumber directory);
   Result<protocol::Attributes> look_up_in_snapshot(InodeNumber parent, const std::string& name);

@@ -366,7 +366,10 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
   MENDFS_TRY(const std::vector<InodeNumber> inodes, queues_.list(state_, queue, after, count_max));
   std::vector<PendingCuts> files;
   for (const InodeNumber inode : inodes) {
-    MENDFS_TRY(InodeRecord record, load_named_inode(state_, inode));
+    Result<InodeRecord> found = load_named_inode(state_, inode);
+    // All that are not in memory are then loaded together.
+    if (found.code() == ErrorCode::Busy) continue;
+    MENDFS_TRY(InodeRecord record, std::move(found));
     std::vector<protocol::CutRecord> before;
     // Whoever still writes to a layer of the file must not get past its cut.
     if (!record.attributes.below.empty()) before = protocol::records_of(protocol::ref_of(record.attributes));
@@ -386,6 +389,7 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
                      std::move(before),
                      record.untold_truncate ? record.untold_truncate->index : 0});
   }
+  if (files.size() < inodes.size()) return not_in_memory();
   return files;
 }
 

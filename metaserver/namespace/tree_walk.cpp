@@ -22,6 +22,11 @@ Result<void> TreeWalk::add_snapshots(const Directory& folder) {
   return {};
 }
 
+Task<void> TreeWalk::load() {
+  const Directory& at = left_.back();
+  (void)co_await names_.without_blocking([&] { return names_.read_directory(at.inode, at.cookie, kPageSize); });
+}
+
 Result<std::vector<TreeWalk::Entry>> TreeWalk::next() {
   const Directory at = std::move(left_.back());
   left_.pop_back();

@@ -33,6 +33,8 @@ class TreeWalk {
       : names_(names), snapshots_(Snapshots::PassedOver), left_{{top, std::move(path), 0}} {}
 
   bool is_done() const { return left_.empty(); }
+  /// Brings the page that next() reads into memory, and keeps the loop free.
+  Task<void> load();
   /// Perhaps none: a directory may be empty. StaleHandle: this one is gone, and the walk goes on with the next.
   Result<std::vector<Entry>> next();
 

@@ -2,11 +2,17 @@
 
 #include <utility>
 
+#include "base/rare.h"
+
 namespace mendfs::raft {
 namespace {
 
 /// A full disk is tried again after this.
 constexpr auto kStoreAgainAfter = std::chrono::milliseconds(200);
+/// A member with more entries to apply pauses before each store, like one with a slow disk. Else it could fall behind
+/// without bound, and would take that long to serve once it leads. The pause is too short to disturb an election.
+constexpr Index kBacklogMax = 1024;
+constexpr auto kBacklogPause = std::chrono::milliseconds(100);
 
 Options with_id(Options options, const MemberId& id) {
   options.self = id;
@@ -24,7 +30,8 @@ Replica::Replica(World world, Options options, Raft::Restored restored)
     : world_(std::move(world)),
       raft_(with_id(options, world_.store.id()), observed(world_, std::move(restored)), world_.random,
             world_.loop.now()),
-      storing_(world_.loop) {
+      storing_(world_.loop),
+      backlog_ended_(world_.loop) {
   wake_at(world_.loop.now());
 }
 
@@ -85,9 +92,12 @@ void Replica::act(Output output) {
   for (Message& message : output.messages) world_.send(std::move(message));
   for (Store& store : output.stores) stores_.push_back(std::move(store));
   if (!is_storing_ && !stores_.empty()) scope_.spawn(store());
-  if (!output.apply.entries.empty()) world_.machine.apply(std::move(output.apply));
-  answer_reads(output);
-  if (output.standing) world_.machine.on_standing(*output.standing);
+  if (!output.apply.entries.empty()) apply(std::move(output.apply));
+  if (backlog_.empty())
+    answer_reads(output.reads);
+  else
+    backlog_.back().reads.insert(backlog_.back().reads.end(), output.reads.begin(), output.reads.end());
+  if (output.standing) tell_standing(*output.standing);
   for (const EntriesWanted& wanted : output.entries_wanted) {
     Result<std::vector<Entry>> entries = world_.store.read(wanted.first, wanted.last);
     if (!entries.ok()) return fail(entries.error());
@@ -103,14 +113,56 @@ void Replica::act(Output output) {
   }
 }
 
-void Replica::answer_reads(const Output& output) {
-  for (const std::uint64_t id : output.reads) {
+void Replica::apply(Apply committed) {
+  if (!backlog_.empty()) return backlog_.push_back({std::move(committed)});
+  Apply rest = world_.machine.apply(std::move(committed));
+  if (rest.entries.empty()) return;
+  backlog_.push_back({std::move(rest)});
+  scope_.spawn(apply_backlog());
+}
+
+/// Raft goes on meanwhile, so the others hear this member, however long its disk takes.
+Task<void> Replica::apply_backlog() {
+  rare_branch<"raft: an entry waits for the disk">();
+  for (bool needs_disk = true; !backlog_.empty();) {
+    Task<void> pause = needs_disk ? world_.machine.load() : turn_for_long(world_.loop);
+    co_await std::move(pause);
+    Apply& first = backlog_.front().entries;
+    first = world_.machine.apply(std::move(first));
+    needs_disk = !first.entries.empty();
+    if (needs_disk) continue;
+    answer_reads(backlog_.front().reads);
+    backlog_.pop_front();
+  }
+  backlog_ended_.notify_all();
+  if (const std::optional<Standing> standing = std::exchange(due_standing_, std::nullopt))
+    world_.machine.on_standing(*standing);
+}
+
+Index Replica::backlog_size() const {
+  if (backlog_.empty()) return 0;
+  return backlog_.back().entries.first + backlog_.back().entries.entries.size() - backlog_.front().entries.first;
+}
+
+/// A new leader serves only when it has applied all that earlier leaders have left.
+void Replica::tell_standing(Standing standing) {
+  refuse_reads("another metaserver leads, or none");
+  due_standing_.reset();
+  if (standing.leads && !backlog_.empty()) {
+    rare_branch<"raft: a new leader waits for its disk">();
+    due_standing_ = standing;
+    standing.leads = false;
+  }
+  world_.machine.on_standing(standing);
+}
+
+void Replica::answer_reads(const std::vector<std::uint64_t>& ids) {
+  for (const std::uint64_t id : ids) {
     const auto read = reads_.find(id);
     if (read == reads_.end()) continue;
     read->second.set(Result<void>());
     reads_.erase(read);
   }
-  if (output.standing) refuse_reads("another metaserver leads, or none");
 }
 
 void Replica::refuse_reads(const std::string& why) {
@@ -130,6 +182,10 @@ void Replica::wake_at(Time when) {
 Task<void> Replica::store() {
   is_storing_ = true;
   while (!stores_.empty()) {
+    if (backlog_size() > kBacklogMax) {
+      auto ended = backlog_ended_.next();
+      (void)co_await ended.until(world_.loop.now() + kBacklogPause);
+    }
     std::vector<Store> batch = std::exchange(stores_, {});
     const std::uint64_t number = batch.back().number;
     const Result<void> done = co_await perform(std::move(batch));
@@ -152,6 +208,8 @@ Task<Result<void>> Replica::perform(std::vector<Store> batch) {
     std::optional<SnapshotMark> installed = store.install;
     together.push_back(std::move(store));
     if (!installed) continue;
+    // These entries belong to the state that is about to go. Raft gives out no others until this store is done.
+    while (!backlog_.empty()) (void)co_await backlog_ended_.next();
     MENDFS_CO_TRY_VOID(co_await world_.machine.sync_pieces());
     MENDFS_CO_TRY_VOID(co_await save(std::exchange(together, {})));
     MENDFS_CO_TRY_VOID(co_await world_.machine.install(std::move(*installed)));

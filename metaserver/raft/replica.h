@@ -5,6 +5,7 @@
 // Loop thread only.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -24,8 +25,11 @@ namespace mendfs::raft {
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
-  /// In order, each entry once in the life of the process. Those that are no commands only move its index.
-  virtual void apply(Apply committed) = 0;
+  /// In order, each entry once in the life of the process. Those that are no commands only move its index. Returns
+  /// the entries from the first one that would wait for the disk. They are given again after load().
+  virtual Apply apply(Apply committed) = 0;
+  /// Brings more of what that entry reads into memory, and keeps the loop free.
+  virtual Task<void> load() = 0;
   /// While `leads` holds, clients are served. What was proposed before and has not come back is of unknown outcome.
   virtual void on_standing(const Standing& standing) = 0;
   /// Final: the disk failed, and nothing more happens.
@@ -87,9 +91,19 @@ class Replica {
   const Configuration& configuration() const { return raft_.configuration(); }
 
  private:
+  /// Committed entries that wait for the state machine, and the reads that wait for them.
+  struct Unapplied {
+    Apply entries;
+    std::vector<std::uint64_t> reads = {};
+  };
+
   void drive();
   void act(Output output);
-  void answer_reads(const Output& output);
+  void apply(Apply committed);
+  Task<void> apply_backlog();
+  Index backlog_size() const;
+  void tell_standing(Standing standing);
+  void answer_reads(const std::vector<std::uint64_t>& ids);
   void refuse_reads(const std::string& why);
   void wake_at(Time when);
   Task<void> store();
@@ -106,6 +120,9 @@ class Replica {
   Mutex storing_;
   bool has_failed_ = false;
   std::vector<Store> stores_;
+  std::deque<Unapplied> backlog_;
+  Signal backlog_ended_;
+  std::optional<Standing> due_standing_;  // it leads, and says so when the backlog has ended
   std::uint64_t read_count_ = 0;
   std::map<std::uint64_t, Promise<Result<void>>> reads_;
   std::optional<TimerId> timer_;

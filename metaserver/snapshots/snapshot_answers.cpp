@@ -127,6 +127,7 @@ SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::Com
   std::size_t size = 0;
   const Time end = leading_.loop.now() + kSnapshotPageTakesMax;
   for (std::size_t count = 1; !diff.is_done(); ++count) {
+    co_await diff.load();
     MENDFS_CO_TRY(std::optional<protocol::PathChange> change, diff.next());
     if (change) size += pack(page.changes.emplace_back(std::move(*change))).size();
     if (size >= kSnapshotPageBytes || (leading_.loop.now() > end && diff.cursor() != after)) {

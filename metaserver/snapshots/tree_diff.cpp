@@ -124,6 +124,14 @@ Result<void> TreeDiff::read_more(Folder& folder) {
   return {};
 }
 
+Task<void> TreeDiff::load() {
+  if (top_ || !folders_.back().left.empty() || folders_.back().is_read) co_return;
+  const Folder& folder = folders_.back();
+  Namespace& names = subject_.names();
+  std::vector<InodeNumber> sides{folder.before, folder.after};
+  co_await names.load_each(std::move(sides), [&](InodeNumber side) { return page_of(names, side, folder.cookie); });
+}
+
 Result<std::optional<PathChange>> TreeDiff::next() {
   Pair pair;
   if (top_) {

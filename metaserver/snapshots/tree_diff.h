@@ -31,6 +31,8 @@ class TreeDiff {
   /// Goes on after the path `cursor`; from the beginning if that is empty.
   Result<void> begin(Pair top, const std::string& cursor);
   bool is_done() const { return !top_ && folders_.empty(); }
+  /// Brings the listings that next() is about to read into memory, and keeps the loop free. Requires: !is_done().
+  Task<void> load();
   /// Looks at one more name.
   Result<std::optional<protocol::PathChange>> next();
   /// Returns the path that was looked at last.

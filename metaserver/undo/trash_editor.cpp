@@ -103,6 +103,7 @@ Task<Result<void>> TrashEditor::find_candidates(Subject& subject, RestoreChoice&
   }
   for (TrashSearch search(subject); !search.is_done();) {
     co_await turn_for_long(leading_.loop);
+    co_await search.load();
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
     MENDFS_CO_TRY_VOID(add_candidates(subject, found, numbers, choice));
   }
@@ -196,6 +197,7 @@ Task<Result<FolderReply>> TrashEditor::empty(Subject& subject) {
   Ids ids;
   for (TrashSearch search(subject); !search.is_done();) {
     co_await turn_for_long(leading_.loop);
+    co_await search.load();
     MENDFS_CO_TRY(const std::vector<Trashed> found, search.next());
     for (const Trashed& one : found) {
       // Orphans stay: whoever empties the whole trash to make space may not know of them.

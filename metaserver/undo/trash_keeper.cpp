@@ -56,7 +56,7 @@ Task<Result<Progress>> TrashKeeper::step() {
   co_return progress;
 }
 
-Task<Result<bool>> TrashKeeper::update_shares() { co_return shares_.update(leading_.loop.now()); }
+Task<Result<bool>> TrashKeeper::update_shares() { return shares_.update(leading_.loop.now()); }
 
 /// A filesystem of level 16 has no trash until its names are counted.
 Task<Result<bool>> TrashKeeper::count_names() {
@@ -72,25 +72,41 @@ Task<Result<void>> TrashKeeper::drop(DropTrash command) {
   co_return co_await leading_.commit(std::move(body));
 }
 
+/// It goes on past what is not in memory, so that all of that is loaded together.
+Result<std::vector<TrashRecord>> TrashKeeper::due_entries() {
+  MENDFS_TRY(const std::vector<std::uint64_t> ids,
+             leading_.names.trash_due(leading_.loop.wall_now(), page_size(kDroppedAtOnce), expired_through_));
+  std::vector<TrashRecord> entries;
+  for (const std::uint64_t id : ids) {
+    Result<std::optional<TrashRecord>> entry = leading_.names.trash_entry(id);
+    if (entry.code() == ErrorCode::Busy) continue;
+    if (!entry.ok()) return entry.error();
+    if (!*entry) return leading_.names.damaged("the metadata store lacks an entry of the trash");
+    // Only brought into memory here: expire() reads it, and meets any error.
+    if ((*entry)->is_directory) (void)leading_.names.folder((*entry)->inode);
+    entries.push_back(std::move(**entry));
+  }
+  return entries;
+}
+
 Task<Result<bool>> TrashKeeper::expire() {
   if (leading_.loop.now() < next_pass_) co_return false;
-  MENDFS_CO_TRY(const std::vector<std::uint64_t> due,
-                leading_.names.trash_due(leading_.loop.wall_now(), page_size(kDroppedAtOnce), expired_through_));
+  const auto read_due = [this] { return due_entries(); };
+  MENDFS_CO_TRY(const std::vector<TrashRecord> due, co_await leading_.names.without_blocking(read_due));
   DropTrash command;
   std::map<InodeNumber, std::uint64_t> dropped_from;
-  for (const std::uint64_t id : due) {
-    MENDFS_CO_TRY(const std::optional<TrashRecord> entry, leading_.names.trash_entry(id));
-    if (!entry) co_return leading_.names.damaged("the metadata store lacks an entry of the trash");
-    expired_through_ = {entry->until, id};
-    const Duration keep(entry->until - std::max<WallTime>(entry->time, 0));
-    bool goes = clock_.has_passed(keep, {Series::TrashEntries, id, entry->time}) && !gate_.holds_inode(entry->inode);
-    if (goes && entry->is_directory) {
-      MENDFS_CO_TRY(const FolderRecord folder, leading_.names.folder(entry->inode));
-      goes = folder.trash_count == dropped_from[entry->inode];
+  for (const TrashRecord& entry : due) {
+    expired_through_ = {entry.until, entry.id};
+    const Duration keep(entry.until - std::max<WallTime>(entry.time, 0));
+    bool goes =
+        clock_.has_passed(keep, {Series::TrashEntries, entry.id, entry.time}) && !gate_.holds_inode(entry.inode);
+    if (goes && entry.is_directory) {
+      MENDFS_CO_TRY(const FolderRecord folder, leading_.names.folder(entry.inode));
+      goes = folder.trash_count == dropped_from[entry.inode];
     }
     if (goes) {
-      command.ids.push_back(id);
-      ++dropped_from[entry->parent];
+      command.ids.push_back(entry.id);
+      ++dropped_from[entry.parent];
     } else {
       ++waiting_count_;
     }
@@ -105,7 +121,7 @@ Task<Result<bool>> TrashKeeper::expire() {
 }
 
 Task<Result<bool>> TrashKeeper::limit_count() {
-  MENDFS_CO_TRY(const TrashTotals totals, leading_.names.trash_totals());
+  MENDFS_CO_TRY(TrashTotals totals, leading_.names.trash_totals());
   if (totals.count <= plan_.trash_count_max) co_return false;
   shares_.begin(leading_.loop.now());
   if (!shares_.is_current()) co_return true;
@@ -118,6 +134,9 @@ Task<Result<bool>> TrashKeeper::limit_count() {
     turn = {.uid = uid, .page = *page, .after = limited_through_[uid]};
   }
   if (most == 0) co_return false;
+  co_await shares_.load_page(turn.page);
+  MENDFS_CO_TRY(totals, leading_.names.trash_totals());
+  if (totals.count <= plan_.trash_count_max) co_return false;
   MENDFS_CO_TRY(const std::vector<TrashRecord> entries, shares_.entries_in(turn.page, turn.after));
   DropTrash command;
   command.shortage = Shortage();
@@ -241,6 +260,7 @@ Task<Result<bool>> TrashKeeper::make_room() {
     co_return false;
   }
   Turn& turn = *next;
+  co_await shares_.load_page(turn.page);
   MENDFS_CO_TRY(const std::vector<TrashRecord> entries, shares_.entries_in(turn.page, turn.after));
   DropTrash command;
   command.shortage = Shortage{wanted.lacking().begin()->first};

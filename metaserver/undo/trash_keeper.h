@@ -45,6 +45,7 @@ class TrashKeeper {
   // Each does one piece of a step, and answers whether there may be more to do.
   Task<Result<bool>> count_names();
   Task<Result<bool>> update_shares();
+  Result<std::vector<TrashRecord>> due_entries();
   Task<Result<bool>> expire();
   Task<Result<bool>> limit_count();
   Task<Result<bool>> make_room();

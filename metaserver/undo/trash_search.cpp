@@ -95,6 +95,25 @@ Result<void> TrashSearch::begin_at(const std::string& cursor) {
 
 std::string TrashSearch::cursor() const { return cursor_of(place_, first_id_); }
 
+Task<void> TrashSearch::load() {
+  Namespace& names = subject_.names();
+  const Result<std::vector<TrashedList>> lists =
+      co_await names.without_blocking([&] { return names.trashed_from(place_, page_size(kTrashedNamesAtOnce)); });
+  if (!lists.ok()) co_return;
+  std::vector<InodeNumber> parents;
+  for (const TrashedList& list : *lists) parents.push_back(list.place.parent);
+  co_await names.load_each(std::move(parents), [&](InodeNumber parent) { return names.ancestors(parent); });
+  std::vector<std::uint64_t> ids;
+  for (const TrashedList& list : *lists) {
+    const Result<const Subject::Folder*> parent = subject_.folder(list.place.parent);
+    if (parent.ok() && subject_.covers(**parent, list.name)) ids.insert(ids.end(), list.ids.begin(), list.ids.end());
+  }
+  co_await names.load_each(std::move(ids), [&](std::uint64_t id) {
+    const Result<std::optional<TrashRecord>> entry = names.trash_entry(id);
+    return entry.ok() && entry->has_value() && names.record((*entry)->inode).ok();
+  });
+}
+
 Result<std::vector<Trashed>> TrashSearch::next() {
   MENDFS_TRY(const std::vector<TrashedList> lists,
              subject_.names().trashed_from(place_, page_size(kTrashedNamesAtOnce)));

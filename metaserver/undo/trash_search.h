@@ -27,6 +27,8 @@ class TrashSearch {
   /// Says where the search goes on.
   std::string cursor() const;
   bool is_done() const { return is_done_; }
+  /// Brings what next() reads into memory, and keeps the loop free.
+  Task<void> load();
   /// Returns the next entries. There may be none, although the search is not done.
   Result<std::vector<Trashed>> next();
 

@@ -67,8 +67,8 @@ Time TrashShares::begin(Time now) {
   return begun_at_;
 }
 
-Result<bool> TrashShares::update(Time now) {
-  if (changed_ids_ == nullptr) return false;
+Task<Result<bool>> TrashShares::update(Time now) {
+  if (changed_ids_ == nullptr) co_return false;
   for (const std::uint64_t id : std::exchange(*changed_ids_, {})) changed_pages_.insert(id / page_size(kIdsInPage));
   if (is_current() && now >= unsure_read_at_ + kUnsureReadEvery) {
     changed_pages_ = unsure_pages_;
@@ -76,18 +76,25 @@ Result<bool> TrashShares::update(Time now) {
   }
   for (int i = 0; i < kPagesReadAtOnce && !is_current(); ++i) {
     if (!changed_pages_.empty()) {
-      MENDFS_TRY_VOID(read_page(*changed_pages_.begin()));
+      MENDFS_CO_TRY_VOID(co_await read_page(*changed_pages_.begin()));
       changed_pages_.erase(changed_pages_.begin());
       continue;
     }
-    MENDFS_TRY(const std::vector<TrashRecord> next, names_.trash_after(read_through_, 1));
+    MENDFS_CO_TRY(const std::vector<TrashRecord> next, names_.trash_after(read_through_, 1));
     has_read_all_ = next.empty();
     if (has_read_all_) break;
     const std::uint64_t page = next.front().id / page_size(kIdsInPage);
-    MENDFS_TRY_VOID(read_page(page));
+    MENDFS_CO_TRY_VOID(co_await read_page(page));
     read_through_ = (page + 1) * page_size(kIdsInPage) - 1;
   }
-  return !is_current();
+  co_return !is_current();
+}
+
+Task<void> TrashShares::load_page(std::uint64_t page) {
+  Result<std::vector<TrashRecord>> entries = co_await names_.without_blocking([&] { return entries_in(page, 0); });
+  if (!entries.ok()) co_return;
+  co_await names_.load_each(std::move(*entries),
+                            [this](const TrashRecord& entry) { return names_.record(entry.inode); });
 }
 
 Result<std::vector<TrashRecord>> TrashShares::entries_in(std::uint64_t page, std::uint64_t after) {
@@ -110,13 +117,14 @@ std::vector<TrashShares::Part> TrashShares::forget_page(std::uint64_t page) {
   return std::move(known.mapped());
 }
 
-Result<void> TrashShares::read_page(std::uint64_t page) {
-  MENDFS_TRY(const std::vector<TrashRecord> entries, entries_in(page, 0));
+Task<Result<void>> TrashShares::read_page(std::uint64_t page) {
+  co_await load_page(page);
+  MENDFS_CO_TRY(const std::vector<TrashRecord> entries, entries_in(page, 0));
   const std::vector<Part> before = forget_page(page);
   const bool was_unsure = unsure_pages_.erase(page) > 0;
   for (const TrashRecord& entry : entries) {
     if (!may_go_early(entry)) continue;
-    MENDFS_TRY(const InodeRecord file, names_.record(entry.inode));
+    MENDFS_CO_TRY(const InodeRecord file, names_.record(entry.inode));
     if (size_is_unsure(file) || (file.attributes.mode & protocol::kSizeIsOwed) != 0) unsure_pages_.insert(page);
     const std::uint32_t uid = file.attributes.uid;
     const std::uint64_t weight = weight_in_trash(file);
@@ -134,7 +142,7 @@ Result<void> TrashShares::read_page(std::uint64_t page) {
     if (was_unsure && std::ranges::none_of(before, is_alike))
       grown_after_ = std::min(grown_after_.value_or(UINT64_MAX), entry.id - 1);
   }
-  return {};
+  co_return Result<void>();
 }
 
 }  // namespace mendfs::metaserver

@@ -58,11 +58,13 @@ class TrashShares {
   /// From the first call on, update() has work. Answers when that was.
   Time begin(Time now);
   /// Reads a few pages. Answers whether it has more to read.
-  Result<bool> update(Time now);
+  Task<Result<bool>> update(Time now);
   /// Whether the last update() has left nothing to read.
   bool is_current() const { return has_read_all_ && changed_pages_.empty(); }
   /// The key is the owner's uid.
   const std::map<std::uint32_t, Share>& owners() const { return owners_; }
+  /// Brings the entries of a page and their inodes into memory, and keeps the loop free.
+  Task<void> load_page(std::uint64_t page);
   /// Returns the entries of a page that are above `after`, of all owners.
   Result<std::vector<TrashRecord>> entries_in(std::uint64_t page, std::uint64_t after);
   /// Returns an ID above which files have grown since the last call, or nothing if none has.
@@ -78,7 +80,7 @@ class TrashShares {
   };
 
   std::vector<Part> forget_page(std::uint64_t page);
-  Result<void> read_page(std::uint64_t page);
+  Task<Result<void>> read_page(std::uint64_t page);
 
   Namespace& names_;
   Time begun_at_{};

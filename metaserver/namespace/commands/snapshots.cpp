@@ -157,9 +157,13 @@ Result<bool> free_some_saved(Context& context, SnapshotRecord& snapshot) {
   MENDFS_TRY_VOID(context.state.scan(prefix + snapshot.freed_up_to, keys::after_prefix(prefix), collect));
   for (const std::string& key : found) {
     context.state.remove(prefix + key);
-    MENDFS_TRY_VOID(pass_on_saved(context, key));
+    const Result<void> passed = pass_on_saved(context, key);
+    // This try does not count any more. It goes on, so that all that is not in memory is loaded together.
+    if (context.state.has_missed()) continue;
+    if (!passed.ok()) return passed.error();
     snapshot.freed_up_to = key;
   }
+  if (context.state.has_missed()) return not_in_memory();
   return found.size() < kSavedFreedAtOnce;
 }
 

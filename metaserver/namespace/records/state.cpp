@@ -17,7 +17,8 @@ bool is_kept_in_memory(std::string_view key) {
 }  // namespace
 
 Error State::failed(Error error) const {
-  if (on_failure_) on_failure_(error);
+  // A record that was not in memory may look like one that is missing. The next try meets real damage again.
+  if (on_failure_ && !has_missed()) on_failure_(error);
   return error;
 }
 

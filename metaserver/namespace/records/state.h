@@ -60,13 +60,21 @@ class State {
   Task<std::invoke_result_t<Read>> without_blocking(Read read) {
     ColdReads cold(kv_);
     for (;;) {
-      cold_ = &cold;
-      auto result = read();
-      cold_ = nullptr;
+      auto result = from_memory(cold, read);
       if (!cold.has_missed()) co_return result;
       co_await cold.load();
     }
   }
+  /// One such try. Its result counts only if `cold` has missed nothing.
+  template <class Read>
+  auto from_memory(ColdReads& cold, Read& read) {
+    cold_ = &cold;
+    auto result = read();
+    cold_ = nullptr;
+    return result;
+  }
+  /// The present try will not count.
+  bool has_missed() const { return cold_ != nullptr && cold_->has_missed(); }
 
   /// What the command has changed so far: by key, nothing for what it removed.
   using Changes = std::map<std::string, std::optional<std::string>, std::less<>>;
@@ -108,7 +116,7 @@ class State {
   }
 
   Kv& kv_;
-  ColdReads* cold_ = nullptr;  // while without_blocking() reads
+  ColdReads* cold_ = nullptr;  // while from_memory() reads
   FailureListener on_failure_;
   Changes command_;
   Changes group_;

@@ -74,7 +74,9 @@ class SimKv : public Kv {
 
   Result<std::optional<std::string>> get(std::string_view key) override {
     if (store_->failure) return *store_->failure;
+    const std::uint64_t reads_before = store_->blocking_reads;
     if (!bring(key)) return not_in_memory();
+    if (store_->blocking_reads > reads_before) read_page_();
     const auto found = store_->current.find(key);
     if (found == store_->current.end()) return std::optional<std::string>{};
     return std::optional<std::string>{found->second};

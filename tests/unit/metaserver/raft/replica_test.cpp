@@ -45,17 +45,20 @@ class Node : public StateMachine {
     process_.start();
   }
   void receive(Message message) {
-    if (replica_) replica_->receive(std::move(message));
+    if (replica_ && !is_deaf) replica_->receive(std::move(message));
   }
   bool is_running() const { return replica_ != nullptr; }
   Replica& replica() { return *replica_; }
   Member member() const { return {store_->id(), name_, true}; }
 
-  void apply(Apply committed) override {
+  Apply apply(Apply committed) override {
+    if (is_cold) return committed;
     for (Entry& entry : committed.entries)
       if (entry.kind == EntryKind::Command) list.push_back(std::move(entry.bytes));
     applied = committed.first + committed.entries.size() - 1;
+    return {};
   }
+  Task<void> load() override { return sleep_for(process_.loop(), std::chrono::milliseconds(8)); }
   void on_standing(const Standing& now) override { standing = now; }
   void on_failure(const Error& error) override { FAIL(error.message); }
   Result<Raft::SnapshotPiece> read_piece(const PieceWanted& wanted) override {
@@ -80,6 +83,8 @@ class Node : public StateMachine {
   std::vector<std::string> list;
   Index applied = 0;
   Standing standing;
+  bool is_cold = false;  // no entry can be applied
+  bool is_deaf = false;
 
  private:
   sim::SimWorld& world_;
@@ -151,6 +156,55 @@ TEST_CASE("replicas with real logs apply the same commands, through a power cut 
   first.start();
   CHECK(nodes.wait_for_lists({"one", "two", "three"}, 3));
   CHECK(sim::run(nodes.world(), first.replica().read()).code() == ErrorCode::Unavailable);
+}
+
+TEST_CASE("replicas that wait for their disks keep their leader, which answers no read meanwhile", "[replica]") {
+  Nodes nodes;
+  Node& leader = nodes.leader();
+  const Standing before = leader.standing;
+  for (std::size_t i = 0; i < 3; ++i) nodes[i].is_cold = true;
+  REQUIRE(leader.replica().propose({"one", "two"}).ok());
+  nodes.world().run_for(std::chrono::seconds(5));
+  REQUIRE(leader.replica().propose({"three"}).ok());
+  nodes.world().run_for(std::chrono::seconds(1));
+  nodes.world().after(std::chrono::seconds(5), [&] { leader.is_cold = false; });
+  CHECK(sim::run(nodes.world(), leader.replica().read()).ok());
+  CHECK(leader.list == std::vector<std::string>{"one", "two", "three"});
+  CHECK(leader.standing == before);
+}
+
+TEST_CASE("a new leader serves only when it has applied all that was committed", "[replica]") {
+  Nodes nodes;
+  Node& first = nodes.leader();
+  for (std::size_t i = 0; i < 3; ++i) nodes[i].is_cold = &nodes[i] != &first;
+  REQUIRE(first.replica().propose({"one"}).ok());
+  nodes.world().run_for(std::chrono::seconds(1));
+  first.cut_power();
+  first.standing = {};
+  nodes.world().after(std::chrono::seconds(5), [&] {
+    for (std::size_t i = 0; i < 3; ++i) nodes[i].is_cold = false;
+  });
+  CHECK(nodes.leader().list == std::vector<std::string>{"one"});
+}
+
+TEST_CASE("a replica installs a snapshot only after the entries that wait for its disk", "[replica]") {
+  Nodes nodes;
+  Node& leader = nodes.leader();
+  Node& late = nodes[&leader == &nodes[0] ? 1 : 0];
+  REQUIRE(leader.replica().propose({"one"}).ok());
+  REQUIRE(nodes.wait_for_lists({"one"}, 3));
+  late.is_cold = true;
+  REQUIRE(leader.replica().propose({"two"}).ok());
+  nodes.world().run_for(std::chrono::seconds(1));
+  late.is_deaf = true;
+  REQUIRE(leader.replica().propose({"three"}).ok());
+  nodes.world().run_for(std::chrono::seconds(1));
+  REQUIRE(sim::run(nodes.world(), leader.replica().trim(leader.applied)).ok());
+  late.is_deaf = false;
+  nodes.world().run_for(std::chrono::seconds(2));
+  late.is_cold = false;
+  nodes.world().run_for(std::chrono::seconds(2));
+  CHECK(late.list == std::vector<std::string>{"one", "two", "three"});
 }
 
 TEST_CASE("a new replica begins with a snapshot when the log no longer has everything", "[replica]") {
