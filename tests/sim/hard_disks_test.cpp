@@ -85,4 +85,146 @@ TEST_CASE_METHOD(FrozenFiles, "a cold listing reads nothing on the metaserver's 
   CHECK(stores.loads() > loads);
 }
 
+TEST_CASE("writes go on without a slow disk, and it catches up", "[hard_disks]") {
+  SmallFiles files(1, 3, {.copy_count = 3, .write_min = 2});
+  SimWorld& world = files.world;
+  Cluster& cluster = files.cluster;
+  const client::HandleId handle = files.make("file");
+  char content = 'a';
+  const auto write_for = [&](Duration length) {
+    for (const Time end = world.now() + length; world.now() < end; world.run_for(100ms)) {
+      files.write(handle, content = content == 'z' ? 'a' : static_cast<char>(content + 1));
+      REQUIRE(run(world, files.filesystem->fsync(handle, false)).ok());
+    }
+  };
+  const auto health = [&] {
+    const Result<rpc::Value> answer = run(world, rpc::call(cluster.new_client().env().network, cluster.meta_address(),
+                                                           "ring.health", {}, world.now() + 20s));
+    return *rpc::from_value<answers::ClusterStatus>(*answer);
+  };
+  const std::uint64_t first_list = cluster.lists().newest();
+  cluster.data(1).disk().set_latency(120ms, 120ms);
+  SECTION("unless all disks are slow") {
+    cluster.data(0).disk().set_latency(110ms, 110ms);
+    cluster.data(2).disk().set_latency(80ms, 80ms);
+    write_for(70s);
+    CHECK(cluster.lists().newest() == first_list);
+  }
+  SECTION("when its pause is over, or another holder dies") {
+    write_for(50s);
+    REQUIRE(cluster.lists().ranges_of(1).empty());
+    const std::uint64_t list_without = cluster.lists().newest();
+    write_for(35s);
+    CHECK(cluster.lists().newest() == list_without);
+    const answers::ClusterStatus status = health();
+    CHECK(status.slots.at(1).state == "up");
+    CHECK(status.verdict->headline == "The disk of dataserver 1 is slow");
+    CHECK_THAT(status.verdict->findings.at(0).advice, Catch::StartsWith("Writes go on without it"));
+    CHECK(!cluster.store(1)->list_files(0, 1)->empty());
+    if (GENERATE(false, true)) {
+      cluster.data(2).kill();
+      write_for(1s);
+      CHECK(cluster.lists().ranges_of(2).empty());
+      cluster.start(cluster.data(2));
+    }
+    REQUIRE(world.run_until([&] { return cluster.lists().ranges_of(1).size() == 3; }, 30s));
+    world.run_for(2s);
+    REQUIRE(world.run_until([&] { return cluster.healthy(); }, 30s));
+    for (const Slot slot : {0U, 2U}) cluster.data(slot).kill();
+    CHECK(files.read("file") == std::string(SmallFiles::kSize, content));
+  }
+}
+
+/// Three metaservers, and a folder "/old" with many files.
+struct ColdGroup {
+  static constexpr std::size_t kNames = 300;
+
+  ColdGroup() {
+    cluster.start_all();
+    mount();
+    REQUIRE(run(world, make_path(*filesystem, "/old", S_IFDIR | 0755)).ok());
+    for (std::size_t i = 0; i < kNames; ++i)
+      REQUIRE(run(world, make_path(*filesystem, "/old/" + std::to_string(i), S_IFREG | 0644, "", false)).ok());
+  }
+  void mount() {
+    SimProcess& machine = cluster.new_client();
+    filesystem = run(world, mount_patiently(machine.env(), cluster.mount_options(machine)));
+  }
+  protocol::FolderReply ask(protocol::FolderOperation operation) {
+    const Result<protocol::FolderReply> reply =
+        run(world, filesystem->ask_folder(folder_request(std::move(operation))));
+    REQUIRE(reply.ok());
+    return *reply;
+  }
+  void remove_all() { REQUIRE(run(world, remove_path(*filesystem, "/old")).ok()); }
+  answers::ClusterStatus status() {
+    std::size_t member = 0;
+    const auto serves = [&] { return cluster.meta_host(member = (member + 1) % 3)->server().is_serving(); };
+    REQUIRE(world.run_until(serves, 60s));
+    const Result<answers::ClusterStatus> found = run(world, cluster.meta_host(member)->server().status());
+    REQUIRE(found.ok());
+    return *found;
+  }
+  std::uint64_t blocking_reads() {
+    std::uint64_t count = 0;
+    for (std::size_t member = 0; member < 3; ++member) count += cluster.meta(member).kv().blocking_reads();
+    return count;
+  }
+  /// All start again, on hard disks, with nothing in memory.
+  void chill() {
+    world.run_for(10s);
+    run(world, filesystem->unmount(world.now() + 5s));
+    for (std::size_t member = 0; member < 3; ++member) {
+      cluster.start(cluster.meta(member));
+      cluster.meta(member).disk().set_latency(8ms, 8ms, Serving::InTurn);
+    }
+    mount();
+    world.run_for(5s);
+    epoch = status().epoch;
+    reads_before = blocking_reads();
+  }
+  /// Single records may be read on the loop. One for each name may not.
+  void check_calm() {
+    world.run_for(20s);
+    CHECK(status().epoch == epoch);
+    CHECK(blocking_reads() - reads_before < kNames / 10);
+  }
+
+  SimWorld world{1};
+  Cluster cluster{world, 3, 3};
+  std::unique_ptr<client::Filesystem> filesystem;
+  std::uint64_t epoch = 0;
+  std::uint64_t reads_before = 0;
+};
+
+TEST_CASE_METHOD(ColdGroup, "commands and jobs wait for no disk on a metaserver's loop", "[hard_disks]") {
+  SECTION("rm -r") {
+    chill();
+    remove_all();
+  }
+  SECTION("the trash is emptied") {
+    ask(folder_op::Set{{.trash = Duration(1h).count()}});
+    remove_all();
+    chill();
+    ask(folder_op::EmptyTrash{});
+    CHECK(ask(folder_op::ListTrash{}).entries.empty());
+  }
+  SECTION("the trash expires") {
+    ask(folder_op::Set{{.trash = Duration(40s).count()}});
+    remove_all();
+    chill();
+    world.run_for(60s);
+    CHECK(ask(folder_op::ListTrash{}).entries.empty());
+  }
+  SECTION("a snapshot is compared and deleted") {
+    ask(folder_op::CreateSnapshot{"monday"});
+    remove_all();
+    chill();
+    CHECK(!ask(folder_op::CompareSnapshots{"monday", ""}).changes.empty());
+    ask(folder_op::DeleteSnapshot{"monday"});
+  }
+  check_calm();
+  CHECK(status().inodes < kNames / 10);
+}
+
 }  // namespace mendfs::sim::hard_disks_test

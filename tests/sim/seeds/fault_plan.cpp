@@ -8,6 +8,8 @@
 namespace mendfs::sim {
 namespace {
 
+constexpr Duration kCrawlingLatencyMax = 400ms;
+
 std::unique_ptr<Upgrader> upgrader_for(const Shape& shape, Cluster& cluster, Users& users, Journal& journal,
                                        std::uint64_t seed) {
   if (!shape.has(Ingredient::Upgrade) && !shape.has(Ingredient::UpgradeFrom17)) return nullptr;
@@ -234,6 +236,8 @@ void FaultPlan::perform(Ingredient fault) {
     case Ingredient::WrongClock:
       return set_clock();
     case Ingredient::SlowDisk:
+      // Slow enough to leave its lists, if the write minimum allows that.
+      if (random_.one_in(3)) return slow_disk(fault, cluster_.data(victim_), kCrawlingLatencyMax, 15s + some_time(30s));
       return slow_disk(fault, any_server(), 60ms, some_time(10s));
     case Ingredient::HangDisk:
       return slow_disk(fault, any_server(), 15s, some_time(1s));
@@ -308,6 +312,7 @@ bool FaultPlan::has_settled() {
   meta_operator_.accept();
   if (operator_.is_told_to_finish_upgrade()) (void)finish_upgrade();
   operator_.drain_refused();
+  if (world_.now() < slow_disk_told_until_ && may_lists_shrink()) return false;
   if (stopping_count_ > 0 || !slow_.empty() || meta_operator_.is_busy() || !operator_.switch_off_left()) return false;
   if (!operator_.is_busy() && !operator_.kept()) operator_.await_followers();
   return !operator_.is_busy() && (!upgrader_ || upgrader_->is_done());

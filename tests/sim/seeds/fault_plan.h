@@ -33,6 +33,10 @@
 
 namespace mendfs::sim {
 
+/// Of a disk that is not slow.
+constexpr Duration kUsualLatencyMin = std::chrono::microseconds(20);
+constexpr Duration kUsualLatencyMax = std::chrono::milliseconds(2);
+
 class FaultPlan {
  public:
   FaultPlan(const Shape& shape, Cluster& cluster, Users& users, Journal& journal, std::uint64_t seed);
@@ -66,6 +70,8 @@ class FaultPlan {
   /// Sets them if they had to wait for an upgrade. Then turns the audit on, so that reads repair all copies. False:
   /// nothing is left to set. Requires: kept().
   bool set_at_rest();
+  /// Whether writes to some range may go on without a holder.
+  bool may_lists_shrink();
   bool has_flipped() const { return has_flipped_; }
   /// Whether each write has had to reach two hosts, from the start until now.
   bool keeps_hosts_apart() const;
@@ -176,6 +182,7 @@ class FaultPlan {
   std::set<Slot> reset_since_whole_;
   SimProcess* full_meta_ = nullptr;
   std::size_t stopping_count_ = 0;  // servers whose disks have failed
+  Time slow_disk_told_until_{};     // a disk that is quick again may leave its lists until then
   Time meta_runs_since_{};          // the last time that it was stopped
   std::uint64_t messages_left_ = 0;
   std::function<void()> waiting_strike_;

@@ -5,13 +5,12 @@
 
 #include "dataserver/store/store_parts.h"
 #include "protocol/common/timing.h"
+#include "protocol/control/control.h"
 #include "tests/sim/seeds/fault_plan.h"
 
 namespace mendfs::sim {
 namespace {
 
-constexpr Duration kUsualLatencyMin = 20us;
-constexpr Duration kUsualLatencyMax = 2ms;
 /// On a disk that is nearly full: from nothing to a few segments and the reserve.
 constexpr std::uint64_t kRoomMax = 1 << 20;
 
@@ -22,16 +21,24 @@ void FaultPlan::slow_disk(Ingredient fault, SimProcess& process, Duration latenc
   count(fault);
   log_.debug("the disk of {} takes up to {} ms, for {} ms", process.name(), latency_max / 1ms, length / 1ms);
   disturbed_at_[&process] = world_.now();
-  // The requests of a disk that hangs wait for the same thing, and not for each other.
-  process.disk().set_latency(latency_max / 8, latency_max,
-                             fault == Ingredient::SlowDisk ? Serving::InTurn : Serving::SideBySide);
-  world_.after(length, [this, &process] {
+  // The requests of a disk that crawls or hangs wait for the same thing, and not for each other.
+  const bool is_named = latency_max >= protocol::SlowDisk::kSlowMs * 1ms;
+  process.disk().set_latency(latency_max / 8, latency_max, is_named ? Serving::SideBySide : Serving::InTurn);
+  world_.after(length, [this, &process, is_named] {
     process.disk().set_latency(kUsualLatencyMin, kUsualLatencyMax);
     const Time idle_at = std::max(process.disk().idle_at(), world_.now());
     trouble_for(idle_at - world_.now());
+    // disks.md: the "requests of the last 30 s" count, and it leaves 3 s after that at the latest.
+    if (is_named) slow_disk_told_until_ = std::max(slow_disk_told_until_, idle_at + 35s);
     if (&process == &cluster_.meta()) meta_runs_since_ = idle_at + 200ms;
     world_.after(idle_at - world_.now(), [this, &process] { slow_.erase(&process); });
   });
+}
+
+bool FaultPlan::may_lists_shrink() {
+  const HolderTable lists = cluster_.lists();
+  return std::ranges::any_of(lists.lists(),
+                             [](const auto& known) { return known.second.write_min < known.second.copy_count; });
 }
 
 /// fault-model.md: "If the sector belongs to the index, the server ends, and its next start builds the index again."

@@ -7,6 +7,7 @@
 #include "block/placement.h"
 #include "metaserver/snapshots/schedule.h"
 #include "protocol/meta/mode.h"
+#include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/census_audit.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/cluster/copy_audit.h"
@@ -227,7 +228,14 @@ class Run {
     } while (faults_.strike_at_rest() || faults_.finish_upgrade() || faults_.set_at_rest());
     drill_.accept_again();
     journal_.damaged.clear();
+    // A snapshot of a schedule would have files that its oracle does not know.
+    if (shape_.has(Ingredient::SlowDisk) && faults_.may_lists_shrink() && !shape_.is_full && !snapshotter_) {
+      perform("writing beside a slow disk", &Run::write_beside_slow_disk);
+      begin_settling();
+      if (!becomes_whole()) return;
+    }
     perform("the last audit", &Run::audit);
+    if (shape_.has(Ingredient::SlowDisk)) perform("the work on hard disks", &Run::use_hard_disks);
     lose_a_host();
     if (!journal_.failure.empty()) return;
     watch_.forget_fences();
@@ -382,6 +390,58 @@ class Run {
   Task<void> read_all(Env& env, client::Filesystem& filesystem) {
     co_await read_files(env, filesystem);
     co_await read_ballast(env, filesystem);
+  }
+
+  void set_latencies(Duration least, Duration most, Serving serving) {
+    for (std::size_t i = 0; i < cluster_.member_count(); ++i) cluster_.meta(i).disk().set_latency(least, most, serving);
+    for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
+      cluster_.data(slot).disk().set_latency(least, most, serving);
+  }
+
+  Task<Result<answers::ClusterStatus>> leader_status() {
+    for (std::size_t member = 0; member < cluster_.member_count(); ++member)
+      if (Cluster::MetaHost* host = cluster_.meta_host(member); host != nullptr && host->server().is_serving())
+        co_return co_await host->server().status();
+    co_return Error{ErrorCode::Unavailable, "no metaserver leads"};
+  }
+
+  /// Amid the faults, a disk is seldom the only trouble for long enough to leave its lists.
+  Task<void> write_beside_slow_disk(Env& env, client::Filesystem& filesystem) {
+    const Slot slot = cluster_.lists().lists().rbegin()->second.primary();
+    const std::string bytes(std::size_t{12} * kBlockSizeDefault, 's');
+    cluster_.data(slot).disk().set_latency(200ms, 400ms);
+    for (const Time end = env.loop.now() + 60s; env.loop.now() < end;) {
+      const Result<InodeNumber> made = co_await make_path(filesystem, "/beside", S_IFREG | 0644, bytes);
+      if (!made.ok()) co_return note("a write beside a slow disk fails: " + made.error().message);
+      const Result<std::string> read = co_await content_of_inode(filesystem, *made);
+      if (!read.ok() || *read != bytes) note("a file that was written beside a slow disk is not whole");
+      (void)co_await remove_path(filesystem, "/beside");
+      co_await sleep_for(env.loop, 500ms);
+    }
+    cluster_.data(slot).disk().set_latency(kUsualLatencyMin, kUsualLatencyMax);
+    // disks.md: the "requests of the last 30 s" count, so it may still leave.
+    co_await sleep_for(env.loop, 35s);
+  }
+
+  /// Slow disks, with no other fault, cause no election and no false death.
+  Task<void> use_hard_disks(Env& env, client::Filesystem& filesystem) {
+    const Result<answers::ClusterStatus> before = co_await leader_status();
+    const Time begun = env.loop.now();
+    set_latencies(4ms, 12ms, Serving::InTurn);
+    co_await read_files(env, filesystem);
+    for (std::size_t i = 0; i < kFilesAddedAtEnd; ++i) {
+      const std::string path = fmt::format("/on-hard-disks-{}", i);
+      const Result<InodeNumber> made = co_await make_path(filesystem, path, S_IFDIR | 0755);
+      if (made.ok()) (void)co_await remove_path(filesystem, path);
+    }
+    // So long the metaserver takes to miss a dataserver.
+    co_await sleep_for(env.loop, 3s);
+    set_latencies(kUsualLatencyMin, kUsualLatencyMax, Serving::SideBySide);
+    const Result<answers::ClusterStatus> after = co_await leader_status();
+    if (!before.ok() || !after.ok() || after->epoch != before->epoch) co_return note("hard disks cause an election");
+    for (const answers::Dataserver& server : after->slots)
+      if (server.state == "down" || server.since_ms * 1ms < env.loop.now() - begun - 1s)
+        note(fmt::format("dataserver {} is taken for dead on a hard disk", server.slot));
   }
 
   /// All that is there can be read without any one host, unless no other one had room for a copy.
