@@ -205,6 +205,7 @@ Task<Result<void>> Control::handle_heartbeat(protocol::HeartbeatRequest request)
     MENDFS_CO_TRY_VOID(co_await guard().save());
     unsaved_ = false;
   }
+  guard().need(request.reprieve_index);
   guard().look();
 
   parts_.replica.node().follow_addresses();

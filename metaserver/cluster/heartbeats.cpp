@@ -196,7 +196,9 @@ Result<protocol::HeartbeatRequest> Heartbeats::make_heartbeat(Slot slot) {
   // An emptied store need not know every session that ever was; those fenced longest ago have given up.
   if (facts.fences.size() > kFencesPerCall)
     facts.fences.erase(facts.fences.begin(), facts.fences.end() - kFencesPerCall);
-  return leading_.map.watch()->heartbeat(slot, *ring, std::move(facts));
+  protocol::HeartbeatRequest request = leading_.map.watch()->heartbeat(slot, *ring, std::move(facts));
+  request.reprieve_index = leading_.submitter.last_reprieve();
+  return request;
 }
 
 /// Logs what the reply makes necessary. Returns whether the dataserver waits for what the next call will say.

@@ -27,12 +27,32 @@ Result<void> StaleMetadata::load() {
   return Error{ErrorCode::Corruption, fmt::format("{} holds no number: delete it", kAcceptedLossName)};
 }
 
+bool StaleMetadata::is_behind(const protocol::LeadReply& reply) {
+  if (is_behind(reply.durable_index)) return true;
+  // Once a loss is accepted, the changes of all leaders before it are given up.
+  const Result<AcceptedLoss> accepted = leading_.names.accepted_loss();
+  if (reply.durable_index <= accepted_loss_ || !accepted.ok() || reply.leader.epoch < accepted->epoch) return false;
+  const Result<std::optional<Uuid>> start = leading_.names.start_of(reply.leader.epoch);
+  if (!start.ok() || *start != reply.leader.start) return false;
+  const Result<bool> is_kept = leading_.names.has_kept(reply.durable_index, reply.leader.epoch);
+  return is_kept.ok() && !*is_kept;
+}
+
 void StaleMetadata::compare_with_told(Slot slot, LogIndex told) {
-  if (leading_.read_only.is_on() || !is_behind(told)) return;
+  if (is_behind(told)) refuse_changes(slot, told);
+}
+
+void StaleMetadata::compare_with_told(Slot slot, const protocol::LeadReply& reply) {
+  if (is_behind(reply)) refuse_changes(slot, reply.durable_index);
+}
+
+void StaleMetadata::refuse_changes(Slot slot, LogIndex told) {
+  if (leading_.read_only.is_on()) return;
   leading_.read_only.turn_on(fmt::format(
-      "metadata older than data: dataserver {} was told of change {}, this metaserver knows {}; its directory is an "
+      "metadata older than data: dataserver {} was told of change {}, this metaserver {}; its directory is an "
       "old backup. {}",
-      slot, told, leading_.incarnation.recovered, kOldMetadataAdvice));
+      slot, told, is_behind(told) ? fmt::format("knows {}", leading_.incarnation.recovered) : "lacks it",
+      kOldMetadataAdvice));
   leading_.env.log.error("{}", leading_.read_only.reason());
 }
 

@@ -24,8 +24,12 @@ class StaleMetadata {
   Result<void> load();
   /// Returns whether a dataserver that was told of this change knows more than this metadata.
   bool is_behind(LogIndex told) const { return told > std::max(leading_.incarnation.recovered, accepted_loss_); }
+  /// The same for what the leader of this dataserver told it. That also shows when a copy from the time of that leader
+  /// has logged as many changes of its own since.
+  bool is_behind(const protocol::LeadReply& reply);
   /// A dataserver was told of this change: from now on clients may change nothing if this metadata is behind it.
   void compare_with_told(Slot slot, LogIndex told);
+  void compare_with_told(Slot slot, const protocol::LeadReply& reply);
   /// Goes on with the old metadata in a new epoch, so that new inodes get numbers that no file had. `poll` asked all
   /// dataservers.
   Task<Result<void>> begin_after_loss(Poll poll);
@@ -33,6 +37,7 @@ class StaleMetadata {
   Task<Result<void>> accept_loss(LogIndex told) { return log_loss(told, true); }
 
  private:
+  void refuse_changes(Slot slot, LogIndex told);
   Task<Result<void>> log_loss(LogIndex told, bool is_late);
 
   Leading& leading_;

@@ -199,6 +199,10 @@ Task<void> Submitter::propose(Batch batch) {
 /// While this metaserver leads, all commands come from here.
 void Submitter::on_applied(raft::EntryId entry, const Command& command, Outcome outcome) {
   if (!is_of_files_or_sessions(command)) ++cluster_version_;
+  if (is_one_of<RestoreTrash, RestoreVersion, SetFolder, SetSchedule>(command.body)) {
+    last_reprieve_ = entry.index;
+    ++cluster_version_;
+  }
   if (entry.term != term_ || under_way_.empty()) return;  // another one leads
   tell_feed(entry.index, command, outcome);
   under_way_.front().set(std::move(outcome));

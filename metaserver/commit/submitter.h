@@ -55,6 +55,9 @@ class Submitter final : private Member::Listener {
   /// Rises with each command that may have changed what heartbeats tell: the dataservers' records, who holds what, the
   /// fences. What is done to files leaves it as it is.
   std::uint64_t cluster_version() const { return cluster_version_; }
+  /// The index of the last command of this leader that may have kept data from being freed, although no dataserver
+  /// writes anything for it.
+  LogIndex last_reprieve() const { return last_reprieve_; }
 
   /// The server cannot go on. The first error counts.
   void fail(Error error) { member_.fail(std::move(error)); }
@@ -90,6 +93,7 @@ class Submitter final : private Member::Listener {
   raft::Term term_;
   std::uint64_t epoch_ = 0;
   std::uint64_t cluster_version_ = 0;
+  LogIndex last_reprieve_ = 0;
   std::deque<Pending> queue_;
   std::deque<Answer> under_way_;  // proposed, in the order of the log
   Signal news_;                   // either has changed, or the server has failed

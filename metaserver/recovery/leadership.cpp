@@ -174,7 +174,7 @@ Task<std::optional<protocol::LeadReply>> Leadership::ask(Slot slot, ClusterId cl
     refused_groups_.insert(answer->refused_groups.begin(), answer->refused_groups.end());
     if (answer->is_obeyed || answer->is_calling || is_refused(leading_.member.group())) break;
     // It was away when its group was given up, and with it all that only that group knew.
-    if (over == Over::KnownLeader && is_refused(answer->leader.group) && stale_.is_behind(answer->durable_index)) {
+    if (over == Over::KnownLeader && is_refused(answer->leader.group) && stale_.is_behind(*answer)) {
       const Result<void> accepted = co_await stale_.accept_loss(answer->durable_index);
       if (!accepted.ok()) co_return std::nullopt;
     }
@@ -199,7 +199,7 @@ Task<bool> Leadership::win_over(Slot slot) {
     const Result<void> accepted = co_await stale_.accept_loss(answer->durable_index);
     co_return accepted.ok();
   }
-  stale_.compare_with_told(slot, answer->durable_index);
+  stale_.compare_with_told(slot, *answer);
   const Result<Poll> polled = co_await poll(Over::KnownLeader);
   // Among the members of a group the dataservers do not decide.
   if (!leading_.member.is_alone()) co_return false;
@@ -210,7 +210,7 @@ Task<bool> Leadership::win_over(Slot slot) {
 
 /// Whether this metadata goes on from where the dataserver's leader was.
 bool Leadership::is_successor(const protocol::LeadReply& reply) {
-  if (stale_.is_behind(reply.durable_index)) return false;
+  if (stale_.is_behind(reply)) return false;
   if (is_refused(reply.leader.group)) return true;
   const Result<std::optional<Uuid>> known = leading_.names.start_of(reply.leader.epoch);
   return (known.ok() && *known == reply.leader.start) || is_given_up(reply.leader);

@@ -24,6 +24,8 @@ class MetadataGuard {
 
   /// Begins a save if one is due. Call it after each heartbeat, and now and then in case they have stopped.
   void look();
+  /// The index is saved once it has reached this one, also if nothing is stored.
+  void need(std::uint64_t index) { needed_index_ = index; }
   /// Makes up for the saves that were put off while nothing was stored. It waits only then, and a save that fails holds
   /// nobody up: a full disk must still take deletions. Call it before any check that a wait could make untrue.
   Task<void> before_write();
@@ -50,6 +52,7 @@ class MetadataGuard {
   std::function<void(const Error&)> on_failure_;
   Told saved_;
   Told wanted_;
+  std::uint64_t needed_index_ = 0;
   store::Position log_end_ = 0;  // at the last look
   Time busy_until_ = Time::min();
   Time next_save_ = Time::min();

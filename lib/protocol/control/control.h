@@ -251,6 +251,8 @@ struct HeartbeatRequest {
   Location known_location = {};  // of this slot, as the metadata has it: tells a missing disk from an emptied one
   /// Of the same reply as `heard_start`. A store with a shorter log was copied while that start ran.
   std::uint64_t heard_synced = 0;
+  /// Metadata from before this change would free data that is to stay. An idle store saves `durable_index` for it too.
+  std::uint64_t reprieve_index = 0;
   template <class V>
   void fields(V& v) {
     v("level", level);
@@ -279,6 +281,7 @@ struct HeartbeatRequest {
     v("forget", forget);
     v.since(17, "known_location", known_location);
     v.since(18, "heard_synced", heard_synced);
+    v.since(18, "reprieve_index", reprieve_index);
   }
 };
 
