@@ -124,6 +124,7 @@ TEST_CASE("a replica that is back and finds no source says so, and waits for the
     CHECK(scenario.store_of(slot).find(scenario.file.data(), scenario.block)->front().state ==
           protocol::BlockState::Data);
   scenario.write(scenario.handle, 'c');
+  REQUIRE(run(scenario.world, scenario.filesystem->fsync(scenario.handle, false)).ok());
   CHECK(scenario.read("file") == std::string(SmallFiles::kSize, 'c'));
 }
 
