@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "base/page_size.h"
 #include "base/rare.h"
@@ -126,7 +127,7 @@ Result<void> StoreRecovery::reset_index(std::string_view why) {
   recovery_.blob.clear();
   known_.clear();
   are_counts_stale_ = false;
-  gaps_.clear();
+  for (const Gap& gap : std::exchange(gaps_, {})) with_gaps_.insert(segment_of(gap.position));
   replay_from_ = 0;
   parts_.index_end = 0;
   return {};
@@ -141,8 +142,10 @@ Result<void> StoreRecovery::read_checkpoint() {
   if (!saved) {
     // Either nothing was ever flushed, then no segment was ever removed either; or what was flushed is gone.
     MENDFS_TRY(const std::optional<std::string> anew, parts_.kv->get(keys::kBuiltAnew));
-    recovery_.index_rebuilt = (!sizes_.empty() || inventory_) && (!end || anew);
+    const bool had_segments = !sizes_.empty() || inventory_ || parts_.superblock.durable > position_of(1, 0);
+    recovery_.index_rebuilt = had_segments && (!end || anew);
     MENDFS_TRY(saved, parts_.kv->get(keys::kBuiltUntil));
+    if (!saved && end && anew) return Error{ErrorCode::Corruption, "the last start did not finish it"};
     if (!saved) return {};
   }
   MENDFS_TRY(Checkpoint checkpoint, unpack<Checkpoint>(*saved));

@@ -107,6 +107,7 @@ class StoreRecovery {
   std::optional<Inventory> inventory_;
   bool has_old_index_vouched_ = false;  // before it was given up, it has said which segments there should be
   std::vector<Gap> gaps_;
+  std::set<SegmentNumber> with_gaps_;  // found before the index was reset; their tables of contents would hide them
   Time progress_logged_{};
   std::uint64_t records_seen_ = 0;
 };

@@ -25,10 +25,16 @@ Task<Result<void>> StoreRecovery::rebuild() {
     rare_branch<"store: a start goes on building the index">();
     parts_.env.log.info("going on with the index of {} at segment {}", parts_.options.name, segment_of(replay_from_));
   }
+  const bool is_ahead_of_summaries = parts_.index_end != 0 && parts_.index_end >= replay_from_;
   MENDFS_CO_TRY_VOID(co_await replay_durable());
   MENDFS_CO_TRY_VOID(co_await survey());
   check_inventory();
-  co_return Result<void>{};
+  if (!is_ahead_of_summaries) co_return Result<void>{};
+  MENDFS_CO_TRY_VOID(co_await save_losses());
+  if (!recovery_.records_lost && !parts_.may_lack_segments()) co_return Result<void>{};
+  // Nobody would fetch blocks that the index still names. BlockStore::open() tries again without it.
+  parts_.superblock.index_damaged = true;
+  co_return Error{ErrorCode::Corruption, "the index may name segments that are gone"};
 }
 
 /// Nothing is torn in a segment that is known to be durable, so it needs no survey before its replay.
@@ -63,7 +69,10 @@ Task<Result<void>> StoreRecovery::replay_durable() {
 Task<Result<bool>> StoreRecovery::replay_at_once(SegmentNumber number) {
   MENDFS_CO_TRY(std::shared_ptr<File> file, open_segment(number));
   SegmentWalk walk(parts_, std::move(file), position_of(number, 0));
-  MENDFS_CO_TRY(const bool has_contents, co_await walk.use_contents());
+  bool has_contents = false;
+  if (!with_gaps_.contains(number)) {
+    MENDFS_CO_TRY(has_contents, co_await walk.use_contents());
+  }
   if (has_contents) rare_branch<"store: the index is built from a table of contents">();
   parts_.segments.set_size(number, 0);
   for (;;) {
@@ -115,8 +124,11 @@ void StoreRecovery::check_inventory() {
 /// behind from the beginning takes all that the others have, and is complete then.
 void StoreRecovery::distrust_ranges() {
   for (RangeState& range : parts_.superblock.ranges) {
-    // One that is back needs a complete replica anyway, and what it has above its watermark counts no more.
-    if (range.returned) range.complete = false;
+    // One that has left or is back needs a complete replica anyway, and what it has above its watermark counts no more.
+    const HolderTable& lists = parts_.superblock.lists;
+    const HolderList* const list = lists.find(range.range);
+    const bool has_left = list == nullptr ? lists.has_ended(range.range) : !list->has(parts_.superblock.slot);
+    if (range.returned || has_left) range.complete = false;
     if (!range.complete) continue;
     range.behind = true;
     parts_.watermarks.erase(range.range);

@@ -58,6 +58,19 @@ TEST_CASE("a segment that is lost with the index is noticed", "[store]") {
   }
 }
 
+TEST_CASE("the loss of all segments with the index is noticed", "[store]") {
+  StoreFixture fixture(1, GENERATE(Level{17}, Level{18}));
+  fill_around_dead(fixture);
+  fixture.restart();
+  REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
+  fixture.stop(false);
+  delete_index(fixture);
+  for (const std::string& name : fixture.segments()) REQUIRE(fixture.process.disk().remove_now(name));
+  (void)fixture.process.disk().remove_now("inventory");
+  fixture.open();
+  CHECK_FALSE(vouches_for_old_blocks(fixture));
+}
+
 TEST_CASE("an index is lost at any step of a compaction, and no segment seems to be missing", "[store]") {
   const bool power_cut = GENERATE(false, true);
   std::optional<Result<void>> compacted;
@@ -112,10 +125,14 @@ TEST_CASE("a store without index and inventory vouches for nothing until it has 
   CHECK(vouches_for_old_blocks(fixture));
 }
 
-TEST_CASE("a replica that is back keeps its watermark if it may lack segments", "[store]") {
+TEST_CASE("a replica that has left or is back keeps its watermark if it may lack segments", "[store]") {
   StoreFixture fixture(1, 17);
   fill_with_hole(fixture);
-  fixture.store->superblock().range_state(Range{0})->returned = true;
+  Superblock& superblock = fixture.store->superblock();
+  if (GENERATE(false, true))
+    superblock.range_state(Range{0})->returned = true;
+  else
+    for (const HolderList& list : first_lists(1, {1, 2, 3}, 2, 2)) superblock.lists.update(list);
   REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
   fixture.stop(false);
   delete_index(fixture);
