@@ -10,6 +10,7 @@
 #include "block/copy_sum.h"
 #include "dataserver/replication/base/layer_view.h"
 #include "env/future.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::replication {
 namespace {
@@ -313,9 +314,12 @@ Result<std::uint64_t> Reader::first_gap(const protocol::FileRef& file, std::uint
 
 /// A pull has several fetches in flight, each for a stretch of the log. Side by side, they would make a hard disk seek
 /// for each record. A repair asks for one part, and does not wait for them.
-protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request) {
-  if (request.parts.size() <= 1) co_return co_await fetch_now(std::move(request));
+protocol::ServedTask<FetchRequest> Reader::fetch(FetchRequest request, bool do_writes_wait) {
+  if (request.parts.size() <= 1 || do_writes_wait) co_return co_await fetch_now(std::move(request));
+  const Time given_up = node_.env.loop.now() + timing::kPeerCallTimeout;
   const Mutex::Lock lock = co_await fetching_.lock();
+  // Its caller is asking again by now. To serve both would make each later fetch too late as well.
+  if (node_.env.loop.now() >= given_up) co_return Error{ErrorCode::Unavailable, "too many fetches wait for this disk"};
   co_return co_await fetch_now(std::move(request));
 }
 
@@ -384,8 +388,9 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   const store::Position position = node_.store.position();
   if (request.above.is_zero() && request.cuts_from == ListRequest::kAllCutsFromZero) request.cuts_from = 0;
   Task<Result<store::Listed>> listing =
-      request.only_cuts ? node_.store.list_cuts(request.cursor)
-                        : node_.store.list(request.range, request.above, request.cursor, run_count, request.cuts_from);
+      request.only_cuts
+          ? node_.store.list_cuts(request.cursor)
+          : node_.store.list_heads(request.range, request.above, request.cursor, run_count, request.cuts_from);
   Result<store::Listed> listed = co_await std::move(listing);
   if (!listed) {
     node_.stop_if_store_failed(listed.error());
@@ -396,7 +401,6 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   reply.runs = std::move(listed->runs);
   std::erase_if(reply.runs,
                 [&](const RunSummary& run) { return node_.is_in_doubt(request.range, run.header.version); });
-  for (RunSummary& run : reply.runs) run.digests.clear();
   reply.cuts = std::move(listed->cuts);
   reply.dead = std::move(listed->dead);
   reply.cursor = listed->cursor;

@@ -19,7 +19,8 @@ class Reader {
   protocol::ServedTask<protocol::ReadRequest> read(protocol::ReadRequest request, protocol::Role caller);
   protocol::ServedTask<protocol::AuditRequest> audit(protocol::AuditRequest request);
   protocol::ServedTask<protocol::MapRequest> map(protocol::MapRequest request);
-  protocol::ServedTask<protocol::FetchRequest> fetch(protocol::FetchRequest request);
+  /// Large fetches take turns, unless writes wait for them.
+  protocol::ServedTask<protocol::FetchRequest> fetch(protocol::FetchRequest request, bool do_writes_wait);
   protocol::ServedTask<protocol::ListRequest> list(protocol::ListRequest request);
   /// See protocol::ExtentsReply::sizes.
   Result<std::uint64_t> extent(const protocol::FileRef& file);

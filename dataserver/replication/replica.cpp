@@ -234,8 +234,10 @@ ServedTask<ForwardRequest> Replica::serve(ForwardRequest request, Buffer data, C
   impl_->node.store.clients().record();
   return impl_->forward(std::move(request), std::move(data), caller);
 }
-ServedTask<FetchRequest> Replica::serve(FetchRequest request, Buffer, Caller) {
-  return impl_->reader.fetch(std::move(request));
+ServedTask<FetchRequest> Replica::serve(FetchRequest request, Buffer, Caller caller) {
+  // A primary takes no writes during its handshake.
+  const bool is_primary = check_primary(impl_->node, caller, request.lists, request.range).ok();
+  return impl_->reader.fetch(std::move(request), is_primary);
 }
 ServedTask<ListRequest> Replica::serve(ListRequest request, Buffer, Caller caller) {
   if (check_primary(impl_->node, caller, request.lists, request.range))

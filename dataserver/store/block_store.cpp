@@ -290,6 +290,11 @@ Task<Result<Listed>> BlockStore::list(Range range, Version above, std::uint64_t 
   return impl_->lister.list(range, above, cursor, run_count_max, cuts_from);
 }
 
+Task<Result<Listed>> BlockStore::list_heads(Range range, Version above, std::uint64_t cursor,
+                                            std::uint32_t run_count_max, Position cuts_from) {
+  return impl_->lister.list(range, above, cursor, run_count_max, cuts_from, RunLister::Digests::Without);
+}
+
 Task<Result<Listed>> BlockStore::list_cuts(std::uint64_t cursor) { return impl_->lister.list_indexed_cuts(cursor); }
 
 Task<Result<Listed>> BlockStore::list_all(std::uint64_t cursor, std::uint32_t run_count_max) {

@@ -262,9 +262,13 @@ class BlockStore {
   /// one version or more; then its writer and digests may be missing.
   Task<Result<Listed>> list(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
                             Position cuts_from = UINT64_MAX);
+  /// The same without digests. It reads only the table of contents of a segment that has one, so a run whose head is
+  /// damaged may be listed as it was written. fetch() finds the damage.
+  Task<Result<Listed>> list_heads(Range range, Version above, std::uint64_t cursor, std::uint32_t run_count_max,
+                                  Position cuts_from);
   /// The cuts and deletions of all files, and the dead numbers, from `cursor` (0: the start) on. Reads no segment.
   Task<Result<Listed>> list_cuts(std::uint64_t cursor);
-  /// The same for all ranges in one walk, without cuts.
+  /// As list(), for all ranges in one walk, and without cuts.
   Task<Result<Listed>> list_all(std::uint64_t cursor, std::uint32_t run_count_max);
   /// Blocks of data of the range. What was cut counts until it is trimmed, a moment later.
   std::uint64_t block_count(Range range) const;

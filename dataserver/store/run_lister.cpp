@@ -41,6 +41,17 @@ Layout layout_of(const Superblock& superblock, const ClassKey& key, const Stored
   return layout;
 }
 
+/// Goes on to the record at `position`. A table that has none there is given up.
+std::optional<FoundRecord> find_in_contents(std::optional<ContentsReader>& contents, Position position) {
+  while (contents && contents->next() && contents->prefix().position <= position) {
+    const RecordPrefix& prefix = contents->prefix();
+    if (prefix.position == position)
+      return FoundRecord{position, prefix.record_size(), true, false, prefix, contents->head()};
+  }
+  contents.reset();
+  return std::nullopt;
+}
+
 }  // namespace
 
 RunHeader indexed_header(const StoreParts& parts, const ClassKey& key, const StoredRun& run, RunKind kind) {
@@ -87,13 +98,14 @@ std::optional<SegmentNumber> RunLister::next_to_read(SegmentNumber from, const R
 }
 
 Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, std::uint64_t cursor,
-                                     std::uint32_t run_count_max, Position cuts_from) {
+                                     std::uint32_t run_count_max, Position cuts_from, Digests digests) {
   MENDFS_CO_TRY_VOID(parts_.usable());
   Request request;
   request.range = range;
   request.above = above;
   request.run_count_max = std::max(run_count_max, 1u);
   request.cuts_from = cuts_from;
+  request.digests = digests;
   const Position end = request.end = parts_.log.end();
   std::size_t records = 0;
   const Time deadline = parts_.env.loop.now() + kCallTimeMax;
@@ -117,8 +129,15 @@ Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, 
     cursor = std::max(cursor, position_of(number, 0));
     if (file) {
       SegmentReader reader(parts_, *file, number, size);
+      std::optional<ContentsReader> contents;
+      if (digests == Digests::Without && number != segment_of(end)) {
+        MENDFS_CO_TRY(contents, co_await read_contents(parts_, *file, number));
+      }
       while (!is_enough()) {
-        MENDFS_CO_TRY(std::optional<FoundRecord> record, co_await reader.at(offset_of(cursor)));
+        std::optional<FoundRecord> record = find_in_contents(contents, cursor);
+        if (!record) {
+          MENDFS_CO_TRY(record, co_await reader.at(offset_of(cursor)));
+        }
         if (!record) break;
         ++records;
         cursor += record->size;
@@ -151,6 +170,10 @@ Task<Result<void>> RunLister::list_record(Request* request, SegmentReader* reade
   MENDFS_CO_TRY_VOID(list_late_cut(*request, header->inode, header->cut));
   MENDFS_CO_TRY(const std::vector<StoredRun> live, live_parts(parts_, *header, record.position));
   if (live.empty()) co_return Result<void>{};
+  if (request->digests == Digests::Without) {
+    for (const StoredRun& part : live) request->listed.runs.push_back({part_header(*header, part), {}});
+    co_return Result<void>{};
+  }
   // Damaged digests are passed on as they are: fetch() finds that their blocks do not fit.
   MENDFS_CO_TRY(const std::vector<Digest> digests, co_await reader->stored_digests(&record));
   if (digests.size() != record.prefix.digest_count) co_return co_await list_unreadable(request, std::move(record));

@@ -29,9 +29,10 @@ class RunLister {
  public:
   explicit RunLister(StoreParts& parts) : parts_(parts) {}
 
+  enum class Digests { With, Without };
   /// No `range`: of all ranges, and no cuts.
   Task<Result<Listed>> list(std::optional<Range> range, Version above, std::uint64_t cursor,
-                            std::uint32_t run_count_max, Position cuts_from);
+                            std::uint32_t run_count_max, Position cuts_from, Digests digests = Digests::With);
   Task<Result<Listed>> list_indexed_cuts(std::uint64_t cursor);
   Result<std::vector<FileCount>> list_files(InodeNumber after, std::size_t count_max);
   Result<std::optional<Layout>> find_layout(InodeNumber inode);
@@ -43,6 +44,7 @@ class RunLister {
     Version above;
     std::uint32_t run_count_max = 0;
     Position cuts_from = UINT64_MAX;
+    Digests digests = Digests::With;
     Position end = 0;  // of the log, when the call began
     Listed listed;
     std::size_t dead_size = 0;  // of the pages in it

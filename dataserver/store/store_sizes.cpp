@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::uint64_t kMiB = 1u << 20;
 constexpr std::uint64_t kReservesInDisk = 128;
-/// A segment should have room for the largest message of a client.
+/// A segment should have room for the largest record.
 constexpr std::uint64_t kReserveMin = 3 * kMiB;
 constexpr std::uint64_t kSegmentOfEmptyStore = 8 * kMiB;
 constexpr std::uint64_t kSegmentsInLiveBytes = 8;

@@ -246,6 +246,43 @@ TEST_CASE("an interrupted start goes on building the index, and forgets no loss"
   }
 }
 
+TEST_CASE("an index that a start has left half built names no segment that is lost afterwards", "[store]") {
+  const Level level = GENERATE(Level{17}, Level{18});
+  const StepsOfThreeSegments steps;
+  bool has_opened = false;
+  for (int events = 1; !has_opened; events += 5) {
+    CAPTURE(int{level}, events);
+    LargeRuns fixture(8, level);
+    fixture.options.index_flush_size = 1;
+    fixture.stop(false);
+    delete_index(fixture);
+    int left = events;
+    has_opened = fixture.open_until([&] { return left-- <= 0; });
+    fixture.stop(false);
+    REQUIRE(fixture.process.disk().remove_now(fixture.segments()[5]));
+    fixture.open();
+    REQUIRE(fixture.count_in(BlockState::Bad) == 0);
+    REQUIRE(fixture.count_in(BlockState::Absent) > 0);
+  }
+}
+
+TEST_CASE("a listing of heads takes one small read of each closed segment", "[store]") {
+  LargeRuns fixture(6);
+  const std::vector<RunSummary> walked = fixture.list(Range{0}).runs;
+  const std::uint32_t page = GENERATE(1000U, 5U);
+  fixture.process.disk().record_operations(true);
+  std::vector<RunSummary> runs;
+  for (Listed listed; !listed.end;) {
+    listed = *sim::run(fixture.world, fixture.store->list_heads(Range{0}, {}, listed.cursor, page, 0));
+    runs.insert(runs.end(), listed.runs.begin(), listed.runs.end());
+  }
+  const auto is_same = [](const RunSummary& a, const RunSummary& b) { return pack(a.header) == pack(b.header); };
+  CHECK(runs.size() == fixture.count);
+  CHECK(std::ranges::equal(runs, walked, is_same));
+  for (const std::string& operation : fixture.process.disk().take_operations())
+    if (operation.starts_with("read ")) CHECK(std::stoull(operation.substr(operation.find('+') + 1)) <= 8U << 10);
+}
+
 TEST_CASE("a table of contents gives back the heads, to its own store and at its own place", "[store]") {
   sim::SimRandom random(GENERATE(range(1U, 9U)));
   const Generation generation{1, 2};
