@@ -65,14 +65,18 @@ Task<void> HolderKeeper::run() {
 }
 
 Task<bool> HolderKeeper::change_lists(const RingState* ring) {
-  std::set<Slot> at_work = plan_->not_to_be_called();
+  std::set<Slot> silent = plan_->not_to_be_called();
+  std::set<Slot> at_work = silent;
   std::erase_if(at_work, [this](Slot slot) { return rest_left(slot).has_value(); });
   SetHolders command{plan_->next(*ring, *leading_.map.watch(), leading_.loop.now())};
   for (const Slot slot : at_work)
     if (const std::optional<Duration> rest = rest_left(slot))
       leading_.env.log.warn("writes go on without a slow disk slot={} address={} seconds={}", slot,
                             ring->cluster.addresses[slot], std::chrono::ceil<std::chrono::seconds>(*rest).count());
-  heartbeats_.do_not_call(plan_->not_to_be_called());
+  // Until its removal is applied, a call would let a holder answer reads under the old list again.
+  if (command.changes.empty()) silent.clear();
+  silent.insert(plan_->not_to_be_called().begin(), plan_->not_to_be_called().end());
+  heartbeats_.do_not_call(silent);
   if (command.changes.empty())
     if (auto change = primary_plan_.next(*ring, *leading_.map.watch(), leading_.loop.now()))
       command.changes.push_back(*change);
@@ -83,6 +87,7 @@ Task<bool> HolderKeeper::change_lists(const RingState* ring) {
     MENDFS_ASSERT(ring->lists->find(change.range) != nullptr && !change.holders.empty());
   Command::Body body = std::move(command);
   const Result<void> refused = co_await leading_.commit_durable(std::move(body));
+  heartbeats_.do_not_call(plan_->not_to_be_called());
   if (!refused.ok()) {
     leading_.env.log.warn("the replica sets stay as they are error=\"{}\"", refused.error().message);
     co_return true;

@@ -105,6 +105,14 @@ bool has_outdated_primary(const RingLook& look, const HolderList& list) {
   });
 }
 
+/// Returns a dataserver that is well, and says that it has left the list and still has its copy.
+std::optional<Slot> former_holder_of(const RingLook& look, const HolderList& list) {
+  for (Slot slot = 0; slot < look.ring.slots.size(); ++slot)
+    if (!list.has(slot) && look.is_well(slot) && std::ranges::count(look.watch.view(slot).last->left, list.range) > 0)
+      return slot;
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const RingWatch& watch, Time now) {
@@ -210,7 +218,10 @@ std::optional<std::vector<Slot>> HolderPlan::without_slow(RingLook& look, const 
 /// wait for the holder that has failed.
 std::optional<std::vector<Slot>> HolderPlan::with_slow_back(RingLook& look, const HolderList& list) {
   const auto missing = missing_.find(list.range);
-  if (missing == missing_.end() || !missing->second.slow || list.has(*missing->second.slow)) return std::nullopt;
+  if (missing == missing_.end()) return std::nullopt;
+  // A new leader does not know who has left, or why.
+  if (missing->second.left.empty() && look.has_trouble(list)) missing->second.slow = former_holder_of(look, list);
+  if (!missing->second.slow || list.has(*missing->second.slow)) return std::nullopt;
   const bool is_needed = list.holders.size() + 1 < list.copy_count || look.has_trouble(list);
   if (!is_needed || !look.has_source(list, list.slots())) return std::nullopt;
   const Slot slow = *missing->second.slow;

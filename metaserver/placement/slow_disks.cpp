@@ -66,12 +66,16 @@ std::optional<Slot> SlowDisks::suspect_of(const RingLook& look, const HolderList
       std::ranges::find_if(list.holders, [&](const Holder& holder) { return is_slow(look, holder.slot); });
   if (slow == list.holders.end()) return std::nullopt;
   // It catches up first, so that the copy which it lacks is made each time that it is back.
-  if (!look.hangs(slow->slot) && look.is_being_filled(slow->slot)) return std::nullopt;
+  // One that is drained would never come back, so it stays until its copy is made elsewhere.
+  const bool is_needed = look.is_being_filled(slow->slot) || look.ring.leaving.contains(slow->slot);
+  if (is_needed && !look.hangs(slow->slot)) return std::nullopt;
   std::vector<Slot> staying = list.slots();
   std::erase_if(staying,
                 [&](Slot slot) { return !is_quick(look, slot) || !look.watch.is_source(slot, list, look.ring); });
   if (staying.size() < std::max<std::size_t>(list.write_min, list.copy_count - 1)) return std::nullopt;
   if (!look.topology.keeps_hosts(list, staying)) return std::nullopt;
+  // Memory is always quick, and forgets all at a restart.
+  if (look.topology.crowding(staying).is_all_volatile) return std::nullopt;
   return slow->slot;
 }
 

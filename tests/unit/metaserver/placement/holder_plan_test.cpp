@@ -103,6 +103,10 @@ TEST_CASE("a disk costs no copy unless it alone is slow, for no reason, and writ
   SECTION("another one is slow too") { model.servers[0].disk_ms = 300; }
   SECTION("it is nearly slow") { model.servers[1].disk_ms = 99; }
   SECTION("it writes much") { model.servers[1].dead_bytes_a_step = 5U << 20; }
+  SECTION("the others are volatile") {
+    model.ring.slots[0].location.is_volatile = model.ring.slots[2].location.is_volatile = true;
+  }
+  SECTION("it is drained, and nobody can take its copies") { model.ring.leaving[1] = {}; }
   SECTION("nothing is written") { model.is_written = false; }
   SECTION("it is being filled") { model.servers[1].to_fetch[Range{0}] = 10'000; }
   SECTION("the others are being filled") {
@@ -128,6 +132,12 @@ TEST_CASE("a slow disk is back at once if another holder fails", "[plan]") {
   model.servers[1].disk_ms = 120;
   REQUIRE(model.run(40s) == 3);
   model.servers[2].state = Condition::Dead;
+  const bool has_new_leader = GENERATE(false, true);
+  if (has_new_leader) {
+    model.now += 4s;
+    std::destroy_at(&model.plan);
+    std::construct_at(&model.plan, PlanOptions());
+  }
   model.run(5s);
   CHECK(model.lists.ranges_of(2).empty());
   CHECK(model.lists.ranges_of(1).size() == 3);
