@@ -93,7 +93,8 @@ void Replica::act(Output output) {
   for (Store& store : output.stores) stores_.push_back(std::move(store));
   if (!is_storing_ && !stores_.empty()) scope_.spawn(store());
   if (!output.apply.entries.empty()) apply(std::move(output.apply));
-  if (backlog_.empty())
+  // A leader that serves has acknowledged nothing of its backlog, so reads and heartbeats need not wait for the disk.
+  if (!due_standing_)
     answer_reads(output.reads);
   else
     backlog_.back().reads.insert(backlog_.back().reads.end(), output.reads.begin(), output.reads.end());

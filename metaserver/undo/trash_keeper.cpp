@@ -261,6 +261,8 @@ Task<Result<bool>> TrashKeeper::make_room() {
   }
   Turn& turn = *next;
   co_await shares_.load_page(turn.page);
+  // Space may have come back meanwhile.
+  if (space_wanted(*ring).lacking().empty()) co_return false;
   MENDFS_CO_TRY(const std::vector<TrashRecord> entries, shares_.entries_in(turn.page, turn.after));
   DropTrash command;
   command.shortage = Shortage{wanted.lacking().begin()->first};

@@ -158,7 +158,7 @@ TEST_CASE("replicas with real logs apply the same commands, through a power cut 
   CHECK(sim::run(nodes.world(), first.replica().read()).code() == ErrorCode::Unavailable);
 }
 
-TEST_CASE("replicas that wait for their disks keep their leader, which answers no read meanwhile", "[replica]") {
+TEST_CASE("replicas that wait for their disks keep their leader, which answers reads meanwhile", "[replica]") {
   Nodes nodes;
   Node& leader = nodes.leader();
   const Standing before = leader.standing;
@@ -167,8 +167,10 @@ TEST_CASE("replicas that wait for their disks keep their leader, which answers n
   nodes.world().run_for(std::chrono::seconds(5));
   REQUIRE(leader.replica().propose({"three"}).ok());
   nodes.world().run_for(std::chrono::seconds(1));
-  nodes.world().after(std::chrono::seconds(5), [&] { leader.is_cold = false; });
   CHECK(sim::run(nodes.world(), leader.replica().read()).ok());
+  CHECK(leader.list.empty());
+  leader.is_cold = false;
+  nodes.world().run_for(std::chrono::seconds(1));
   CHECK(leader.list == std::vector<std::string>{"one", "two", "three"});
   CHECK(leader.standing == before);
 }
