@@ -38,6 +38,9 @@ struct IdleDisks : FrozenFiles {
     cluster.meta().put_back(backup);
     cluster.start_all();
     REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 60s));
+    return is_read_only();
+  }
+  bool is_read_only() {
     return rpc::text(*ask("ring.status", {}).get<rpc::Struct>(), "read_only").starts_with("metadata older than data");
   }
   void record_operations() {
@@ -118,6 +121,39 @@ TEST_CASE_METHOD(IdleDisks, "old metadata is refused that lacks only what came w
     cluster.meta().kill();
     world.run_for(timing::kToldSaveEvery);
   }
+  CHECK(is_refused(backup));
+}
+
+TEST_CASE_METHOD(IdleDisks, "old metadata that has led is refused when a disk that knows more is back",
+                 "[idle_disks]") {
+  const SimProcess::Backup backup = make_metadata_old();
+  cluster.data_host(0)->spawn(cluster.data_host(0)->server().stop());
+  world.run_for(1s);
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.data(slot).power_cut();
+  cluster.meta().power_cut();
+  cluster.meta().put_back(backup);
+  for (Slot slot = 1; slot < cluster.slot_count(); ++slot) cluster.start(cluster.data(slot));
+  const auto start_meta = [&] {
+    cluster.start(cluster.meta());
+    REQUIRE(world.run_until([&] { return cluster.meta_host()->serving(); }, 60s));
+  };
+  start_meta();
+  REQUIRE_FALSE(is_read_only());
+  for (int i = 0; i < 20; ++i) ask("ns.set_redundancy", {"/", 0, 0, 0, 0, i % 2 == 0});
+  world.run_for(1s);
+  cluster.meta().kill();
+  const bool is_back_first = GENERATE(false, true);
+  if (is_back_first) cluster.start(cluster.data(0));
+  start_meta();
+  if (!is_back_first) cluster.start(cluster.data(0));
+  world.run_for(10s);
+  CHECK(is_read_only());
+}
+
+TEST_CASE_METHOD(IdleDisks, "old metadata is refused that would empty the trash sooner", "[idle_disks]") {
+  const SimProcess::Backup backup = make_metadata_old();
+  keep_trash(1h);
+  world.run_for(kRest);
   CHECK(is_refused(backup));
 }
 
