@@ -171,7 +171,7 @@ TEST_CASE_METHOD(IdleDisks, "a disk that gets data saves its superblock once in 
   record_operations();
   for (const Time end = world.now() + 60s; world.now() < end; world.run_for(200ms))
     put("/" + std::to_string(world.now().count()), S_IFREG | 0644, base);
-  const auto saves = std::ranges::count(cluster.data(0).disk().take_operations(), "sync_directory .");
+  const auto saves = std::ranges::count(cluster.data(0).disk().take_operations(), "sync superblock.1.new");
   // One more comes before the first write.
   CHECK(saves >= 6);
   CHECK(saves <= 7);

@@ -34,6 +34,12 @@ class StripeFixture : public StoreFixture {
     REQUIRE(store->append({&run, 1}, SpaceUse::Normal));
     expected_.replace(std::size_t{first} * kBlockSizeDefault, run.data.size(), text_of(run.data));
   }
+  void cut(std::uint32_t count) {
+    expected_.resize(std::size_t{count} * kBlockSizeDefault);
+    CutList cuts;
+    cuts.add({1, expected_.size()});
+    REQUIRE(store->add_cuts({kFile, cuts, false}));
+  }
   /// Another file is written between two overwrites, so these lie far apart.
   void scatter(std::uint32_t every = kOverwriteEvery) {
     for (std::uint32_t block = 5; block < kBlocks; block += every) {
@@ -186,15 +192,12 @@ TEST_CASE("runs that are given up while they are defragmented do not come back",
   CHECK(fixture.store->block_count(Range{0}) == 0);
 }
 
-TEST_CASE("a stripe that compaction moves while it is read is defragmented later", "[defragment]") {
+TEST_CASE("a stripe that is cut while it is read is defragmented later", "[defragment]") {
   StripeFixture fixture;
   fixture.scatter();
   fixture.process.disk().set_latency(50ms, 50ms, sim::Serving::InTurn);
   fixture.run_until_read(3);
-  REQUIRE(fixture.store->add_cuts(deletion_of(9)));
-  const Position end = fixture.store->position();
-  fixture.compact();
-  REQUIRE(fixture.store->position() > end);
+  fixture.cut(900);
   fixture.world.run_for(1min);
   CHECK(fixture.check_read() <= 2);
 }
