@@ -144,6 +144,55 @@ TEST_CASE("a disk that was rebuilt when nearly full gives back the space of dele
   CHECK(hosts.fill(85) == "");
 }
 
+TEST_CASE("a dead disk is drained into the space of files that were written among others", "[hosts]") {
+  // On a much smaller disk nobody counts on dead bytes (protocol::reclaimable).
+  constexpr std::uint64_t kDisk = 96 * kSmall;
+  constexpr std::size_t kPiece = 32 << 10;
+  constexpr std::size_t kPieces = 16;
+  Hosts hosts({{0, kDisk}, {1, kDisk}, {2, kDisk}, {3, kDisk}});
+  Cluster& cluster = hosts.cluster;
+  client::Filesystem& filesystem = *hosts.filesystem;
+  const auto path_of = [](std::size_t file) { return "/" + std::to_string(file); };
+  const auto byte_of = [](std::size_t file) { return static_cast<char>('a' + file % 26); };
+  std::vector<InodeNumber> files;
+  // Three files are written in turns, so each segment keeps two thirds of its bytes when one of them is deleted.
+  while (cluster.placement().used() * 100 < cluster.placement().capacity(2) * 87) {
+    std::map<std::size_t, client::HandleId> handles;
+    client::OpenFlags flags;
+    flags.write = true;
+    while (handles.size() < 3) {
+      files.push_back(run(hosts.world, make_path(filesystem, path_of(files.size()), S_IFREG | 0644)).value());
+      handles[files.size() - 1] = run(hosts.world, filesystem.open(files.back(), flags)).value().handle;
+    }
+    for (std::size_t piece = 0; piece < kPieces; ++piece) {
+      for (const auto& [file, handle] : handles) {
+        Buffer bytes = Buffer::copy_of(bytes_of(std::string(kPiece, byte_of(file))));
+        client::PreparedWrite write = client::prepare_write(piece * kPiece, std::move(bytes), kBlockSizeDefault);
+        REQUIRE(run(hosts.world, filesystem.write(handle, std::move(write))).ok());
+        REQUIRE(run(hosts.world, filesystem.flush(handle)).ok());
+      }
+    }
+    for (const auto& [file, handle] : handles) filesystem.release(handle);
+    hosts.world.run_for(200ms);
+  }
+  for (std::size_t file = 0; file < files.size(); file += 3)
+    REQUIRE(run(hosts.world, remove_path(filesystem, path_of(file))).ok());
+  hosts.world.run_for(10s);
+  cluster.data(3).kill();
+  cluster.retire(3);
+  Operator human(cluster);
+  human.drain(3);
+  const auto is_drained = [&] { return !human.is_busy() && cluster.lists().ranges_of(3).empty() && cluster.healthy(); };
+  REQUIRE(hosts.world.run_until(is_drained, kSettlesWithin));
+  for (Slot slot = 0; slot < 3; ++slot)
+    CHECK(hosts.world.run_until([&] { return cluster.store(slot)->space()->dead_bytes < kDisk / 10; }, 60s));
+  cluster.data(0).power_cut();
+  for (std::size_t file = 1; file < files.size(); file += 3) {
+    const Result<std::string> bytes = run(hosts.world, content_of_inode(filesystem, files[file]));
+    REQUIRE((bytes.ok() && *bytes == std::string(kPieces * kPiece, byte_of(file))));
+  }
+}
+
 TEST_CASE("a drain whose space is taken says so, and ends when there is space again", "[hosts]") {
   Hosts hosts({{0, kSmall}, {1, kSmall}, {2, kSmall}});
   REQUIRE(hosts.fill(40).empty());

@@ -54,6 +54,12 @@ Task<bool> FileWorker::create(const FileModel* model, std::vector<Layout> layout
 Task<bool> FileWorker::write(Mine& mine, bool aligned) {
   std::uint64_t offset = random_.below(options_.file_size_max);
   std::uint64_t size = random_.one_in(3) ? random_.between(1, 600) : random_.between(1, options_.file_size_max / 3);
+  // A mount gathers what is written in order to a file with stripes.
+  const bool has_stripes = !mine.file->layouts.empty() && mine.file->layouts.back().stripe_blocks > 1;
+  if (has_stripes && !mine.unsettled.empty() && !random_.one_in(3)) {
+    const std::uint64_t end = mine.unsettled.back().offset + mine.unsettled.back().size;
+    if (end < options_.file_size_max) offset = end;
+  }
   if (aligned) {
     offset = offset / kBlockSizeDefault * kBlockSizeDefault;
     size = (size + kBlockSizeDefault - 1) / kBlockSizeDefault * kBlockSizeDefault;
