@@ -93,7 +93,8 @@ Ticket Writer::write(const File& file, const PreparedWrite& bytes) {
     add(file, bytes, {done, size}, last);
     const std::uint64_t end = bytes.offset + size;
     const bool is_cut = size - done >= timing::kWriteGatherSize && end % block_size != 0 && !writes.expects_fsync();
-    if (is_cut) gathering.cut_short = {last, end, loop_.now()};
+    // A stream holds that end back by itself, and lets the bytes before it go in one piece.
+    if (is_cut && !gathering.stream.is_running(file->layout())) gathering.cut_short = {last, end, loop_.now()};
     gathering.size += size - done;
     const bool is_all = was_empty && bytes.offset == 0 && !is_followed(size);
     if (is_all || gathering.size >= timing::kWriteGatherSize || writes.expects_fsync()) send_waiting(file);
