@@ -26,7 +26,7 @@ Task<Result<void>> Defragmenter::work() {
     if (!has_room()) break;
     const Result<void> done = co_await defragment(span);
     if (done.code() == ErrorCode::NoSpace) break;
-    MENDFS_CO_TRY_VOID(done);
+    if (!done) co_return done.error();
   }
   co_return Result<void>();
 }

@@ -168,7 +168,8 @@ TEST_CASE("a dead disk is drained into the space of files that were written amon
       for (const auto& [file, handle] : handles) {
         Buffer bytes = Buffer::copy_of(bytes_of(std::string(kPiece, byte_of(file))));
         client::PreparedWrite write = client::prepare_write(piece * kPiece, std::move(bytes), kBlockSizeDefault);
-        REQUIRE(run(hosts.world, filesystem.write(handle, std::move(write))).ok());
+        const Result<std::uint32_t> written = run(hosts.world, filesystem.write(handle, std::move(write)));
+        REQUIRE(written.ok());
         REQUIRE(run(hosts.world, filesystem.flush(handle)).ok());
       }
     }
