@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "dataserver/store/tables/segment_log.h"
 #include "tests/unit/dataserver/store/store_fixture.h"
 
 namespace mendfs::store::test::dead_numbers {
