@@ -54,6 +54,7 @@ Task<Result<Recovery>> StoreRecovery::run() {
   if (are_counts_stale_) MENDFS_CO_TRY_VOID(co_await count_runs());
   MENDFS_CO_TRY_VOID(co_await judge_gaps());
   MENDFS_CO_TRY_VOID(co_await finish());
+  if (recovery_.new_store) MENDFS_CO_TRY_VOID(co_await mark_new_index());
   parts_.space.end_start();
   co_return std::move(recovery_);
 }
@@ -172,6 +173,11 @@ std::string_view StoreRecovery::why_index_is_unusable() const {
   if (index_is_damaged_) return kFoundDamaged;
   if (recovery_.rebooted && parts_.index_end > durable_) return "it is ahead of what was durable";
   if (recovery_.records_lost) return "segments are missing or cut short";
+  // An index that is still being built has emptied no segment, so it knows each one that it has passed.
+  const auto is_back = [this](const auto& file) {
+    return file.first < segment_of(replay_from_) && !known_.contains(file.first);
+  };
+  if (recovery_.index_rebuilt && std::ranges::any_of(sizes_, is_back)) return "a segment has come back";
   return {};
 }
 
@@ -456,13 +462,23 @@ Task<Result<void>> StoreRecovery::finish() {
   parts_.has_inventory = inventory_ && !recovery_.records_lost;
   if (!parts_.has_inventory) MENDFS_CO_TRY_VOID(co_await parts_.drop_inventory());
   recovery_.end = std::max(end, durable_);  // compaction may have taken the last segment
-  if (recovery_.rebooted) begin_new_boot();
+  // The newest segments may be gone with the index. No inventory names them yet, and they leave no hole in the numbers.
+  const bool may_lack_tail = recovery_.index_rebuilt && !has_old_index_vouched_;
+  if (recovery_.rebooted || may_lack_tail) begin_new_boot();
   const bool is_more_here = note_ranges();
   const bool is_upgraded = parts_.superblock.level == kFirstLevel;
   if (is_upgraded) parts_.superblock.level = oldest_level();
   if (!recovery_.rebooted && !recovery_.index_rebuilt && !is_more_here && !is_upgraded) co_return Result<void>{};
   parts_.superblock.index_damaged = false;
   co_return co_await parts_.save_superblock();
+}
+
+/// Without this, a kill before the first flush would look like the loss of the index.
+Task<Result<void>> StoreRecovery::mark_new_index() {
+  KvBatch batch;
+  batch.put(std::string(keys::kEnd), pack(Position{0}));
+  MENDFS_CO_TRY_VOID(parts_.checked(parts_.kv->apply(batch)));
+  co_return co_await flush_replayed();
 }
 
 /// Whether it is time to let others run.

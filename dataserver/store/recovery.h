@@ -13,7 +13,7 @@
 //
 // Without the index, the segments before the newest known sync point are read once, or only their tables of contents
 // (format/segment_contents.h). The inventory (format/inventory.h) says whether segments are missing. If there is none,
-// all ranges are compared with the other replicas.
+// all ranges are compared with the other replicas. What is above the watermarks is compared in any case.
 #pragma once
 
 #include <map>
@@ -78,6 +78,7 @@ class StoreRecovery {
   Task<Result<Position>> sync_found();
   bool note_ranges();
   Task<Result<void>> finish();
+  Task<Result<void>> mark_new_index();
   std::uint64_t size_with_contents(SegmentNumber number) const;
   std::uint32_t first_offset(SegmentNumber number) const;
   Result<std::shared_ptr<File>> open_segment(SegmentNumber number);

@@ -54,6 +54,27 @@ TEST_CASE_METHOD(CompactedStores, "a segment that is lost with the index is fetc
   CHECK(content("base") == base);
 }
 
+TEST_CASE_METHOD(CompactedStores, "the newest segment is lost with the index, and no leader knows of it",
+                 "[lost_index]") {
+  const auto slot = static_cast<Slot>(GENERATE(0, 1));
+  const auto blocks = [&] { return cluster.data_host(slot)->server().store()->space()->block_count; };
+  SimDisk& disk = cluster.data(slot).disk();
+  const std::vector<std::string> old_files = disk.file_names();
+  cluster.start(cluster.data(slot));
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
+  REQUIRE(run(world, make_path(*filesystem, "/newest", S_IFREG | 0644, base)).ok());
+  world.run_for(10s);
+  const std::uint64_t before = blocks();
+  cluster.meta().kill();
+  lose_index(slot, true);
+  const std::size_t file_count = disk.file_names().size();
+  for (const std::string& name : disk.file_names())
+    if (name.ends_with(".segment") && std::ranges::count(old_files, name) == 0) REQUIRE(disk.remove_now(name).ok());
+  REQUIRE(disk.file_names().size() < file_count);
+  start_all_and_heal();
+  CHECK(blocks() == before);
+}
+
 TEST_CASE_METHOD(CompactedStores, "all replicas lose their index, and no file", "[lost_index]") {
   const bool keeps_inventory = GENERATE(false, true);
   for (Slot slot = 0; slot < cluster.slot_count(); ++slot) lose_index(slot, keeps_inventory);

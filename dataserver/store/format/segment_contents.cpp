@@ -83,6 +83,10 @@ std::size_t ContentsReader::size_by_trailer(ByteView tail) {
 
 std::optional<ContentsReader> ContentsReader::open(Buffer record, const Generation& generation, Position position) {
   if (record.empty() || size_by_trailer(record) != record.size()) return std::nullopt;
+  // If the prefix was torn, a void covers the table, and perhaps records that it names.
+  const auto data_size = static_cast<std::uint32_t>(record.size() - kPrefixSize);
+  if (!text_of(record.view()).starts_with(encode_head(RecordType::Contents, position, {}, {}, data_size)))
+    return std::nullopt;
   const std::uint64_t checksum = trailer_of(record).checksum;
   record = record.slice(kPrefixSize, record.size() - kPrefixSize - kTrailerSize);
   if (rows_checksum(record.view(), generation, position) != checksum) return std::nullopt;

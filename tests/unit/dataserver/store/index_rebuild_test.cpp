@@ -150,15 +150,26 @@ TEST_CASE("a table of contents does not bring back a record that a power cut has
   sim::SimDisk& disk = fixture.process.disk();
   const std::string name = fixture.segments().front();
   REQUIRE(fixture.contents_size(name) > 0);
+  const bool is_table_torn = GENERATE(false, true);
+  if (is_table_torn) {
+    // One page is gone, with the last records and the prefix of the table. The rows of the table are on the next one.
+    std::string content = *disk.content(name);
+    const std::size_t begin = fixture.head_of(1) - kPrefixSize;
+    const std::size_t size = content.size() - fixture.contents_size(name) + kPrefixSize - begin;
+    disk.put(name, content.replace(begin, size, size, '\0'));
+  }
   REQUIRE(disk.flip_bit(name, disk.content(name)->find(expected_block(torn, 0)), 0));
   disk.forget_boot_id();
   fixture.open();
   REQUIRE(fixture.store->recovery().discarded_bytes > 0);
+  const std::uint64_t kept = fixture.count_in(BlockState::Data);
+  REQUIRE((kept < fixture.count) == is_table_torn);
   fixture.stop(false);
   delete_index(fixture);
   fixture.open();
   CHECK(complete(fixture));
-  CHECK(fixture.count_in(BlockState::Data) == fixture.count);
+  CHECK(fixture.count_in(BlockState::Data) == kept);
+  CHECK(fixture.count_in(BlockState::Bad) == 0);
 }
 
 TEST_CASE("a damaged head that the table of contents hides is found by all who need the record", "[store]") {
@@ -263,6 +274,26 @@ TEST_CASE("an index that a start has left half built names no segment that is lo
     fixture.open();
     REQUIRE(fixture.count_in(BlockState::Bad) == 0);
     REQUIRE(fixture.count_in(BlockState::Absent) > 0);
+  }
+}
+
+TEST_CASE("a segment that is put back is taken in, and not deleted", "[store]") {
+  const StepsOfThreeSegments steps;
+  bool has_opened = false;
+  for (int events = 1; !has_opened; events += 5) {
+    CAPTURE(events);
+    LargeRuns fixture(8);
+    fixture.stop(false);
+    delete_index(fixture);
+    const std::string name = fixture.segments()[1];
+    const std::string content = *fixture.process.disk().content(name);
+    REQUIRE(fixture.process.disk().remove_now(name));
+    int left = events;
+    has_opened = fixture.open_until([&] { return left-- <= 0; });
+    fixture.stop(false);
+    fixture.process.disk().put(name, content);
+    fixture.open();
+    REQUIRE(fixture.count_in(BlockState::Data) == fixture.count);
   }
 }
 

@@ -58,6 +58,31 @@ TEST_CASE("a segment that is lost with the index is noticed", "[store]") {
   }
 }
 
+TEST_CASE("the newest segments are lost with the index, and the store asks for what was in them", "[store]") {
+  StoreFixture fixture(1, GENERATE(Level{17}, Level{18}));
+  fill(fixture, kKept / 2);
+  fixture.flush();
+  const std::size_t flushed_count = fixture.segments().size();
+  for (std::uint64_t i = kKept / 2; i < kKept; ++i) {
+    fixture.append(spec_of(i));
+    fixture.store->set_committed(Range{0}, spec_of(i).version);
+    if (i % 10 == 9) fixture.sync();
+  }
+  fixture.stop(false);
+  delete_index(fixture);
+  REQUIRE(fixture.segments().size() > flushed_count);
+  while (fixture.segments().size() > flushed_count)
+    REQUIRE(fixture.process.disk().remove_now(fixture.segments().back()));
+  fixture.open();
+  const std::uint64_t left = count_good(fixture, kKept);
+  REQUIRE(left < kKept);
+  for (int start = 0; start < 2; ++start) {
+    CHECK(fixture.store->superblock().range_state(Range{0})->behind);
+    CHECK(fixture.store->watermark(Range{0}) < spec_of(left).version);
+    fixture.restart();
+  }
+}
+
 TEST_CASE("the loss of all segments with the index is noticed", "[store]") {
   StoreFixture fixture(1, GENERATE(Level{17}, Level{18}));
   fill_around_dead(fixture);
