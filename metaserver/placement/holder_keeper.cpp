@@ -76,6 +76,10 @@ Task<bool> HolderKeeper::change_lists(const RingState* ring) {
   // Until its removal is applied, a call would let a holder answer reads under the old list again.
   if (command.changes.empty()) silent.clear();
   silent.insert(plan_->not_to_be_called().begin(), plan_->not_to_be_called().end());
+  for (const SetHolders::Change& change : command.changes)
+    for (const Slot slot : ring->lists->find(change.range)->slots())
+      if (!leading_.map.watch()->view(slot).reachable && std::ranges::count(change.holders, slot) == 0)
+        silent.insert(slot);
   heartbeats_.do_not_call(silent);
   if (command.changes.empty())
     if (auto change = primary_plan_.next(*ring, *leading_.map.watch(), leading_.loop.now()))

@@ -195,4 +195,34 @@ TEST_CASE("writes go on if a dataserver stops while another one is emptied", "[g
   }
 }
 
+TEST_CASE("a dataserver that is being taken off its lists gets no new lease for reads", "[goes_on]") {
+  SimWorld world(1);
+  Cluster cluster(world, 3, 3, kOneIsEnough);
+  cluster.start_all();
+  SimProcess& machine = cluster.new_client();
+  const auto filesystem = run(world, mount_patiently(machine.env(), cluster.mount_options(machine)));
+  REQUIRE(world.run_until([&] { return cluster.healthy(); }, 60s));
+  world.run_for(5s);
+  const std::uint64_t first_list = cluster.lists().newest();
+  for (std::size_t member = 0; member < 3; ++member) cluster.meta(member).disk().set_latency(7s, 7s);
+  cluster.data(1).loop().set_paused(true);
+  world.run_for(6s);
+  cluster.data(1).loop().set_paused(false);
+  // It answers the calls that were on their way. These give no lease, as they name an old reading of its clock.
+  world.run_for(500ms);
+  int calls = 0;
+  world.network().set_delivery_hook([&](ProcessId from, ProcessId to) {
+    for (std::size_t member = 0; member < 3; ++member)
+      if (from == cluster.meta(member).id() && to == cluster.data(1).id()) ++calls;
+  });
+  world.run_for(2s);
+  world.network().set_delivery_hook({});
+  REQUIRE(cluster.lists().newest() == first_list);
+  CHECK(calls == 0);
+  for (std::size_t member = 0; member < 3; ++member) cluster.meta(member).disk().set_latency(1ms, 1ms);
+  REQUIRE(world.run_until([&] { return cluster.lists().newest() > first_list; }, 30s));
+  world.run_for(2s);
+  CHECK(world.run_until([&] { return cluster.healthy(); }, 60s));
+}
+
 }  // namespace mendfs::sim::goes_on_test
