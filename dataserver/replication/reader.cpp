@@ -28,7 +28,7 @@ constexpr std::uint64_t kReadBlocksMax = 1u << 16;
 /// Of all files together: their bytes are in memory at the same time.
 constexpr std::uint64_t kAuditBlocksMax = 1u << 14;
 constexpr std::uint32_t kListRunsMax = 4096;
-/// Of one fetch. They keep the disk busy while others are verified, and each may hold a segment open.
+/// A fetch reads so many parts at once, to keep the disk busy while others are verified. Each may hold a segment open.
 constexpr std::size_t kPartsAtOnce = 16;
 
 Result<void> check_source(const Node& node, const Licence& licence, std::uint64_t lists, Range range) {
@@ -335,7 +335,7 @@ protocol::ServedTask<FetchRequest> Reader::fetch_now(FetchRequest request) {
   if (block_count > FetchRequest::kBlocksMax)
     co_return Error{ErrorCode::Malformed, "a fetch of more than fits into one answer"};
   Served<FetchRequest> answer;
-  // Whoever becomes complete meanwhile was not when it looked.
+  // This is noted before the reads. A replica that becomes complete during them may have lacked some of the blocks.
   answer.reply.complete = node_.is_complete(request.range);
   std::size_t size = 0;
   for (std::size_t begin = 0; begin < request.parts.size(); begin += page_size(kPartsAtOnce)) {

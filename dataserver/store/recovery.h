@@ -85,7 +85,7 @@ class StoreRecovery {
   bool log_progress(std::string_view what, SegmentNumber number);
   Uuid random_id();
 
-  // These are in recovery_rebuild.cpp.
+  // Only a store without its index needs these.
   Task<Result<void>> rebuild();
   Task<Result<void>> replay_durable();
   Task<Result<bool>> replay_at_once(SegmentNumber number);

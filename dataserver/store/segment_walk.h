@@ -33,7 +33,7 @@ class SegmentWalk {
 
   // These are known at the end.
   std::uint64_t records_end() const { return offset_; }
-  /// Of the record that the walk has met behind the others, or 0.
+  /// Returns the size of the table of contents that the walk has met behind the other records, or 0.
   std::uint64_t contents_size() const { return contents_size_; }
 
  private:

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/rare.h"
 #include "metaserver/placement/primaries.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
 namespace {
@@ -76,6 +77,12 @@ void put_returns_first(const RingLook& look, std::vector<const HolderList*>& lis
   std::stable_partition(lists.begin(), lists.end(), [&](const HolderList* list) {
     return list->holders.size() < list->copy_count && kept.contains(list->range);
   });
+}
+
+/// Only a call shows that a server hangs. If the first one is held back, its failure is known seconds later.
+bool is_call_due(const RingLook& look, Slot slot) {
+  const Time due = look.watch.view(slot).answered + timing::kHeartbeatEvery;
+  return std::chrono::abs(look.now - due) < timing::kHeartbeatEvery / 10.0;
 }
 
 bool has_leaving_holder(const RingLook& look, const HolderList& list) {
@@ -187,7 +194,7 @@ std::optional<std::vector<Slot>> HolderPlan::without_failed(RingLook& look, cons
   if (failed.empty() || counted.size() < list.write_min || !look.has_source(list, staying)) return std::nullopt;
   if (!look.topology.keeps_hosts(list, counted)) return std::nullopt;
   if (blocker && !look.is_silent(*blocker) && !look.has_failed(*blocker)) {
-    look.muted.insert(*blocker);
+    if (muted_.contains(*blocker) || !is_call_due(look, *blocker)) look.muted.insert(*blocker);
     failed.erase(*blocker);
     if (failed.empty()) return std::nullopt;
     staying = without(list.slots(), failed);

@@ -12,7 +12,7 @@ namespace {
 constexpr std::uint64_t kContentsInSegment = 32;
 constexpr std::size_t kContentsSizeMax = 4U << 20;
 constexpr std::uint32_t kTrailerMagic = 0x636f544d;  // "MToc"
-// In a prefix.
+// These are offsets in a record's prefix.
 constexpr std::size_t kTypeOffset = 12;
 constexpr std::size_t kSizesOffset = 24;
 

@@ -54,7 +54,7 @@ class WriteStream {
   std::uint32_t block_size_ = 0;
   std::uint64_t begin_ = 0;
   std::uint64_t end_ = 0;
-  std::uint64_t length_before_ = 0;  // the last write
+  std::uint64_t length_before_ = 0;  // The stream was so long before the last write.
   Time due_{};
 };
 

@@ -36,7 +36,8 @@ class Users(WithGateway):
         self.assertEqual(self.status(ann, "MOVE", "/fs/docs/a", Destination="/fs/../a"), 400)
         self.assertNotIn(b"Recover", self.gateway.ask("GET", "/", headers=login(ann))[2])
         for target in ("/api/status", "/metrics", "/api/events", "/api/locks", "/api/history", "/api/metadata",
-                       "/status", "/api/files", "/api/cluster/status", "/api/raft/status", "/api/time/sync"):
+                       "/status", "/api/files", "/api/cluster/status", "/api/raft/status", "/api/time/sync",
+                       "/api/checkpoints"):
             self.assertEqual([self.status(user, "GET", target) for user in (None, ann, root)], [401, 403, 200], target)
         for method, target in (("POST", "/api/nodes/node1/kill"), ("PUT", "/api/kv/a"), ("POST", "/files")):
             self.assertEqual(self.status(ann, method, target), 403, target)

@@ -61,6 +61,17 @@ TEST_CASE("a server that blocks writes is not called until it may leave, and pau
   CHECK(second <= 4);
 }
 
+TEST_CASE("a server that blocks writes still gets the call that is just due", "[plan]") {
+  HolderModel model(3, 2, 1);
+  model.run(5s);
+  model.servers[1].state = Condition::Hangs;
+  model.now += 490ms;
+  model.step();
+  CHECK(model.plan.not_to_be_called().empty());
+  model.step();
+  CHECK(model.plan.not_to_be_called() == std::set<Slot>{1});
+}
+
 TEST_CASE("a slow disk leaves, catches up, and stays out longer each time", "[plan]") {
   HolderModel model(GENERATE(3U, 5U), 3, 2, {.replace_after = 20s});
   model.servers[1].disk_ms = 120;
