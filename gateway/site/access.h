@@ -70,7 +70,7 @@ struct Admission {
   Caller caller;
 };
 
-/// Who may ask, in one place for all ports. What each caller may ask is in the Routes.
+/// Who may ask, in one place for all ports but that of S3. What each caller may ask is in the Routes.
 class Guard {
  public:
   Guard(Loop& loop, Threads& threads, Random& random, KnownAccounts& accounts, GuardOptions options);

@@ -14,7 +14,7 @@
 
 namespace mendfs::metaserver {
 
-/// These are bytes of files, as `df` shows them.
+/// These are bytes of files. The trash counts as used, unlike in `df`: see without_trash().
 struct Space {
   std::uint64_t used = 0;  // one copy of everything
   std::uint64_t free = 0;  // can be written

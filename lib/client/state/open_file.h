@@ -35,6 +35,8 @@ struct FileUse {
   std::optional<std::uint64_t> made_after;
   /// Why bytes were lost last, another object each time.
   std::shared_ptr<const Error> last_loss;
+  /// The handles have been told of the losses up to this Unsynced::loss_count().
+  std::uint64_t unsynced_losses_told = 0;
 };
 
 class OpenFile {

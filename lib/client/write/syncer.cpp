@@ -157,8 +157,8 @@ Task<Result<void>> Syncer::settle(Needs needs, Patience patience) {
     }
     if (!restored[i] || (is_lost && patience != Patience::Fsync)) continue;
     for (const Need& need : groups[i]) {
+      if (is_lost && need.file->unsynced().has(need.part)) need.file->unsynced_.count_loss();
       need.file->unsynced_.remove(need.part);
-      if (is_lost) need.file->unsynced_.count_loss();
       // Another sync of the same bytes has found them lost meanwhile.
       if (need.file->unsynced().loss_count() != need.losses_before) result = lost_unsynced();
     }

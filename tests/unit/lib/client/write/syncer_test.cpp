@@ -1,4 +1,5 @@
 // What flush, fsync and rename promise.
+#include <array>
 #include <catch2/catch.hpp>
 
 #include "protocol/common/timing.h"
@@ -350,6 +351,33 @@ TEST_CASE("all fsyncs that wait for the same lost bytes fail", "[client]") {
   for (FakeStore& store : mount.cluster.stores) store.is_complete = true;
   mount.cluster.world.run_for(10s);
   for (const auto& result : results) CHECK(result.value().code() == ErrorCode::Io);
+}
+
+TEST_CASE("an fsync that waits longer does not tell another descriptor of a loss again", "[client]") {
+  Mounted mount(2);
+  const Opened file = mount.create("a");
+  const auto other = mount.cluster.run(mount.filesystem->open(file.attributes.inode, kReadWrite));
+  REQUIRE(other);
+  mount.write(file.handle, 0, pattern(4000, 1));
+  mount.flush(file.handle);
+  for (FakeStore& store : mount.cluster.stores) {
+    store.boot = {20, 1};
+    store.lost_below = kAfter;
+    store.is_complete = false;
+  }
+  const std::array handles{file.handle, other->handle};
+  std::array<std::optional<Result<void>>, 2> results;
+  Scope scope;
+  for (std::size_t i = 0; i < 2; ++i) {
+    scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(handles.at(i), true), &results.at(i)));
+    mount.cluster.world.run_for(700ms);
+  }
+  for (FakeStore& store : mount.cluster.stores) store.is_complete = true;
+  REQUIRE(mount.cluster.world.run_until([&] { return results[0] || results[1]; }, 10s));
+  const HandleId first = handles.at(results[0] ? 0 : 1);
+  mount.cluster.world.run_for(10s);
+  for (const auto& result : results) CHECK(result.value().code() == ErrorCode::Io);
+  CHECK(mount.cluster.run(mount.filesystem->fsync(first, true)).ok());
 }
 
 }  // namespace
