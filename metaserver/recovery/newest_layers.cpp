@@ -147,6 +147,7 @@ std::optional<NewestLayers> follow_layers(const protocol::Attributes& old, const
 
 void add_known(KnownRecords& known, const protocol::CutRecord& record) {
   protocol::CutRecord& all = known[record.inode];
+  all.inode = record.inode;
   all.cuts.merge(record.cuts);
   all.deleted |= record.deleted;
   if (record.moved_to.number != 0) all.moved_to = record.moved_to;

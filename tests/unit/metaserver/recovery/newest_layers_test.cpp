@@ -44,6 +44,17 @@ TEST_CASE_METHOD(ThreeLayers, "what dataservers heard before the checkpoint chan
   CHECK(found.least_size == old.size);
 }
 
+TEST_CASE_METHOD(ThreeLayers, "a merge counts that only the metadata knows of", "[recovery]") {
+  // The way back meets a top of the wrong way, which lies on layers that this metadata has merged.
+  tell({200, {}, {}, 0, {{20, sealed, 700}, {10, sealed, 400}}});
+  KnownRecords untold;
+  add_known(untold, {10, {}, true, {20, {}}});
+  add_known(known, untold.at(10));
+  const NewestLayers found = find();
+  REQUIRE(found.file.below.size() == 1);
+  CHECK(found.file.below.front().number == 20);
+}
+
 TEST_CASE_METHOD(ThreeLayers, "a top that the metadata has not given out is news", "[recovery]") {
   tell({200, {}, {}, 0, {{20, sealed, 700}}});
   CHECK(find().file.inode == 200);
