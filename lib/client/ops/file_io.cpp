@@ -330,12 +330,19 @@ Task<Result<void>> FileIo::flush(HandleId id) {
 
 Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
+  const Result<void> synced = co_await sync_handle(handle, data_only);
+  // The loss stays with the handle until here, since the call may be cancelled.
+  if (synced.code() == ErrorCode::Io) (void)handle->take_loss();
+  co_return synced;
+}
+
+Task<Result<void>> FileIo::sync_handle(std::shared_ptr<Handle> handle, bool data_only) {
   const File file = handle->file;
   writer_.record_fsync(file);
   // A longer file is reported once its bytes are there.
   if (file->size() > file->attributes().size) {
     MENDFS_CO_TRY_VOID(co_await deliver_all(handle));
-    co_return co_await sync_file(file, data_only, handle.get());
+    co_return co_await sync_file(file, data_only);
   }
   writer_.send_durably(file);
   std::vector<Task<Result<void>>> both;
@@ -349,7 +356,7 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   // Other mounts hear of the write soon, though no fsync waits for that.
   if (!data_only && file->is_to_report()) reporter_.report_soon(file);
   // Somebody cut it meanwhile, and these bytes made it longer again.
-  if (file->is_longer_than_reported()) MENDFS_CO_TRY_VOID(co_await sync_file(file, data_only, handle.get()));
+  if (file->is_longer_than_reported()) MENDFS_CO_TRY_VOID(co_await sync_file(file, data_only));
   // Another sync of the same bytes may have found them lost.
   if (const std::optional<Error> loss = handle->take_loss()) co_return *loss;
   co_return Result<void>{};
@@ -357,20 +364,20 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
 
 Task<Result<void>> FileIo::deliver_and_sync_bytes(std::shared_ptr<Handle> handle) {
   MENDFS_CO_TRY_VOID(co_await deliver_all(handle));
-  co_return co_await sync_bytes(handle->file, handle.get());
+  co_return co_await sync_bytes(handle->file);
 }
 
 /// Bytes that were lost are nobody's to sync any more, so all handles have to hear of it.
-Task<Result<void>> FileIo::sync_bytes(File file, const Handle* asking) {
+Task<Result<void>> FileIo::sync_bytes(File file) {
   const Result<void> synced = co_await syncer_.sync(file);
-  if (synced.code() == ErrorCode::Io) handles_.record_unsynced_loss(file, synced.error(), asking);
+  if (synced.code() == ErrorCode::Io) handles_.record_unsynced_loss(file, synced.error());
   co_return synced;
 }
 
 /// Data and metadata side by side.
-Task<Result<void>> FileIo::sync_file(File file, bool data_only, const Handle* asking) {
+Task<Result<void>> FileIo::sync_file(File file, bool data_only) {
   std::vector<Task<Result<void>>> both;
-  both.push_back(sync_bytes(file, asking));
+  both.push_back(sync_bytes(file));
   if (reporter_.needs_sync(*file, data_only)) both.push_back(reporter_.sync(file));
   const std::vector<Result<void>> results = co_await all_of(loop_, std::move(both));
   co_return all_succeeded(results);
@@ -383,7 +390,7 @@ Task<Result<void>> FileIo::sync_all() {
   for (const File& file : files) {
     co_await writer_.until_all_done(file);
     if (file->is_gone()) continue;
-    const Result<void> synced = co_await sync_file(file, false, nullptr);
+    const Result<void> synced = co_await sync_file(file, false);
     if (!synced && !file->is_gone()) worst = synced;
   }
   co_return worst;

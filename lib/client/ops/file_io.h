@@ -68,9 +68,10 @@ class FileIo {
   Task<Result<void>> make_hole(std::shared_ptr<Handle> handle, std::uint64_t offset, std::uint64_t end);
   Task<Result<void>> grow(std::shared_ptr<Handle> handle, std::uint64_t end);
   Task<Result<void>> deliver_all(std::shared_ptr<Handle> handle);
+  Task<Result<void>> sync_handle(std::shared_ptr<Handle> handle, bool data_only);
   Task<Result<void>> deliver_and_sync_bytes(std::shared_ptr<Handle> handle);
-  Task<Result<void>> sync_bytes(File file, const Handle* asking);
-  Task<Result<void>> sync_file(File file, bool data_only, const Handle* asking);
+  Task<Result<void>> sync_bytes(File file);
+  Task<Result<void>> sync_file(File file, bool data_only);
 
   Loop& loop_;
   const Options& options_;

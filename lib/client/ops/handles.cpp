@@ -201,12 +201,12 @@ void Handles::record_loss(const File& file, const Error& error) {
     if (handle->file == file) handle->record_loss(error);
 }
 
-void Handles::record_unsynced_loss(const File& file, const Error& error, const Handle* asking) {
+void Handles::record_unsynced_loss(const File& file, const Error& error) {
   // Several syncs may have waited for the same bytes. Only the first one brings news.
   const std::uint64_t count = file->unsynced().loss_count();
   if (std::exchange(file->use_.unsynced_losses_told, count) == count) return;
   for (auto& [id, handle] : handles_)
-    if (handle->file == file && handle->flags.write && handle.get() != asking) handle->record_loss(error);
+    if (handle->file == file && handle->flags.write) handle->record_loss(error);
 }
 
 void Handles::record_lost_lock(HandleId id) {

@@ -58,8 +58,8 @@ class Handles {
 
   /// Bytes of the file were given up: every handle hears of it once.
   void record_loss(const File& file, const Error& error);
-  /// Bytes were lost before they were synced. `asking` hears of it now, and the others that write with their next call.
-  void record_unsynced_loss(const File& file, const Error& error, const Handle* asking);
+  /// Bytes were lost before they were synced. Each handle that writes hears of it once.
+  void record_unsynced_loss(const File& file, const Error& error);
   /// A lock that was taken through the handle was lost: find() answers Io for it from now on.
   void record_lost_lock(HandleId id);
   /// Gives up read-ahead that nobody is going to use.

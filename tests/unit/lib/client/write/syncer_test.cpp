@@ -353,7 +353,7 @@ TEST_CASE("all fsyncs that wait for the same lost bytes fail", "[client]") {
   for (const auto& result : results) CHECK(result.value().code() == ErrorCode::Io);
 }
 
-TEST_CASE("an fsync that waits longer does not tell another descriptor of a loss again", "[client]") {
+TEST_CASE("descriptors that wait for the same lost bytes each hear of it once", "[client]") {
   Mounted mount(2);
   const Opened file = mount.create("a");
   const auto other = mount.cluster.run(mount.filesystem->open(file.attributes.inode, kReadWrite));
@@ -373,11 +373,9 @@ TEST_CASE("an fsync that waits longer does not tell another descriptor of a loss
     mount.cluster.world.run_for(700ms);
   }
   for (FakeStore& store : mount.cluster.stores) store.is_complete = true;
-  REQUIRE(mount.cluster.world.run_until([&] { return results[0] || results[1]; }, 10s));
-  const HandleId first = handles.at(results[0] ? 0 : 1);
   mount.cluster.world.run_for(10s);
   for (const auto& result : results) CHECK(result.value().code() == ErrorCode::Io);
-  CHECK(mount.cluster.run(mount.filesystem->fsync(first, true)).ok());
+  for (const HandleId handle : handles) CHECK(mount.cluster.run(mount.filesystem->fsync(handle, true)).ok());
 }
 
 }  // namespace
