@@ -55,7 +55,10 @@ Task<void> HolderKeeper::run() {
     (void)co_await changed.until(leading_.loop.now() + kDecideEvery);
     const Time before = std::exchange(awake_at, leading_.loop.now());
     // This process stood still, and everybody seems to be silent: they are asked first.
-    if (awake_at - before > timing::kHeartbeatEvery) co_await sleep_for(leading_.loop, timing::kHeartbeatEvery);
+    if (awake_at - before > timing::kHeartbeatEvery) {
+      co_await sleep_for(leading_.loop, timing::kHeartbeatEvery);
+      awake_at += timing::kHeartbeatEvery;
+    }
     if (leading_.read_only.is_on() || leading_.map.watch() == nullptr) continue;
     const Result<SharedRing> ring = leading_.map.state();
     if (!ring.ok() || !*ring) continue;

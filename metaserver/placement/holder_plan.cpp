@@ -150,7 +150,9 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
     changes.push_back(
         {.range = list->range, .seen = list->number, .holders = primaries.order(*list, std::move(*holders), is_fit)});
   }
-  muted_ = look.muted;
+  std::set<Slot> muted = look.muted;
+  std::erase_if(muted, [&](Slot slot) { return !muted_.contains(slot) && is_call_due(look, slot); });
+  muted_ = std::move(muted);
   evenness_.note(look);
   // Repairs and drains go first. But one that cannot go on must not stop the moves of all other ranges.
   const auto goes_first = [&](const HolderList* list) {
@@ -160,7 +162,7 @@ std::vector<SetHolders::Change> HolderPlan::next(const RingState& ring, const Ri
                             !awaits_slow(look, missing->second);
     return is_awaited || awaits_a_holder(look, *list);
   };
-  if (!changes.empty() || !muted_.empty() || std::ranges::any_of(unsettled, goes_first)) return changes;
+  if (!changes.empty() || !look.muted.empty() || std::ranges::any_of(unsettled, goes_first)) return changes;
   return evenness_.next(look);
 }
 
@@ -194,7 +196,7 @@ std::optional<std::vector<Slot>> HolderPlan::without_failed(RingLook& look, cons
   if (failed.empty() || counted.size() < list.write_min || !look.has_source(list, staying)) return std::nullopt;
   if (!look.topology.keeps_hosts(list, counted)) return std::nullopt;
   if (blocker && !look.is_silent(*blocker) && !look.has_failed(*blocker)) {
-    if (muted_.contains(*blocker) || !is_call_due(look, *blocker)) look.muted.insert(*blocker);
+    look.muted.insert(*blocker);
     failed.erase(*blocker);
     if (failed.empty()) return std::nullopt;
     staying = without(list.slots(), failed);

@@ -195,6 +195,25 @@ TEST_CASE("writes go on if a dataserver stops while another one is emptied", "[g
   }
 }
 
+TEST_CASE("a metaserver that has stood still decides as quickly as before", "[goes_on]") {
+  Scenario scenario(1, 3);
+  scenario.cluster.meta().loop().set_paused(true);
+  scenario.world.run_for(2s);
+  scenario.cluster.meta().loop().set_paused(false);
+  scenario.world.run_for(5s);
+  for (Slot round = 0; round < 9; ++round) {
+    const Slot slot = round % 3;
+    const Time killed = scenario.world.now();
+    scenario.stop(slot, true);
+    REQUIRE(scenario.world.run_until([&] { return scenario.cluster.lists().ranges_of(slot).empty(); }, 10s));
+    // It is silent 3 s after its last answer, and the metaserver looks four times a second.
+    CHECK((scenario.world.now() - killed) / 1ms < 3300);
+    scenario.start(slot);
+    scenario.world.run_for(3s);
+    scenario.settle();
+  }
+}
+
 TEST_CASE("a dataserver that is being taken off its lists gets no new lease for reads", "[goes_on]") {
   SimWorld world(1);
   Cluster cluster(world, 3, 3, kOneIsEnough);
