@@ -67,6 +67,17 @@ Result<void> end_trimming(StoreParts& parts, const std::vector<InodeNumber>& ino
   return parts.checked(parts.cuts->trimmed(inodes));
 }
 
+/// Returns by how much this record of cuts is larger than it counts, once it is moved. That is 0 for a dead one.
+std::uint64_t uncounted_size(StoreParts& parts, const FoundRecord& record) {
+  const Result<CutsMeta> stored = decode_meta<CutsMeta>(record.prefix, record.head);
+  if (!stored) return 0;
+  const Result<const CutEntry*> entry = parts.checked(parts.cuts->get(stored->inode));
+  if (!entry || (*entry)->position != record.position) return 0;
+  RecordBatch moved;
+  moved.add(RecordType::Cuts, pack(CutsMeta{(*entry)->record_of(stored->inode)}));
+  return moved.size() - std::min<std::uint64_t>(moved.size(), counted_size(stored->inode, **entry));
+}
+
 }  // namespace
 
 Task<Result<bool>> Compactor::trim() {
@@ -254,16 +265,19 @@ bool Compactor::fits_with_spare(std::uint64_t size) const {
 /// What a move takes, with the flush of the index that ends it.
 std::uint64_t Compactor::with_index(std::uint64_t size) const { return size + size / 8 + parts_.kv->unflushed_size(); }
 
-/// Damage would keep the segment, and with it the space that was borrowed to empty it.
-Task<bool> Compactor::is_intact(SegmentNumber number) {
+/// Borrowed space comes back only with the whole segment. Returns nothing if damage would keep that. The summary counts
+/// cuts at their size of level 17, and later levels add to it.
+Task<std::optional<std::uint64_t>> Compactor::size_to_move(SegmentNumber number) {
   const Result<std::shared_ptr<File>> file = parts_.log.file(number);
-  if (!file) co_return false;
+  if (!file) co_return std::nullopt;
   SegmentReader segment(parts_, *file, number, parts_.segments.at(number).size);
+  std::uint64_t uncounted = 0;
   for (std::uint64_t offset = 0, records = 1;; ++records) {
     const Result<std::optional<FoundRecord>> record = co_await segment.at(offset);
-    if (!record || (*record && !(*record)->intact)) co_return false;
-    if (!*record) co_return true;
+    if (!record || (*record && !(*record)->intact)) co_return std::nullopt;
+    if (!*record) co_return parts_.segments.at(number).kept_bytes() + uncounted;
     offset += (*record)->size;
+    if ((*record)->prefix.type == RecordType::Cuts) uncounted += uncounted_size(parts_, **record);
     if (records % page_size(kRecordsMax) == 0) co_await rest(pause());
   }
 }
@@ -297,10 +311,10 @@ Task<Result<Compactor::Emptied>> Compactor::empty_some(bool borrows) {
       break;
     }
     if (borrows) {
-      const bool can_go = co_await is_intact(number);
-      if (!can_go) {
+      const std::optional<std::uint64_t> size = co_await size_to_move(number);
+      if (!size) damaged_.insert(number);
+      if (!size || !room_.take(with_index(*size), SpaceUse::Reserve)) {
         room_.give_back();
-        damaged_.insert(number);
         continue;
       }
     }

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -62,7 +63,7 @@ class Compactor {
   Task<Result<Emptied>> empty_some(bool borrows);
   bool fits_with_spare(std::uint64_t size) const;
   std::uint64_t with_index(std::uint64_t size) const;
-  Task<bool> is_intact(SegmentNumber number);
+  Task<std::optional<std::uint64_t>> size_to_move(SegmentNumber number);
   Task<Result<void>> empty_and_remove(Emptied* emptied);
   Task<Result<bool>> empty_segment(SegmentNumber number);
   /// `write` appends one record that is moved, and puts it into the index.

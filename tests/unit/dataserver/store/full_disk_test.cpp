@@ -226,6 +226,27 @@ TEST_CASE("records of cuts are moved within the room that is held for their segm
   CHECK(fixture.store->space()->stored_bytes < stored * 9 / 10);
 }
 
+TEST_CASE("the spare file is not lent for a segment whose cuts are larger than they count", "[store]") {
+  StoreFixture fixture(1, 18);
+  fixture.store.reset();
+  fixture.options.reserve_size = GENERATE(11U, 12U, 13U, 14U) * fixture.options.segment_size / 4;
+  fixture.open();
+  sim::SimDisk& disk = fixture.process.disk();
+  protocol::CutRecord record{.inode = 100, .cuts = {}, .truncate = protocol::Truncate{1, 1, 1}};
+  record.cuts.add({1, 1});
+  for (std::uint64_t i = 0; fixture.segments().size() < 4; ++i) {
+    fixture.append({.inode = 8, .first = 3 * i, .count = 1, .version = {1, i + 1}});
+    for (int cuts = 0; cuts < 100; ++cuts, ++record.inode) REQUIRE(fixture.store->add_cuts(record));
+  }
+  fixture.flush();
+  fixture.world.run_for(2s);
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+  REQUIRE(fixture.store->add_cuts({8, CutList(), true}));
+  const std::uint64_t spare = disk.content("spare")->size();
+  (void)sim::run(fixture.world, fixture.store->compact());
+  CHECK(disk.content("spare")->size() >= spare);
+}
+
 TEST_CASE("cuts do not take the space that is lent to the superblock", "[store]") {
   StoreFixture fixture;
   sim::SimDisk& disk = fixture.process.disk();
