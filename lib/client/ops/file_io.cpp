@@ -307,12 +307,13 @@ Task<Result<void>> FileIo::grow(std::shared_ptr<Handle> handle, std::uint64_t en
   co_return handle->check_lock();
 }
 
-/// Everything written so far through any handle is committed; a loss is reported here, once.
+/// Everything written so far through any handle is committed. A loss stays with the handle, since the call may be
+/// cancelled before it returns.
 Task<Result<void>> FileIo::deliver_all(std::shared_ptr<Handle> handle) {
   const File file = handle->file;
   co_await writer_.until_all_done(file);
   co_await writer_.until_cut_off(file);
-  if (const std::optional<Error> loss = handle->take_loss()) co_return *loss;
+  if (handle->loss()) co_return *handle->loss();
   co_return Result<void>{};
 }
 
@@ -322,17 +323,17 @@ Task<Result<void>> FileIo::flush(HandleId id) {
   const File file = handle->file;
   const Result<void> delivered = co_await deliver_all(handle);
   if (delivered) writer_.record_close(file);
-  if (!delivered && !file->is_to_report()) co_return delivered;
-  const Result<void> reported = co_await reporter_.report_for_close(file);
-  if (!delivered) co_return delivered;
-  co_return reported;
+  Result<void> reported;
+  if (delivered || file->is_to_report()) reported = co_await reporter_.report_for_close(file);
+  if (delivered) co_return reported;
+  (void)handle->take_loss();
+  co_return delivered;
 }
 
 Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
   const Result<void> synced = co_await sync_handle(handle, data_only);
-  // The loss stays with the handle until here, since the call may be cancelled.
-  if (synced.code() == ErrorCode::Io) (void)handle->take_loss();
+  if (handle->loss() && handle->loss()->code == synced.code()) (void)handle->take_loss();
   co_return synced;
 }
 

@@ -48,6 +48,7 @@ class Handle {
     if (!loss_) loss_ = error;
     failed_writes_ = 0;
   }
+  const std::optional<Error>& loss() const { return loss_; }
   /// For fsync and close, which always reach the user: it is reported then.
   std::optional<Error> take_loss() { return std::exchange(loss_, std::nullopt); }
   /// For a write, of which the user may not hear: the kernel passes large ones on in parts, and says how many bytes

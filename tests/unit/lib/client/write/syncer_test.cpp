@@ -43,6 +43,25 @@ TEST_CASE("a write that cannot be delivered is reported once on each handle", "[
   CHECK(mount.cluster.run(mount.filesystem->fsync(other->handle, false)).ok());
 }
 
+TEST_CASE("an fsync that is cancelled leaves the loss for the next one", "[client]") {
+  Mounted mount;
+  const Opened file = mount.create("a");
+  for (FakeStore& store : mount.cluster.stores) store.write_refusal = Error{ErrorCode::NoSpace, "server 1 is full"};
+  mount.write(file.handle, 0, pattern(4000, 1));
+  mount.cluster.world.run_for(30s);
+  mount.cluster.metaserver().loop().set_paused(true);
+  {
+    std::optional<Result<void>> result;
+    Scope scope;
+    scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(file.handle, false), &result));
+    mount.cluster.world.run_for(1s);
+    REQUIRE_FALSE(result);
+  }
+  mount.cluster.metaserver().loop().set_paused(false);
+  CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).code() == ErrorCode::NoSpace);
+  CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).ok());
+}
+
 TEST_CASE("where each write is followed by an fsync, the write itself is made durable", "[client]") {
   Mounted mount(2);
   const Opened file = mount.create("a");
