@@ -92,7 +92,9 @@ Task<Result<void>> NewerData::read_untold() {
       if (page.empty()) break;
       after = page.back().inode;
       for (const PendingCuts& file : page) {
-        if (!file.record.deleted || file.record.moved_to.number != 0) add_known(untold_, file.record);
+        // The gate keeps them from hearing of a deleted snapshot.
+        MENDFS_CO_TRY(const std::optional<SnapshotRecord> snapshot, leading_.names.snapshot(file.inode));
+        if (!snapshot) add_known(untold_, file.record);
         if (file.truncated_at != 0 && !file.record.truncate) add_known(untold_, file.before.back());
       }
       co_await turn_for_long(leading_.loop);

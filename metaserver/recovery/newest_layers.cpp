@@ -167,8 +167,11 @@ std::optional<NewestLayers> find_newest_layers(const protocol::Attributes& old, 
     const protocol::CutRecord& top = known.at(old.data());
     if (top.deleted || top.cuts.number() > old.cuts.number() || !was_given(last_given, told->inode)) {
       std::optional<NewestLayers> found = follow_layers(old, *told, known, missing);
+      if (!found) return found;
+      // A wrong restore has laid that top on bytes that this metadata had moved or freed. The file's own are whole.
+      const bool has_lost_layer = found->is_deleted && !top.deleted && !known.at(told->inode).deleted;
       // A top that has come back has cuts, unless a restore has ended between taking it and them.
-      if (!found || found->file.inode != old.data() || old.cuts.number() == 0) return found;
+      if (!has_lost_layer && (found->file.inode != old.data() || old.cuts.number() == 0)) return found;
     }
   }
   // A restore has ended between taking the top and its cuts. Those that it was born with have not cut it.

@@ -55,6 +55,17 @@ TEST_CASE_METHOD(ThreeLayers, "a merge counts that only the metadata knows of", 
   CHECK(found.file.below.front().number == 20);
 }
 
+TEST_CASE_METHOD(ThreeLayers, "a file keeps its own bytes if a newer top lies on bytes that are gone", "[recovery]") {
+  tell({200, {}, {}, 0, {{7, sealed, kEndless}}});
+  SECTION("they were migrated") { merge(7, 30); }
+  SECTION("they were deleted") { add_known(known, {7, {}, true}); }
+  const NewestLayers found = find();
+  CHECK_FALSE(found.is_deleted);
+  CHECK_FALSE(has_other_layers(old, found.file));
+  add_known(known, {200, {}, true});
+  CHECK(find().is_deleted);
+}
+
 TEST_CASE_METHOD(ThreeLayers, "a top that the metadata has not given out is news", "[recovery]") {
   tell({200, {}, {}, 0, {{20, sealed, 700}}});
   CHECK(find().file.inode == 200);
