@@ -145,8 +145,8 @@ TEST_CASE("a disk that was rebuilt when nearly full gives back the space of dele
 }
 
 TEST_CASE("a dead disk is drained into the space of files that were written among others", "[hosts]") {
-  // On a much smaller disk nobody counts on dead bytes (protocol::reclaimable).
-  constexpr std::uint64_t kDisk = 96 * kSmall;
+  // On a smaller disk so few dead bytes count (protocol::reclaimable) that whole ranges fit only by luck.
+  constexpr std::uint64_t kDisk = 128 * kSmall;
   constexpr std::size_t kPiece = 32 << 10;
   constexpr std::size_t kPieces = 16;
   Hosts hosts({{0, kDisk}, {1, kDisk}, {2, kDisk}, {3, kDisk}});
@@ -179,6 +179,9 @@ TEST_CASE("a dead disk is drained into the space of files that were written amon
   for (std::size_t file = 0; file < files.size(); file += 3)
     REQUIRE(run(hosts.world, remove_path(filesystem, path_of(file))).ok());
   hosts.world.run_for(10s);
+  INFO(cluster.describe());
+  // Each of the others gets a third of it. What is free does not do, since a move leaves a 32nd of the disk.
+  REQUIRE(cluster.store(0)->space()->free_bytes < cluster.store(3)->space()->run_bytes / 3 + kDisk / 32);
   cluster.data(3).kill();
   cluster.retire(3);
   Operator human(cluster);
