@@ -187,7 +187,26 @@ Task<Result<void>> NewerData::compare_together(Files files) {
   // First: the number that a deleted file had may be a layer of another one by now.
   MENDFS_CO_TRY_VOID(co_await take_places(&files));
   MENDFS_CO_TRY(Files left, co_await drop_deleted(std::move(files)));
-  co_return co_await take_sizes(std::move(left));
+  std::vector<InodeNumber> with_broken_top;
+  for (const KnownFile& file : left)
+    if (file.now.has_broken_top && file.is_named_or_trashed()) with_broken_top.push_back(file.entry.attributes.inode);
+  MENDFS_CO_TRY_VOID(co_await take_sizes(std::move(left)));
+  co_return co_await give_new_tops(std::move(with_broken_top));
+}
+
+/// The dataservers forget a top only for a higher one. Else a later restore would follow the broken one again, and take
+/// the file for deleted once that top is freed.
+Task<Result<void>> NewerData::give_new_tops(std::vector<InodeNumber> inodes) {
+  std::vector<Command::Body> changes;
+  for (const InodeNumber inode : inodes) {
+    rare_branch<"restore: a newer top lies on bytes that are gone">();
+    MENDFS_CO_TRY(const protocol::Attributes file, leading_.names.attributes(inode));
+    TakePlace frozen{.inode = inode, .place = {0, file.layout}, .below = file.below};
+    frozen.below.insert(frozen.below.begin(), Layer{file.data(), file.cuts, kEndless});
+    changes.emplace_back(std::move(frozen));
+    changes.emplace_back(ThawFile{inode});
+  }
+  co_return co_await submit_all(std::move(changes));
 }
 
 Task<Result<void>> NewerData::find_bytes(Files* files) {

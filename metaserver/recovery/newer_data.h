@@ -62,6 +62,7 @@ class NewerData {
   Task<Result<Files>> drop_deleted(Files files);
   Task<Result<void>> take_places(const Files* files);
   Task<Result<void>> take_sizes(Files files);
+  Task<Result<void>> give_new_tops(std::vector<InodeNumber> inodes);
   template <class Request>
   Task<Result<std::vector<typename Request::Reply>>> ask_all(Request request);
   template <class Request>

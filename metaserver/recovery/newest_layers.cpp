@@ -169,9 +169,13 @@ std::optional<NewestLayers> find_newest_layers(const protocol::Attributes& old, 
       std::optional<NewestLayers> found = follow_layers(old, *told, known, missing);
       if (!found) return found;
       // A wrong restore has laid that top on bytes that this metadata had moved or freed. The file's own are whole.
-      const bool has_lost_layer = found->is_deleted && !top.deleted && !known.at(told->inode).deleted;
+      if (found->is_deleted && !top.deleted && !known.at(told->inode).deleted) {
+        found = follow_layers(old, protocol::ref_of(old), known, missing);
+        if (found) found->has_broken_top = true;
+        return found;
+      }
       // A top that has come back has cuts, unless a restore has ended between taking it and them.
-      if (!has_lost_layer && (found->file.inode != old.data() || old.cuts.number() == 0)) return found;
+      if (found->file.inode != old.data() || old.cuts.number() == 0) return found;
     }
   }
   // A restore has ended between taking the top and its cuts. Those that it was born with have not cut it.

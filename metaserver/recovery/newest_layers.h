@@ -20,6 +20,8 @@ struct NewestLayers {
   bool is_deleted = false;
   /// The file has at least this size, even if it ends with a hole. Its data may reach further.
   std::uint64_t least_size = 0;
+  /// The dataservers know a newer top, which lies on bytes that are gone. The file has its own layers instead.
+  bool has_broken_top = false;
 };
 
 /// Returns nothing if the dataservers must be asked for more numbers first, and adds those to `missing`. `last_given`

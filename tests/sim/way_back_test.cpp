@@ -498,6 +498,33 @@ TEST_CASE_METHOD(Restores, "a snapshot follows the bytes of a clone's source tha
   CHECK(content("base") == with(base, 0, "new"));
 }
 
+TEST_CASE_METHOD(Restores, "a file outlives the way back if it was cloned in between from a deleted one",
+                 "[way_back]") {
+  put("deleted", "other bytes");
+  const std::string wrong = make_checkpoint();
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.data(slot).kill();
+  remove("deleted");
+  world.run_for(15s);
+  const std::string saved = ask_for(wrong);
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.start(cluster.data(slot));
+  restart();
+  truncate("base", 0);
+  const client::HandleId handle = open(*filesystem, "base", true);
+  REQUIRE(clone_into("deleted", handle).ok());
+  sync_and_close(*filesystem, handle);
+  REQUIRE(content("base") == "other bytes");
+  const protocol::Attributes in_between = attributes("base");
+  world.run_for(3s);
+  go_to(saved);
+  CHECK(content("base") == base);
+  CHECK(accept());
+  world.run_for(60s);
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
+    CHECK(cluster.store(slot)->cuts(in_between.inode)->newest.value().inode > in_between.data());
+  go_to(make_checkpoint());
+  CHECK(content("base") == base);
+}
+
 TEST_CASE_METHOD(Restores, "the way back names a file that has lost copies in between", "[way_back]") {
   const std::string wrong = make_checkpoint();
   migrate_all(true);
