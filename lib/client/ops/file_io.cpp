@@ -282,7 +282,7 @@ Task<Result<void>> FileIo::make_hole(std::shared_ptr<Handle> handle, std::uint64
     end < file->size() ? reporter_.record_write(file) : reporter_.record_hole_at_end(file);
     kernel_.kept_pages.forget(file->inode);
     co_await writer_.until_done(file, ticket);
-    if (const std::optional<Error> loss = handle->take_loss()) co_return *loss;
+    if (const std::optional<Error> loss = handle->loss_for_write()) co_return *loss;
   }
   co_return Result<void>{};
 }
@@ -326,7 +326,7 @@ Task<Result<void>> FileIo::flush(HandleId id) {
   Result<void> reported;
   if (delivered || file->is_to_report()) reported = co_await reporter_.report_for_close(file);
   if (delivered) co_return reported;
-  (void)handle->take_loss();
+  handle->leave_loss_to_fsync();
   co_return delivered;
 }
 
@@ -334,6 +334,8 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   MENDFS_CO_TRY(const std::shared_ptr<Handle> handle, handles_.find(id));
   const Result<void> synced = co_await sync_handle(handle, data_only);
   if (handle->loss() && handle->loss()->code == synced.code()) (void)handle->take_loss();
+  const std::optional<Error> earlier = handle->take_loss_left_to_fsync();
+  if (synced && earlier) co_return *earlier;
   co_return synced;
 }
 

@@ -49,8 +49,13 @@ class Handle {
     failed_writes_ = 0;
   }
   const std::optional<Error>& loss() const { return loss_; }
-  /// For fsync and close, which always reach the user: it is reported then.
+  /// For fsync, which always reaches the user: it is reported then.
   std::optional<Error> take_loss() { return std::exchange(loss_, std::nullopt); }
+  /// A close has returned the loss. That may have been the exit or exec of a child, whose result nobody sees.
+  void leave_loss_to_fsync() {
+    if (loss_) left_to_fsync_ = take_loss();
+  }
+  std::optional<Error> take_loss_left_to_fsync() { return std::exchange(left_to_fsync_, std::nullopt); }
   /// For a write, of which the user may not hear: the kernel passes large ones on in parts, and says how many bytes
   /// went before a part that failed instead of why it did. So two writes fail. Somebody else's may have been lost, who
   /// shares the descriptor: fsync and close still say so.
@@ -64,6 +69,7 @@ class Handle {
  private:
   std::optional<Error> loss_;
   int failed_writes_ = 0;  // because of it
+  std::optional<Error> left_to_fsync_;
 };
 
 }  // namespace mendfs::client

@@ -65,7 +65,7 @@ void FileWorker::begin(std::string what) {
 }
 
 /// Answers whether to go on.
-bool FileWorker::failed(Mine& mine, const char* what, const Error& error) {
+bool FileWorker::failed(Mine& mine, const char* what, const Error& error, bool is_repeated) {
   mine.file->changing = false;
   mine.fsync_at = Time::max();
   // fault-model.md: files without a name "use their space for another 24 hours, or until others" need it.
@@ -86,6 +86,8 @@ bool FileWorker::failed(Mine& mine, const char* what, const Error& error) {
     if (is_full) ++journal_.full_disks;
     return true;
   }
+  // fault-model.md: "After a close has reported a loss, the next fsync [...] reports it again".
+  if (is_repeated) return true;
   journal_.fail(
       fmt::format("{}: {} of {} failed: {} ({})", name_, what, mine.file->name, to_string(error.code), error.message));
   return false;
@@ -251,6 +253,7 @@ Task<bool> FileWorker::learn_size(Mine& mine) {
   begin("looking how long " + mine.file->name + " is");
   mine.file->growth_in_doubt = false;
   const Result<void> flushed = co_await filesystem_.flush(mine.handle);
+  if (!flushed.ok()) mine.close_errors.insert(flushed.code());
   if (!flushed.ok()) co_return failed(mine, "flush", flushed.error());
   mine.lost_bytes = false;
   const Result<protocol::Attributes> found = co_await filesystem_.get_attributes(mine.file->inode);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -69,6 +70,7 @@ class FileWorker {
     Time fsync_at{};                     // the next one stands for what was written since; after an error for nothing
     bool gone = false;                   // removed, and deleted since: the session was lost for a while
     std::vector<Extent> unsettled = {};  // written since `settled_at`
+    std::set<ErrorCode> close_errors = {};  // since the last fsync
 
     Ranges unsettled_ranges() const { return ranges_of(file->layouts, unsettled); }
   };
@@ -101,7 +103,7 @@ class FileWorker {
   /// Whether the mount may have given up a write that was not settled, and not have said so yet.
   bool may_have_given_up(const Mine& mine) const;
   void begin(std::string what);
-  bool failed(Mine& mine, const char* what, const Error& error);
+  bool failed(Mine& mine, const char* what, const Error& error, bool is_repeated = false);
 
   Loop& loop_;
   Logger& log_;

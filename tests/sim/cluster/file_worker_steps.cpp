@@ -114,6 +114,7 @@ Task<bool> FileWorker::sync(Mine& mine) {
   const std::set<Slot> reset_before = mine.file->reset;
   const bool data_only = random_.one_in(2);
   Result<void> synced = co_await filesystem_.fsync(mine.handle, data_only);
+  const bool is_repeated = std::exchange(mine.close_errors, {}).contains(synced.code());
   const Time last_fsync = std::exchange(mine.fsync_at, loop_.now());
   if (synced.ok()) journal_.see_fsync(mine.file->inode, last_fsync, *filesystem_.lists());
   const bool mode_may_be_lost = mine.mode_set && *mine.mode_set != journal_.meta_losses;
@@ -136,7 +137,7 @@ Task<bool> FileWorker::sync(Mine& mine) {
     mine.file->loss_untold = false;
     co_return true;
   }
-  if (!synced.ok()) co_return failed(mine, "fsync", synced.error());
+  if (!synced.ok()) co_return failed(mine, "fsync", synced.error(), is_repeated);
   for (const Slot slot : reset_before) mine.file->reset.erase(slot);
   if (!data_only) mine.mode_set.reset();
   mine.file->loss_untold = false;
@@ -165,6 +166,7 @@ Task<bool> FileWorker::flush(Mine& mine) {
   const FileModel::Mark mark = mine.file->model.mark();
   const std::uint64_t losses = journal_.meta_losses;
   Result<void> flushed = co_await filesystem_.flush(mine.handle);
+  if (!flushed.ok()) mine.close_errors.insert(flushed.code());
   if (!flushed.ok()) co_return failed(mine, "flush", flushed.error());
   settled(mine, mark, losses);
   co_return true;
@@ -278,6 +280,7 @@ Task<bool> FileWorker::open(Mine& mine) {
   Result<client::Opened> opened = co_await filesystem_.open(mine.file->inode, flags);
   if (!opened.ok()) co_return failed(mine, "open", opened.error());
   mine.handle = opened->handle;
+  mine.close_errors.clear();
   mine.file->see_layout(opened->attributes.layout);
   co_return true;
 }

@@ -107,6 +107,7 @@ Task<bool> SharedProgram::open(Descriptor* descriptor) {
   const Result<client::Opened> opened = co_await filesystem_->open(journal_.shared.inode, flags);
   if (!opened.ok()) co_return failed(descriptor, "open", opened.error());
   descriptor->handle = opened->handle;
+  descriptor->close_errors.clear();
   co_return true;
 }
 
@@ -206,7 +207,9 @@ Task<bool> SharedProgram::settle(Descriptor* descriptor, bool durable) {
     done = co_await filesystem_->fsync(descriptor->handle, random_.one_in(2));
   else
     done = co_await filesystem_->flush(descriptor->handle);
-  if (!done.ok()) co_return failed(descriptor, durable ? "fsync" : "flush", done.error());
+  const bool is_repeated = durable && std::exchange(descriptor->close_errors, {}).contains(done.code());
+  if (!done.ok() && !durable) descriptor->close_errors.insert(done.code());
+  if (!done.ok()) co_return failed(descriptor, durable ? "fsync" : "flush", done.error(), is_repeated);
   for (const SharedModel::Write write : durable ? undurable : before)
     durable ? model.make_durable(write) : model.settle(write);
   descriptor->unsettled.clear();
@@ -268,7 +271,7 @@ Task<bool> check_shared_file(Env& env, client::Filesystem* filesystem, Journal& 
 }
 
 /// Answers whether to go on.
-bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error& error) {
+bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error& error, bool is_repeated) {
   const bool is_io = error.code == ErrorCode::Io;
   // The descriptors of a mount hear of each other's losses, so any of the file's eight blocks may be meant.
   const Ranges ranges = journal_.shared.ranges();
@@ -286,6 +289,8 @@ bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error
     ++losses_told_;
     return true;
   }
+  // fault-model.md: "After a close has reported a loss, the next fsync [...] reports it again".
+  if (is_repeated) return true;
   journal_.fail(fmt::format("sharer {}: {} failed: {} ({})", number_, what, to_string(error.code), error.message));
   return false;
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,9 +40,10 @@ class SharedProgram {
     client::HandleId handle = 0;
     std::vector<SharedModel::Write> unsettled;
     std::vector<SharedModel::Write> undurable;
-    std::size_t fenced_before = 0;  // sessions of this mount, when it was opened
-    Time settled_at{};              // when the last flush or fsync began that succeeded
-    Time synced_at{};               // the same for an fsync
+    std::size_t fenced_before = 0;          // sessions of this mount, when it was opened
+    Time settled_at{};                      // when the last flush or fsync began that succeeded
+    Time synced_at{};                       // the same for an fsync
+    std::set<ErrorCode> close_errors = {};  // since the last fsync
   };
 
   static Task<void> live(SharedProgram* self);
@@ -55,7 +57,7 @@ class SharedProgram {
   Task<bool> read(Descriptor* descriptor);
   Task<bool> reopen(Descriptor* descriptor);
   Task<void> until_together();
-  bool failed(Descriptor* descriptor, const char* what, const Error& error);
+  bool failed(Descriptor* descriptor, const char* what, const Error& error, bool is_repeated = false);
 
   Env& env_;
   client::Options mount_;

@@ -43,6 +43,26 @@ TEST_CASE("a write that cannot be delivered is reported once on each handle", "[
   CHECK(mount.cluster.run(mount.filesystem->fsync(other->handle, false)).ok());
 }
 
+TEST_CASE("fsync reports a lost write although another call has done so", "[client]") {
+  Mounted mount;
+  const Opened file = mount.create("a");
+  mount.write(file.handle, 0, pattern(8192, 1));
+  mount.flush(file.handle);
+  for (FakeStore& store : mount.cluster.stores) store.write_refusal = Error{ErrorCode::NoSpace, "server 1 is full"};
+  mount.write(file.handle, 4096, pattern(4096, 2));
+  mount.cluster.world.run_for(30s);
+  for (FakeStore& store : mount.cluster.stores) store.write_refusal.reset();
+  SECTION("a close, as when a child exits") {
+    CHECK(mount.cluster.run(mount.filesystem->flush(file.handle)).code() == ErrorCode::NoSpace);
+  }
+  SECTION("a punch, whose result programs ignore") {
+    CHECK(mount.cluster.run(mount.filesystem->allocate(file.handle, AllocateMode::PunchHole, 0, 4096)).code() ==
+          ErrorCode::NoSpace);
+  }
+  CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).code() == ErrorCode::NoSpace);
+  CHECK(mount.cluster.run(mount.filesystem->fsync(file.handle, false)).ok());
+}
+
 TEST_CASE("an fsync that is cancelled leaves the loss for the next one", "[client]") {
   Mounted mount;
   const Opened file = mount.create("a");
