@@ -67,15 +67,21 @@ Result<void> end_trimming(StoreParts& parts, const std::vector<InodeNumber>& ino
   return parts.checked(parts.cuts->trimmed(inodes));
 }
 
+/// A record of an older level grows when it is written again.
+std::uint64_t moved_size(InodeNumber inode, const CutEntry& entry) {
+  RecordBatch moved;
+  moved.add(RecordType::Cuts, pack(CutsMeta{entry.record_of(inode)}));
+  return moved.size();
+}
+
 /// Returns by how much this record of cuts is larger than it counts, once it is moved. That is 0 for a dead one.
 std::uint64_t uncounted_size(StoreParts& parts, const FoundRecord& record) {
   const Result<CutsMeta> stored = decode_meta<CutsMeta>(record.prefix, record.head);
   if (!stored) return 0;
   const Result<const CutEntry*> entry = parts.checked(parts.cuts->get(stored->inode));
   if (!entry || (*entry)->position != record.position) return 0;
-  RecordBatch moved;
-  moved.add(RecordType::Cuts, pack(CutsMeta{(*entry)->record_of(stored->inode)}));
-  return moved.size() - std::min<std::uint64_t>(moved.size(), counted_size(stored->inode, **entry));
+  const std::uint64_t size = moved_size(stored->inode, **entry);
+  return size - std::min<std::uint64_t>(size, counted_size(stored->inode, **entry));
 }
 
 }  // namespace
@@ -245,16 +251,30 @@ std::vector<SegmentNumber> Compactor::worth_emptying() const {
 
 Task<Result<Compactor::Emptied>> Compactor::empty_segments() {
   MENDFS_CO_TRY(Emptied emptied, co_await empty_some(false));
-  if (emptied.count > 0 || emptied.lacked == 0 || flusher_.has_retired()) co_return emptied;
+  if (emptied.count > 0 || !emptied.lacks_room || flusher_.has_retired()) co_return emptied;
   // Cuts, or other programs, have taken the room to move. Without the spare file it might never come back.
-  if (!fits_with_spare(emptied.lacked)) co_return emptied;
-  if (!fits_with_spare(with_index(emptied.lacked)) && parts_.kv->unflushed_size() > 0) (void)co_await flusher_.flush();
+  const std::optional<std::uint64_t> size = least_to_borrow();
+  if (!size || !fits_with_spare(*size)) co_return emptied;
+  if (!fits_with_spare(with_index(*size)) && parts_.kv->unflushed_size() > 0) (void)co_await flusher_.flush();
   MENDFS_CO_TRY_VOID(parts_.usable());
-  if (!fits_with_spare(with_index(emptied.lacked))) co_return emptied;
+  if (!fits_with_spare(with_index(*size))) co_return emptied;
   rare_branch<"compaction: the spare file is the room to move">();
   const Result<void> done = co_await parts_.with_spare(empty_and_remove(&emptied));
   if (!done && done.code() != ErrorCode::NoSpace) co_return done.error();
   co_return emptied;
+}
+
+/// Deletions are refused while the spare file is lent, so it is not lent for what is known not to fit.
+std::optional<std::uint64_t> Compactor::least_to_borrow() const {
+  std::optional<std::uint64_t> least;
+  for (const SegmentNumber number : worth_emptying()) {
+    if (damaged_.contains(number)) continue;
+    std::uint64_t size = parts_.segments.at(number).kept_bytes();
+    const auto measured = measured_.find(number);
+    if (measured != measured_.end() && measured->second.kept_bytes == size) size = measured->second.size_to_move;
+    least = std::min(size, least.value_or(size));
+  }
+  return least;
 }
 
 bool Compactor::fits_with_spare(std::uint64_t size) const {
@@ -307,12 +327,13 @@ Task<Result<Compactor::Emptied>> Compactor::empty_some(bool borrows) {
     const std::uint64_t kept_bytes = parts_.segments.at(number).kept_bytes();
     const std::uint64_t needed = is_borrowing_ ? with_index(kept_bytes) : live_bytes;
     if (needed > 0 && !room_.take(needed, is_borrowing_ ? SpaceUse::Reserve : SpaceUse::Moves)) {
-      emptied.lacked = kept_bytes;
+      emptied.lacks_room = true;
       break;
     }
     if (borrows) {
       const std::optional<std::uint64_t> size = co_await size_to_move(number);
       if (!size) damaged_.insert(number);
+      if (size) measured_[number] = {kept_bytes, *size};
       if (!size || !room_.take(with_index(*size), SpaceUse::Reserve)) {
         room_.give_back();
         continue;
@@ -322,13 +343,14 @@ Task<Result<Compactor::Emptied>> Compactor::empty_some(bool borrows) {
     room_.give_back();
     if (done.code() == ErrorCode::NoSpace) {
       rare_branch<"compaction: the disk fills up while a segment is emptied">();
-      emptied.lacked = parts_.segments.at(number).kept_bytes();
+      emptied.lacks_room = true;
       break;
     }
     if (!done) co_return done.error();
     if (*done) {
       stuck_.erase(number);
       damaged_.erase(number);
+      measured_.erase(number);
       overhead_.erase(number);
       flusher_.retire(number);
       const std::uint64_t size = parts_.segments.at(number).size;
@@ -481,7 +503,7 @@ Result<void> Compactor::move_cuts(const FoundRecord& record) {
   if (!stored) return stored.error();
   MENDFS_TRY(const CutEntry* const found, parts_.checked(parts_.cuts->get(stored->inode)));
   if (found->position != record.position) return {};
-  (void)room_.use(record.size);
+  (void)room_.use(moved_size(stored->inode, *found));
   return append_moved([&] { return parts_.write_cuts(stored->inode, *found); });
 }
 

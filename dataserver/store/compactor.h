@@ -33,7 +33,7 @@ class Compactor {
   struct Emptied {
     std::size_t count = 0;
     std::uint64_t dead_bytes = 0;
-    std::uint64_t lacked = 0;  // what counts of the next segment, if there was no room for it
+    bool lacks_room = false;  // for the next segment
   };
   /// Retires segments that are worth it, which the next index flush removes, until so much has been moved that their
   /// space should be freed first.
@@ -61,6 +61,7 @@ class Compactor {
   bool is_worth_emptying(SegmentNumber number, const SegmentSummary& summary) const;
   std::vector<SegmentNumber> worth_emptying() const;
   Task<Result<Emptied>> empty_some(bool borrows);
+  std::optional<std::uint64_t> least_to_borrow() const;
   bool fits_with_spare(std::uint64_t size) const;
   std::uint64_t with_index(std::uint64_t size) const;
   Task<std::optional<std::uint64_t>> size_to_move(SegmentNumber number);
@@ -90,6 +91,11 @@ class Compactor {
   /// With live records that cannot be read, and their kept bytes then. Repairs and deletions make these fewer.
   std::map<SegmentNumber, std::uint64_t> stuck_;
   std::set<SegmentNumber> damaged_;  // the spare file is not borrowed for these
+  struct Measured {
+    std::uint64_t kept_bytes = 0;  // when it was measured
+    std::uint64_t size_to_move = 0;
+  };
+  std::map<SegmentNumber, Measured> measured_;
   /// What moves have written into a segment beyond what counts there: sync points, and fields of newer levels. The next
   /// move would write as much again. If it counted as a gain, the same records would be moved for ever.
   std::map<SegmentNumber, std::uint64_t> overhead_;

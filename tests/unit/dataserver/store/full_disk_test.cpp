@@ -227,17 +227,21 @@ TEST_CASE("records of cuts are moved within the room that is held for their segm
 }
 
 TEST_CASE("the spare file is not lent for a segment whose cuts are larger than they count", "[store]") {
-  StoreFixture fixture(1, 18);
+  const Level written_at = GENERATE(Level{17}, Level{18});
+  StoreFixture fixture(1, written_at);
   fixture.store.reset();
-  fixture.options.reserve_size = GENERATE(11U, 12U, 13U, 14U) * fixture.options.segment_size / 4;
+  fixture.options.reserve_size = GENERATE(range(22U, 40U)) * fixture.options.segment_size / 8;
+  CAPTURE(int{written_at}, fixture.options.reserve_size);
   fixture.open();
   sim::SimDisk& disk = fixture.process.disk();
-  protocol::CutRecord record{.inode = 100, .cuts = {}, .truncate = protocol::Truncate{1, 1, 1}};
+  protocol::CutRecord record{.inode = 100, .cuts = {}};
+  if (written_at >= 18) record.truncate = protocol::Truncate{1, 1, 1};
   record.cuts.add({1, 1});
   for (std::uint64_t i = 0; fixture.segments().size() < 4; ++i) {
     fixture.append({.inode = 8, .first = 3 * i, .count = 1, .version = {1, i + 1}});
     for (int cuts = 0; cuts < 100; ++cuts, ++record.inode) REQUIRE(fixture.store->add_cuts(record));
   }
+  use_level(18);
   fixture.flush();
   fixture.world.run_for(2s);
   disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
@@ -245,6 +249,10 @@ TEST_CASE("the spare file is not lent for a segment whose cuts are larger than t
   const std::uint64_t spare = disk.content("spare")->size();
   (void)sim::run(fixture.world, fixture.store->compact());
   CHECK(disk.content("spare")->size() >= spare);
+
+  // Deletions are refused while it is lent, so a segment that does not fit is not tried again and again.
+  fixture.world.run_for(10s);
+  CHECK_FALSE(fixture.world.run_until([&] { return !disk.content("spare"); }, 5s));
 }
 
 TEST_CASE("cuts do not take the space that is lent to the superblock", "[store]") {
