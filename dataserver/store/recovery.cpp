@@ -754,8 +754,9 @@ void StoreRecovery::check_inventory() {
       recovery_.records_lost = true;
       return;
     }
-    // Old segments have come back, and may hide the lack of others.
+    // Old segments have come back, and may hide the lack of others, or have replaced newer ones of the same number.
     inventory_.reset();
+    if (!has_old_index_vouched_) return distrust_ranges();
   }
   // Numbers are given out one by one, so without a hole in them nothing was removed or lost.
   const SegmentNumber last_durable = durable_ == 0 ? 0 : segment_of(durable_ - 1);

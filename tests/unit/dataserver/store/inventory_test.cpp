@@ -182,6 +182,36 @@ TEST_CASE("an old segment that comes back does not hide a lost one", "[store]") 
   CHECK_FALSE(vouches_for_old_blocks(fixture));
 }
 
+TEST_CASE("a lost segment that is copied over a newer one of its number is noticed", "[store]") {
+  StoreFixture fixture(1, 18);
+  fill(fixture, 10);
+  fixture.flush();
+  fixture.restart();
+  for (std::uint64_t i = 10; i < 20; ++i) fixture.append(spec_of(i));
+  fixture.sync();
+  fixture.stop(false);
+  const std::string name = fixture.segments().back();
+  const std::string lost = *fixture.process.disk().content(name);
+  REQUIRE(fixture.process.disk().remove_now(name));
+  delete_index(fixture);
+  fixture.open();
+  for (const std::uint64_t i : {20U, 21U}) {
+    fixture.append(spec_of(i));
+    fixture.store->set_committed(Range{0}, spec_of(i).version);
+    fixture.store->superblock().range_state(Range{0})->behind = false;
+    fixture.sync();
+    fixture.flush();
+    REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
+    fixture.restart();
+  }
+  fixture.stop(false);
+  REQUIRE(fixture.process.disk().content(name).value().size() < lost.size());
+  fixture.process.disk().put(name, lost);
+  delete_index(fixture);
+  fixture.open();
+  CHECK_FALSE(vouches_for_old_blocks(fixture));
+}
+
 TEST_CASE("segments go although the inventory finds no space, and none seems to be missing", "[store]") {
   StoreFixture fixture(1, 18);
   fill_around_dead(fixture);
