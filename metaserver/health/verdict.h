@@ -23,7 +23,7 @@ struct Health {
     bool is_leaving = false;
     bool is_filling = false;
     std::uint64_t blocks_left = 0;
-    std::uint64_t total_bytes = 0;  // 0: not known
+    std::uint64_t total_bytes = 0;  // of the disk, or the store's limit if that is less; 0: not known
     std::uint64_t free_bytes = 0;
     std::uint64_t writes_blocked = 0;
     Slot blocked_on = 0;

@@ -40,7 +40,7 @@ constexpr std::size_t kSavedFreedAtOnce = 256;
 constexpr Duration kVersionEvery = std::chrono::minutes(1);
 /// The file that a restored version replaces is kept for so long, if its folder has no trash any more.
 constexpr Duration kReplacedKeptFor = std::chrono::hours(24);
-/// If its name is taken, a restore tries so many others.
+/// If its name is taken, a restore tries so many names, that one included.
 constexpr int kNamesBesideMax = 1000;
 constexpr std::size_t kTrashClientSizeMax = 255;
 constexpr Duration kTrashHeldFor = std::chrono::hours(24);

@@ -18,7 +18,9 @@ namespace mendfs::metaserver {
 
 /// An inode as a snapshot has it.
 struct SeenInode {
-  InodeRecord record;  // its attributes are those for mounts. Of the rest, `symlink_target` and `parent` hold
+  /// Its attributes are those for mounts. Of the rest, only `parent`, the counts of extended attributes and the fields
+  /// that never change are valid.
+  InodeRecord record;
   std::vector<NamedValue> xattrs;
   InodeNumber origin = 0;  // the number that it had
   InodeNumber holder = 0;  // the inode that has the bytes of a file now
