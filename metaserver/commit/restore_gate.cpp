@@ -62,6 +62,8 @@ Task<Result<void>> RestoreGate::open() {
     Command::Body body = AcceptRestore{};
     const Result<Outcome> outcome = co_await submitter_.submit(std::move(body));
     MENDFS_CO_TRY_VOID(refusal_of(outcome));
+    // A restore by hand takes the command back. If this fails, the next checkpoint notes it.
+    (void)co_await accept_here(env_.disk, last.epoch);
   } else {
     MENDFS_CO_TRY_VOID(co_await accept_here(env_.disk, last.epoch));
     accepted_here_ = last.epoch;

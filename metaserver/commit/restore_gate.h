@@ -25,6 +25,7 @@ class RestoreGate {
   /// Call it once clients may ask.
   void start() { scope_.spawn(run()); }
 
+  /// Returns true while the way back is kept.
   bool is_closed() const { return last_held() != 0; }
   /// Inode numbers and data numbers up to this one are held. 0: none.
   InodeNumber last_held() const;

@@ -22,18 +22,16 @@ constexpr std::time_t kDaySeconds = std::time_t{24} * 60 * 60;
 
 std::string name_at(std::time_t time) { return fmt::format("{:%Y%m%d-%H%M%S}", fmt::gmtime(time)); }
 
-/// A restore learns of truncates, clones and deletions from the dataservers, who hear of some only a second later.
-/// Returns false if they have not heard of all in time.
-Task<bool> until_changes_are_told(Loop* loop, Namespace* names) {
+/// A restore learns of deletions and migrations from the dataservers, who hear of some only a second later.
+Task<void> until_changes_are_told(Loop* loop, Namespace* names) {
   constexpr auto kToldWithin = std::chrono::seconds(2);
   constexpr auto kToldLookEvery = std::chrono::milliseconds(50);
   for (const Time end = loop->now() + kToldWithin; loop->now() < end;) {
     const Result<std::vector<PendingCuts>> cuts = names->unacknowledged_cuts(0, 1);
     const Result<std::vector<PendingCuts>> deletions = names->deletions(0, 1);
-    if (!cuts.ok() || !deletions.ok() || (cuts->empty() && deletions->empty())) co_return true;
+    if (!cuts.ok() || !deletions.ok() || (cuts->empty() && deletions->empty())) break;
     co_await sleep_for(*loop, kToldLookEvery);
   }
-  co_return false;
 }
 
 }  // namespace
@@ -179,8 +177,7 @@ Task<Result<rpc::Value>> Checkpoints::restore(Parameters parameters) {
                                 to_string(usable->cluster), to_string(own->cluster))};
   if (own) MENDFS_CO_TRY_VOID(check_not_given_up(name, *usable));
   MENDFS_CO_TRY_VOID(check_alone(name));
-  const bool are_told = co_await until_changes_are_told(&env_.loop, &member_.names());
-  if (!are_told) env_.log.warn("some dataservers have not recorded the last changes: the restore may undo these");
+  co_await until_changes_are_told(&env_.loop, &member_.names());
   MENDFS_CO_TRY_VOID(check_alone(name));
   MENDFS_CO_TRY(std::string saved, co_await save_present(name));
   MENDFS_CO_TRY(const std::uint64_t epoch, member_.names().epoch());

@@ -10,6 +10,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/page_size.h"
 #include "env/future.h"
 #include "metaserver/group/restore.h"
 #include "metaserver/namespace/tree_walk.h"
@@ -20,6 +21,13 @@ namespace {
 constexpr const char* kWayBackName = "way-back";
 constexpr const char* kAcceptedHereName = "restore-accepted";
 constexpr std::size_t kWayBackSizeMax = 1U << 20;
+constexpr std::size_t kUntoldAtOnce = 512;
+
+Result<std::unique_ptr<Kv>> open_saved(Env& env, const std::string& name) {
+  // Opening a checkpoint that does not exist would create it.
+  MENDFS_TRY_VOID(env.disk.list(checkpoint_path(name)));
+  return env.kv.open(checkpoint_path(name));
+}
 
 Result<void> count_lacking_snapshots(Namespace& saved, Namespace& present, OnlyInCheckpoint& only) {
   MENDFS_TRY(const auto snapshots, saved.snapshots(0, SIZE_MAX));
@@ -71,10 +79,32 @@ Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch) {
   co_return co_await replace_file(disk, kAcceptedHereName, fmt::format("{}\n", epoch));
 }
 
+Task<Result<std::vector<protocol::CutRecord>>> find_untold_in_checkpoint(Env& env, ClusterId cluster,
+                                                                         std::string name) {
+  MENDFS_CO_TRY(const std::unique_ptr<Kv> kv, open_saved(env, name));
+  Namespace saved(*kv);
+  MENDFS_CO_TRY_VOID(saved.load());
+  MENDFS_CO_TRY(const std::optional<ClusterRecord> own, saved.cluster());
+  std::vector<protocol::CutRecord> records;
+  MENDFS_CO_TRY(const std::uint64_t epoch, saved.epoch());
+  if (!own || own->cluster != cluster || epoch < accepted_here(env.disk)) co_return records;
+  for (const auto queue : {&Namespace::unacknowledged_cuts, &Namespace::deletions}) {
+    for (InodeNumber after = 0;;) {
+      MENDFS_CO_TRY(std::vector<PendingCuts> page, (saved.*queue)(after, page_size(kUntoldAtOnce)));
+      if (page.empty()) break;
+      after = page.back().inode;
+      for (PendingCuts& file : page) {
+        records.insert(records.end(), file.before.begin(), file.before.end());
+        if (!file.record.deleted) records.push_back(std::move(file.record));
+      }
+      co_await turn_for_long(env.loop);
+    }
+  }
+  co_return records;
+}
+
 Task<Result<OnlyInCheckpoint>> find_only_in_checkpoint(Env& env, Namespace& present, std::string name, Time deadline) {
-  // Opening a checkpoint that does not exist would create it.
-  MENDFS_CO_TRY_VOID(env.disk.list(checkpoint_path(name)));
-  MENDFS_CO_TRY(const std::unique_ptr<Kv> kv, env.kv.open(checkpoint_path(name)));
+  MENDFS_CO_TRY(const std::unique_ptr<Kv> kv, open_saved(env, name));
   Namespace saved(*kv);
   MENDFS_CO_TRY_VOID(saved.load());
   OnlyInCheckpoint only;

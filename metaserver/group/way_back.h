@@ -11,7 +11,8 @@
 
 namespace mendfs::metaserver {
 
-/// Returns the checkpoints that were made before a restore, the oldest first. They stay until it is accepted.
+/// Returns the checkpoints that were made before a restore, the oldest first. They stay listed until the first
+/// checkpoint after it is accepted, but are a way back only while RestoreGate::is_closed().
 std::vector<std::string> saved_checkpoints(Disk& disk);
 Task<Result<void>> add_saved_checkpoint(Disk& disk, std::string name);
 Result<void> forget_saved_checkpoints(Disk& disk);
@@ -20,6 +21,10 @@ Result<void> forget_saved_checkpoints(Disk& disk);
 /// later restore takes such a command back.
 std::uint64_t accepted_here(Disk& disk);
 Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch);
+
+/// Returns the cuts and new tops that the checkpoint had yet to tell the dataservers, but not its deletions. There are
+/// none if it is of another filesystem than `cluster`, or from before a restore that was accepted.
+Task<Result<std::vector<protocol::CutRecord>>> find_untold_in_checkpoint(Env& env, ClusterId cluster, std::string name);
 
 /// What a checkpoint has, and the present metadata has neither under a name nor in its trash.
 struct OnlyInCheckpoint {

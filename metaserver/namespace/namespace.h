@@ -289,6 +289,8 @@ class Namespace {
   Result<std::map<InodeNumber, protocol::Schedule>> schedules(InodeNumber after, std::size_t count_max);
   /// A snapshot has the present bytes of the file: ThawFile comes before a write.
   Result<bool> shares_bytes(InodeNumber inode);
+  /// The file is deleted, and a snapshot that is not released has the bytes with which it ended.
+  Result<bool> is_left_in_snapshot(const InodeRecord& file);
   /// Whether people can get at its bytes by a name, if only in a snapshot.
   Result<bool> has_a_path(const protocol::Attributes& inode);
   /// Where a listing has the name.

@@ -373,6 +373,15 @@ Result<std::vector<PendingCuts>> Namespace::queued_files(char queue, InodeNumber
     std::vector<protocol::CutRecord> before;
     // Whoever still writes to a layer of the file must not get past its cut.
     if (!record.attributes.below.empty()) before = protocol::records_of(protocol::ref_of(record.attributes));
+    // Below level 18 a restore notes a top before it has its cuts. A later restore would take these for truncates.
+    std::optional<protocol::FileRef>& news = record.layering.news;
+    if (level_ < 18 && news && news->owner != 0 && !news->below.empty() && news->cuts.number() == 0) {
+      const Result<InodeRecord> owner = load_inode(state_, news->owner);
+      if (owner.code() == ErrorCode::Busy) continue;
+      if (owner.ok() && owner->attributes.data() == news->inode && owner->attributes.cuts.number() > 0 &&
+          !owner->attributes.below.empty())
+        news = protocol::ref_of(owner->attributes);
+    }
     if (record.layering.news)
       for (protocol::CutRecord& told : protocol::records_of(*record.layering.news)) before.push_back(std::move(told));
     if (record.deleting) record.untold_truncate.reset();

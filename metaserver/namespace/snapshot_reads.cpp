@@ -150,6 +150,15 @@ Result<bool> Namespace::shares_bytes(InodeNumber inode) {
   return !cover.empty();
 }
 
+Result<bool> Namespace::is_left_in_snapshot(const InodeRecord& file) {
+  if (!file.snapshots.is_held) return false;
+  MENDFS_TRY(const std::optional<SavedRecord> saved,
+             find_saved(state_, keys::bytes_of_file(file.inode()), file.snapshots.bytes_at));
+  if (!saved) return false;
+  MENDFS_TRY(const std::vector<SnapshotId> snapshots, snapshots_in(state_, saved->cover));
+  return !snapshots.empty();
+}
+
 Result<bool> Namespace::has_a_path(const Attributes& inode) {
   if (inode.link_count > 0 || protocol::is_layer(inode.mode)) return inode.link_count > 0;
   MENDFS_TRY(const InodeRecord file, load_inode(state_, inode.inode));

@@ -13,6 +13,7 @@
 #include "block/placement.h"
 #include "env/future.h"
 #include "metaserver/group/gone_files.h"
+#include "metaserver/group/way_back.h"
 #include "metaserver/namespace/records/migration_copy.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/known_cuts.h"
@@ -49,6 +50,7 @@ Task<Result<void>> NewerData::take() {
   if (leading_.map.watch() == nullptr) co_return Result<void>();  // there is no data yet
   MENDFS_CO_TRY(last_given_, leading_.names.last_given());
   MENDFS_CO_TRY_VOID(co_await read_untold());
+  MENDFS_CO_TRY_VOID(co_await read_untold_of_saved());
   MENDFS_CO_TRY_VOID(co_await drop_deleted_snapshots());
   TreeWalk walk(leading_.names);
   Files files;
@@ -99,6 +101,26 @@ Task<Result<void>> NewerData::read_untold() {
       }
       co_await turn_for_long(leading_.loop);
     }
+  }
+  co_return Result<void>();
+}
+
+/// Dataservers that were away or full lack the last truncates and clones. Without those, this metadata would give their
+/// cut numbers out again, and the way back would meet two cuts of one number.
+Task<Result<void>> NewerData::read_untold_of_saved() {
+  if (leading_.member.is_recovering()) co_return Result<void>();
+  MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
+  const std::vector<std::string> names = saved_checkpoints(leading_.env.disk);
+  for (const std::string& name : names) {
+    const Result<std::vector<protocol::CutRecord>> records =
+        co_await find_untold_in_checkpoint(leading_.env, ring->cluster.cluster, name);
+    // Its damage may be the reason for this restore.
+    if (!records.ok()) {
+      leading_.env.log.warn("the last truncates and clones may be undone, as the checkpoint {} cannot be read: {}",
+                            name, records.error().message);
+      continue;
+    }
+    for (const protocol::CutRecord& record : *records) add_known(untold_, record);
   }
   co_return Result<void>();
 }
@@ -188,8 +210,12 @@ Task<Result<void>> NewerData::compare_together(Files files) {
   MENDFS_CO_TRY_VOID(co_await take_places(&files));
   MENDFS_CO_TRY(Files left, co_await drop_deleted(std::move(files)));
   std::vector<InodeNumber> with_broken_top;
-  for (const KnownFile& file : left)
-    if (file.now.has_broken_top && file.is_named_or_trashed()) with_broken_top.push_back(file.entry.attributes.inode);
+  for (const KnownFile& file : left) {
+    if (!file.now.has_broken_top || !file.is_named_or_trashed()) continue;
+    leading_.env.log.warn("a file is as it was before the earlier restore inode={} path={}",
+                          file.entry.attributes.inode, file.entry.path);
+    with_broken_top.push_back(file.entry.attributes.inode);
+  }
   MENDFS_CO_TRY_VOID(co_await take_sizes(std::move(left)));
   co_return co_await give_new_tops(std::move(with_broken_top));
 }
@@ -232,6 +258,8 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
       const std::optional<protocol::FileRef>& told = known.at(old.inode).newest;
       file->may_be_written = !file->had_empty_top || !absent_.empty() || (told && told->inode >= old.data()) ||
                              has_other_layers(old, file->now.file) || file->now.file.cuts.number() > old.cuts.number();
+      // An interrupted give_new_tops() leaves an empty top, of which the dataservers must still hear.
+      file->may_be_written |= told && file->is_named_or_trashed() && !was_given(last_given_, told->inode);
       // What only snapshots have does not grow with a file of that number in other metadata.
       const std::optional<protocol::Truncate>& truncate = known.at(old.inode).truncate;
       if (truncate && file->is_named_or_trashed() && is_news(*truncate))
@@ -269,8 +297,14 @@ Task<Result<void>> NewerData::find_former_bytes(Files* files) {
     const protocol::Attributes& old = file.entry.attributes;
     if (!file.is_moved() && !file.now.is_deleted) continue;
     const Result<InodeRecord> record = leading_.names.record(old.inode);
-    if (record.ok() && record->snapshots.is_held && !file.now.is_deleted) {
-      // Only snapshots have it. Its newer top is from a restored checkpoint in which it still had a name.
+    bool is_held = record.ok() && record->snapshots.is_held;
+    // If its snapshots are gone, its number may be the top of another file by now.
+    if (is_held && file.now.is_deleted) {
+      MENDFS_CO_TRY(is_held, leading_.names.is_left_in_snapshot(*record));
+    }
+    if (is_held) {
+      // Only snapshots have it. Its newer top is from a restored checkpoint in which it still had a name, and may have
+      // been freed as an orphan since.
       rare_branch<"restore: bytes that only snapshots have were moved">();
       only_in_snapshots.insert(old.inode);
     } else {

@@ -47,6 +47,7 @@ class NewerData {
   using Files = std::vector<KnownFile>;
   Result<KnownFile> known_file(TreeWalk::Entry entry);
   Task<Result<void>> read_untold();
+  Task<Result<void>> read_untold_of_saved();
   Task<Result<void>> drop_deleted_snapshots();
   Task<Result<void>> compare_trash();
   Task<Result<void>> compare_nameless();
@@ -74,7 +75,7 @@ class NewerData {
   std::function<void(std::string)> say_;
   std::set<Slot> absent_;
   std::set<InodeNumber> last_given_;
-  KnownRecords untold_;         // cuts and moves that this metadata has, and the dataservers may lack
+  KnownRecords untold_;         // cuts and moves that this or the saved metadata has, and the dataservers may lack
   std::set<InodeNumber> dead_;  // of the numbers that find_bytes() has asked for
   std::uint64_t deleted_ = 0;   // names
   std::uint64_t changed_ = 0;

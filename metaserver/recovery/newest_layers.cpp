@@ -20,11 +20,6 @@ Stack stack_of(const protocol::FileRef& file) {
   return stack;
 }
 
-bool was_given(const std::set<InodeNumber>& last_given, InodeNumber number) {
-  const auto last = last_given.lower_bound(number);
-  return last != last_given.end() && *last >> kEpochShift == number >> kEpochShift;
-}
-
 bool is_asked_for(InodeNumber number, const KnownRecords& known, std::set<InodeNumber>& missing) {
   if (known.contains(number)) return true;
   missing.insert(number);
@@ -99,6 +94,13 @@ std::uint64_t least_size_of(const protocol::Attributes& old, const Stack& before
                           std::ranges::count(old.below, merged->size, &Layer::limit) > 0;
     size = now.cuts.is_sealed() && is_limit ? std::max(size, merged->size) : merged->size;
   }
+  // A layer with a new cut and no seal has become the top again, although nobody has recorded that yet.
+  if (now.inode == old.data() && !now.below.empty() && !old.below.empty()) {
+    const Layer& next = now.below.front();
+    if (next.number == old.below.front().number && !next.cuts.is_sealed() &&
+        next.cuts.number() > std::max(now.cuts.number(), old.below.front().cuts.number()))
+      size = next.cuts.cuts().back().size;
+  }
   // A clone has the size of its limit.
   if (now.inode != old.data() && !now.below.empty() && now.below.front().limit != kEndless)
     size = std::max(size, now.below.front().limit);
@@ -128,7 +130,8 @@ std::optional<NewestLayers> follow_layers(const protocol::Attributes& old, const
     const std::size_t place = into[i];
     const Layer& layer = before[place];
     const protocol::CutRecord& record = known.at(layer.number);
-    if (record.deleted) return NewestLayers{{layer.number, layout, {}}, true};
+    if (record.deleted)
+      return NewestLayers{.file = {layer.number, layout, {}}, .is_deleted = true, .has_broken_top = !now.empty()};
     now.push_back({layer.number, layer.cuts, limit});
     now.back().cuts.merge(record.cuts);
     // Each cut since has lowered the limit of the next layer, and so have the limits of those that were merged.
@@ -144,6 +147,11 @@ std::optional<NewestLayers> follow_layers(const protocol::Attributes& old, const
 }
 
 }  // namespace
+
+bool was_given(const std::set<InodeNumber>& last_given, InodeNumber number) {
+  const auto last = last_given.lower_bound(number);
+  return last != last_given.end() && *last >> kEpochShift == number >> kEpochShift;
+}
 
 void add_known(KnownRecords& known, const protocol::CutRecord& record) {
   protocol::CutRecord& all = known[record.inode];
@@ -169,7 +177,7 @@ std::optional<NewestLayers> find_newest_layers(const protocol::Attributes& old, 
       std::optional<NewestLayers> found = follow_layers(old, *told, known, missing);
       if (!found) return found;
       // A wrong restore has laid that top on bytes that this metadata had moved or freed. The file's own are whole.
-      if (found->is_deleted && !top.deleted && !known.at(told->inode).deleted) {
+      if (found->has_broken_top && !top.deleted) {
         found = follow_layers(old, protocol::ref_of(old), known, missing);
         if (found) found->has_broken_top = true;
         return found;

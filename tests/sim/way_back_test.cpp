@@ -434,6 +434,117 @@ TEST_CASE_METHOD(Restores, "nor does a write to a file that only the snapshot ha
   CHECK(frozen("tuesday/base") == base);
 }
 
+TEST_CASE_METHOD(Restores, "a snapshot outlives the orphan that a wrong restore has left", "[way_back]") {
+  const std::string wrong = make_checkpoint();
+  REQUIRE(take("tuesday"));
+  if (GENERATE(true, false)) clone("base", "copy");
+  remove("base");
+  world.run_for(20s);
+  const std::string saved = go_to(wrong);
+  change("base", 10, "between");
+  const InodeNumber orphan = attributes("base").data();
+  go_to(saved);
+  CHECK(accept());
+  census();
+  ask_folder(folder_request(folder_op::EmptyTrash{}, "/lost+found"));
+  REQUIRE(world.run_until([&] { return !stored().contains(orphan); }, 120s));
+  go_to(make_checkpoint());
+  CHECK(frozen("tuesday/base") == base);
+}
+
+TEST_CASE("a restore and its way back keep the truncates that no dataserver has recorded", "[way_back]") {
+  const LevelOf level(GENERATE(1, 4));
+  const int truncate_count = GENERATE(1, 2);
+  const std::string shared_with = GENERATE("nothing", "a snapshot", "a clone", "a version");
+  const bool appends = GENERATE(false, true);
+  CAPTURE(int{newest_level()}, truncate_count, shared_with, appends);
+  Restores files;
+  const std::string wrong = files.make_checkpoint();
+  if (shared_with == "a snapshot") REQUIRE(files.take("monday"));
+  if (shared_with == "a clone") files.clone("base", "copy");
+  if (shared_with == "a version") files.keep_trash(24h);
+  files.world.run_for(20s);
+  for (Slot slot = 0; slot < 3; ++slot) files.cluster.data(slot).kill();
+  std::string expected = files.base;
+  for (int i = 0; i < truncate_count; ++i) {
+    expected.resize(shared_with == "a version" ? 0 : expected.size() / 2);
+    files.truncate("base", expected.size());
+  }
+  const std::string saved = files.ask_for(wrong);
+  for (Slot slot = 0; slot < 3; ++slot) files.cluster.start(files.cluster.data(slot));
+  files.restart();
+  CHECK(in_short(files.content("base")) == in_short(expected));
+  files.sync_and_close(*files.filesystem, files.open(*files.filesystem, "base", true));
+  if (appends) {
+    files.change("base", expected.size(), "MORE");
+    expected += "MORE";
+  }
+  files.go_to(saved);
+  CHECK(files.content("base") == expected);
+  if (shared_with == "a snapshot") CHECK(files.frozen("monday/base") == files.base);
+  if (shared_with == "a clone") CHECK(files.content("copy") == files.base);
+}
+
+TEST_CASE("a top that a restore has told keeps its layers in the next restore", "[way_back]") {
+  const LevelOf level(GENERATE(1, 4));
+  Restores files;
+  const std::string checkpoint = files.make_checkpoint();
+  files.overwrite("base", files.base);
+  files.clone("base", "copy");
+  files.world.run_for(20s);
+  for (Slot slot = 0; slot < 3; ++slot) files.cluster.data(slot).kill();
+  files.truncate("base", 1000);
+  files.ask_for(checkpoint);
+  for (Slot slot = 0; slot < 3; ++slot) files.cluster.start(files.cluster.data(slot));
+  files.restart();
+  CHECK(files.content("base") == files.base.substr(0, 1000));
+  files.world.run_for(5s);
+  const InodeNumber inode = files.attributes("base").inode;
+  for (Slot slot = 0; slot < 3; ++slot) CHECK(files.cluster.store(slot)->cuts(inode)->newest.value().cuts.number() > 0);
+  CHECK(files.accept());
+  files.go_to(checkpoint);
+  CHECK(files.content("base") == files.base.substr(0, 1000));
+}
+
+TEST_CASE_METHOD(Restores, "a checkpoint that was given up truncates nothing", "[way_back]") {
+  const std::string checkpoint = make_checkpoint();
+  put("later", "bytes");
+  world.run_for(20s);
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  truncate("later", 0);
+  ask_for(checkpoint);
+  for (Slot slot = 0; slot < 3; ++slot) cluster.start(cluster.data(slot));
+  restart();
+  CHECK(accept());
+  census();
+  const Picture before = picture();
+  REQUIRE(std::ranges::any_of(before, [](const auto& entry) { return entry.second.bytes == "bytes"; }));
+  restore_by_hand("-");
+  CHECK(difference(before, picture()) == "");
+}
+
+TEST_CASE_METHOD(Restores, "a restore goes on if the saved checkpoint cannot be read", "[way_back]") {
+  const std::string checkpoint = make_checkpoint();
+  ask_for(checkpoint);
+  cluster.meta().disk().put("way-back", "20200101-000000\n");
+  restart();
+  CHECK(cluster.meta().log().contains("the checkpoint 20200101-000000 cannot be read"));
+  CHECK(content("base") == base);
+}
+
+TEST_CASE_METHOD(Restores, "a restore tells an empty top if the dataservers know one of a wrong restore",
+                 "[way_back]") {
+  const std::string saved = go_to(make_checkpoint());
+  change("base", 10, "between");
+  go_to(saved);
+  clone("base", "copy");
+  const protocol::Attributes file = attributes("base");
+  go_to(make_checkpoint());
+  world.run_for(5s);
+  CHECK(cluster.store(0)->cuts(file.inode)->newest.value().inode == file.data());
+  CHECK(content("base") == with(base, 10, "between"));
+}
+
 TEST_CASE("the layers that a restore has learnt are merged, also below a file that nobody writes", "[way_back]") {
   const LevelOf level(GENERATE(1, 4));
   Restores files;

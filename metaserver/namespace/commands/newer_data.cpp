@@ -77,6 +77,13 @@ Result<void> keep_former_bytes(Context& context, const TakePlace& command) {
   return {};
 }
 
+/// They are told again, since one dataserver may know more than the others.
+void take_cuts(Context& context, protocol::Attributes& file, const CutList& cuts) {
+  if (!file.cuts.merge(cuts)) return;
+  context.queues.add(context.state, keys::kCutTag, file.inode);
+  file.merge_cuts = 0;
+}
+
 }  // namespace
 
 Body apply_body(Context& context, const DropDeleted& command) {
@@ -92,11 +99,7 @@ Body apply_body(Context& context, const TakeData& command) {
   if (!record.is_file()) return Error{ErrorCode::InvalidArgument, "only files have data"};
   if (command.size > kFileSizeMax) return Error{ErrorCode::FileTooBig, "files end below 2^63"};
   protocol::Attributes& attributes = record.attributes;
-  // One dataserver may know more than the others.
-  if (attributes.cuts.merge(command.cuts)) {
-    context.queues.add(context.state, keys::kCutTag, command.inode);
-    attributes.merge_cuts = 0;
-  }
+  take_cuts(context, attributes, command.cuts);
   attributes.mode = (attributes.mode & ~protocol::kSizeIsOwed) | protocol::kMayHaveHoles;
   attributes.size = command.size;
   touch_content(context, record);
@@ -130,6 +133,8 @@ Body apply_body(Context& context, const TakePlace& command) {
     attributes.mode |= protocol::kMayHaveHoles;
     if (!file.untold_truncate) context.queues.remove(state, keys::kCutTag, command.inode);
   }
+  // The dataservers must hear of the top with its cuts, or a later restore takes these for truncates of its layers.
+  if (command.data) take_cuts(context, attributes, command.data->cuts);
   MENDFS_TRY_VOID(change_layout(state, file, layout));
   raise_inode_change(context, file);
   if (lower != 0) {

@@ -200,11 +200,6 @@ Task<void> RestoreDrill::use_old_metadata(SimProcess& machine) {
     if (used.ok() && flags.write && opened->attributes.size >= kBlockSizeDefault)
       used = co_await overwrite(*filesystem, file.get(), opened->handle);
     filesystem->release(opened->handle);
-    // backup.md: "A truncate or clone that no dataserver has recorded is undone".
-    const bool is_unrecorded = used.code() == ErrorCode::Corruption &&
-                               cluster_.meta().log().contains("have not recorded the last changes") &&
-                               journal_.was_holder_full(ranges_of(file->layouts), begun);
-    if (journal_.excuse(is_unrecorded, "a restore undoes what full dataservers could not record")) continue;
     if (!used.ok() && !journal_.excuse_away_copy(used.code(), ranges_of(file->layouts), begun))
       journal_.fail(fmt::format("under the old checkpoint, {}: {}", file->name, used.error().message));
   }

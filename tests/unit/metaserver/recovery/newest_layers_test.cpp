@@ -66,6 +66,23 @@ TEST_CASE_METHOD(ThreeLayers, "a file keeps its own bytes if a newer top lies on
   CHECK(find().is_deleted);
 }
 
+TEST_CASE_METHOD(ThreeLayers, "a file keeps its own bytes if such a top was merged down", "[recovery]") {
+  tell({201, {}, {}, 0, {{200, sealed, kEndless}, {7, sealed, kEndless}}});
+  merge(201, 200);
+  add_known(known, {7, {}, true});
+  CHECK_FALSE(find().is_deleted);
+  CHECK_FALSE(has_other_layers(old, find().file));
+  add_known(known, {200, {}, true});
+  CHECK(find().is_deleted);
+}
+
+TEST_CASE_METHOD(ThreeLayers, "a truncate counts although the merge before it is not recorded", "[recovery]") {
+  cut(20, {{2, 700}, {3, kEndless}});
+  CHECK(find().least_size == old.size);
+  cut(20, {{4, 100}});
+  CHECK(find().least_size == 100);
+}
+
 TEST_CASE_METHOD(ThreeLayers, "a top that the metadata has not given out is news", "[recovery]") {
   tell({200, {}, {}, 0, {{20, sealed, 700}}});
   CHECK(find().file.inode == 200);
