@@ -76,7 +76,10 @@ std::uint64_t accepted_here(Disk& disk) {
 }
 
 Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch) {
-  co_return co_await replace_file(disk, kAcceptedHereName, fmt::format("{}\n", epoch));
+  const Result<void> written = co_await replace_file(disk, kAcceptedHereName, fmt::format("{}\n", epoch));
+  // The gate and a checkpoint may write it at once. Then one renames the new file, and the other misses it.
+  if (written.code() == ErrorCode::NotFound && accepted_here(disk) >= epoch) co_return Result<void>();
+  co_return written;
 }
 
 Task<Result<std::vector<protocol::CutRecord>>> find_untold_in_checkpoint(Env& env, ClusterId cluster,
