@@ -9,8 +9,6 @@
 namespace mendfs::store {
 namespace {
 
-/// An overwrite within a run makes two jumps. So 16 of them, at the least, cause one rewrite of 4 MiB.
-constexpr std::size_t kJumpsToDefragment = 32;
 /// A client that comes meanwhile waits for so many seeks at most.
 constexpr std::size_t kRunsLoadedAtOnce = 16;
 constexpr std::uint64_t kDefragmentedWriteMax = 512U << 10;
@@ -45,7 +43,7 @@ Task<void> Defragmenter::until_idle() {
 Task<Result<void>> Defragmenter::defragment(FileSpan span) {
   co_await reader_.load_index(span.inode, span.blocks);
   MENDFS_CO_TRY(const std::vector<StoredRun> stored, reader_.current(span.inode, span.blocks));
-  if (count_jumps(stored) < page_size(kJumpsToDefragment)) co_return Result<void>();
+  if (count_jumps(stored) < parts_.options.defragment_jumps) co_return Result<void>();
   MENDFS_CO_TRY(const std::vector<Run> runs, co_await load_verified(class_of(span.inode, span.blocks), stored));
   // What was cut, overwritten, repaired or given up while it was read must not come back. From here on nothing waits.
   MENDFS_CO_TRY(const std::vector<StoredRun> still_stored, reader_.current(span.inode, span.blocks));
@@ -56,7 +54,7 @@ Task<Result<void>> Defragmenter::defragment(FileSpan span) {
   }
   if (runs.empty()) co_return Result<void>();
   rare_branch<"defragmenter: a span is written anew">();
-  queue_.rest(span, parts_.env.loop.now());
+  queue_.rest(span, parts_.env.loop.now() + parts_.options.defragment_rest);
   co_return write(runs);
 }
 

@@ -99,14 +99,14 @@ class StoreRecovery {
   std::map<SegmentNumber, std::uint64_t> sizes_;           // of the files there are, up to the end of their records
   std::map<SegmentNumber, SegmentSummary> known_;          // as of the index's last flush
   std::map<SegmentNumber, std::uint64_t> contents_sizes_;  // of those surveyed that end with a table of contents
-  bool are_counts_stale_ = false;                          // those of known_ are not those of the runs in the index
+  bool are_counts_stale_ = false;                          // the index has changed since known_ was counted
   Position replay_from_ = 0;
   Position durable_ = 0;                           // newest known sync point
   Position last_intact_ = 0;                       // position of the last intact record
   std::map<SegmentNumber, Position> intact_ends_;  // of the last intact record of each segment surveyed
-  std::set<Position> breaks_;                      // where a power cut may have taken something that is no gap
+  std::set<Position> breaks_;                      // a power cut may have taken records here, and left no gap
   std::optional<Inventory> inventory_;
-  bool has_old_index_vouched_ = false;  // before it was given up, it has said which segments there should be
+  bool has_old_index_vouched_ = false;  // the discarded index has named the segments that should be there
   std::vector<Gap> gaps_;
   std::set<SegmentNumber> with_gaps_;  // found before the index was reset; their tables of contents would hide them
   Time progress_logged_{};

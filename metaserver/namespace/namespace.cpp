@@ -172,7 +172,7 @@ Task<void> Namespace::load_for(Command command) {
   return load_each(std::move(parts), [this](const Command& part) { return rehearse(part); });
 }
 
-/// It has caches of its own, as these would keep what never happens.
+/// A rehearsal gets caches of its own, because the real ones would keep changes that are then thrown away.
 Result<void> Namespace::rehearse(const Command& command) {
   const AtLevel of_state(level_);
   DirectoryPaths paths;

@@ -23,7 +23,7 @@ class Trust {
 
   /// It leaves lists, because its disk is slow. A disk that is out seems quick, so only time brings it back.
   void note_slowness(Slot slot, Time now);
-  /// When that pause ends. Nothing: it is in none.
+  /// Returns when the pause for a slow disk ends, or nothing if the server has no such pause.
   std::optional<Time> rests_until(Slot slot, Time now) const;
   /// Its copies are needed now. The next pause is as long as this one would have been.
   void end_rest(Slot slot, Time now);

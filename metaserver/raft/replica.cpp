@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/page_size.h"
 #include "base/rare.h"
 
 namespace mendfs::raft {
@@ -183,7 +184,7 @@ void Replica::wake_at(Time when) {
 Task<void> Replica::store() {
   is_storing_ = true;
   while (!stores_.empty()) {
-    if (backlog_size() > kBacklogMax) {
+    if (backlog_size() > page_size(kBacklogMax)) {
       auto ended = backlog_ended_.next();
       (void)co_await ended.until(world_.loop.now() + kBacklogPause);
     }

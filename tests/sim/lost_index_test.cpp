@@ -84,6 +84,39 @@ TEST_CASE_METHOD(CompactedStores, "all replicas lose their index, and no file", 
   change("base", 0, "new");
 }
 
+TEST_CASE_METHOD(CompactedStores, "a replica loses its index while the other one has a damaged block", "[lost_index]") {
+  const bool was_hole = GENERATE(false, true);
+  if (was_hole) {
+    truncate("base", 0);
+    truncate("base", kSize);
+    base.assign(kSize, '\0');
+  }
+  const std::vector<Slot> slots = holders("base", 0);
+  const std::string newer(kBlock, 'N');
+  std::string expected = with(base, 0, newer);
+  SECTION("that write was acknowledged") { change("base", 0, newer); }
+  SECTION("that write never reached it, which it cannot know") {
+    SimProcess& machine = cluster.new_client();
+    const auto writer = mount(machine);
+    const client::HandleId handle = open(*writer, "base", true);
+    write_at(*writer, handle, 3 * kBlock, base.substr(3 * kBlock, kBlock));
+    world.run_for(3s);
+    cluster.data(slots[1]).loop().set_paused(true);
+    write_at(*writer, handle, 0, newer);
+    world.run_for(1s);
+    machine.kill();
+    cluster.data(slots[1]).kill();
+    // The primary would send it from its memory.
+    cluster.start(cluster.data(slots[0]));
+    world.run_for(1s);
+    expected = was_hole ? kUnreadable : base;
+  }
+  damage_top("base", 0, slots[0], store::DamageMode::Flip);
+  lose_index(slots[1], true);
+  start_all_and_heal();
+  CHECK(content("base") == expected);
+}
+
 TEST_CASE_METHOD(CompactedStores, "the others serve while a dataserver builds its index", "[lost_index]") {
   lose_index(0, true);
   cluster.data(0).disk().set_latency(10s, 10s);

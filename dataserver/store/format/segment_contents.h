@@ -21,7 +21,7 @@ namespace mendfs::store {
 
 constexpr std::size_t kTrailerSize = 16;
 
-/// The last row of each type.
+/// A row is stored as its difference to the last row of its type, which this holds.
 struct ContentsRow {
   std::string sizes;
   std::string meta;

@@ -1,7 +1,8 @@
 #include "dataserver/store/tables/fragment_queue.h"
 
 #include <algorithm>
-#include <chrono>
+
+#include "base/page_size.h"
 
 namespace mendfs::store {
 namespace {
@@ -9,13 +10,12 @@ namespace {
 constexpr std::uint64_t kSpanSize = 4U << 20;
 /// These are 512 GiB of files, and take 12 MiB of memory.
 constexpr std::size_t kSpansMax = 1U << 17;
-constexpr auto kSpanRest = std::chrono::hours(1);
 constexpr int kLooksInQuietTime = 4;
 /// Between the data of two runs that were written together lie a head and some digests.
 constexpr std::uint64_t kNoJumpWithin = 64U << 10;
 
 FileSpan span_of(const ClassKey& key, const StoredRun& run, Unit unit) {
-  const auto count = static_cast<std::uint32_t>(std::max<std::uint64_t>(kSpanSize >> run.block_bits, 1));
+  const auto count = static_cast<std::uint32_t>(std::max<std::uint64_t>(page_size(kSpanSize >> run.block_bits), 1));
   return {key.inode, {run.step.block_at(key.residue, unit / count * count), run.step, count}};
 }
 
@@ -60,8 +60,8 @@ std::vector<FileSpan> FragmentQueue::take_due(Time now) {
   return due;
 }
 
-void FragmentQueue::rest(const FileSpan& span, Time now) {
-  if (Entry* const entry = find_or_add(span)) entry->due = now + kSpanRest;
+void FragmentQueue::rest(const FileSpan& span, Time until) {
+  if (Entry* const entry = find_or_add(span)) entry->due = until;
 }
 
 /// Returns nullptr if the queue is full.

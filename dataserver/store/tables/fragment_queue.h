@@ -34,8 +34,8 @@ class FragmentQueue {
   void note(const FileSpan& span, Time now);
   /// Removes the spans that are due, and returns them in the order of their files. It is cheap to call.
   std::vector<FileSpan> take_due(Time now);
-  /// The span was written anew. Its next turn is an hour away, so that a few busy blocks do not wear the disk out.
-  void rest(const FileSpan& span, Time now);
+  /// The span was written anew. It has no turn before `until`, so that a few busy blocks do not wear the disk out.
+  void rest(const FileSpan& span, Time until);
 
  private:
   using Key = std::tuple<InodeNumber, BlockIndex>;

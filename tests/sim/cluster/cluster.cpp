@@ -176,6 +176,8 @@ dataserver::DataServerOptions Cluster::data_options(Slot slot) const {
   options.store.replay_size_max = 1 << 20;
   options.store.cached_runs_max = 100;
   options.store.defragment_after = std::chrono::seconds(1);
+  options.store.defragment_rest = std::chrono::seconds(10);
+  options.store.defragment_jumps = 2;
   return options;
 }
 

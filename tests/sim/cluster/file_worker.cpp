@@ -87,7 +87,7 @@ bool FileWorker::failed(Mine& mine, const char* what, const Error& error, bool i
     return true;
   }
   // fault-model.md: "After a close has reported a loss, the next fsync [...] reports it again".
-  if (is_repeated) return true;
+  if (journal_.excuse(is_repeated, "fsync repeats the loss that a close has reported")) return true;
   journal_.fail(
       fmt::format("{}: {} of {} failed: {} ({})", name_, what, mine.file->name, to_string(error.code), error.message));
   return false;

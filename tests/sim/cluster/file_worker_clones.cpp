@@ -50,7 +50,7 @@ Task<bool> FileWorker::fill_clone(Uuid offer, protocol::Attributes source, Mine&
     co_return true;
   }
   file.model = FileModel(kBlockSizeDefault);
-  // undo.md: both must "have the same copies and block size", and a fault can hold a clone up.
+  // undo.md: both must "have the same copies, block size and stripe", and a fault can hold a clone up.
   const bool blames_restart = cloned.error().message.find("has restarted") != std::string::npos;
   const bool is_held_up =
       blames_restart ? journal_.is_leader_new(doing_since_) : journal_.troubled_until >= doing_since_;

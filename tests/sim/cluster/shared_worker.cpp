@@ -290,7 +290,7 @@ bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error
     return true;
   }
   // fault-model.md: "After a close has reported a loss, the next fsync [...] reports it again".
-  if (is_repeated) return true;
+  if (journal_.excuse(is_repeated, "fsync repeats the loss that a close has reported")) return true;
   journal_.fail(fmt::format("sharer {}: {} failed: {} ({})", number_, what, to_string(error.code), error.message));
   return false;
 }

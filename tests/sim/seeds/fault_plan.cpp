@@ -82,8 +82,10 @@ void FaultPlan::allow_losses() {
   if (is_intact && has_hosts) allow(Ingredient::PowerCutHost);
   if (redundancy.copy_count == 1) return;
   allow(Ingredient::WipeVictim, writes_all);
+  allow(Ingredient::LoseSegment, writes_all);
   allow(Ingredient::OldCopy, writes_all);
-  const bool keeps_stores = !enabled(Ingredient::WipeVictim) && !enabled(Ingredient::OldCopy);
+  const bool keeps_stores =
+      !enabled(Ingredient::WipeVictim) && !enabled(Ingredient::LoseSegment) && !enabled(Ingredient::OldCopy);
   allow(Ingredient::LoseServer, redundancy.write_min > 1 && keeps_stores);
   if (!is_intact) return;
   if (has_hosts) allow(Ingredient::WipeHost, writes_all);
@@ -130,7 +132,8 @@ void FaultPlan::stop() {
     process->loop().set_clock_skew(furthest_ahead_);
   }
   // These need a whole cluster, which is rare amid the faults.
-  for (const Ingredient fault : {Ingredient::WipeMeta, Ingredient::RejoinMeta})
+  for (const Ingredient fault :
+       {Ingredient::WipeMeta, Ingredient::RejoinMeta, Ingredient::WipeHost, Ingredient::LoseHost})
     if (enabled(fault) && !struck().has(fault)) at_rest_.push_back(fault);
   meta_operator_.accept();
   mend_disks();
@@ -253,6 +256,8 @@ void FaultPlan::perform(Ingredient fault) {
       return flip_bits();
     case Ingredient::WipeVictim:
       return wipe_victim();
+    case Ingredient::LoseSegment:
+      return lose_segment();
     case Ingredient::OldCopy:
       return put_back_victim();
     case Ingredient::Clog:

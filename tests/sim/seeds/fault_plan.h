@@ -114,6 +114,7 @@ class FaultPlan {
   Duration some_absence(Duration usual);
   void flip_bits();
   void wipe_victim();
+  void lose_segment();
   void back_up_victim();
   void put_back_victim();
   void kill_client();

@@ -14,6 +14,12 @@ namespace {
 /// On a disk that is nearly full: from nothing to a few segments and the reserve.
 constexpr std::uint64_t kRoomMax = 1 << 20;
 
+std::vector<std::string> segments_on(SimDisk& disk) {
+  std::vector<std::string> names = disk.file_names();
+  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".segment"); });
+  return names;
+}
+
 }  // namespace
 
 void FaultPlan::slow_disk(Ingredient fault, SimProcess& process, Duration latency_max, Duration length) {
@@ -43,7 +49,8 @@ bool FaultPlan::may_lists_shrink() {
 
 /// fault-model.md: "If the sector belongs to the index, the server ends, and its next start builds the index again."
 void FaultPlan::damage_index() {
-  const auto slot = static_cast<Slot>(random_.below(cluster_.slot_count()));
+  // It then "fetches its newest writes from the other replicas, as after a power cut", so those must be intact.
+  const Slot slot = any_to_reset();
   if (slot == victim_ && has_flipped_ && !may_start_on_damage()) return;
   SimProcess& process = cluster_.data(slot);
   count(Ingredient::DamageIndex);
@@ -66,9 +73,7 @@ void FaultPlan::damage_index() {
 
 void FaultPlan::flip_bits() {
   SimDisk& disk = cluster_.data(victim_).disk();
-  std::vector<std::string> segments;
-  for (const std::string& name : disk.file_names())
-    if (name.find("segment") != std::string::npos) segments.push_back(name);
+  const std::vector<std::string> segments = segments_on(disk);
   if (segments.empty()) return;
   const std::string& name = segments[random_.below(segments.size())];
   const std::uint64_t size = disk.written_size(name);
@@ -102,6 +107,30 @@ void FaultPlan::wipe_victim() {
   process.kill();
   process.wipe();
   restart_later(process);
+}
+
+/// fault-model.md: "A segment file is lost or cut short. The next start notices it".
+void FaultPlan::lose_segment() {
+  SimProcess& process = cluster_.data(victim_);
+  if (!may_lose_a_store() || cluster_.is_retired(victim_) || segments_on(process.disk()).empty()) return;
+  reset({victim_});
+  journal_.old_copies.insert(victim_);
+  // That is what fsck leaves after a crash. If the end of the log went after a kill, it would be a rollback.
+  process.power_cut();
+  restart_later(process);
+  const std::vector<std::string> segments = segments_on(process.disk());
+  if (segments.empty()) return;
+  const std::string& name = segments[random_.below(segments.size())];
+  const std::uint64_t kept = random_.one_in(2) ? 0 : random_.below(process.disk().written_size(name) + 1);
+  const bool loses_index = random_.one_in(2);
+  count(Ingredient::LoseSegment);
+  log_.debug("leave {} bytes of {} of {}{}", kept, name, process.name(), loses_index ? ", and no index" : "");
+  if (kept > 0) {
+    process.disk().put(name, process.disk().content(name)->substr(0, kept));
+  } else {
+    (void)process.disk().remove_now(name);
+  }
+  if (loses_index) process.kv().corrupt(store::kIndexName);
 }
 
 void FaultPlan::back_up_victim() {

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "base/page_size.h"
+#include "base/rare.h"
 #include "block/placement.h"
 #include "metaserver/snapshots/schedule.h"
 #include "protocol/meta/mode.h"
@@ -52,6 +53,21 @@ class ShortLimits {
  private:
   std::uint64_t page_size_;
   Duration hour_;
+};
+
+/// Tells whether the product has reached a marked branch since this was made.
+template <BranchName name>
+class BranchWatch {
+ public:
+  BranchWatch() = default;
+  BranchWatch(const BranchWatch&) = delete;
+  ~BranchWatch() {
+    if (was_reached_before_) rare_branch<name>();
+  }
+  bool is_reached() const { return rare_branch_named<name>.is_reached; }
+
+ private:
+  bool was_reached_before_ = rare_branch_named<name>.is_reached.exchange(false);
 };
 
 class Run {
@@ -181,6 +197,8 @@ class Run {
                                    Ingredient::LateFinish, Ingredient::LostMessages, Ingredient::SmallPages})
       all.set(given, shape_.has(given));
     all.set(Ingredient::Upgrade, shape_.has(Ingredient::Upgrade) || shape_.has(Ingredient::UpgradeFrom17));
+    all.set(Ingredient::Defragment, defragmented_.is_reached());
+    all.set(Ingredient::SlowDiskLeaves, slow_disk_left_.is_reached());
     all.set(Ingredient::Versions, undoer_ && undoer_->has_made_versions());
     all.set(Ingredient::Quotas, undoer_ && shape_.has(Ingredient::Quotas));
     all.set(Ingredient::Schedules, snapshotter_ && snapshotter_->has_read_scheduled());
@@ -228,8 +246,7 @@ class Run {
     } while (faults_.strike_at_rest() || faults_.finish_upgrade() || faults_.set_at_rest());
     drill_.accept_again();
     journal_.damaged.clear();
-    // A snapshot of a schedule would have files that its oracle does not know.
-    if (shape_.has(Ingredient::SlowDisk) && faults_.may_lists_shrink() && !shape_.is_full && !snapshotter_) {
+    if (shape_.has(Ingredient::SlowDisk) && faults_.may_lists_shrink()) {
       perform("writing beside a slow disk", &Run::write_beside_slow_disk);
       begin_settling();
       if (!becomes_whole()) return;
@@ -411,10 +428,16 @@ class Run {
     const std::string bytes(std::size_t{12} * kBlockSizeDefault, 's');
     cluster_.data(slot).disk().set_latency(200ms, 400ms);
     for (const Time end = env.loop.now() + 60s; env.loop.now() < end;) {
+      const Time begun = env.loop.now();
       const Result<InodeNumber> made = co_await make_path(filesystem, "/beside", S_IFREG | 0644, bytes);
-      if (!made.ok()) co_return note("a write beside a slow disk fails: " + made.error().message);
-      const Result<std::string> read = co_await content_of_inode(filesystem, *made);
-      if (!read.ok() || *read != bytes) note("a file that was written beside a slow disk is not whole");
+      if (made.ok()) {
+        const Result<std::string> read = co_await content_of_inode(filesystem, *made);
+        if (!read.ok() || *read != bytes) note("a file that was written beside a slow disk is not whole");
+      } else {
+        const Result<protocol::Attributes> file = co_await find_path(filesystem, "/beside");
+        if (!file.ok() || !journal_.excuse_no_space(made.code(), ranges_of(file->layout), begun))
+          co_return note("a write beside a slow disk fails: " + made.error().message);
+      }
       (void)co_await remove_path(filesystem, "/beside");
       co_await sleep_for(env.loop, 500ms);
     }
@@ -526,7 +549,7 @@ class Run {
     }
   }
 
-  /// copies.md: what "is moved in from another folder keeps its setting". New files in such a folder need rings, too.
+  /// copies.md: what "is moved in keeps its setting". New files in such a folder need rings, too.
   Task<std::set<std::uint64_t>> copies_of_moved_folders(client::Filesystem& filesystem) {
     std::set<std::uint64_t> counts;
     const std::set<InodeNumber> nodes = users_.names().nodes();
@@ -707,6 +730,8 @@ class Run {
 
   const Shape shape_;
   const ShortLimits limits_;
+  BranchWatch<"defragmenter: a span is written anew"> defragmented_;
+  BranchWatch<"lists: a slow disk leaves"> slow_disk_left_;
   Journal journal_;
   mutable SimWorld world_;
   Cluster cluster_;

@@ -163,8 +163,8 @@ Task<void> Snapshotter::clone_from(client::Filesystem& filesystem, const Kept* k
   // undo.md, of layers: "A file with 32 is not cloned again".
   const bool is_too_deep = cloned.code() == ErrorCode::TooManyLinks && file->below.size() >= protocol::kLayerCountMax;
   if (journal_.excuse(is_too_deep, "a file has too many layers for a clone")) co_return;
-  // undo.md: both must "have the same copies and block size", and the source's "dataservers must answer". The target
-  // may also have gone with the metaserver's power.
+  // undo.md: both must "have the same copies, block size and stripe", and the source's "dataservers must answer". The
+  // target may also have gone with the metaserver's power.
   const bool may_differ = journal_.may_migrate(file->layout) || journal_.may_migrate(made_in);
   const bool is_refused = (cloned.code() == ErrorCode::InvalidArgument && may_differ) ||
                           (cloned.code() == ErrorCode::Busy && journal_.troubled_until >= begun);
