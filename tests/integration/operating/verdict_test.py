@@ -414,7 +414,8 @@ class Losses(WithMend):
         with open(ballast, "wb") as file:
             os.posix_fallocate(file.fileno(), 0, int(server.rpc.node.status()["free_bytes"]))
         self.wait_for(1, "The disk of dataserver 1 is full")
-        self.assert_errno(errno.ENOSPC, self.write, "file", b"x" * MIB)
+        # A store that has looked at its disk before the ballast came looks again after 4 MiB at the latest.
+        self.assert_errno(errno.ENOSPC, self.write, "file", b"x" * 12 * MIB)
         os.unlink(ballast)
         self.wait_for(0, "All is well")
 
