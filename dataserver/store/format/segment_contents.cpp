@@ -90,7 +90,7 @@ std::optional<ContentsReader> ContentsReader::open(Buffer record, const Generati
   const std::uint64_t checksum = trailer_of(record).checksum;
   record = record.slice(kPrefixSize, record.size() - kPrefixSize - kTrailerSize);
   if (rows_checksum(record.view(), generation, position) != checksum) return std::nullopt;
-  const ContentsReader reader(std::move(record), position_of(segment_of(position), 0));
+  ContentsReader reader(std::move(record), position_of(segment_of(position), 0));
   ContentsReader trial = reader;
   while (trial.next()) continue;
   if (trial.end_ != position) return std::nullopt;
