@@ -78,7 +78,7 @@ std::uint64_t accepted_here(Disk& disk) {
 Task<Result<void>> accept_here(Disk& disk, std::uint64_t epoch) {
   const Result<void> written = co_await replace_file(disk, kAcceptedHereName, fmt::format("{}\n", epoch));
   // The gate and a checkpoint may write it at once. Then one renames the new file, and the other misses it.
-  if (written.code() == ErrorCode::NotFound && accepted_here(disk) >= epoch) co_return Result<void>();
+  if (written.code() == ErrorCode::NotFound && accepted_here(disk) >= epoch) co_return co_await disk.sync_directory("");
   co_return written;
 }
 

@@ -112,8 +112,14 @@ Task<Result<void>> NewerData::read_untold_of_saved() {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   const std::vector<std::string> names = saved_checkpoints(leading_.env.disk);
   for (const std::string& name : names) {
-    const Result<std::vector<protocol::CutRecord>> records =
+    Result<std::vector<protocol::CutRecord>> records =
         co_await find_untold_in_checkpoint(leading_.env, ring->cluster.cluster, name);
+    while (records.code() == ErrorCode::NoSpace || records.code() == ErrorCode::Busy) {
+      if (leading_.submitter.failure()) co_return *leading_.submitter.failure();
+      say_(fmt::format("the checkpoint {} must be read first: {}", name, records.error().message));
+      co_await sleep_for(leading_.loop, timing::kLeadAgainAfter);
+      records = co_await find_untold_in_checkpoint(leading_.env, ring->cluster.cluster, name);
+    }
     // Its damage may be the reason for this restore.
     if (!records.ok()) {
       leading_.env.log.warn("the last truncates and clones may be undone, as the checkpoint {} cannot be read: {}",
@@ -246,6 +252,8 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
     std::set<InodeNumber> missing;
     std::erase_if(open, [&](KnownFile* file) {
       std::optional<NewestLayers> found = find_newest_layers(as_truncated(*file, known), known, last_given_, missing);
+      if (found && found->has_broken_top)
+        found = find_newest_layers(file->entry.attributes, known, last_given_, missing);
       if (!found) return false;
       file->now = std::move(*found);
       // A census has dropped the record that says so. Its old bytes may have become a part of another file.
@@ -262,8 +270,7 @@ Task<Result<void>> NewerData::find_bytes(Files* files) {
       file->may_be_written |= told && file->is_named_or_trashed() && !was_given(last_given_, told->inode);
       // What only snapshots have does not grow with a file of that number in other metadata.
       const std::optional<protocol::Truncate>& truncate = known.at(old.inode).truncate;
-      if (truncate && file->is_named_or_trashed() && is_news(*truncate))
-        file->now.least_size = std::max(file->now.least_size, truncate->size);
+      if (truncate && file->is_named_or_trashed() && is_news(*truncate)) heed_truncate(*file, *truncate);
       // A ring ends when no file is left in it.
       file->now.is_deleted |= ring->lists->has_ended(range_at(0, file->now.file.layout.ring));
       return true;
@@ -281,6 +288,18 @@ protocol::Attributes NewerData::as_truncated(const KnownFile& file, const KnownR
   const protocol::Truncate& truncate = *record->second.truncate;
   if (is_news(truncate) && truncate.epoch >= attributes.content_change >> kEpochShift) attributes.size = truncate.size;
   return attributes;
+}
+
+/// The next restore believes the last truncate that the dataservers have recorded, so they must hear of a better one.
+void NewerData::heed_truncate(KnownFile& file, const protocol::Truncate& truncate) {
+  if (file.now.has_broken_top) {
+    // It is undone together with that top.
+    file.truncated_to = file.now.least_size;
+    return;
+  }
+  file.now.least_size = std::max(file.now.least_size, truncate.size);
+  const auto untold = untold_.find(file.entry.attributes.inode);
+  if (untold != untold_.end() && untold->second.truncate == truncate) file.truncated_to = truncate.size;
 }
 
 /// One that this metadata has may have been followed by another one, which only absent dataservers know.
@@ -341,7 +360,12 @@ Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, Kno
     }
     MENDFS_CO_TRY(const std::vector<protocol::KnownCutsReply> replies, co_await ask_all(std::move(request)));
     for (const protocol::KnownCutsReply& reply : replies) {
-      for (const protocol::CutRecord& record : reply.records) add_known(*known, record);
+      for (const protocol::CutRecord& record : reply.records) {
+        add_known(*known, record);
+        // If it were told again, the way back would take it for a new truncate.
+        const auto own = untold_.find(record.inode);
+        if (own != untold_.end() && own->second.truncate == record.truncate) own->second.truncate.reset();
+      }
       dead_.insert(reply.dead.begin(), reply.dead.end());
     }
   }
@@ -464,8 +488,10 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
     MENDFS_ASSERT(cuts.number() >= old.cuts.number());
     // Whoever was to report the size may be gone.
     const bool is_owed = (old.mode & protocol::kSizeIsOwed) != 0;
-    if (size == old.size && cuts.number() == old.cuts.number() && !files[i].is_moved() && !is_owed) continue;
-    changes.emplace_back(TakeData{.inode = old.inode, .cuts = std::move(cuts), .size = size});
+    const bool is_same = size == old.size && cuts.number() == old.cuts.number() && !files[i].is_moved();
+    if (is_same && !is_owed && !files[i].truncated_to) continue;
+    changes.emplace_back(
+        TakeData{.inode = old.inode, .cuts = std::move(cuts), .size = size, .truncated_to = files[i].truncated_to});
   }
   changed_ += changes.size();
   co_return co_await submit_all(std::move(changes));

@@ -39,6 +39,8 @@ class NewerData {
     bool is_only_in_snapshots = false;        // likewise
     bool may_be_written = true;               // else its top is still empty
     std::optional<protocol::FileRef> former;  // the bytes that it had, if it has others now and a snapshot has those
+    /// See TakeData.
+    std::optional<std::uint64_t> truncated_to;
     bool is_named_or_trashed() const { return entry.attributes.link_count > 0 || trash_id != 0; }
     bool is_moved() const { return now.file.inode != entry.attributes.data(); }
     /// Its top has become a layer, and nothing was written since.
@@ -56,6 +58,7 @@ class NewerData {
   /// Where their bytes are, and how they were cut.
   Task<Result<void>> find_bytes(Files* files);
   protocol::Attributes as_truncated(const KnownFile& file, const KnownRecords& known);
+  void heed_truncate(KnownFile& file, const protocol::Truncate& truncate);
   bool is_news(const protocol::Truncate& truncate);
   Task<Result<void>> find_former_bytes(Files* files);
   Task<Result<void>> ask_for_records(std::set<InodeNumber> numbers, KnownRecords* known);

@@ -9,6 +9,10 @@
 #include <utility>
 
 #include "base/page_size.h"
+#include "metaserver/group/restore.h"
+#include "metaserver/log/log_format.h"
+#include "metaserver/namespace/records/command.h"
+#include "metaserver/raft/member_file.h"
 #include "protocol/common/timing.h"
 #include "tests/members.h"
 #include "tests/sim/cluster/census_audit.h"
@@ -485,6 +489,38 @@ TEST_CASE("a restore and its way back keep the truncates that no dataserver has 
   if (shared_with == "a clone") CHECK(files.content("copy") == files.base);
 }
 
+/// Returns where the first TakePlace ends in this segment of the log, or 0.
+std::size_t end_of_take_place(const std::string& segment) {
+  using namespace metaserver;
+  const Result<LogSegmentHeader> header = decode_log_segment_header(bytes_of(segment));
+  if (!header.ok()) return 0;
+  std::size_t end = kLogHeaderSize;
+  while (const std::optional<LogFrame> frame = decode_log_frame(bytes_of(segment).subspan(end), header->salt)) {
+    const raft::Entry entry = raft::decode_entry(segment.substr(end + kLogFrameSize, frame->size)).value();
+    const Result<Command> command = decode_command(entry.bytes);
+    end += log_frame_span(frame->size);
+    if (command.ok() && std::holds_alternative<TakePlace>(command->body)) return end;
+  }
+  return 0;
+}
+
+/// Starts the metaserver. A power cut then takes all that it has logged behind its first TakePlace.
+void tear_log_behind_take_place(Restores& files) {
+  SimProcess& meta = files.cluster.meta();
+  files.cluster.start(meta);
+  std::string name;
+  const auto is_logged = [&] {
+    for (const std::string& file : meta.disk().file_names())
+      if (file.starts_with("log/segment-")) name = file;
+    return end_of_take_place(meta.disk().content(name).value_or("")) > 0;
+  };
+  REQUIRE(files.world.run_until(is_logged, 200s));
+  meta.kill();
+  std::string segment = meta.disk().content(name).value();
+  std::fill(segment.begin() + static_cast<std::ptrdiff_t>(end_of_take_place(segment)), segment.end(), '\0');
+  meta.disk().put(name, segment);
+}
+
 TEST_CASE("a top that a restore has told keeps its layers in the next restore", "[way_back]") {
   const LevelOf level(GENERATE(1, 4));
   Restores files;
@@ -496,6 +532,7 @@ TEST_CASE("a top that a restore has told keeps its layers in the next restore", 
   files.truncate("base", 1000);
   files.ask_for(checkpoint);
   for (Slot slot = 0; slot < 3; ++slot) files.cluster.start(files.cluster.data(slot));
+  if (GENERATE(false, true)) tear_log_behind_take_place(files);
   files.restart();
   CHECK(files.content("base") == files.base.substr(0, 1000));
   files.world.run_for(5s);
@@ -504,6 +541,56 @@ TEST_CASE("a top that a restore has told keeps its layers in the next restore", 
   CHECK(files.accept());
   files.go_to(checkpoint);
   CHECK(files.content("base") == files.base.substr(0, 1000));
+}
+
+TEST_CASE_METHOD(Restores, "a truncate that only the saved checkpoint knew outlives the next restore", "[way_back]") {
+  const std::size_t size = GENERATE(std::size_t{1000}, std::size_t{kSize});
+  const std::string checkpoint = make_checkpoint();
+  truncate("base", 2 * kSize);
+  world.run_for(5s);
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  truncate("base", size);
+  ask_for(checkpoint);
+  for (Slot slot = 0; slot < 3; ++slot) cluster.start(cluster.data(slot));
+  restart();
+  CHECK(in_short(content("base")) == in_short(base.substr(0, size)));
+  CHECK(accept());
+  world.run_for(5s);
+  go_to(GENERATE(false, true) ? checkpoint : make_checkpoint());
+  CHECK(in_short(content("base")) == in_short(base.substr(0, size)));
+}
+
+TEST_CASE_METHOD(Restores, "a restore does not repeat a truncate that some dataserver has recorded", "[way_back]") {
+  const InodeNumber inode = attributes("base").inode;
+  const std::string checkpoint = make_checkpoint();
+  cluster.data(1).kill();
+  truncate("base", 1000);
+  world.run_for(5s);
+  const protocol::Truncate recorded = cluster.store(0)->cuts(inode)->truncate.value();
+  ask_for(checkpoint);
+  cluster.start(cluster.data(1));
+  restart();
+  world.run_for(5s);
+  CHECK(cluster.store(0)->cuts(inode)->truncate == recorded);
+}
+
+TEST_CASE_METHOD(Restores, "a restore waits for space to open the saved checkpoint", "[way_back]") {
+  const std::string checkpoint = make_checkpoint();
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  truncate("base", 1000);
+  const std::string saved = metaserver::checkpoint_path(ask_for(checkpoint));
+  for (Slot slot = 0; slot < 3; ++slot) cluster.start(cluster.data(slot));
+  cluster.meta().kv().corrupt(saved, ErrorCode::NoSpace);
+  cluster.start(cluster.meta());
+  world.run_for(60s);
+  CHECK_FALSE(cluster.meta_host()->serving());
+  CHECK(cluster.meta_host()->ended() == "");
+  cluster.meta().kill();
+  SimKvFactory::Copy stores = cluster.meta().kv().copy();
+  stores.at(saved).failure.reset();
+  cluster.meta().kv().put_back(stores);
+  restart();
+  CHECK(in_short(content("base")) == in_short(base.substr(0, 1000)));
 }
 
 TEST_CASE_METHOD(Restores, "a checkpoint that was given up truncates nothing", "[way_back]") {
@@ -611,7 +698,10 @@ TEST_CASE_METHOD(Restores, "a snapshot follows the bytes of a clone's source tha
 
 TEST_CASE_METHOD(Restores, "a file outlives the way back if it was cloned in between from a deleted one",
                  "[way_back]") {
-  put("deleted", "other bytes");
+  const std::string other = GENERATE(false, true) ? base + "more" : "other bytes";
+  const std::string expected = base + std::string(2, '\0');
+  put("deleted", other);
+  truncate("base", expected.size());
   const std::string wrong = make_checkpoint();
   for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.data(slot).kill();
   remove("deleted");
@@ -623,17 +713,17 @@ TEST_CASE_METHOD(Restores, "a file outlives the way back if it was cloned in bet
   const client::HandleId handle = open(*filesystem, "base", true);
   REQUIRE(clone_into("deleted", handle).ok());
   sync_and_close(*filesystem, handle);
-  REQUIRE(content("base") == "other bytes");
+  REQUIRE(content("base") == other);
   const protocol::Attributes in_between = attributes("base");
   world.run_for(3s);
   go_to(saved);
-  CHECK(content("base") == base);
+  CHECK(content("base") == expected);
   CHECK(accept());
   world.run_for(60s);
   for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
     CHECK(cluster.store(slot)->cuts(in_between.inode)->newest.value().inode > in_between.data());
   go_to(make_checkpoint());
-  CHECK(content("base") == base);
+  CHECK(content("base") == expected);
 }
 
 TEST_CASE_METHOD(Restores, "the way back names a file that has lost copies in between", "[way_back]") {

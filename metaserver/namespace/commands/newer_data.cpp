@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "metaserver/namespace/commands/cuts.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/saved_bytes.h"
 #include "metaserver/namespace/records/migration_copy.h"
@@ -101,6 +102,7 @@ Body apply_body(Context& context, const TakeData& command) {
   protocol::Attributes& attributes = record.attributes;
   take_cuts(context, attributes, command.cuts);
   attributes.mode = (attributes.mode & ~protocol::kSizeIsOwed) | protocol::kMayHaveHoles;
+  if (command.truncated_to) set_size_and_tell(context, record, *command.truncated_to);
   attributes.size = command.size;
   touch_content(context, record);
   store_inode(context.state, record);

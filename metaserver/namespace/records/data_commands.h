@@ -56,11 +56,14 @@ struct TakeData {
   InodeNumber inode = 0;
   CutList cuts;            // all that is known
   std::uint64_t size = 0;  // of what there is
+  /// The dataservers record this size as that of the last truncate, since the one that they have is wrong.
+  std::optional<std::uint64_t> truncated_to = std::nullopt;
   template <class V>
   void fields(V& v) {
     v("inode", inode);
     v("cuts", cuts);
     v("size", size);
+    v.since(18, "truncated_to", truncated_to);
   }
 };
 
