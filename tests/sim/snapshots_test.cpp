@@ -112,6 +112,9 @@ TEST_CASE_METHOD(FrozenFiles, "6: nor does one that a repair has brought to the 
     REQUIRE(run(world, writer->fsync(handle, true)).ok());
   }
   const std::vector<Slot> three = holders("base", 0);
+  // Not later: an open checks all copies, and would repair the third one.
+  const protocol::Attributes file = attributes("base");
+  world.run_for(200ms);
   for (const Slot slot : {three.at(0), three.at(2)})
     world.network().block_both_ways(machine.id(), cluster.data(slot).id());
   write_at(*writer, handle, 0, block);
@@ -123,13 +126,13 @@ TEST_CASE_METHOD(FrozenFiles, "6: nor does one that a repair has brought to the 
   const auto reader = mount(other);
   (void)read_all(*reader, open(*reader, "base", false));
   const auto version_on = [&](Slot slot) {
-    const protocol::Attributes file = attributes("base");
     return cluster.store(slot)->find(file.data(), {0, file.layout.slot_count, 1})->front().version;
   };
   for (int i = 0; i < 20 && version_on(three[0]) != version_on(three[1]); ++i) world.run_for(100ms);
   REQUIRE(version_on(three[0]) == version_on(three[1]));
 
   if (!take("monday")) REQUIRE(is_shown_soon("monday"));
+  CHECK(version_on(three[2]) == version_on(three[1]));
   Journal journal;
   CopyAudit copies(other.env(), cluster, journal);
   world.network().heal_all();

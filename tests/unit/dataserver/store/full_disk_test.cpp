@@ -230,7 +230,7 @@ TEST_CASE("the spare file is not lent for a segment whose cuts are larger than t
   const Level written_at = GENERATE(Level{17}, Level{18});
   StoreFixture fixture(1, written_at);
   fixture.store.reset();
-  fixture.options.reserve_size = GENERATE(range(22U, 40U)) * fixture.options.segment_size / 8;
+  fixture.options.reserve_size = GENERATE(range(22U, 56U)) * fixture.options.segment_size / 8;
   CAPTURE(int{written_at}, fixture.options.reserve_size);
   fixture.open();
   sim::SimDisk& disk = fixture.process.disk();
@@ -239,7 +239,8 @@ TEST_CASE("the spare file is not lent for a segment whose cuts are larger than t
   record.cuts.add({1, 1});
   for (std::uint64_t i = 0; fixture.segments().size() < 4; ++i) {
     fixture.append({.inode = 8, .first = 3 * i, .count = 1, .version = {1, i + 1}});
-    for (int cuts = 0; cuts < 100; ++cuts, ++record.inode) REQUIRE(fixture.store->add_cuts(record));
+    // With more of them a segment is too live to be emptied.
+    for (int cuts = 0; cuts < 50; ++cuts, ++record.inode) REQUIRE(fixture.store->add_cuts(record));
   }
   use_level(18);
   fixture.flush();

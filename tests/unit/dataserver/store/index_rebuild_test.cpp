@@ -263,7 +263,16 @@ TEST_CASE("an index that a start has left half built names no segment that is lo
   bool has_opened = false;
   for (int events = 1; !has_opened; events += 5) {
     CAPTURE(int{level}, events);
-    LargeRuns fixture(8, level);
+    LargeRuns fixture(5, level);
+    // A cut goes into the index at once, so that is flushed in the newest segments, where no progress is saved.
+    protocol::CutRecord cut{.inode = 1000, .cuts = {}};
+    cut.cuts.add({1, 1});
+    for (; fixture.segments().size() < 8; ++cut.inode) {
+      fixture.append_next();
+      REQUIRE(fixture.store->add_cuts(cut));
+    }
+    fixture.flush();
+    REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
     fixture.options.index_flush_size = 1;
     fixture.stop(false);
     delete_index(fixture);

@@ -28,4 +28,23 @@ TEST_CASE_METHOD(NamespaceFixture, "cuts and sizes that dataservers know better 
   CHECK(apply(TakeData{file.inode, cuts, UINT64_MAX}).code == ErrorCode::FileTooBig);
 }
 
+TEST_CASE_METHOD(NamespaceFixture, "the note of a restored top has its cuts", "[namespace]") {
+  REQUIRE(apply(RaiseLevel{18}).code == ErrorCode::Ok);
+  const AtLevel logged_at(18);
+  const Attributes file = expect_ok(make_request(kRootInode, "a", S_IFREG | 0644));
+  CutList cuts;
+  cuts.add({5, 10});
+  CutList seal;
+  seal.add({6, kEndless});
+  TakePlace taken{file.inode, {file.inode + 77, file.layout}, {Layer{file.inode, seal, kEndless}}};
+  taken.data = TakeData{file.inode, cuts, 300};
+  REQUIRE(apply(taken).code == ErrorCode::Ok);
+  const std::vector<PendingCuts> notes = *names->deletions(0, 10);
+  std::vector<CutList> told;
+  for (const PendingCuts& note : notes)
+    for (const protocol::CutRecord& record : note.before)
+      if (record.newest) told.push_back(record.newest->cuts);
+  CHECK(told == std::vector<CutList>{cuts});
+}
+
 }  // namespace mendfs::metaserver
