@@ -299,7 +299,9 @@ Task<bool> FileWorker::rename(Mine& mine) {
   Result<void> renamed = co_await filesystem_.rename(std::move(request));
   file.new_name.clear();
   const bool may_be_lost = losses != journal_.meta_losses;
-  if (renamed.code() == ErrorCode::NotFound && may_be_lost) co_return true;
+  // fault-model.md: "The changes of names in the last 50 ms may be lost".
+  if (journal_.excuse(renamed.code() == ErrorCode::NotFound && may_be_lost, "ENOENT after the metaserver lost power"))
+    co_return true;
   if (!renamed.ok()) co_return failed(mine, "rename", renamed.error());
   if (may_be_lost) file.other_names.push_back(file.name);
   file.old_names.emplace_back(loop_.now(), std::exchange(file.name, new_name));
@@ -318,7 +320,8 @@ Task<bool> FileWorker::unlink(Mine& mine) {
   const std::uint64_t losses = journal_.meta_losses;
   Result<void> removed = co_await filesystem_.remove(std::move(request));
   if (losses != journal_.meta_losses) mine.file->in_doubt = true;
-  if (removed.code() == ErrorCode::NotFound && mine.file->in_doubt) co_return true;
+  const bool is_lost = removed.code() == ErrorCode::NotFound && mine.file->in_doubt;
+  if (journal_.excuse(is_lost, "ENOENT after the metaserver lost power")) co_return true;
   if (!removed.ok()) co_return failed(mine, "unlink", removed.error());
   mine.removed = true;
   mine.file->removed = loop_.now();

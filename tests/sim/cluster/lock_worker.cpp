@@ -116,6 +116,7 @@ Task<void> LockProgram::step(Process* process) {
     if (!opened.ok()) co_return journal_.fail("the locked file cannot be opened: " + opened.error().message);
     process->handle = opened->handle;
     process->opened_at = env_.loop.now();
+    journal_.see_layout(file.inode, opened->attributes.layout);
   }
   client::LockWish wish;
   wish.handle = *process->handle;
@@ -163,24 +164,26 @@ Task<void> LockProgram::use(Process* process, std::shared_ptr<Journal::Locked::H
   const client::HandleId handle = *process->handle;
   doing_ = "working under the lock";
   const std::uint64_t synced = file.synced;
-  const std::optional<std::uint64_t> found = co_await read(handle);
+  const Result<std::uint64_t> found = co_await read(handle);
   const bool is_wrong = found && (*found < synced || *found > file.written);
-  bool has_failed = !found;
+  Result<void> done = found.ok() ? Result<void>() : found.error();
   if (found && holder->is_exclusive) {
     const std::uint64_t number = ++file.written;
-    const bool is_synced = co_await write(handle, number);
-    if (is_synced) file.synced = std::max(file.synced, number);
-    has_failed = !is_synced;
+    const Time begun = env_.loop.now();
+    done = co_await write(handle, number);
+    if (done.ok()) process->synced_at = begun;
+    if (done.ok()) file.synced = std::max(file.synced, number);
   }
   // Long enough for a recall to find the lock held.
   if (random_.one_in(3)) co_await sleep_for(env_.loop, std::chrono::milliseconds(random_.below(300)));
   holder->has_lost = false;
-  if (!is_wrong && !has_failed && !holder->is_beside_other) co_return;
+  if (!is_wrong && done.ok() && !holder->is_beside_other) co_return;
   holder->has_lost.reset();
   const bool has_lost = co_await has_lost_lock(handle);
   holder->has_lost = has_lost;
   if (is_wrong && !has_lost)
     journal_.fail(fmt::format("the locked file says {}, not {} to {}", *found, synced, file.written));
+  if (!done.ok() && !has_lost) judge(done.error(), *process);
   // fault-model.md: "Each descriptor through which a lost lock was taken returns EIO".
   // "`locks.break` has the same effect".
   if (!has_lost) co_return;
@@ -191,6 +194,25 @@ Task<void> LockProgram::use(Process* process, std::shared_ptr<Journal::Locked::H
   co_await close(process);
 }
 
+/// A call has failed under a lock that is still held.
+void LockProgram::judge(const Error& error, const Process& process) {
+  const Journal::Locked& file = journal_.locked;
+  const Ranges ranges = ranges_of(file.layouts, {{0, sizeof file.written + file.grants + 1}});
+  if (journal_.excuse_no_space(error.code, ranges, process.opened_at) ||
+      journal_.excuse_away_copy(error.code, ranges, process.opened_at))
+    return;
+  // fault-model.md: "The mount drops what it had queued under exclusive locks", also under that of its other process.
+  // Only the sentence tells this EIO from others.
+  const bool may_be_dropped = std::max(file.broken_until, journal_.troubled_until) >= process.opened_at;
+  if (journal_.excuse(may_be_dropped && error.message.starts_with("the lock under which"),
+                      "a write was dropped with another process's lock"))
+    return;
+  // fault-model.md: "The next fsync returns EIO for them".
+  if (!journal_.excuse(error.code == ErrorCode::Io && file.all_reset_at >= process.synced_at,
+                       "fsync says EIO after all holders of a block lost power"))
+    journal_.fail(fmt::format("the locked file fails with {} ({})", to_string(error.code), error.message));
+}
+
 /// A mount that has lost its session hears of it with its next question.
 Task<bool> LockProgram::has_lost_lock(client::HandleId handle) {
   (void)co_await filesystem_->statfs();
@@ -198,28 +220,28 @@ Task<bool> LockProgram::has_lost_lock(client::HandleId handle) {
   co_return !nothing.ok();
 }
 
-Task<std::optional<std::uint64_t>> LockProgram::read(client::HandleId handle) {
-  if (page_) co_return page_;
+Task<Result<std::uint64_t>> LockProgram::read(client::HandleId handle) {
+  if (page_) co_return *page_;
   const std::uint64_t drops = drops_;
   std::uint64_t number = 0;
   const Result<Buffer> bytes = co_await filesystem_->read(handle, 0, sizeof number);
-  if (!bytes.ok()) co_return std::nullopt;
+  if (!bytes.ok()) co_return bytes.error();
   if (bytes->size() == sizeof number) std::memcpy(&number, bytes->data(), sizeof number);
   if (drops == drops_) page_ = number;
   co_return number;
 }
 
-Task<bool> LockProgram::write(client::HandleId handle, std::uint64_t number) {
+Task<Result<void>> LockProgram::write(client::HandleId handle, std::uint64_t number) {
   std::string text(sizeof number, '\0');
   std::memcpy(text.data(), &number, sizeof number);
   client::PreparedWrite bytes =
       client::prepare_write(0, Buffer::copy_of(bytes_of(text)), client::block_size_of(handle));
   page_ = number;
   const Result<std::uint32_t> written = co_await filesystem_->write(handle, std::move(bytes));
-  Result<void> synced = Error{ErrorCode::Io, "not written"};
+  Result<void> synced = written.ok() ? Result<void>() : written.error();
   if (written.ok()) synced = co_await filesystem_->fsync(handle, true);
   if (!synced.ok()) drop_page();
-  co_return synced.ok();
+  co_return synced;
 }
 
 }  // namespace mendfs::sim

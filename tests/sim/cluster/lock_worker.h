@@ -34,6 +34,7 @@ class LockProgram {
     protocol::LockOwner owner;
     std::optional<client::HandleId> handle;
     Time opened_at{};
+    Time synced_at{};  // when its last write began that an fsync has made durable
   };
 
   client::Hooks hooks();
@@ -44,9 +45,10 @@ class LockProgram {
   Task<void> step(Process* process);
   Task<void> use(Process* process, std::shared_ptr<Journal::Locked::Holder> holder);
   Task<void> close(Process* process);
-  Task<std::optional<std::uint64_t>> read(client::HandleId handle);
-  Task<bool> write(client::HandleId handle, std::uint64_t number);
+  Task<Result<std::uint64_t>> read(client::HandleId handle);
+  Task<Result<void>> write(client::HandleId handle, std::uint64_t number);
   Task<bool> has_lost_lock(client::HandleId handle);
+  void judge(const Error& error, const Process& process);
 
   Env& env_;
   client::Options mount_;

@@ -100,7 +100,8 @@ Task<bool> NameWorker::change(NameChange change) {
   if (history.losses() != losses) {
     NameHistory::UnderWay answered{std::move(change), made.code, made.inode};
     // With -o dirsync: it was lost before it could be synced.
-    if (made.code == ErrorCode::Io) answered.answer.reset();
+    if (journal_.excuse(made.code == ErrorCode::Io, "fsync says EIO after the metaserver lost power"))
+      answered.answer.reset();
     // Killed before it has seen what became of it, the next client has to know of the change.
     const bool good = co_await look_until_quiet(std::move(answered));
     ledger_.under_way.reset();
@@ -129,9 +130,11 @@ Task<bool> NameWorker::sync() {
     synced = co_await filesystem_.sync_all();
   else
     synced = co_await filesystem_.sync_directory(history.newest().root());
-  if (history.losses() != losses) co_return true;
+  if (history.losses() != losses && synced.ok()) co_return true;
   std::uint64_t& reported = is_of_all ? losses_reported_ : losses_reported_of_root_;
-  if (synced.code() == ErrorCode::Io && reported < losses) {
+  // fault-model.md: "If changes of a directory or file are lost, its next fsync returns EIO."
+  if (journal_.excuse(synced.code() == ErrorCode::Io && reported < history.losses(),
+                      "fsync says EIO after the metaserver lost power")) {
     if (!history.has_lost_power()) losses_reported_of_root_ = losses;
     if (!history.has_lost_power() && is_of_all) losses_reported_ = losses;
     co_return true;
@@ -157,9 +160,16 @@ Task<bool> NameWorker::look_until_quiet(std::optional<NameHistory::UnderWay> und
     // What was answered after one power cut may be lost in the next.
     if (under_way && losses != losses_when_answered) under_way->answer.reset();
     std::optional<std::string> wrong;
-    if (tree.ok()) wrong = history.found(*tree, under_way, loop_.now());
-    if (tree.ok()) journal_.name_trees.push_back(tree->paths());
-    if (!tree.ok()) wrong = "it cannot be read: " + tree.error().message;
+    if (tree.ok()) {
+      // fault-model.md: "The changes of names in the last 50 ms may be lost". The history knows which these are.
+      journal_.excuse(history.has_lost_power() && tree->paths() != history.newest().paths(),
+                      "names may be older after the metaserver lost power");
+      wrong = history.found(*tree, under_way, loop_.now());
+      journal_.name_trees.push_back(tree->paths());
+      journal_.are_names_in_doubt = false;
+    } else {
+      wrong = "it cannot be read: " + tree.error().message;
+    }
     if (wrong) journal_.fail("names: " + *wrong);
     co_return !wrong;
   }

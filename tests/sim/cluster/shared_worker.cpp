@@ -272,7 +272,8 @@ Task<bool> check_shared_file(Env& env, client::Filesystem* filesystem, Journal& 
 
 /// Answers whether to go on.
 bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error& error, bool is_repeated) {
-  const bool is_io = error.code == ErrorCode::Io;
+  // fault-model.md: a descriptor hears of a loss "at its next write, fsync or close".
+  const bool is_io = error.code == ErrorCode::Io && std::string_view(what) != "open";
   // The descriptors of a mount hear of each other's losses, so any of the file's eight blocks may be meant.
   const Ranges ranges = journal_.shared.ranges();
   const Time since = descriptor->settled_at;

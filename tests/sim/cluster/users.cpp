@@ -129,6 +129,7 @@ void Users::kill_names() {
 
 void Users::lose_meta_power(Time synced_at) {
   ++journal_.meta_losses;
+  journal_.are_names_in_doubt = true;
   for (const auto& file : journal_.files) file->lose_meta_power(synced_at);
   if (ledger_.history) ledger_.history->lose_power(synced_at);
 }

@@ -47,6 +47,7 @@ void Journal::File::see_layout(const Layout& layout) { add_once(layouts, layout)
 
 void Journal::see_layout(InodeNumber inode, const Layout& layout) {
   if (inode == shared.inode) add_once(shared.layouts, layout);
+  if (inode == locked.inode) add_once(locked.layouts, layout);
   for (const auto& file : files)
     if (file->inode == inode) file->see_layout(layout);
 }
@@ -86,6 +87,7 @@ void Journal::forget_resets() {
 
 void Journal::lose_unsynced(const std::set<Slot>& slots) {
   const Ranges ranges = ranges_within(slots);
+  if (have_common_range(ranges_of(locked.layouts), ranges)) locked.all_reset_at = now();
   for (const auto& file : files) {
     if (!have_common_range(ranges_of(file->layouts), ranges)) continue;
     if (!file->model.is_all_durable() && has_lost_all_copies(*file)) file->all_reset_at = now();

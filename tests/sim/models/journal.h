@@ -117,10 +117,15 @@ struct Journal {
     std::uint64_t granted_here = 0;  // of these, by a mount with the delegation
     std::uint64_t recalls = 0;
     Time broken_until{-1};  // the operator's last command to break them has had its effect
+    std::vector<Layout> layouts;
+    /// When all holders of one of its blocks last lost un-synced bytes together. -1: never.
+    Time all_reset_at{-1};
   };
   Locked locked;
   /// The paths below "/names" after each change, and each time that they were looked at. Empty: it is not made yet.
   std::vector<std::set<std::string>> name_trees;
+  /// The metaserver has lost power, and nobody has looked at these paths since.
+  bool are_names_in_doubt = false;
   std::string failure;  // empty: none
   std::function<Time()> now = [] { return Time(); };
   /// Which servers hold a block together now.

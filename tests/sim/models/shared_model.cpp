@@ -61,6 +61,8 @@ void SharedModel::lose_power(const Hits& hits) {
   }
 }
 
+bool SharedModel::may_have_lost() const { return std::ranges::any_of(writes_, &Written::may_be_lost); }
+
 std::optional<std::string> SharedModel::check(std::string_view bytes, Moment since, Mount own) {
   if (bytes.size() != size()) return fmt::format("{} bytes of {}", bytes.size(), size());
   for (std::uint64_t begin = 0; begin < bytes.size(); begin += block_size_) {

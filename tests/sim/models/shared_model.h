@@ -48,6 +48,7 @@ class SharedModel {
   /// Power was lost in a way that may take what is not durable, of the writes that `hits` says yes to.
   using Hits = std::function<bool(std::uint64_t offset, std::uint64_t size)>;
   void lose_power(const Hits& hits = [](std::uint64_t, std::uint64_t) { return true; });
+  bool may_have_lost() const;
 
   /// Whether somebody who began to read everything at `since` may get `bytes`; otherwise a sentence. A mount sees its
   /// own writes before others do, in an order that is not settled: `own` is that of the reader.

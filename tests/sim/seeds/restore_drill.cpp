@@ -10,6 +10,7 @@
 #include "client/base/prepared_write.h"
 #include "env/future.h"
 #include "metaserver/group/restore.h"
+#include "metaserver/namespace/records/state_keys.h"
 #include "rpc/client.h"
 #include "tests/members.h"
 #include "tests/sim/cluster/client_program.h"
@@ -183,18 +184,21 @@ bool RestoreDrill::has_lost_ring(const Journal::File& file) const {
 Task<void> RestoreDrill::use_old_metadata(SimProcess& machine) {
   const std::unique_ptr<client::Filesystem> filesystem =
       co_await mount_patiently(machine.env(), cluster_.mount_options(machine));
+  const KvStore checkpoint = std::move(cluster_.meta().kv().copy().at(metaserver::checkpoint_path(old_)));
   for (const auto& file : journal_.files) {
     client::OpenFlags flags;
     flags.write = !shape_.is_full && random_.one_in(2);
     const Result<client::Opened> opened = co_await filesystem->open_found(file->inode, flags);
-    if (!opened.ok()) continue;
-    if (!file->unlinked && !file->may_be_back && opened->attributes.link_count == 0) {
+    const bool must_have_name =
+        !file->unlinked && !file->may_be_back && checkpoint.durable.contains(metaserver::keys::inode(file->inode));
+    if (must_have_name && (!opened.ok() || opened->attributes.link_count == 0)) {
       // backup.md: "If all its dataservers have lost their disks", a file may "count as deleted".
       if (!journal_.excuse(has_lost_ring(*file), "a restored file counts as deleted after its whole ring was wiped"))
         journal_.fail(fmt::format("under the old checkpoint, {} has no name", file->name));
-      filesystem->release(opened->handle);
+      if (opened.ok()) filesystem->release(opened->handle);
       continue;
     }
+    if (!opened.ok()) continue;
     const Time begun = world_.now();
     Result<void> used = co_await check_newest(*filesystem, file.get(), opened->handle);
     if (used.ok() && flags.write && opened->attributes.size >= kBlockSizeDefault)

@@ -160,6 +160,8 @@ class Run {
       outcome.excused["a read lacks a write that was not synced, or not delivered"] += counts.excused_bytes;
       outcome.excused["a read ends where the file did before such a write"] += counts.excused_sizes;
     }
+    if (journal_.shared.model && journal_.shared.model->may_have_lost())
+      ++outcome.excused["the shared file may lack a write that was not synced"];
     return outcome;
   }
 
@@ -587,16 +589,23 @@ class Run {
   Task<void> check_merges(Env& env, client::Filesystem& filesystem, std::set<InodeNumber> inodes) {
     for (const auto& file : journal_.files)
       if (file->is_cloned) inodes.erase(file->inode);
+    InodeNumber truncated = 0;
     while (!inodes.empty() && journal_.failure.empty()) {
       const Result<protocol::Attributes> file = co_await filesystem.get_attributes(*inodes.begin());
-      // undo.md: after a mount's death "that merge waits for the next truncate". "A merge pauses where that makes a
-      // short disk fuller."
-      const bool is_done =
-          !file.ok() || file->below.empty() ||
-          journal_.excuse((file->mode & protocol::kHasStrays) != 0, "a dead writer's file keeps its layers") ||
-          journal_.excuse(journal_.full_disk_at + 2s > env.loop.now() &&
-                              journal_.was_holder_full(ranges_of(file->layout), env.loop.now()),
-                          "a file keeps its layers on a full disk");
+      // undo.md: "A merge pauses where that makes a short disk fuller."
+      const bool is_done = !file.ok() || file->below.empty() ||
+                           journal_.excuse(journal_.full_disk_at + 2s > env.loop.now() &&
+                                               journal_.was_holder_full(ranges_of(file->layout), env.loop.now()),
+                                           "a file keeps its layers on a full disk");
+      // undo.md: after a mount's death "that merge waits for the next truncate".
+      if (journal_.excuse(!is_done && (file->mode & protocol::kHasStrays) != 0 && truncated != file->inode,
+                          "a dead writer's file keeps its layers until a truncate")) {
+        protocol::SetAttributesRequest request;
+        request.inode = truncated = file->inode;
+        request.size = file->size;
+        (void)co_await filesystem.set_attributes(std::move(request));
+        begin_settling();
+      }
       if (is_done)
         inodes.erase(inodes.begin());
       else if (env.loop.now() >= deadline_)

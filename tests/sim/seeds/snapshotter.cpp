@@ -193,6 +193,8 @@ Snapshotter::Kept Snapshotter::about_to_take(std::string name, std::string folde
   if (journal_.shared.model) kept.shared_moment = journal_.shared.model->now();
   kept.locked_number = journal_.locked.synced;
   kept.name_tree_count = journal_.name_trees.size();
+  kept.were_names_in_doubt = journal_.are_names_in_doubt;
+  kept.meta_losses = journal_.meta_losses;
   for (const auto& file : journal_.files) {
     if (!kept.folder.empty() || file->inode == 0 || file->may_be_empty) continue;
     Before& before = kept.files.emplace_back();
@@ -282,11 +284,8 @@ Task<void> Snapshotter::check_diff(client::Filesystem& filesystem, const Kept* e
 
 void Snapshotter::note_names(const Kept& kept) {
   if (journal_.name_trees.empty() || (!kept.folder.empty() && kept.folder != kNamesFolder)) return;
-  // A power cut of the metaserver takes the names back to an earlier state.
-  SeenNames seen{kept.name,
-                 journal_.meta_losses > 0 ? 0 : std::max<std::size_t>(kept.name_tree_count, 1) - 1,
-                 journal_.name_trees.size(),
-                 {}};
+  SeenNames seen{kept.name, std::max<std::size_t>(kept.name_tree_count, 1) - 1, journal_.name_trees.size(), {}};
+  seen.may_be_older = kept.were_names_in_doubt || kept.meta_losses != journal_.meta_losses;
   const std::string top = kept.folder.empty() ? kNamesFolder : "";
   for (const auto& entry : kept.tree)
     if (entry.first.starts_with(top + "/")) seen.paths.insert(entry.first.substr(top.size()));
@@ -297,9 +296,15 @@ void Snapshotter::note_names(const Kept& kept) {
 void Snapshotter::check_names() {
   const auto& trees = journal_.name_trees;
   for (const SeenNames& seen : seen_names_) {
-    bool is_found = false;
-    for (std::size_t i = seen.first; i <= seen.last && i < trees.size(); ++i) is_found |= trees[i] == seen.paths;
-    if (!is_found) journal_.fail(fmt::format("snapshot {} has names that were not there together", seen.snapshot));
+    const auto is_found_from = [&](std::size_t first) {
+      for (std::size_t i = first; i <= seen.last && i < trees.size(); ++i)
+        if (trees[i] == seen.paths) return true;
+      return false;
+    };
+    if (is_found_from(seen.first)) continue;
+    // fault-model.md: "The changes of names in the last 50 ms may be lost".
+    if (!journal_.excuse(seen.may_be_older && is_found_from(0), "names may be older after the metaserver lost power"))
+      journal_.fail(fmt::format("snapshot {} has names that were not there together", seen.snapshot));
   }
 }
 
