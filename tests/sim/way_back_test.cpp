@@ -696,34 +696,35 @@ TEST_CASE_METHOD(Restores, "a snapshot follows the bytes of a clone's source tha
   CHECK(content("base") == with(base, 0, "new"));
 }
 
-TEST_CASE_METHOD(Restores, "a file outlives the way back if it was cloned in between from a deleted one",
-                 "[way_back]") {
-  const std::string other = GENERATE(false, true) ? base + "more" : "other bytes";
-  const std::string expected = base + std::string(2, '\0');
-  put("deleted", other);
-  truncate("base", expected.size());
-  const std::string wrong = make_checkpoint();
-  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.data(slot).kill();
-  remove("deleted");
-  world.run_for(15s);
-  const std::string saved = ask_for(wrong);
-  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) cluster.start(cluster.data(slot));
-  restart();
-  truncate("base", 0);
-  const client::HandleId handle = open(*filesystem, "base", true);
-  REQUIRE(clone_into("deleted", handle).ok());
-  sync_and_close(*filesystem, handle);
-  REQUIRE(content("base") == other);
-  const protocol::Attributes in_between = attributes("base");
-  world.run_for(3s);
-  go_to(saved);
-  CHECK(content("base") == expected);
-  CHECK(accept());
-  world.run_for(60s);
-  for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
-    CHECK(cluster.store(slot)->cuts(in_between.inode)->newest.value().inode > in_between.data());
-  go_to(make_checkpoint());
-  CHECK(content("base") == expected);
+TEST_CASE("a file outlives the way back if it was cloned in between from a deleted one", "[way_back]") {
+  const LevelOf level(GENERATE(1, 4));
+  Restores files;
+  const std::string other = GENERATE(false, true) ? files.base + "more" : "other bytes";
+  const std::string expected = files.base + std::string(2, '\0');
+  files.put("deleted", other);
+  files.truncate("base", expected.size());
+  const std::string wrong = files.make_checkpoint();
+  for (Slot slot = 0; slot < files.cluster.slot_count(); ++slot) files.cluster.data(slot).kill();
+  files.remove("deleted");
+  files.world.run_for(15s);
+  const std::string saved = files.ask_for(wrong);
+  for (Slot slot = 0; slot < files.cluster.slot_count(); ++slot) files.cluster.start(files.cluster.data(slot));
+  files.restart();
+  files.truncate("base", 0);
+  const client::HandleId handle = files.open(*files.filesystem, "base", true);
+  REQUIRE(files.clone_into("deleted", handle).ok());
+  files.sync_and_close(*files.filesystem, handle);
+  REQUIRE(files.content("base") == other);
+  const protocol::Attributes in_between = files.attributes("base");
+  files.world.run_for(3s);
+  files.go_to(saved);
+  CHECK(files.content("base") == expected);
+  CHECK(files.accept());
+  files.world.run_for(60s);
+  for (Slot slot = 0; slot < files.cluster.slot_count(); ++slot)
+    CHECK(files.cluster.store(slot)->cuts(in_between.inode)->newest.value().inode > in_between.data());
+  files.go_to(files.make_checkpoint());
+  CHECK(files.content("base") == expected);
 }
 
 TEST_CASE_METHOD(Restores, "the way back names a file that has lost copies in between", "[way_back]") {

@@ -96,6 +96,16 @@ TEST_CASE("of dead numbers the deletions and their records go, and a late write 
   CHECK(fixture.read(0, 4).front().state == BlockState::Data);
 }
 
+TEST_CASE("the index keeps which dead numbers are still to be swept", "[store]") {
+  sim::SimWorld world(1);
+  const std::unique_ptr<Kv> kv = std::move(*world.process("dataserver").kv().open("index"));
+  const NumberPage page = page_with(8, 9);
+  REQUIRE(DeadNumbers(*kv).put({page, 1}, true, 1));
+  CHECK(*DeadNumbers(*kv).next_to_sweep() == page.first());
+  REQUIRE(DeadNumbers(*kv).swept(page));
+  CHECK_FALSE(*DeadNumbers(*kv).next_to_sweep());
+}
+
 TEST_CASE("an old store learns from a listing what is dead, and frees it", "[store]") {
   StoreFixture source;
   REQUIRE(source.store->add_dead(page_with(8, 9)));

@@ -111,6 +111,12 @@ TEST_CASE_METHOD(LayersFixture, "a file that is open for writing gets a new top 
   CHECK(expect_ok(protocol::CloneRequest{{}, inode_of(kRootInode, "target"), copy}).attributes.size == 7000);
 }
 
+TEST_CASE_METHOD(LayersFixture, "a clone of the beginning of a file sees nothing of the rest", "[namespace]") {
+  const InodeNumber target = file(kRootInode, "target");
+  CHECK(expect_ok(protocol::CloneRequest{{}, target, source, 1024}).attributes.size == 1024);
+  CHECK(attributes(target).below.at(0).limit == 1024);
+}
+
 TEST_CASE_METHOD(LayersFixture, "a frozen copy that is deleted waits to be settled no more", "[namespace]") {
   expect_ok(open_for_write(source), kOtherSession);
   const InodeNumber copy = take_copy(source);
