@@ -279,7 +279,7 @@ class Namespace {
   Result<std::vector<SnapshotId>> unfinished_snapshots(SnapshotId after, std::size_t count_max);
   /// The folder's own, but for deleted ones. The oldest first.
   Result<std::vector<SnapshotRecord>> snapshots_of(InodeNumber folder);
-  /// The same of all that have the directory. Of two with one name, only that of the nearer folder.
+  /// All that have the directory, those of the nearest folder first. Of two with one name, only the first is listed.
   Result<std::vector<SnapshotRecord>> snapshots_with(InodeNumber directory);
   /// As its ".snap" shows it. NotFound: the snapshot is pending.
   Result<protocol::Attributes> directory_in(const SnapshotRecord& snapshot, InodeNumber directory);
