@@ -61,12 +61,14 @@ std::optional<Cut> last_truncate(const CutList& list) {
 }
 
 /// A restore that finds a sealed top gives its cuts to the new one, which is not cut by them. If `old` knows that
-/// layer's cut, it is no later truncate, whatever its number.
+/// layer's cut, it is no later truncate, whatever its number. Nor is one at a limit of `old`: a merge has made it
+/// since.
 bool is_handed_down(const Cut& cut, const protocol::Attributes& old, const protocol::FileRef& now) {
+  const bool is_limit = std::ranges::count(old.below, cut.size, &Layer::limit) > 0;
   for (const Layer& layer : now.below) {
     if (layer.limit <= cut.size) break;
     const auto before = std::ranges::find(old.below, layer.number, &Layer::number);
-    if (before != old.below.end() && before->cuts.number() >= cut.number &&
+    if (before != old.below.end() && (before->cuts.number() >= cut.number || is_limit) &&
         std::ranges::count(layer.cuts.cuts(), cut) > 0)
       return true;
   }

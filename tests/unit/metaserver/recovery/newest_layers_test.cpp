@@ -105,6 +105,16 @@ TEST_CASE_METHOD(ThreeLayers, "a cut that a restore has handed on to a new top i
   CHECK(find().least_size == (is_truncated ? 700 : old.size));
 }
 
+TEST_CASE_METHOD(ThreeLayers, "a merge just after the saved checkpoint does not shorten the way back", "[recovery]") {
+  const bool is_truncated = GENERATE(false, true);
+  const Cut last{5, is_truncated ? 600U : 700U};
+  const CutList merged = cuts_of({last, {6, kEndless}});
+  merge(30, 20);
+  cut(20, merged.cuts());
+  tell({200, {}, cuts_of({last}), 0, {{20, merged, kEndless}}});
+  CHECK(find().least_size == (is_truncated ? 600 : old.size));
+}
+
 TEST_CASE_METHOD(ThreeLayers, "a cut that a top was born with hides nothing below it", "[recovery]") {
   cut(30, {{1, 100}});
   tell({30, {}, cuts_of({{1, 100}}), 0, old.below});
