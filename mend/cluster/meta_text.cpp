@@ -93,6 +93,8 @@ std::string trouble_in_group(const answers::GroupStatus& status) {
     if (!member_answers(member)) return fmt::format("the metaserver at {} does not answer: start it again", address);
     if (!member.votes) return fmt::format("the metaserver at {} is catching up: it votes soon", address);
   }
+  // Until the change is committed, the others may need this leader's vote to elect the next one.
+  if (status.is_changing) return "a change of the members has not reached most of them yet: keep them all running";
   return "";
 }
 

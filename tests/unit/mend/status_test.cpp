@@ -4,6 +4,7 @@
 #include "mend/base/answer.h"
 #include "mend/base/command.h"
 #include "mend/cluster/host_text.h"
+#include "mend/cluster/meta_text.h"
 #include "mend/cluster/status_text.h"
 
 using namespace mendfs;
@@ -203,6 +204,21 @@ TEST_CASE("a metaserver that is away is named, with what to do", "[mend]") {
             "             add it again: mend meta add m2:1111\n"
             "metaserver   m3:1111               up\n"
             "metaserver   m4:1111               up, catching up\n"));
+}
+
+TEST_CASE("a group is not well while only its leader knows who votes", "[mend]") {
+  answers::GroupStatus status;
+  status.role = "leader";
+  status.leader = "m0:1111";
+  for (const char* address : {"m0:1111", "m1:1111", "m2:1111"}) {
+    answers::GroupMember& member = status.members.emplace_back();
+    member.address = address;
+    member.votes = true;
+    member.silent_ms = 1;
+  }
+  CHECK(trouble_in_group(status).empty());
+  status.is_changing = true;
+  CHECK(trouble_in_group(status).find("keep them all running") != std::string::npos);
 }
 
 TEST_CASE("JSON has integers as they travel, and any bytes", "[mend]") {
