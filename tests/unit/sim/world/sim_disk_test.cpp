@@ -61,6 +61,30 @@ TEST_CASE("un-synced sectors are lost, kept or torn, each under some seed", "[di
   CHECK(torn > 0);
 }
 
+TEST_CASE("a file that two callers replace with the same content is whole after a power cut", "[disk]") {
+  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    SimWorld world(seed);
+    SimProcess& p = world.process("p");
+    // The first caller has synced. It renames while the second one waits for its own sync.
+    REQUIRE(run(world, replace_file(p.disk(), "note.new", "seven")).ok());
+    std::optional<Result<void>> second;
+    Scope scope;
+    scope.spawn(detail::keep_result<Result<void>>(replace_file(p.disk(), "note", "seven"), &second));
+    REQUIRE_FALSE(second);
+    REQUIRE(p.disk().rename("note.new", "note").ok());
+    p.power_cut();
+    CHECK(p.disk().content(p.disk().content("note") ? "note" : "note.new") == "seven");
+  }
+}
+
+TEST_CASE("a replaced file keeps nothing of a longer attempt before it", "[disk]") {
+  SimWorld world;
+  SimDisk& disk = world.process("p").disk();
+  disk.put("note.new", "seventeen");
+  REQUIRE(run(world, replace_file(disk, "note", "six")).ok());
+  CHECK(disk.content("note") == "six");
+}
+
 TEST_CASE("a kill keeps everything written", "[disk]") {
   SimWorld world;
   SimProcess& p = world.process("p");
