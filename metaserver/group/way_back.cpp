@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <iterator>
 #include <memory>
@@ -48,6 +49,16 @@ Result<void> count_lacking_file(const TreeWalk::Entry& entry, Namespace& present
   if (own.ok() && (!own->is_orphan() || own->trash_count > 0)) return {};
   only.bytes += std::min(entry.attributes.size, UINT64_MAX - only.bytes);
   if (++only.file_count <= OnlyInCheckpoint::kNamedMax) only.files.push_back(entry.path);
+  return {};
+}
+
+/// A restore tells the truncate again, and the way back then takes its size for the newest. So that size must include
+/// what was written after the truncate.
+Result<void> add_later_growth(Namespace& saved, PendingCuts& file) {
+  if (file.truncated_at == 0) return {};
+  MENDFS_TRY(const InodeRecord record, saved.record(file.inode));
+  std::optional<protocol::Truncate>& truncate = (file.record.truncate ? file.record : file.before.back()).truncate;
+  if (truncate) truncate->size = std::max(truncate->size, record.attributes.size);
   return {};
 }
 
@@ -97,6 +108,7 @@ Task<Result<std::vector<protocol::CutRecord>>> find_untold_in_checkpoint(Env& en
       if (page.empty()) break;
       after = page.back().inode;
       for (PendingCuts& file : page) {
+        MENDFS_CO_TRY_VOID(add_later_growth(saved, file));
         records.insert(records.end(), file.before.begin(), file.before.end());
         if (!file.record.deleted) records.push_back(std::move(file.record));
       }

@@ -44,6 +44,11 @@ void add_known_cuts(std::vector<Layer>& layers, const protocol::FileRef& known) 
     if (const auto found = cuts.find(layer.number); found != cuts.end()) layer.cuts.merge(*found->second);
 }
 
+/// The sizes may differ: that of a saved checkpoint includes later writes.
+bool have_same_truncate(const protocol::CutRecord& a, const protocol::CutRecord& b) {
+  return a.truncate && b.truncate && a.truncate->epoch == b.truncate->epoch && a.truncate->index == b.truncate->index;
+}
+
 }  // namespace
 
 Task<Result<void>> NewerData::take() {
@@ -364,7 +369,7 @@ Task<Result<void>> NewerData::ask_for_records(std::set<InodeNumber> numbers, Kno
         add_known(*known, record);
         // If it were told again, the way back would take it for a new truncate.
         const auto own = untold_.find(record.inode);
-        if (own != untold_.end() && own->second.truncate == record.truncate) own->second.truncate.reset();
+        if (own != untold_.end() && have_same_truncate(own->second, record)) own->second.truncate.reset();
       }
       dead_.insert(reply.dead.begin(), reply.dead.end());
     }

@@ -560,6 +560,24 @@ TEST_CASE_METHOD(Restores, "a truncate that only the saved checkpoint knew outli
   CHECK(in_short(content("base")) == in_short(base.substr(0, size)));
 }
 
+TEST_CASE_METHOD(Restores, "a truncate that a restore repeats includes the later writes", "[way_back]") {
+  const InodeNumber inode = attributes("base").inode;
+  const std::string checkpoint = make_checkpoint();
+  for (Slot slot = 0; slot < 3; ++slot) world.network().block(cluster.meta().id(), cluster.data(slot).id());
+  truncate("base", kSize + 100);
+  change("base", kSize + 100, "end");
+  const std::string saved = ask_for(checkpoint);
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  world.network().heal_all();
+  for (Slot slot = 0; slot < 3; ++slot) cluster.start(cluster.data(slot));
+  restart();
+  world.run_for(5s);
+  // The way back believes this size, also if a power cut has taken the write.
+  CHECK(cluster.store(0)->cuts(inode)->truncate.value().size == kSize + 103);
+  go_to(saved);
+  CHECK(in_short(content("base")) == in_short(base + std::string(100, '\0') + "end"));
+}
+
 TEST_CASE_METHOD(Restores, "a restore does not repeat a truncate that some dataserver has recorded", "[way_back]") {
   const InodeNumber inode = attributes("base").inode;
   const std::string checkpoint = make_checkpoint();
