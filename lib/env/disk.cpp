@@ -23,7 +23,7 @@ Task<Result<std::vector<Buffer>>> read_all(Loop& loop, std::vector<Extent> exten
 
 namespace {
 
-bool begins_with(File& file, std::string_view content) {
+bool has_content(File& file, std::string_view content) {
   const Result<Buffer> found = file.read_now(0, content.size());
   return found.ok() && text_of(*found) == content;
 }
@@ -35,7 +35,7 @@ Task<Result<void>> replace_file(Disk& disk, std::string name, std::string conten
   MENDFS_CO_TRY(std::unique_ptr<File> file, disk.open(fresh, OpenMode::OpenOrCreate));
   MENDFS_CO_TRY(const std::uint64_t size, file->size());
   // Another caller may have synced the same content, and be about to rename it.
-  if (size != content.size() || !begins_with(*file, content)) MENDFS_CO_TRY_VOID(file->truncate(0));
+  if (size != content.size() || !has_content(*file, content)) MENDFS_CO_TRY_VOID(file->truncate(0));
   const std::array<ByteView, 1> pieces{bytes_of(content)};
   MENDFS_CO_TRY_VOID(file->write(0, pieces));
   MENDFS_CO_TRY_VOID(co_await file->sync());
