@@ -28,6 +28,11 @@ bool is_kept(const protocol::HolderPosition& written, const protocol::SyncReply&
   });
 }
 
+bool is_kept_by(Slot slot, const UnsyncedPart& part, const protocol::SyncReply& reply) {
+  const auto holder = std::ranges::find(part.holders, slot, &protocol::HolderPosition::slot);
+  return holder != part.holders.end() && is_kept(*holder, reply);
+}
+
 Error lost_unsynced() {
   return {ErrorCode::Io, "every server that held these bytes lost power before they were synced"};
 }
@@ -69,8 +74,7 @@ bool Syncer::is_awaited(Slot slot, const Needs& needs) const {
 
 void Syncer::record_kept(const protocol::SyncReply& reply, Needs* needs) {
   for (Need& need : *needs)
-    for (const protocol::HolderPosition& holder : need.part.holders)
-      if (holder.slot == reply.durable.slot && is_kept(holder, reply)) need.kept.insert(holder.slot);
+    if (is_kept_by(reply.durable.slot, need.part, reply)) need.kept.insert(reply.durable.slot);
 }
 
 Task<Result<void>> Syncer::sync(File file) {
@@ -213,18 +217,19 @@ Task<Result<void>> Syncer::sync_log(Slot slot, std::uint64_t position, Needs* ne
 }
 
 /// What to ask next, to find out whether the bytes are lost. First those that have stayed and have not kept them: these
-/// must have caught up. Then those that have kept them, which may have been emptied since. Then any other holder.
+/// must have caught up. Then those that have kept them, which may have been emptied or rolled back since. Then any
+/// other holder.
 std::optional<Syncer::Question> Syncer::next_question(const HolderList& list, const Need& need,
                                                       const std::set<Slot>& asked, bool are_there) {
   for (const bool has_kept : {false, true}) {
     for (const protocol::HolderPosition& holder : need.part.holders)
       if (need.kept.contains(holder.slot) == has_kept && !asked.contains(holder.slot) &&
           has_stayed(&list, holder.slot, need.part.written.term))
-        return Question{holder.slot, true, has_kept ? std::optional(holder.generation) : std::nullopt};
+        return Question{holder.slot, true, has_kept};
     if (are_there) return std::nullopt;
   }
   for (const Holder& holder : list.holders)
-    if (!asked.contains(holder.slot)) return Question{holder.slot, false, std::nullopt};
+    if (!asked.contains(holder.slot)) return Question{holder.slot, false, false};
   return std::nullopt;
 }
 
@@ -268,13 +273,14 @@ Task<Result<bool>> Syncer::are_restored(const Needs* needs, Patience patience) {
     }
     protocol::SyncRequest request;
     request.lists = lists->newest();
-    if (!next->kept_by) request.range = written.range;
+    if (!next->has_kept) request.range = written.range;
     auto answer = co_await servers_.call(next->slot, std::move(request), {}, retry.deadline(timing::kWriteResendAfter));
     if (answer || !next->is_needed) asked.insert(next->slot);
     if (answer) {
+      const auto is_still_kept = [&](const Need& one) { return is_kept_by(next->slot, one.part, answer->reply); };
       // Who has kept the bytes until now has given them to those that have caught up.
-      are_there = are_there || (next->kept_by ? answer->reply.durable.generation == *next->kept_by
-                                              : written.term >= answer->reply.lost_below);
+      are_there = are_there || (next->has_kept ? std::ranges::all_of(*needs, is_still_kept)
+                                               : written.term >= answer->reply.lost_below);
       has_answer = true;
     } else if (next->is_needed) {
       retry.failed(answer.error().message);

@@ -76,8 +76,8 @@ class Syncer {
   Task<void> settle_quietly(Needs needs);
   struct Question {
     Slot slot = 0;
-    bool is_needed = false;             // its answer is waited for
-    std::optional<Generation> kept_by;  // whether it is still this store; otherwise, whether the bytes are lost
+    bool is_needed = false;  // its answer is waited for
+    bool has_kept = false;   // it is asked whether it still has the bytes; otherwise, whether they are lost
   };
   static std::optional<Question> next_question(const HolderList& list, const Need& need, const std::set<Slot>& asked,
                                                bool are_there);

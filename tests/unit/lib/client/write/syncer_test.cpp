@@ -315,6 +315,28 @@ TEST_CASE("bytes are lost if the only server that had kept them was emptied befo
   CHECK(synced->ok() == !is_emptied);
 }
 
+TEST_CASE("a waiting fsync fails if the only server that had synced is rolled back", "[client]") {
+  const bool is_rolled_back = GENERATE(false, true);
+  Mounted mount(2);
+  std::vector<FakeStore>& stores = mount.cluster.stores;
+  const Opened file = mount.create("a");
+  mount.write(file.handle, 0, pattern(4000, 1));
+  mount.flush(file.handle);
+  stores[1].boot = {20, 1};
+  stores[1].is_complete = false;
+  std::optional<Result<void>> synced;
+  Scope scope;
+  scope.spawn(sim::detail::keep_result(mount.filesystem->fsync(file.handle, true), &synced));
+  mount.cluster.world.run_for(2s);
+  REQUIRE_FALSE(synced);
+  stores[0].earlier = {{stores[0].boot, is_rolled_back ? 0 : stores[0].position}};
+  stores[0].boot = {20, 0};
+  for (FakeStore& store : stores) store.lost_below = kAfter;
+  stores[1].is_complete = true;
+  REQUIRE(mount.cluster.world.run_until([&] { return synced.has_value(); }));
+  CHECK(synced->code() == (is_rolled_back ? ErrorCode::Io : ErrorCode::Ok));
+}
+
 TEST_CASE("bytes are not lost if one server had got them back before the other one restarted", "[client]") {
   Mounted mount(2);
   const Opened file = mount.create("a");
