@@ -131,6 +131,8 @@ Task<Result<void>> Syncer::settle(Needs needs, Patience patience) {
   const Result<void> synced = co_await sync_logs(std::move(positions), &needs, patience);
   std::erase_if(needs, [this](const Need& need) {
     const Positions awaited = positions_of(need);
+    // While a holder was awaited that has left by now, those that had answered may have lost their stores.
+    if (awaited.size() < need.part.holders.size()) return false;
     const bool is_durable = !awaited.empty() && std::all_of(awaited.begin(), awaited.end(), [&](const auto& position) {
       return need.kept.contains(position.first);
     });

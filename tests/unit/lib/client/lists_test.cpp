@@ -150,6 +150,19 @@ TEST_CASE_METHOD(Changing, "what a restarted server has lost comes from a holder
   }
 }
 
+TEST_CASE_METHOD(Changing, "an fsync asks again when the holder for which it waited has left", "[client][lists]") {
+  const bool is_wiped = GENERATE(false, true);
+  cluster.stores[1].hangs = true;
+  std::optional<Result<void>> synced;
+  scope.spawn(sim::detail::keep_result(filesystem->fsync(file.handle, false), &synced));
+  cluster.world.run_for(2s);
+  REQUIRE_FALSE(synced);
+  if (is_wiped) cluster.stores[0].generation = {3, 3};
+  cluster.replace_holder(1, std::nullopt);
+  REQUIRE(cluster.world.run_until([&] { return synced.has_value(); }));
+  CHECK(synced->code() == (is_wiped ? ErrorCode::Io : ErrorCode::Ok));
+}
+
 TEST_CASE_METHOD(Changing, "an fsync asks the present holders when all others have left", "[client][lists]") {
   const Slot fresh = cluster.add_server();
   for (Slot slot = 0; slot < 4; ++slot) cluster.server(slot).kill();
