@@ -345,6 +345,9 @@ Task<Result<void>> StoreRecovery::save_losses() {
   rare_branch<"store: a start finds that durable records are lost">();
   for (RangeState& range : parts_.superblock.ranges) range.complete = false;
   parts_.superblock.complete_at_birth = false;
+  // No position of the past tells a waiting fsync any more that its bytes are here.
+  parts_.superblock.boot = random_id();
+  parts_.superblock.earlier.clear();
   co_return co_await parts_.save_superblock();
 }
 

@@ -58,6 +58,22 @@ TEST_CASE("a segment that is lost with the index is noticed", "[store]") {
   }
 }
 
+TEST_CASE("a store that has lost a segment vouches for no position of its past", "[store]") {
+  StoreFixture fixture;
+  fill_around_dead(fixture);
+  const Uuid boot = fixture.store->superblock().boot;
+  if (GENERATE(false, true)) {
+    fixture.stop(true);
+    fixture.open();
+  }
+  fixture.stop(GENERATE(false, true));
+  REQUIRE(fixture.process.disk().remove_now(fixture.segments().front()));
+  fixture.open();
+  REQUIRE(fixture.store->recovery().records_lost);
+  CHECK(fixture.store->superblock().boot != boot);
+  CHECK(std::ranges::count(fixture.store->superblock().earlier, boot, &protocol::EarlierLife::boot) == 0);
+}
+
 TEST_CASE("the newest segments are lost with the index, and the store asks for what was in them", "[store]") {
   StoreFixture fixture(1, GENERATE(Level{17}, Level{18}));
   fill(fixture, kKept / 2);
