@@ -94,7 +94,7 @@ class Rebuild::Impl {
   bool is_loss_accepted(Range range) const {
     return std::find(lost_now_.begin(), lost_now_.end(), range) != lost_now_.end();
   }
-  Task<bool> finish(Range range, Lack lack, std::optional<std::uint64_t> lost_below);
+  Task<bool> finish(Range range, Lack lack, std::optional<std::uint64_t> lost_below, std::uint64_t highest_lost_below);
   void report_losses(const RangePull& pull);
   void report_emptied();
 
@@ -250,15 +250,17 @@ Task<void> Rebuild::Impl::make_complete(Range range, Lack lack) {
     if (verdict == Verdict::Complete) is_settled = co_await settle(range, lack);
     if (is_settled) {
       std::optional<std::uint64_t> lost_below;
+      std::uint64_t highest_lost_below = 0;
       for (const auto& [slot, source] : sources) {
         report_losses(source->pull);
+        highest_lost_below = std::max(highest_lost_below, source->pull.lost_below());
         if (!source->reached_end || !source->pull.source_was_complete()) continue;
         // What one of them has is here now.
         lost_below = std::min(lost_below.value_or(UINT64_MAX), source->pull.lost_below());
         // Or the primary, when it starts the next time, sends all that has come.
         store_.set_committed(range, source->pull.watermark());
       }
-      const bool finished = co_await finish(range, lack, lost_below);
+      const bool finished = co_await finish(range, lack, lost_below, highest_lost_below);
       if (finished) co_return;
     }
     node_.set_no_source(range, verdict == Verdict::NoSource);
@@ -360,9 +362,10 @@ Task<bool> Rebuild::Impl::settle(Range range, Lack lack) {
   co_return replaced.ok() && lack_of(store_.superblock(), range) == lack;
 }
 
-/// `lost_below`: of the complete holders from which the range was fetched, if there was one. False when the disk
-/// failed, or a heartbeat has just said that this store is out of date.
-Task<bool> Rebuild::Impl::finish(Range range, Lack lack, std::optional<std::uint64_t> lost_below) {
+/// `lost_below`: of the complete holders from which the range was fetched, if there was one. `highest_lost_below`: of
+/// all sources. False when the disk failed, or a heartbeat has just said that this store is out of date.
+Task<bool> Rebuild::Impl::finish(Range range, Lack lack, std::optional<std::uint64_t> lost_below,
+                                 std::uint64_t highest_lost_below) {
   Result<store::Position> synced = co_await store_.sync();
   if (!synced) {
     node_.stop_if_store_failed(synced.error());
@@ -375,7 +378,8 @@ Task<bool> Rebuild::Impl::finish(Range range, Lack lack, std::optional<std::uint
     rare_branch<"rebuild: no server had all of a range">();
     env_.log.warn("no server had all of a placement group: bytes without an fsync may be lost range={}",
                   number_of(range));
-    lost_below = state.lost_below;
+    // A store that was rolled back has forgotten its last terms.
+    lost_below = std::max(state.lost_below, highest_lost_below);
     // Of what was written while this store was no holder, or another one was in its place, it knows nothing.
     if (!lack.is_behind || lack.is_returned) lost_below = std::max({*lost_below, superblock.term_granted, state.since});
   }

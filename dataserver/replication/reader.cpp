@@ -412,7 +412,8 @@ protocol::ServedTask<ListRequest> Reader::list(ListRequest request) {
   reply.blocks_total = node_.store.block_count(request.range);
   reply.watermark = watermark;
   reply.position = position;
-  if (reply.complete) reply.lost_below = node_.lost_below(request.range);
+  if (const store::RangeState* state = node_.store.superblock().range_state(request.range))
+    reply.lost_below = state->lost_below;
   for (const protocol::LostRange& lost : node_.store.superblock().lost) {
     if (lost.range != request.range) continue;
     reply.lost_up_to = lost.inode_high;

@@ -61,6 +61,32 @@ TEST_CASE_METHOD(LayeredFiles, "fsync reaches a store that was rolled back witho
   CHECK(cluster.store(slot)->durable() >= written);
 }
 
+TEST_CASE_METHOD(LayeredFiles, "fsync fails for a lost write whose term a rollback has hidden", "[rolled_back]") {
+  world.run_for(6s);
+  SimProcess& primary = cluster.data(holders("base", 0).at(0));
+  SimProcess& other = cluster.data(holders("base", 0).at(1));
+  const SimProcess::Backup snapshot = other.back_up();
+  primary.kill();
+  cluster.start(primary);
+  world.run_for(10s);
+  const SimProcess::Backup synced = primary.back_up();
+  const client::HandleId handle = open(*filesystem, "base", true);
+  write_at(*filesystem, handle, 0, std::string(kBlock, 'w'));
+  REQUIRE(run(world, filesystem->flush(handle)).ok());
+  primary.kill();
+  other.kill();
+  // Its power cut takes all that it had not synced.
+  primary.put_back(synced);
+  primary.disk().power_cut();
+  other.put_back(snapshot);
+  other.disk().power_cut();
+  // Either may be the first to catch up.
+  cluster.start(GENERATE(false, true) ? primary : other);
+  world.run_for(GENERATE(0ms, 300ms, 2000ms));
+  cluster.start_all();
+  CHECK(run(world, filesystem->fsync(handle, true)).code() == ErrorCode::Io);
+}
+
 TEST_CASE_METHOD(LayeredFiles, "fsync does not count on a store that may be an old copy", "[rolled_back]") {
   world.run_for(6s);
   const Slot slot = holders("base", 0).at(GENERATE(0u, 1u));
