@@ -25,7 +25,7 @@ constexpr Duration kLeaderTimeout = 15s;
 constexpr Duration kDataserverTimeout = 30s;
 
 Error older_version(const std::string& server) {
-  return {ErrorCode::NotSupported,
+  return {ErrorCode::NotSupported, Reason::NoSuchMethod,
           fmt::format("the server at {} runs an older version of mendfs than this mend: restart the servers with the "
                       "new version, or use the mend of theirs",
                       server)};

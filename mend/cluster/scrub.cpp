@@ -29,16 +29,19 @@ struct ServerScrub {
   answers::ScrubStatus scrub;
   bool has_answered = false;
   bool is_cut_short = false;  // the pass that was waited for has not come to its end
+  std::string refusal;        // what it said instead of an answer
 };
 
 Task<ServerScrub> ask_slot(Servers* servers, answers::Dataserver slot, std::string method) {
-  ServerScrub state{std::move(slot), {}, false, false};
+  ServerScrub state{std::move(slot), {}, false, false, ""};
   const Result<Address> address = parse_address(state.slot.address);
   if (!address.ok()) co_return state;
   const auto answer =
       rpc::printable_answer<answers::ScrubStatus>(co_await servers->ask_server(*address, std::move(method)));
   state.has_answered = answer.ok();
   if (answer.ok()) state.scrub = *answer;
+  if (answer.code() == ErrorCode::Refused || answer.code() == ErrorCode::NotSupported)
+    state.refusal = for_terminal(answer.error().message);
   co_return state;
 }
 
@@ -47,6 +50,7 @@ std::string why_unchecked(const ServerScrub& state) { return state.scrub.running
 
 std::string describe_scrub(const ServerScrub& state) {
   const std::string who = fmt::format("dataserver {} {:<21} ", state.slot.slot, state.slot.address);
+  if (!state.refusal.empty()) return fmt::format("{}refuses: {}\n", who, state.refusal);
   if (!state.has_answered) return who + "does not answer: mend status says more\n";
   const std::string found = fmt::format("{} damaged, {} mended", state.scrub.blocks_bad, state.scrub.blocks_mended);
   if (const std::string why = why_unchecked(state); !why.empty())

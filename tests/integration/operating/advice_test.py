@@ -22,6 +22,15 @@ def mend(metaserver, *arguments):
 
 
 class Advice(Scenario):
+    def serve(self, methods):
+        """Starts a fake server, and returns its port."""
+        server = xmlrpc.server.SimpleXMLRPCServer(("127.0.0.1", 0), logRequests=False)
+        server.register_instance(methods)
+        self.addCleanup(server.server_close)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        return server.server_address[1]
+
     def test_a_group_that_waits_for_its_dataservers(self):
         system = self.cluster(metaservers=3)
         system.kill_all()
@@ -64,12 +73,7 @@ class Advice(Scenario):
                     return {"leads": True, "epoch": "1", "members": []}
                 raise xmlrpc.client.Fault(NOT_FOUND, f"there is no method '{method}': system.listMethods lists those")
 
-        server = xmlrpc.server.SimpleXMLRPCServer(("127.0.0.1", 0), logRequests=False)
-        server.register_instance(Older())
-        self.addCleanup(server.server_close)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.shutdown)
-        port = server.server_address[1]
+        port = self.serve(Older())
         for command in (["status"], ["damaged"], ["meta", "recover", port]):
             with self.subTest(command=command):
                 code, output, complaint = mend(port, *command)
@@ -77,6 +81,24 @@ class Advice(Scenario):
                 self.assertNotIn("No metaserver", output)
                 self.assertIn("runs an older version of mendfs than this mend: restart the servers", complaint)
         self.assertEqual(json.loads(mend(port, "status", "--json")[1])["state"], "unknown")
+
+    def test_a_dataserver_that_refuses_a_scrub(self):
+        class Refusing:
+            def _dispatch(self, method, _):
+                if method == "meta.members":
+                    return {"leads": True, "epoch": "1", "members": []}
+                if method == "ring.status":
+                    return {"slots": [{"slot": 0, "address": f"127.0.0.1:{port}"}]}
+                raise xmlrpc.client.Fault(NOT_FOUND, self.sentence)
+
+        server = Refusing()
+        port = self.serve(server)
+        for sentence, shown in (("not\nnow", "refuses: not?now"), ("there is no method 'x'", "runs an older version")):
+            with self.subTest(sentence=sentence):
+                server.sentence = sentence
+                code, output, _ = mend(port, "scrub")
+                self.assertEqual(code, 1)
+                self.assertIn(shown, output)
 
 
 if __name__ == "__main__":
