@@ -41,9 +41,16 @@ unsigned status_of(ErrorCode code) {
     case ErrorCode::OverQuota:
     case ErrorCode::PartlyStored:
       return 507;
-    default:
-      return 500;
+    case ErrorCode::Ok:
+    case ErrorCode::CrossDevice:
+    case ErrorCode::TooSmall:
+    case ErrorCode::NotSupported:
+    case ErrorCode::Corruption:
+    case ErrorCode::Refused:
+    case ErrorCode::Internal:
+      break;
   }
+  return 500;
 }
 
 /// "there is no such file" -> "There is no such file."

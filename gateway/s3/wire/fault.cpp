@@ -89,9 +89,17 @@ Fault fault_for(ErrorCode code) {
     case ErrorCode::NoSpace:
     case ErrorCode::PartlyStored:
       return kInsufficientCapacity;
-    default:
-      return kInternalError;
+    case ErrorCode::Ok:
+    case ErrorCode::CrossDevice:
+    case ErrorCode::NoAttribute:
+    case ErrorCode::TooSmall:
+    case ErrorCode::NotSupported:
+    case ErrorCode::Corruption:
+    case ErrorCode::Refused:
+    case ErrorCode::Internal:
+      break;
   }
+  return kInternalError;
 }
 
 }  // namespace
