@@ -210,9 +210,7 @@ Task<Result<void>> Tree::remove(Path path, Condition condition, Removal removal)
   request.directory = S_ISDIR(place.now->mode);
   request.by.uid = user_.uid;
   request.is_final = removal == Removal::Final || is_draft_name(place.name);
-  const Result<void> removed = co_await in_time(filesystem_.remove(std::move(request)));
-  if (removed.code() == ErrorCode::NotEmpty) co_return Error{ErrorCode::NotEmpty, "the folder is not empty"};
-  co_return removed;
+  co_return co_await in_time(filesystem_.remove(std::move(request)));
 }
 
 Task<Result<Tree::Place>> Tree::find_destination(Path path) {

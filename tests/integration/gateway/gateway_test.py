@@ -95,6 +95,15 @@ class Tree(WithGateway):
         self.assertEqual(self.gateway.ask("DELETE", "/fs/b")[0], 204)
         self.assertEqual(self.names(), ["two"])
 
+    def test_a_folder_that_cannot_be_deleted_says_why(self):
+        self.assertEqual(self.gateway.ask("MKCOL", "/fs/a")[0], 201)
+        self.snapshot("/a", "monday")
+        self.put("/fs/b/one", b"1")
+        for path, why in (("/fs/a", "has snapshots"), ("/fs/b", "is not empty")):
+            status, answer = self.gateway.json("DELETE", path)
+            self.assertEqual(status, 409)
+            self.assertIn(why, answer["error"])
+
     def test_an_upload_makes_the_folders_that_are_missing(self):
         with socket.create_connection(("127.0.0.1", self.gateway.port)) as connection:
             connection.sendall(b"PUT /fs/a/b/c HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5000000\r\n\r\n" + b"x" * 3_000_000)
