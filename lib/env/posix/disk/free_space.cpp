@@ -53,8 +53,9 @@ void limit_by_subvolume(FreeSpace& space, int directory) {
 
 FreeSpace within_quota(FreeSpace space, std::uint64_t limit, std::uint64_t used) {
   if (limit == 0) return space;
-  return {.total_bytes = std::min(space.total_bytes, limit),
-          .free_bytes = std::min(space.free_bytes, limit - std::min(limit, used))};
+  space.total_bytes = std::min(space.total_bytes, limit);
+  space.free_bytes = std::min(space.free_bytes, limit - std::min(limit, used));
+  return space;
 }
 
 Result<FreeSpace> free_space(int directory, const std::string& name) {
