@@ -14,7 +14,7 @@ struct CensusOptions {
   /// So many deleted inodes are worth a census as soon as no more are deleted, or after `every_if_many`.
   std::uint64_t many = 1000;
   Duration every_if_many = std::chrono::minutes(10);
-  Duration every = std::chrono::hours(24);
+  Duration every = std::chrono::hours(24);  // after fewer deletions; without any, time alone starts no census
   Duration after_start = std::chrono::minutes(1);
   /// So long the trash keeps orphans. More than these amounts may be too much to let them expire.
   Duration keep = std::chrono::hours(7 * 24);

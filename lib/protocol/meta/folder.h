@@ -214,7 +214,7 @@ struct Traits {
   std::uint8_t number;  // it travels, so it never changes. A new operation takes the next free one
   Changes changes;
   Needs needs;
-  Level since;  // it is refused below this level, which would drop its fields
+  Level since;  // the level that brought the operation; it is refused below. A later argument leaves this alone
 };
 
 /// Tells the sums of all that is below the path, and its quotas.
