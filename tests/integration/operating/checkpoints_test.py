@@ -201,6 +201,11 @@ class ChangedServers(Restoring):
         done = self.run_mend(self.system, *words)
         self.assertEqual(done.returncode, 0, f"{words}: {done.stdout}{done.stderr}")
 
+    def wait_until_left(self, slot):
+        """A restore learns it from the dataservers, which hear it up to a second after the status shows it."""
+        witness = self.system.dataserver(0)
+        eventually(lambda: witness.rpc.node.identity()["addresses"][slot] == "", f"dataserver {slot} has left")
+
     def unmount(self):
         for mount in self.system.mounts:
             if is_mounted(mount.path):
@@ -253,12 +258,14 @@ class ChangedServers(Restoring):
         self.by_hand("server", "replace", 1, f"127.0.0.1:{self.system.new_dataserver().port}")
         eventually(self.system.is_whole, "the new one has all copies", self.WHOLE_WITHIN)
         eventually(lambda: all(int(slot["slot"]) != 1 for slot in self.system.status()["slots"]), "the lost one has left")
+        self.wait_until_left(1)
         self.check()
 
     def test_one_was_drained_and_stopped(self):
         self.begin(dataservers=4)
         self.by_hand("server", "drain", 2, "--wait")
         self.system.dataserver(2).kill()
+        self.wait_until_left(2)
         self.check()
 
     def test_files_are_kept_otherwise(self):
