@@ -123,7 +123,8 @@ Task<bool> name_by_blocks(Backend* backend, std::vector<ServerEvent>* events) {
   co_return true;
 }
 
-/// Of files that have left the trash early. "node": the dataserver that needed their space, if that was why.
+/// Of files that have left the trash early, and of orphans that a census has found. "node": the dataserver that needed
+/// the space, if that was why.
 Task<Json> events_of_trash(Cluster* cluster) {
   const auto status = rpc::from_answer<answers::ClusterStatus>(co_await cluster->ask_metaserver("ring.status"));
   Json events = Json::array();

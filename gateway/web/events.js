@@ -1,4 +1,4 @@
-// Damage that was found and mended, and files that left the trash early. The newest first.
+// Damage that was found and mended, files that left the trash early, and orphans. The newest first.
 import { nameOfNode } from "./advice.js";
 import { get } from "./api.js";
 import { el } from "./dom.js";
@@ -15,35 +15,40 @@ function finder(event, status) {
   return place ? `a read of ${place}${host && ` (${host})`}` : "a read";
 }
 
-const SUBJECTS = { emptied: "all files", "expired early": "the trash" };
+const SUBJECTS = { emptied: "all files", "expired early": "the trash", orphans: "/lost+found" };
 function fileOf(event, paths) {
   const name = SUBJECTS[event.what] ?? (event.kept_in ? event.path : paths[event.inode]) ?? `file ${event.inode}`;
   return { trash: `${name} in the trash`, past: `an earlier state of ${name}` }[event.kept_in] ?? name;
 }
 
-function line(event, paths, status) {
+/** [level, name, the rest] */
+function wordsOf(event, paths, status) {
   if (event.what === "expired early") {
-    return el("li", { class: "warn" },
-      el("time", {}, time(event.found_ns / 1e9)),
-      el("span", { class: "name" }, `${plural(event.files, "file")} left the trash early`),
-      el("span", { class: "more" },
-        `${bytes(event.bytes)}: ${event.node ? `${nameOfNode(event.node)} needed the space` : "it had too many names"}`));
+    const why = event.node ? `${nameOfNode(event.node)} needed the space` : "it had too many names";
+    return ["warn", `${plural(event.files, "file")} left the trash early`, `${bytes(event.bytes)}: ${why}`];
   }
-  if (event.what === "emptied") {
-    return el("li", { class: "bad" },
-      el("time", {}, time(event.found_ns / 1e9)),
-      el("span", { class: "name" }, nameOfNode(event.node)),
-      el("span", { class: "more" }, "It started with an empty store, and is rebuilt from the other copies"));
+  if (event.what === "orphans") {
+    const kept = event.held ? "until you empty it, since that is unusually much" : "for a week";
+    return ["warn", `A census found ${plural(event.files, "orphan")}`,
+      `${bytes(event.bytes)} of data that no file had. The trash keeps it ${kept}: mend trash list /lost+found`];
   }
+  if (event.what === "emptied")
+    return ["bad", nameOfNode(event.node), "It started with an empty store, and is rebuilt from the other copies"];
+  // A newer metaserver may tell of other kinds.
+  if (event.blocks === undefined) return ["warn", event.what, "See mend events"];
   const blocks = event.blocks === 1 ? `Block ${event.first} was`
     : `${plural(event.blocks, "block")} from number ${event.first} on were`;
   const outcome = event.mended
     ? `mended from ${nameOfNode(event.source)} in ${duration(event.seconds)}`
     : "not mended: no other copy could be had";
-  return el("li", { class: event.mended ? "good" : "bad" },
-    el("time", {}, time(event.found_ns / 1e9)),
-    el("span", { class: "name" }, fileOf(event, paths)),
-    el("span", { class: "more" }, `${blocks} ${event.what} on ${nameOfNode(event.node)}, found by ${finder(event, status)}, ${outcome}`));
+  return [event.mended ? "good" : "bad", fileOf(event, paths),
+    `${blocks} ${event.what} on ${nameOfNode(event.node)}, found by ${finder(event, status)}, ${outcome}`];
+}
+
+function line(event, paths, status) {
+  const [level, name, more] = wordsOf(event, paths, status);
+  return el("li", { class: level },
+    el("time", {}, time(event.found_ns / 1e9)), el("span", { class: "name" }, name), el("span", { class: "more" }, more));
 }
 
 /** `told`: as /api/events tells it. */

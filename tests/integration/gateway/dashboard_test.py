@@ -144,6 +144,19 @@ class Dashboard(WithGateway):
         page.open(f"http://127.0.0.1:{self.gateway.port}/#events")
         page.wait_for("left the trash early")
 
+    def test_orphans_and_events_of_an_unknown_kind_are_shown(self):
+        page = self.browser()
+        page.open(f"http://127.0.0.1:{self.gateway.port}/")
+        events = [{"found_ns": 3, "what": "orphans", "files": 2, "bytes": 2048, "held": False},
+                  {"found_ns": 2, "what": "orphans", "files": 1, "bytes": 1, "held": True},
+                  {"found_ns": 1, "what": "a new kind", "files": 0, "bytes": 0}]
+        script = """return import("/web/events.js").then(({ eventList }) =>
+          [...eventList({ events: arguments[0], paths: {} }, {}, 5).children].map((line) => line.textContent))"""
+        usual, held, unknown = page.run(script, events)
+        self.assertRegex(usual, "A census found 2 orphans.*2.0 KiB.*for a week")
+        self.assertRegex(held, "A census found 1 orphan.*until you empty it")
+        self.assertIn("a new kind", unknown)
+
     def test_after_a_drain_all_is_well_and_servers_keep_their_numbers(self):
         (self.mnt / "file").write_bytes(b"x" * 20_000)
         self.system.metaserver.rpc.ring.drain_server(0)
