@@ -111,6 +111,23 @@ class Mutants(unittest.TestCase):
         self.add("quiet", test="Test: unit_grep 'quiet\n")
         self.assert_says(1, "a quote without an end")
 
+    def test_a_named_seed_goes_first_and_is_no_catch_by_itself(self):
+        for line, finder in (("Seed: 4\r\n", "seed 4"), ("Seed: 1\n", "seed 3"), ("Seed: 5\n", "seed 3")):
+            self.add("lossy", test=line)
+            self.commit("right")
+            self.assert_says(0, f"lossy caught by {finder}")
+        self.add("harmless", test="Seed: 3\n")
+        self.assert_says(1, "harmless passes 4 seeds", "harmless SURVIVED")
+        self.add("harmless", test="Seed: three\n")
+        self.assert_says(1, "needs one number")
+
+    def test_a_quick_run_has_seeds_only_for_those_that_name_one(self):
+        self.add("lossy", test="Seed: 1\n")
+        self.add("crashing", test="Test: unit_grep crashing\n")
+        self.assert_says(0, "lossy caught by seed 3", "crashing caught by test unit_grep crashing",
+                         "2 of 2 caught, 1 by the seeds alone", arguments=("--seeds", "4", "--quick"))
+        self.assertEqual(self.take_builds(), ["sim right", "sim lossy", "unit_grep right", "unit_grep crashing"])
+
     def test_a_hang_is_a_catch(self):
         self.add("endless")
         self.assert_says(0, "caught by seed 1 (no end within 2 s)", arguments=("--seeds", "1", "--hang", "2"))
