@@ -44,6 +44,7 @@ Task<void> HttpServer::turn_away(ByteStream* stream) {
   Exchange exchange(loop_, *stream, received);
   Reply reply = handler_.reply_to({429, "There are too many connections. Try again in a moment."});
   (void)co_await exchange.answer(std::move(reply).with("Retry-After", "1"));
+  ++answer_counts_[exchange.status()];
   stream->end();
   // Whoever sends a request first is to read the answer before the connection is gone.
   (void)co_await received.wait(loop_.now() + kRefusalWaitMax);

@@ -1,5 +1,6 @@
 """Clients of other systems talk to the gateway as they talk to theirs, byte for byte, while dataservers die."""
 
+import contextlib
 import fcntl
 import hashlib
 import json
@@ -235,6 +236,14 @@ class QuorumStore(WithGateway):
         self.assertEqual(self.gateway.ask("POST", "/api/nodes/node4/kill")[0], 404)
         self.system.dataserver(1).kill()
         self.assertEqual(self.gateway.ask("POST", "/api/nodes/node2/start")[0], 500)
+
+    def test_a_connection_too_many_is_refused_and_counted(self):
+        with contextlib.ExitStack() as opened:
+            for _ in range(513):
+                last = opened.enter_context(socket.create_connection(("127.0.0.1", self.gateway.port), timeout=60))
+            self.assertIn(b" 429 ", last.recv(100))
+        eventually(lambda: b'mendfs_gateway_requests_total{code="429"}' in self.gateway.ask("GET", "/metrics")[2],
+                   "the refusal is counted")
 
     def test_state_and_metrics(self):
         # The first mount does not wait long for the dataservers to take writes.
