@@ -103,7 +103,10 @@ Result<void> Session::take_over_device() {
 /// directory, and nobody kill those that wait.
 ssize_t Session::answer(int device, iovec* parts, int count, void* session) {
   Session& self = *static_cast<Session*>(session);
-  self.calls_.answered(*static_cast<const fuse_out_header*>(parts[0].iov_base), self.loop_.now());
+  const auto& header = *static_cast<const fuse_out_header*>(parts[0].iov_base);
+  // Other threads send notifications too, and must not touch the session.
+  if (header.unique == 0) return ::writev(device, parts, count);
+  self.calls_.answered(header, self.loop_.now());
   bool& is_wanted = self.wants_parallel_lookups_;
   constexpr std::size_t kFlagsEnd = offsetof(fuse_init_out, flags) + sizeof(fuse_init_out::flags);
   if (is_wanted && count > 1 && parts[1].iov_len >= kFlagsEnd)
