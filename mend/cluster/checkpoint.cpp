@@ -60,7 +60,8 @@ Task<Outcome> list(Servers* servers) {
     outcome.complaint += fmt::format("{}the checkpoints on {} are not listed: {}",
                                      outcome.complaint.empty() ? "" : "; ", members[i], found.error().message);
   }
-  std::ranges::sort(lines);
+  // One metaserver knows its order, even if its clock was wrong. Between members only the names tell.
+  if (members.size() > 1) std::ranges::sort(lines);
   for (const std::string& line : lines) outcome.output += line + "\n";
   if (lines.empty() && outcome.complaint.empty()) outcome.output = "there is no checkpoint yet\n";
   co_return outcome;

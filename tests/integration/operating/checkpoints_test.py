@@ -51,6 +51,12 @@ class Checkpoints(Restoring):
         (path / "new").write_bytes(b"new")
         self.assertEqual((path / "new").read_bytes(), b"new")
 
+    def test_the_list_is_in_the_order_of_making_even_if_the_clock_was_set_back(self):
+        system, earlier = self.filled()
+        [later] = self.mend(system, "create")
+        (system.metaserver.store / "checkpoint-order").write_text(f"{later}\n{earlier}\n")
+        self.assertEqual(self.mend(system, "list"), [later, earlier])
+
     def test_the_metaserver_goes_back_and_goes_on(self):
         system, name = self.filled()
         system.mounts[0].unmount()
