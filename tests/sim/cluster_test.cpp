@@ -78,6 +78,10 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
   print_rare_branches();
 }
 
+TEST_CASE("a dataserver whose replica sets have used up its spare file serves again when it gets space") {
+  CHECK(simulate(858852852004624).failure == "");
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -303,6 +303,21 @@ class Run {
 
   bool has_migrated_in_between() const { return drill_.met().has(Ingredient::WayBack) && !journal_.settings.empty(); }
 
+  /// The simulation makes the spare file 48 times smaller than it can be, but not the replica sets in the superblock.
+  /// True if these alone are larger than the part that is kept for them, and have used it up.
+  bool has_outgrown_spare() {
+    for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
+      if (cluster_.store(slot) == nullptr) continue;
+      SimDisk& disk = cluster_.data(slot).disk();
+      const std::uint64_t least_spare = cluster_.seat(slot).reserve_size() / 16;
+      const std::uint64_t free_bytes = disk.space()->free_bytes;
+      if (free_bytes >= least_spare) continue;
+      const auto size_of = [&](const char* name) { return disk.content(name).value_or("").size(); };
+      if (size_of("superblock.1") > least_spare && size_of("spare") + free_bytes < least_spare) return true;
+    }
+    return false;
+  }
+
   bool becomes_whole() {
     for (Time room_due = world_.now() + kRoomMadeEvery; journal_.failure.empty();) {
       if (faults_.has_settled() && cluster_.healthy()) break;
@@ -323,6 +338,10 @@ class Run {
         has_grown_ = journal_.excuse(true, "the disks had to grow");
         cluster_.grow_disks();
         begin_settling();
+      } else if (world_.now() >= room_due && !has_grown_ && has_outgrown_spare()) {
+        // fault-model.md: "Then free a few MiB of that disk."
+        has_grown_ = journal_.excuse(true, "the replica sets have used up a spare file");
+        cluster_.grow_disks();
       } else {
         world_.run_for(50ms);
       }
