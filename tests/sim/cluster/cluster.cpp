@@ -238,7 +238,11 @@ bool Cluster::has_used_up_reserve() {
 
 void Cluster::grow_disks() {
   for (Slot slot = 0; slot < slot_count(); ++slot)
-    if (seats_[slot].disk_size < Seat::kLargeDisk) data(slot).disk().set_capacity(seats_[slot].disk_size *= 2);
+    if (seats_[slot].disk_size < Seat::kLargeDisk) grow_disk(slot, seats_[slot].disk_size);
+}
+
+void Cluster::grow_disk(Slot slot, std::uint64_t bytes) {
+  data(slot).disk().set_capacity(seats_[slot].disk_size += bytes);
 }
 
 Placement Cluster::placement() {

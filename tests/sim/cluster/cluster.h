@@ -80,6 +80,7 @@ class Cluster {
   void copy_on_write();
   /// Makes each small disk twice as large, while its dataserver runs.
   void grow_disks();
+  void grow_disk(Slot slot, std::uint64_t bytes);
   /// Those with a dataserver that is not retired, and these dataservers.
   std::vector<std::size_t> hosts() const;
   std::vector<Slot> slots_on(std::size_t host) const;

@@ -26,6 +26,7 @@ inline std::uint64_t excuse_percent(std::string_view reason) {
       {"the shared file may lack a write that was not synced", 20},
       {"names may be older after the metaserver lost power", 10},
       {"fsync says EIO after all holders of a block lost power", 15},
+      {"the replica sets have used up a spare file", 0},
   });
   constexpr std::uint64_t kRarePercent = 5;
   const auto usual = std::ranges::find(kUsual, reason, &Usual::reason);

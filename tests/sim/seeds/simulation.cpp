@@ -3,6 +3,9 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
+#include <optional>
+#include <set>
+
 #include "base/page_size.h"
 #include "base/rare.h"
 #include "block/placement.h"
@@ -304,8 +307,8 @@ class Run {
   bool has_migrated_in_between() const { return drill_.met().has(Ingredient::WayBack) && !journal_.settings.empty(); }
 
   /// The simulation makes the spare file 48 times smaller than it can be, but not the replica sets in the superblock.
-  /// True if these alone are larger than the part that is kept for them, and have used it up.
-  bool has_outgrown_spare() {
+  /// Finds a dataserver where these alone are larger than the part that is kept for them, and have used it up.
+  std::optional<Slot> slot_with_outgrown_spare() {
     for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
       if (cluster_.store(slot) == nullptr) continue;
       SimDisk& disk = cluster_.data(slot).disk();
@@ -313,9 +316,9 @@ class Run {
       const std::uint64_t free_bytes = disk.space()->free_bytes;
       if (free_bytes >= least_spare) continue;
       const auto size_of = [&](const char* name) { return disk.content(name).value_or("").size(); };
-      if (size_of("superblock.1") > least_spare && size_of("spare") + free_bytes < least_spare) return true;
+      if (size_of("superblock.1") > least_spare && size_of("spare") + free_bytes < least_spare) return slot;
     }
-    return false;
+    return std::nullopt;
   }
 
   bool becomes_whole() {
@@ -338,10 +341,11 @@ class Run {
         has_grown_ = journal_.excuse(true, "the disks had to grow");
         cluster_.grow_disks();
         begin_settling();
-      } else if (world_.now() >= room_due && !has_grown_ && has_outgrown_spare()) {
-        // fault-model.md: "Then free a few MiB of that disk."
-        has_grown_ = journal_.excuse(true, "the replica sets have used up a spare file");
-        cluster_.grow_disks();
+      } else if (const auto slot = world_.now() >= room_due ? slot_with_outgrown_spare() : std::nullopt;
+                 slot && relieved_slots_.insert(*slot).second) {
+        // fault-model.md: "Then free a few MiB of that disk." These are 3 MiB, made smaller as the spare file is.
+        journal_.excuse(true, "the replica sets have used up a spare file");
+        cluster_.grow_disk(*slot, 64 << 10);
       } else {
         world_.run_for(50ms);
       }
@@ -776,7 +780,8 @@ class Run {
   Ranges compared_;             // of the file whose copies were compared last
   Time deadline_{};             // see kSettlesWithin
   std::uint64_t full_percent_ = kFullPercent;
-  bool has_grown_ = false;  // the disks
+  bool has_grown_ = false;         // the disks
+  std::set<Slot> relieved_slots_;  // Each disk gets space for its spare file only once.
 };
 
 }  // namespace

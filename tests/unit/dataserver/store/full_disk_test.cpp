@@ -98,6 +98,25 @@ TEST_CASE("a store starts on a disk without a free byte, and frees what is delet
   }
 }
 
+TEST_CASE("a superblock that outgrows the spare file is refused, and is saved once there is space", "[store]") {
+  StoreFixture fixture;
+  sim::SimDisk& disk = fixture.process.disk();
+  fixture.append(spec_of(0));
+  fixture.sync();
+  fixture.world.run_for(2s);
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+  const std::vector<std::string> addresses(1 + disk.content("spare").value_or("").size() / 100, std::string(200, 'a'));
+  fixture.store->superblock().addresses = addresses;
+  CHECK(sim::run(fixture.world, fixture.store->save_superblock()).code() == ErrorCode::NoSpace);
+  CHECK(load_superblock(disk));
+
+  disk.set_capacity(disk.capacity() + (3u << 20));
+  REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
+  fixture.restart(true);
+  CHECK(fixture.store->superblock().addresses == addresses);
+  CHECK(bytes_of_piece(fixture.read_one(0)) == expected_block(spec_of(0), 0));
+}
+
 TEST_CASE("deletions are recorded when cuts that free nothing have filled the disk", "[store]") {
   StoreFixture fixture;
   sim::SimDisk& disk = fixture.process.disk();
