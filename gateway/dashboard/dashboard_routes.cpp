@@ -125,10 +125,10 @@ Task<bool> name_by_blocks(Backend* backend, std::vector<ServerEvent>* events) {
 
 /// Of files that have left the trash early, and of orphans that a census has found. "node": the dataserver that needed
 /// the space, if that was why.
-Task<Json> events_of_trash(Cluster* cluster) {
+Task<Result<Json>> events_of_trash(Cluster* cluster) {
   const auto status = rpc::from_answer<answers::ClusterStatus>(co_await cluster->ask_metaserver("ring.status"));
+  if (!status) co_return status.error();
   Json events = Json::array();
-  if (!status) co_return events;
   for (const answers::TrashEvent& event : status->trash.events) {
     events.push_back(json_of_answer(event));
     if (event.server) events.back()["node"] = node_name(*event.server);
@@ -152,7 +152,8 @@ Answer tell_events(Backend* backend) {
     for (const answers::DamageEvent& event : *listed) damage.push_back({slot, event, {}});
   }
   const bool are_named = co_await name_by_blocks(backend, &damage);
-  Json events = co_await events_of_trash(&cluster);
+  const Result<Json> of_trash = co_await events_of_trash(&cluster);
+  Json events = of_trash ? *of_trash : Json::array();
   Json paths = Json::object();
   std::set<std::uint64_t> inodes;
   for (const ServerEvent& found : damage) {
@@ -161,7 +162,10 @@ Answer tell_events(Backend* backend) {
     events.push_back(json_of_event(found));
   }
   if (!are_named) paths = co_await paths_of(backend, std::move(inodes));
-  const Json answer = {{"events", std::move(events)}, {"paths", paths}, {"silent", std::move(silent)}};
+  const Json answer = {{"events", std::move(events)},
+                       {"paths", paths},
+                       {"silent", std::move(silent)},
+                       {"metaserver_silent", !of_trash.ok()}};
   co_return json_reply(answer);
 }
 

@@ -84,6 +84,8 @@ export const events = {
     return [
       told.silent.length > 0 && el("p", { class: "card warn" },
         `The events of dataserver ${told.silent.join(", ")} are missing here: there is no answer.`),
+      told.metaserver_silent && el("p", { class: "card warn" },
+        "The events of the trash and the census are missing here: no metaserver answers."),
       told.events.length > 0 && lastHour(told.events),
       el("p", {}, el("label", {}, "Filter ", el("input", { type: "search", placeholder: "file, server or kind",
         oninput: (event) => { wanted = event.target.value; refresh(); } }))),

@@ -143,6 +143,9 @@ class Dashboard(WithGateway):
         page = self.browser()
         page.open(f"http://127.0.0.1:{self.gateway.port}/#events")
         page.wait_for("left the trash early")
+        self.assertIs(self.gateway.json("GET", "/api/events")[1]["metaserver_silent"], False)
+        self.system.metaserver.kill()
+        page.wait_for("The events of the trash and the census are missing here")
 
     def test_orphans_and_events_of_an_unknown_kind_are_shown(self):
         page = self.browser()
