@@ -20,6 +20,7 @@ namespace mendfs::gateway::folder_json {
 struct Keys {
   Json& object;
   void operator()(const char* key, Json value) { object[key] = std::move(value); }
+  void since(Level /*level*/, const char* key, Json value) { (*this)(key, std::move(value)); }
   template <class View>
   void flat(View&& part) {
     part.fields(*this);

@@ -37,7 +37,7 @@ struct MetaServerOptions {
   /// The ID of the filesystem that this host belongs to, if any: an empty directory founds no other one.
   std::string filesystem = {};
   std::uint64_t log_segment_size = 16u << 20;
-  /// Of un-flushed state, or of log: a checkpoint is due. A restart replays what came after the last one, at some 40 us
+  /// Of un-flushed state, or of log: a flush is due. A restart replays what came after the last one, at some 40 us
   /// a change, so this is about 20,000 changes and a second.
   std::size_t checkpoint_bytes = 8u << 20;
   /// A checkpoint is made so often, and so many are kept. Zero: only when somebody asks for one.
@@ -71,7 +71,7 @@ class MetaServer {
   Address address() const;
   /// Waits until it cannot go on (the disk failed, the store is damaged): why. Answers nothing but errors from then on.
   Task<Error> failed();
-  /// Takes no more calls, syncs the log, and makes a checkpoint if it is quick.
+  /// Takes no more calls, syncs the log, and flushes the state if it is quick.
   Task<void> stop();
 
   /// Whether it leads, and answers mounts.
