@@ -1,9 +1,11 @@
 # Alert rules for Prometheus. alerts_test.yml tests them: promtool test rules alerts_test.yml
+# Only the leader has the figures of the filesystem. A rule that waits for minutes drops their `instance` and bridges the
+# election. Otherwise each new leader would begin the wait again.
 groups:
   - name: mendfs
     rules:
       - alert: MendfsNotWell
-        expr: mendfs_metaserver_all_is_well == 0
+        expr: min without (instance) (last_over_time(mendfs_metaserver_all_is_well[2m])) == 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -35,7 +37,7 @@ groups:
           description: Its blocks have one copy less, and writes to them may wait. Start it again, with a new disk if the old one is dead.
 
       - alert: MendfsCopiesShareHost
-        expr: mendfs_metaserver_ranges_sharing_a_host > 0
+        expr: max without (instance) (last_over_time(mendfs_metaserver_ranges_sharing_a_host[2m])) > 0
         for: 1h
         labels: { severity: warning }
         annotations:
@@ -73,7 +75,7 @@ groups:
           description: When it is full, writes to its blocks get ENOSPC. Delete files, or add a dataserver.
 
       - alert: MendfsTrashShort
-        expr: mendfs_metaserver_trash_is_short == 1
+        expr: max without (instance) (last_over_time(mendfs_metaserver_trash_is_short[2m])) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -134,3 +134,26 @@ tests:
             exp_annotations:
               summary: The job snapshots has waited for over an hour
               description: "`mend status` says why."
+
+  # The leader changes after two minutes, and one scrape finds none.
+  - interval: 1m
+    input_series:
+      - series: 'mendfs_metaserver_all_is_well{instance="h1:1111"}'
+        values: "0 0 0 stale"
+      - series: 'mendfs_metaserver_all_is_well{instance="h2:1111"}'
+        values: "_ _ _ _ 0+0x60"
+      - series: 'mendfs_metaserver_trash_is_short{instance="h1:1111"}'
+        values: "1 1 1 stale"
+      - series: 'mendfs_metaserver_trash_is_short{instance="h2:1111"}'
+        values: "_ _ _ _ 1+0x60"
+      - series: 'mendfs_metaserver_ranges_sharing_a_host{instance="h1:1111"}'
+        values: "3 3 3 stale"
+      - series: 'mendfs_metaserver_ranges_sharing_a_host{instance="h2:1111"}'
+        values: "_ _ _ _ 3+0x60"
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{ labels: "{}", value: 2 }]
+      - expr: count(ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{ labels: "{}", value: 3 }]
