@@ -11,7 +11,7 @@
 // outcomes. Reads return refusals as errors; Corruption and Io among them mean the store.
 //
 // A new read is declared here and written in reads.cpp. records/state_keys.h lists all that it can find in the store.
-// Loop thread only. Commands and reads take microseconds; nothing scans more than it returns.
+// Loop thread only. Nothing scans more than it returns, but a read may wait for the disk: see without_blocking().
 #pragma once
 
 #include <cstdint>
@@ -164,7 +164,7 @@ class Namespace {
   Result<protocol::Attributes> resolve(std::string_view path);
   /// Of a directory, without a slash at its end.
   Result<std::string> path_of(InodeNumber directory) { return paths_.path_of(state_, directory); }
-  Result<std::uint64_t> inode_count();
+  Result<std::uint64_t> inode_count();  // Folders count too. The number of files is in the sums of the root.
   /// Up to `count_max` inodes above `after`, in their order, but for deleted ones. Layers are among them. Empty: there
   /// are no more.
   Result<std::vector<protocol::Attributes>> inodes(InodeNumber after, std::size_t count_max);
