@@ -48,7 +48,9 @@ struct StoreOptions {
   Duration defragment_rest = std::chrono::hours(1);      // until the same 4 MiB are written anew again
   /// An overwrite within a run makes two jumps. So 16 of them, at the least, cause one rewrite of 4 MiB.
   std::size_t defragment_jumps = 32;
-  double compaction_live_max = 0.5;  // segments with a smaller live share are emptied, fuller ones on a full disk
+  /// Segments with a smaller live share are emptied, and fuller ones on a full disk. It must be at least 0.5, since
+  /// DeadBytes holds writers back while more bytes are dead than live.
+  double compaction_live_max = 0.5;
 };
 
 using BlockState = protocol::BlockState;

@@ -225,7 +225,7 @@ struct SnapshotsStatus {
 
 struct JobStatus {
   std::string name;
-  std::string waits_for;             // empty while it works, or has nothing to do
+  std::string waits_for;             // empty while it works, has nothing to do, or rests in read-only mode
   std::uint64_t waited_seconds = 0;  // without a break, whatever the reasons were
 
   template <class V>

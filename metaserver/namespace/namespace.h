@@ -11,7 +11,7 @@
 // outcomes. Reads return refusals as errors; Corruption and Io among them mean the store.
 //
 // A new read is declared here and written in reads.cpp. records/state_keys.h lists all that it can find in the store.
-// Loop thread only. Nothing scans more than it returns, but a read may wait for the disk: see without_blocking().
+// Loop thread only. A read may wait for the disk: see without_blocking().
 #pragma once
 
 #include <cstdint>
@@ -165,8 +165,8 @@ class Namespace {
   /// Of a directory, without a slash at its end.
   Result<std::string> path_of(InodeNumber directory) { return paths_.path_of(state_, directory); }
   Result<std::uint64_t> inode_count();  // Folders count too. The number of files is in the sums of the root.
-  /// Up to `count_max` inodes above `after`, in their order, but for deleted ones. Layers are among them. Empty: there
-  /// are no more.
+  /// Up to `count_max` inodes above `after`, in their order, with layers and files without a name. It reads past any
+  /// number of deleted ones, and leaves them out. Empty: there are no more.
   Result<std::vector<protocol::Attributes>> inodes(InodeNumber after, std::size_t count_max);
   /// The greatest inode ever made.
   Result<InodeNumber> inode_high();
