@@ -104,13 +104,14 @@ TEST_CASE("a superblock that outgrows the spare file is refused, and is saved on
   fixture.append(spec_of(0));
   fixture.sync();
   fixture.world.run_for(2s);
-  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+  const std::uint64_t capacity = disk.capacity();
+  disk.set_capacity(capacity - disk.space()->free_bytes);
   const std::vector<std::string> addresses(1 + disk.content("spare").value_or("").size() / 100, std::string(200, 'a'));
   fixture.store->superblock().addresses = addresses;
   CHECK(sim::run(fixture.world, fixture.store->save_superblock()).code() == ErrorCode::NoSpace);
   CHECK(load_superblock(disk));
 
-  disk.set_capacity(disk.capacity() + (3u << 20));
+  disk.set_capacity(capacity);
   REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
   fixture.restart(true);
   CHECK(fixture.store->superblock().addresses == addresses);
