@@ -82,6 +82,10 @@ TEST_CASE("a dataserver whose replica sets have used up its spare file serves ag
   CHECK(simulate(858852852004624).failure == "");
 }
 
+TEST_CASE("a cluster settles although the records of hundreds of layers have filled its disks") {
+  CHECK(simulate(598357617002370).failure == "");
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -270,6 +270,25 @@ TEST_CASE("a dead host is drained although it has all copies of rings without a 
   CHECK(run(hosts.world, hosts.ballast.check(*hosts.filesystem)).empty());
 }
 
+TEST_CASE("writes that fail early are excused if records have the space, and not if it is lost", "[hosts]") {
+  const bool has_records = GENERATE(false, true);
+  Hosts hosts({{0, kSmall}, {1, kSmall}});
+  REQUIRE(hosts.fill(10) == "");
+  for (const Slot slot : {0, 1}) {
+    store::BlockStore& store = *hosts.cluster.store(slot);
+    protocol::CutRecord record;
+    record.inode = *hosts.ballast.inodes().rbegin() + 10'000;
+    record.cuts.add({1, kEndless});
+    for (; has_records && store.space()->live_bytes < kSmall / 3; ++record.inode) REQUIRE(store.add_cuts(record));
+    if (!has_records) hosts.cluster.data(slot).disk().set_capacity(kSmall * 3 / 4);
+  }
+  Journal journal;
+  const std::string wrong =
+      run(hosts.world, hosts.ballast.fill(hosts.machine.loop(), *hosts.filesystem, 2, 80, SIZE_MAX, &journal));
+  CHECK(wrong.empty() == has_records);
+  CHECK(journal.excused.contains("records of files and layers have filled the disks") == has_records);
+}
+
 TEST_CASE("a holder that is too full to catch up does not keep another one from coming back", "[hosts]") {
   Hosts hosts({{0, kSmall}, {1, kSmall}, {2, kSmall}}, {.copy_count = 3, .write_min = 1});
   Cluster& cluster = hosts.cluster;

@@ -41,6 +41,17 @@ Task<Result<void>> remove_named(client::Filesystem& filesystem, std::string name
   co_return co_await filesystem.remove(std::move(removal));
 }
 
+/// Counts what is live in the stores beside the blocks. The simulation shrinks the disks, but not these records.
+std::uint64_t bytes_of_records(Cluster& cluster) {
+  std::uint64_t sum = 0;
+  for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+    if (cluster.is_retired(slot) || cluster.store(slot) == nullptr) continue;
+    const Result<store::StoreSpace> space = cluster.store(slot)->space();
+    if (space.ok()) sum += space->live_bytes - space->run_bytes;
+  }
+  return sum;
+}
+
 }  // namespace
 
 Task<Result<protocol::Attributes>> Ballast::add(client::Filesystem& filesystem, std::uint32_t size) {
@@ -64,7 +75,7 @@ Task<Result<protocol::Attributes>> Ballast::add(client::Filesystem& filesystem, 
 }
 
 Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std::uint32_t copy_count,
-                                std::uint64_t percent, std::size_t count_max) {
+                                std::uint64_t percent, std::size_t count_max, Journal* excuses) {
   const std::uint64_t capacity = cluster_.placement().capacity(copy_count);
   const std::uint64_t size = std::min(kBallastSizeMax, capacity / copy_count / kFilesInFullCluster);
   Time worked = loop.now();
@@ -74,6 +85,10 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
       ++added;
       worked = loop.now();
     } else if (made.code() != ErrorCode::NoSpace || loop.now() > worked + kWritesWorkWithin) {
+      // limits.md: "Each dataserver keeps a record of each truncated or deleted file, and of each layer".
+      const bool is_full = made.code() == ErrorCode::NoSpace &&
+                           (cluster_.placement().used() + bytes_of_records(cluster_)) * 100 >= capacity * percent;
+      if (excuses != nullptr && excuses->excuse(is_full, "records of files and layers have filled the disks")) break;
       co_return fmt::format("writes fail although only {} of {} bytes are used: {}", cluster_.placement().used(),
                             capacity, made.error().message);
     }

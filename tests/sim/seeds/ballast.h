@@ -21,7 +21,7 @@ class Ballast {
   /// Adds files until the cluster holds so many percent of what its disks can hold, or `count_max` were added. Writes
   /// may meet a full disk on the way, but must work again within a minute.
   Task<std::string> fill(Loop& loop, client::Filesystem& filesystem, std::uint32_t copy_count, std::uint64_t percent,
-                         std::size_t count_max);
+                         std::size_t count_max, Journal* excuses = nullptr);
   /// Removes files until the cluster holds no more than that, once their space is back. While the metaserver says
   /// that a drain lacks space, each call removes a sixteenth of what is stored.
   Task<std::string> make_room(client::Filesystem& filesystem, std::uint32_t copy_count, std::uint64_t percent);

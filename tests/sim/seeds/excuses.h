@@ -27,6 +27,7 @@ inline std::uint64_t excuse_percent(std::string_view reason) {
       {"names may be older after the metaserver lost power", 10},
       {"fsync says EIO after all holders of a block lost power", 15},
       {"the replica sets have used up a spare file", 0},
+      {"records of files and layers have filled the disks", 0},
   });
   constexpr std::uint64_t kRarePercent = 5;
   const auto usual = std::ranges::find(kUsual, reason, &Usual::reason);

@@ -537,7 +537,7 @@ class Run {
     co_await delete_snapshots(env, filesystem);
     begin_settling();
     const auto copies = static_cast<std::uint32_t>(faults_.kept()->copies);
-    note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd));
+    note(co_await ballast_.fill(env.loop, filesystem, copies, kFullPercent, kFilesAddedAtEnd, &journal_));
     if (undoer_) co_await undoer_->check(filesystem);
     note(co_await find_wrong_sums(filesystem));
     if (undoer_) co_await undoer_->check_expiry(env.loop, filesystem, deadline_);
