@@ -86,6 +86,10 @@ TEST_CASE("a cluster settles although the records of hundreds of layers have fil
   CHECK(simulate(598357617002370).failure == "");
 }
 
+TEST_CASE("the way back may leave an orphan of what was written to a file that only a snapshot has") {
+  CHECK(simulate(235108453000286).failure == "");
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -201,8 +201,10 @@ Task<void> RestoreDrill::use_old_metadata(SimProcess& machine) {
     if (!opened.ok()) continue;
     const Time begun = world_.now();
     Result<void> used = co_await check_newest(*filesystem, file.get(), opened->handle);
-    if (used.ok() && flags.write && opened->attributes.size >= kBlockSizeDefault)
+    if (used.ok() && flags.write && opened->attributes.size >= kBlockSizeDefault) {
       used = co_await overwrite(*filesystem, file.get(), opened->handle);
+      if (file->unlinked) tops_of_deleted_.insert(opened->attributes.data());
+    }
     filesystem->release(opened->handle);
     if (!used.ok() && !journal_.excuse_away_copy(used.code(), ranges_of(file->layouts), begun))
       journal_.fail(fmt::format("under the old checkpoint, {}: {}", file->name, used.error().message));

@@ -34,6 +34,8 @@ class RestoreDrill {
   const Ingredients& met() const { return met_; }
   /// The data numbers that migrations have read or written under the old checkpoint.
   const std::set<InodeNumber>& migrated_in_between() const { return migrated_in_between_; }
+  /// The layers that were written under the old checkpoint, in files that the users had deleted.
+  const std::set<InodeNumber>& tops_of_deleted() const { return tops_of_deleted_; }
 
  private:
   bool has_old() const;
@@ -71,6 +73,7 @@ class RestoreDrill {
   Ingredients met_;
   bool has_accepted_ = false;
   std::set<InodeNumber> migrated_in_between_;
+  std::set<InodeNumber> tops_of_deleted_;
   Scope scope_;
 };
 

@@ -555,6 +555,8 @@ class Run {
     }
     // backup.md: "the old copies of files that were migrated in between" become orphans.
     lost_.insert(drill_.migrated_in_between().begin(), drill_.migrated_in_between().end());
+    // So does "what was written in between to a file that now only a snapshot has".
+    lost_.insert(drill_.tops_of_deleted().begin(), drill_.tops_of_deleted().end());
     note(co_await drop_orphans(env, cluster_, filesystem, lost_));
     co_await check_merges(env, filesystem, inodes);
     std::set<std::uint32_t> rings = co_await check_leftovers(env, filesystem, std::move(inodes));
