@@ -192,6 +192,9 @@ std::optional<Slot> RingLook::choose(const HolderList& list, Slot leaver, Purpos
   for (Slot slot = 0; slot < servers_.size(); ++slot) {
     if (list.has(slot) || !fits(slot, list.range, purpose)) continue;
     const bool is_heir = slot == heir && may_inherit(heir);
+    // The free space of one that has never answered this leader is a guess. Only an heir is trusted, since a
+    // person has chosen it.
+    if (purpose == Purpose::Estimate && !is_heir && !watch.view(slot).last) continue;
     const bool may_be_well = is_heir || (is_move && disks.is_member(slot) && !stays_away(slot));
     if (!may_be_well && !is_well(slot)) continue;
     const bool is_ready =

@@ -58,6 +58,17 @@ std::optional<Slot> find_joined(const std::string& address, const RingState& rin
   return std::nullopt;
 }
 
+/// Names a dataserver whose free space the leader does not know, so that nobody deletes files without need.
+std::string advice_on_unheard(const RingState& ring, const RingWatch& watch) {
+  for (const Slot slot : ring.holders())
+    if (!ring.leaving.contains(slot) && !watch.view(slot).last)
+      return fmt::format(
+          "dataserver {} does not answer, so its space is not known. Start it, and try again. If it is gone for good, "
+          "replace it, or drain both with one command. Without it ",
+          slot);
+  return "";
+}
+
 Error cannot_be_emptied(const std::vector<Slot>& slots, const Error& why) {
   return {why.code, why.reason,
           fmt::format("dataserver{} {} cannot be emptied: {}", slots.size() == 1 ? "" : "s", fmt::join(slots, ", "),
@@ -213,9 +224,10 @@ Result<void> ServerKeeper::check_space(const SetManyLeaving& command) {
   if (!missing) return {};
   MENDFS_TRY(const TrashTotals trash, leading_.names.trash_totals());
   return refused(
-      fmt::format("the disks of the others are too full, and {} of space is missing. Delete files{}, or add a "
+      fmt::format("{}the disks of the others are too full, and {} of space is missing. Delete files{}, or add a "
                   "dataserver first: mend server add HOST:PORT",
-                  space_in_words(*missing), trash.count > 0 ? " and empty the trash (mend trash empty /)" : ""));
+                  advice_on_unheard(ring, *leading_.map.watch()), space_in_words(*missing),
+                  trash.count > 0 ? " and empty the trash (mend trash empty /)" : ""));
 }
 
 Task<Result<void>> ServerKeeper::drain(std::vector<Slot> slots) {
@@ -282,6 +294,9 @@ Task<Result<Slot>> ServerKeeper::replace(Slot slot, std::string address) {
   if (last && *last + 1 < before.slots.size() && !before.lists->ranges_of(*last).empty()) last.reset();
   MENDFS_CO_TRY(const Slot heir, co_await join(std::move(address), last));
   if (heir == slot) co_return refused(fmt::format("dataserver {} cannot take its own place", slot));
+  // A new leader first has to hear of the others' space.
+  const auto was_called = [this](Slot other) { return leading_.map.watch()->view(other).was_called(); };
+  if (!std::ranges::all_of(before.holders(), was_called)) co_await until_all_called(slots);
   SetManyLeaving command;
   command.servers.push_back({.slot = slot, .is_leaving = true, .heir = heir});
   if (const Result<void> fits = check_space(command); !fits.ok())

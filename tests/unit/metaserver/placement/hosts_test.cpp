@@ -181,6 +181,22 @@ TEST_CASE("a drain counts the copies of a dataserver that has left its lists", "
   CHECK(missing_for(model, {2}).has_value() == !fits);
 }
 
+TEST_CASE("a drain does not count on a dataserver that has never answered this leader", "[hosts]") {
+  ClusterModel model(hosts_with(2, {600}));
+  fill_to(model, 0.2);
+  model.add({.host = "h1", .size = 600 * kMiB});
+  REQUIRE(model.settle());
+  REQUIRE_FALSE(model.lists().ranges_of(2).empty());
+  REQUIRE_FALSE(missing_for(model, {1}));
+  model.watch = RingWatch(model.servers.size(), model.now);
+  model.servers[2].is_up = false;
+  model.step();
+  CHECK(missing_for(model, {1}));
+  model.servers[2].is_up = true;
+  model.step();
+  CHECK_FALSE(missing_for(model, {1}));
+}
+
 TEST_CASE("a drain that is stopped leaves no half-made copies", "[hosts]") {
   ClusterModel model(hosts_with(4, {600}));
   fill_to(model, 0.5);

@@ -205,6 +205,19 @@ TEST_CASE("a drain for which the others have no space is refused, and nothing ch
   CHECK(holders_of(*cluster).empty());
 }
 
+TEST_CASE("a new leader names the dataserver whose space a drain needs, and does not guess it", "[holders]") {
+  const auto cluster = cluster_with(2, 2);
+  cluster->kill_node(0);
+  cluster->cut_server_power();
+  REQUIRE(cluster->start_server().ok());
+  const Result<rpc::Value> drained = cluster->call_by_hand("ring.drain_server", {2});
+  REQUIRE_FALSE(drained.ok());
+  CHECK_THAT(drained.error().message, Catch::Contains("dataserver 0 does not answer"));
+  cluster->start_node(0);
+  cluster->world().run_for(3s);
+  CHECK(cluster->call_by_hand("ring.drain_server", {2}).ok());
+}
+
 TEST_CASE("a folder's redundancy is set and read by hand and as attributes", "[holders]") {
   const auto cluster = cluster_with(2, 2, 4);
   const Result<rpc::Value> set = cluster->call_by_hand("ns.set_redundancy", {"/", 3, 2, 4096});
