@@ -34,7 +34,7 @@ bool is_kept_by(Slot slot, const UnsyncedPart& part, const protocol::SyncReply& 
 }
 
 Error lost_unsynced() {
-  return {ErrorCode::Io, "every server that held these bytes lost power before they were synced"};
+  return {ErrorCode::Io, "every server that held these bytes lost power or had a disk error before they were synced"};
 }
 
 Error away() { return {ErrorCode::Unavailable, "the dataserver is away"}; }

@@ -294,6 +294,8 @@ bool Cluster::are_dataservers_healthy() {
     if (is_retired(slot)) continue;
     const DataHost* host = data_host(slot);
     if (host == nullptr || !host->serving() || data_[slot]->loop().paused()) return false;
+    // A dataserver whose disk has failed runs on until it has saved the reason.
+    if (store(slot) == nullptr || !store(slot)->usable().ok()) return false;
   }
   const std::optional<Time> all_up = monitor_.all_up_at();
   if (!all_up || *all_up <= started_at_ + kReportAgeMax || *all_up + 2s <= world_.now()) return false;
