@@ -10,6 +10,7 @@
 #include "client/base/prepared_write.h"
 #include "env/future.h"
 #include "metaserver/group/restore.h"
+#include "metaserver/namespace/records/inode_record.h"
 #include "metaserver/namespace/records/state_keys.h"
 #include "rpc/client.h"
 #include "tests/members.h"
@@ -167,12 +168,25 @@ bool RestoreDrill::go_back_and_forth() {
   const std::optional<std::string> saved = restore(old_);
   if (!saved) return false;
   if (!finish(use_old_metadata(cluster_.new_client()), "the old checkpoint cannot be used")) return false;
+  expect_orphans(*saved);
   disturb();
   // Long enough for merges, the trash and the fences of mounts that only the old checkpoint knows.
   world_.run_for(random_.one_in(6) ? 25s : 2s);
   const bool is_back = restore(*saved).has_value();
   migrated_in_between_ = journal_.migrated;
   return is_back;
+}
+
+/// backup.md: "what was written in between to a file that now only a snapshot has" becomes an orphan.
+void RestoreDrill::expect_orphans(const std::string& saved) {
+  const KvStore checkpoint = std::move(cluster_.meta().kv().copy().at(metaserver::checkpoint_path(saved)));
+  for (const auto& [inode, top] : written_tops_) {
+    const auto stored = checkpoint.durable.find(metaserver::keys::inode(inode));
+    if (stored == checkpoint.durable.end()) continue;
+    const Result<metaserver::InodeRecord> file = unpack<metaserver::InodeRecord>(stored->second);
+    if (journal_.excuse(file.ok() && file->snapshots.is_held, "the way back may leave an orphan beside a snapshot"))
+      tops_of_deleted_.insert(top);
+  }
 }
 
 bool RestoreDrill::has_lost_ring(const Journal::File& file) const {
@@ -203,7 +217,7 @@ Task<void> RestoreDrill::use_old_metadata(SimProcess& machine) {
     Result<void> used = co_await check_newest(*filesystem, file.get(), opened->handle);
     if (used.ok() && flags.write && opened->attributes.size >= kBlockSizeDefault) {
       used = co_await overwrite(*filesystem, file.get(), opened->handle);
-      if (file->unlinked) tops_of_deleted_.insert(opened->attributes.data());
+      written_tops_[file->inode] = opened->attributes.data();
     }
     filesystem->release(opened->handle);
     if (!used.ok() && !journal_.excuse_away_copy(used.code(), ranges_of(file->layouts), begun))

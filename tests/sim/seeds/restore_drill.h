@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -34,11 +35,12 @@ class RestoreDrill {
   const Ingredients& met() const { return met_; }
   /// The data numbers that migrations have read or written under the old checkpoint.
   const std::set<InodeNumber>& migrated_in_between() const { return migrated_in_between_; }
-  /// The layers that were written under the old checkpoint, in files that the users had deleted.
+  /// The layers that were written under the old checkpoint, in files that only a snapshot has after the way back.
   const std::set<InodeNumber>& tops_of_deleted() const { return tops_of_deleted_; }
 
  private:
   bool has_old() const;
+  void expect_orphans(const std::string& saved);
   bool has_lost_ring(const Journal::File& file) const;
   // Each answers whether to go on.
   bool recover();
@@ -73,6 +75,7 @@ class RestoreDrill {
   Ingredients met_;
   bool has_accepted_ = false;
   std::set<InodeNumber> migrated_in_between_;
+  std::map<InodeNumber, InodeNumber> written_tops_;  // by file
   std::set<InodeNumber> tops_of_deleted_;
   Scope scope_;
 };
