@@ -42,6 +42,13 @@ void print_rare_branches() {
     fmt::print("{:9} reached: {}\n", branch->is_reached ? 1 : 0, branch->name);
 }
 
+/// A change of the product can move a seed away from its case. Then the test needs another seed.
+void check_seed_needs(std::uint64_t seed, const std::string& excuse) {
+  const Outcome outcome = simulate(seed);
+  CHECK(outcome.failure == "");
+  CHECK(outcome.excused.contains(excuse));
+}
+
 }  // namespace
 
 TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself", "[seeds]") {
@@ -79,15 +86,23 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
 }
 
 TEST_CASE("a dataserver whose replica sets have used up its spare file serves again when it gets space") {
-  CHECK(simulate(858852852004624).failure == "");
+  check_seed_needs(858852852004624, "the replica sets have used up a spare file");
 }
 
 TEST_CASE("a cluster settles although the records of hundreds of layers have filled its disks") {
-  CHECK(simulate(598357617002370).failure == "");
+  check_seed_needs(598357617002370, "records of files and layers have filled the disks");
 }
 
 TEST_CASE("the way back may leave an orphan of what was written to a file that only a snapshot has") {
-  CHECK(simulate(235108453000286).failure == "");
+  check_seed_needs(235108453000286, "the way back may leave an orphan beside a snapshot");
+}
+
+TEST_CASE("fsync may fail after the disks of both replicas have failed in the same moment") {
+  check_seed_needs(844894535001847, "fsync says EIO after all holders of a block lost power");
+}
+
+TEST_CASE("snapshots stay pending while there is no space to replace a dataserver") {
+  check_seed_needs(844894535002919, "a snapshot waits for space");
 }
 
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
