@@ -46,7 +46,7 @@ struct StoreOptions {
   std::uint64_t compaction_bytes_per_second = 64u << 20;
   Duration defragment_after = std::chrono::seconds(15);  // without an overwrite or a read of those 4 MiB
   Duration defragment_rest = std::chrono::hours(1);      // until the same 4 MiB are written anew again
-  /// An overwrite within a run makes two jumps. So 16 of them, at the least, cause one rewrite of 4 MiB.
+  /// An overwrite within a run makes two jumps. So 16 overwrites, at the least, cause one rewrite of 4 MiB.
   std::size_t defragment_jumps = 32;
   /// Segments with a smaller live share are emptied, and fuller ones on a full disk. It must be at least 0.5, since
   /// DeadBytes holds writers back while more bytes are dead than live.

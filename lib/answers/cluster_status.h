@@ -77,7 +77,7 @@ struct Dataserver {
   std::optional<std::string> trouble;
   std::optional<bool> taken_out;  // by node.stop; 1.0.0 does not tell
   bool writable = false;
-  bool leaving = false;
+  bool leaving = false;  // It is being drained or replaced.
   bool is_volatile = false;
   std::uint64_t term = 0;
   std::uint64_t range_count = 0;
@@ -276,7 +276,7 @@ struct ClusterStatus {
   std::uint64_t host_count = 0;
   std::optional<std::vector<PlacementGroup>> lists;
   std::vector<std::uint32_t> lost_ranges;
-  std::uint64_t drain_space_missing = 0;
+  std::uint64_t drain_space_missing = 0;  // These bytes are also 0 while a dataserver that stays is down.
   std::vector<Session> sessions;
   std::uint64_t inodes = 0;
   std::optional<RootSums> sums;

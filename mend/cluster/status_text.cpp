@@ -6,6 +6,7 @@
 #include <cmath>
 #include <vector>
 
+#include "answers/client_kind.h"
 #include "env/clock_sync.h"
 #include "mend/base/answer.h"
 #include "mend/cluster/host_text.h"
@@ -183,10 +184,9 @@ std::string describe(const std::string& metaserver, const answers::StatusReport&
   lines += describe_trash_reach(status.trash, status.time_ns);
   if (status.snapshots) lines += describe_held_space(*status.snapshots);
   if (status.upgrade) lines += describe_upgrade_briefly(*status.upgrade);
-  // Gateways have no mountpoint, and neither has the metaserver, which moves files that follow "mend set".
   for (const answers::Session& session : status.sessions) {
     const std::string& client = session.client;
-    lines += fmt::format("{:<12} {}\n", client.find(":/") == std::string::npos ? "client" : "mount", client);
+    lines += fmt::format("{:<12} {}\n", answers::is_mount(client) ? "mount" : "client", client);
   }
   return lines;
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "answers/client_kind.h"
 #include "answers/upgrade.h"
 #include "metaserver/health/hosts.h"
 #include "protocol/common/timing.h"
@@ -30,7 +31,7 @@ std::size_t most_on_one_host(const std::vector<std::string>& hosts) {
 
 /// Goes by the names that fuseclient and gateway give themselves.
 const char* kind_of_client(const std::string& name) {
-  if (name.find(":/") != std::string::npos) return "mount";
+  if (answers::is_mount(name)) return "mount";
   return name.find(":gateway on ") != std::string::npos ? "gateway" : "client";
 }
 

@@ -10,7 +10,7 @@
 // Errors of the Result that apply() and commit() return mean a damaged or failing store: stop the server. Refusals are
 // outcomes. Reads return refusals as errors; Corruption and Io among them mean the store.
 //
-// A new read is declared here and written in reads.cpp. records/state_keys.h lists all that it can find in the store.
+// A new read is declared here and written in the *reads.cpp of its topic. records/state_keys.h lists what is stored.
 // Loop thread only. A read may wait for the disk: see without_blocking().
 #pragma once
 

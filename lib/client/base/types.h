@@ -25,7 +25,7 @@ struct Options {
   std::vector<Address> dataservers;
   std::uint32_t root_uid = 0;  // owner of the root directory if this mount creates the filesystem
   std::uint32_t root_gid = 0;
-  std::string client_name;  // host, pid and mountpoint, for the status page
+  std::string client_name;  // The status shows it, and answers::is_mount() tells a mount by it.
   /// A wait for a server ends with EIO after this time, and bytes queued for as long are dropped. Zero means no limit.
   Duration timeout{0};
   bool read_only = false;

@@ -66,7 +66,7 @@ struct OpenSessionRequest {
   std::vector<std::string> addresses;    // of the dataservers, empty: whatever the ring is
   std::uint32_t root_uid = 0;            // who owns the root directory, if this creates the filesystem
   std::uint32_t root_gid = 0;
-  std::string client_name;  // host, pid and mountpoint, for the status page
+  std::string client_name;  // The status shows it, and answers::is_mount() tells a mount by it.
   Release release = own_release();
   template <class V>
   void fields(V& v) {
