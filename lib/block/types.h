@@ -30,7 +30,7 @@ constexpr std::uint32_t kBlockSizeMax = 1u << 20;
 constexpr std::uint32_t kStripeSizeMax = Striping::kStripeBlocksMax * kBlockSizeMin;
 constexpr std::uint32_t kCopyCountMax = 5;
 constexpr std::uint32_t kCopyCountDefault = 2;  // of new rings
-constexpr std::uint32_t kSlotCountMax = 256;
+constexpr std::uint32_t kSlotCountMax = 256;    // This bounds no Slot: those of former dataservers stay taken.
 /// Files end below this offset, as on Linux (loff_t).
 constexpr std::uint64_t kFileSizeMax = 0x7fff'ffff'ffff'ffffULL - 0xfff;
 

@@ -62,7 +62,7 @@ Task<Result<Value>> RingMethods::move_server(Parameters parameters) {
   MENDFS_CO_TRY(const std::uint64_t slot, rpc::as_integer(parameters, 0, "server ID"));
   MENDFS_CO_TRY(const std::string text, rpc::as_text(parameters, 1, "address"));
   MENDFS_CO_TRY(const Address address, parse_address(text));
-  if (slot >= kSlotCountMax)
+  if (slot >= protocol::kAnySlot)
     co_return Error{ErrorCode::InvalidArgument, fmt::format("there is no dataserver {}", slot)};
   MENDFS_CO_TRY_VOID(co_await slot_mover_.move(static_cast<Slot>(slot), to_string(address)));
   co_return Value(true);

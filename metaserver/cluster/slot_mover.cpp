@@ -31,7 +31,8 @@ Task<Result<void>> SlotMover::announced(std::string address) {
       co_return Result<void>();
     }
   }
-  if (slot < kSlotCountMax) announced_[slot] = address;
+  // No ID is used twice, and old metadata does not know the newest ones.
+  if (slot < known.size() + kSlotCountMax) announced_[slot] = address;
   SlotMove moved{.slot = slot, .address = std::move(address), .by_hand = false};
   co_return co_await move(std::move(moved), std::move(*found));
 }

@@ -218,6 +218,22 @@ TEST_CASE("a new leader names the dataserver whose space a drain needs, and does
   CHECK(cluster->call_by_hand("ring.drain_server", {2}).ok());
 }
 
+TEST_CASE("a dataserver can be moved after hundreds of others have come and gone", "[holders]") {
+  const auto cluster = cluster_with(2, 2);
+  std::unique_ptr<FakeDataserver> node;
+  for (Slot slot = 3; slot <= kSlotCountMax; ++slot) {
+    node.reset();
+    const std::string address = start_joining(*cluster, node, true);
+    const Result<rpc::Value> added = cluster->call_by_hand("ring.add_server", {rpc::Value(address)});
+    INFO((added.ok() ? "" : added.error().message));
+    REQUIRE((added.ok() && *added == rpc::Value(slot)));
+    cluster->live(kSessionA, 2s);
+    REQUIRE(cluster->call_by_hand("ring.move_server", {rpc::Value(slot), rpc::Value(address)}).ok());
+    REQUIRE(cluster->call_by_hand("ring.drain_server", {rpc::Value(slot)}).ok());
+    cluster->live(kSessionA, 15s);
+  }
+}
+
 TEST_CASE("a folder's redundancy is set and read by hand and as attributes", "[holders]") {
   const auto cluster = cluster_with(2, 2, 4);
   const Result<rpc::Value> set = cluster->call_by_hand("ns.set_redundancy", {"/", 3, 2, 4096});
