@@ -131,7 +131,7 @@ struct PlacementGroup {
   std::uint32_t range = 0;
   std::uint32_t copies = 0;
   std::uint32_t write_min = 0;
-  std::vector<std::uint32_t> holders;
+  std::vector<std::uint32_t> holders;  // Some may be down. Writes wait for each of them.
   std::vector<std::uint32_t> complete;
   bool no_source = false;
   bool takes_files = false;

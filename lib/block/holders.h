@@ -36,7 +36,7 @@ struct HolderList {
   /// granted before: the primary of a new list begins a term with it.
   std::uint64_t number = 0;
   std::uint32_t copy_count = kCopyCountDefault;  // so many are wanted: R of the layout, or fewer (LimitCopies)
-  std::uint32_t write_min = kCopyCountDefault;   // with fewer holders, writes wait; 1 .. R
+  std::uint32_t write_min = kCopyCountDefault;   // 1 .. R; a dead holder stays listed unless so many remain
   std::vector<Holder> holders;                   // the first is the primary; none: the ring has ended
 
   Slot primary() const { return holders.front().slot; }
