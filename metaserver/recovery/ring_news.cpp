@@ -106,8 +106,9 @@ std::vector<std::string> newest_addresses(const RingState& ring, const Answers& 
     if (told.size() > addresses.size()) addresses.resize(told.size());
     for (Slot slot = 0; slot < told.size(); ++slot) {
       if (told[slot].empty()) left.insert(slot);
-      // One that has joined since, and does not answer.
-      if (slot >= ring.cluster.addresses.size() && addresses[slot].empty()) addresses[slot] = told[slot];
+      // It has joined since. Or it had left, and got blocks again under an older checkpoint.
+      const bool is_new = slot >= ring.cluster.addresses.size() || holders.contains(slot);
+      if (is_new && addresses[slot].empty()) addresses[slot] = told[slot];
     }
   }
   // One that has moved since, and does not answer either.

@@ -105,6 +105,12 @@ TEST_CASE("snapshots stay pending while there is no space to replace a dataserve
   check_seed_needs(844894535002919, "a snapshot waits for space");
 }
 
+TEST_CASE("the way back works after a wrong checkpoint has brought a drained dataserver back") {
+  const Outcome outcome = simulate(337149262001164);
+  CHECK(outcome.failure == "");
+  CHECK((outcome.met.has(Ingredient::WayBack) && outcome.met.has(Ingredient::DrainServer)));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

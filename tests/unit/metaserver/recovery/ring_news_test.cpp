@@ -34,6 +34,17 @@ RingState checkpoint() {
   return ring;
 }
 
+/// Dataserver 2 was drained, and has left.
+RingState after_drain() {
+  RingState ring = checkpoint();
+  HolderTable lists = *ring.lists;
+  lists.update(list_of(1, 70, {1, 0}));
+  lists.update(list_of(2, 71, {0, 1}));
+  ring.lists = std::make_shared<const HolderTable>(std::move(lists));
+  ring.cluster.addresses[2] = "";
+  return ring;
+}
+
 /// It knows what the checkpoint does.
 RingAnswer answer_of(Slot slot) {
   const RingState ring = checkpoint();
@@ -151,9 +162,18 @@ TEST_CASE("who has left stays away, also if some were not told", "[newer_ring]")
   answers[0].ring.lists = {list_of(1, 70, {1, 0}), list_of(2, 71, {0, 1})};
   answers[0].ring.addresses[2] = "";
   CHECK(find_newer_ring(checkpoint(), answers).news.addresses == std::vector<std::string>{home(0), home(1), ""});
-  RingState later = checkpoint();
-  later.cluster.addresses[2] = "";
-  CHECK(find_newer_ring(later, {answer_of(1), answer_of(2)}).news.addresses.empty());
+  CHECK(find_newer_ring(after_drain(), {answer_of(1), answer_of(2)}).news.addresses.empty());
+}
+
+TEST_CASE("who has left is back if an older checkpoint has given it blocks since", "[newer_ring]") {
+  auto answers = all_answers();
+  for (RingAnswer& answer : answers) answer.ring.lists = {list_of(1, 70, {1, 0}), list_of(2, 90, {0, 2})};
+  const bool is_silent = GENERATE(false, true);
+  if (is_silent) answers.pop_back();
+  const NewerRing newer = find_newer_ring(after_drain(), answers);
+  CHECK(newer.news.addresses == std::vector<std::string>{home(0), home(1), home(2)});
+  CHECK(newer.present.contains(2) == !is_silent);
+  CHECK(newer.silent.contains(2) == is_silent);
 }
 
 TEST_CASE("the store with the highest confirmed term is the slot's", "[newer_ring]") {
