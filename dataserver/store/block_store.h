@@ -45,7 +45,7 @@ struct StoreOptions {
   std::size_t cached_runs_max = 200'000;      // index entries in memory, about 150 bytes each
   std::uint64_t compaction_bytes_per_second = 64u << 20;
   Duration defragment_after = std::chrono::seconds(15);  // without an overwrite or a read of those 4 MiB
-  Duration defragment_rest = std::chrono::hours(1);      // So long a rewritten span takes one of kSpansMax places.
+  Duration defragment_rest = std::chrono::hours(1);      // So long a rewritten span is left alone, but stays queued.
   /// An overwrite within a run makes two jumps. So 16 overwrites, at the least, cause one rewrite of 4 MiB.
   std::size_t defragment_jumps = 32;
   /// Segments with a smaller live share are emptied, and fuller ones on a full disk. It must be at least 0.5, since
