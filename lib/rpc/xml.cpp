@@ -2,6 +2,7 @@
 
 #include <xmlrpc-c/base.h>
 
+#include <array>
 #include <cmath>
 #include <cstdlib>
 #include <limits>
@@ -16,8 +17,9 @@ namespace mendfs::rpc {
 namespace {
 
 constexpr std::size_t kNestingMax = 32;
-/// The library looks a struct's members up one by one, so that many of them take quadratic time.
-constexpr std::size_t kMemberCountMax = 16'384;
+/// The library looks a struct's members up one by one, so that many of them take quadratic time. All structs of a text
+/// together may cost as many comparisons as one of 16,384 members.
+constexpr std::size_t kMemberComparisonsMax = std::size_t{16'384} * 16'383 / 2;
 /// The library frees its tree of elements by recursion, before it looks at kNestingMax. A level of values has three.
 constexpr std::size_t kElementDepthMax = 4 * kNestingMax;
 /// Of one call, whose parsing holds a server's loop. More SHA-256 sums than this do not fit into a request.
@@ -101,17 +103,22 @@ std::size_t end_of_markup(std::string_view xml, std::size_t at) {
 }
 
 /// As far as it is well-formed: the parser stops there too.
-bool is_too_deep(std::string_view xml) {
+Result<void> check_elements(std::string_view xml) {
   std::size_t depth = 0;
+  std::array<std::size_t, kElementDepthMax + 1> member_counts{};  // of each open element
+  std::size_t comparisons = 0;
   for (std::size_t at = xml.find('<'); at != std::string_view::npos && depth <= kElementDepthMax;) {
     const std::size_t end = end_of_markup(xml, at);
     if (end == std::string_view::npos) break;
     const char first = xml[at + 1];
-    if (first == '/' && depth > 0) --depth;
+    if (xml.substr(at).starts_with("<member")) comparisons += member_counts[depth]++;
+    if (first == '/' && depth > 0) member_counts[depth--] = 0;
     if (first != '/' && first != '!' && first != '?' && xml[end - 1] != '/') ++depth;
     at = xml.find('<', end);
   }
-  return depth > kElementDepthMax;
+  if (depth > kElementDepthMax) return Error{ErrorCode::Malformed, "not XML-RPC: its elements are nested too deeply"};
+  if (comparisons >= kMemberComparisonsMax) return Error{ErrorCode::Malformed, "not XML-RPC: too many struct members"};
+  return {};
 }
 
 /// What the library's parser must not be given, though it is well-formed.
@@ -119,12 +126,10 @@ Result<void> check_text(std::string_view xml) {
   set_limits_once();
   // The parser would read UTF-16, in which these checks find nothing.
   if (xml.find('\0') != std::string_view::npos) return Error{ErrorCode::Malformed, "not XML-RPC: it is not UTF-8"};
-  if (is_too_deep(xml)) return Error{ErrorCode::Malformed, "not XML-RPC: its elements are nested too deeply"};
+  MENDFS_TRY_VOID(check_elements(xml));
   // Declarations can define entities that grow without bound when they are expanded; XML-RPC needs none.
   if (xml.find("<!D") != std::string_view::npos || xml.find("<!E") != std::string_view::npos)
     return Error{ErrorCode::Malformed, "not XML-RPC: document type declarations are not taken"};
-  if (count_of(xml, "<member", kMemberCountMax) >= kMemberCountMax)
-    return Error{ErrorCode::Malformed, "not XML-RPC: too many struct members"};
   if (xml.size() > kHttpBodySizeMax) return Error{ErrorCode::Malformed, "not XML-RPC: too large"};
   return {};
 }

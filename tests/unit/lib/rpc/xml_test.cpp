@@ -111,6 +111,22 @@ std::string call_with(const std::string& value) {
          "</value></param></params></methodCall>";
 }
 
+TEST_CASE("thousands of small structs are read, but not a few very wide ones", "[rpc]") {
+  const auto structs = [](std::size_t count, int width) {
+    std::string members;
+    for (int i = 0; i < width; ++i) members += "<member><name>m" + std::to_string(i) + "</name><value/></member>";
+    std::string all;
+    for (std::size_t i = 0; i < count; ++i) all += "<value><struct>" + members + "</struct></value>";
+    return parse_reply("<methodResponse><params><param><value><array><data>" + all +
+                       "</data></array></value></param></params></methodResponse>");
+  };
+  // The status of 256 dataservers can have so many placement groups.
+  const Result<Value> groups = structs(6'144, 7);
+  REQUIRE(groups.ok());
+  CHECK(groups->get<Array>()->size() == 6'144);
+  CHECK(structs(3, 10'000).code() == ErrorCode::Malformed);
+}
+
 TEST_CASE("whatever is not a call is Malformed", "[rpc]") {
   std::string deep;
   for (int i = 0; i < 100; ++i) deep = "<array><data><value>" + deep + "</value></data></array>";
