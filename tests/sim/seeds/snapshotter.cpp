@@ -36,18 +36,24 @@ bool has_holder_in_reserve(Cluster& cluster) {
   return false;
 }
 
-/// undo.md: a pending snapshot "appears when that dataserver is back or replaced". servers.md: it "is replaced by the
-/// others, if they have space".
-bool lacks_space_to_replace(Cluster& cluster) {
+/// undo.md: "a snapshot with files that are open for writing" appears when their dataserver "is back or replaced".
+/// servers.md: it "is replaced by the others, if they have space".
+bool lacks_space_to_replace(Cluster& cluster, const Journal& journal) {
+  Ranges written = journal.shared.ranges();
+  written.merge(ranges_of(journal.locked.layouts));
+  for (const auto& file : journal.files) written.merge(ranges_of(file->layouts));
   const HolderTable lists = cluster.lists();
+  const auto is_lost = [&](const Holder& holder) { return cluster.is_retired(holder.slot); };
   return cluster.is_drain_short() && std::ranges::any_of(lists.lists(), [&](const auto& known) {
-           const std::vector<Slot> slots = known.second.slots();
-           return slots.size() < known.second.write_min ||
-                  std::ranges::any_of(slots, [&](Slot slot) { return cluster.is_retired(slot); });
+           const HolderList& list = known.second;
+           return written.contains(list.range) &&
+                  (list.holders.size() < list.write_min || std::ranges::any_of(list.holders, is_lost));
          });
 }
 
-bool may_wait_for_space(Cluster& cluster) { return has_holder_in_reserve(cluster) || lacks_space_to_replace(cluster); }
+bool may_wait_for_space(Cluster& cluster, const Journal& journal) {
+  return has_holder_in_reserve(cluster) || lacks_space_to_replace(cluster, journal);
+}
 
 bool surely_has_name(const Journal::File& file) { return !file.unlinked && !file.may_be_gone && !file.in_doubt; }
 
@@ -115,7 +121,8 @@ Task<void> Snapshotter::check_expiry(Loop& loop, client::Filesystem& filesystem)
     const auto is_shown = [](const auto& snapshot) { return snapshot.is_scheduled && !snapshot.is_pending; };
     const bool are_others_pending = count > 0 && std::ranges::count_if(all->snapshots, is_shown) <= kScheduledKept + 1;
     const bool is_overdue = loop.now() >= begun + kPendingAwaitedIfFull;
-    if (journal_.excuse(are_others_pending && is_overdue && may_wait_for_space(cluster_), "a snapshot waits for space"))
+    if (journal_.excuse(are_others_pending && is_overdue && may_wait_for_space(cluster_, journal_),
+                        "a snapshot waits for space"))
       co_return;
     if (loop.now() >= begun + kSettlesWithin / 2)
       journal_.fail(fmt::format("a schedule of {} snapshots has {} although all is well: {}", kScheduledKept, count,
@@ -440,7 +447,8 @@ Task<void> Snapshotter::clear(Loop& loop, client::Filesystem& filesystem) {
     if (all.ok() && std::ranges::none_of(all->snapshots, &protocol::SnapshotInfo::is_pending)) break;
     // undo.md: "So it is while one is too full to catch up".
     const bool is_overdue = loop.now() >= deadline - kSettlesWithin + kPendingAwaitedIfFull;
-    if (journal_.excuse(all.ok() && is_overdue && may_wait_for_space(cluster_), "a snapshot waits for space")) break;
+    if (journal_.excuse(all.ok() && is_overdue && may_wait_for_space(cluster_, journal_), "a snapshot waits for space"))
+      break;
     if (loop.now() >= deadline) {
       journal_.fail(all.ok() ? "a snapshot is pending although all is well" : all.error().message);
       break;
