@@ -111,6 +111,12 @@ TEST_CASE("the way back works after a wrong checkpoint has brought a drained dat
   CHECK((outcome.met.has(Ingredient::WayBack) && outcome.met.has(Ingredient::DrainServer)));
 }
 
+TEST_CASE("a drain that began while nobody knew its size ends when enough files are deleted") {
+  const Outcome outcome = simulate(910013122000317);
+  CHECK(outcome.failure == "");
+  CHECK((outcome.met.has(Ingredient::FullDisks) && outcome.met.has(Ingredient::DrainServer)));
+}
+
 TEST_CASE("an excuse that each seed needs is beyond its bound", "[excuses]") {
   CHECK(excuse_bound("ENOSPC", 25) < 25);
   CHECK(excuse_bound("a new one", 25) < excuse_bound("ENOSPC", 25));

@@ -139,8 +139,9 @@ class Cluster {
   std::set<std::uint32_t> rings_for_new_files(std::uint64_t copies) const {
     return monitor_.rings_for_new_files(copies);
   }
+  std::uint64_t drain_space_missing() const { return monitor_.drain_space_missing(); }
+  bool is_drain_short() const { return drain_space_missing() > 0; }
   /// As the metaserver made it; zero before the first mount.
-  bool is_drain_short() const { return monitor_.is_drain_short(); }
   ClusterId cluster_id() const { return monitor_.cluster(); }
   /// The first one's number, as dataservers were told.
   RingNumber ring();

@@ -50,7 +50,7 @@ std::set<std::uint32_t> Monitor::rings_for_new_files(std::uint64_t copy_count) c
   return rings;
 }
 
-bool Monitor::is_drain_short() const { return status_.drain_space_missing > 0; }
+std::uint64_t Monitor::drain_space_missing() const { return status_.drain_space_missing; }
 
 void Monitor::take(answers::ClusterStatus status, Time asked) {
   status_ = std::move(status);

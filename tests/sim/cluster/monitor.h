@@ -32,8 +32,8 @@ class Monitor {
   std::set<std::string> sessions_of(const std::string& client) const;
   /// The indexes of the rings in which new files with so many copies are made.
   std::set<std::uint32_t> rings_for_new_files(std::uint64_t copy_count) const;
-  /// The last report says that a drain waits for space.
-  bool is_drain_short() const;
+  /// The last report says that a drain waits for so many bytes, rounded up to a MiB.
+  std::uint64_t drain_space_missing() const;
   /// The last report, for messages.
   std::string text() const;
 

@@ -101,7 +101,9 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
 Task<std::string> Ballast::make_room(client::Filesystem& filesystem, std::uint32_t copy_count, std::uint64_t percent) {
   const Placement placement = cluster_.placement();
   std::uint64_t wanted = placement.capacity(copy_count) * percent / 100;
-  if (cluster_.is_drain_short()) wanted = std::min(wanted, placement.used() - placement.used() / 16);
+  // The status says how much a drain lacks. It rounds up to a MiB, which may be all that these disks hold.
+  const std::uint64_t missing = std::min(cluster_.drain_space_missing(), placement.used() / 4);
+  wanted = std::min(wanted, placement.used() - missing);
   for (std::uint64_t freed = 0; placement.used() > wanted + freed && !files_.empty(); files_.pop_back()) {
     const Result<void> removed = co_await remove_named(filesystem, files_.back().name);
     if (!removed.ok()) co_return "a file cannot be removed: " + removed.error().message;
