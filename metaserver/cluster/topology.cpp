@@ -129,8 +129,16 @@ double Topology::writable(const Redundancy& setting, const std::vector<Slot>& am
     of_servers.push_back(room[slot]);
     if (!places_[slot].is_volatile) durable = durable.value_or(0) + room[slot];
   }
-  const double most = std::min(fit_apart(std::move(of_servers), setting.copy_count),
-                               fit_apart(sum_by(&Place::host, among, room), hosts_needed(setting.write_min)));
+  double most = std::min(fit_apart(std::move(of_servers), setting.copy_count),
+                         fit_apart(sum_by(&Place::host, among, room), hosts_needed(setting.write_min)));
+  // Each of two hosts gets two of four or five copies, until only one of its disks has room.
+  static_assert(kCopyCountMax < 6, "each of three hosts could get two copies too");
+  if (host_count_ == 2 && setting.copy_count >= 4 && setting.write_min >= 2) {
+    std::map<std::uint32_t, std::vector<double>> of_hosts;
+    for (const Slot slot : among) of_hosts[host(slot)].push_back(room[slot]);
+    for (const auto& [number, rooms] : of_hosts)
+      if (of_hosts.size() == 2) most = std::min(most, std::max(fit_apart(rooms, 2), std::ranges::max(rooms)));
+  }
   return std::min(most, durable.value_or(most));
 }
 

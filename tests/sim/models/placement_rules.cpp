@@ -37,12 +37,18 @@ std::uint64_t largest_copy(const std::map<Place, std::uint64_t>& places, std::si
 
 std::uint64_t fitting(const Placement& placement, std::uint64_t Placement::Disk::* room, std::uint32_t copy_count) {
   std::map<std::size_t, std::uint64_t> of_host;
+  std::map<std::size_t, std::uint64_t> largest_disk;  // by host
   std::map<Slot, std::uint64_t> of_disk;
   for (const auto& [slot, disk] : placement.disks) {
     of_host[disk.host] += disk.*room;
+    largest_disk[disk.host] = std::max(largest_disk[disk.host], disk.*room);
     of_disk[slot] = disk.*room;
   }
-  return std::min(largest_copy(of_host, copy_count), largest_copy(of_disk, copy_count)) * copy_count;
+  std::uint64_t size = std::min(largest_copy(of_host, copy_count), largest_copy(of_disk, copy_count));
+  // copies.md: "Of four copies on two hosts each has two, as long as it has two disks with room."
+  if (of_host.size() == 2 && copy_count >= 4)
+    for (const auto& [host, sum] : of_host) size = std::min(size, std::max(sum / 2, largest_disk[host]));
+  return size * copy_count;
 }
 
 }  // namespace

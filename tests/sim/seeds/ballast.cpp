@@ -89,8 +89,8 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
       const bool is_full = made.code() == ErrorCode::NoSpace &&
                            (cluster_.placement().used() + bytes_of_records(cluster_)) * 100 >= capacity * percent;
       if (excuses != nullptr && excuses->excuse(is_full, "records of files and layers have filled the disks")) break;
-      co_return fmt::format("writes fail although only {} of {} bytes are used: {}", cluster_.placement().used(),
-                            capacity, made.error().message);
+      co_return fmt::format("writes fail although only {} of {} bytes are used: {}; {}", cluster_.placement().used(),
+                            capacity, made.error().message, cluster_.describe());
     }
     co_await sleep_for(loop, made.ok() ? Duration(kFillingTakes) / std::int64_t{kFilesInFullCluster} : Duration(1s));
   }

@@ -150,6 +150,19 @@ TEST_CASE("no copy is begun that would fill a disk", "[hosts]") {
   CHECK(model.fullest_after_a_move <= 31.0 / 32);
 }
 
+TEST_CASE("the space shown for four or five copies on two unequal hosts can be written", "[hosts]") {
+  const double first_size = GENERATE(600.0, 3000.0);
+  std::vector<ModelDisk> disks = hosts_with(1, {first_size, 600, 600});
+  disks.insert(disks.end(), 4, {.host = "large", .size = 6000 * kMiB});
+  ClusterModel model(disks, {.copy_count = GENERATE(4U, 5U), .write_min = 2});
+  const auto shown =
+      static_cast<double>(DiskUse(model.ring, model.watch).space(Topology(model.ring), model.setting)->free);
+  model.fill(kMiB, 10 * kMiB, 2 * shown);
+  CAPTURE(first_size, model.setting.copy_count);
+  CHECK(model.written >= 0.95 * shown);
+  CHECK(model.written <= 1.25 * shown);
+}
+
 TEST_CASE("a drain says beforehand whether it fits", "[hosts]") {
   ClusterModel model(hosts_with(3, {600, 600}));
   fill_to(model, 0.75);
