@@ -115,9 +115,11 @@ class RocksKv final : public Kv {
     std::string value;
     const rocksdb::Status status = db_->Get(read_options_, slice(key), &value);
     if (status.IsNotFound()) return std::optional<std::string>();
-    // Older versions of RocksDB answer with an empty value if a table is not open (TableCache::Get).
-    const bool may_be_on_disk = status.IsIncomplete() || (status.ok() && value.empty());
-    if (may_be_on_disk && read_options_.read_tier == rocksdb::kBlockCacheTier) return not_in_memory();
+    if (read_options_.read_tier == rocksdb::kBlockCacheTier) {
+      if (status.IsIncomplete()) return not_in_memory();
+      // Older versions of RocksDB also answer with an empty value if a table is not open (TableCache::Get).
+      if (status.ok() && value.empty()) return get_by_scan(key);
+    }
     MENDFS_TRY_VOID(checked(status, "reading the key-value store"));
     return std::optional<std::string>(std::move(value));
   }
@@ -260,6 +262,14 @@ class RocksKv final : public Kv {
     if (reports->failure) co_return Error(*reports->failure);
     if (reports->flushed_sequence < sequence) co_return Error(*reports->no_space);
     co_return Result<void>();
+  }
+  Result<std::optional<std::string>> get_by_scan(std::string_view key) {
+    std::optional<std::string> found;
+    MENDFS_TRY_VOID(scan(key, std::string(key) + '\0', [&](std::string_view, std::string_view value) {
+      found = value;
+      return false;
+    }));
+    return found;
   }
   Result<void> checked(const rocksdb::Status& status, std::string_view what) {
     if (status.ok()) return {};

@@ -400,6 +400,29 @@ TEST_CASE("what is not in memory is refused on demand, until it is loaded", "[kv
   CHECK(scan(*store.kv, "", "").size() == 2000);
 }
 
+TEST_CASE("an empty value that is in memory needs no load", "[kv]") {
+  Store store;
+  store.put("queued", "");
+  store.put("queued too", "other");
+  store.kv->set_memory_only(true);
+  CHECK(get(*store.kv, "queued") == "");
+}
+
+TEST_CASE("a value in a table that is not open is never taken for an empty one", "[kv]") {
+  constexpr int kTables = 40;
+  Store store;
+  for (int i = 0; i < kTables; ++i) {
+    store.put(std::to_string(100 + i), "value");
+    REQUIRE(store.checkpoint().ok());
+  }
+  store.reopen();
+  store.kv->set_memory_only(true);
+  for (int i = 0; i < kTables; ++i) {
+    const Result<std::optional<std::string>> found = store.kv->get(std::to_string(100 + i));
+    CHECK((found.ok() ? *found == "value" : found.code() == ErrorCode::Busy));
+  }
+}
+
 TEST_CASE("a scan fails if it cannot begin the next table of a level", "[kv]") {
   Store store;
   for (const std::string prefix : {"a", "b"}) {
