@@ -61,6 +61,9 @@ def mount_all(options: argparse.Namespace, scratch: str, stack: contextlib.ExitS
         systems["MooseFS"] = MooseFs(tempfile.mkdtemp(dir=scratch), link)
         systems["SeaweedFS"] = SeaweedFs(tempfile.mkdtemp(dir=scratch), link)
     mounts = {name: stack.enter_context(system).mount for name, system in systems.items()}
+    for system in systems.values():
+        if isinstance(system, Cluster):
+            system.apply_setting()
     return mounts | {path: path for path in options.directories}
 
 

@@ -110,6 +110,14 @@ class Cluster(System):
         command = [*self.link.enter, os.path.join(self.programs, "fuseclient"), self.mount, self.metaserver, *self.data]
         subprocess.run(command, cwd=self.directory, check=True)
 
+    def mend(self, *words: str) -> str:
+        return output_of(f"{self.programs}/mend", *words, "--metaserver", self.metaserver)
+
+    def apply_setting(self) -> None:
+        """Gives the whole filesystem the options of `mend set` that MENDFS_SET holds."""
+        if options := os.environ.get("MENDFS_SET"):
+            self.mend("set", *options.split(), "/")
+
 
 def require(is_true: bool, complaint: str) -> None:
     if not is_true:
