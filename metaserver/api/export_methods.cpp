@@ -52,11 +52,11 @@ Task<Result<rpc::Value>> ExportMethods::begin() {
   // The export must have no change that a power cut could take back.
   MENDFS_CO_TRY_VOID(co_await leading_.member.sync(head.index));
   // Exports whose callers were killed must not keep a new one out.
-  const auto last_asked = [](const auto& entry) { return entry.second.asked; };
+  const auto last_asked = [](const auto& entry) { return entry.second->asked; };
   if (exports_.size() >= kExportsMax) exports_.erase(std::ranges::min_element(exports_, std::less<>(), last_asked));
   const std::string id = to_string(Uuid{leading_.env.random.next(), leading_.env.random.next()});
   begun.asked = leading_.loop.now();
-  exports_.emplace(id, std::move(begun));
+  exports_.emplace(id, std::make_shared<Export>(std::move(begun)));
   scope_.spawn(forget_when_idle(id));
   leading_.env.log.info("the metadata is exported index={}", head.index);
   co_return rpc::Value(id);
@@ -65,21 +65,23 @@ Task<Result<rpc::Value>> ExportMethods::begin() {
 Task<Result<rpc::Value>> ExportMethods::read(std::vector<rpc::Value> parameters) {
   MENDFS_CO_TRY(const std::string id, rpc::as_text(parameters, 0, "id"));
   MENDFS_CO_TRY(const std::uint64_t offset, rpc::as_integer(parameters, 1, "offset"));
+  const Mutex::Lock turn = co_await turn_.lock();
   co_await turn_for_long(leading_.loop);
   const auto found = exports_.find(id);
   if (found == exports_.end())
     co_return Error{ErrorCode::NotFound,
                     "the export has ended: another metaserver leads, or it stood still for a minute, or too many run "
                     "at once. Begin it again"};
-  Export& out = found->second;
+  const std::shared_ptr<Export> held = found->second;
+  Export& out = *held;
   if (offset < out.offset || offset - out.offset > out.bytes.size())
     co_return Error{ErrorCode::InvalidArgument, "an export is read in order: go on behind the bytes that you have"};
   out.asked = leading_.loop.now();
   out.bytes.erase(0, offset - std::exchange(out.offset, offset));
   if (out.view && out.bytes.size() < kExportPieceSize) {
-    const Result<protocol::StatePiece> piece = protocol::read_state_piece(*out.view, out.next_key, kExportPieceSize);
+    const Result<protocol::StatePiece> piece = co_await out.view->read_piece(out.next_key, kExportPieceSize);
     if (!piece.ok()) {
-      exports_.erase(found);
+      exports_.erase(id);
       co_return piece.error();
     }
     out.bytes += out.writer.add(*piece);
@@ -97,7 +99,7 @@ Task<Result<rpc::Value>> ExportMethods::read(std::vector<rpc::Value> parameters)
 
 Task<void> ExportMethods::forget_when_idle(std::string id) {
   for (auto found = exports_.find(id); found != exports_.end(); found = exports_.find(id)) {
-    const Time end = found->second.asked + kExportIdleMax;
+    const Time end = found->second->asked + kExportIdleMax;
     if (leading_.loop.now() >= end) break;
     co_await sleep_until(leading_.loop, end);
   }

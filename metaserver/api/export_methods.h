@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "env/mutex.h"
 #include "env/task.h"
 #include "metaserver/cluster/leading.h"
 #include "protocol/control/export_file.h"
@@ -18,14 +19,14 @@ namespace mendfs::metaserver {
 class ExportMethods {
  public:
   /// Somebody listens to `member` for as long as this lives, so its store stays.
-  explicit ExportMethods(Leading& leading) : leading_(leading) {}
+  explicit ExportMethods(Leading& leading) : leading_(leading), turn_(leading.loop) {}
 
   void add_to(rpc::MethodTable& methods);
 
  private:
   struct Export {
     Time asked{};
-    std::unique_ptr<KvView> view;  // null: all of it has been read
+    std::unique_ptr<ColdView> view;  // null: all of it has been read
     std::string next_key;
     protocol::ExportWriter writer;
     std::uint64_t offset = 0;  // of `bytes` in the file
@@ -37,8 +38,9 @@ class ExportMethods {
   Task<void> forget_when_idle(std::string id);
 
   Leading& leading_;
-  std::map<std::string, Export> exports_;
-  Scope scope_;  // last: its coroutines use all of the above
+  std::map<std::string, std::shared_ptr<Export>> exports_;  // one may be forgotten while a read waits for the disk
+  Mutex turn_;                                              // one read at a time
+  Scope scope_;                                             // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::metaserver

@@ -252,8 +252,10 @@ Task<Result<rpc::Value>> HealthMethods::damaged_trash(Parameters parameters) {
   for (std::size_t i = 0;
        goes_on && i < page_size(kPagesForOneAnswer) && page.files.size() < page_size(kDamagedListedMax); ++i) {
     co_await turn_for_long(leading_.loop);
+    const auto read_page = [&] { return leading_.names.trash_after(after, page_size(kTrashExaminedAtOnce)); };
+    const auto read_more = [&](const TrashRecord& entry) { return leading_.names.attributes(entry.inode); };
     MENDFS_CO_TRY(const std::vector<TrashRecord> entries,
-                  leading_.names.trash_after(after, page_size(kTrashExaminedAtOnce)));
+                  co_await leading_.names.without_blocking(read_page, read_more));
     goes_on = !entries.empty();
     std::vector<protocol::Attributes> files;
     for (const TrashRecord& entry : entries) {
@@ -261,6 +263,8 @@ Task<Result<rpc::Value>> HealthMethods::damaged_trash(Parameters parameters) {
       MENDFS_CO_TRY(files.emplace_back(), leading_.names.attributes(entry.inode));
     }
     MENDFS_CO_TRY(const std::vector<Harm> harms, co_await survey_.examine(files));
+    const auto read_path = [&](const TrashRecord& entry) { return former_path(leading_.names, entry); };
+    co_await leading_.names.load_each(entries, read_path);
     for (std::size_t k = 0; k < harms.size(); ++k)
       if (harms[k] != Harm::None)
         page.files.push_back(describe_harmed(former_path(leading_.names, entries[k]), files[k], harms[k]));
@@ -307,12 +311,13 @@ Task<Result<rpc::Value>> HealthMethods::loss(Parameters parameters) {
   bool is_done = false;
   for (std::size_t i = 0; i < page_size(kPagesForOneAnswer) && !is_done; ++i) {
     co_await turn_for_long(leading_.loop);
+    const auto read_page = [&] { return leading_.names.inodes(after, page_size(kFilesSimulatedAtOnce)); };
+    const auto read_more = [&](const protocol::Attributes& file) { return leading_.names.has_a_path(file); };
+    MENDFS_CO_TRY(const InodePage files, co_await leading_.names.without_blocking(read_page, read_more));
     MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
-    MENDFS_CO_TRY(const std::vector<protocol::Attributes> files,
-                  leading_.names.inodes(after, page_size(kFilesSimulatedAtOnce)));
-    is_done = !ring || files.empty();
+    is_done = !ring || files.last == 0;
     if (is_done) break;
-    after = files.back().inode;
+    after = files.last;
     const Topology topology(*ring);
     for (const protocol::Attributes& file : files) {
       MENDFS_CO_TRY(const bool has_a_path, leading_.names.has_a_path(file));

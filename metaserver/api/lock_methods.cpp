@@ -95,7 +95,10 @@ Task<Result<Value>> LockMethods::list(Parameters parameters) {
   std::vector<answers::Lock> entries;
   // To some files there is only the right to append, which is not listed.
   while (entries.empty()) {
-    MENDFS_CO_TRY(const std::vector<InodeNumber> inodes, leading_.names.locked_files(after, kFilesMax));
+    const auto read_page = [&] { return leading_.names.locked_files(after, kFilesMax); };
+    const auto read_more = [&](InodeNumber inode) { return leading_.names.path_of_locked(inode); };
+    MENDFS_CO_TRY(const std::vector<InodeNumber> inodes,
+                  co_await leading_.names.without_blocking(read_page, read_more));
     if (inodes.empty()) break;
     after = inodes.back();
     (void)co_await delegations_.until_locks_are_known(inodes, SessionId());

@@ -95,7 +95,8 @@ Task<Result<protocol::Attributes>> NameMethods::resolve(Parameters parameters) {
   MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading_.names.cluster());
   if (!cluster) co_return Error{ErrorCode::Unavailable, "there is no filesystem yet: the first mount makes it"};
   for (;;) {
-    Result<protocol::Attributes> found = leading_.names.resolve(path);
+    const auto read = [&] { return leading_.names.resolve(path); };
+    Result<protocol::Attributes> found = co_await leading_.names.without_blocking(read);
     if (!found.ok() || !delegations_.is_owed(*found, {})) co_return found;
     std::vector<InodeNumber> owed{found->inode};
     MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(owed), {}));
@@ -116,18 +117,18 @@ Task<Result<Value>> NameMethods::list(Parameters parameters) {
   const auto read = [&] {
     return leading_.names.read_directory(attributes.inode, cookie, protocol::kDirectoryPageMax);
   };
-  MENDFS_CO_TRY(NamesRead page, read());
+  MENDFS_CO_TRY(NamesRead page, co_await leading_.names.without_blocking(read));
   while (page.entries.empty() && !page.end) {
     cookie = page.next;
     co_await turn_for_long(leading_.loop);
-    MENDFS_CO_TRY(page, read());
+    MENDFS_CO_TRY(page, co_await leading_.names.without_blocking(read));
   }
   std::vector<InodeNumber> owed;
   for (const protocol::Dentry& entry : page.entries)
     if (delegations_.is_owed(entry.attributes, {})) owed.push_back(entry.attributes.inode);
   if (!owed.empty()) {
     MENDFS_CO_TRY_VOID(co_await delegations_.until_reported(std::move(owed), {}));
-    MENDFS_CO_TRY(page, read());
+    MENDFS_CO_TRY(page, co_await leading_.names.without_blocking(read));
   }
   std::vector<answers::FolderEntry> entries;
   entries.reserve(page.entries.size());

@@ -79,11 +79,12 @@ Task<Result<void>> Census::patiently(Step step) {
 }
 
 Task<Result<void>> Census::read_numbers() {
-  MENDFS_CO_TRY(NumberWalk walk, NumberWalk::begin(leading_.names));
+  MENDFS_CO_TRY(std::unique_ptr<ColdView> view, leading_.member.view_state());
+  MENDFS_CO_TRY(NumberWalk walk, NumberWalk::begin(leading_.names, std::move(view)));
   const std::uint64_t index = leading_.names.applied_index();
   result_.epoch = leading_.incarnation.epoch;
   while (!walk.is_done()) {
-    MENDFS_CO_TRY_VOID(walk.step());
+    MENDFS_CO_TRY_VOID(co_await walk.step());
     co_await turn_for_long(leading_.loop);
   }
   numbers_ = walk.take();

@@ -179,11 +179,6 @@ Task<Result<void>> Member::save() {
   co_return done;
 }
 
-Result<std::unique_ptr<KvView>> Member::view_state() {
-  MENDFS_TRY_VOID(names().commit());
-  return state_.kv().view();
-}
-
 Task<Result<void>> Member::copy_state(std::string name, Sharing sharing) {
   while (is_saving_) (void)co_await idle_.next();
   MENDFS_CO_TRY_VOID(co_await save());
@@ -235,10 +230,10 @@ Task<Result<void>> Member::install(raft::SnapshotMark mark) {
                                                      applied(), mark.last.index)};
 }
 
-Result<raft::Raft::SnapshotPiece> Member::read_piece(const raft::PieceWanted& wanted) {
-  Result<raft::Raft::SnapshotPiece> piece = state_.read_piece(wanted);
+Task<Result<raft::Raft::SnapshotPiece>> Member::read_piece(raft::PieceWanted wanted) {
+  Result<raft::Raft::SnapshotPiece> piece = co_await state_.read_piece(wanted);
   if (!piece.ok()) fail(piece.error());
-  return piece;
+  co_return piece;
 }
 
 void Member::receive(raft::Message message) {

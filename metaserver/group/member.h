@@ -34,7 +34,7 @@ struct MemberOptions {
   std::size_t checkpoint_bytes = 0;  // of un-flushed state, or of log: the state is flushed
   /// A group keeps so many entries for members that are away for a moment: they need no snapshot then.
   LogIndex entries_kept = 20'000;
-  std::size_t piece_size = 128u << 10;  // of a snapshot. The loop reads it from the disk
+  std::size_t piece_size = 128u << 10;  // of a snapshot
   raft::Options raft = {};
   raft::Observer* observer = nullptr;
 };
@@ -104,7 +104,7 @@ class Member final : private raft::StateMachine {
   Task<Result<void>> sync(LogIndex index);
 
   /// The state as of applied(). It must end while somebody listens.
-  Result<std::unique_ptr<KvView>> view_state();
+  Result<std::unique_ptr<ColdView>> view_state() { return state_.view(); }
   /// Copies the state into a store of that name, which is as of one entry of the log.
   Task<Result<void>> copy_state(std::string name, Sharing sharing);
   /// A checkpoint has taken the place of the state, and the dataservers may know of later changes: no epoch up to this
@@ -136,7 +136,7 @@ class Member final : private raft::StateMachine {
   Result<void> apply_one(LogIndex index, const raft::Entry& entry);
   void on_standing(const raft::Standing& standing) override;
   void on_failure(const Error& error) override { fail(error); }
-  Result<raft::Raft::SnapshotPiece> read_piece(const raft::PieceWanted& wanted) override;
+  Task<Result<raft::Raft::SnapshotPiece>> read_piece(raft::PieceWanted wanted) override;
   Result<void> write_piece(raft::Store::Piece piece) override { return state_.write_piece(std::move(piece)); }
   Task<Result<void>> sync_pieces() override { return state_.sync_pieces(); }
   Task<Result<void>> install(raft::SnapshotMark mark) override;

@@ -15,6 +15,7 @@
 #include "metaserver/group/gone_files.h"
 #include "metaserver/group/import.h"
 #include "metaserver/group/way_back.h"
+#include "metaserver/namespace/cold_view.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/namespace/records/state_keys.h"
 
@@ -51,15 +52,17 @@ Result<DirectoryEntry> find_checkpoint(Disk& disk, const std::string& name) {
 
 /// Reads all of it: damage is found before anything is replaced.
 Task<Result<void>> read_all(Env& env, Kv* kv) {
+  ColdView view(*kv, kv->view());
   std::string next;
   do {
     std::size_t count = 0;
     const std::string begin = std::exchange(next, {});
-    MENDFS_CO_TRY_VOID(kv->scan(begin, {}, [&](std::string_view key, std::string_view) {
+    ColdView::Visit pass = [&](std::string_view key, std::string_view) {
       if (++count <= page_size(kReadAtOnce)) return true;
       next = key;
       return false;
-    }));
+    };
+    MENDFS_CO_TRY_VOID(co_await view.scan(begin, std::string(), std::move(pass)));
     co_await sleep_for(env.loop, Duration(0));
   } while (!next.empty());
   co_return Result<void>();

@@ -42,30 +42,31 @@ Result<void> StateKeeper::renew() {
   return names_->load();
 }
 
-Result<raft::Raft::SnapshotPiece> StateKeeper::read_piece(const raft::PieceWanted& wanted) {
-  Outgoing& outgoing = outgoing_[wanted.member];
-  outgoing.asked = env_.loop.now();
-  const bool is_known = wanted.offset > 0 && wanted.index == outgoing.last.index;
-  if (is_known && wanted.offset == outgoing.last.offset) return outgoing.last;
-  if (!is_known || !outgoing.view || wanted.offset != outgoing.end()) {
-    MENDFS_TRY_VOID(names_->commit());
-    outgoing.view = kv_->view();
-    outgoing.next_key.clear();
-    outgoing.last = {.index = names_->applied_index()};
-  }
-  MENDFS_TRY_VOID(next_piece(outgoing));
-  return outgoing.last;
+Result<std::unique_ptr<ColdView>> StateKeeper::view() {
+  MENDFS_TRY(std::unique_ptr<KvView> fixed, names_->view());
+  return std::make_unique<ColdView>(*kv_, std::move(fixed));
 }
 
-Result<void> StateKeeper::next_piece(Outgoing& outgoing) {
-  MENDFS_TRY(const protocol::StatePiece entries,
-             protocol::read_state_piece(*outgoing.view, outgoing.next_key, piece_size_));
-  outgoing.last = {.index = outgoing.last.index,
-                   .offset = outgoing.end(),
-                   .bytes = pack(entries),
-                   .is_last = outgoing.next_key.empty()};
+Task<Result<raft::Raft::SnapshotPiece>> StateKeeper::read_piece(raft::PieceWanted wanted) {
+  Outgoing& kept = outgoing_[wanted.member];
+  kept.asked = env_.loop.now();
+  const bool is_known = wanted.offset > 0 && wanted.index == kept.last.index;
+  if (is_known && wanted.offset == kept.last.offset) co_return kept.last;
+  // It is taken out while it waits for the disk, as forget_outgoing() may run meanwhile.
+  Outgoing outgoing = std::move(kept);
+  outgoing_.erase(wanted.member);
+  if (!is_known || !outgoing.view || wanted.offset != outgoing.end()) {
+    MENDFS_CO_TRY(outgoing.view, view());
+    outgoing.next_key.clear();
+    outgoing.last = raft::Raft::SnapshotPiece();
+    outgoing.last.index = names_->applied_index();
+  }
+  MENDFS_CO_TRY(const protocol::StatePiece entries, co_await outgoing.view->read_piece(outgoing.next_key, piece_size_));
+  outgoing.last.offset = outgoing.end();
+  outgoing.last.bytes = pack(entries);
+  outgoing.last.is_last = outgoing.next_key.empty();
   if (outgoing.last.is_last) outgoing.view.reset();
-  return {};
+  co_return (outgoing_[wanted.member] = std::move(outgoing)).last;
 }
 
 void StateKeeper::forget_outgoing() {

@@ -12,6 +12,7 @@
 #include "env/env.h"
 #include "env/mutex.h"
 #include "metaserver/log/log.h"
+#include "metaserver/namespace/cold_view.h"
 #include "metaserver/namespace/namespace.h"
 #include "metaserver/raft/raft.h"
 
@@ -28,7 +29,11 @@ class StateKeeper {
   /// Whatever is kept in memory is read anew. References to names() end.
   Result<void> renew();
 
-  Result<raft::Raft::SnapshotPiece> read_piece(const raft::PieceWanted& wanted);
+  /// The state as it is now. The view ends before install().
+  Result<std::unique_ptr<ColdView>> view();
+
+  /// See StateMachine.
+  Task<Result<raft::Raft::SnapshotPiece>> read_piece(raft::PieceWanted wanted);
   /// Ends the views for members that have given up: as long as there is one, the store keeps what is overwritten.
   void forget_outgoing();
   Result<void> write_piece(raft::Store::Piece piece);
@@ -40,14 +45,13 @@ class StateKeeper {
   /// A snapshot on its way to a member.
   struct Outgoing {
     Time asked{};
-    std::unique_ptr<KvView> view;         // null: all of it has been read
+    std::unique_ptr<ColdView> view;       // null: all of it has been read
     std::string next_key;                 // where the piece after `last` begins
     raft::Raft::SnapshotPiece last = {};  // the piece that may have to be sent again
     std::uint64_t end() const { return last.offset + last.bytes.size(); }
   };
 
   Result<void> open_store();
-  Result<void> next_piece(Outgoing& outgoing);
   Task<void> flush_pieces();
 
   Env& env_;

@@ -104,7 +104,8 @@ Task<Result<std::vector<protocol::CutRecord>>> find_untold_in_checkpoint(Env& en
   if (!own || own->cluster != cluster || epoch < accepted_here(env.disk)) co_return records;
   for (const auto queue : {&Namespace::unacknowledged_cuts, &Namespace::deletions}) {
     for (InodeNumber after = 0;;) {
-      MENDFS_CO_TRY(std::vector<PendingCuts> page, (saved.*queue)(after, page_size(kUntoldAtOnce)));
+      const auto read_page = [&] { return (saved.*queue)(after, page_size(kUntoldAtOnce)); };
+      MENDFS_CO_TRY(std::vector<PendingCuts> page, co_await saved.without_blocking(read_page));
       if (page.empty()) break;
       after = page.back().inode;
       for (PendingCuts& file : page) {
@@ -126,7 +127,10 @@ Task<Result<OnlyInCheckpoint>> find_only_in_checkpoint(Env& env, Namespace& pres
   MENDFS_CO_TRY_VOID(count_lacking_snapshots(saved, present, only));
   TreeWalk walk(saved);
   while (!walk.is_done() && env.loop.now() < deadline) {
+    co_await walk.load();
     MENDFS_CO_TRY(const std::vector<TreeWalk::Entry> entries, walk.next());
+    const auto read_own = [&](const TreeWalk::Entry& entry) { return present.record(entry.attributes.inode); };
+    co_await present.load_each(entries, read_own);
     for (const TreeWalk::Entry& entry : entries) MENDFS_CO_TRY_VOID(count_lacking_file(entry, present, only));
     co_await turn_for_long(env.loop);
   }

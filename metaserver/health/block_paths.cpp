@@ -149,8 +149,9 @@ Task<void> BlockPaths::search_snapshots(Candidates* candidates, Time end) {
 
 Task<void> BlockPaths::search_trash(Candidates* candidates, Time end) {
   for (std::uint64_t after = 0; leading_.loop.now() < end && !are_all_tops(*candidates);) {
-    const Result<std::vector<TrashRecord>> entries =
-        leading_.names.trash_after(after, page_size(kRecordsSearchedAtOnce));
+    const auto read_page = [&] { return leading_.names.trash_after(after, page_size(kRecordsSearchedAtOnce)); };
+    const auto read_more = [&](const TrashRecord& entry) { return leading_.names.attributes(entry.inode); };
+    const Result<std::vector<TrashRecord>> entries = co_await leading_.names.without_blocking(read_page, read_more);
     if (!entries.ok() || entries->empty()) break;
     after = entries->back().id;
     for (const TrashRecord& entry : *entries) {

@@ -134,13 +134,14 @@ Task<Result<void>> DamageSurvey::count_all() {
   for (const auto& [number, places] : unmended_) gone.insert(number);
   for (InodeNumber after = 0;;) {
     co_await turn_for_long(leading_.loop);
-    MENDFS_CO_TRY(std::vector<protocol::Attributes> files,
-                  leading_.names.inodes(after, page_size(kFilesSurveyedAtOnce)));
-    if (files.empty()) break;
-    after = files.back().inode;
-    files_walked_ += files.size();
+    const auto read_page = [&] { return leading_.names.inodes(after, page_size(kFilesSurveyedAtOnce)); };
+    const auto read_more = [&](const protocol::Attributes& file) { return leading_.names.has_a_path(file); };
+    MENDFS_CO_TRY(InodePage files, co_await leading_.names.without_blocking(read_page, read_more));
+    if (files.last == 0) break;
+    after = files.last;
+    files_walked_ += files.inodes.size();
     for (const protocol::Attributes& file : files) gone.erase(file.data());
-    MENDFS_CO_TRY_VOID(co_await count_page(std::move(files)));
+    MENDFS_CO_TRY_VOID(co_await count_page(std::move(files.inodes)));
   }
   for (const InodeNumber number : gone) unmended_.erase(number);
   news_counted_ = news;

@@ -45,9 +45,11 @@ LayerKeeper::LayerKeeper(Leading& leading, const RestoreGate& gate, SlotCalls& c
 Task<Result<Progress>> LayerKeeper::step() {
   Progress progress{.waits_for = retried_reason_};
   for (InodeNumber after = 0;;) {
+    const auto read_page = [&] {
+      return leading_.names.untidy_layers(after, page_size(kLayersAtOnce), leading_.loop.wall_now());
+    };
+    MENDFS_CO_TRY(std::vector<TidyLayer> page, co_await leading_.names.without_blocking(read_page));
     MENDFS_CO_TRY_VOID(leading_.read_only.check());
-    MENDFS_CO_TRY(std::vector<TidyLayer> page,
-                  leading_.names.untidy_layers(after, page_size(kLayersAtOnce), leading_.loop.wall_now()));
     after = page.size() < page_size(kLayersAtOnce) ? 0 : page.back().layer;
     MENDFS_CO_TRY_VOID(add_unqueued_merges(page));
     if (progress.waits_for.empty()) progress.waits_for = reason_to_wait(page);

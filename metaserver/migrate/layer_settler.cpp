@@ -29,8 +29,8 @@ LayerSettler::LayerSettler(Leading& leading, SlotCalls& calls)
            [this] { return step(); }) {}
 
 Task<Result<Progress>> LayerSettler::step() {
-  MENDFS_CO_TRY(std::vector<InodeRecord> page,
-                leading_.names.unsettled_copies(after_, page_size(kCopiesSettledAtOnce)));
+  const auto read_page = [&] { return leading_.names.unsettled_copies(after_, page_size(kCopiesSettledAtOnce)); };
+  MENDFS_CO_TRY(std::vector<InodeRecord> page, co_await leading_.names.without_blocking(read_page));
   const bool is_last = page.size() < page_size(kCopiesSettledAtOnce);
   const bool is_first = std::exchange(after_, is_last ? 0 : page.back().inode()) == 0;
   // Each ring goes on by itself, so a dataserver that is away delays only its own files.

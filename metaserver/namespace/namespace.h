@@ -103,6 +103,14 @@ struct TrashedList {
   std::vector<std::uint64_t> ids;  // the oldest first
 };
 
+/// Inodes in their order. A page may have none, and yet not be the last one.
+struct InodePage {
+  std::vector<protocol::Attributes> inodes;
+  InodeNumber last = 0;  // the next page begins behind it. 0: there are no more
+  auto begin() const { return inodes.begin(); }
+  auto end() const { return inodes.end(); }
+};
+
 class Namespace {
  public:
   /// `kv` is the state's alone. Requires: load() before anything else.
@@ -140,6 +148,16 @@ class Namespace {
   auto without_blocking(Read read) {
     return state_.without_blocking(std::move(read));
   }
+  /// The same for a page. With the answer, what `read_more` needs for each of its items is in memory too.
+  template <class Read, class ReadMore>
+  auto without_blocking(Read read_page, ReadMore read_more) {
+    return without_blocking([read_page, read_more] {
+      auto page = read_page();
+      if (page.ok())
+        for (const auto& item : *page) (void)read_more(item);
+      return page;
+    });
+  }
   /// Brings into memory what `read` needs for each of the items. All that is missing is loaded together.
   template <class Item, class Read>
   Task<void> load_each(std::vector<Item> items, Read read) {
@@ -165,9 +183,8 @@ class Namespace {
   /// Of a directory, without a slash at its end.
   Result<std::string> path_of(InodeNumber directory) { return paths_.path_of(state_, directory); }
   Result<std::uint64_t> inode_count();  // Folders count too. The number of files is in the sums of the root.
-  /// Up to `count_max` inodes above `after`, in their order, with layers and files without a name. It reads past any
-  /// number of deleted ones, and leaves them out. Empty: there are no more.
-  Result<std::vector<protocol::Attributes>> inodes(InodeNumber after, std::size_t count_max);
+  /// Looks at up to `count_max` inodes above `after`, with layers and files without a name. It leaves out deleted ones.
+  Result<InodePage> inodes(InodeNumber after, std::size_t count_max);
   /// The greatest inode ever made.
   Result<InodeNumber> inode_high();
   Result<std::uint64_t> epoch();

@@ -59,11 +59,11 @@ InodeNumber Numbers::next_given_page(InodeNumber first) const {
   return last == last_given.end() ? end : NumberPage::first_of(std::max(first, first_in_epoch_of(*last)));
 }
 
-Result<NumberWalk> NumberWalk::begin(Namespace& names) {
+Result<NumberWalk> NumberWalk::begin(Namespace& names, std::unique_ptr<ColdView> view) {
   NumberWalk walk;
   walk.names_ = &names;
   Numbers& numbers = walk.numbers_;
-  MENDFS_TRY(walk.view_, names.view());
+  walk.view_ = std::move(view);
   MENDFS_TRY(numbers.given_up, names.numbers_given_up());
   MENDFS_TRY(numbers.inode_count, names.inode_count());
   MENDFS_TRY(const InodeNumber high, names.inode_high());
@@ -73,11 +73,11 @@ Result<NumberWalk> NumberWalk::begin(Namespace& names) {
   return walk;
 }
 
-Result<void> NumberWalk::step() {
+Task<Result<void>> NumberWalk::step() {
   std::size_t count = 0;
   bool is_readable = true;
   const std::string end = keys::after_prefix(std::string(1, keys::kInodeTag));
-  const Result<void> read = view_->scan(keys::inode(next_), end, [&](std::string_view key, std::string_view value) {
+  ColdView::Visit add = [&](std::string_view key, std::string_view value) {
     const Result<InodeRecord> record = unpack<InodeRecord>(value);
     is_readable = record.ok() && key == keys::inode(record->inode());
     if (!is_readable) return false;
@@ -86,11 +86,12 @@ Result<void> NumberWalk::step() {
     if (record->deleting) --numbers_.given_up;
     next_ = record->inode() + 1;
     return ++count < page_size(kInodesInStep);
-  });
-  if (!read.ok()) return names_->damaged(read.error().message);
-  if (!is_readable) return names_->damaged("the metadata store holds an inode that cannot be read");
+  };
+  const Result<void> read = co_await view_->scan(keys::inode(next_), end, std::move(add));
+  if (!read.ok()) co_return names_->damaged(read.error().message);
+  if (!is_readable) co_return names_->damaged("the metadata store holds an inode that cannot be read");
   if (count < page_size(kInodesInStep)) view_.reset();
-  return {};
+  co_return Result<void>();
 }
 
 }  // namespace mendfs::metaserver

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "block/number_page.h"
-#include "env/kv.h"
+#include "metaserver/namespace/cold_view.h"
 #include "metaserver/namespace/namespace.h"
 
 namespace mendfs::metaserver {
@@ -39,18 +39,18 @@ struct Numbers {
 
 class NumberWalk {
  public:
-  /// The moment is that of Namespace::applied_index() now. The walk ends before the namespace's store does.
-  static Result<NumberWalk> begin(Namespace& names);
+  /// Requires: `view` is as of Namespace::applied_index() now. That is the moment.
+  static Result<NumberWalk> begin(Namespace& names, std::unique_ptr<ColdView> view);
 
   bool is_done() const { return view_ == nullptr; }
   /// Reads some hundred inodes.
-  Result<void> step();
+  Task<Result<void>> step();
   /// Requires: is_done().
   Numbers take() { return std::move(numbers_); }
 
  private:
   const Namespace* names_ = nullptr;
-  std::unique_ptr<KvView> view_;
+  std::unique_ptr<ColdView> view_;
   InodeNumber next_ = 0;
   Numbers numbers_;
 };

@@ -189,26 +189,28 @@ Result<FormerAddresses> Namespace::former_addresses(Slot slot) {
 
 Result<std::optional<ClusterRecord>> Namespace::cluster() { return state_.get_record<ClusterRecord>(keys::cluster()); }
 
-Result<std::vector<protocol::Attributes>> Namespace::inodes(InodeNumber after, std::size_t count_max) {
+Result<InodePage> Namespace::inodes(InodeNumber after, std::size_t count_max) {
   std::vector<InodeRecord> records;
   bool readable = true;
   const std::string end = keys::after_prefix(std::string(1, keys::kInodeTag));
   MENDFS_TRY_VOID(state_.scan(keys::inode(after + 1), end, [&](std::string_view, std::string_view value) {
     Result<InodeRecord> record = unpack<InodeRecord>(value);
     readable = record.ok();
-    if (readable && !record->deleting) records.push_back(std::move(*record));
+    if (readable) records.push_back(std::move(*record));
     return readable && records.size() < count_max;
   }));
   if (!readable) return state_.damaged("the metadata store holds an inode that cannot be read");
-  std::vector<protocol::Attributes> found;
-  found.reserve(records.size());
+  InodePage found;
+  found.inodes.reserve(records.size());
   // Others wait for so many at once.
   constexpr std::size_t kLayersMax = 16384;
   std::size_t layers = 0;
   for (InodeRecord& record : records) {
+    found.last = record.inode();
+    if (record.deleting) continue;
     MENDFS_TRY_VOID(resolve_layers(state_, record));
     layers += record.attributes.below.size();
-    found.push_back(std::move(record.attributes));
+    found.inodes.push_back(std::move(record.attributes));
     if (layers >= page_size(kLayersMax)) break;
   }
   return found;

@@ -24,6 +24,12 @@ Result<void> TreeWalk::add_snapshots(const Directory& folder) {
 
 Task<void> TreeWalk::load() {
   const Directory& at = left_.back();
+  const auto read_snapshots = [&] { return names_.snapshots_of(at.inode); };
+  const auto read_top = [&](const SnapshotRecord& snapshot) {
+    return snapshot.state == SnapshotState::Shown && names_.directory_in(snapshot, at.inode).ok();
+  };
+  if (snapshots_ == Snapshots::Walked && at.cookie == 0)
+    (void)co_await names_.without_blocking(read_snapshots, read_top);
   (void)co_await names_.without_blocking([&] { return names_.read_directory(at.inode, at.cookie, kPageSize); });
 }
 

@@ -161,9 +161,9 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
   MENDFS_CO_TRY(const TrashTotals trash, leading_.names.trash_totals());
   std::uint32_t copies_in_trash = 0;
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(const std::vector<protocol::Attributes> inodes,
-                  leading_.names.inodes(after, page_size(kInodesAtOnce)));
-    if (inodes.empty()) break;
+    const auto read_page = [&] { return leading_.names.inodes(after, page_size(kInodesAtOnce)); };
+    MENDFS_CO_TRY(const InodePage inodes, co_await leading_.names.without_blocking(read_page));
+    if (inodes.last == 0) break;
     for (const protocol::Attributes& found : inodes) {
       if (!S_ISREG(found.mode) && !S_ISDIR(found.mode)) continue;
       MENDFS_CO_TRY(const Redundancy setting, leading_.names.setting_of(found.layout));
@@ -182,7 +182,7 @@ Task<Result<void>> ServerKeeper::limit_copies(std::uint32_t server_count) {
           "copies (mend set --copies N FOLDER) and wait until the files are migrated",
           what, copies, copies == 1 ? "" : "s", server_count));
     }
-    after = inodes.back().inode;
+    after = inodes.last;
     co_await turn_for_long(leading_.loop);
   }
   if (copies_in_trash > 0)

@@ -107,12 +107,18 @@ void Replica::act(Output output) {
     has_news_ = has_news_ || !entries->empty();
     raft_.entries_read(wanted.member, wanted.first, std::move(*entries));
   }
-  for (const PieceWanted& wanted : output.pieces_wanted) {
-    Result<Raft::SnapshotPiece> piece = world_.machine.read_piece(wanted);
-    if (!piece.ok()) continue;  // it is asked for again
-    raft_.piece_read(wanted.member, std::move(*piece));
-    has_news_ = true;
-  }
+  for (const PieceWanted& wanted : output.pieces_wanted)
+    if (awaiting_piece_.insert(wanted.member).second) piece_reads_.spawn(send_piece(wanted));
+}
+
+/// Raft asks again for a piece that does not come, and drops one that it no longer wants.
+Task<void> Replica::send_piece(PieceWanted wanted) {
+  Result<Raft::SnapshotPiece> piece = co_await world_.machine.read_piece(wanted);
+  awaiting_piece_.erase(wanted.member);
+  if (!piece.ok()) co_return;
+  raft_.pass_time(world_.loop.now());
+  raft_.piece_read(wanted.member, std::move(*piece));
+  drive();
 }
 
 void Replica::apply(Apply committed) {
@@ -214,6 +220,9 @@ Task<Result<void>> Replica::perform(std::vector<Store> batch) {
     while (!backlog_.empty()) (void)co_await backlog_ended_.next();
     MENDFS_CO_TRY_VOID(co_await world_.machine.sync_pieces());
     MENDFS_CO_TRY_VOID(co_await save(std::exchange(together, {})));
+    // A former leader may still be reading the old state.
+    piece_reads_.cancel_all();
+    awaiting_piece_.clear();
     MENDFS_CO_TRY_VOID(co_await world_.machine.install(std::move(*installed)));
   }
   co_return co_await save(std::move(together));

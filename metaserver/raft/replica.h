@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,8 +36,8 @@ class StateMachine {
   /// Final: the disk failed, and nothing more happens.
   virtual void on_failure(const Error& error) = 0;
 
-  /// See PieceWanted.
-  virtual Result<Raft::SnapshotPiece> read_piece(const PieceWanted& wanted) = 0;
+  /// See PieceWanted. It keeps the loop free. One call at a time runs for each member, and none during install().
+  virtual Task<Result<Raft::SnapshotPiece>> read_piece(PieceWanted wanted) = 0;
   /// See Store::piece.
   virtual Result<void> write_piece(Store::Piece piece) = 0;
   /// The pieces survive a power cut from then on.
@@ -99,6 +100,7 @@ class Replica {
 
   void drive();
   void act(Output output);
+  Task<void> send_piece(PieceWanted wanted);
   void apply(Apply committed);
   Task<void> apply_backlog();
   Index backlog_size() const;
@@ -127,7 +129,9 @@ class Replica {
   std::map<std::uint64_t, Promise<Result<void>>> reads_;
   std::optional<TimerId> timer_;
   Time timer_at_ = {};
-  Scope scope_;  // last: its coroutines use all of the above
+  std::set<MemberId> awaiting_piece_;
+  Scope piece_reads_;  // one for each of these members
+  Scope scope_;        // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::raft

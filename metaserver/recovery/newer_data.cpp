@@ -61,6 +61,7 @@ Task<Result<void>> NewerData::take() {
   Files files;
   std::uint64_t compared = 0;
   while (!walk.is_done()) {
+    co_await walk.load();
     MENDFS_CO_TRY(std::vector<TreeWalk::Entry> found, walk.next());
     for (TreeWalk::Entry& entry : found) {
       if (!S_ISREG(entry.attributes.mode)) continue;
@@ -95,7 +96,10 @@ Result<NewerData::KnownFile> NewerData::known_file(TreeWalk::Entry entry) {
 Task<Result<void>> NewerData::read_untold() {
   for (const auto queue : {&Namespace::unacknowledged_cuts, &Namespace::deletions}) {
     for (InodeNumber after = 0;;) {
-      MENDFS_CO_TRY(const std::vector<PendingCuts> page, (leading_.names.*queue)(after, page_size(kFilesAtOnce)));
+      const auto read_page = [&] { return (leading_.names.*queue)(after, page_size(kFilesAtOnce)); };
+      const auto read_more = [&](const PendingCuts& file) { return leading_.names.snapshot(file.inode); };
+      MENDFS_CO_TRY(const std::vector<PendingCuts> page,
+                    co_await leading_.names.without_blocking(read_page, read_more));
       if (page.empty()) break;
       after = page.back().inode;
       for (const PendingCuts& file : page) {
@@ -140,7 +144,8 @@ Task<Result<void>> NewerData::read_untold_of_saved() {
 Task<Result<void>> NewerData::drop_deleted_snapshots() {
   using Snapshots = std::map<SnapshotId, SnapshotRecord>;
   for (SnapshotId after = 0;;) {
-    MENDFS_CO_TRY(const Snapshots page, leading_.names.snapshots(after, page_size(kFilesAtOnce)));
+    const auto read_page = [&] { return leading_.names.snapshots(after, page_size(kFilesAtOnce)); };
+    MENDFS_CO_TRY(const Snapshots page, co_await leading_.names.without_blocking(read_page));
     if (page.empty()) co_return Result<void>();
     after = page.rbegin()->first;
     std::set<InodeNumber> ids;
@@ -165,7 +170,10 @@ Task<Result<void>> NewerData::drop_deleted_snapshots() {
 /// Its files may have expired since, or have been restored and changed.
 Task<Result<void>> NewerData::compare_trash() {
   for (std::uint64_t after = 0;;) {
-    MENDFS_CO_TRY(const std::vector<TrashRecord> entries, leading_.names.trash_after(after, page_size(kFilesAtOnce)));
+    const auto read_page = [&] { return leading_.names.trash_after(after, page_size(kFilesAtOnce)); };
+    const auto read_more = [&](const TrashRecord& entry) { return leading_.names.attributes(entry.inode); };
+    MENDFS_CO_TRY(const std::vector<TrashRecord> entries,
+                  co_await leading_.names.without_blocking(read_page, read_more));
     if (entries.empty()) co_return Result<void>();
     after = entries.back().id;
     Files files;
@@ -184,11 +192,12 @@ Task<Result<void>> NewerData::compare_trash() {
 /// Those that are only open, and frozen copies: they may have been cloned since, and their layers merged.
 Task<Result<void>> NewerData::compare_nameless() {
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(std::vector<protocol::Attributes> page, leading_.names.inodes(after, page_size(kFilesAtOnce)));
-    if (page.empty()) co_return Result<void>();
-    after = page.back().inode;
+    const auto read_page = [&] { return leading_.names.inodes(after, page_size(kFilesAtOnce)); };
+    MENDFS_CO_TRY(InodePage page, co_await leading_.names.without_blocking(read_page));
+    if (page.last == 0) co_return Result<void>();
+    after = page.last;
     Files files;
-    for (protocol::Attributes& attributes : page) {
+    for (protocol::Attributes& attributes : page.inodes) {
       if (attributes.link_count > 0 || !S_ISREG(attributes.mode) || protocol::is_layer(attributes.mode)) continue;
       MENDFS_CO_TRY(const InodeRecord record, leading_.names.record(attributes.inode));
       if (record.trash_count > 0) continue;
@@ -314,6 +323,11 @@ bool NewerData::is_news(const protocol::Truncate& truncate) {
 }
 
 Task<Result<void>> NewerData::find_former_bytes(Files* files) {
+  std::vector<InodeNumber> changed;
+  for (const KnownFile& file : *files)
+    if (file.is_moved() || file.now.is_deleted) changed.push_back(file.entry.attributes.inode);
+  const auto read_sharing = [this](InodeNumber inode) { return leading_.names.shares_bytes(inode); };
+  co_await leading_.names.load_each(std::move(changed), read_sharing);
   Files bytes;
   std::vector<KnownFile*> owners;
   std::set<InodeNumber> only_in_snapshots;

@@ -55,7 +55,8 @@ Task<Result<Progress>> Scheduler::step() {
 Task<Result<void>> Scheduler::follow_all() {
   Result<void> all;
   for (InodeNumber after = 0;;) {
-    MENDFS_CO_TRY(const auto page, leading_.names.schedules(after, page_size(kSchedulesAtOnce)));
+    const auto read_page = [&] { return leading_.names.schedules(after, page_size(kSchedulesAtOnce)); };
+    MENDFS_CO_TRY(const auto page, co_await leading_.names.without_blocking(read_page));
     if (page.empty()) co_return all;
     after = page.rbegin()->first;
     for (const auto& entry : page) {
@@ -68,17 +69,18 @@ Task<Result<void>> Scheduler::follow_all() {
   }
 }
 
-Result<std::vector<SnapshotRecord>> Scheduler::scheduled_of(InodeNumber folder) {
-  MENDFS_TRY(std::vector<SnapshotRecord> own, leading_.names.snapshots_of(folder));
+Task<Result<std::vector<SnapshotRecord>>> Scheduler::scheduled_of(InodeNumber folder) {
+  const auto read = [&] { return leading_.names.snapshots_of(folder); };
+  MENDFS_CO_TRY(std::vector<SnapshotRecord> own, co_await leading_.names.without_blocking(read));
   std::erase_if(own, [](const SnapshotRecord& snapshot) { return !snapshot.is_scheduled; });
-  return own;
+  co_return own;
 }
 
 Task<Result<void>> Scheduler::follow(InodeNumber folder) {
   const Mutex::Lock lock = co_await turn_.lock();
+  MENDFS_CO_TRY(std::vector<SnapshotRecord> taken, co_await scheduled_of(folder));
   MENDFS_CO_TRY(const protocol::Schedule schedule, leading_.names.schedule(folder));
   if (schedule.count() == 0) co_return Result<void>();
-  MENDFS_CO_TRY(std::vector<SnapshotRecord> taken, scheduled_of(folder));
   Result<void> done;
   if (is_snapshot_due(schedule, times_of(taken), leading_.loop.wall_now())) {
     TakeSnapshot command{folder, scheduled_name(leading_.loop.wall_now()), true};
@@ -90,7 +92,7 @@ Task<Result<void>> Scheduler::follow(InodeNumber folder) {
     // Expired snapshots are deleted even after a failure, since they may be its cause.
     if (!id.ok()) done = id.error();
     if (id.ok()) MENDFS_CO_TRY_VOID(co_await keeper_.until_shown(*id));
-    MENDFS_CO_TRY(taken, scheduled_of(folder));
+    MENDFS_CO_TRY(taken, co_await scheduled_of(folder));
   }
   // No old snapshot is deleted in favour of one that cannot be read yet.
   const auto is_pending = [](const SnapshotRecord& snapshot) { return snapshot.state == SnapshotState::Pending; };

@@ -22,7 +22,7 @@ class Scheduler {
   Task<Result<void>> follow_all();
   /// After Unavailable, it must be tried again.
   Task<Result<void>> follow(InodeNumber folder);
-  Result<std::vector<SnapshotRecord>> scheduled_of(InodeNumber folder);
+  Task<Result<std::vector<SnapshotRecord>>> scheduled_of(InodeNumber folder);
 
   Leading& leading_;
   const RunningClock& clock_;

@@ -92,7 +92,9 @@ SnapshotAnswers::Answer SnapshotAnswers::handle(Subject& subject, folder_op::Lis
   if (held && subject.is_admin()) page.held_by_snapshots = held->total;
   for (std::size_t size = 0;;) {
     using Some = std::map<SnapshotId, SnapshotRecord>;
-    MENDFS_CO_TRY(const Some some, leading_.names.snapshots(last, page_size(kLookedAtInTurn)));
+    const auto read_page = [&] { return leading_.names.snapshots(last, page_size(kLookedAtInTurn)); };
+    const auto read_more = [&](const Some::value_type& entry) { return leading_.names.path_of(entry.second.folder); };
+    MENDFS_CO_TRY(const Some some, co_await leading_.names.without_blocking(read_page, read_more));
     for (const auto& entry : some) {
       if (size >= kSnapshotPageBytes) {
         page.next = std::to_string(last);

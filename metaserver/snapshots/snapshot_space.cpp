@@ -88,7 +88,9 @@ Task<Result<SnapshotBytes>> SnapshotSpace::count_all() {
   SnapshotBytes held;
   Families families;
   for (std::string after;;) {
-    MENDFS_CO_TRY(std::vector<SavedFile> page, leading_.names.saved_files(after, page_size(kSavedFilesAtOnce)));
+    const auto read_page = [&] { return leading_.names.saved_files(after, page_size(kSavedFilesAtOnce)); };
+    const auto read_more = [&](const SavedFile& saved) { return leading_.names.attributes(saved.holder); };
+    MENDFS_CO_TRY(std::vector<SavedFile> page, co_await leading_.names.without_blocking(read_page, read_more));
     if (page.empty()) break;
     after = page.back().key;
     for (SavedFile& saved : page) {
@@ -134,9 +136,10 @@ Task<Result<void>> SnapshotSpace::count_family(InodeNumber lowest, std::vector<S
   std::vector<FileState> states;
   std::set<InodeNumber> numbers;
   std::uint64_t size = 0;
-  for (auto& [inode, snapshots] : members) {
+  for (const auto& member : members) {
     co_await turn_for_long(leading_.loop);
-    Result<FileState> state = state_of(inode, std::move(snapshots));
+    const auto read = [&] { return state_of(member.first, member.second); };
+    Result<FileState> state = co_await leading_.names.without_blocking(read);
     if (!state.ok()) continue;
     const protocol::FileRef& file = state->layers;
     // A live file may have left the family. And all of it may have been merged or moved meanwhile.

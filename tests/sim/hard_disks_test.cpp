@@ -3,7 +3,9 @@
 #include <set>
 #include <string>
 
+#include "answers/census.h"
 #include "answers/cluster_status.h"
+#include "metaserver/namespace/cold_view.h"
 #include "rpc/answer.h"
 #include "tests/sim/cluster/frozen_files.h"
 
@@ -157,11 +159,24 @@ struct ColdGroup {
     return *reply;
   }
   void remove_all() { REQUIRE(run(world, remove_path(*filesystem, "/old")).ok()); }
-  answers::ClusterStatus status() {
+  std::size_t leader() {
     std::size_t member = 0;
     const auto serves = [&] { return cluster.meta_host(member = (member + 1) % 3)->server().is_serving(); };
     REQUIRE(world.run_until(serves, 60s));
-    const Result<answers::ClusterStatus> found = run(world, cluster.meta_host(member)->server().status());
+    return member;
+  }
+  Result<rpc::Value> attempt(const std::string& method, std::vector<rpc::Value> parameters) {
+    const Address address = cluster.meta_address(leader());
+    return run(world, rpc::call(cluster.new_client().env().network, address, method, std::move(parameters),
+                                world.now() + 20s));
+  }
+  rpc::Value call(const std::string& method, std::vector<rpc::Value> parameters = {}) {
+    const Result<rpc::Value> answer = attempt(method, std::move(parameters));
+    REQUIRE(answer.ok());
+    return *answer;
+  }
+  answers::ClusterStatus status() {
+    const Result<answers::ClusterStatus> found = run(world, cluster.meta_host(leader())->server().status());
     REQUIRE(found.ok());
     return *found;
   }
@@ -225,6 +240,97 @@ TEST_CASE_METHOD(ColdGroup, "commands and jobs wait for no disk on a metaserver'
   }
   check_calm();
   CHECK(status().inodes < kNames / 10);
+}
+
+TEST_CASE_METHOD(ColdGroup, "walks wait for no disk on a metaserver's loop", "[hard_disks]") {
+  SECTION("the census of a new leader") {
+    chill();
+    world.run_for(80s);
+    CHECK(rpc::from_value<answers::CensusStatus>(call("census.status"))->inodes > kNames);
+  }
+  SECTION("an export") {
+    chill();
+    const rpc::Value piece = call("checkpoint.read", {call("checkpoint.export"), 0});
+    CHECK(piece.get<rpc::Struct>()->at("bytes").get<rpc::Bytes>()->bytes.size() > 50 * kNames);
+  }
+  SECTION("ns.list") {
+    chill();
+    CHECK(call("ns.list", {"/old"}).get<rpc::Array>()->size() == kNames);
+  }
+  SECTION("what a loss would hit") {
+    chill();
+    call("ns.loss", {rpc::Value(rpc::Array{0, 1})});
+  }
+  SECTION("what a loss has hit") {
+    ask(folder_op::Set{{.trash = Duration(1h).count()}});
+    remove_all();
+    chill();
+    for (const Slot slot : {0U, 1U}) cluster.data(slot).kill();
+    world.run_for(5s);
+    call(GENERATE("ring.health", "ns.damaged_trash"));
+  }
+  SECTION("a drain to fewer servers than copies") {
+    REQUIRE(run(world, make_path(*filesystem, "/last", S_IFDIR | 0755)).ok());
+    call("ns.set_redundancy", {"/last", 3, 0, 0});
+    chill();
+    const Result<rpc::Value> drained = attempt("ring.drain_server", {2});
+    REQUIRE(!drained.ok());
+    CHECK_THAT(drained.error().message, Catch::Contains("/last/ needs 3"));
+  }
+  SECTION("a schedule") {
+    for (std::size_t i = 0; i < kNames / 2; ++i) ask(folder_op::CreateSnapshot{std::to_string(i)});
+    ask(folder_op::ScheduleSnapshots{{.hourly = 1}});
+    const std::uint64_t before_start = blocking_reads();
+    chill();
+    // A start reads single records, on each member.
+    CHECK(reads_before - before_start < kNames / 3);
+  }
+  check_calm();
+}
+
+TEST_CASE_METHOD(FrozenFiles, "a restore waits for no disk on the metaserver's loop", "[hard_disks]") {
+  constexpr std::size_t kNames = 200;
+  ask_folder(folder_request(folder_op::Set{{.trash = Duration(1h).count()}}));
+  for (std::size_t i = 0; i < 2 * kNames; ++i)
+    REQUIRE(run(world, make_path(*filesystem, "/" + std::to_string(i), S_IFREG | 0644, "x")).ok());
+  for (std::size_t i = 0; i < kNames; ++i) remove(std::to_string(i));
+  world.run_for(10s);
+  const std::string checkpoint = make_checkpoint();
+  restore(checkpoint);
+  CHECK(cluster.meta().kv().blocking_reads() < kNames / 2);
+}
+
+TEST_CASE("a cold view has the entries of its moment, and loads each span once", "[hard_disks]") {
+  constexpr int kKeys = 5000;
+  const auto key_of = [](int number) { return std::to_string(10'000 + number); };
+  SimWorld world(1);
+  SimKvFactory& stores = world.process("p").kv();
+  std::unique_ptr<Kv> kv = std::move(*stores.open("state"));
+  KvBatch batch;
+  for (int i = 0; i < kKeys; ++i) batch.put(key_of(i), "old");
+  REQUIRE(kv->apply(batch).ok());
+  REQUIRE(run(world, kv->checkpoint()).ok());
+  kv.reset();
+  kv = std::move(*stores.open("state"));
+  metaserver::ColdView view(*kv, kv->view());
+  batch.clear();
+  for (int i = 0; i < 600; ++i) {
+    batch.put(key_of(500) + key_of(i), "new");
+    batch.put(key_of(1000 + i), "new");
+    batch.remove(key_of(2000 + i));
+    batch.remove(key_of(kKeys - i));
+  }
+  REQUIRE(kv->apply(batch).ok());
+  std::string next_key;
+  for (int i = 0; i < kKeys;) {
+    const Result<protocol::StatePiece> piece = run(world, view.read_piece(next_key, 800));
+    // A piece that is read again must be the same, whatever was loaded.
+    REQUIRE(piece->size() == 100);
+    for (const protocol::StateEntry& entry : *piece) REQUIRE(entry.key + entry.value == key_of(i++) + "old");
+  }
+  CHECK(next_key.empty());
+  CHECK(stores.blocking_reads() == 0);
+  CHECK(stores.loads() <= kKeys / 256);
 }
 
 }  // namespace mendfs::sim::hard_disks_test

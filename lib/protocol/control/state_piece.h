@@ -1,7 +1,6 @@
 // The metadata in pieces, as it travels to another metaserver or into an export: its keys and values in their order.
 #pragma once
 
-#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -21,9 +20,6 @@ struct StateEntry {
 };
 using StatePiece = std::vector<StateEntry>;
 
-/// Reads entries from `next_key` on, until they have `size` bytes. Then `next_key` is where the next piece begins, or
-/// empty behind the last one.
-Result<StatePiece> read_state_piece(KvView& view, std::string& next_key, std::size_t size);
 Result<void> write_state_piece(Kv& kv, StatePiece piece);
 
 }  // namespace mendfs::protocol

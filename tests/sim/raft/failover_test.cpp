@@ -63,6 +63,35 @@ TEST_CASE("members with slow disks elect a leader too", "[failover]") {
   }
 }
 
+TEST_CASE("a leader sends a cold state without reading it on its loop", "[failover]") {
+  constexpr std::uint64_t kNumbers = 2000;
+  SimGroup group(1, 3);
+  group.settings().checkpoint_bytes = 4096;
+  group.found({0, 1, 2});
+  group.run_for(std::chrono::seconds(5));
+  group.kill(2);
+  group.run_for(std::chrono::seconds(5));
+  for (std::uint64_t number = 1; number <= kNumbers; ++number) {
+    group.call(group.leader().value(), {.number = number}, [](std::optional<std::uint64_t>) {});
+    group.run_for(std::chrono::milliseconds(5));
+  }
+  for (const Host host : {0, 1}) {
+    group.kill(host);
+    group.start(host);
+  }
+  group.run_for(std::chrono::seconds(5));
+  const Host leader = group.leader().value();
+  const SimKvFactory& stores = group.process(leader).kv();
+  const std::uint64_t blocking_reads = stores.blocking_reads();
+  const std::uint64_t loads = stores.loads();
+  group.start(2);
+  group.run_for(std::chrono::seconds(5));
+  CHECK(stores.blocking_reads() == blocking_reads);
+  CHECK(stores.loads() > loads);
+  CHECK(group.leader() == leader);
+  CHECK(group.member(2)->places().size() == kNumbers);
+}
+
 TEST_CASE("a leader that hands over leaves no gap", "[failover]") {
   const std::vector<double> seconds = sorted_times(3, kQuick, [](SimGroup& group, Host leader) {
     const Host next = (leader + 1) % 3;

@@ -47,7 +47,12 @@ class SimKvView : public KvView {
   }
   ~SimKvView() override { --store_->views; }
   Result<void> scan(std::string_view begin, std::string_view end, const Visit& visit) override {
-    scan_map(map_, begin, end, visit, read_page_);
+    // It shares its pages with the store.
+    const auto read_and_visit = [&](std::string_view key, std::string_view value) {
+      if (store_->cold.contains(key) && ++store_->blocking_reads % SimKvFactory::kEntriesOfPage == 0) read_page_();
+      return visit(key, value);
+    };
+    scan_map(map_, begin, end, std::cref(read_and_visit), [] {});
     return {};
   }
 

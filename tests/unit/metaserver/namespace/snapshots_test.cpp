@@ -160,7 +160,7 @@ TEST_CASE_METHOD(SnapshotsFixture, "a snapshot stays what a walk saw, whatever i
   delete_orphans();
   for (const char tag : {keys::kSavedTag, keys::kFiledTag, keys::kSnapshotTag, keys::kSnapshotSlotTag})
     CHECK(count_keys(tag) == 0);
-  const std::vector<Attributes> all = *names->inodes(0, SIZE_MAX);
+  const std::vector<Attributes> all = names->inodes(0, SIZE_MAX)->inodes;
   for (const Attributes& inode : all) CHECK((inode.link_count > 0 || protocol::is_layer(inode.mode)));
 }
 

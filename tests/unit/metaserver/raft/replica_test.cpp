@@ -61,12 +61,14 @@ class Node : public StateMachine {
   Task<void> load() override { return sleep_for(process_.loop(), std::chrono::milliseconds(8)); }
   void on_standing(const Standing& now) override { standing = now; }
   void on_failure(const Error& error) override { FAIL(error.message); }
-  Result<Raft::SnapshotPiece> read_piece(const PieceWanted& wanted) override {
+  Task<Result<Raft::SnapshotPiece>> read_piece(PieceWanted wanted) override {
     if (wanted.offset == 0) outgoing_ = {applied, pack(list)};
-    return Raft::SnapshotPiece{.index = outgoing_.first,
-                               .offset = wanted.offset,
-                               .bytes = outgoing_.second.substr(wanted.offset, 100),
-                               .is_last = wanted.offset + 100 >= outgoing_.second.size()};
+    Raft::SnapshotPiece piece{.index = outgoing_.first,
+                              .offset = wanted.offset,
+                              .bytes = outgoing_.second.substr(wanted.offset, 100),
+                              .is_last = wanted.offset + 100 >= outgoing_.second.size()};
+    co_await load();
+    co_return piece;
   }
   Result<void> write_piece(Store::Piece piece) override {
     if (piece.offset == 0) incoming_.clear();
