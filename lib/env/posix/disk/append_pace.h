@@ -24,6 +24,7 @@ class AppendPace {
 
   /// Call it before each large append.
   bool goes_past_cache(std::size_t size) {
+    if (is_sync_slow_) return false;
     if (pause_left_ == 0) return true;
     pause_left_ -= std::min<std::uint64_t>(pause_left_, size);
     return false;
@@ -34,6 +35,11 @@ class AppendPace {
     if (saved_ < kSavedMax) return;
     saved_ = kSavedMax;
     next_pause_ = kPauseMin;
+  }
+  /// A trial of a failing device can hold the loop for half a minute. Its syncs tell as much, and cost the loop
+  /// nothing.
+  void record_synced(std::size_t size, Duration took) {
+    is_sync_slow_ = took > kSlowSync + kPerByte * static_cast<std::int64_t>(size);
   }
   /// Sends appends through the cache for a while. Call it when the time is used up, or the filesystem has refused.
   void pause() {
@@ -48,10 +54,12 @@ class AppendPace {
   /// afterwards.
   static constexpr Duration kSavedAtFirst = std::chrono::milliseconds(20);
   static constexpr Duration kSavedMax = std::chrono::milliseconds(100);
+  static constexpr Duration kSlowSync = std::chrono::milliseconds(250);
 
   Duration saved_ = kSavedAtFirst;
   std::uint64_t pause_left_ = 0;
   std::uint64_t next_pause_ = kPauseMin;
+  bool is_sync_slow_ = false;
 };
 
 }  // namespace mendfs

@@ -61,6 +61,14 @@ Result<void> sync_descriptor(const FileDescriptor& descriptor, const std::string
   return {};
 }
 
+/// The next append changes the last page. If that were on its way, a hard disk would seek back to write it once more.
+void write_out_whole_pages(const FileDescriptor& descriptor) {
+  struct stat status {};
+  if (::fstat(descriptor.get(), &status) != 0) return;
+  const off_t size = status.st_size - status.st_size % static_cast<off_t>(page_cache::page_size());
+  (void)::sync_file_range(descriptor.get(), 0, size, SYNC_FILE_RANGE_WRITE);
+}
+
 }  // namespace
 
 Error failure(const char* operation, const std::string& name) {
@@ -145,6 +153,7 @@ Task<Result<void>> PosixFile::sync() {
   Loop& loop = loop_;
   ThreadPool& threads = threads_;
   SyncPace& pace = sync_pace_;
+  AppendPace& append_pace = append_pace_;
   const std::shared_ptr<std::size_t> unsynced = unsynced_size_;
   std::function<Result<void>()> job = [descriptor = descriptor_, name = name_] {
     return sync_descriptor(*descriptor, name);
@@ -158,7 +167,9 @@ Task<Result<void>> PosixFile::sync() {
   } else {
     synced = co_await run_on(threads, loop, std::move(job));
   }
-  pace.note(size, loop.now() - began);
+  const Duration took = loop.now() - began;
+  pace.note(size, took);
+  append_pace.record_synced(size, took);
   co_return synced;
 }
 
@@ -209,7 +220,7 @@ void PosixFile::start_writeback() {
   dirty_size_ = 0;
   ++*writebacks_;
   threads_.submit([descriptor = descriptor_, count = writebacks_] {
-    (void)::sync_file_range(descriptor->get(), 0, 0, SYNC_FILE_RANGE_WRITE);
+    write_out_whole_pages(*descriptor);
     --*count;
   });
 }

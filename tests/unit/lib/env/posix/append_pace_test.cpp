@@ -51,5 +51,14 @@ TEST_CASE("a filesystem that refuses is not asked with each append", "[posix]") 
   CHECK(pace.goes_past_cache(kAppend));
 }
 
+TEST_CASE("a device is not tried while its syncs are slow", "[posix]") {
+  AppendPace pace;
+  pace.record_synced(4096, std::chrono::seconds(1));
+  CHECK_FALSE(pace.goes_past_cache(AppendPace::kPauseMax));
+  CHECK_FALSE(pace.goes_past_cache(AppendPace::kSizeMax));
+  pace.record_synced(512U << 20, std::chrono::seconds(1));
+  CHECK(pace.goes_past_cache(AppendPace::kSizeMax));
+}
+
 }  // namespace
 }  // namespace mendfs
