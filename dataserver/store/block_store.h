@@ -305,6 +305,8 @@ class BlockStore {
   void set_flush_blob(std::function<std::string()> make);
   /// Makes the next start's replay begin here.
   Task<Result<void>> flush_index();
+  /// A flush cannot end while appends come faster than the disk syncs them. This then waits, for a second at most.
+  Task<void> make_way_for_flush();
   /// Empties and removes what mostly dead segments there are now.
   Task<Result<void>> compact();
   /// Writes make dead bytes faster than compaction frees them (tables/dead_bytes.h).

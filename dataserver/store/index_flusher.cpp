@@ -1,5 +1,6 @@
 #include "dataserver/store/index_flusher.h"
 
+#include <chrono>
 #include <utility>
 
 #include "base/rare.h"
@@ -33,6 +34,14 @@ Task<Result<void>> IndexFlusher::flush() {
   co_return last_;
 }
 
+Task<void> IndexFlusher::make_way() {
+  // Clients alone can keep the flush from ending, and a rebuild must go on even then.
+  constexpr auto kWaitMax = std::chrono::seconds(1);
+  if (!is_overtaken_) co_return;
+  auto flushed = flushed_.next();
+  (void)co_await flushed.until(parts_.env.loop.now() + kWaitMax);
+}
+
 /// Belongs to the store, not to whoever asked, who may be let go.
 Task<void> IndexFlusher::run_flush() {
   Result<void> done = co_await flush_once();
@@ -60,6 +69,7 @@ Task<Result<void>> IndexFlusher::flush_once() {
     MENDFS_CO_TRY(const Position durable, co_await parts_.sync());
     (void)durable;
     synced = parts_.log.sync_now();
+    is_overtaken_ = synced.code() == ErrorCode::Busy;
   }
   if (!synced) co_return synced;
   const Position position = parts_.log.end();

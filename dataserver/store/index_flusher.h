@@ -21,6 +21,8 @@ class IndexFlusher {
   /// Everything written before the call is in the index on disk when it ends.
   Task<Result<void>> flush();
   bool due() const;
+  /// See BlockStore::make_way_for_flush().
+  Task<void> make_way();
   /// Nothing of it counts any more, or it has been written anew: the next flush removes it.
   void retire(SegmentNumber number) { retired_.insert(number); }
   bool is_retired(SegmentNumber number) const { return retired_.contains(number); }
@@ -38,6 +40,7 @@ class IndexFlusher {
   StoreParts& parts_;
   std::set<SegmentNumber> retired_;
   bool running_ = false;
+  bool is_overtaken_ = false;  // a segment was begun while the running flush synced the log
   bool has_tried_inventory_ = false;
   std::uint64_t flush_count_ = 0;
   Result<void> last_;

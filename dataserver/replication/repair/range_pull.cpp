@@ -100,6 +100,7 @@ Task<Result<void>> RangePull::pull_page() {
     // A rebuild may have been promised dead bytes, and would take the clients' space first. Writes do not wait for it.
     while (node_.store.is_compaction_behind() && node_.completeness(range_) == Completeness::Incomplete)
       co_await node_.store.wait_for_compaction();
+    if (node_.completeness(range_) == Completeness::Incomplete) co_await node_.store.make_way_for_flush();
   }
   for (const RunSummary& run : page.runs) {
     blocks_listed_ += run.header.blocks.count;

@@ -1,0 +1,59 @@
+// What a rebuild asks of the disks on both sides.
+#include <catch2/catch.hpp>
+#include <optional>
+#include <string>
+
+#include "base/release.h"
+#include "tests/unit/dataserver/rebuild/rebuild_fixture.h"
+
+namespace mendfs::test::hard_disk_test {
+
+/// Server 1 begins empty, and has to fetch 64 MiB from server 0.
+struct LargeRebuild {
+  static constexpr std::uint64_t kRuns = 64;
+  static constexpr std::uint64_t kBlocksInRun = 2048;
+
+  LargeRebuild() {
+    attach_rebuild(ring);
+    REQUIRE(ring.become_ready());
+    use_newest_level();
+    const std::string bytes(kBlocksInRun * kBlock, 'x');
+    for (std::uint64_t run = 0; run < kRuns; ++run) REQUIRE(ring.write(10, 3 * run * kBlocksInRun, bytes).ok());
+    wipe(ring, 1);
+    ring.start(1, false);
+    use_newest_level();
+    ring.process(0).disk().set_fault([this](sim::DiskOperation operation, const std::string& name) {
+      if (operation == sim::DiskOperation::Read && name.ends_with(".segment")) ++reads;
+      return std::optional<Error>();
+    });
+    ring.process(0).disk().set_latency(20ms, 20ms);
+    REQUIRE(ring.world.run_until([&] { return ring.server(1).replica && fetched_runs() > 0; }));
+  }
+  /// Segments then get tables of contents.
+  void use_newest_level() {
+    for (const char* name : {"client", "data0", "data1", "data2"})
+      ring.world.process(name).loop().levels().in_use = kLevel;
+  }
+  std::uint64_t fetched_runs() { return ring.server(1).store->block_count(Range{0}) / kBlocksInRun; }
+
+  std::uint64_t reads = 0;
+  ProgramLevels levels{.in_use = kLevel};
+  WithLevels with_levels{levels};
+  Ring ring;
+};
+
+TEST_CASE_METHOD(LargeRebuild, "a rebuild that outruns its disk lets a flush of the index end", "[rebuild]") {
+  ring.process(1).disk().set_latency(40ms, 40ms);
+  REQUIRE(sim::run(ring.world, ring.server(1).store->flush_index()).ok());
+  CHECK(fetched_runs() < kRuns);
+  REQUIRE(ring.until_complete(1));
+  CHECK(fetched_runs() == kRuns);
+}
+
+TEST_CASE_METHOD(LargeRebuild, "a rebuild takes two reads for a large record, and few for its listing", "[rebuild]") {
+  REQUIRE(ring.until_complete(1));
+  CHECK(reads >= kRuns);
+  CHECK(reads < kRuns * 5 / 2);
+}
+
+}  // namespace mendfs::test::hard_disk_test
