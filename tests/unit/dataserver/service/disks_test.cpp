@@ -239,12 +239,28 @@ TEST_CASE_METHOD(TwoServers, "a scrub of small records ends beside a writer, at 
       (void)call_struct(0, "block.put", {7, block += 2, kData, 0});
     }
     CHECK(number_in(call_struct(0, "scrub.status"), "blocks_checked") == kBlocks);
+    CHECK(number_in(call_struct(0, "scrub.status"), "blocks_total") == kBlocks);
     return world.now() - begun;
   };
   const Duration alone = time_of_scrub(false);
   const Duration beside = time_of_scrub(true);
   CHECK(beside > alone * 3 / 2);
   CHECK(beside < alone * 3);
+}
+
+TEST_CASE_METHOD(TwoServers, "a dataserver counts the requests that its disk takes time for", "[dataserver][disks]") {
+  REQUIRE(start(options(0))->serving());
+  REQUIRE(start(options(1))->serving());
+  make_all_ready();
+  const auto requests_for_write = [&](Duration latency) {
+    process(0).disk().set_latency(latency, latency);
+    const auto before = number_in(call_struct(0, "node.status"), "disk_requests");
+    (void)call_struct(0, "block.put", {7, 0, kData, 0});
+    world.run_for(3s);
+    return number_in(call_struct(0, "node.status"), "disk_requests") - before;
+  };
+  CHECK(requests_for_write(8ms) > 0);
+  CHECK(requests_for_write(10us) == 0);
 }
 
 }  // namespace
