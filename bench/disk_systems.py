@@ -36,12 +36,15 @@ class MendfsOnDisks(Cluster):
                  "--host", f"h{index % HOSTS}")
         self.running[index] = self.processes[-1]
 
-    @contextlib.contextmanager
-    def killed(self, index: int) -> Iterator[None]:
-        """That dataserver is dead during the with-block, and has all its copies again afterwards."""
+    def kill(self, index: int) -> None:
         process = self.running.pop(index)
         process.kill()
         process.wait()
+
+    @contextlib.contextmanager
+    def killed(self, index: int) -> Iterator[None]:
+        """That dataserver is dead during the with-block, and has all its copies again afterwards."""
+        self.kill(index)
         yield
         self.start_dataserver(index)
         self.wait_until_whole()

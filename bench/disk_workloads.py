@@ -20,6 +20,7 @@ MIB = 1 << 20
 PAGE = 4 * KIB
 CONTENT = random.Random(1).randbytes(MIB)
 DEFRAGMENTED_AFTER_S = 60  # A dataserver begins after 15 to 20 s, and tries again what compaction has disturbed.
+GROWN_MIB = 512  # From here on, a store has segments of the full size.
 WRITEBACK_S = 35  # The kernel keeps dirty pages for 30 s, and looks for them every 5 s.
 
 
@@ -161,13 +162,37 @@ class Work:
                 disk.mount_anew()
         with self.meter.row("start without its index, likewise", mib, writes=True), system.killed(0):
             shutil.rmtree(disk.store / "index")
-        row = "rebuild of a wiped server, likewise"
+
+    def grown(self) -> None:
+        """Small stores have small segments, and their start costs as much as their rebuild."""
+        system = self.meter.system
+        mib = max(self.mib, GROWN_MIB * len(system.disks) // 2)
+        write_file(self.mount / "filling", mib * MIB, sync=True)
+        with self.meter.row("write in order to grown stores, a MiB", mib, writes=True):
+            write_file(self.mount / "more", mib * MIB, sync=True)
+        if isinstance(system, MendfsOnDisks):
+            self.rebuilds(system)
+
+    def rebuilds(self, system: MendfsOnDisks) -> None:
+        mib = stored_mib(system.disks[0])
+        row = "rebuild of a wiped server, a MiB of it"
         with self.meter.row(row, mib, writes=True), system.killed(0):
-            shutil.rmtree(disk.store)
+            shutil.rmtree(system.disks[0].store)
+        self.add_busiest("of that, its own disk", row, slice(1))
+        self.add_busiest("of that, the busiest other disk", row, slice(1, None))
+        if len(system.disks) > 2:
+            row = "the others replace a dead server, a MiB of it"
+            with self.meter.row(row, mib, writes=True):
+                system.kill(0)
+                system.mend("server", "drain", "0", "--wait")
+            self.add_busiest("of that, the busiest disk", row, slice(1, None))
+
+    def add_busiest(self, name: str, row: str, among: slice) -> None:
         cost = self.meter.rows[row]
-        source = max(cost.disks[1:], key=lambda counts: counts["read_ns"] + counts["write_ns"])
-        self.meter.rows["of that, its own disk"] = dataclasses.replace(cost, disks=cost.disks[:1])
-        self.meter.rows["of that, the busiest other disk"] = dataclasses.replace(cost, disks=[source])
+        busiest = max(cost.disks[among], key=lambda counts: counts["read_ns"] + counts["write_ns"])
+        self.meter.rows[name] = dataclasses.replace(cost, disks=[busiest])
 
 
-WORKLOADS = {work.__name__: work for work in (Work.read, Work.four, Work.small, Work.overwrite, Work.idle, Work.upkeep)}
+# They run in this order, since the last one leaves a server dead.
+WORKLOADS = {work.__name__: work
+             for work in (Work.read, Work.four, Work.small, Work.overwrite, Work.idle, Work.upkeep, Work.grown)}

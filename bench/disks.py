@@ -8,13 +8,13 @@ A column is `mendfs` (the default), a block size for mendfs such as `64K`, or `m
 time of all disks together, for one unit of its row. Rows of reading leave out the writes that happen meanwhile.
 
   --programs DIR  the programs to measure (default: $MENDFS_BIN, or build/bin)
-  --only A,B      some of read, four, small, overwrite, idle, upkeep (default: all)
+  --only A,B      some of read, four, small, overwrite, idle, upkeep, grown (default: all)
   --disks N       so many dataservers, on 4 hosts (default: 8)
-  --mib N         the size of the large file (default: 256)
+  --mib N         the size of the large file (default: 256); those of `grown` have 256 for each disk or more
   --json FILE     write all counters of each disk there
 
 MENDFS_SET holds options of `mend set` for the whole filesystem, as in MENDFS_SET="--copies 3".
-The disks are sparse files of 4 TB in $TMPDIR, or in /var/tmp. They take a few GiB there.
+The disks are sparse files of 4 TB in $TMPDIR, or in /var/tmp. They take up to 15 GiB there.
 """
 
 import argparse
@@ -74,8 +74,9 @@ def measure(options: argparse.Namespace, column: str) -> dict[str, Cost]:
             system = MendfsOnDisks(options.programs, scratch, disks, None if column == "mendfs" else column)
         stack.enter_context(system)
         work = Work(Meter(system), options.mib)
-        for name in options.only:
-            WORKLOADS[name](work)
+        for name, workload in WORKLOADS.items():
+            if name in options.only:
+                workload(work)
     return work.meter.rows
 
 
