@@ -9,6 +9,10 @@ add_executable(bench_hard_disk hard_disk/main.cpp)
 target_include_directories(bench_hard_disk PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(bench_hard_disk PRIVATE mendfs_flags PkgConfig::fuse3 Threads::Threads)
 
+# bench/scale.py fills its servers with it.
+add_executable(bench_fill EXCLUDE_FROM_ALL fill/main.cpp)
+target_link_libraries(bench_fill PRIVATE mendfs_namespace mendfs_store mendfs_kv mendfs_posix)
+
 option(MENDFS_BENCH "Build the benchmarks" OFF)
 if(NOT MENDFS_BENCH)
   return()
