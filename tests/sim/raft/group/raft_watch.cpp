@@ -199,9 +199,16 @@ void RaftWatch::see_members(const raft::MemberId& member, const std::vector<raft
     fail("members: a member does not go by the newest configuration in its log");
 }
 
+raft::Index RaftWatch::may_be_known(raft::Term term, raft::Index applied) const {
+  raft::Index known = committed();
+  while (known > applied && committed_[known - 1].id.term == term) --known;
+  return known;
+}
+
 void RaftWatch::see_read(raft::Index known, raft::Index applied) {
   if (applied < std::min<raft::Index>(known, committed_.size()))
-    fail(fmt::format("reads: one is answered as of entry {}, and {} was committed before it came", applied, known));
+    fail(fmt::format("reads: one is answered as of entry {}, and {} may have been acknowledged before it came", applied,
+                     known));
 }
 
 void RaftWatch::forget_after(raft::Index last) {

@@ -9,7 +9,7 @@
 //
 // and the rules that these rest on: promises are on the device before they are told; a leader commits only with an
 // entry of its own term, and only what a majority has on its devices; one voter comes or goes at a time; a read sees
-// all that was committed before it came; a saved state rests on committed entries of the log on the same device.
+// all that may be known when it comes; a saved state rests on committed entries of the log on the same device.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,10 @@ class RaftWatch {
   void see(const raft::MemberId& member, const DeviceImage& image, const raft::Output& output, raft::Index commit);
   /// By which members it goes.
   void see_members(const raft::MemberId& member, const std::vector<raft::MemberStatus>& members);
-  /// A read is answered from a state with `applied` entries. When it came, `known` were committed.
+  /// The committed entries that a client may know of, while the leader of `term` has applied so many. It acknowledges
+  /// its own entries only when it has applied them (decision 21).
+  raft::Index may_be_known(raft::Term term, raft::Index applied) const;
+  /// A read is answered from a state with `applied` entries. `known`: may_be_known() when it came.
   void see_read(raft::Index known, raft::Index applied);
   /// A group of one may lose what was not synced.
   void forget_after(raft::Index last);

@@ -82,7 +82,7 @@ void SimMember::serve(const Request& request, Answer answer) {
 }
 
 Task<void> SimMember::read(Answer answer) {
-  const raft::Index known = group_.watch().committed();
+  const raft::Index known = group_.watch().may_be_known(served_.term, applied());
   const Result<void> leads = co_await member_.confirm_leading();
   if (!leads.ok()) co_return answer(std::nullopt);
   group_.watch().see_read(known, applied());
