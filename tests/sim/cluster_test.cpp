@@ -42,7 +42,8 @@ void print_rare_branches() {
     fmt::print("{:9} reached: {}\n", branch->is_reached ? 1 : 0, branch->name);
 }
 
-/// A change of the product can move a seed away from its case. Then the test needs another seed.
+/// A change of the product can move a seed away from its case. Then the test needs another one, which scripts/sim
+/// names beside the excuse.
 void check_seed_needs(std::uint64_t seed, const std::string& excuse) {
   const Outcome outcome = simulate(seed);
   CHECK(outcome.failure == "");
@@ -65,7 +66,8 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
     CHECK(outcome.failure == "");
     runs.push_back(outcome.met);
     total.checks += outcome.checks;
-    for (const auto& [reason, times] : outcome.excused) total.excused[reason] += times > 0 ? 1 : 0;
+    for (const auto& [reason, times] : outcome.excused)
+      if (times > 0 && ++total.excused[reason] == 1) fmt::print("{} needs: {}\n", seed, reason);
     for (const auto& [what, times] : outcome.checked) total.checked[what] += times;
     if (is_once) continue;
     const Outcome again = simulate(seed);
