@@ -182,17 +182,17 @@ bool CutBoard::is_snapshot_done(std::uint64_t place) const {
   return count > 0 && 2 * count >= holders_.size() && std::ranges::all_of(holders_of(items_.at(place).ring), has_it);
 }
 
-std::vector<CutBoard::Item> CutBoard::done() const {
+std::vector<CutBoard::Item> CutBoard::done(std::size_t count_max) const {
   std::vector<Item> found;
   if (items_.empty()) return found;
   const std::uint64_t at_half = at_half_through();
   for (const auto& [ring, places] : ring_places_) {
     const auto end = places.upper_bound(std::min(at_half, at_holders_through(ring)));
-    for (auto place = places.begin(); place != end; ++place)
+    for (auto place = places.begin(); place != end && found.size() < count_max; ++place)
       if (!snapshot_places_.contains(*place)) found.push_back(items_.at(*place));
   }
   for (const std::uint64_t place : snapshot_places_)
-    if (is_snapshot_done(place)) found.push_back(items_.at(place));
+    if (found.size() < count_max && is_snapshot_done(place)) found.push_back(items_.at(place));
   return found;
 }
 

@@ -68,7 +68,7 @@ class CutBoard {
   /// Whether all holders of the file have what is here under this data number. Requires: there is something.
   bool is_at_holders(InodeNumber data) const;
   /// What nobody else has to record.
-  std::vector<Item> done() const;
+  std::vector<Item> done(std::size_t count_max = SIZE_MAX) const;
   /// Unless a newer one has taken its place.
   void remove(const Item& item);
   /// Makes room: removes what waits for some of these, and for no other holder of its file. Add it again later.

@@ -14,6 +14,8 @@ namespace {
 
 /// What is on its way at once; the rest stays in the namespace.
 constexpr std::size_t kPendingMax = 65536;
+/// The changes of users wait behind so many commands.
+constexpr std::size_t kFinishedAtOnce = 128;
 /// Between two pages of what an earlier leader has left, or for which there was no room.
 constexpr auto kSweepPause = std::chrono::milliseconds(100);
 
@@ -176,7 +178,7 @@ Task<void> CutTeller::finish() {
     // Also after a while: those that lack something may be no holders any more.
     auto recorded = recorded_.next();
     const Time next_look = leading_.loop.now() + timing::kHeartbeatEvery;
-    const std::vector<CutBoard::Item> done = board_.done();
+    const std::vector<CutBoard::Item> done = board_.done(page_size(kFinishedAtOnce));
     std::vector<Task<Result<Outcome>>> commands;
     commands.reserve(done.size());
     for (const CutBoard::Item& item : done) {
@@ -187,7 +189,8 @@ Task<void> CutTeller::finish() {
     }
     (void)co_await all_of(leading_.loop, std::move(commands));
     for (const CutBoard::Item& item : done) board_.remove(item);
-    (void)co_await recorded.until(next_look);
+    if (done.size() < page_size(kFinishedAtOnce)) (void)co_await recorded.until(next_look);
+    if (!done.empty()) co_await turn_for_long(leading_.loop);
   }
 }
 

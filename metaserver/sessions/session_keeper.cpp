@@ -15,6 +15,8 @@ namespace mendfs::metaserver {
 namespace {
 
 constexpr std::size_t kOrphansPerRenewal = 8192;
+/// The changes of users wait behind so many deletions.
+constexpr std::size_t kOrphansAtOnce = 128;
 constexpr std::size_t kRecoveriesAtOnce = 256;
 
 std::set<Slot> holders_of_file(const Layout& layout, const HolderTable& lists) {
@@ -271,17 +273,32 @@ Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
 }
 
 Task<void> SessionKeeper::delete_orphans() {
+  // Lapsed sessions wait for this, so it ends in time on a hard disk too.
+  const Time end = leading_.loop.now() + timing::kSessionRenew;
+  for (std::size_t i = 0; i < page_size(kOrphansPerRenewal / kOrphansAtOnce) && leading_.loop.now() < end; ++i) {
+    if (!leading_.map.fence_enforced(newest_fence_)) co_return;
+    deleted_up_to_ = std::max(deleted_up_to_, gate_.last_held());
+    const std::vector<SessionId> sessions = leases_.all();
+    const auto read_page = [&] { return leading_.names.orphans(deleted_up_to_, page_size(kOrphansAtOnce)); };
+    const auto read_more = [&](InodeNumber inode) {
+      return poll_.all_let_go(sessions, inode) && leading_.names.record(inode).ok();
+    };
+    Result<std::vector<InodeNumber>> orphans = co_await leading_.names.without_blocking(read_page, read_more);
+    if (!orphans.ok()) co_return;
+    deleted_up_to_ = orphans->size() < page_size(kOrphansAtOnce) ? 0 : orphans->back();
+    co_await delete_if_unused(std::move(*orphans));
+    if (deleted_up_to_ == 0) co_return;
+    co_await turn_for_long(leading_.loop);
+  }
+}
+
+Task<void> SessionKeeper::delete_if_unused(std::vector<InodeNumber> orphans) {
   // A lapsed session may have one open until its fence holds.
   if (!leading_.map.fence_enforced(newest_fence_)) co_return;
-  deleted_up_to_ = std::max(deleted_up_to_, gate_.last_held());
-  const Result<std::vector<InodeNumber>> orphans =
-      leading_.names.orphans(deleted_up_to_, page_size(kOrphansPerRenewal));
-  if (!orphans.ok()) co_return;
-  deleted_up_to_ = orphans->size() < page_size(kOrphansPerRenewal) ? 0 : orphans->back();
   const std::vector<SessionId> sessions = leases_.all();
   std::vector<InodeNumber> free;
   std::vector<Task<Result<Outcome>>> commands;
-  for (const InodeNumber inode : *orphans) {
+  for (const InodeNumber inode : orphans) {
     if (!poll_.all_let_go(sessions, inode) || left_open_.has(inode) || gate_.holds_inode(inode)) continue;
     free.push_back(inode);
     commands.push_back(leading_.submitter.submit(DeleteInode{.inode = inode}));

@@ -73,6 +73,7 @@ class SessionKeeper {
   Task<void> ask_for_sizes(std::vector<PendingRecovery> pending);
   Result<DeadWritersFile> known_of(InodeNumber inode);
   Task<void> delete_orphans();
+  Task<void> delete_if_unused(std::vector<InodeNumber> orphans);
 
   Leading& leading_;
   const RestoreGate& gate_;

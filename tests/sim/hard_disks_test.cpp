@@ -242,6 +242,22 @@ TEST_CASE_METHOD(ColdGroup, "commands and jobs wait for no disk on a metaserver'
   CHECK(status().inodes < kNames / 10);
 }
 
+TEST_CASE_METHOD(ColdGroup, "many files are deleted in steps, so that other changes come between", "[hard_disks]") {
+  ask(folder_op::Set{{.trash = Duration(1h).count()}});
+  remove_all();
+  chill();
+  // Only the mount keeps them now, so all are free at once when it ends.
+  ask(folder_op::EmptyTrash{});
+  auto left = status().inodes;
+  REQUIRE(left > kNames);
+  run(world, filesystem->unmount(world.now() + 5s));
+  for (const Time end = world.now() + 20s; left > kNames / 10 && world.now() < end; world.run_for(4ms)) {
+    const auto before = std::exchange(left, status().inodes);
+    REQUIRE(before - left < kNames / 2);
+  }
+  CHECK(left <= kNames / 10);
+}
+
 TEST_CASE_METHOD(ColdGroup, "walks wait for no disk on a metaserver's loop", "[hard_disks]") {
   SECTION("the census of a new leader") {
     chill();

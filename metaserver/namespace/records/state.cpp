@@ -14,6 +14,11 @@ bool is_kept_in_memory(std::string_view key) {
   return key.front() == keys::kSingleTag || key.front() == keys::kSessionTag;
 }
 
+/// Records with a number in their key are not, since there is no end to the numbers that may be asked for.
+bool is_kept_if_absent(std::string_view key) {
+  return key.front() == keys::kSingleTag && key.find('\0') == std::string_view::npos;
+}
+
 }  // namespace
 
 Error State::failed(Error error) const {
@@ -40,7 +45,7 @@ Result<std::optional<std::string>> State::get_before(const std::string& key) {
   for (const Changes* changes : {&group_, &kept_})
     if (auto found = changes->find(key); found != changes->end()) return found->second;
   MENDFS_TRY(std::optional<std::string> stored, of_store(cold_ != nullptr ? cold_->get(key) : kv_.get(key)));
-  if (stored ? is_kept_in_memory(key) : key == keys::snapshot_totals()) kept_.emplace(key, stored);
+  if (stored ? is_kept_in_memory(key) : is_kept_if_absent(key)) kept_.emplace(key, stored);
   return stored;
 }
 

@@ -134,6 +134,20 @@ TEST_CASE_METHOD(StateFixture, "a record that cannot be read is Corruption", "[n
   CHECK_FALSE(state.get_record<std::uint64_t>("b")->has_value());
 }
 
+TEST_CASE_METHOD(StateFixture, "a single record that is absent is looked for once", "[namespace]") {
+  CHECK_FALSE(state.get("mrestore")->has_value());
+  SECTION("the store is not asked again") {
+    factory.corrupt("state");
+    CHECK(state.get("mrestore").ok());
+  }
+  SECTION("it is found when it has been made") {
+    state.put("mrestore", "1");
+    state.accept();
+    REQUIRE(state.commit().ok());
+    CHECK(*state.get("mrestore") == "1");
+  }
+}
+
 TEST_CASE_METHOD(StateFixture, "damage in the store is an error of every read", "[namespace]") {
   factory.corrupt("state");
   CHECK(state.get("a").code() == ErrorCode::Corruption);
