@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t kOrphansPerRenewal = 8192;
 /// The changes of users wait behind so many deletions.
-constexpr std::size_t kOrphansAtOnce = 128;
+constexpr std::size_t kDeletedAtOnce = 128;
 constexpr std::size_t kRecoveriesAtOnce = 256;
 
 std::set<Slot> holders_of_file(const Layout& layout, const HolderTable& lists) {
@@ -275,17 +275,17 @@ Result<DeadWritersFile> SessionKeeper::known_of(InodeNumber inode) {
 Task<void> SessionKeeper::delete_orphans() {
   // Lapsed sessions wait for this, so it ends in time on a hard disk too.
   const Time end = leading_.loop.now() + timing::kSessionRenew;
-  for (std::size_t i = 0; i < page_size(kOrphansPerRenewal / kOrphansAtOnce) && leading_.loop.now() < end; ++i) {
+  for (std::size_t i = 0; i < page_size(kOrphansPerRenewal / kDeletedAtOnce) && leading_.loop.now() < end; ++i) {
     if (!leading_.map.fence_enforced(newest_fence_)) co_return;
     deleted_up_to_ = std::max(deleted_up_to_, gate_.last_held());
     const std::vector<SessionId> sessions = leases_.all();
-    const auto read_page = [&] { return leading_.names.orphans(deleted_up_to_, page_size(kOrphansAtOnce)); };
+    const auto read_page = [&] { return leading_.names.orphans(deleted_up_to_, page_size(kDeletedAtOnce)); };
     const auto read_more = [&](InodeNumber inode) {
       return poll_.all_let_go(sessions, inode) && leading_.names.record(inode).ok();
     };
     Result<std::vector<InodeNumber>> orphans = co_await leading_.names.without_blocking(read_page, read_more);
     if (!orphans.ok()) co_return;
-    deleted_up_to_ = orphans->size() < page_size(kOrphansAtOnce) ? 0 : orphans->back();
+    deleted_up_to_ = orphans->size() < page_size(kDeletedAtOnce) ? 0 : orphans->back();
     co_await delete_if_unused(std::move(*orphans));
     if (deleted_up_to_ == 0) co_return;
     co_await turn_for_long(leading_.loop);
