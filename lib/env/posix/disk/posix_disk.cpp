@@ -168,17 +168,22 @@ Result<std::vector<DirectoryEntry>> PosixDisk::list(const std::string& directory
   const std::unique_ptr<DIR, CloseDirectory> stream(::fdopendir(descriptor));
   if (!stream) return failure("open directory", where(directory));
 
-  std::vector<DirectoryEntry> entries;
+  std::vector<std::pair<ino_t, std::string>> names;
   errno = 0;
   while (const dirent* entry = ::readdir(stream.get())) {
-    const std::string name = entry->d_name;
-    const bool is_own = name == "." || name == ".." || (directory.empty() && name == kLockName);
-    struct stat status {};
-    if (!is_own && ::fstatat(descriptor, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) == 0)
-      entries.push_back({name, S_ISDIR(status.st_mode), static_cast<std::uint64_t>(status.st_size)});
+    names.emplace_back(entry->d_ino, entry->d_name);
     errno = 0;
   }
   if (errno != 0) return failure("list", where(directory));
+  // Names come in the order of their hashes. In that of their inodes, a hard disk reads its inode tables straight on.
+  std::sort(names.begin(), names.end());
+  std::vector<DirectoryEntry> entries;
+  for (const auto& [inode, name] : names) {
+    const bool is_own = name == "." || name == ".." || (directory.empty() && name == kLockName);
+    struct stat status {};
+    if (!is_own && ::fstatat(descriptor, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0)
+      entries.push_back({name, S_ISDIR(status.st_mode), static_cast<std::uint64_t>(status.st_size)});
+  }
   std::sort(entries.begin(), entries.end(),
             [](const DirectoryEntry& a, const DirectoryEntry& b) { return a.name < b.name; });
   return entries;
