@@ -20,6 +20,7 @@ namespace {
 constexpr const char* kWaiting = "waiting for a metaserver: mount once, or pass --metaserver";
 
 constexpr auto kHandOverLookEvery = std::chrono::seconds(1);
+constexpr auto kBusyAfter = timing::kHeartbeatTimeout / 2;
 
 /// Its directory may have the only good copy of a block until all is handed over.
 Task<void> tell_of_leaving(Env* env, const store::Superblock* superblock) {
@@ -64,7 +65,8 @@ Control::Control(Parts parts, Settings settings)
     : parts_(std::move(parts)),
       settings_(std::move(settings)),
       started_(parts_.env.loop.now()),
-      heartbeats_(parts_.env.loop) {
+      heartbeats_(parts_.env.loop),
+      background_ended_(parts_.env.loop) {
   start_id_.high = parts_.env.random.next();
   start_id_.low = parts_.env.random.next();
 }
@@ -147,7 +149,34 @@ Task<Result<protocol::ReserveReply>> Control::handle(protocol::ReserveRequest re
   co_return reply;
 }
 
+/// A save can take longer than the metaserver waits. It then hears that this process lives, and the save goes on.
 Task<Result<protocol::HeartbeatReply>> Control::handle(protocol::HeartbeatRequest request) {
+  // What the metaserver has heard of an earlier process must not count for any longer.
+  if (level_in_use() < 18 || request.heard_start != start_id_) co_return co_await answer_heartbeat(std::move(request));
+  const Time deadline = parts_.env.loop.now() + kBusyAfter;
+  const Error busy{ErrorCode::Busy, fmt::format("it waits for its disk ({})", settings_.place.directory)};
+  while (is_in_background_) {
+    auto ended = background_ended_.next();
+    const std::optional<Unit> has_ended = co_await ended.until(deadline);
+    if (!has_ended) co_return busy;
+  }
+  auto answer = make_promise<Result<protocol::HeartbeatReply>>(parts_.env.loop);
+  scope_.spawn(answer_in_background(std::move(request), answer.first));
+  std::optional<Result<protocol::HeartbeatReply>> reply = co_await answer.second.until(deadline);
+  if (!reply) co_return busy;
+  co_return std::move(*reply);
+}
+
+Task<void> Control::answer_in_background(protocol::HeartbeatRequest request,
+                                         Promise<Result<protocol::HeartbeatReply>> answer) {
+  is_in_background_ = true;
+  Result<protocol::HeartbeatReply> reply = co_await answer_heartbeat(std::move(request));
+  is_in_background_ = false;
+  background_ended_.notify_all();
+  answer.set(std::move(reply));
+}
+
+Task<Result<protocol::HeartbeatReply>> Control::answer_heartbeat(protocol::HeartbeatRequest request) {
   const Mutex::Lock lock = co_await heartbeats_.lock();
   last_heartbeat_.clear();
   protocol::HeartbeatRequest kept = request;

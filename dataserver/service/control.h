@@ -73,6 +73,8 @@ class Control {
   Task<Result<protocol::KnownRingReply>> handle(protocol::KnownRingRequest request);
   Task<Result<protocol::PassOnReply>> handle(protocol::PassOnRequest request);
 
+  Task<void> answer_in_background(protocol::HeartbeatRequest request, Promise<Result<protocol::HeartbeatReply>> answer);
+  Task<Result<protocol::HeartbeatReply>> answer_heartbeat(protocol::HeartbeatRequest request);
   Task<Result<void>> handle_heartbeat(protocol::HeartbeatRequest request);
   void extend_grants(const protocol::HeartbeatRequest& request);
   Task<Result<void>> enter_level(Level level);
@@ -95,6 +97,8 @@ class Control {
   std::vector<Range> lists_changed_;  // the replica does not know yet
   LastHeartbeat last_heartbeat_;
   Mutex heartbeats_;
+  bool is_in_background_ = false;  // One heartbeat at most is, so that they do not pile up at a disk that hangs.
+  Signal background_ended_;
   Scope scope_;  // last: its coroutines use all of the above
 };
 

@@ -41,6 +41,7 @@ Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& v
   server.is_leaving = ring.leaving.contains(slot);
   server.host = std::move(host);
   server.is_volatile = record.location.is_volatile;
+  if (view.waits_for_disk) server.disk_trouble = view.trouble;
   if (!view.reachable) return server;
   if (view.last->boot != Uuid{}) server.boot = to_string(view.last->boot);
   for (const protocol::RangeProgress& progress : view.last->ranges) {

@@ -61,6 +61,7 @@ void RingWatch::heard(Slot slot, protocol::HeartbeatReply reply, Time now) {
   view.reachable = true;
   view.refuses = false;
   view.is_taken_out = false;
+  view.waits_for_disk = false;
   view.answered = now;
   view.trouble.clear();
   // Writes go on from here, so the next loss needs a declaration of its own, however soon it comes.
@@ -75,6 +76,7 @@ void RingWatch::missed(Slot slot, const Error& error, Time now) {
   view.reachable = false;
   view.refuses = error.reason == Reason::NobodyListens;
   view.is_taken_out = error.reason == Reason::TakenOut;
+  view.waits_for_disk = error.code == ErrorCode::Busy;
   view.trouble = error.message;
 }
 

@@ -49,11 +49,12 @@ struct HeartbeatFacts {
 
 /// What is known of one dataserver.
 struct SlotView {
-  bool reachable = false;     // the last call was answered
-  Time since{};               // of that
-  bool refuses = false;       // its machine says that nobody listens at its port
-  bool is_taken_out = false;  // by node.stop
-  Time answered{};            // the last answer came then, or to a metaserver before this one, at the latest
+  bool reachable = false;       // the last call was answered
+  Time since{};                 // of that
+  bool refuses = false;         // its machine says that nobody listens at its port
+  bool is_taken_out = false;    // by node.stop
+  bool waits_for_disk = false;  // it says so in place of an answer
+  Time answered{};              // the last answer came then, or to a metaserver before this one, at the latest
   std::optional<protocol::HeartbeatReply> last;
   std::string trouble;  // why the last call failed
 

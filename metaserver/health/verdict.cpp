@@ -136,7 +136,7 @@ class Judge {
     const auto host = slots_on_.find(server.host);
     if (host == slots_on_.end() || slots_on_.size() == 1) return {server.slot};
     const bool is_alive = std::ranges::any_of(health_.dataservers, [&](const Health::Dataserver& other) {
-      return (other.answers || other.is_taken_out) && other.host == server.host;
+      return (other.answers || other.is_taken_out || !other.disk_trouble.empty()) && other.host == server.host;
     });
     return is_alive ? std::vector<Slot>{server.slot} : host->second;
   }
@@ -166,9 +166,13 @@ class Judge {
     else if (server.is_taken_out)
       add(level, "dataservers", fmt::format("Dataserver {} was taken out", server.slot),
           fmt::format("Take it in again, on the dashboard or with node.start. {}", meanwhile));
+    else if (!server.disk_trouble.empty())
+      add(level, "dataservers", fmt::format("Dataserver {} runs, but {}", server.slot, server.disk_trouble),
+          fmt::format("On the machine of {}, look at the health of that disk and at what else uses it. {}",
+                      server.address, meanwhile));
     else
       add(level, "dataservers", fmt::format("Dataserver {} does not answer", server.slot),
-          fmt::format("Start it again at {}, {}. {}", server.address,
+          fmt::format("Start it again at {}, {}. {} If it runs, look at its disk and its network.", server.address,
                       reads_wait ? "with its disk" : "or give its place to a new one with `mend server replace`",
                       meanwhile));
   }

@@ -34,6 +34,8 @@ struct Health {
     std::optional<protocol::SlowDisk> slow_disk = {};
     /// It has left replica sets for its slow disk, and is taken back after so long.
     std::optional<std::uint64_t> rest_seconds = {};
+    /// If it runs, but its disk keeps it from answering: its own words for that, which name its folder.
+    std::string disk_trouble = {};
   };
   /// Who holds a range.
   struct Copies {

@@ -58,6 +58,37 @@ TEST_CASE_METHOD(FrozenFiles, "the verdict names a slow or hanging disk within 3
   CHECK(verdict().is_well);
 }
 
+TEST_CASE_METHOD(FrozenFiles, "a dataserver that is slow to save new replica sets is not dead", "[hard_disks]") {
+  const auto status = [&] { return *rpc::from_value<answers::ClusterStatus>(ask("ring.health", {})); };
+  const auto change_sets = [&](Duration latency) {
+    REQUIRE(run(world, make_path(*filesystem, "/folder", S_IFDIR | 0755, "")).ok());
+    world.run_for(20s);
+    cluster.data(1).disk().set_latency(latency, latency, Serving::InTurn);
+    ask("ns.set_redundancy", {"/folder", 3, 0, 0});
+  };
+  SECTION("a save takes some seconds") {
+    change_sets(1s);
+    for (const Time end = world.now() + 20s; world.now() < end; world.run_for(200ms))
+      REQUIRE(status().slots.at(1).state != "down");
+  }
+  SECTION("a disk that hangs is named") {
+    change_sets(60s);
+    world.run_for(12s);
+    CHECK(status().slots.at(1).state == "down");
+    CHECK_THAT(status().verdict->headline, Catch::StartsWith("Dataserver 1 runs, but it waits for its disk ("));
+  }
+  SECTION("it dies meanwhile") {
+    change_sets(60s);
+    world.run_for(2s);
+    cluster.data(1).kill();
+    world.run_for(3s);
+    CHECK(status().verdict->headline == "Dataserver 1 does not answer");
+    cluster.start(cluster.data(1));
+  }
+  cluster.data(1).disk().set_latency(1ms, 1ms);
+  CHECK(world.run_until([&] { return cluster.healthy(); }, 5min));
+}
+
 TEST_CASE_METHOD(FrozenFiles, "a cold listing reads nothing on the metaserver's loop", "[hard_disks]") {
   constexpr std::size_t kNames = 600;
   REQUIRE(run(world, make_path(*filesystem, "/photos", S_IFDIR | 0755, "")).ok());
