@@ -44,9 +44,8 @@ class KeptPieces {
     if (life != this->life(inode) || offset % kPieceSize != 0 || !is_whole || is_too_far) return;
     auto& pieces = files_[inode];
     if (pieces.contains(offset)) return;
-    // Few bytes may lie in the memory of a large message.
-    const bool is_small = bytes.size() < kPieceSize / 2;
-    by_use_.push_front({inode, offset, is_small ? Buffer::copy_of(bytes) : bytes});
+    // They may lie in the memory of a larger message, or of a connection.
+    by_use_.push_front({inode, offset, Buffer::copy_of(bytes)});
     pieces.emplace(offset, by_use_.begin());
     size_ += cost(bytes);
     while (size_ > bytes_max_) erase_oldest();

@@ -47,12 +47,7 @@ bool is_missing(const CopyView& view, const CopyView& served) {
 }  // namespace
 
 ReadGather::ReadGather(protocol::FileRef file, BlockIndex first, std::uint32_t count, const CopySum& sum, Lists lists)
-    : file_(std::move(file)),
-      first_(first),
-      count_(count),
-      sum_(sum),
-      lists_(std::move(lists)),
-      bytes_(Buffer::allocate(std::size_t{count} * file_.layout.block_size)) {
+    : file_(std::move(file)), first_(first), count_(count), sum_(sum), lists_(std::move(lists)) {
   MENDFS_ASSERT(count > 0);
   for (const Range range : all_ranges(file_.layout)) {
     const BlockRun blocks = share_of(first, count, range, file_.layout);
@@ -149,7 +144,8 @@ std::optional<Slot> ReadGather::choose_copy(const Share& share, const Stretch& s
 }
 
 Result<std::vector<ReadGather::Part>> ReadGather::accept(const SlotBlocks& asked, const protocol::ReadReply& reply,
-                                                         ByteView data) {
+                                                         const Buffer& bytes) {
+  ByteView data = bytes;
   Result<void> fits = check_answer(asked.blocks, reply.runs, asked.listed_count);
   std::uint64_t data_size = 0;
   for (const protocol::ReadRun& run : reply.runs) data_size += run.digests.size() * file_.layout.block_size;
@@ -179,7 +175,30 @@ Result<std::vector<ReadGather::Part>> ReadGather::accept(const SlotBlocks& asked
       data = data.subspan(size);
     }
   }
+  if (have_all_in_order(parts)) {
+    bytes_ = bytes;
+    is_one_answer_ = true;
+  } else if (!bytes.empty()) {
+    own_bytes();
+  }
   return parts;
+}
+
+bool ReadGather::have_all_in_order(const std::vector<Part>& parts) const {
+  BlockIndex next = first_;
+  for (const Part& part : parts) {
+    if (part.digests.empty() || part.blocks.first != next) return false;
+    next += part.blocks.count;
+    if (part.blocks.last() != next - 1) return false;
+  }
+  return next == first_ + count_;
+}
+
+void ReadGather::own_bytes() {
+  if (bytes_.empty()) bytes_ = Buffer::allocate(std::size_t{count_} * file_.layout.block_size);
+  if (!is_one_answer_) return;
+  bytes_ = Buffer::copy_of(bytes_);
+  is_one_answer_ = false;
 }
 
 ReadGather::Verdict ReadGather::verify(const Part& part) {
@@ -199,6 +218,7 @@ ReadGather::Verdict ReadGather::verify(const Part& part) {
       verdict.is_good.resize(count, true);
       for (std::size_t i = first; i < end; ++i) verdict.is_good[i] = sha256(block(i)) == part.digests[i];
     }
+    if (is_one_answer_) continue;
     // Bad ones too: they are not given out, and what is given out for them is written over them.
     for (std::size_t i = first; i < end; ++i)
       std::memcpy(place_of(part.blocks.at(static_cast<std::uint32_t>(i))), block(i).data(), block_size);
@@ -245,6 +265,7 @@ void ReadGather::note(Share& share, std::uint32_t begin, std::uint32_t end, std:
 
 void ReadGather::serve(const Share& share, Stretch& stretch, std::uint32_t copy) {
   if (stretch.copies[copy].state != CopyState::Data) {
+    own_bytes();
     stretch.sums.clear();
     for (std::uint32_t i = 0; i < stretch.count; ++i)
       std::memset(place_of(share.blocks.at(stretch.begin + i)), 0, file_.layout.block_size);

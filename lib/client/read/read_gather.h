@@ -56,7 +56,7 @@ class ReadGather {
   };
   /// An answer to what next_round() asked, for take(). Malformed when it does not answer that: the server counts as
   /// NoAnswer.
-  Result<std::vector<Part>> accept(const SlotBlocks& asked, const protocol::ReadReply& reply, ByteView data);
+  Result<std::vector<Part>> accept(const SlotBlocks& asked, const protocol::ReadReply& reply, const Buffer& bytes);
   struct Verdict {
     std::vector<std::uint64_t> sums;  // of each block with bytes
     std::vector<bool> is_good;        // of each block; empty: all are
@@ -79,7 +79,8 @@ class ReadGather {
   /// Which servers could not say, for the log.
   std::vector<Slot> silent() const;
 
-  /// All blocks, one after another. Requires: is_served().
+  /// All blocks, one after another. They may lie in the memory of a connection, so whoever keeps them for long copies
+  /// them. Requires: is_served().
   const Buffer& bytes() const { return bytes_; }
 
   /// Copies that were seen to be bad: to be mended at once.
@@ -118,6 +119,11 @@ class ReadGather {
 
   Share& share_with(BlockIndex block);
   static std::uint32_t copy_on(const Share& share, Slot slot);
+  /// Whether these parts have the bytes of all blocks, in their order.
+  bool have_all_in_order(const std::vector<Part>& parts) const;
+  /// Makes `bytes_` a buffer that may be written to.
+  void own_bytes();
+  /// Requires: own_bytes().
   std::byte* place_of(BlockIndex block) {
     return bytes_.writable().data() + (block - first_) * file_.layout.block_size;
   }
@@ -135,7 +141,8 @@ class ReadGather {
   const CopySum sum_;  // a copy: verify() may outlive the mount
   Lists lists_;
   Buffer bytes_;
-  std::vector<Share> shares_;  // of the ranges that have some, ascending by range
+  bool is_one_answer_ = false;  // `bytes_` are those of an answer that had all, so they need no copy
+  std::vector<Share> shares_;   // of the ranges that have some, ascending by range
   std::uint32_t served_count_ = 0;
 };
 

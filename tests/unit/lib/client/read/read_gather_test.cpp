@@ -47,7 +47,7 @@ struct Ring {
         const std::pair<Slot, BlockIndex> key{request.slot, block};
         protocol::ReadRun run;
         run.part = part;
-        run.blocks = {block, layout.slot_count, 1};
+        run.blocks = {block, layout.striping(), 1};
         run.state = states.count(key) > 0 ? states.at(key) : protocol::BlockState::Data;
         run.version = {1, versions.count(key) > 0 ? versions.at(key) : 5};
         if (run.state == protocol::BlockState::Absent) run.version = {};
@@ -112,6 +112,24 @@ void check_content(const ReadGather& gather, std::uint32_t count) {
   REQUIRE(gather.is_served());
   for (std::uint32_t i = 0; i < count; ++i)
     REQUIRE(std::memcmp(gather.bytes().data() + i * kBlock, content_of(gather.first() + i).data(), kBlock) == 0);
+}
+
+TEST_CASE("an answer with all blocks is given out as it is, unless one of them is bad", "[client]") {
+  Ring ring{{1, 2, 1, kBlock, 2, 64}, {}, {}, {}};
+  ReadGather gather(ring.file(), 3, 16, kSum, lists_of(ring.layout));
+  const std::vector<SlotBlocks> requests = gather.next_round(kAllUsable, 0);
+  REQUIRE(requests.size() == 1);
+  const bool has_bad = GENERATE(false, true);
+  if (has_bad) ring.flipped.insert({requests.front().slot, 7});
+  const std::pair<protocol::ReadReply, Buffer> answer = ring.answer(requests.front());
+  const std::string sent(text_of(answer.second));
+  const auto parts = gather.accept(requests.front(), answer.first, answer.second);
+  REQUIRE(parts);
+  for (const ReadGather::Part& part : *parts) gather.take(part, gather.verify(part));
+  CHECK(run(gather, ring).empty() == !has_bad);
+  check_content(gather, 16);
+  CHECK((gather.bytes().data() == answer.second.data()) == !has_bad);
+  CHECK(text_of(answer.second) == sent);
 }
 
 TEST_CASE("each server is asked for data at most once, and half of them are enough", "[client]") {
