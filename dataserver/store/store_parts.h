@@ -140,7 +140,8 @@ struct StoreParts {
   std::uint64_t space_left_by(SpaceUse use) const;
 
   std::optional<Error> failure_;
-  Position recorded_durable_ = 0;  // by the newest sync record
+  Position recorded_durable_ = 0;                 // by the newest sync record
+  std::map<Range, Version> recorded_watermarks_;  // by the sync records since the disk is full
   Mutex saving_;
   Mutex lending_;
   std::pair<Promise<Error>, Future<Error>> failed_;
