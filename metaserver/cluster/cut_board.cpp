@@ -186,13 +186,19 @@ std::vector<CutBoard::Item> CutBoard::done(std::size_t count_max) const {
   std::vector<Item> found;
   if (items_.empty()) return found;
   const std::uint64_t at_half = at_half_through();
+  std::vector<std::uint64_t> ready;
   for (const auto& [ring, places] : ring_places_) {
     const auto end = places.upper_bound(std::min(at_half, at_holders_through(ring)));
-    for (auto place = places.begin(); place != end && found.size() < count_max; ++place)
-      if (!snapshot_places_.contains(*place)) found.push_back(items_.at(*place));
+    const std::size_t of_other_rings = ready.size();
+    for (auto place = places.begin(); place != end && ready.size() - of_other_rings < count_max; ++place)
+      if (!snapshot_places_.contains(*place)) ready.push_back(*place);
   }
   for (const std::uint64_t place : snapshot_places_)
-    if (found.size() < count_max && is_snapshot_done(place)) found.push_back(items_.at(place));
+    if (is_snapshot_done(place)) ready.push_back(place);
+  std::ranges::sort(ready);
+  ready.resize(std::min(ready.size(), count_max));
+  found.reserve(ready.size());
+  for (const std::uint64_t place : ready) found.push_back(items_.at(place));
   return found;
 }
 

@@ -67,7 +67,7 @@ class CutBoard {
 
   /// Whether all holders of the file have what is here under this data number. Requires: there is something.
   bool is_at_holders(InodeNumber data) const;
-  /// What nobody else has to record.
+  /// What nobody else has to record, the oldest first.
   std::vector<Item> done(std::size_t count_max = SIZE_MAX) const;
   /// Unless a newer one has taken its place.
   void remove(const Item& item);

@@ -68,6 +68,19 @@ TEST_CASE("a cut is done when every holder has recorded it", "[cuts]") {
   CHECK(board.due(kBegin + 2 * CutBoard::kSpreadAfter).empty());
 }
 
+TEST_CASE("many new deletions do not keep an older one or a snapshot from being done", "[cuts]") {
+  CutBoard board = board_of({{0, 1}, {0, 1}});
+  CutBoard::Item snapshot = deletion_item(1);
+  snapshot.is_snapshot = true;
+  board.add(snapshot);
+  board.add(deletion_item(2, 1));
+  for (InodeNumber inode = 3; inode < 10; ++inode) board.add(deletion_item(inode));
+  call_slots(board, {0, 1});
+  std::vector<InodeNumber> inodes;
+  for (const CutBoard::Item& item : board.done(3)) inodes.push_back(item.inode);
+  CHECK(inodes == std::vector<InodeNumber>{1, 2, 3});
+}
+
 TEST_CASE("the holders of the file are called at once, the others later, and half of all suffice", "[cuts]") {
   CutBoard board = wide_board();
   board.add(cut_item(1, 1, 1));
