@@ -37,7 +37,8 @@ Task<Result<void>> IndexFlusher::flush() {
 Task<void> IndexFlusher::make_way() {
   // Clients alone can keep the flush from ending, and a rebuild must go on even then.
   constexpr auto kWaitMax = std::chrono::seconds(1);
-  if (!is_overtaken_) co_return;
+  constexpr auto kWaitsEndAfter = std::chrono::seconds(30);
+  if (!overtaken_at_ || parts_.env.loop.now() > *overtaken_at_ + kWaitsEndAfter) co_return;
   auto flushed = flushed_.next();
   (void)co_await flushed.until(parts_.env.loop.now() + kWaitMax);
 }
@@ -45,6 +46,7 @@ Task<void> IndexFlusher::make_way() {
 /// Belongs to the store, not to whoever asked, who may be let go.
 Task<void> IndexFlusher::run_flush() {
   Result<void> done = co_await flush_once();
+  overtaken_at_.reset();
   // The segments that it removes give the space back.
   if (done.code() == ErrorCode::NoSpace && parts_.space.spare().size() > 0 && has_retired())
     done = co_await parts_.with_spare(flush_once());
@@ -69,8 +71,9 @@ Task<Result<void>> IndexFlusher::flush_once() {
     MENDFS_CO_TRY(const Position durable, co_await parts_.sync());
     (void)durable;
     synced = parts_.log.sync_now();
-    is_overtaken_ = synced.code() == ErrorCode::Busy;
+    if (synced.code() == ErrorCode::Busy && !overtaken_at_) overtaken_at_ = parts_.env.loop.now();
   }
+  overtaken_at_.reset();
   if (!synced) co_return synced;
   const Position position = parts_.log.end();
   MENDFS_CO_TRY_VOID(apply_checkpoint(retired));

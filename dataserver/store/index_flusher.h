@@ -5,6 +5,7 @@
 // whenever the power goes, neither of the two names anything that is not there.
 #pragma once
 
+#include <optional>
 #include <set>
 
 #include "base/error.h"
@@ -40,7 +41,7 @@ class IndexFlusher {
   StoreParts& parts_;
   std::set<SegmentNumber> retired_;
   bool running_ = false;
-  bool is_overtaken_ = false;  // a segment was begun while the running flush synced the log
+  std::optional<Time> overtaken_at_;  // when a segment was first begun while the running flush synced the log
   bool has_tried_inventory_ = false;
   std::uint64_t flush_count_ = 0;
   Result<void> last_;
