@@ -20,7 +20,7 @@ namespace {
 constexpr const char* kWaiting = "waiting for a metaserver: mount once, or pass --metaserver";
 
 constexpr auto kHandOverLookEvery = std::chrono::seconds(1);
-constexpr auto kBusyAfter = timing::kHeartbeatTimeout / 2;
+constexpr auto kBusyAfter = timing::kHeartbeatTimeout - std::chrono::milliseconds(200);
 
 /// Its directory may have the only good copy of a block until all is handed over.
 Task<void> tell_of_leaving(Env* env, const store::Superblock* superblock) {
@@ -149,10 +149,9 @@ Task<Result<protocol::ReserveReply>> Control::handle(protocol::ReserveRequest re
   co_return reply;
 }
 
-/// A save can take longer than the metaserver waits. It then hears that this process lives, and the save goes on.
+/// A save can take longer than the metaserver waits. It then hears why there is no answer, and the save goes on.
 Task<Result<protocol::HeartbeatReply>> Control::handle(protocol::HeartbeatRequest request) {
-  // What the metaserver has heard of an earlier process must not count for any longer.
-  if (level_in_use() < 18 || request.heard_start != start_id_) co_return co_await answer_heartbeat(std::move(request));
+  if (level_in_use() < 18) co_return co_await answer_heartbeat(std::move(request));
   const Time deadline = parts_.env.loop.now() + kBusyAfter;
   const Error busy{ErrorCode::Busy, fmt::format("it waits for its disk ({})", settings_.place.directory)};
   while (is_in_background_) {

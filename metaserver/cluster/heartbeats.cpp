@@ -124,9 +124,6 @@ Task<bool> Heartbeats::call_once(Slot slot) {
   protocol::HeartbeatRequest sent = *request;
   Result<protocol::HeartbeatReply> reply =
       co_await calls_.call<protocol::HeartbeatRequest>(slot, std::move(sent), timing::kHeartbeatTimeout);
-  // It lives, and waits for its disk. Once it may take no more writes, the others must go on without it.
-  const Time answered = leading_.map.watch()->view(slot).answered;
-  if (reply.code() == ErrorCode::Busy && leading_.loop.now() < answered + timing::kWriteGrant) co_return true;
   if (!reply.ok()) {
     record_silence(slot, reply.error());
     if (reply.code() == ErrorCode::Stale) co_return co_await win_over_(slot);

@@ -58,7 +58,7 @@ TEST_CASE_METHOD(FrozenFiles, "the verdict names a slow or hanging disk within 3
   CHECK(verdict().is_well);
 }
 
-TEST_CASE_METHOD(FrozenFiles, "a dataserver that is slow to save new replica sets is not dead", "[hard_disks]") {
+TEST_CASE_METHOD(FrozenFiles, "a dataserver that is slow to save new replica sets names its disk", "[hard_disks]") {
   const auto status = [&] { return *rpc::from_value<answers::ClusterStatus>(ask("ring.health", {})); };
   const auto change_sets = [&](Duration latency) {
     REQUIRE(run(world, make_path(*filesystem, "/folder", S_IFDIR | 0755, "")).ok());
@@ -69,17 +69,18 @@ TEST_CASE_METHOD(FrozenFiles, "a dataserver that is slow to save new replica set
   SECTION("a save takes some seconds") {
     change_sets(1s);
     for (const Time end = world.now() + 20s; world.now() < end; world.run_for(200ms))
-      REQUIRE(status().slots.at(1).state != "down");
+      REQUIRE(status().verdict->headline != "Dataserver 1 does not answer");
+    CHECK(status().slots.at(1).state == "up");
   }
-  SECTION("a disk that hangs is named") {
+  SECTION("the disk hangs") {
     change_sets(60s);
-    world.run_for(12s);
+    world.run_for(4s);
     CHECK(status().slots.at(1).state == "down");
     CHECK_THAT(status().verdict->headline, Catch::StartsWith("Dataserver 1 runs, but it waits for its disk ("));
   }
   SECTION("it dies meanwhile") {
     change_sets(60s);
-    world.run_for(2s);
+    world.run_for(4s);
     cluster.data(1).kill();
     world.run_for(3s);
     CHECK(status().verdict->headline == "Dataserver 1 does not answer");
