@@ -122,7 +122,7 @@ Task<Result<void>> IndexFlusher::remove_segments(std::set<SegmentNumber> retired
   co_return co_await sync_names(parts_.env, kSegmentDirectory);
 }
 
-/// Each Sync record has all watermarks.
+/// Else Sync records would repeat their watermarks for ever.
 void IndexFlusher::forget_former_ranges() {
   if (!parts_.superblock.adopted) return;
   std::set<Range> former;

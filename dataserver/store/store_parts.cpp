@@ -135,14 +135,8 @@ bool StoreParts::has_room(std::uint64_t size, SpaceUse use) const {
 Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
   MENDFS_TRY_VOID(usable());
   RecordBatch sync_point;
-  const bool has_sync_point = log.durable() > recorded_durable_;
-  // The watermarks are many times as large as a deletion. Repeating them would use up the spare file of a full disk.
-  const bool is_full = level_in_use() >= 18 && space.free_bytes() < space.left_by_copies();
-  if (has_sync_point) {
-    SyncMeta sync{log.durable(), {}};
-    if (!is_full || watermarks != recorded_watermarks_) sync.watermarks = watermark_list();
-    sync_point.add(RecordType::Sync, pack(sync));
-  }
+  if (log.durable() > recorded_durable_)
+    sync_point.add(RecordType::Sync, pack(SyncMeta{log.durable(), watermark_list()}));
   const std::uint64_t size = sync_point.size() + batch.size();
   // What frees space is tried anyway: a Redis or a part of a disk that has nothing free still takes a little.
   if (Result<void> admitted = space.admit(size, space_left_by(use)); !admitted) {
@@ -150,12 +144,21 @@ Result<void> StoreParts::write(RecordBatch& batch, SpaceUse use) {
     space.make_room_to_free();
   }
   MENDFS_TRY(const Position base, prepare(size, sizes.segment_for(segments.live_bytes())));
+  // The watermarks are many times as large as a deletion. Repeating them would use up the spare file of a full disk.
+  // Each segment gets them once, as compaction may remove all others.
+  const bool may_shorten = sync_point.size() > 0 && level_in_use() >= 18 && space.free_bytes() < space.left_by_copies();
+  if (may_shorten && segment_of(base) == recorded_in_ && watermarks == recorded_watermarks_) {
+    sync_point = RecordBatch();
+    sync_point.add(RecordType::Sync, pack(SyncMeta{log.durable(), {}}));
+  }
   const Position recorded = log.durable();
   MENDFS_TRY_VOID(stop_on_io(*this, log.write(sync_point, batch)));
   recorded_durable_ = recorded;
-  if (has_sync_point && is_full) recorded_watermarks_ = watermarks;
-  if (!is_full) recorded_watermarks_.clear();
-  space.written(size);
+  if (may_shorten) {
+    recorded_watermarks_ = watermarks;
+    recorded_in_ = segment_of(base);
+  }
+  space.written(sync_point.size() + batch.size());
   segments.set_size(segment_of(base), offset_of(log.end()));
   return {};
 }

@@ -141,7 +141,8 @@ struct StoreParts {
 
   std::optional<Error> failure_;
   Position recorded_durable_ = 0;                 // by the newest sync record
-  std::map<Range, Version> recorded_watermarks_;  // by the sync records since the disk is full
+  std::map<Range, Version> recorded_watermarks_;  // by the newest one that a full disk has got
+  SegmentNumber recorded_in_ = 0;                 // where that one is
   Mutex saving_;
   Mutex lending_;
   std::pair<Promise<Error>, Future<Error>> failed_;

@@ -388,12 +388,13 @@ TEST_CASE("watermarks are durable with the next sync", "[store]") {
 
 TEST_CASE("a full disk with many ranges takes deletions one by one, and keeps its watermarks", "[store]") {
   constexpr std::uint32_t kRanges = 100;
-  StoreFixture fixture;
+  StoreFixture fixture(1, 18);
   fixture.store.reset();
+  fixture.options.segment_size = 128U << 10;
   fixture.options.reserve_size = 256U << 10;
-  fixture.open();
   sim::SimDisk& disk = fixture.process.disk();
   disk.set_capacity(1U << 20);
+  fixture.open();
   for (std::uint64_t i = 0; disk.space()->free_bytes > (64U << 10); ++i) {
     const Run run = make_run({.first = 24 * i, .count = 8, .version = {1, 1}});
     REQUIRE(fixture.store->append({&run, 1}, SpaceUse::Reserve));
@@ -401,6 +402,7 @@ TEST_CASE("a full disk with many ranges takes deletions one by one, and keeps it
   for (std::uint32_t range = 0; range < kRanges; ++range) fixture.store->set_committed(Range{range}, {1, 1});
   fixture.sync();
   const auto remove = [&](InodeNumber inode) {
+    CAPTURE(inode, disk.space()->free_bytes);
     REQUIRE(fixture.store->add_cuts({inode, CutList(), true}));
     fixture.sync();
   };
@@ -408,7 +410,7 @@ TEST_CASE("a full disk with many ranges takes deletions one by one, and keeps it
   remove(101);
   const std::uint64_t before = fixture.store->space()->stored_bytes;
   for (InodeNumber inode = 102; inode < 122; ++inode) remove(inode);
-  CHECK((fixture.store->space()->stored_bytes - before) / 20 < 2 * kRanges);
+  CHECK((fixture.store->space()->stored_bytes - before) / 20 < 400);
   fixture.store->set_committed(Range{0}, {1, 2});
   for (InodeNumber inode = 122; inode < 126; ++inode) remove(inode);
   fixture.restart(true);
