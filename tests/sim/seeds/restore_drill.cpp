@@ -15,6 +15,7 @@
 #include "rpc/client.h"
 #include "tests/members.h"
 #include "tests/sim/cluster/client_program.h"
+#include "tests/sim/seeds/outgrown_spare.h"
 
 namespace mendfs::sim {
 
@@ -132,6 +133,10 @@ bool RestoreDrill::accept_old_metadata() {
   // backup.md: "A metaserver restores a checkpoint while it is alone." So the others of a group have left by now.
   const auto is_whole = [&] { return cluster_.meta_host()->serving() && cluster_.are_dataservers_healthy(); };
   bool has_settled = world_.run_until(is_whole, kSettlesWithin);
+  if (const std::optional<Slot> slot = has_settled ? std::nullopt : slot_with_outgrown_spare(cluster_)) {
+    relieve_outgrown_spare(cluster_, journal_, *slot);
+    has_settled = world_.run_until(is_whole, kSettlesWithin);
+  }
   // undo.md: a dataserver may be "too full to catch up". The drill compares all files, so it can delete none.
   if (!has_settled && journal_.excuse(cluster_.has_too_full_holder(), "the disks had to grow")) {
     cluster_.grow_disks();

@@ -22,6 +22,7 @@
 #include "tests/sim/seeds/ballast.h"
 #include "tests/sim/seeds/disk_watch.h"
 #include "tests/sim/seeds/host_audit.h"
+#include "tests/sim/seeds/outgrown_spare.h"
 #include "tests/sim/seeds/restore_drill.h"
 #include "tests/sim/seeds/snapshotter.h"
 #include "tests/sim/seeds/undoer.h"
@@ -306,21 +307,6 @@ class Run {
 
   bool has_migrated_in_between() const { return drill_.met().has(Ingredient::WayBack) && !journal_.settings.empty(); }
 
-  /// The simulation makes the spare file 48 times smaller than it can be, but not the replica sets in the superblock.
-  /// Finds a dataserver where these alone are larger than the part that is kept for them, and have used it up.
-  std::optional<Slot> slot_with_outgrown_spare() {
-    for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) {
-      if (cluster_.store(slot) == nullptr) continue;
-      SimDisk& disk = cluster_.data(slot).disk();
-      const std::uint64_t least_spare = cluster_.seat(slot).reserve_size() / 16;
-      const std::uint64_t free_bytes = disk.space()->free_bytes;
-      if (free_bytes >= least_spare) continue;
-      const auto size_of = [&](const char* name) { return disk.content(name).value_or("").size(); };
-      if (size_of("superblock.1") > least_spare && size_of("spare") + free_bytes < least_spare) return slot;
-    }
-    return std::nullopt;
-  }
-
   bool becomes_whole() {
     for (Time room_due = world_.now() + kRoomMadeEvery; journal_.failure.empty();) {
       if (faults_.has_settled() && cluster_.healthy()) break;
@@ -341,11 +327,9 @@ class Run {
         has_grown_ = journal_.excuse(true, "the disks had to grow");
         cluster_.grow_disks();
         begin_settling();
-      } else if (const auto slot = world_.now() >= room_due ? slot_with_outgrown_spare() : std::nullopt;
+      } else if (const auto slot = world_.now() >= room_due ? slot_with_outgrown_spare(cluster_) : std::nullopt;
                  slot && relieved_slots_.insert(*slot).second) {
-        // fault-model.md: "Then free a few MiB of that disk." These are 3 MiB, made smaller as the spare file is.
-        journal_.excuse(true, "the replica sets have used up a spare file");
-        cluster_.grow_disk(*slot, 64 << 10);
+        relieve_outgrown_spare(cluster_, journal_, *slot);
       } else {
         world_.run_for(50ms);
       }
