@@ -88,8 +88,10 @@ void SpaceGuard::make_room_to_free() {
 }
 
 void SpaceGuard::shorten_spare(std::uint64_t size) {
-  spare_.resize(std::max(size, least_spare()));
-  left_by_deletions_ = std::max(spare_.size() / 4 * 3, least_spare());
+  // Each start gives away another part. What frees space must still find its own, after any number of starts.
+  const std::uint64_t kept = 2 * least_spare();
+  spare_.resize(std::max(size, kept));
+  left_by_deletions_ = std::max(spare_.size() / 4 * 3, kept);
   (void)ask_disk();
 }
 

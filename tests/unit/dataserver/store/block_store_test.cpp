@@ -418,6 +418,27 @@ TEST_CASE("a full disk with many ranges takes deletions one by one, and keeps it
   CHECK(fixture.store->watermark(Range{kRanges - 1}) == Version{1, 1});
 }
 
+TEST_CASE("a full disk takes the deletion of a snapshot after any number of starts", "[store]") {
+  StoreFixture fixture(1, 18);
+  fixture.store.reset();
+  fixture.options.reserve_size = 256U << 10;
+  sim::SimDisk& disk = fixture.process.disk();
+  disk.set_capacity(1U << 20);
+  fixture.open();
+  fixture.append({.version = {1, 1}});
+  fixture.world.run_for(5s);
+  REQUIRE(disk.content("spare").value_or("").size() == (64U << 10));
+  disk.set_capacity((1U << 20) - disk.space()->free_bytes);
+  std::vector<protocol::CutRecord> records{{100, CutList(), true}};
+  for (int start = 0; start < 6; ++start) {
+    // These files have no blocks here, so their deletions free nothing.
+    while (fixture.store->add_cuts(records, false)) REQUIRE(++records.front().inode < 10000);
+    fixture.sync();
+    if (start < 5) fixture.restart(false);
+  }
+  CHECK(fixture.store->add_cuts(records, true));
+}
+
 TEST_CASE("what is appended while a sync runs needs another sync", "[store]") {
   StoreFixture fixture;
   const Position first = fixture.append({.version = {1, 1}});
