@@ -19,6 +19,12 @@ constexpr std::size_t kOrphansPerRenewal = 8192;
 constexpr std::size_t kDeletedAtOnce = 128;
 constexpr std::size_t kRecoveriesAtOnce = 256;
 
+/// Old metadata takes all that was written since for what a dead writer has left. It would end the file at its first
+/// hole, so the restore must find the size first.
+bool may_be_older_than_data(Leading& leading) {
+  return leading.member.restored_over() > 0 || leading.read_only.is_on();
+}
+
 std::set<Slot> holders_of_file(const Layout& layout, const HolderTable& lists) {
   std::set<Slot> holders;
   for (const Range range : all_ranges(layout))
@@ -186,6 +192,7 @@ Task<void> SessionKeeper::give_up_left_open() {
 /// The sizes of files whose writer died: after its fence, from what their holders have. Each ring goes on by itself, so
 /// a dataserver that is away delays only its own files.
 void SessionKeeper::recover_sizes() {
+  if (may_be_older_than_data(leading_)) return;
   Result<std::vector<PendingRecovery>> pending =
       leading_.names.recoveries(recovered_up_to_, page_size(kRecoveriesAtOnce));
   if (!pending.ok() || leading_.map.watch() == nullptr) return;
@@ -239,7 +246,7 @@ Task<void> SessionKeeper::ask_for_sizes(std::vector<PendingRecovery> pending) {
       files[i].first_gap = std::min(files[i].first_gap, answer->gaps[i]);
     }
   }
-  for (std::size_t i = 0; i < ready.size(); ++i) {
+  for (std::size_t i = 0; i < ready.size() && !may_be_older_than_data(leading_); ++i) {
     const std::uint64_t size = recovered_size(files[i]);
     MENDFS_ASSERT(size >= files[i].reported);  // what close or fsync has reported stays
     MENDFS_ASSERT(size <= std::max(files[i].reported, files[i].stored_end));

@@ -611,6 +611,25 @@ TEST_CASE_METHOD(Restores, "a restore waits for space to open the saved checkpoi
   CHECK(in_short(content("base")) == in_short(base.substr(0, 1000)));
 }
 
+TEST_CASE_METHOD(Restores, "a long restore keeps what lies behind a new hole of an open file", "[way_back]") {
+  const client::HandleId handle = open(*filesystem, "base", true);
+  const std::string checkpoint = make_checkpoint();
+  write_at(*filesystem, handle, base.size() + 8 * kBlock, "end");
+  sync_and_close(*filesystem, handle);
+  // The restore waits for space, and meanwhile the lease of the writer that the checkpoint knows ends.
+  const std::string saved = metaserver::checkpoint_path(ask_for(checkpoint));
+  cluster.meta().kv().corrupt(saved, ErrorCode::NoSpace);
+  cluster.start(cluster.meta());
+  world.run_for(60s);
+  cluster.meta().kill();
+  SimKvFactory::Copy stores = cluster.meta().kv().copy();
+  stores.at(saved).failure.reset();
+  cluster.meta().kv().put_back(stores);
+  restart();
+  world.run_for(20s);
+  CHECK(in_short(content("base")) == in_short(base + std::string(8 * kBlock, '\0') + "end"));
+}
+
 TEST_CASE_METHOD(Restores, "a checkpoint that was given up truncates nothing", "[way_back]") {
   const std::string checkpoint = make_checkpoint();
   put("later", "bytes");
