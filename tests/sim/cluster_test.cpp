@@ -91,20 +91,19 @@ TEST_CASE("a dataserver whose replica sets have used up its spare file serves ag
   check_seed_needs(858852852004624, "the replica sets have used up a spare file");
 }
 
-TEST_CASE("a cluster settles although the records of hundreds of layers have filled its disks") {
-  check_seed_needs(598357617002370, "records of files and layers have filled the disks");
+TEST_CASE("a file may count as deleted if the dataservers from before its migration were wiped") {
+  check_seed_needs(161684175001117, "a restored file counts as deleted after its whole ring was wiped");
+}
+
+// They fill disks with layers, fail disks, drain without space, and restore slowly.
+TEST_CASE("seeds with hard shapes pass") {
+  const auto seed = GENERATE(as<std::uint64_t>{}, 598357617002370, 844894535001847, 844894535002919, 161684175001416);
+  CAPTURE(seed);
+  CHECK(simulate(seed).failure == "");
 }
 
 TEST_CASE("the way back may leave an orphan of what was written to a file that only a snapshot has") {
-  check_seed_needs(235108453000286, "the way back may leave an orphan beside a snapshot");
-}
-
-TEST_CASE("fsync may fail after the disks of both replicas have failed in the same moment") {
-  check_seed_needs(844894535001847, "fsync says EIO after all holders of a block lost power");
-}
-
-TEST_CASE("snapshots stay pending while there is no space to replace a dataserver") {
-  check_seed_needs(844894535002919, "a snapshot waits for space");
+  check_seed_needs(161684175001742, "the way back may leave an orphan beside a snapshot");
 }
 
 TEST_CASE("the way back works after a wrong checkpoint has brought a drained dataserver back") {

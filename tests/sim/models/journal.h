@@ -153,6 +153,8 @@ struct Journal {
   Ranges damaged;
   /// All copies of these were wiped at once.
   Ranges wiped;
+  /// The dataservers that were wiped then.
+  std::set<Slot> wiped_slots;
   /// These have the good copy of a block whose damaged copy stays. fault-model.md: it "has one copy fewer".
   std::set<Slot> needed_holders;
   /// When each range was last on a dataserver that was no holder of it any more.

@@ -240,7 +240,8 @@ void FaultPlan::wipe_all_copies() {
   const std::vector<Slot> slots = any->second.slots();
   count(Ingredient::WipeAllCopies);
   reset(slots);
-  journal_.wiped = journal_.ranges_within({slots.begin(), slots.end()});
+  journal_.wiped_slots = std::set<Slot>(slots.begin(), slots.end());
+  journal_.wiped = journal_.ranges_within(journal_.wiped_slots);
   for (const Slot slot : slots) {
     log_.debug("wipe {}", cluster_.data(slot).name());
     cluster_.data(slot).kill();

@@ -195,8 +195,16 @@ void RestoreDrill::expect_orphans(const std::string& saved) {
 }
 
 bool RestoreDrill::has_lost_ring(const Journal::File& file) const {
-  return std::ranges::any_of(
-      file.layouts, [this](const Layout& layout) { return std::ranges::includes(journal_.wiped, ranges_of(layout)); });
+  // The ring that the checkpoint knows may have ended before the wipe. It counts if no other dataserver ever held it.
+  Ranges lost;
+  for (const auto& [slot, ranges] : journal_.held)
+    if (journal_.wiped_slots.contains(slot)) lost.insert(ranges.begin(), ranges.end());
+  for (const auto& [slot, ranges] : journal_.held)
+    for (const Range range : ranges)
+      if (!journal_.wiped_slots.contains(slot)) lost.erase(range);
+  lost.insert(journal_.wiped.begin(), journal_.wiped.end());
+  return std::ranges::any_of(file.layouts,
+                             [&](const Layout& layout) { return std::ranges::includes(lost, ranges_of(layout)); });
 }
 
 /// Those that the old checkpoint knows, also if they were deleted since.
