@@ -468,10 +468,11 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
   // A restore that was interrupted may have given a file an empty top, and not yet its size.
   std::erase_if(files, [](const KnownFile& file) { return !file.may_be_written && !file.is_named_or_trashed(); });
   if (files.empty()) co_return Result<void>();
-  // What a dead writer has left behind a gap is no part of the file. Gaps are found for the first files of a request.
+  // What a dead writer has left behind a gap is no part of the file, unless a reported size reaches over it.
+  // Gaps are found for the first files of a request.
   const auto has_strays = [](const KnownFile& file) {
     const protocol::Attributes& old = file.entry.attributes;
-    return (old.mode & protocol::kHasStrays) != 0 && !file.is_moved() && file.now.least_size == old.size &&
+    return (old.mode & protocol::kHasStrays) != 0 && !file.is_moved() &&
            without_seal(file.now.file.cuts).number() <= old.cuts.number();
   };
   std::stable_partition(files.begin(), files.end(), has_strays);

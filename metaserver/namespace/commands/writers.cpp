@@ -97,6 +97,8 @@ Result<bool> settle(Context& context, InodeRecord& record, const protocol::Settl
   }
   const bool grows = request.size && *request.size > attributes.size;
   if (grows) attributes.size = *request.size;
+  // Else a restore would take what was written behind a new hole for strays too.
+  if (grows && (attributes.mode & protocol::kHasStrays) != 0) set_size_and_tell(context, record, attributes.size);
   MENDFS_TRY_VOID(set_mode_and_owner(context.state, record, request.mode, request.uid, request.gid));
   return grows || request.mode || request.uid || request.gid;
 }
