@@ -44,6 +44,14 @@ const std::set<Slot>& CutBoard::holders_of(std::uint32_t ring) const {
   return found == ring_holders_.end() ? nobody : found->second;
 }
 
+CutBoard::Rings CutBoard::rings_of(const Item& item) {
+  if (item.record.moved_to.number != 0) return {item.ring, ring_index(item.record.moved_to.layout.ring)};
+  Rings rings(item.ring, item.ring);
+  for (const protocol::CutRecord& record : item.before)
+    if (record.newest) rings.second = ring_index(record.newest->layout.ring);
+  return rings;
+}
+
 CutBoard::Server CutBoard::server(Slot slot) const {
   const auto found = servers_.find(slot);
   return found == servers_.end() ? Server() : found->second;
@@ -58,7 +66,7 @@ bool CutBoard::add(Item item) {
   // A file with too many cuts cannot be truncated until its record is done, so a long list is spread at once.
   if (item.record.cuts.cuts().size() >= kCutCountMax / 4) long_list_at_ = place;
   places_[item.record.inode] = place;
-  ring_places_[item.ring].insert(place);
+  ring_places_[rings_of(item)].insert(place);
   if (item.is_snapshot) snapshot_places_.insert(place);
   items_.emplace(place, std::move(item));
   MENDFS_ASSERT(places_.size() == items_.size());
@@ -68,9 +76,10 @@ bool CutBoard::add(Item item) {
 void CutBoard::erase(std::uint64_t place) {
   const auto item = items_.find(place);
   MENDFS_ASSERT(item != items_.end());
-  std::set<std::uint64_t>& of_ring = ring_places_.at(item->second.ring);
+  const Rings rings = rings_of(item->second);
+  std::set<std::uint64_t>& of_ring = ring_places_.at(rings);
   of_ring.erase(place);
-  if (of_ring.empty()) ring_places_.erase(item->second.ring);
+  if (of_ring.empty()) ring_places_.erase(rings);
   places_.erase(item->second.record.inode);
   snapshot_places_.erase(place);
   items_.erase(item);
@@ -78,9 +87,10 @@ void CutBoard::erase(std::uint64_t place) {
 
 std::set<Slot> CutBoard::due(Time now) {
   std::set<Slot> slots;
-  for (const auto& [ring, places] : ring_places_)
-    for (const Slot slot : holders_of(ring))
-      if (server(slot).through < *places.rbegin()) slots.insert(slot);
+  for (const auto& [rings, places] : ring_places_)
+    for (const std::uint32_t ring : {rings.first, rings.second})
+      for (const Slot slot : holders_of(ring))
+        if (server(slot).through < *places.rbegin()) slots.insert(slot);
   if (is_time_to_spread(now)) {
     spread_through_ = last_place_;
     gathering_since_.reset();
@@ -151,12 +161,12 @@ bool CutBoard::acknowledge(Slot slot, const Uuid& start, const Batch& batch) {
   return true;
 }
 
-/// Returns the place up to which all holders of the ring have the items. For a ring that has ended, that is the last
-/// place.
-std::uint64_t CutBoard::at_holders_through(std::uint32_t ring, const std::set<Slot>& except) const {
+/// Returns the place up to which all holders of both rings have the items. A ring that has ended has no holders.
+std::uint64_t CutBoard::at_holders_through(Rings rings, const std::set<Slot>& except) const {
   std::uint64_t through = last_place_;
-  for (const Slot slot : holders_of(ring))
-    if (!except.contains(slot)) through = std::min(through, server(slot).through);
+  for (const std::uint32_t ring : {rings.first, rings.second})
+    for (const Slot slot : holders_of(ring))
+      if (!except.contains(slot)) through = std::min(through, server(slot).through);
   return through;
 }
 
@@ -173,7 +183,8 @@ std::uint64_t CutBoard::at_half_through() const {
 bool CutBoard::is_at_holders(InodeNumber data) const {
   MENDFS_ASSERT(places_.contains(data));
   const std::uint64_t place = places_.at(data);
-  return place <= at_holders_through(items_.at(place).ring);
+  const std::uint32_t ring = items_.at(place).ring;
+  return place <= at_holders_through({ring, ring});
 }
 
 bool CutBoard::is_snapshot_done(std::uint64_t place) const {
@@ -187,8 +198,8 @@ std::vector<CutBoard::Item> CutBoard::done(std::size_t count_max) const {
   if (items_.empty()) return found;
   const std::uint64_t at_half = at_half_through();
   std::vector<std::uint64_t> ready;
-  for (const auto& [ring, places] : ring_places_) {
-    const auto end = places.upper_bound(std::min(at_half, at_holders_through(ring)));
+  for (const auto& [rings, places] : ring_places_) {
+    const auto end = places.upper_bound(std::min(at_half, at_holders_through(rings)));
     const std::size_t of_other_rings = ready.size();
     for (auto place = places.begin(); place != end && ready.size() - of_other_rings < count_max; ++place)
       if (!snapshot_places_.contains(*place)) ready.push_back(*place);
@@ -209,9 +220,9 @@ void CutBoard::remove(const Item& item) {
 
 void CutBoard::drop_waiting_for(const std::set<Slot>& silent) {
   std::vector<std::uint64_t> dropped;
-  for (const auto& [ring, places] : ring_places_)
-    dropped.insert(dropped.end(), places.upper_bound(at_holders_through(ring)),
-                   places.upper_bound(at_holders_through(ring, silent)));
+  for (const auto& [rings, places] : ring_places_)
+    dropped.insert(dropped.end(), places.upper_bound(at_holders_through(rings)),
+                   places.upper_bound(at_holders_through(rings, silent)));
   for (const std::uint64_t place : dropped) erase(place);
 }
 

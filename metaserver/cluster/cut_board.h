@@ -5,6 +5,9 @@
 // each file, and a ring may end. So the others hear of it too, of many files in one call, and a record stays until half
 // of all have it. The records stand in one order, and each dataserver acknowledges them in that order.
 //
+// A record that leads into another ring stays until the holders of that one have it too. So a restore finds the bytes
+// as long as they exist, whatever has become of the dataservers that had them before.
+//
 // What a dataserver acknowledged counts while it runs: after its next start it may have another store, and may have
 // filled that from a server which had not heard of the cut. Pure; loop thread only.
 #pragma once
@@ -14,6 +17,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "block/holders.h"
@@ -81,10 +85,14 @@ class CutBoard {
     std::uint64_t snapshots_through = 0;  // and those of snapshots up to this one
   };
 
+  /// The ring of an item, and the one into which it leads. Mostly they are the same.
+  using Rings = std::pair<std::uint32_t, std::uint32_t>;
+
+  static Rings rings_of(const Item& item);
   Server server(Slot slot) const;
   Batch batch_behind(std::uint64_t place, bool (*takes)(const Item&)) const;
   bool is_snapshot_done(std::uint64_t place) const;
-  std::uint64_t at_holders_through(std::uint32_t ring, const std::set<Slot>& except = {}) const;
+  std::uint64_t at_holders_through(Rings rings, const std::set<Slot>& except = {}) const;
   std::uint64_t at_half_through() const;
   bool is_time_to_spread(Time now);
   void erase(std::uint64_t place);
@@ -93,9 +101,9 @@ class CutBoard {
   std::set<Slot> holders_;  // of any ring
   std::map<Slot, Server> servers_;
 
-  std::map<std::uint64_t, Item> items_;                           // by place
-  std::map<InodeNumber, std::uint64_t> places_;                   // by data number
-  std::map<std::uint32_t, std::set<std::uint64_t>> ring_places_;  // none is empty
+  std::map<std::uint64_t, Item> items_;                   // by place
+  std::map<InodeNumber, std::uint64_t> places_;           // by data number
+  std::map<Rings, std::set<std::uint64_t>> ring_places_;  // none is empty
   std::set<std::uint64_t> snapshot_places_;
   std::uint64_t last_place_ = 0;
   std::uint64_t long_list_at_ = 0;    // the last record whose list of cuts must become shorter soon

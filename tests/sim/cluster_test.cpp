@@ -91,8 +91,8 @@ TEST_CASE("a dataserver whose replica sets have used up its spare file serves ag
   check_seed_needs(858852852004624, "the replica sets have used up a spare file");
 }
 
-TEST_CASE("a file may count as deleted if the dataservers from before its migration were wiped") {
-  check_seed_needs(161684175001117, "a restored file counts as deleted after its whole ring was wiped");
+TEST_CASE("a file may count as deleted if all its dataservers were wiped") {
+  check_seed_needs(770000507, "a restored file counts as deleted after its whole ring was wiped");
 }
 
 // They fill disks with layers, fail disks, drain without space, and restore slowly.

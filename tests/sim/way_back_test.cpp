@@ -14,6 +14,7 @@
 #include "metaserver/namespace/records/command.h"
 #include "metaserver/raft/member_file.h"
 #include "protocol/common/timing.h"
+#include "protocol/meta/mode.h"
 #include "tests/members.h"
 #include "tests/sim/cluster/census_audit.h"
 #include "tests/sim/cluster/histories.h"
@@ -630,6 +631,23 @@ TEST_CASE_METHOD(Restores, "a long restore keeps what lies behind a new hole of 
   CHECK(in_short(content("base")) == in_short(base + std::string(8 * kBlock, '\0') + "end"));
 }
 
+TEST_CASE_METHOD(Restores, "a restore tells later writes from what a dead writer has left", "[way_back]") {
+  SimProcess& machine = cluster.new_client();
+  const auto writer = mount(machine);
+  const client::HandleId handle = open(*writer, "base", true);
+  world.network().block_both_ways(machine.id(), cluster.meta().id());
+  write_at(*writer, handle, kSize + 20 * kBlock, "STRAY");
+  world.run_for(40s);
+  REQUIRE((attributes("base").mode & protocol::kHasStrays) != 0);
+  const std::string checkpoint = make_checkpoint();
+  const std::uint64_t gap = GENERATE(0U, 2U, 40U) * kBlock;
+  change("base", kSize + gap, "END");
+  const std::string expected = content("base");
+  REQUIRE(expected.size() == kSize + gap + 3);
+  restore_by_hand(checkpoint);
+  CHECK(in_short(content("base")) == in_short(expected));
+}
+
 TEST_CASE_METHOD(Restores, "a checkpoint that was given up truncates nothing", "[way_back]") {
   const std::string checkpoint = make_checkpoint();
   put("later", "bytes");
@@ -810,6 +828,41 @@ TEST_CASE_METHOD(Restores, "a checkpoint with a migration's copy does not free t
   REQUIRE(accept());
   world.run_for(120s);
   CHECK(content("base") == base);
+}
+
+TEST_CASE_METHOD(Restores, "a restore finds a migrated file although its old dataserver was wiped", "[way_back]") {
+  const auto finish = [&] { REQUIRE(world.run_until([&] { return !human.is_busy() && cluster.healthy(); }, 300s)); };
+  const auto migrate_to = [&](std::uint32_t copies, std::uint32_t block_size) {
+    human.set_redundancy(copies, block_size);
+    finish();
+    human.await_followers();
+    finish();
+  };
+  migrate_to(1, kBlock);
+  human.drain({1, 2});
+  finish();
+  migrate_to(1, 2 * kBlock);
+  put("file", base);
+  world.run_for(60s);
+  std::string checkpoint = make_checkpoint();
+  SECTION("nothing else has happened") {}
+  SECTION("it was migrated before") { migrate_to(1, 4 * kBlock); }
+  SECTION("it has got a layer") { clone("file", "copy"); }
+  SECTION("its layers were merged") {
+    clone("file", "copy");
+    checkpoint = make_checkpoint();
+    remove("copy");
+    REQUIRE(is_merged("file"));
+  }
+  world.run_for(60s);
+  human.add();
+  finish();
+  REQUIRE(holders("file", 0) == std::vector<Slot>{0});
+  migrate_to(2, kBlock);
+  world.run_for(120s);
+  rebuild(0);
+  go_to(checkpoint);
+  CHECK(in_short(content("file")) == in_short(base));
 }
 
 TEST_CASE_METHOD(Restores, "no checkpoint is restored over a recovery that has not ended", "[way_back]") {

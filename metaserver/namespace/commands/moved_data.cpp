@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/rare.h"
+#include "base/release.h"
 #include "block/placement.h"
 #include "metaserver/namespace/commands/layers.h"
 #include "metaserver/namespace/commands/writers.h"
@@ -27,6 +28,11 @@ Result<bool> is_at_rest(State& state, const InodeRecord& file) {
   if (!file.is_file() || size_is_unsure(file)) return false;
   MENDFS_TRY(const std::optional<std::string> cut, state.get(keys::queued(keys::kCutTag, file.inode())));
   return !cut;
+}
+
+/// A merge that gives a file its first number back leaves a cut.
+bool may_have_had_other_number(const protocol::Attributes& file) {
+  return file.data() != file.inode || file.cuts.number() > 0;
 }
 
 /// The leader has chosen a ring of the pool that has room. For any other one the pool chooses.
@@ -86,6 +92,9 @@ Body apply_body(Context& context, const MoveData& command) {
   if (file.layering.below != 0) {
     MENDFS_TRY_VOID(seal(context, file.layering.below));
     MENDFS_TRY(note, make_note(context, file, true));
+  } else if (level_in_use() >= 18 && may_have_had_other_number(file.attributes)) {
+    // A checkpoint may know it by that number, and the new ring has not heard what became of it.
+    MENDFS_TRY(note, make_note(context, file, false));
   }
   // The copy has all bytes: no layer may show through its holes.
   MENDFS_ASSERT(file.layering.below == 0);

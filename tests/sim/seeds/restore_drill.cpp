@@ -81,7 +81,10 @@ bool RestoreDrill::go_back_for_good() {
   if (!shape_.has(Ingredient::OldCheckpoint) || !has_old()) return false;
   met_.set(Ingredient::OldCheckpoint);
   cluster_.start_all();
-  if (!leave_alone() || !restore(old_) || !ask("checkpoint.accept")) return true;
+  const std::optional<std::string> saved = leave_alone() ? restore(old_) : std::nullopt;
+  if (!saved) return true;
+  find_wiped_files(*saved);
+  if (!ask("checkpoint.accept")) return true;
   // Until all is freed that only this checkpoint has, also what its mounts may have had open.
   world_.run_for(kFaultFeltFor + kUnlinkedKeptFor);
   (void)finish(use_old_metadata(cluster_.new_client()), "the old checkpoint cannot be used");
@@ -194,7 +197,25 @@ void RestoreDrill::expect_orphans(const std::string& saved) {
   }
 }
 
+/// The journal does not know which of a file's layouts was the last.
+void RestoreDrill::find_wiped_files(const std::string& saved) {
+  if (journal_.wiped.empty()) return;
+  const KvStore checkpoint = std::move(cluster_.meta().kv().copy().at(metaserver::checkpoint_path(saved)));
+  for (const auto& file : journal_.files) {
+    const auto stored = checkpoint.durable.find(metaserver::keys::inode(file->inode));
+    if (stored == checkpoint.durable.end()) continue;
+    const Result<metaserver::InodeRecord> record = unpack<metaserver::InodeRecord>(stored->second);
+    if (record.ok() && std::ranges::includes(journal_.wiped, ranges_of(record->attributes.layout)))
+      in_wiped_ring_.insert(file->inode);
+  }
+}
+
 bool RestoreDrill::has_lost_ring(const Journal::File& file) const {
+  // backup.md: its former dataservers count too "if it was migrated before `mend upgrade finish`".
+  return in_wiped_ring_.contains(file.inode) || (shape_.has(Ingredient::UpgradeFrom17) && had_wiped_ring(file));
+}
+
+bool RestoreDrill::had_wiped_ring(const Journal::File& file) const {
   // The ring that the checkpoint knows may have ended before the wipe. It counts if no other dataserver ever held it.
   Ranges lost;
   for (const auto& [slot, ranges] : journal_.held)
@@ -254,8 +275,9 @@ Task<Result<void>> RestoreDrill::check_newest(client::Filesystem& filesystem, co
     found.resize(std::max<std::size_t>(found.size(), model.size()));
   if (const auto wrong = model.check(0, found.size(), found, {model.seen_by_others().bytes, 0}))
     co_return Error{ErrorCode::Corruption, *wrong};
-  // backup.md: zeros at its end "are missing" below level 18, and where they stand for a write that was lost.
-  const bool may_lack_zeros = shape_.has(Ingredient::UpgradeFrom17) || model.may_have_lost();
+  // backup.md: zeros at its end "are missing" below level 18, and where they stand for a write that was lost. Also
+  // "if only its former dataservers" have lost their disks.
+  const bool may_lack_zeros = shape_.has(Ingredient::UpgradeFrom17) || model.may_have_lost() || had_wiped_ring(*file);
   if (bytes.size() < found.size() && !journal_.excuse(may_lack_zeros, "a restored file lacks zeros at its end"))
     co_return Error{ErrorCode::Corruption, fmt::format("it has {} bytes, not {}", bytes.size(), model.size())};
   co_return Result<void>();

@@ -41,7 +41,9 @@ class RestoreDrill {
  private:
   bool has_old() const;
   void expect_orphans(const std::string& saved);
+  void find_wiped_files(const std::string& saved);
   bool has_lost_ring(const Journal::File& file) const;
+  bool had_wiped_ring(const Journal::File& file) const;
   // Each answers whether to go on.
   bool recover();
   bool leave_alone();
@@ -77,6 +79,7 @@ class RestoreDrill {
   std::set<InodeNumber> migrated_in_between_;
   std::map<InodeNumber, InodeNumber> written_tops_;  // by file
   std::set<InodeNumber> tops_of_deleted_;
+  std::set<InodeNumber> in_wiped_ring_;
   Scope scope_;
 };
 

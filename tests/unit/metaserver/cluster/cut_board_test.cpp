@@ -68,6 +68,26 @@ TEST_CASE("a cut is done when every holder has recorded it", "[cuts]") {
   CHECK(board.due(kBegin + 2 * CutBoard::kSpreadAfter).empty());
 }
 
+TEST_CASE("a move is done when the holders of the new ring have it too", "[cuts]") {
+  CutBoard board = board_of({{0, 1}, {2}, {3}});
+  protocol::FileRef moved;
+  moved.inode = 2;
+  moved.layout.ring = 2;
+  CutBoard::Item item = deletion_item(1);
+  SECTION("told with the old bytes") { item.record.moved_to = {moved.inode, moved.layout}; }
+  SECTION("told as the newest top") { item.before.emplace_back().newest = moved; }
+  board.add(item);
+  CHECK(board.due(kBegin) == Slots{0, 1, 2});
+  call_slots(board, {0, 1});
+  CHECK(board.is_at_holders(1));
+  CHECK(board.done().empty());
+  CutBoard crowded = board;
+  crowded.drop_waiting_for({2});
+  CHECK(crowded.size() == 0);
+  call_slots(board, {2});
+  CHECK(board.done().size() == 1);
+}
+
 TEST_CASE("many new deletions do not keep an older one or a snapshot from being done", "[cuts]") {
   CutBoard board = board_of({{0, 1}, {0, 1}});
   CutBoard::Item snapshot = deletion_item(1);
