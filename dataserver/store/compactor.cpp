@@ -31,6 +31,9 @@ constexpr auto kBreathInHaste = 1ms;
 constexpr auto kPauseMin = 1ms;
 /// While there are too many dead bytes, records are moved so many times as fast.
 constexpr std::uint64_t kHaste = 8;
+/// Data that the disk fails to read again after so long counts as damaged.
+constexpr auto kReadAgainAfter = 1min;
+constexpr auto kReadAgainWhenFull = 1s;
 
 /// On a disk that is nearly full segments are emptied up to this live share.
 constexpr double kLiveMaxWhenScarce = 0.9;
@@ -215,7 +218,9 @@ Task<Result<void>> Compactor::end_sweeps() {
 
 bool Compactor::is_worth_emptying(SegmentNumber number, const SegmentSummary& summary) const {
   if (!parts_.log.closed(number) || flusher_.is_retired(number)) return false;
-  if (const auto stuck = stuck_.find(number); stuck != stuck_.end() && stuck->second == summary.kept_bytes())
+  const auto stuck = stuck_.find(number);
+  if (stuck != stuck_.end() && stuck->second.kept_bytes == summary.kept_bytes() &&
+      parts_.env.loop.now() < stuck->second.next_try)
     return false;
   const std::uint64_t kept = number <= unsure_until_ ? summary.live_bytes : summary.kept_bytes();
   const auto overhead = overhead_.find(number);
@@ -339,6 +344,7 @@ Task<Result<Compactor::Emptied>> Compactor::empty_some(bool borrows) {
         continue;
       }
     }
+    const Time begun = parts_.env.loop.now();
     const Result<bool> done = co_await empty_segment(number);
     room_.give_back();
     if (done.code() == ErrorCode::NoSpace) {
@@ -357,7 +363,9 @@ Task<Result<Compactor::Emptied>> Compactor::empty_some(bool borrows) {
       emptied = {emptied.count + 1, emptied.dead_bytes + size - std::min(size, live_bytes)};
     } else {
       rare_branch<"compaction: damage keeps a segment from being emptied">();
-      stuck_[number] = parts_.segments.at(number).kept_bytes();
+      Stuck& stuck = stuck_[number];
+      stuck.kept_bytes = parts_.segments.at(number).kept_bytes();
+      if (stuck.next_try <= begun) stuck.next_try = Time::max();
     }
   }
   // What no segment is worth is forgiven.
@@ -470,14 +478,26 @@ Task<Result<bool>> Compactor::move_run(std::shared_ptr<File> file, FoundRecord r
   const Result<RunHeader> header = decode_run(record.prefix, record.head);
   if (!header) co_return false;
   const ClassKey key = class_of(header->inode, header->blocks);
+  co_await load_live_parts(parts_, *header);
   for (;;) {
     MENDFS_CO_TRY(const std::vector<StoredRun> live, live_parts(parts_, *header, record.position));
     if (live.empty()) co_return true;
     const StoredRun part = live.front();
-    // Data that does not verify is moved as it is, to be found damaged there as well as here.
+    const std::uint64_t filled_reads = parts_.filled_reads;
     RunReader::Source source{key, part, file};
     MENDFS_CO_TRY(const RunReader::Loaded loaded, co_await reader_.load(std::move(source)));
     if (!loaded.intact) co_return false;
+    // Data that does not verify is moved as it is, to be found damaged there as well as here. But a read error may
+    // pass.
+    if (parts_.filled_reads != filled_reads &&
+        std::ranges::count(verified_blocks(loaded, part.block_size()), false) > 0) {
+      const AfterReadError next = note_read_error(record.position);
+      if (next == AfterReadError::Leave) co_return false;
+      if (next == AfterReadError::ReadAgain) {
+        co_await sleep_for(parts_.env.loop, kReadAgainWhenFull);
+        continue;
+      }
+    }
     // What was cut, overwritten or repaired while it was read must not come back; from here on all happens at once.
     MENDFS_CO_TRY(const std::vector<StoredRun> still_live, live_parts(parts_, *header, record.position));
     if (still_live.empty() || !(still_live.front() == part)) {
@@ -496,6 +516,18 @@ Task<Result<bool>> Compactor::move_run(std::shared_ptr<File> file, FoundRecord r
     };
     MENDFS_CO_TRY_VOID(append_moved(write));
   }
+}
+
+Compactor::AfterReadError Compactor::note_read_error(Position record) {
+  const Time now = parts_.env.loop.now();
+  Stuck& stuck = stuck_[segment_of(record)];
+  const Duration failing_for = now - stuck.first_errors.try_emplace(record, now).first->second;
+  // The room to move comes back only with the whole segment, and a full disk may have no other.
+  if (is_borrowing_ || parts_.space.room() == SpaceGuard::Room::Scarce)
+    return failing_for < kReadAgainWhenFull ? AfterReadError::ReadAgain : AfterReadError::MoveDamage;
+  if (failing_for >= kReadAgainAfter) return AfterReadError::MoveDamage;
+  stuck.next_try = now + kReadAgainAfter;
+  return AfterReadError::Leave;
 }
 
 Result<void> Compactor::move_cuts(const FoundRecord& record) {

@@ -1,7 +1,8 @@
 // Gives space back: drops from the index what cuts have killed and all of dead numbers, writes what still counts of
 // mostly dead segments anew at the end of the log, and retires those segments.
 //
-// A record that cannot be read any more stays where it is, and its segment with it, until it has been repaired.
+// A record whose head cannot be read stays where it is, and its segment with it, until it has been repaired. Data that
+// cannot be read is moved as damage, but only if a later try fails too.
 #pragma once
 
 #include <map>
@@ -71,6 +72,8 @@ class Compactor {
   template <class Write>
   Result<void> append_moved(Write write);
   Task<Result<bool>> move_run(std::shared_ptr<File> file, FoundRecord record);
+  enum class AfterReadError { Leave, ReadAgain, MoveDamage };
+  AfterReadError note_read_error(Position record);
   Result<void> move_cuts(const FoundRecord& record);
   Result<void> move_dead(const FoundRecord& record);
   Task<Result<void>> move_unreadable_dead(SegmentNumber number);
@@ -88,8 +91,13 @@ class Compactor {
   bool has_swept_ = false;  // entries, since the last sweep that left nothing to do
   /// Up to this one, nobody knows how many of the bytes of deletions still count.
   SegmentNumber unsure_until_ = 0;
-  /// With live records that cannot be read, and their kept bytes then. Repairs and deletions make these fewer.
-  std::map<SegmentNumber, std::uint64_t> stuck_;
+  /// A segment with live records that cannot be read.
+  struct Stuck {
+    std::optional<std::uint64_t> kept_bytes;  // after the last try; repairs and deletions make them fewer
+    Time next_try = Time::max();              // even if they stay the same
+    std::map<Position, Time> first_errors;    // of records whose data could not be read
+  };
+  std::map<SegmentNumber, Stuck> stuck_;
   std::set<SegmentNumber> damaged_;  // the spare file is not borrowed for these
   struct Measured {
     std::uint64_t kept_bytes = 0;  // when it was measured

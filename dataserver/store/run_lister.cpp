@@ -82,6 +82,16 @@ Result<std::vector<StoredRun>> live_parts(StoreParts& parts, const RunHeader& he
   return live;
 }
 
+Task<void> load_live_parts(StoreParts& parts, RunHeader header) {
+  co_await parts.cuts->load(header.inode);
+  const Result<const CutEntry*> cut = parts.cuts->get(header.inode);
+  if (!cut) co_return;  // live_parts() meets the error too
+  const ClassKey key = class_of(header.inode, header.blocks);
+  const StoredRun whole = stored_run(header, 0);
+  const std::uint32_t visible = count_before(key, whole, (*cut)->limit_for(header.cut));
+  if (visible > 0) co_await parts.index->load(key, whole.first, whole.first + visible);
+}
+
 bool RunLister::worth_reading(SegmentNumber number, const SegmentSummary& summary, const Request& request) const {
   if (!request.range) return summary.kept_bytes() > 0;
   return (summary.has_cuts && number >= segment_of(request.cuts_from)) ||
@@ -166,6 +176,8 @@ Task<Result<void>> RunLister::list_record(Request* request, SegmentReader* reade
   if (!header) co_return co_await list_unreadable(request, std::move(record));
   const StoredRun whole = stored_run(*header, record.position);
   if (!request->wants(whole)) co_return Result<void>{};
+  co_await load_live_parts(parts_, *header);
+  // Nothing waits between these three, or a run that is replaced or cut meanwhile would be in none of them.
   MENDFS_CO_TRY_VOID(list_successors(*request, class_of(header->inode, header->blocks), whole));
   MENDFS_CO_TRY_VOID(list_late_cut(*request, header->inode, header->cut));
   MENDFS_CO_TRY(const std::vector<StoredRun> live, live_parts(parts_, *header, record.position));

@@ -24,6 +24,8 @@ inline bool is_all_in_index(RunKind kind) { return kind == RunKind::Hole || kind
 
 /// What still counts of a run record: the current runs that point to it, cuts applied.
 Result<std::vector<StoredRun>> live_parts(StoreParts& parts, const RunHeader& header, Position position);
+/// Brings into memory what live_parts() asks the index, without keeping the loop.
+Task<void> load_live_parts(StoreParts& parts, RunHeader header);
 
 class RunLister {
  public:

@@ -52,6 +52,7 @@ Task<Result<Buffer>> read_by_pages(StoreParts& parts, Extent extent) {
     }
     begin = page_end;
   }
+  if (unreadable_size > 0) ++parts.filled_reads;
   if (why) log_unreadable(parts, *why, first_unreadable, unreadable_size);
   co_return bytes;
 }

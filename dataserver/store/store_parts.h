@@ -132,6 +132,7 @@ struct StoreParts {
   ClientActivity clients;
   std::function<std::string()> make_blob;
   std::set<std::string> unreadable_places;  // those logged
+  std::uint64_t filled_reads = 0;           // that got filler in the place of some bytes (segment_bytes.h)
 
  private:
   Task<void> save_failure();

@@ -86,6 +86,7 @@ Task<Result<void>> RangePull::pull_page() {
   auto listed = co_await node_.channel(source_).call(std::move(request), std::vector<Buffer>(), deadline);
   if (!listed) co_return listed.error();
   const protocol::ListReply& page = listed->reply;
+  for (const RunSummary& run : page.runs) co_await node_.store.load_index(run.header.inode, run.header.blocks);
   Result<void> noted = record_answer(page);
   if (!noted) co_return noted.error();
   Result<std::vector<Batch>> batches = lacking(page.runs);

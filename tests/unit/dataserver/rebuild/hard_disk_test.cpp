@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/release.h"
+#include "dataserver/replication/repair/range_pull.h"
 #include "tests/unit/dataserver/rebuild/rebuild_fixture.h"
 
 namespace mendfs::test::hard_disk_test {
@@ -54,6 +55,24 @@ TEST_CASE_METHOD(LargeRebuild, "a rebuild takes two reads for a large record, an
   REQUIRE(ring.until_complete(1));
   CHECK(reads >= kRuns);
   CHECK(reads < kRuns * 5 / 2);
+}
+
+TEST_CASE("a pull reads the cold index of neither side on the loop", "[rebuild]") {
+  constexpr InodeNumber kFiles = 200;
+  Ring ring;
+  REQUIRE(ring.become_ready());
+  write_files(ring, kFiles, 1);
+  for (const Slot slot : {0, 1}) {
+    REQUIRE(sim::run(ring.world, ring.server(slot).store->flush_index()).ok());
+    ring.kill(slot);
+    ring.start(slot);
+  }
+  REQUIRE(ring.become_ready());
+  using replication::RangePull;
+  RangePull pull(ring.server(1).replica->node(), Range{0}, 0, {}, RangePull::Unverifiable::MarkLost);
+  REQUIRE(sim::run(ring.world, pull.step()).ok());
+  CHECK(pull.blocks_listed() == kFiles);
+  for (const Slot slot : {0, 1}) CHECK(ring.process(slot).kv().blocking_reads() < kFiles / 10);
 }
 
 }  // namespace mendfs::test::hard_disk_test

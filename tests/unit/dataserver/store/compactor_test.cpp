@@ -1,5 +1,6 @@
 #include "dataserver/store/compactor.h"
 
+#include <array>
 #include <set>
 
 #include "tests/unit/dataserver/store/store_fixture.h"
@@ -206,6 +207,69 @@ TEST_CASE("a damaged list of deletions is not thrown away with the dead records 
   fixture.process.kv().corrupt("index", ErrorCode::Corruption);
   fixture.open();
   CHECK(fixture.store->recovery().records_lost);
+}
+
+TEST_CASE("compaction moves data as damaged only if a later read of it fails too", "[store]") {
+  const bool passes = GENERATE(false, true);
+  const bool is_full = GENERATE(false, true);
+  CAPTURE(passes, is_full);
+  StoreFixture fixture;
+  fixture.store.reset();
+  fixture.options.reserve_size = 4 * fixture.options.segment_size;
+  fixture.open();
+  sim::SimDisk& disk = fixture.process.disk();
+  constexpr std::uint32_t kBlocks = 32;
+  fixture.append({.count = kBlocks, .version = {1, 1}});
+  const std::string segment = fixture.segments().front();
+  for (std::uint64_t i = 0; fixture.segments().size() < 2; ++i)
+    fixture.append({.inode = 8, .first = 24 * i, .count = 8, .version = {1, i + 2}});
+  fixture.flush();
+  fixture.world.run_for(2s);
+  const std::unique_ptr<File> file = disk.open(segment, OpenMode::Existing).value();
+  const Buffer page = file->read_now(8192, 4096).value();
+  disk.make_unreadable(segment, 8192);
+  REQUIRE(fixture.store->add_cuts(deletion_of(8)));
+  if (is_full) disk.set_capacity(disk.capacity() - disk.space()->free_bytes + fixture.options.reserve_size);
+
+  std::size_t reads = 0;
+  disk.set_fault([&](sim::DiskOperation operation, const std::string& name) {
+    if (operation == sim::DiskOperation::Read && name == segment) ++reads;
+    return std::optional<Error>();
+  });
+  REQUIRE(fixture.world.run_until([&] { return reads > 0; }));
+  fixture.world.run_for(500ms);
+  reads = 0;
+  if (!is_full) fixture.world.run_for(50s);
+  CHECK(reads == 0);
+  const std::array<ByteView, 1> pieces{page.view()};
+  if (passes) REQUIRE(file->write(8192, pieces));
+  fixture.world.run_for(15s);
+
+  CHECK(fixture.segments().front() != segment);
+  std::uint32_t bad = 0;
+  for (const ReadPiece& piece : fixture.read(0, kBlocks))
+    if (piece.state != BlockState::Data) bad += piece.blocks.count;
+  CHECK(bad == (passes ? 0 : 9));
+}
+
+TEST_CASE("compaction and listings do not read a cold index on the loop", "[store]") {
+  constexpr InodeNumber kFiles = 300;
+  StoreFixture fixture;
+  for (InodeNumber inode = 10; inode < 10 + kFiles; ++inode) {
+    fixture.append({.inode = inode, .version = {1, 2 * inode}});
+    fixture.append({.inode = 8, .first = 12 * inode + 1, .count = 4, .version = {1, 2 * inode + 1}});
+  }
+  fixture.flush();
+  fixture.restart();
+  const std::uint64_t before = fixture.process.kv().blocking_reads();
+  SECTION("a listing") { CHECK(fixture.list(Range{0}).runs.size() == kFiles); }
+  SECTION("compaction") {
+    const std::string segment = fixture.segments().front();
+    REQUIRE(fixture.store->add_cuts(deletion_of(8)));
+    fixture.compact();
+    CHECK(fixture.segments().front() != segment);
+  }
+  CHECK(fixture.process.kv().blocking_reads() - before < kFiles / 10);
 }
 
 }  // namespace mendfs::store::test

@@ -1,5 +1,7 @@
 #include "dataserver/store/range_remover.h"
 
+#include <set>
+
 #include "tests/unit/dataserver/store/store_fixture.h"
 
 namespace mendfs::store::test {
@@ -31,9 +33,12 @@ TEST_CASE("the runs of a range are removed, and its space comes back", "[store]"
     if (restarted) fixture.restart(true);
     CHECK(fixture.list(Range{0}).runs.empty());
     CHECK(fixture.store->block_count(Range{1}) == 0);
-    CHECK(fixture.list(Range{2}).runs.size() == kRuns / 3);
+    // Compaction begins meanwhile, and what it moves may be listed twice.
+    std::set<InodeNumber> listed;
+    for (const RunSummary& run : fixture.list(Range{2}).runs) listed.insert(run.header.inode);
+    CHECK(listed.size() == kRuns / 3);
   }
-  fixture.compact();
+  fixture.world.run_for(10s);
   CHECK(fixture.store->space()->stored_bytes < stored / 2);
   // They may be stored again.
   fixture.append({.inode = 7, .first = 0, .version = {2, 1}});
