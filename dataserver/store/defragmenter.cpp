@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kRunsLoadedAtOnce = 16;
 constexpr std::uint64_t kDefragmentedWriteMax = 512U << 10;
 constexpr auto kSpanPause = std::chrono::milliseconds(1);
+/// Clients may never pause. One step in so long takes under a tenth of a hard disk's time.
+constexpr auto kIdleWaitMax = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -20,7 +22,7 @@ Task<Result<void>> Defragmenter::work() {
   const std::vector<FileSpan> spans = queue_.take_due(parts_.env.loop.now());
   for (const FileSpan& span : spans) {
     co_await sleep_for(parts_.env.loop, kSpanPause);
-    co_await until_idle();
+    co_await make_way();
     if (!has_room()) break;
     const Result<void> done = co_await defragment(span);
     if (done.code() == ErrorCode::NoSpace) break;
@@ -36,8 +38,10 @@ bool Defragmenter::has_room() {
   return room == SpaceGuard::Room::Ample || !parts_.space.has_much_dead();
 }
 
-Task<void> Defragmenter::until_idle() {
-  while (parts_.clients.is_serving()) co_await parts_.clients.make_way(BackgroundWork::Compaction);
+Task<void> Defragmenter::make_way() {
+  const Time deadline = parts_.env.loop.now() + kIdleWaitMax;
+  while (parts_.clients.is_serving() && parts_.env.loop.now() < deadline)
+    co_await parts_.clients.make_way(BackgroundWork::Compaction);
 }
 
 Task<Result<void>> Defragmenter::defragment(FileSpan span) {
@@ -65,7 +69,7 @@ Task<Result<std::vector<Run>>> Defragmenter::load_verified(ClassKey key, std::ve
   std::ranges::stable_sort(stored, {}, &StoredRun::position);
   std::vector<Run> runs;
   while (runs.size() < stored.size()) {
-    co_await until_idle();
+    co_await make_way();
     std::vector<RunReader::Source> sources;
     for (std::size_t i = runs.size(); i < stored.size() && sources.size() < page_size(kRunsLoadedAtOnce); ++i) {
       MENDFS_CO_TRY(std::shared_ptr<File> file, reader_.file_of(stored[i]));

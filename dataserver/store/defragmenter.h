@@ -1,7 +1,7 @@
 // Writes a span of a file anew, in its order, when small overwrites have scattered it over the log. One seek then
 // reaches all of it. The runs keep their versions, so no other server needs to know. Compaction frees the old records.
 //
-// Nothing depends on it. It waits for pauses of the clients, takes nothing of the reserve, and leaves a span alone that
+// Nothing depends on it. It goes slowly beside clients, takes nothing of the reserve, and leaves a span alone that
 // has damage. Loop thread only.
 #pragma once
 
@@ -27,7 +27,7 @@ class Defragmenter {
 
  private:
   bool has_room();
-  Task<void> until_idle();
+  Task<void> make_way();
   Task<Result<void>> defragment(FileSpan span);
   Task<Result<std::vector<Run>>> load_verified(ClassKey key, std::vector<StoredRun> stored);
   Result<void> write(std::span<const Run> runs);

@@ -145,16 +145,18 @@ TEST_CASE("a stripe is defragmented once in an hour at most", "[defragment]") {
   CHECK(fixture.check_read() <= 2);
 }
 
-TEST_CASE("defragmenting waits for a pause of the clients", "[defragment]") {
+TEST_CASE("beside clients that never pause, defragmenting goes on with few requests at a time", "[defragment]") {
   StripeFixture fixture;
   fixture.scatter();
   const Position end = fixture.store->position();
-  for (int i = 0; i < 1200; ++i) {
+  std::size_t requests = 0;
+  fixture.on_read([&] { ++requests; });
+  for (int i = 0; i < 1200 && fixture.store->position() == end; ++i) {
+    if (i % 30 == 0) requests = 0;
     fixture.store->clients().record();
     fixture.world.run_for(50ms);
+    REQUIRE(requests <= 20);
   }
-  CHECK(fixture.store->position() == end);
-  fixture.world.run_for(5s);
   CHECK(fixture.check_read() <= 2);
 }
 
