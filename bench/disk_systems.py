@@ -28,8 +28,7 @@ class MendfsOnDisks(Cluster):
     def start(self) -> None:
         super().start()
         self.wait_until_whole()
-        if options := os.environ.get("MENDFS_SET"):
-            self.mend("set", *options.split(), "/")
+        self.apply_setting()
 
     def start_dataserver(self, index: int) -> None:
         self.run("dataserver", str(index), *self.data, "--dir", str(self.disks[index].store),
@@ -52,9 +51,6 @@ class MendfsOnDisks(Cluster):
     def forget_reads(self) -> None:
         output_of("umount", self.mount)
         self.start_mount()
-
-    def mend(self, *words: str) -> str:
-        return output_of(f"{self.programs}/mend", *words, "--metaserver", self.metaserver)
 
     def wait_until_whole(self) -> None:
         def require_all_up() -> None:

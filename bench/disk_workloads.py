@@ -21,6 +21,7 @@ PAGE = 4 * KIB
 CONTENT = random.Random(1).randbytes(MIB)
 DEFRAGMENTED_AFTER_S = 60  # A dataserver begins after 15 to 20 s, and tries again what compaction has disturbed.
 GROWN_MIB = 512  # From here on, a store has segments of the full size.
+READS_BESIDE_SCRUB = 20  # A second, for each disk.
 WRITEBACK_S = 35  # The kernel keeps dirty pages for 30 s, and looks for them every 5 s.
 
 
@@ -77,6 +78,29 @@ class Work:
                 if sync_each:
                     os.fsync(file.fileno())
             os.fsync(file.fileno())
+
+    def scrub(self) -> None:
+        system = self.meter.system
+        if not isinstance(system, MendfsOnDisks):
+            return
+        folder = self.mount / "scrubbed"
+        folder.mkdir()
+        size = 16 * KIB
+        paths = [folder / str(number) for number in range(self.mib * MIB // size * len(system.disks) // 2)]
+        for path in paths:
+            write_file(path, size)
+        # The scrub comes to these last, so they stay cold.
+        newest = paths[-len(paths) // 8:]
+        self.random.shuffle(newest)
+        row = "scrub of files of 16 KiB beside 20 reads a second, a MiB of each disk"
+        with self.meter.row(row, self.mib), futures.ThreadPoolExecutor(8 * len(system.disks)) as pool:
+            calls: list[futures.Future[object]] = [pool.submit(system.mend, "scrub", "--wait")]
+            begin = time.monotonic()
+            while not calls[0].done():
+                calls.append(pool.submit(read_file, newest[len(calls) % len(newest)], size))
+                time.sleep(max(0, begin + len(calls) / READS_BESIDE_SCRUB / len(system.disks) - time.monotonic()))
+            for call in calls:
+                call.result()
 
     def read(self) -> None:
         path = self.large_file()
@@ -196,3 +220,5 @@ class Work:
 # They run in this order, since the last one leaves a server dead.
 WORKLOADS = {work.__name__: work
              for work in (Work.read, Work.four, Work.small, Work.overwrite, Work.idle, Work.upkeep, Work.grown)}
+# These need stores with nothing else in them.
+RUN_ALONE = {"scrub": Work.scrub}

@@ -8,9 +8,10 @@ A column is `mendfs` (the default), a block size for mendfs such as `64K`, or `m
 time of all disks together, for one unit of its row. Rows of reading leave out the writes that happen meanwhile.
 
   --programs DIR  the programs to measure (default: $MENDFS_BIN, or build/bin)
-  --only A,B      some of read, four, small, overwrite, idle, upkeep, grown (default: all)
+  --only A,B      some of read, four, small, overwrite, idle, upkeep, grown (default: all); or scrub alone
   --disks N       so many dataservers, on 4 hosts (default: 8)
-  --mib N         the size of the large file (default: 256); those of `grown` have 256 for each disk or more
+  --mib N         the size of the large file (default: 256); those of `grown` have 256 for each disk or more,
+                  and `scrub` puts so many on each disk
   --json FILE     write all counters of each disk there
 
 MENDFS_SET holds options of `mend set` for the whole filesystem, as in MENDFS_SET="--copies 3".
@@ -32,7 +33,7 @@ import tempfile
 import network
 from disk_meter import HEADING, Cost, Meter
 from disk_systems import MendfsOnDisks, MooseFsOnDisks, OnDisks
-from disk_workloads import WORKLOADS, Work
+from disk_workloads import RUN_ALONE, WORKLOADS, Work
 from model_disk import new_disk
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
@@ -49,8 +50,8 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_intermixed_args()
     if not all(column in ("mendfs", "moosefs") or column[:1].isdigit() for column in options.columns):
         parser.error("a column is mendfs, moosefs or a block size")
-    if not set(options.only) <= set(WORKLOADS):
-        parser.error(f"--only takes some of {','.join(WORKLOADS)}")
+    if not set(options.only) <= set(WORKLOADS) and ",".join(options.only) not in RUN_ALONE:
+        parser.error(f"--only takes some of {','.join(WORKLOADS)}, or one of {','.join(RUN_ALONE)}")
     if options.disks < 2 or options.mib < 16:
         parser.error("--disks begins at 2, and --mib at 16")
     if os.geteuid() != 0:
@@ -74,7 +75,7 @@ def measure(options: argparse.Namespace, column: str) -> dict[str, Cost]:
             system = MendfsOnDisks(options.programs, scratch, disks, None if column == "mendfs" else column)
         stack.enter_context(system)
         work = Work(Meter(system), options.mib)
-        for name, workload in WORKLOADS.items():
+        for name, workload in (WORKLOADS | RUN_ALONE).items():
             if name in options.only:
                 workload(work)
     return work.meter.rows

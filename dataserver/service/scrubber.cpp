@@ -247,7 +247,8 @@ Task<Result<rpc::Value>> Scrubber::begin() {
 Task<Result<rpc::Value>> Scrubber::status() const {
   answers::ScrubStatus members;
   members.running = pass_.is_running || is_wanted_;
-  members.blocks_total = pass_.blocks_total;
+  // What compaction moves may be read twice, and so is one segment after a restart.
+  members.blocks_total = std::max(pass_.blocks_total, pass_.blocks_checked);
   members.blocks_checked = pass_.blocks_checked;
   members.blocks_bad = pass_.blocks_bad;
   members.blocks_mended = pass_.blocks_mended;

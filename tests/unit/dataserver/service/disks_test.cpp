@@ -1,4 +1,5 @@
 // A dataserver and its disk: what it tells of it, a disk that is missing or emptied, the scrub over restarts.
+#include "block/checksum.h"
 #include "dataserver/service/missing_disk.h"
 #include "dataserver/service/scrub_record.h"
 #include "dataserver/store/tables/segment_log.h"
@@ -218,6 +219,7 @@ TEST_CASE_METHOD(TwoServers, "a scrub goes on after a restart where it was", "[d
   const rpc::Struct status = call_struct(0, "scrub.status");
   CHECK(number_in(status, "passes") == 1);
   CHECK(number_in(status, "blocks_checked") >= kBlocks);
+  CHECK(number_in(status, "blocks_checked") <= number_in(status, "blocks_total"));
   CHECK(number_in(status, "blocks_bad") == 2);
 }
 
@@ -246,6 +248,46 @@ TEST_CASE_METHOD(TwoServers, "a scrub of small records ends beside a writer, at 
   const Duration beside = time_of_scrub(true);
   CHECK(beside > alone * 3 / 2);
   CHECK(beside < alone * 3);
+}
+
+TEST_CASE_METHOD(TwoServers, "a scrub of small files takes few reads for a MiB, and none of the other copies",
+                 "[dataserver][scrub]") {
+  constexpr std::uint32_t kBlocksInFile = 32;
+  constexpr std::uint64_t kMebibytes = 4;
+  constexpr std::uint64_t kFiles = 64 * kMebibytes;
+  const std::vector<std::shared_ptr<Host>> hosts{start(options(0)), start(options(1))};
+  make_all_ready();
+  Run run;
+  run.header.layout.ring = 1;
+  run.header.layout.slot_count = kSlots;
+  run.header.blocks = {0, kSlots, kBlocksInFile};
+  run.header.last_size = kBlockSizeDefault;
+  run.data = Buffer::allocate(run.header.data_size());
+  std::ranges::fill(run.data.writable(), std::byte{1});
+  run.digests = digests_of(run.data, kBlockSizeDefault);
+  std::vector<std::uint64_t> reads(kSlots);
+  for (Slot slot = 0; slot < kSlots; ++slot) {
+    for (std::uint64_t file = 1; file <= kFiles; ++file) {
+      run.header.inode = 10 + file;
+      run.header.version = {1, file};
+      REQUIRE(hosts[slot]->server().store()->append({&run, 1}, store::SpaceUse::Normal).ok());
+    }
+    process(slot).disk().set_fault([&reads, slot](sim::DiskOperation operation, const std::string&) {
+      if (operation == sim::DiskOperation::Read) ++reads[slot];
+      return std::optional<Error>();
+    });
+  }
+  const std::uint64_t sent = world.network().delivered_count();
+  (void)call_struct(0, "scrub.start");
+  world.run_for(30s);
+  // A question and its answer for each file.
+  CHECK(world.network().delivered_count() - sent <= 2 * kFiles + 20);
+  const rpc::Struct status = call_struct(0, "scrub.status");
+  CHECK(number_in(status, "bytes_read") == kMebibytes << 20);
+  CHECK(rpc::text(status, "unchecked").empty());
+  // 16 go through the log in order. The page cache then has the files, which take one each.
+  CHECK(reads[0] / kMebibytes <= 16 + 64 + 2);
+  CHECK(reads[1] == 0);
 }
 
 TEST_CASE_METHOD(TwoServers, "a dataserver counts the requests that its disk takes time for", "[dataserver][disks]") {
