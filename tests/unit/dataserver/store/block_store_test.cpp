@@ -480,4 +480,32 @@ TEST_CASE("many copies at once are spread over segments that a full disk can com
   CHECK(fixture.read_one(runs.back().header.blocks.first).state == BlockState::Data);
 }
 
+TEST_CASE("a rebuild stops making way for a flush that clients keep from ending", "[store]") {
+  StoreFixture fixture;
+  fixture.store.reset();
+  fixture.options.segment_size = 4096;
+  fixture.open();
+  fixture.process.disk().set_latency(300ms, 300ms);
+  std::uint64_t count = 0;
+  const std::function<void()> begin_segment = [&] {
+    ++count;
+    fixture.append({.first = 24 * count, .count = 8, .version = {1, count}});
+    fixture.world.after(200ms, begin_segment);
+  };
+  begin_segment();
+  std::optional<Result<void>> flushed;
+  Scope scope;
+  scope.spawn(sim::detail::keep_result(fixture.store->flush_index(), &flushed));
+  fixture.world.run_for(3s);
+  int waits = 0;
+  for (int step = 0; step < 60; ++step) {
+    const std::uint64_t before = count;
+    sim::run(fixture.world, fixture.store->make_way_for_flush());
+    if (count > before) ++waits;
+  }
+  REQUIRE_FALSE(flushed.has_value());
+  CHECK(waits > 20);
+  CHECK(waits <= 31);
+}
+
 }  // namespace mendfs::store::test

@@ -310,4 +310,34 @@ TEST_CASE("a store starts although the index that it builds anew finds no space"
   CHECK(bytes_of_piece(fixture.read_one(540)) == expected_block(spec_of(180), 0));
 }
 
+TEST_CASE("the watermarks of a full disk outlive compaction and the loss of the index", "[store]") {
+  StoreFixture fixture(1, 18);
+  sim::SimDisk& disk = fixture.process.disk();
+  fixture.store->superblock().ranges.push_back({Range{0}, true, 0});
+  REQUIRE(sim::run(fixture.world, fixture.store->save_superblock()));
+  fixture.options.reserve_size = 16 * fixture.options.segment_size;
+  fixture.restart();
+  fixture.world.run_for(2s);
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes + 5 * fixture.options.segment_size);
+  fixture.world.run_for(2s);
+  const Run copy = make_run(spec_of(0));
+  REQUIRE(fixture.store->append({&copy, 1}, SpaceUse::Copies).code() == ErrorCode::NoSpace);
+  const Version committed = spec_of(0).version;
+  fixture.append(spec_of(0), SpaceUse::Reserve);
+  fixture.store->set_committed(Range{0}, committed);
+  const std::string first = fixture.segments().front();
+  for (std::uint64_t i = 1; fixture.segments().size() < 3; ++i) {
+    fixture.sync();
+    fixture.append({.inode = 8, .first = 60 * i, .count = 20, .version = {1, i + 1}}, SpaceUse::Reserve);
+  }
+  REQUIRE(fixture.store->add_cuts(deletion_of(8)));
+  fixture.compact();
+  REQUIRE(fixture.segments().front() != first);
+  fixture.stop(false);
+  fixture.process.kv().corrupt("index", ErrorCode::Corruption);
+  fixture.open();
+  REQUIRE(fixture.store->recovery().index_rebuilt);
+  CHECK(fixture.store->watermark(Range{0}) == committed);
+}
+
 }  // namespace mendfs::store::test

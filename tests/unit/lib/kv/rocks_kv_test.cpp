@@ -1,10 +1,12 @@
 #include "kv/rocks_kv.h"
 
 #include <rocksdb/db.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <catch2/catch.hpp>
 #include <csignal>
 #include <cstdlib>
@@ -14,6 +16,18 @@
 #include <random>
 
 #include "tests/unit/lib/env/posix/real_world.h"
+
+namespace {
+std::atomic<std::uint64_t> told_free_max = UINT64_MAX;
+}  // namespace
+
+/// Stands in for that of libc, so that a disk can look full.
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
+extern "C" int fstatvfs(int descriptor, struct statvfs* status) noexcept {
+  if (::statvfs(("/proc/self/fd/" + std::to_string(descriptor)).c_str(), status) != 0) return -1;
+  status->f_bavail = std::min<std::uint64_t>(status->f_bavail, told_free_max / status->f_frsize);
+  return 0;
+}
 
 namespace mendfs {
 namespace {
@@ -202,6 +216,26 @@ TEST_CASE("tables are compacted while checkpoints go on, also after a restart", 
     CHECK(made < made_max);
     store.reopen();
   }
+}
+
+TEST_CASE("tables are compacted only while the disk has room for them once more", "[kv]") {
+  Store store;
+  const auto is_compacted_within = [&](std::size_t checkpoints, std::uint64_t free_bytes) {
+    const std::size_t before = tables_of(store).size();
+    told_free_max = free_bytes;
+    bool is_compacted = false;
+    for (std::size_t made = 1; made <= checkpoints && !is_compacted; ++made) {
+      store.put("key", std::to_string(made));
+      CHECK(store.checkpoint().ok());
+      is_compacted = tables_of(store).size() < before + made;
+    }
+    told_free_max = UINT64_MAX;
+    return is_compacted;
+  };
+  const std::uint64_t spare = RocksOptions().spare_bytes;
+  CHECK_FALSE(is_compacted_within(20, spare));
+  CHECK_FALSE(is_compacted_within(20, 2 * spare + 4096));
+  CHECK(is_compacted_within(500, 2 * spare + (1U << 20)));
 }
 
 TEST_CASE("a store is opened once", "[kv]") {
