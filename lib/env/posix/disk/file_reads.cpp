@@ -4,7 +4,6 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <functional>
 #include <utility>
@@ -50,10 +49,9 @@ bool FileReads::copy_cached(std::uint64_t offset, std::span<std::byte> target) c
   return count == static_cast<ssize_t>(target.size());
 }
 
-/// The kernel is already reading at `offset`. For anything before it, a hard disk would have to seek back.
 void FileReads::fetch_around(std::uint64_t offset, std::size_t size) const {
-  const std::uint64_t length = std::max<std::uint64_t>(size, around_.window());
-  (void)::posix_fadvise(descriptor_->get(), static_cast<off_t>(offset), static_cast<off_t>(length),
+  const auto [begin, end] = around_.extent(offset, size);
+  (void)::posix_fadvise(descriptor_->get(), static_cast<off_t>(begin), static_cast<off_t>(end - begin),
                         POSIX_FADV_WILLNEED);
 }
 
@@ -83,6 +81,14 @@ Task<Result<Buffer>> FileReads::read(std::shared_ptr<FileReads> self, std::uint6
   if (how == Reading::Around) self->around_.note(is_cached);
   if (is_cached) co_return buffer;
   self->fetch_around(offset, size);
+  const Time began = self->loop_.now();
+  Result<Buffer> fetched = co_await fetch(self, offset, std::move(buffer));
+  self->around_.note_fetch(self->loop_.now() - began);
+  co_return fetched;
+}
+
+Task<Result<Buffer>> FileReads::fetch(std::shared_ptr<FileReads> self, std::uint64_t offset, Buffer buffer) {
+  const std::size_t size = buffer.size();
   if (self->ring_.works()) {
     const int count = co_await self->ring_.read(self->descriptor_, buffer, offset);
     if (count == static_cast<int>(size)) co_return buffer;

@@ -43,6 +43,7 @@ class FileReads {
 
  private:
   bool copy_cached(std::uint64_t offset, std::span<std::byte> target) const;
+  static Task<Result<Buffer>> fetch(std::shared_ptr<FileReads> self, std::uint64_t offset, Buffer buffer);
   void fetch_around(std::uint64_t offset, std::size_t size) const;
   Task<std::optional<Buffer>> read_past_cache(std::uint64_t offset, std::size_t size);
 

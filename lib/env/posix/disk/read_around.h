@@ -4,8 +4,11 @@
 // What tells the two apart is how often the cache has had what was asked for. Pure; one thread.
 #pragma once
 
+#include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 namespace mendfs {
 
@@ -14,8 +17,18 @@ class ReadAround {
   /// The page cache had a small read, or not.
   void note(bool was_cached) { cached_share_ += ((was_cached ? 1.0 : 0.0) - cached_share_) / kMemory; }
 
-  /// The device is asked for whole windows of this size.
+  /// The device took so long for a read that the page cache did not have.
+  void note_fetch(std::chrono::nanoseconds took) {
+    seek_share_ += ((took >= kSeekMin ? 1.0 : 0.0) - seek_share_) / kSeekMemory;
+  }
+
   std::uint64_t window() const { return cached_share_ >= kWorthIt ? kLarge : kSmall; }
+  /// Returns the begin and the end of what to fetch. Whole windows fill the cache with the fewest requests. But the
+  /// kernel is already reading at `offset`, and a hard disk would have to seek back for anything before it.
+  std::pair<std::uint64_t, std::uint64_t> extent(std::uint64_t offset, std::uint64_t size) const {
+    if (seek_share_ >= kSeeksOften) return {offset, offset + std::max(size, window())};
+    return {offset / window() * window(), (offset + size + window() - 1) / window() * window()};
+  }
 
   static constexpr std::uint64_t kLarge = 128u << 10;
   static constexpr std::uint64_t kSmall = 16u << 10;
@@ -23,8 +36,12 @@ class ReadAround {
  private:
   static constexpr double kMemory = 2048;  // reads
   static constexpr double kWorthIt = 0.3;
+  static constexpr auto kSeekMin = std::chrono::milliseconds(3);
+  static constexpr double kSeekMemory = 16;  // reads
+  static constexpr double kSeeksOften = 0.1;
 
   double cached_share_ = 1;
+  double seek_share_ = 1;
 };
 
 }  // namespace mendfs

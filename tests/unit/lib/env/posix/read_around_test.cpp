@@ -26,6 +26,17 @@ double small_share(std::size_t window_count, int reads) {
   return small / static_cast<double>(reads);
 }
 
+TEST_CASE("only a device that does not seek is asked for bytes before those that are read", "[posix]") {
+  ReadAround around;
+  const auto fetch = [&](int count, int microseconds) {
+    for (int i = 0; i < count; ++i) around.note_fetch(std::chrono::microseconds(microseconds));
+    return around.extent(ReadAround::kLarge + 4096, 512).first - ReadAround::kLarge;
+  };
+  CHECK(fetch(1, 200) == 4096);
+  CHECK(fetch(100, 200) == 0);
+  CHECK(fetch(2, 8000) == 4096);
+}
+
 TEST_CASE("what fits the cache is fetched in large windows, what does not in small ones", "[posix]") {
   CHECK(small_share(1'000, 20'000) == 0);
   CHECK(small_share(4'000, 20'000) == 0);
