@@ -543,9 +543,11 @@ Duration MetaCache::give_name(InodeNumber parent, const std::string& name, Inode
   if (entry->second.is_directory) left = std::min<Duration>(left, timing::kDirectoryNameKept);
   if (left == Duration::zero()) return left;
   const Time now = hooks_.now();
-  entry->second.given = {now, std::max(entry->second.given.until, now + left)};
+  // Such a name only runs out, and the kernel counts from when the program that has asked gets a core.
+  const Time until = now + left + (entry->second.is_directory ? timing::kKernelTrustLess : Duration::zero());
+  entry->second.given = {now, std::max(entry->second.given.until, until)};
   entry->second.is_asked_again = false;
-  names.given_until = std::max(names.given_until, now + left);
+  names.given_until = std::max(names.given_until, until);
   return left;
 }
 

@@ -82,6 +82,8 @@ TEST_CASE("the name of a directory is dropped without taking it from the front e
   f.cache.learn_name(kDirectory, "sub", kFile, 110);
   f.cache.learn_alone(kDirectory, true, 110);
   CHECK(f.cache.give_name(kDirectory, "sub", kFile) == timing::kDirectoryNameKept);
+  // The kernel may have taken the answer in late.
+  f.now += GENERATE(0ms, timing::kDirectoryNameKept + 50ms);
   protocol::ChangesRequest::Answer heard = changes(111);
   heard.names = {{kDirectory, "sub", 0}};
   f.cache.changed_elsewhere(heard);
