@@ -10,6 +10,7 @@
 
 #include "answers/blocks.h"
 #include "answers/files.h"
+#include "answers/load.h"
 #include "env/future.h"
 #include "gateway/http/text_source.h"
 #include "gateway/site/home.h"
@@ -211,7 +212,9 @@ Answer tell_load(Backend* backend) {
   Parameters none;
   MENDFS_CO_TRY(const rpc::Value load,
                 co_await backend->cluster.ask_metaserver("load.status", std::move(none), kLoadWaitMax));
-  co_return json_reply(json_of_answer(load));
+  MENDFS_CO_TRY(const answers::LoadStatus status, rpc::from_value<answers::LoadStatus>(load));
+  // The name of an account may be all digits.
+  co_return json_reply(rpc::to_json(rpc::to_value(status)));
 }
 
 Answer tell_history(const History* history, double after) {

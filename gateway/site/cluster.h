@@ -21,7 +21,8 @@ namespace mendfs::gateway {
 /// As long as scripts/status waits.
 constexpr Duration kAnswerWaitMax = std::chrono::seconds(2);
 
-/// Integers beyond 32 bits, which XML-RPC carries as text, become numbers again.
+/// Integers beyond 32 bits, which XML-RPC carries as text, become numbers again. So does a name or an ID that looks
+/// like one. For a struct with such names, use rpc::to_json(rpc::to_value(answer)).
 template <class T>
 Json json_of_answer(const T& answer) {
   return rpc::to_json(rpc::to_value(answer), rpc::LargeIntegers::AsNumbers);

@@ -49,6 +49,7 @@ Task<Result<Progress>> Scheduler::step() {
   const Result<void> followed = co_await follow_all();
   if (followed.ok()) co_return Progress();
   done_until_ = 0;
+  // Even a failure in one folder is an error, so that the runner backs off. Each try walks all schedules.
   co_return followed.error();
 }
 

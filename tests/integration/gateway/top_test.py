@@ -80,15 +80,16 @@ say(str(count))
         self.assertGreaterEqual(sum(bytes_of(row)[0] for row in sample["dataservers"]), SIZE)
 
     def test_accounts_are_counted_and_only_administrators_see_it(self):
-        ann, boss = self.add_user("ann", "--home", "/ann"), self.add_user("boss", "--home", "/", "--admin")
+        name = "4915112345678"  # It must not become a number.
+        ann, boss = self.add_user(name, "--home", "/ann"), self.add_user("boss", "--home", "/", "--admin")
         self.put("/fs/file", bytes(SIZE), **login(ann))
         self.assertEqual(self.gateway.ask("GET", "/fs/file", headers={"Range": "bytes=0-999", **login(ann)})[0], 206)
 
         def total_of_ann():
-            return row_of(self.gateway.json("GET", "/api/load", headers=login(boss))[1], "users", "account", "ann").get("total")
+            return row_of(self.gateway.json("GET", "/api/load", headers=login(boss))[1], "users", "account", name).get("total")
         eventually(lambda: (total_of_ann() or {}).get("calls") == 2, "both requests are counted")
         self.assertEqual(bytes_of({"total": total_of_ann()}), (1000, SIZE))
-        self.assertIn("ann (account)", self.mend("top", "--once").stdout)
+        self.assertIn(f"{name} (account)", self.mend("top", "--once").stdout)
         self.assertEqual(self.gateway.ask("GET", "/api/load", headers=login(ann))[0], 403)
 
     def test_who_does_not_answer_is_shown_so_and_who_waits_for_it(self):
