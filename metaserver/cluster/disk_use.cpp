@@ -39,6 +39,8 @@ void DiskUse::measure_ranges(const RingState& ring, const RingWatch& watch) {
     for (const protocol::RangeProgress& held : last->ranges) {
       const HolderList* const list = ring.lists->find(held.range);
       if (list == nullptr || !list->has(slot)) continue;
+      // One that is away still counts the files that were deleted since.
+      if (!watch.view(slot).reachable && watch.has_complete_holder(held.range, ring)) continue;
       double& most = range_bytes_[held.range];
       most = std::max(most, static_cast<double>(held.bytes));
     }

@@ -176,14 +176,16 @@ TEST_CASE("a dead disk is drained into the space of files that were written amon
     for (const auto& [file, handle] : handles) filesystem.release(handle);
     hosts.world.run_for(200ms);
   }
+  // It never hears of the deletions, so its last figures are too large.
+  const std::uint64_t kept = cluster.store(3)->space()->run_bytes / 3 * 2;
+  cluster.data(3).kill();
+  cluster.retire(3);
   for (std::size_t file = 0; file < files.size(); file += 3)
     REQUIRE(run(hosts.world, remove_path(filesystem, path_of(file))).ok());
   hosts.world.run_for(10s);
   INFO(cluster.describe());
   // Each of the others gets a third of it. What is free does not do, since a move leaves a 32nd of the disk.
-  REQUIRE(cluster.store(0)->space()->free_bytes < cluster.store(3)->space()->run_bytes / 3 + kDisk / 32);
-  cluster.data(3).kill();
-  cluster.retire(3);
+  REQUIRE(cluster.store(0)->space()->free_bytes < kept / 3 + kDisk / 32);
   Operator human(cluster);
   human.drain(3);
   const auto is_drained = [&] { return !human.is_busy() && cluster.lists().ranges_of(3).empty() && cluster.healthy(); };
