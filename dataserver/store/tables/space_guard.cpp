@@ -17,6 +17,8 @@ constexpr std::uint64_t kAskEveryPart = 16;
 constexpr std::uint64_t kScarcePart = 16;
 constexpr std::uint64_t kAboutFullPart = 8;
 constexpr std::uint64_t kMuchDeadPart = 12;
+/// A migration leaves dead bytes behind, and stops long before the disk is full. It would wait for them for ever.
+constexpr std::uint64_t kMuchDeadPartWhenAboutFull = 32;
 constexpr std::uint64_t kSparesInReserve = 4;
 // The spare file must have room for a flush of the index. That is small while the store is.
 constexpr std::uint64_t kSpareOfSmallStore = 2u << 20;
@@ -117,7 +119,9 @@ SpaceGuard::Room SpaceGuard::room() {
 
 bool SpaceGuard::has_much_dead() {
   const Result<DiskSpace> space = disk_.space();
-  return space && segments_.dead_bytes() > space->total_bytes / kMuchDeadPart;
+  if (!space) return false;
+  const bool is_about_full = space->free_bytes < reserve_size() + space->total_bytes / kAboutFullPart;
+  return segments_.dead_bytes() > space->total_bytes / (is_about_full ? kMuchDeadPartWhenAboutFull : kMuchDeadPart);
 }
 
 bool SpaceGuard::needs_dead_bytes() {

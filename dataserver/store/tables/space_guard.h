@@ -40,7 +40,7 @@ class SpaceGuard {
   enum class Room { Ample, Low, Scarce };
   /// Low: what is dead should go before clients need its space. Scarce: worth gaining at a higher price.
   Room room();
-  /// Returns whether a twelfth of the disk is dead bytes.
+  /// Returns whether a twelfth of the disk is dead bytes, or a 32nd while less than an eighth is free.
   bool has_much_dead();
   /// Returns whether the disk is about to be full, while the metaserver counts dead bytes as free.
   bool needs_dead_bytes();

@@ -186,6 +186,21 @@ TEST_CASE("the space of files that were written among others comes back when it 
   CHECK(space().dead_bytes < kDisk / 10);
 }
 
+TEST_CASE("a disk that is about full keeps few dead bytes, so that a migration can go on", "[store][sizes]") {
+  constexpr std::uint64_t kDisk = 256 * kMebibyte;
+  StoreFixture fixture;
+  reopen_on(fixture, kDisk);
+  RunWriter writer(fixture);
+  const auto space = [&] { return *fixture.store->space(); };
+  for (std::uint64_t count = 0; space().free_bytes > kDisk * 8 / 100; ++count) {
+    const bool is_migrated = count % 3 == 0 && space().stored_bytes < kDisk / 5;
+    REQUIRE(writer.write(is_migrated ? 8 : 7, count));
+  }
+  REQUIRE(fixture.store->add_cuts(deletion_of(8)));
+  fixture.world.run_for(60s);
+  CHECK(space().free_bytes > kDisk * 11 / 100);
+}
+
 TEST_CASE("a large disk keeps room to write its index anew", "[store][sizes]") {
   constexpr std::uint64_t kIndexSize = 1100 * kMebibyte;
   StoreFixture fixture;
