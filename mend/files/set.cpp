@@ -58,9 +58,9 @@ Result<std::uint64_t> parse_quota_of_files(std::string_view text) {
 }
 
 Result<std::uint32_t> parse_stripe(std::string_view text) {
-  MENDFS_TRY(const std::uint64_t size, parse_byte_size(text));
-  if (std::has_single_bit(size) && size >= kBlockSizeMin && size <= kStripeSizeMax)
-    return static_cast<std::uint32_t>(size);
+  const Result<std::uint64_t> size = parse_byte_size(text);
+  if (size.ok() && std::has_single_bit(*size) && *size >= kBlockSizeMin && *size <= kStripeSizeMax)
+    return static_cast<std::uint32_t>(*size);
   return Error{ErrorCode::InvalidArgument, "the stripe is 512, 1K, 2K, 4K, ... up to 64M"};
 }
 

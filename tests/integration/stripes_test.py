@@ -52,6 +52,7 @@ class Stripes(cluster.Scenario):
     def test_wrong_values_are_refused(self):
         for option, value in (("--stripe", "3M"), ("--stripe", "128M"), ("--stripe", "0"), ("--audit", "1")):
             self.mend("set", option, value, self.top, code=2)
+        self.assertIn("up to 64M", self.mend("set", "--stripe", "abc", self.top, code=2))
         self.assertIn("stripe 512, audit on", self.mend("set", self.top))
 
 

@@ -14,14 +14,18 @@ struct StripedFiles : FrozenFiles {
     human.await_followers();
     REQUIRE(world.run_until([&] { return !human.is_busy(); }, 60s));
   }
-  std::size_t count_disks_read_for(const std::string& name) {
+  std::shared_ptr<std::set<Slot>> watch_reads() {
     world.run_for(20s);
-    const auto disks = std::make_shared<std::set<Slot>>();
+    auto disks = std::make_shared<std::set<Slot>>();
     for (Slot slot = 0; slot < cluster.slot_count(); ++slot)
       cluster.data(slot).disk().set_fault([disks, slot](DiskOperation operation, const std::string& file) {
         if (operation == DiskOperation::Read && file.ends_with(".segment")) disks->insert(slot);
         return std::optional<Error>();
       });
+    return disks;
+  }
+  std::size_t count_disks_read_for(const std::string& name) {
+    const auto disks = watch_reads();
     CHECK(content(name) == base);
     world.run_for(2s);
     return disks->size();
@@ -43,6 +47,21 @@ TEST_CASE_METHOD(StripedFiles, "a file within one stripe is read from one disk, 
   CHECK_FALSE(after.audit);
   CHECK(after.data() == before.data());
   CHECK(after.ctime == before.ctime);
+}
+
+TEST_CASE_METHOD(StripedFiles, "without the audit, opening a cached file reads from no disk", "[stripes]") {
+  const bool audit = GENERATE(false, true);
+  set(0, 4 << 20, audit);
+  SimProcess& machine = cluster.new_client();
+  client::Options options = cluster.mount_options(machine);
+  options.keep_pages = true;
+  const auto reader = run(world, mount_patiently(machine.env(), options));
+  const InodeNumber inode = run(world, reader->lookup(kRootInode, "base"))->inode;
+  REQUIRE(*run(world, content_of_inode(*reader, inode)) == base);
+  const auto disks = watch_reads();
+  REQUIRE(run(world, reader->open(inode, client::OpenFlags()))->keep_cache);
+  world.run_for(2s);
+  CHECK(disks->size() == (audit ? 2 : 0));
 }
 
 TEST_CASE_METHOD(StripedFiles, "without the audit, a read still repairs the copy that it gets", "[stripes]") {
