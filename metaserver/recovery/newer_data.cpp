@@ -476,6 +476,9 @@ Task<Result<void>> NewerData::take_sizes(Files files) {
            without_seal(file.now.file.cuts).number() <= old.cuts.number();
   };
   std::stable_partition(files.begin(), files.end(), has_strays);
+  // Without a cut such a file has only grown, though under other metadata maybe from a smaller size.
+  for (KnownFile& file : files)
+    if (has_strays(file)) file.now.least_size = std::max(file.now.least_size, file.entry.attributes.size);
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   protocol::ExtentsRequest request{.cluster = ring->cluster.cluster, .files = {}};
   for (const KnownFile& file : files) {
