@@ -1,5 +1,6 @@
 #include "dataserver/options.h"
 #include "dataserver/process/data_process.h"
+#include "dataserver/process/watchdog.h"
 #include "program/server_program.h"
 
 int main(int argc, char** argv) {
@@ -17,5 +18,5 @@ int main(int argc, char** argv) {
   // The store keeps a reserve for its index, which on a small disk is a few megabytes.
   program.kv.spare_bytes = 512u << 10;
   program.known_as = options.process.server.addresses[options.process.server.index];
-  return run_server<dataserver::DataProcess>(program, options.process);
+  return run_server<dataserver::DataProcess, dataserver::Watchdog>(program, options.process);
 }

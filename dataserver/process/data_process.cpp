@@ -59,6 +59,11 @@ Task<void> DataProcess::watch(Task<Error> failure) { failure_.first.set(co_await
 
 Task<Error> DataProcess::failed() { co_return co_await failure_.second; }
 
+std::optional<DiskWait> DataProcess::disk_wait() {
+  if (!server_ || server_->store() == nullptr) return std::nullopt;
+  return disk_wait_of(server_->store()->superblock(), options_.server.full_directory);
+}
+
 Task<void> DataProcess::stop() {
   if (server_) co_await server_->stop();
 }

@@ -8,6 +8,7 @@
 
 #include "dataserver/process/redis_store.h"
 #include "dataserver/service/data_server.h"
+#include "dataserver/service/disk_wait.h"
 #include "env/future.h"
 #include "env/limited_disk.h"
 
@@ -29,6 +30,8 @@ class DataProcess {
   Address address() const { return server_->address(); }
   Task<Error> failed();
   Task<void> stop();
+  /// What to tell the metaservers if the disk holds up the loop. Returns nothing until the store is open.
+  std::optional<DiskWait> disk_wait();
 
  private:
   Result<void> limit(Disk& disk);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dataserver/rebuild/taken_lists.h"
+#include "dataserver/service/disk_wait.h"
 #include "dataserver/service/obedience.h"
 #include "env/addresses.h"
 #include "env/future.h"
@@ -20,7 +21,8 @@ namespace {
 constexpr const char* kWaiting = "waiting for a metaserver: mount once, or pass --metaserver";
 
 constexpr auto kHandOverLookEvery = std::chrono::seconds(1);
-constexpr auto kBusyAfter = timing::kHeartbeatTimeout - std::chrono::milliseconds(200);
+/// If the disk holds up even this answer, watch_loop() has the time to say so.
+constexpr auto kBusyAfter = timing::kHeartbeatTimeout - std::chrono::milliseconds(600);
 
 /// Its directory may have the only good copy of a block until all is handed over.
 Task<void> tell_of_leaving(Env* env, const store::Superblock* superblock) {
@@ -153,7 +155,7 @@ Task<Result<protocol::ReserveReply>> Control::handle(protocol::ReserveRequest re
 Task<Result<protocol::HeartbeatReply>> Control::handle(protocol::HeartbeatRequest request) {
   if (level_in_use() < 18) co_return co_await answer_heartbeat(std::move(request));
   const Time deadline = parts_.env.loop.now() + kBusyAfter;
-  const Error busy{ErrorCode::Busy, fmt::format("it waits for its disk ({})", settings_.place.directory)};
+  const Error busy{ErrorCode::Busy, disk_wait_sentence(settings_.place.directory)};
   while (is_in_background_) {
     auto ended = background_ended_.next();
     const std::optional<Unit> has_ended = co_await ended.until(deadline);

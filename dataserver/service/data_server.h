@@ -60,7 +60,7 @@ class DataServer {
   /// Takes no more calls and syncs the store.
   Task<void> stop();
 
-  /// What it works with, for tests that look inside; null until the store is open.
+  /// What it works with; null until the store is open.
   store::BlockStore* store();
   const replication::Replica* replica() const;
 

@@ -50,10 +50,14 @@ Task<void> stop(Server* server, PosixLoop* loop) {
   loop->stop();
 }
 
+struct NoWatchdog {
+  NoWatchdog(PosixWorld& /*world*/, auto& /*server*/) {}
+};
+
 }  // namespace detail
 
-/// The exit code.
-template <class Server, class Options>
+/// The exit code. A Watchdog is made of the world and the server, and lives while the loop runs.
+template <class Server, class Watchdog = detail::NoWatchdog, class Options>
 int run_server(const ServerProgram& program, const Options& options) {
   WorldOptions world_options = program.world;
   world_options.is_server = true;
@@ -65,6 +69,7 @@ int run_server(const ServerProgram& program, const Options& options) {
 
   int exit_code = cli::kExitOk;
   Server server(env, options);
+  const Watchdog watchdog(**world, server);
   Scope scope;
   bool stopping = false;
   loop.on_terminate([&] {

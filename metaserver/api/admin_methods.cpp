@@ -82,8 +82,8 @@ answers::Dataserver AdminMethods::describe_slot(Slot slot, const RingState& ring
   }
   out.slot = slot;
   out.address = ring.cluster.addresses[slot];
-  out.state = !view.reachable ? "down" : complete ? "up" : "rebuilding";
-  out.since_ms = milliseconds(leading_.loop.now() - view.since);
+  out.state = !view.is_up ? "down" : complete ? "up" : "rebuilding";
+  out.since_ms = milliseconds(leading_.loop.now() - view.state_since);
   out.blocks_left = left;
   out.blocks_per_second = rate;
   if (left > 0 && rate > 0) out.eta_s = left / rate;

@@ -49,7 +49,8 @@ constexpr SlotMetric kSlotMetrics[] = {
 /// Blocks that have fewer good copies than they should, as far as servers that are away or being rebuilt explain it.
 std::uint64_t under_replicated(const std::vector<answers::Dataserver>& slots) {
   std::uint64_t count = 0;
-  for (const answers::Dataserver& slot : slots) count += slot.is_down() ? slot.figures().blocks : slot.blocks_left;
+  for (const answers::Dataserver& slot : slots)
+    count += slot.is_down() || slot.trouble ? slot.figures().blocks : slot.blocks_left;
   return count;
 }
 
@@ -99,7 +100,7 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
   const auto label = [](const answers::Dataserver& slot) {
     return MetricsText::Labels{{"slot", std::to_string(slot.slot)}, {"address", slot.address}};
   };
-  text.begin(prefix + "dataserver_up", "gauge", "Whether the dataserver answers the metaserver.");
+  text.begin(prefix + "dataserver_up", "gauge", "Whether the dataserver answers, or briefly waits for its disk.");
   for (const answers::Dataserver& slot : slots) text.add(!slot.is_down(), label(slot));
   text.begin(prefix + "dataserver_info", "gauge", "Where the dataserver stands.");
   for (const answers::Dataserver& slot : slots) {

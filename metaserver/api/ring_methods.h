@@ -1,10 +1,12 @@
-// The "ring.*" methods that say where a dataserver is now, or that something is lost for good. Loop thread only.
+// The "ring.*" methods that say where a dataserver is now, why it is late, or that something is lost for good. Loop
+// thread only.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "env/task.h"
+#include "metaserver/cluster/leading.h"
 #include "metaserver/cluster/lost_ranges.h"
 #include "metaserver/cluster/slot_mover.h"
 #include "metaserver/recovery/restorer.h"
@@ -14,8 +16,8 @@ namespace mendfs::metaserver {
 
 class RingMethods {
  public:
-  RingMethods(LostRanges& lost, SlotMover& slot_mover, Restorer& restorer)
-      : lost_(lost), slot_mover_(slot_mover), restorer_(restorer) {}
+  RingMethods(Leading& leading, LostRanges& lost, SlotMover& slot_mover, Restorer& restorer)
+      : leading_(leading), lost_(lost), slot_mover_(slot_mover), restorer_(restorer) {}
 
   void add_to(rpc::MethodTable& methods);
 
@@ -26,9 +28,11 @@ class RingMethods {
 
   Task<Result<rpc::Value>> declare_lost(Parameters parameters);
   Task<Result<rpc::Value>> announce(Parameters parameters);
+  Task<Result<rpc::Value>> waits_for_disk(Parameters parameters);
   Task<Result<rpc::Value>> move_server(Parameters parameters);
   Task<Result<rpc::Value>> accept_old_metadata(Parameters parameters);
 
+  Leading& leading_;
   LostRanges& lost_;
   SlotMover& slot_mover_;
   Restorer& restorer_;

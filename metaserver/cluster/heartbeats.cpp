@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/rare.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control_call.h"
 #include "protocol/control/short_heartbeat.h"
@@ -171,12 +172,15 @@ bool Heartbeats::record_reply(Slot slot, protocol::HeartbeatReply reply) {
 void Heartbeats::record_silence(Slot slot, const Error& error) {
   const Result<SharedRing> ring = leading_.map.state();
   const SlotView& view = leading_.map.watch()->view(slot);
-  if (ring.ok() && (view.reachable || view.trouble.empty())) {
-    leading_.env.log.warn("a dataserver does not answer slot={} address={} error=\"{}\"", slot,
-                          (*ring)->cluster.addresses[slot], error.message);
+  const bool is_first = view.reachable || view.trouble.empty();
+  const bool was_up = view.is_up;
+  leading_.map.watch()->missed(slot, error, leading_.loop.now());
+  if (view.waits_for_disk) rare_branch<"heartbeats: a dataserver waits for its disk">();
+  if (ring.ok() && (is_first || view.is_up != was_up)) {
+    leading_.env.log.warn("a dataserver {} slot={} address={} error=\"{}\"", view.is_up ? "is late" : "does not answer",
+                          slot, (*ring)->cluster.addresses[slot], view.trouble);
     ++news_;
   }
-  leading_.map.watch()->missed(slot, error, leading_.loop.now());
   if (leading_.loop.now() < view.since + kJustSilent) leading_.map.changed().notify_all();
 }
 

@@ -1,11 +1,20 @@
 #include "metaserver/cluster/ring_watch.h"
 
 #include <algorithm>
+#include <chrono>
+#include <utility>
 
 #include "protocol/common/timing.h"
 
 namespace mendfs::metaserver {
 namespace {
+
+/// A call that fails may have been tried through another dataserver first.
+constexpr auto kDiskWaitExplains = 2 * timing::kHeartbeatTimeout;
+
+void set_up(SlotView& view, bool is_up, Time now) {
+  if (std::exchange(view.is_up, is_up) != is_up) view.state_since = now;
+}
 
 /// What is true under the present list.
 const protocol::RangeProgress* progress_of(const SlotView& view, const HolderList& list) {
@@ -51,7 +60,7 @@ RingWatch::RingWatch(std::size_t slot_count, Time now) { grow(slot_count, now); 
 void RingWatch::grow(std::size_t slot_count, Time now) {
   while (slots_.size() < slot_count) {
     SlotView& view = slots_.emplace_back();
-    view.since = view.answered = now;
+    view.since = view.state_since = view.answered = now;
   }
 }
 
@@ -59,6 +68,7 @@ void RingWatch::heard(Slot slot, protocol::HeartbeatReply reply, Time now) {
   SlotView& view = slots_[slot];
   if (!view.reachable) view.since = now;
   view.reachable = true;
+  set_up(view, true, now);
   view.refuses = false;
   view.is_taken_out = false;
   view.waits_for_disk = false;
@@ -76,8 +86,20 @@ void RingWatch::missed(Slot slot, const Error& error, Time now) {
   view.reachable = false;
   view.refuses = error.reason == Reason::NobodyListens;
   view.is_taken_out = error.reason == Reason::TakenOut;
-  view.waits_for_disk = error.code == ErrorCode::Busy;
-  view.trouble = error.message;
+  const bool is_busy = error.code == ErrorCode::Busy;
+  if (is_busy) heard_of_disk_wait(slot, error.message, now);
+  const bool is_silence = error.code == ErrorCode::Unavailable || error.code == ErrorCode::OutcomeUnknown;
+  const bool may_run = is_busy || (is_silence && !view.refuses && !view.is_taken_out);
+  view.waits_for_disk = may_run && now < view.disk_wait_told + kDiskWaitExplains;
+  if (view.waits_for_disk) view.late_for_disk = now;
+  view.trouble = view.waits_for_disk ? view.disk_wait : error.message;
+  const Time hangs_at = view.answered + std::chrono::milliseconds(protocol::SlowDisk::kHangsMs);
+  set_up(view, view.waits_for_disk && now < hangs_at, now);
+}
+
+void RingWatch::heard_of_disk_wait(Slot slot, std::string sentence, Time now) {
+  slots_[slot].disk_wait_told = now;
+  slots_[slot].disk_wait = std::move(sentence);
 }
 
 std::uint64_t RingWatch::fence_known(Slot slot) const {

@@ -57,6 +57,12 @@ struct SlotView {
   Time answered{};              // the last answer came then, or to a metaserver before this one, at the latest
   std::optional<protocol::HeartbeatReply> last;
   std::string trouble;  // why the last call failed
+  /// It is reachable, or waits for a disk that does not hang yet. Only `reachable` says that `last` is still true.
+  bool is_up = false;
+  Time state_since{};                 // when `is_up` changed
+  Time disk_wait_told = Time::min();  // when it last said that it waits for its disk
+  Time late_for_disk = Time::min();   // when that last cost a call
+  std::string disk_wait;              // its words for the wait
 
   /// By this leader, with or without an answer.
   bool was_called() const { return last || !trouble.empty(); }
@@ -74,6 +80,8 @@ class RingWatch {
 
   void heard(Slot slot, protocol::HeartbeatReply reply, Time now);
   void missed(Slot slot, const Error& error, Time now);
+  /// The dataserver says that it waits for its disk. That explains the calls which it misses in the next seconds.
+  void heard_of_disk_wait(Slot slot, std::string sentence, Time now);
 
   /// The greatest fence that the slot's present store is known to enforce.
   std::uint64_t fence_known(Slot slot) const;

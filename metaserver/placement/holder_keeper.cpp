@@ -28,7 +28,7 @@ bool are_all_whole(const RingState& ring, const RingWatch& watch) {
 
 /// It answers, and has not freed all its ranges yet: it may still have to give the holders what they have lost.
 bool is_handing_over(const SlotView& view, const RingState& ring) {
-  if (!view.reachable) return false;
+  if (!view.reachable) return view.is_up;
   const std::vector<Range>& left = view.last->left;
   return !view.last->ranges.empty() ||
          std::any_of(left.begin(), left.end(), [&](Range range) { return ring.lists->find(range) != nullptr; });

@@ -189,10 +189,12 @@ std::optional<std::vector<Slot>> HolderPlan::next_holders(RingLook& look, const 
 std::optional<std::vector<Slot>> HolderPlan::without_failed(RingLook& look, const HolderList& list) {
   const std::optional<Slot> blocker = look.blocker(list);
   std::set<Slot> failed;
-  for (const Holder& holder : list.holders)
-    if (look.has_failed(holder.slot) || holder.slot == blocker) failed.insert(holder.slot);
+  for (const Slot slot : list.slots())
+    if (slot == blocker || (look.has_failed(slot) && !look.is_slow_like_others(slot, list))) failed.insert(slot);
   std::vector<Slot> staying = without(list.slots(), failed);
-  const std::vector<Slot> counted = without_unfilled(look, list, staying);
+  std::vector<Slot> counted = without_unfilled(look, list, staying);
+  // The disk of a late holder may turn out to hang. It must be able to leave then.
+  std::erase_if(counted, [&](Slot slot) { return look.has_failed(slot); });
   if (failed.empty() || counted.size() < list.write_min || !look.has_source(list, staying)) return std::nullopt;
   if (!look.topology.keeps_hosts(list, counted)) return std::nullopt;
   if (blocker && !look.is_silent(*blocker) && !look.has_failed(*blocker)) {

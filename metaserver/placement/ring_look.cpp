@@ -10,6 +10,8 @@ namespace {
 
 /// Who is replaced, and does not answer for so long, is dead for good.
 constexpr auto kGiveUpAfter = std::chrono::seconds(30);
+/// A disk counts as slow for so long after it has made its dataserver miss a heartbeat.
+constexpr auto kDiskWaitCounts = std::chrono::seconds(30);
 /// Of a disk: what a copy leaves free, what one that nobody has asked for does, and when a copy under way is given up.
 constexpr double kPartKept = 1.0 / 32;
 constexpr double kPartKeptBySpread = 1.0 / 16;
@@ -71,7 +73,7 @@ bool RingLook::stays_away(Slot slot, Duration longer) const {
   const auto leaving = ring.leaving.find(slot);
   const bool is_awaited = leaving == ring.leaving.end() || leaving->second.heir == LeavingRecord::kAnybody;
   const Duration patience = is_awaited ? options_.replace_after : Duration{};
-  return has_failed(slot) && now >= watch.view(slot).since + patience + longer;
+  return has_failed(slot) && !watch.view(slot).is_up && now >= watch.view(slot).since + patience + longer;
 }
 
 bool RingLook::is_given_up(Slot slot) const { return ring.leaving.contains(slot) && stays_away(slot, kGiveUpAfter); }
@@ -79,6 +81,15 @@ bool RingLook::is_given_up(Slot slot) const { return ring.leaving.contains(slot)
 bool RingLook::hangs(Slot slot) const {
   const SlotView& view = watch.view(slot);
   return view.reachable && view.last->slow_disk && view.last->slow_disk->oldest_ms >= protocol::SlowDisk::kHangsMs;
+}
+
+bool RingLook::is_slow_like_others(Slot slot, const HolderList& list) const {
+  const auto is_slow = [this](Slot holder) {
+    const SlotView& view = watch.view(holder);
+    const bool has_said_so = now < view.late_for_disk + kDiskWaitCounts || (view.last && view.last->slow_disk);
+    return has_said_so && view.is_up && !hangs(holder);
+  };
+  return is_slow(slot) && std::ranges::count_if(list.holders, is_slow, &Holder::slot) > 1;
 }
 
 bool RingLook::is_being_filled(Slot slot) const {
@@ -99,7 +110,10 @@ std::optional<Slot> RingLook::awaited(const HolderList& list) const {
   const SlotView& primary = watch.view(list.primary());
   if (!primary.reachable) return std::nullopt;
   const bool is_long = primary.last->blocked_ms * std::chrono::milliseconds(1) >= options_.blocks_max;
-  return is_long && list.has(primary.last->blocked_on) ? std::optional(primary.last->blocked_on) : std::nullopt;
+  const Slot slot = primary.last->blocked_on;
+  if (!is_long || !list.has(slot)) return std::nullopt;
+  if (primary.last->blocked_ms < protocol::SlowDisk::kHangsMs && is_slow_like_others(slot, list)) return std::nullopt;
+  return slot;
 }
 
 /// Of two that cannot reach each other, each waits for the other one, and one is to blame: whom most are waiting for.

@@ -240,7 +240,7 @@ Task<Result<void>> ServerKeeper::drain(std::vector<Slot> slots) {
   for (const Slot slot : slots) {
     std::erase(others, slot);
     // It has had the time to answer, even if a new leader's first call is not over yet.
-    const bool is_away = !leading_.map.watch()->view(slot).reachable;
+    const bool is_away = !leading_.map.watch()->view(slot).is_up;
     const auto known = ring.leaving.find(slot);
     is_one_more = is_one_more || known == ring.leaving.end();
     if (known != ring.leaving.end() && (!is_away || known->second.heir != LeavingRecord::kAnybody)) continue;

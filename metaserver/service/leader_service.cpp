@@ -83,7 +83,7 @@ struct LeaderService::Parts {
         folder_methods(leading, delegations, snapshot_answers),
         name_methods(leading, delegations),
         admin_methods(leading, calls, cuts, sessions, health),
-        ring_methods(lost, slot_mover, restorer),
+        ring_methods(leading, lost, slot_mover, restorer),
         gate_methods(leading, gate),
         server_methods(leading, servers, redundancy, follower),
         export_methods(leading),

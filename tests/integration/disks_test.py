@@ -5,13 +5,14 @@ import os
 import pathlib
 import random
 import re
+import signal
 import subprocess
 import urllib.request
 
 import cluster
 from cluster import BIN, Scenario, eventually
 from full_disk_test import ON_SMALL_DISK
-from processes import DEADLINE
+from processes import DEADLINE, LET_GO_OF_MOUNTS
 
 MIB = 1 << 20
 
@@ -64,6 +65,42 @@ class Disks(Scenario):
     def events(self, system):
         return subprocess.run([BIN / "mend", "events", "--metaserver", str(system.metaserver.port)],
                               capture_output=True, text=True, timeout=DEADLINE).stdout
+
+    def test_a_disk_that_holds_up_the_loop_is_named(self):
+        system = self.cluster(dataservers=2, start=False)
+        server, image, key = system.dataserver(1), system.directory / "image", system.directory / "key"
+        server.store.mkdir()
+        subprocess.run(["/sbin/mkfs.ext4", "-q", image, "64M"], check=True, capture_output=True)
+        on_image = ["unshare", "--mount", "--propagation", "slave", "sh", "-c",
+                    LET_GO_OF_MOUNTS + '; mount -o loop "$0" "$1" && shift && exec "$@"', str(image), str(server.store)]
+        if subprocess.run([*on_image, "true"], capture_output=True).returncode != 0:
+            self.skipTest("no loop device can be mounted here")
+        key.touch(0o600)
+        key.write_text(os.urandom(32).hex())
+        server.command = [*on_image, *server.command]
+        for each in system.servers:
+            each.command += ["--key", str(key)]
+        system.restart_servers()
+        system.mount()
+        system.until_writable()
+
+        def headline():
+            return system.metaserver.rpc.ring.health()["verdict"]["headline"]
+        disk = f"/proc/{server.pid}/root{server.store}"
+        self.assertNotEqual(os.stat(disk).st_dev, os.stat(system.directory).st_dev)
+        subprocess.run(["/sbin/fsfreeze", "--freeze", disk], check=True)
+        try:
+            writer = subprocess.Popen(["sh", "-c", 'echo late > "$0" && sync "$0"', system.mnt / "file"])
+            named = f"Dataserver 1 runs, but it waits for its disk ({server.store.resolve()})"
+            eventually(lambda: headline() == named, "the disk is named")
+        finally:
+            subprocess.run(["/sbin/fsfreeze", "--unfreeze", disk], check=True)
+        self.assertEqual(writer.wait(DEADLINE), 0)
+        self.assertEqual((system.mnt / "file").read_text(), "late\n")
+        with urllib.request.urlopen(f"http://127.0.0.1:{server.port}/metrics", timeout=DEADLINE) as page:
+            self.assertRegex(page.read().decode(), r"(?m)^mendfs_dataserver_disk_busy_seconds_total \d")
+        os.kill(server.pid, signal.SIGSTOP)
+        eventually(lambda: headline() == "Dataserver 1 does not answer", "a stopped process is not blamed on its disk")
 
     def test_a_store_stays_below_its_limit_and_refuses_a_lower_one(self):
         system = self.pair("--max-size", "40M")

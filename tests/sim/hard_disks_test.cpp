@@ -8,6 +8,7 @@
 #include "metaserver/namespace/cold_view.h"
 #include "rpc/answer.h"
 #include "tests/sim/cluster/frozen_files.h"
+#include "tests/sim/cluster/watchdogs.h"
 
 namespace mendfs::sim::hard_disks_test {
 
@@ -46,8 +47,8 @@ TEST_CASE_METHOD(FrozenFiles, "a new stripe set or a restart touches no old segm
 }
 
 TEST_CASE_METHOD(FrozenFiles, "the verdict names a slow or hanging disk within 30 s, and no busy one", "[hard_disks]") {
-  const auto [latency, headline] =
-      GENERATE(table<Duration, std::string>({{15ms, "All is well"}, {600ms, ") is slow"}, {60s, ") hangs"}}));
+  const auto [latency, headline] = GENERATE(
+      table<Duration, std::string>({{15ms, "All is well"}, {600ms, "(/disk1) is slow"}, {60s, "(/disk1) hangs"}}));
   const auto verdict = [&] { return *rpc::from_value<answers::ClusterStatus>(ask("ring.health", {}))->verdict; };
   world.run_for(20s);
   cluster.data(1).disk().set_latency(latency, latency, Serving::InTurn);
@@ -69,21 +70,25 @@ TEST_CASE_METHOD(FrozenFiles, "a dataserver that is slow to save new replica set
   SECTION("a save takes some seconds") {
     change_sets(1s);
     for (const Time end = world.now() + 20s; world.now() < end; world.run_for(200ms))
-      REQUIRE(status().verdict->headline != "Dataserver 1 does not answer");
+      REQUIRE_FALSE(status().slots.at(1).is_down());
     CHECK(status().slots.at(1).state == "up");
   }
   SECTION("the disk hangs") {
     change_sets(60s);
     world.run_for(4s);
-    CHECK(status().slots.at(1).state == "down");
-    CHECK_THAT(status().verdict->headline, Catch::StartsWith("Dataserver 1 runs, but it waits for its disk ("));
+    CHECK_FALSE(status().slots.at(1).is_down());
+    world.run_for(20s);
+    CHECK(status().slots.at(1).is_down());
+    CHECK(status().verdict->headline == "Dataserver 1 runs, but it waits for its disk (/disk1)");
   }
   SECTION("it dies meanwhile") {
     change_sets(60s);
     world.run_for(4s);
     cluster.data(1).kill();
-    world.run_for(3s);
+    // What it has said of its disk explains the silence of the next 4 s.
+    world.run_for(6s);
     CHECK(status().verdict->headline == "Dataserver 1 does not answer");
+    CHECK(status().slots.at(1).is_down());
     cluster.start(cluster.data(1));
   }
   cluster.data(1).disk().set_latency(1ms, 1ms);
@@ -167,6 +172,95 @@ TEST_CASE("writes go on without a slow disk, and it catches up", "[hard_disks]")
     for (const Slot slot : {0U, 2U}) cluster.data(slot).kill();
     CHECK(files.read("file") == std::string(SmallFiles::kSize, content));
   }
+}
+
+/// Three copies with a write minimum of two, and a program that writes and syncs all the time.
+struct HeldLoops : SmallFiles {
+  explicit HeldLoops(std::uint64_t seed = 1) : SmallFiles(seed, 3, {.copy_count = 3, .write_min = 2}) {
+    start_watchdogs(cluster, watchdogs);
+    writer.spawn(keep_writing());
+    world.run_for(2s);
+  }
+  Task<void> keep_writing() {
+    for (;; ++written) {
+      const std::string path = fmt::format("/{}", written);
+      const std::string bytes(kSize, 'h');
+      const Result<InodeNumber> made = co_await make_path(*filesystem, path, S_IFREG | 0644, bytes);
+      CHECK(made.ok());
+      co_await sleep_for(asker.loop, 200ms);
+    }
+  }
+  Result<rpc::Value> call(const std::string& method, std::vector<rpc::Value> parameters = {}) {
+    return run(world,
+               rpc::call(asker.network, cluster.meta_address(), method, std::move(parameters), world.now() + 1min));
+  }
+  answers::ClusterStatus status(const std::string& method = "ring.status") {
+    return *rpc::from_value<answers::ClusterStatus>(*call(method));
+  }
+
+  Env& asker = cluster.new_client().env();
+  int written = 0;
+  Scope watchdogs;
+  Scope writer;
+};
+
+TEST_CASE("load on all disks causes no false death and costs no copy", "[hard_disks]") {
+  HeldLoops held(GENERATE(range(1, 6)));
+  SimRandom& random = held.world.random();
+  const std::uint64_t first_list = held.cluster.lists().newest();
+  for (Slot slot = 0; slot < 3; ++slot) held.cluster.data(slot).disk().set_latency(100ms, 300ms, Serving::InTurn);
+  held.world.run_for(30s);
+  const int before = held.written;
+  for (int round = 0; round < 6; ++round) {
+    // The filesystem's journal holds up an append.
+    held.cluster.data(static_cast<Slot>(random.below(3))).loop().hold_for(2s + random.below(10) * 1s);
+    for (const Time end = held.world.now() + 30s; held.world.now() < end; held.world.run_for(500ms))
+      REQUIRE(std::ranges::none_of(held.status().slots, &answers::Dataserver::is_down));
+  }
+  CHECK(held.cluster.meta().log().contains("a dataserver is late"));
+  CHECK(held.cluster.lists().newest() == first_list);
+  CHECK(held.written > before + 6);
+}
+
+TEST_CASE_METHOD(HeldLoops, "a disk that holds up its loop is named, and writes go on without it", "[hard_disks]") {
+  const bool are_others_slow = GENERATE(false, true);
+  if (are_others_slow)
+    for (const Slot slot : {0U, 2U}) cluster.data(slot).disk().set_latency(60ms, 60ms);
+  world.run_for(30s);
+  cluster.data(1).loop().hold_for(1min);
+  world.run_for(5s);
+  CHECK_FALSE(status().slots.at(1).is_down());
+  CHECK(cluster.lists().ranges_of(1).empty() == !are_others_slow);
+  const int before = written;
+  world.run_for(22s);
+  CHECK(status().slots.at(1).is_down());
+  CHECK(cluster.lists().ranges_of(1).empty());
+  CHECK(written > before);
+  CHECK(status("ring.health").verdict->headline == "Dataserver 1 runs, but it waits for its disk (/disk1)");
+  CHECK(world.run_until([&] { return cluster.healthy(); }, 3min));
+}
+
+TEST_CASE_METHOD(HeldLoops, "a late holder does not count towards the write minimum", "[hard_disks]") {
+  cluster.data(0).disk().set_latency(60ms, 60ms);
+  world.run_for(30s);
+  cluster.data(1).loop().hold_for(5min);
+  world.run_for(4s);
+  cluster.data(2).kill();
+  world.run_for(5s);
+  cluster.start(cluster.data(2));
+  const int before = written;
+  CHECK(world.run_until([&] { return written > before; }, 40s));
+}
+
+TEST_CASE_METHOD(HeldLoops, "a dataserver that says nothing of its disk is down", "[hard_disks]") {
+  watchdogs.cancel_all();
+  cluster.data(1).loop().hold_for(1min);
+  world.run_for(1s);
+  CHECK(call("ring.waits_for_disk", {"another filesystem", 1, "it waits"}).code() == ErrorCode::InvalidArgument);
+  const std::string own = to_string(cluster.store(0)->superblock().cluster);
+  CHECK(call("ring.waits_for_disk", {own, 3, "it waits"}).code() == ErrorCode::InvalidArgument);
+  world.run_for(3s);
+  CHECK(status().slots.at(1).is_down());
 }
 
 /// Three metaservers, and a folder "/old" with many files.

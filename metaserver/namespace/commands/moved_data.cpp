@@ -96,6 +96,7 @@ Body apply_body(Context& context, const MoveData& command) {
     // A checkpoint may know it by that number, and the new ring has not heard what became of it.
     MENDFS_TRY(note, make_note(context, file, false));
   }
+  if (level_in_use() < 18) rare_branch<"migration: a file moves below level 18">();
   // The copy has all bytes: no layer may show through its holes.
   MENDFS_ASSERT(file.layering.below == 0);
   const std::uint64_t cut = file.attributes.cuts.number();

@@ -169,6 +169,7 @@ dataserver::DataServerOptions Cluster::data_options(Slot slot) const {
   }
   const Seat& seat = seats_[slot];
   options.location.host = seat.hides_host ? data_[slot]->name() : fmt::format("host{}", seat.host);
+  options.full_directory = fmt::format("/disk{}", slot);
   // Small, so that a short run fills, closes, flushes and compacts many.
   options.store.reserve_size = seat.reserve_size();
   options.store.segment_size = seat.disk_size < Seat::kLargeDisk ? seat.reserve_size() / 4 : 256 << 10;

@@ -212,7 +212,7 @@ void RestoreDrill::find_wiped_files(const std::string& saved) {
 
 bool RestoreDrill::has_lost_ring(const Journal::File& file) const {
   // backup.md: its former dataservers count too "if it was migrated before `mend upgrade finish`".
-  return in_wiped_ring_.contains(file.inode) || (shape_.has(Ingredient::UpgradeFrom17) && had_wiped_ring(file));
+  return in_wiped_ring_.contains(file.inode) || (moved_before_upgrade_.is_reached() && had_wiped_ring(file));
 }
 
 bool RestoreDrill::had_wiped_ring(const Journal::File& file) const {

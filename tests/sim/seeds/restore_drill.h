@@ -13,6 +13,7 @@
 
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/models/journal.h"
+#include "tests/sim/seeds/branch_watch.h"
 #include "tests/sim/seeds/meta_operator.h"
 #include "tests/sim/seeds/shape.h"
 
@@ -80,6 +81,7 @@ class RestoreDrill {
   std::map<InodeNumber, InodeNumber> written_tops_;  // by file
   std::set<InodeNumber> tops_of_deleted_;
   std::set<InodeNumber> in_wiped_ring_;
+  BranchWatch<"migration: a file moves below level 18"> moved_before_upgrade_;
   Scope scope_;
 };
 

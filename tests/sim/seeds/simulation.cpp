@@ -20,6 +20,7 @@
 #include "tests/sim/cluster/sums_audit.h"
 #include "tests/sim/cluster/users.h"
 #include "tests/sim/seeds/ballast.h"
+#include "tests/sim/seeds/branch_watch.h"
 #include "tests/sim/seeds/disk_watch.h"
 #include "tests/sim/seeds/host_audit.h"
 #include "tests/sim/seeds/outgrown_spare.h"
@@ -57,21 +58,6 @@ class ShortLimits {
  private:
   std::uint64_t page_size_;
   Duration hour_;
-};
-
-/// Tells whether the product has reached a marked branch since this was made.
-template <BranchName name>
-class BranchWatch {
- public:
-  BranchWatch() = default;
-  BranchWatch(const BranchWatch&) = delete;
-  ~BranchWatch() {
-    if (was_reached_before_) rare_branch<name>();
-  }
-  bool is_reached() const { return rare_branch_named<name>.is_reached; }
-
- private:
-  bool was_reached_before_ = rare_branch_named<name>.is_reached.exchange(false);
 };
 
 class Run {
@@ -258,7 +244,11 @@ class Run {
       if (!becomes_whole()) return;
     }
     perform("the last audit", &Run::audit);
-    if (shape_.has(Ingredient::SlowDisk)) perform("the work on hard disks", &Run::use_hard_disks);
+    if (shape_.has(Ingredient::SlowDisk)) {
+      perform("the work on hard disks", &Run::use_hard_disks);
+      begin_settling();
+      if (!becomes_whole()) return;
+    }
     lose_a_host();
     if (!journal_.failure.empty()) return;
     watch_.forget_fences();
@@ -431,12 +421,9 @@ class Run {
     co_return Error{ErrorCode::Unavailable, "no metaserver leads"};
   }
 
-  /// Amid the faults, a disk is seldom the only trouble for long enough to leave its lists.
-  Task<void> write_beside_slow_disk(Env& env, client::Filesystem& filesystem) {
-    const Slot slot = cluster_.lists().lists().rbegin()->second.primary();
+  Task<void> keep_writing(Env& env, client::Filesystem& filesystem, Duration length) {
     const std::string bytes(std::size_t{12} * kBlockSizeDefault, 's');
-    cluster_.data(slot).disk().set_latency(200ms, 400ms);
-    for (const Time end = env.loop.now() + 60s; env.loop.now() < end;) {
+    for (const Time end = env.loop.now() + length; env.loop.now() < end;) {
       const Time begun = env.loop.now();
       const Result<InodeNumber> made = co_await make_path(filesystem, "/beside", S_IFREG | 0644, bytes);
       if (made.ok()) {
@@ -450,15 +437,40 @@ class Run {
       (void)co_await remove_path(filesystem, "/beside");
       co_await sleep_for(env.loop, 500ms);
     }
+  }
+
+  /// Amid the faults, a disk is seldom the only trouble for long enough to leave its lists.
+  Task<void> write_beside_slow_disk(Env& env, client::Filesystem& filesystem) {
+    const Slot slot = cluster_.lists().lists().rbegin()->second.primary();
+    cluster_.data(slot).disk().set_latency(200ms, 400ms);
+    co_await keep_writing(env, filesystem, 60s);
     cluster_.data(slot).disk().set_latency(kUsualLatencyMin, kUsualLatencyMax);
     // disks.md: the "requests of the last 30 s" count, so it may still leave.
     co_await sleep_for(env.loop, 35s);
+  }
+
+  /// All dataservers must save the fence of a lost mount, and that takes longer than a heartbeat may.
+  Task<void> lose_mount_on_slow_disks(Env& env) {
+    SimProcess& machine = cluster_.new_client();
+    (void)co_await mount_patiently(machine.env(), cluster_.mount_options(machine));
+    for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) cluster_.data(slot).disk().set_latency(700ms, 1s);
+    const HolderTable before = cluster_.lists();
+    for (const Time end = env.loop.now() + 2 * timing::kSessionLease; env.loop.now() < end;) {
+      co_await sleep_for(env.loop, 1s);
+      const HolderTable after = cluster_.lists();
+      for (const auto& [range, old] : before.lists()) {
+        const HolderList* const list = after.find(range);
+        if (list != nullptr && list->holders.size() < std::min<std::size_t>(old.holders.size(), list->copy_count))
+          note("slow disks cost a copy");
+      }
+    }
   }
 
   /// Slow disks, with no other fault, cause no election and no false death.
   Task<void> use_hard_disks(Env& env, client::Filesystem& filesystem) {
     const Result<answers::ClusterStatus> before = co_await leader_status();
     const Time begun = env.loop.now();
+    const BranchWatch<"heartbeats: a dataserver waits for its disk"> late;
     set_latencies(4ms, 12ms, Serving::InTurn);
     co_await read_files(env, filesystem);
     for (std::size_t i = 0; i < kFilesAddedAtEnd; ++i) {
@@ -466,8 +478,11 @@ class Run {
       const Result<InodeNumber> made = co_await make_path(filesystem, path, S_IFDIR | 0755);
       if (made.ok()) (void)co_await remove_path(filesystem, path);
     }
+    co_await keep_writing(env, filesystem, 3s);
     // So long the metaserver takes to miss a dataserver.
     co_await sleep_for(env.loop, 3s);
+    if (late.is_reached()) note("a dataserver misses a heartbeat on a hard disk");
+    if (level_in_use() >= 18) co_await lose_mount_on_slow_disks(env);
     set_latencies(kUsualLatencyMin, kUsualLatencyMax, Serving::SideBySide);
     const Result<answers::ClusterStatus> after = co_await leader_status();
     if (!before.ok() || !after.ok() || after->epoch != before->epoch) co_return note("hard disks cause an election");
