@@ -34,6 +34,7 @@ constexpr std::uint64_t kHaste = 8;
 /// Data that the disk fails to read again after so long counts as damaged.
 constexpr auto kReadAgainAfter = 1min;
 constexpr auto kReadAgainWhenFull = 1s;
+constexpr auto kStuckAgainAfter = 24h;
 
 /// On a disk that is nearly full segments are emptied up to this live share.
 constexpr double kLiveMaxWhenScarce = 0.9;
@@ -365,7 +366,8 @@ Task<Result<Compactor::Emptied>> Compactor::empty_some(bool borrows) {
       rare_branch<"compaction: damage keeps a segment from being emptied">();
       Stuck& stuck = stuck_[number];
       stuck.kept_bytes = parts_.segments.at(number).kept_bytes();
-      if (stuck.next_try <= begun) stuck.next_try = Time::max();
+      // A head that could not be read may be readable later, and then no repair changes the kept bytes.
+      if (stuck.next_try <= begun) stuck.next_try = begun + kStuckAgainAfter;
     }
   }
   // What no segment is worth is forgiven.
@@ -515,6 +517,9 @@ Task<Result<bool>> Compactor::move_run(std::shared_ptr<File> file, FoundRecord r
       return parts_.index_run(moved.header, batch.position(0), batch.meta_size(0));
     };
     MENDFS_CO_TRY_VOID(append_moved(write));
+    // The next part of the record gets its own second try.
+    if (const auto stuck = stuck_.find(segment_of(record.position)); stuck != stuck_.end())
+      stuck->second.first_errors.erase(record.position);
   }
 }
 

@@ -94,7 +94,7 @@ class Compactor {
   /// A segment with live records that cannot be read.
   struct Stuck {
     std::optional<std::uint64_t> kept_bytes;  // after the last try; repairs and deletions make them fewer
-    Time next_try = Time::max();              // even if they stay the same
+    Time next_try = Time::min();              // even if they stay the same
     std::map<Position, Time> first_errors;    // of records whose data could not be read
   };
   std::map<SegmentNumber, Stuck> stuck_;

@@ -252,6 +252,27 @@ TEST_CASE("compaction moves data as damaged only if a later read of it fails too
   CHECK(bad == (passes ? 0 : 9));
 }
 
+TEST_CASE("compaction comes back to a segment whose heads it could not read", "[store]") {
+  StoreFixture fixture;
+  sim::SimDisk& disk = fixture.process.disk();
+  fixture.append({.count = 8, .version = {1, 1}});
+  const std::string segment = fixture.segments().front();
+  for (std::uint64_t i = 0; fixture.segments().size() < 2; ++i)
+    fixture.append({.inode = 8, .first = 24 * i, .count = 8, .version = {1, i + 2}});
+  fixture.flush();
+  const std::unique_ptr<File> file = disk.open(segment, OpenMode::Existing).value();
+  const Buffer page = file->read_now(0, 4096).value();
+  disk.make_unreadable(segment, 0);
+  REQUIRE(fixture.store->add_cuts(deletion_of(8)));
+  fixture.world.run_for(5min);
+  REQUIRE(fixture.segments().front() == segment);
+  const std::array<ByteView, 1> pieces{page.view()};
+  REQUIRE(file->write(0, pieces));
+  fixture.world.run_for(24h);
+  CHECK(fixture.segments().front() != segment);
+  CHECK(fixture.read(0, 8).front().state == BlockState::Data);
+}
+
 TEST_CASE("compaction and listings do not read a cold index on the loop", "[store]") {
   constexpr InodeNumber kFiles = 300;
   StoreFixture fixture;
