@@ -83,6 +83,8 @@ class Disks(Scenario):
         system.restart_servers()
         system.mount()
         system.until_writable()
+        # The watchdog learns whom to tell from a probe of the loop, and those come between the heartbeats.
+        eventually(lambda: system.metaserver.rpc.ring.status()["slots"][1]["since_ms"] > 3000, "it has served a while")
 
         def headline():
             return system.metaserver.rpc.ring.health()["verdict"]["headline"]
