@@ -247,6 +247,13 @@ Task<Result<rpc::Value>> Scrubber::begin() {
 Task<Result<rpc::Value>> Scrubber::status() const {
   answers::ScrubStatus members;
   members.running = pass_.is_running || is_wanted_;
+  members.passes = passes_;
+  members.unchecked = unchecked_;
+  // The pass has yet to begin, and `pass_` still counts the last one.
+  if (is_wanted_ && !pass_.is_running) {
+    if (const Result<store::StoreSpace> space = store_.space()) members.blocks_total = space->block_count;
+    co_return rpc::to_value(members);
+  }
   // What compaction moves may be read twice, and so is one segment after a restart.
   members.blocks_total = std::max(pass_.blocks_total, pass_.blocks_checked);
   members.blocks_checked = pass_.blocks_checked;
@@ -254,8 +261,6 @@ Task<Result<rpc::Value>> Scrubber::status() const {
   members.blocks_mended = pass_.blocks_mended;
   members.bytes_read = pass_.bytes_read;
   members.seconds = seconds_in((pass_.is_running ? env_.loop.now() : ended_) - begun_);
-  members.passes = passes_;
-  members.unchecked = unchecked_;
   co_return rpc::to_value(members);
 }
 

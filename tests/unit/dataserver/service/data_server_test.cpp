@@ -115,7 +115,7 @@ TEST_CASE_METHOD(TwoServers, "a scrub finds and mends damage that nobody has rea
   CHECK(first.at("blocks_mended") == rpc::Value(3));
   CHECK(call_struct(1, "block.verify", {7}).at("bad") == rpc::Value(rpc::Array{}));
 
-  (void)call_struct(1, "scrub.start");
+  CHECK(call_struct(1, "scrub.start").at("blocks_checked") == rpc::Value(0));
   REQUIRE(world.run_until([&] { return call_struct(1, "scrub.status").at("passes") == rpc::Value(2); }));
   CHECK(call_struct(1, "scrub.status").at("blocks_bad") == rpc::Value(0));
 }
