@@ -1,6 +1,9 @@
 #include "dataserver/store/housekeeper.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "protocol/common/fields.h"
 
 namespace mendfs::store {
 namespace {
@@ -12,6 +15,21 @@ constexpr std::uint64_t kLooksPerAllowance = 8;
 constexpr auto kRestPerSegment = std::chrono::microseconds(100);
 /// This stays below one second, after which a write counts as blocked.
 constexpr auto kWriterWaitMax = std::chrono::milliseconds(800);
+/// A log that has not grown for so long is idle.
+constexpr auto kIdleAfter = std::chrono::seconds(10);
+/// An idle store leaves less than this for a start to replay, and for a listing to walk in the open segment.
+constexpr std::uint64_t kIdleTailMax = 8U << 20;
+
+std::uint64_t bytes_to_replay(const StoreParts& parts) {
+  const SegmentNumber first = segment_of(parts.flushed);
+  const auto& all = parts.segments.all();
+  std::uint64_t bytes = 0;
+  for (auto segment = all.lower_bound(first); segment != all.end(); ++segment) {
+    const std::uint64_t flushed = segment->first == first ? offset_of(parts.flushed) : 0;
+    bytes += segment->second.size - std::min(segment->second.size, flushed);
+  }
+  return bytes;
+}
 
 }  // namespace
 
@@ -50,6 +68,7 @@ Task<void> Housekeeper::free_dropped() {
 }
 
 Task<void> Housekeeper::run() {
+  seen_end_ = parts_.log.end();
   for (;;) {
     auto work = has_work_.next();
     const bool is_early = (co_await work.until(parts_.env.loop.now() + kHousekeepingEvery)).has_value();
@@ -60,10 +79,35 @@ Task<void> Housekeeper::run() {
     if (!compacting_.is_locked() && is_time_to_compact(is_early)) scope_.spawn(reclaim());
     if (!defragmenting_.is_locked()) scope_.spawn(defragment());
     if (!trimming_.is_locked()) scope_.spawn(trim_beside());
+    if (has_become_idle()) {
+      const Result<void> shortened = co_await shorten_tail();
+      log_problem(shortened, &flush_problem_);
+    }
     if (!flusher_.due()) continue;
     const Result<void> flushed = co_await flusher_.flush();
     log_problem(flushed, &flush_problem_);
   }
+}
+
+/// True once in each pause of the writes, so that an idle disk is left alone. A start counts as such a pause.
+bool Housekeeper::has_become_idle() {
+  const Time now = parts_.env.loop.now();
+  if (std::exchange(seen_end_, parts_.log.end()) != parts_.log.end()) idle_at_ = now + kIdleAfter;
+  if (now < idle_at_) return false;
+  idle_at_ = Time::max();
+  return true;
+}
+
+/// Makes the next start cheap, here and for the other replicas. Each handshake lists the last write of its range, and
+/// only a closed segment has a table of contents for that.
+Task<Result<void>> Housekeeper::shorten_tail() {
+  const bool is_open_large = level_in_use() >= 18 && offset_of(parts_.log.end()) >= kIdleTailMax;
+  if (!is_open_large && bytes_to_replay(parts_) < kIdleTailMax) co_return Result<void>{};
+  // The last of a disk is needed to free some of it.
+  if (!parts_.check_not_lent() || !parts_.has_room(0, SpaceUse::Normal)) co_return Result<void>{};
+  MENDFS_CO_TRY_VOID(parts_.usable());
+  if (is_open_large) MENDFS_CO_TRY_VOID(parts_.close_segment());
+  co_return co_await flusher_.flush();
 }
 
 bool Housekeeper::is_time_to_compact(bool is_early) {

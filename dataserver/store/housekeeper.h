@@ -39,6 +39,8 @@ class Housekeeper {
  private:
   Task<void> run();
   Task<void> trim_beside();
+  bool has_become_idle();
+  Task<Result<void>> shorten_tail();
   bool is_time_to_compact(bool is_early);
   Task<void> reclaim();
   Task<void> defragment();
@@ -55,6 +57,8 @@ class Housekeeper {
   Time next_walk_ = Time::min();  // over all segments, for compaction
   std::uint64_t appended_ = 0;    // since run() has looked
   std::uint64_t dropped_ = 0;     // since free_dropped() has waited
+  Position seen_end_ = 0;         // of the log, when run() last looked
+  Time idle_at_ = Time::min();    // unless the log grows
   Signal has_work_;
   Signal freed_;
   Mutex trimming_;

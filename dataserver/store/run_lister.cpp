@@ -16,6 +16,8 @@ namespace {
 
 /// One call reads at most so many records, so that it never keeps others waiting for long.
 constexpr std::size_t kRecordsPerCall = 1024;
+/// Beside these it passes so many unwanted rows of tables of contents. The next call would read the table again.
+constexpr std::size_t kRowsPerCall = 32'768;
 /// On a busy disk it ends sooner, long before whoever asked has given up.
 constexpr auto kCallTimeMax = std::chrono::seconds(1);
 /// The same for files with cuts, of which one record may name many.
@@ -50,6 +52,12 @@ std::optional<FoundRecord> find_in_contents(std::optional<ContentsReader>& conte
   }
   contents.reset();
   return std::nullopt;
+}
+
+bool is_unwanted(const FoundRecord& record, const auto& request) {
+  if (record.prefix.type != RecordType::Run) return record.prefix.type == RecordType::Sync;
+  const Result<RunHeader> header = decode_run(record.prefix, record.head);
+  return header && !request.wants(stored_run(*header, record.position));
 }
 
 }  // namespace
@@ -118,6 +126,7 @@ Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, 
   request.digests = digests;
   const Position end = request.end = parts_.log.end();
   std::size_t records = 0;
+  std::size_t rows = 0;
   const Time deadline = parts_.env.loop.now() + kCallTimeMax;
   const auto is_enough = [&] {
     if (records > 0 && parts_.env.loop.now() >= deadline) return true;
@@ -149,8 +158,9 @@ Task<Result<Listed>> RunLister::list(std::optional<Range> range, Version above, 
           MENDFS_CO_TRY(record, co_await reader.at(offset_of(cursor)));
         }
         if (!record) break;
-        ++records;
         cursor += record->size;
+        if (contents && is_unwanted(*record, request) && ++rows < page_size(kRowsPerCall)) continue;
+        ++records;
         if (record->intact) {
           MENDFS_CO_TRY_VOID(co_await list_record(&request, &reader, std::move(*record)));
         } else {

@@ -107,7 +107,8 @@ Task<Result<void>> Handshake::pull(Version above) {
 Task<Result<void>> Handshake::push(std::uint64_t term, Version above) {
   std::uint64_t cursor = 0;
   for (;;) {
-    Result<store::Listed> listed = co_await node_.store.list(range_, above, cursor, page_size(kListedPerPage));
+    Result<store::Listed> listed =
+        co_await node_.store.list_heads(range_, above, cursor, page_size(kListedPerPage), UINT64_MAX);
     if (!listed) co_return listed.error();
     Result<void> pushed = co_await push_page(term, std::move(listed->runs));
     if (!pushed) co_return pushed;

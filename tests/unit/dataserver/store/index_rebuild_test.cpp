@@ -1,9 +1,10 @@
-// What it costs to build the index anew, counted in requests and bytes.
+// What it costs to start, and to build the index anew, counted in requests and bytes.
 #include <algorithm>
 #include <map>
 #include <utility>
 
 #include "base/page_size.h"
+#include "block/placement.h"
 #include "dataserver/store/format/segment_contents.h"
 #include "tests/unit/dataserver/store/numbered_blocks.h"
 
@@ -59,12 +60,74 @@ struct LargeRuns : StoreFixture {
   std::map<std::string, int> reads;
 };
 
+/// Has written 12 MiB in small runs to one segment, steadily, since its index was flushed.
+struct LongTail : StoreFixture {
+  static constexpr std::uint64_t kRuns = 3000;
+  LongTail() : StoreFixture(1, 18) {
+    store.reset();
+    process.disk().set_capacity(std::uint64_t{1} << 40);
+    options.segment_size = StoreOptions().segment_size;
+    open();
+    // Segments grow with the store.
+    Run ballast = make_run({.inode = 8, .count = 2048, .version = {1, 1}});
+    for (int i = 0; i < 112 || offset_of(store->position()) > (2U << 20); ++i, ++ballast.header.inode)
+      REQUIRE(store->append({&ballast, 1}, SpaceUse::Normal));
+    world.run_for(2s);  // for the first flush, which comes by itself
+    flush();
+    for (std::uint64_t i = 0; i < kRuns; ++i) {
+      append(large_spec_of(i));
+      if (i % 100 == 0) world.run_for(1s);
+    }
+    sync();
+    process.disk().record_operations(true);
+  }
+  std::uint64_t bytes_read_by(const std::function<void()>& work) {
+    (void)process.disk().take_operations();
+    work();
+    std::uint64_t bytes = 0;
+    for (const std::string& operation : process.disk().take_operations())
+      if (operation.starts_with("read ")) bytes += std::stoull(operation.substr(operation.find('+') + 1));
+    return bytes;
+  }
+  /// As a handshake does.
+  void list_last_write() {
+    const Range range = range_of(0, layout_of(3));
+    std::size_t count = 0;
+    for (Listed page; !page.end; count += page.runs.size())
+      page = *sim::run(world, store->list_heads(range, {1, kRuns - 1}, page.cursor, 256, UINT64_MAX));
+    CHECK(count == 1);
+  }
+};
+
 struct StepsOfThreeSegments {
   std::uint64_t usual = std::exchange(page_size_max, 3);
   ~StepsOfThreeSegments() { page_size_max = usual; }
 };
 
 }  // namespace
+
+TEST_CASE_METHOD(LongTail, "an idle store leaves little for a start and a handshake to read", "[store]") {
+  const std::string written = segments().back();
+  world.run_for(15s);
+  (void)process.disk().take_operations();
+  world.run_for(5min);
+  CHECK(process.disk().take_operations().empty());
+  const bool power_cut = GENERATE(false, true);
+  CHECK(bytes_read_by([&] { restart(power_cut); }) < (64U << 10));
+  const std::size_t table = ContentsReader::size_by_trailer(bytes_of(*process.disk().content(written)));
+  CHECK(bytes_read_by([&] { list_last_write(); }) < 2 * table);
+  CHECK(bytes_of_piece(read_one(large_spec_of(kRuns - 1).first)) == expected_block(large_spec_of(kRuns - 1), 0));
+}
+
+TEST_CASE_METHOD(LongTail, "steady writes cause no early flush, and only one start replays them", "[store]") {
+  restart();
+  CHECK(store->recovery().replayed_runs == kRuns);
+  world.run_for(2s);
+  const bool power_cut = GENERATE(false, true);
+  CHECK(bytes_read_by([&] { restart(power_cut); }) < (64U << 10));
+  CHECK(!store->recovery().records_lost);
+  list_last_write();
+}
 
 TEST_CASE("an index is built with one small read of each closed segment", "[store]") {
   LargeRuns fixture(20);
