@@ -72,6 +72,7 @@ Task<std::optional<Buffer>> FileReads::read_past_cache(std::uint64_t offset, std
 
 Task<Result<Buffer>> FileReads::read(std::shared_ptr<FileReads> self, std::uint64_t offset, std::size_t size,
                                      Reading how) {
+  const std::uint64_t before = std::exchange(self->last_offset_, offset);
   if (how == Reading::Passing) {
     std::optional<Buffer> passed = co_await self->read_past_cache(offset, size);
     if (passed) co_return std::move(*passed);
@@ -83,7 +84,7 @@ Task<Result<Buffer>> FileReads::read(std::shared_ptr<FileReads> self, std::uint6
   self->fetch_around(offset, size);
   const Time began = self->loop_.now();
   Result<Buffer> fetched = co_await fetch(self, offset, std::move(buffer));
-  self->around_.note_fetch(self->loop_.now() - began);
+  self->around_.note_fetch(offset > before ? offset - before : before - offset, self->loop_.now() - began);
   co_return fetched;
 }
 

@@ -55,6 +55,7 @@ class FileReads {
   std::shared_ptr<FileDescriptor> descriptor_;
   std::shared_ptr<PastCache> past_cache_;
   std::string name_;
+  std::uint64_t last_offset_ = 0;
 };
 
 }  // namespace mendfs

@@ -17,8 +17,10 @@ class ReadAround {
   /// The page cache had a small read, or not.
   void note(bool was_cached) { cached_share_ += ((was_cached ? 1.0 : 0.0) - cached_share_) / kMemory; }
 
-  /// The device took so long for a read that the page cache did not have.
-  void note_fetch(std::chrono::nanoseconds took) {
+  /// The device took so long for a read that the page cache did not have, `distance` bytes from the read before it.
+  void note_fetch(std::uint64_t distance, std::chrono::nanoseconds took) {
+    // Nearby, a hard disk is quick too.
+    if (distance <= kNearby) return;
     seek_share_ += ((took >= kSeekMin ? 1.0 : 0.0) - seek_share_) / kSeekMemory;
   }
 
@@ -36,6 +38,7 @@ class ReadAround {
  private:
   static constexpr double kMemory = 2048;  // reads
   static constexpr double kWorthIt = 0.3;
+  static constexpr std::uint64_t kNearby = 4u << 20;
   static constexpr auto kSeekMin = std::chrono::milliseconds(3);
   static constexpr double kSeekMemory = 16;  // reads
   static constexpr double kSeeksOften = 0.1;

@@ -28,11 +28,11 @@ double small_share(std::size_t window_count, int reads) {
 
 TEST_CASE("only a device that does not seek is asked for bytes before those that are read", "[posix]") {
   ReadAround around;
-  const auto fetch = [&](int count, int microseconds) {
-    for (int i = 0; i < count; ++i) around.note_fetch(std::chrono::microseconds(microseconds));
+  const auto fetch = [&](int count, int microseconds, std::uint64_t distance = 16u << 20) {
+    for (int i = 0; i < count; ++i) around.note_fetch(distance, std::chrono::microseconds(microseconds));
     return around.extent(ReadAround::kLarge + 4096, 512).first - ReadAround::kLarge;
   };
-  CHECK(fetch(1, 200) == 4096);
+  CHECK(fetch(100, 200, 1u << 20) == 4096);
   CHECK(fetch(100, 200) == 0);
   CHECK(fetch(2, 8000) == 4096);
 }
