@@ -44,6 +44,7 @@ class Meter:
     def __init__(self, system: OnDisks) -> None:
         self.system = system
         self.rows: dict[str, Cost] = {}
+        self.flushed_bytes = 0.0
 
     @contextlib.contextmanager
     def row(self, name: str, units: float, *, writes: bool = False, same_mount: bool = False,
@@ -52,6 +53,8 @@ class Meter:
         if not same_mount:
             self.system.forget_reads()
         self.sync()
+        if not writes:
+            self.wait_for_index_flush()
         self.wait_for_quiet()
         self.make_cold([path for disk in self.system.disks for path in disk.files()])
         with self.real_speed():
@@ -89,6 +92,13 @@ class Meter:
 
     def sync(self) -> None:
         output_of("sync", "--file-system", *(disk.folder for disk in self.system.disks))
+
+    def wait_for_index_flush(self) -> None:
+        """A dataserver flushes its index 10 s after large writes. That is no cost of the reads that follow."""
+        written = sum(disk["written_bytes"] for disk in self.counts())
+        if written > self.flushed_bytes + (8 << 20):
+            self.flushed_bytes = written
+            time.sleep(13)
 
     def wait_for_quiet(self, seconds: float = 0.7) -> None:
         for _ in range(100):
