@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "dataserver/store/format/index_keys.h"
 #include "dataserver/store/store_parts.h"
 #include "protocol/common/timing.h"
 #include "protocol/control/control.h"
@@ -18,6 +19,14 @@ std::vector<std::string> segments_on(SimDisk& disk) {
   std::vector<std::string> names = disk.file_names();
   std::erase_if(names, [](const std::string& name) { return !name.ends_with(".segment"); });
   return names;
+}
+
+/// The next start reads this segment into the index again, and all later ones.
+std::string first_replayed_on(SimProcess& process) {
+  const KvStore index = std::move(process.kv().copy()[store::kIndexName]);
+  const auto stored = index.durable.find(std::string(store::keys::kCheckpoint));
+  if (stored == index.durable.end()) return {};
+  return store::segment_file_name(store::segment_of(unpack<store::Checkpoint>(stored->second)->position));
 }
 
 }  // namespace
@@ -77,8 +86,7 @@ void FaultPlan::flip_bits() {
   if (segments.empty()) return;
   const std::string& name = segments[random_.below(segments.size())];
   const std::uint64_t size = disk.written_size(name);
-  // The next start may read the newest segment into the index again.
-  if (size == 0 || (name == std::ranges::max(segments) && !may_start_on_damage())) return;
+  if (size == 0 || (!may_start_on_damage() && name >= first_replayed_on(cluster_.data(victim_)))) return;
   has_flipped_ = true;
   journal_.damaged.insert(journal_.held[victim_].begin(), journal_.held[victim_].end());
   count(Ingredient::FlipBits);
