@@ -84,12 +84,16 @@ bool RingLook::hangs(Slot slot) const {
 }
 
 bool RingLook::is_slow_like_others(Slot slot, const HolderList& list) const {
-  const auto is_slow = [this](Slot holder) {
-    const SlotView& view = watch.view(holder);
-    const bool has_said_so = now < view.late_for_disk + kDiskWaitCounts || (view.last && view.last->slow_disk);
-    return has_said_so && view.is_up && !hangs(holder);
+  // The other holders may have had nothing to do. So any dataserver counts that was late too.
+  const auto is_slow = [&](Slot one) {
+    const SlotView& view = watch.view(one);
+    const bool is_slow_holder = list.has(one) && view.last && view.last->slow_disk;
+    return (is_slow_holder || now < view.late_for_disk + kDiskWaitCounts) && view.is_up && !hangs(one);
   };
-  return is_slow(slot) && std::ranges::count_if(list.holders, is_slow, &Holder::slot) > 1;
+  if (!is_slow(slot)) return false;
+  for (Slot other = 0; other < servers_.size(); ++other)
+    if (other != slot && is_slow(other)) return true;
+  return false;
 }
 
 bool RingLook::is_being_filled(Slot slot) const {

@@ -32,7 +32,7 @@ class RingLook {
   bool is_given_up(Slot slot) const;
   /// It answers, and says that a request to its disk has not ended for a long time.
   bool hangs(Slot slot) const;
-  /// Its disk is slow without hanging, and so is that of another holder. That is load, and must cost no copy.
+  /// Its disk is slow without hanging, and so is another one. That is load, and must cost no copy.
   bool is_slow_like_others(Slot slot, const HolderList& list) const;
   /// It answers, and says that it lacks some of what it is to hold.
   bool is_being_filled(Slot slot) const;
