@@ -15,7 +15,11 @@
 #include <vector>
 
 #include "base/rare.h"
+#include "rpc/client.h"
+#include "tests/sim/cluster/by_path.h"
+#include "tests/sim/cluster/small_files.h"
 #include "tests/sim/seeds/excuses.h"
+#include "tests/sim/seeds/outgrown_spare.h"
 #include "tests/sim/seeds/simulation.h"
 
 namespace mendfs::sim {
@@ -88,7 +92,36 @@ TEST_CASE("a cluster under faults loses nothing it acknowledged and mends itself
 }
 
 TEST_CASE("a dataserver whose replica sets have used up its spare file serves again when it gets space") {
-  check_seed_needs(858852852004624, "the replica sets have used up a spare file");
+  SmallFiles files(1, 8, {}, 2 << 20);
+  SimWorld& world = files.world;
+  Cluster& cluster = files.cluster;
+  const std::string bytes(SmallFiles::kSize, 'k');
+  REQUIRE(run(world, make_path(*files.filesystem, "/kept", S_IFREG | 0644, bytes)).ok());
+  world.run_for(10s);
+  SimDisk& disk = cluster.data(0).disk();
+  disk.set_capacity(disk.capacity() - disk.space()->free_bytes);
+  CHECK_FALSE(slot_with_outgrown_spare(cluster));
+
+  // Each setting gets replica sets of its own.
+  Network& network = cluster.new_client().env().network;
+  for (int setting = 0; setting < 16; ++setting) {
+    const std::string folder = fmt::format("/{}", setting);
+    REQUIRE(run(world, make_path(*files.filesystem, folder, S_IFDIR | 0755)).ok());
+    const std::vector<rpc::Value> wanted{folder, 5, 1 + setting / 8, 512 << (setting % 8)};
+    const Time deadline = world.now() + 20s;
+    const auto set = run(world, rpc::call(network, cluster.meta_address(), "ns.set_redundancy", wanted, deadline));
+    if (!set.ok()) FAIL(set.error().message);
+    world.run_for(5s);
+  }
+  // It must save the new leader.
+  cluster.start(cluster.meta());
+  world.run_for(30s);
+  REQUIRE_FALSE(cluster.healthy());
+  CHECK(slot_with_outgrown_spare(cluster) == Slot{0});
+
+  disk.set_capacity(disk.capacity() + (64 << 10));
+  CHECK(world.run_until([&] { return cluster.healthy(); }, 60s));
+  CHECK(files.read("kept") == bytes);
 }
 
 TEST_CASE("a file may count as deleted if all its dataservers were wiped") {
