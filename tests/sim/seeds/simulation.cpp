@@ -450,7 +450,8 @@ class Run {
   }
 
   /// All dataservers must save the fence of a lost mount, and that takes longer than a heartbeat may.
-  Task<void> lose_mount_on_slow_disks(Env& env) {
+  /// The handshakes of all lists up to `settled_list` have ended.
+  Task<void> lose_mount_on_slow_disks(Env& env, std::uint64_t settled_list) {
     SimProcess& machine = cluster_.new_client();
     (void)co_await mount_patiently(machine.env(), cluster_.mount_options(machine));
     for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) cluster_.data(slot).disk().set_latency(700ms, 1s);
@@ -459,6 +460,8 @@ class Run {
       co_await sleep_for(env.loop, 1s);
       const HolderTable after = cluster_.lists();
       for (const auto& [range, old] : before.lists()) {
+        // disks.md: a set that "has just changed" may lose a replica before its disks count as slow.
+        if (old.number > settled_list) continue;
         const HolderList* const list = after.find(range);
         if (list != nullptr && list->holders.size() < std::min<std::size_t>(old.holders.size(), list->copy_count))
           note("slow disks cost a copy");
@@ -479,10 +482,11 @@ class Run {
       if (made.ok()) (void)co_await remove_path(filesystem, path);
     }
     co_await keep_writing(env, filesystem, 3s);
+    const std::uint64_t settled_list = cluster_.lists().newest();
     // So long the metaserver takes to miss a dataserver.
     co_await sleep_for(env.loop, 3s);
     if (late.is_reached()) note("a dataserver misses a heartbeat on a hard disk");
-    if (level_in_use() >= 18) co_await lose_mount_on_slow_disks(env);
+    if (level_in_use() >= 18) co_await lose_mount_on_slow_disks(env, settled_list);
     set_latencies(kUsualLatencyMin, kUsualLatencyMax, Serving::SideBySide);
     const Result<answers::ClusterStatus> after = co_await leader_status();
     if (!before.ok() || !after.ok() || after->epoch != before->epoch) co_return note("hard disks cause an election");
