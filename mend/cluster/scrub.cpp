@@ -79,6 +79,10 @@ Outcome report(const std::vector<ServerScrub>& states, bool as_json) {
     server["failed"] = !is_sound;
     json.push_back(std::move(server));
   }
+  if (std::ranges::any_of(states, [](const ServerScrub& state) { return state.scrub.blocks_bad > 0; }))
+    outcome.output +=
+        "\"damaged\" also counts blocks that a dataserver found missing on another one: mend events says whose copy it "
+        "was\n";
   if (as_json) outcome.output = print(json);
   if (!all_answer || left > 0) outcome.exit_code = kExitNotWell;
   if (left > 0)

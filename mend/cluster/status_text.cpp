@@ -129,6 +129,16 @@ std::size_t count_short(std::span<const answers::PlacementGroup> lists) {
   }));
 }
 
+/// What keeps a dataserver from leaving, in the order of HolderKeeper::let_go().
+std::string rest_of_drain(const answers::ClusterStatus& status, const answers::Dataserver& slot) {
+  if (slot.range_count > 0) return fmt::format("{} of its placement groups to go", slot.range_count);
+  if (const std::size_t count = count_short(status.placement_groups()))
+    return fmt::format("it waits for the missing copies of {} on other dataservers",
+                       count_of(count, "placement group", "placement groups"));
+  if (slot.is_down()) return "it waits for the metaserver to remove it";
+  return "it leaves once it has handed over and freed its old copies (if this lasts, see its log)";
+}
+
 }  // namespace
 
 std::string trouble_in(const answers::ClusterStatus& status) {
@@ -155,8 +165,7 @@ std::string describe_leaving(const answers::ClusterStatus& status, const answers
     left += other.blocks_left;
     rate += other.blocks_per_second;
   }
-  std::string said =
-      fmt::format("dataserver {} is being emptied: {} of its placement groups to go", slot.slot, slot.range_count);
+  std::string said = fmt::format("dataserver {} is being emptied: {}", slot.slot, rest_of_drain(status, slot));
   if (left > 0) said += fmt::format(", {} blocks being copied", grouped(left));
   if (left > 0 && rate > 0)
     said += fmt::format(", {}/s, {} for these", grouped(rate),

@@ -160,7 +160,9 @@ class Judge {
     if (absent.size() > 1)
       add(level, "dataservers", fmt::format("Host {} does not answer", server.host),
           fmt::format(
-              "Start its dataservers {} again, {}. {}", fmt::join(absent, ", "),
+              "If `mend status` shows `the store is being opened` for one of its dataservers, wait: that one is "
+              "starting. Otherwise start its dataservers {} again, {}. {}",
+              fmt::join(absent, ", "),
               reads_wait ? "with their disks" : fmt::format("or give it up with `mend server drain {}`", server.host),
               meanwhile));
     else if (server.is_taken_out)
@@ -172,7 +174,9 @@ class Judge {
                       server.address, meanwhile));
     else
       add(level, "dataservers", fmt::format("Dataserver {} does not answer", server.slot),
-          fmt::format("Start it again at {}, {}. {} If it runs, look at its disk and its network.", server.address,
+          fmt::format("If `mend status` shows `the store is being opened` for it, wait: it is starting. Otherwise "
+                      "start it again at {}, {}. {} If it runs, look at its disk and its network.",
+                      server.address,
                       reads_wait ? "with its disk" : "or give its place to a new one with `mend server replace`",
                       meanwhile));
   }

@@ -75,6 +75,20 @@ TEST_CASE("the state of a server in words", "[mend]") {
   CHECK_THAT(state_of(read_slot(slot)), Catch::StartsWith("cannot rebuild: no other server has its blocks either"));
 }
 
+TEST_CASE("a drain with no placement group to go says what it waits for", "[mend]") {
+  answers::ClusterStatus status;
+  answers::PlacementGroup& group = status.lists.emplace().emplace_back();
+  group.copies = 1;
+  answers::Dataserver slot = read_slot(slot_in("up"));
+  slot.range_count = 2;
+  CHECK(describe_leaving(status, slot) == "dataserver 1 is being emptied: 2 of its placement groups to go\n");
+  slot.range_count = 0;
+  CHECK_THAT(describe_leaving(status, slot), Catch::Contains("waits for the missing copies of 1 placement group "));
+  group.complete.push_back(2);
+  CHECK_THAT(describe_leaving(status, slot), Catch::Contains("freed its old copies"));
+  CHECK_THAT(describe_leaving(status, read_slot(slot_in("down"))), Catch::Contains("waits for the metaserver"));
+}
+
 TEST_CASE("stores with limits have no more free than their disk", "[mend]") {
   const auto line_with = [](int disk_free) {
     const rpc::Struct part{{"disk", 1},

@@ -75,6 +75,17 @@ TEST_CASE_METHOD(WellCluster, "a dataserver that is away is named by its number,
   CHECK(worst().title == "Dataserver 2 was taken out");
 }
 
+TEST_CASE_METHOD(WellCluster, "nobody is told to restart or replace a dataserver that is starting", "[verdict]") {
+  const auto says_to_wait_first = Catch::Matches("If .*`the store is being opened`.* wait: .* Otherwise start .*");
+  lose(3);
+  CHECK_THAT(worst().advice, says_to_wait_first);
+  lose(2);
+  server(1).host = "a";
+  server(2).host = server(3).host = "b";
+  CHECK(worst().title == "Host b does not answer");
+  CHECK_THAT(worst().advice, says_to_wait_first);
+}
+
 TEST_CASE_METHOD(WellCluster, "files that cannot be read come before all else", "[verdict]") {
   health.unreadable_files = 1;
   CHECK(worst().title == "1 file cannot be read");
