@@ -631,14 +631,20 @@ TEST_CASE_METHOD(Restores, "a long restore keeps what lies behind a new hole of 
   CHECK(in_short(content("base")) == in_short(base + std::string(8 * kBlock, '\0') + "end"));
 }
 
-TEST_CASE_METHOD(Restores, "a restore tells later writes from what a dead writer has left", "[way_back]") {
-  SimProcess& machine = cluster.new_client();
-  const auto writer = mount(machine);
-  const client::HandleId handle = open(*writer, "base", true);
-  world.network().block_both_ways(machine.id(), cluster.meta().id());
-  write_at(*writer, handle, kSize + 20 * kBlock, "STRAY");
-  world.run_for(40s);
-  REQUIRE((attributes("base").mode & protocol::kHasStrays) != 0);
+/// A dead writer has left bytes beyond the end of "base".
+struct Strays : Restores {
+  Strays() {
+    SimProcess& machine = cluster.new_client();
+    const auto writer = mount(machine);
+    const client::HandleId handle = open(*writer, "base", true);
+    world.network().block_both_ways(machine.id(), cluster.meta().id());
+    write_at(*writer, handle, kSize + 20 * kBlock, "STRAY");
+    world.run_for(40s);
+    REQUIRE((attributes("base").mode & protocol::kHasStrays) != 0);
+  }
+};
+
+TEST_CASE_METHOD(Strays, "a restore tells later writes from what a dead writer has left", "[way_back]") {
   const std::string checkpoint = make_checkpoint();
   const std::uint64_t gap = GENERATE(0U, 2U, 40U) * kBlock;
   change("base", kSize + gap, "END");
@@ -646,6 +652,35 @@ TEST_CASE_METHOD(Restores, "a restore tells later writes from what a dead writer
   REQUIRE(expected.size() == kSize + gap + 3);
   restore_by_hand(checkpoint);
   CHECK(in_short(content("base")) == in_short(expected));
+}
+
+TEST_CASE_METHOD(Strays, "the way back does not shorten a file with strays", "[way_back]") {
+  const InodeNumber inode = attributes("base").inode;
+  const std::string wrong = make_checkpoint();
+  // The dataservers hear of neither size. The newest checkpoint has the first, and a copy of the directory the second.
+  for (Slot slot = 0; slot < 3; ++slot) world.network().block(cluster.meta().id(), cluster.data(slot).id());
+  change("base", kSize, "ONE");
+  make_checkpoint();
+  change("base", kSize + 3 + 4 * kBlock, "TWO");
+  run(world, filesystem->unmount(world.now() + 5s));
+  cluster.meta().kill();
+  const SimProcess::Backup copy = cluster.meta().back_up();
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  world.network().heal_all();
+  for (Slot slot = 0; slot < 3; ++slot) cluster.start(cluster.data(slot));
+
+  // The wrong restore tells the first size, which then looks newer than the second.
+  cluster.meta().disk().put("restore", wrong);
+  restart();
+  world.run_for(5s);
+  REQUIRE(cluster.store(0)->cuts(inode)->truncate.value().size == kSize + 3);
+
+  run(world, filesystem->unmount(world.now() + 5s));
+  cluster.meta().kill();
+  cluster.meta().put_back(copy);
+  cluster.meta().disk().put("restore", "-");
+  restart();
+  CHECK(in_short(content("base")) == in_short(base + "ONE" + std::string(4 * kBlock, '\0') + "TWO"));
 }
 
 TEST_CASE_METHOD(Restores, "a checkpoint that was given up truncates nothing", "[way_back]") {

@@ -273,6 +273,35 @@ TEST_CASE("compaction comes back to a segment whose heads it could not read", "[
   CHECK(fixture.read(0, 8).front().state == BlockState::Data);
 }
 
+TEST_CASE("compaction gives each part of a record its own second read", "[store]") {
+  StoreFixture fixture;
+  sim::SimDisk& disk = fixture.process.disk();
+  constexpr std::uint32_t kBlocks = 32;
+  fixture.append({.count = kBlocks, .version = {1, 1}});
+  // This leaves two parts of that record.
+  fixture.append({.first = 3 * kBlocks / 2, .version = {1, 2}});
+  const std::string segment = fixture.segments().front();
+  for (std::uint64_t i = 0; fixture.segments().size() < 2; ++i)
+    fixture.append({.inode = 8, .first = 24 * i, .count = 8, .version = {1, i + 3}});
+  fixture.flush();
+  const std::unique_ptr<File> file = disk.open(segment, OpenMode::Existing).value();
+  const Buffer bytes = file->read_now(0, 16384).value();
+  constexpr std::array<std::size_t, 2> kPageOfPart{4096, 12288};
+  for (const std::size_t page : kPageOfPart) disk.make_unreadable(segment, page);
+  REQUIRE(fixture.store->add_cuts(deletion_of(8)));
+
+  // The tries are a minute apart. Each page is readable again after the first try of its part.
+  fixture.world.run_for(30s);
+  for (const std::size_t page : kPageOfPart) {
+    CHECK(fixture.segments().front() == segment);
+    const std::array<ByteView, 1> pieces{bytes.view().subspan(page, 4096)};
+    REQUIRE(file->write(page, pieces));
+    fixture.world.run_for(1min);
+  }
+  CHECK(fixture.segments().front() != segment);
+  for (const ReadPiece& piece : fixture.read(0, kBlocks)) CHECK(piece.state == BlockState::Data);
+}
+
 TEST_CASE("compaction and listings do not read a cold index on the loop", "[store]") {
   constexpr InodeNumber kFiles = 300;
   StoreFixture fixture;
