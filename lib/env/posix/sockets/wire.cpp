@@ -1,5 +1,7 @@
 #include "env/posix/sockets/wire.h"
 
+#include <poll.h>
+
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
 
@@ -9,6 +11,17 @@
 namespace mendfs {
 
 namespace asio = boost::asio;
+
+namespace {
+
+/// A broken or closed socket counts as ready: its next use tells the error.
+bool is_ready(Socket& socket, Socket::wait_type what) {
+  pollfd asked{.fd = socket.native_handle(), .events = POLLIN, .revents = 0};
+  if (what == Socket::wait_write) asked.events = POLLOUT;
+  return !socket.is_open() || ::poll(&asked, 1, 0) > 0;
+}
+
+}  // namespace
 
 std::size_t Wire::write_sealed(std::span<const asio::const_buffer> pieces, error_code& error) {
   // Its descriptor may be another's by now.
@@ -30,11 +43,15 @@ void Wire::read_sealed(const Room& room, std::function<void(const error_code&, s
 }
 
 Task<bool> until_ready(PosixLoop* loop, Socket* socket, Socket::wait_type what, Time deadline) {
-  auto pair = make_promise<Unit>(*loop);
-  socket->async_wait(
-      what, [promise = pair.first](const boost::system::error_code& /*shows when it is used*/) { promise.set({}); });
-  const std::optional<Unit> ready = co_await pair.second.until(deadline);
-  if (ready) co_return true;
+  for (;;) {
+    auto pair = make_promise<Unit>(*loop);
+    socket->async_wait(
+        what, [promise = pair.first](const boost::system::error_code& /*shows when it is used*/) { promise.set({}); });
+    const std::optional<Unit> woken = co_await pair.second.until(deadline);
+    if (!woken) break;
+    // Asio can hand a new socket the last event of one that has just been closed.
+    if (is_ready(*socket, what)) co_return true;
+  }
   boost::system::error_code ignored;
   socket->cancel(ignored);
   co_return false;
