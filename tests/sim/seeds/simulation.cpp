@@ -456,15 +456,18 @@ class Run {
     (void)co_await mount_patiently(machine.env(), cluster_.mount_options(machine));
     for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) cluster_.data(slot).disk().set_latency(700ms, 1s);
     const HolderTable before = cluster_.lists();
+    const Time sudden_until = env.loop.now() + 5s;
+    std::set<Range> surprised;
     for (const Time end = env.loop.now() + 2 * timing::kSessionLease; env.loop.now() < end;) {
       co_await sleep_for(env.loop, 1s);
       const HolderTable after = cluster_.lists();
       for (const auto& [range, old] : before.lists()) {
-        // disks.md: a set that "has just changed" may lose a replica before its disks count as slow.
-        if (old.number > settled_list) continue;
         const HolderList* const list = after.find(range);
-        if (list != nullptr && list->holders.size() < std::min<std::size_t>(old.holders.size(), list->copy_count))
-          note("slow disks cost a copy");
+        const std::size_t copies = std::min<std::size_t>(old.holders.size(), old.copy_count);
+        if (list == nullptr || list->holders.size() >= copies) continue;
+        // disks.md: "In the first 5 s of sudden load", a set that has just changed may lose one replica.
+        if (old.number > settled_list && env.loop.now() <= sudden_until) surprised.insert(range);
+        if (!surprised.contains(range) || list->holders.size() + 1 < copies) note("slow disks cost a copy");
       }
     }
   }
