@@ -166,7 +166,8 @@ Task<Result<rpc::Value>> DataServer::Parts::ask_to_stop() {
 
 Task<void> DataServer::Parts::stop_soon() {
   co_await sleep_for(env.loop, Duration(0));  // the answer goes out first
-  if (!service) co_return;
+  // Without a listener the program is ending, and stop() still uses the service.
+  if (!service || !listener) co_return;
   env.log.warn("taken out of service on request: node.start takes it in again");
   is_stopped = true;
   options.listen = listener->address();
@@ -241,9 +242,13 @@ Task<void> DataServer::stop() {
   const Result<store::Position> synced = co_await parts_->service->store->sync();
   if (!synced.ok()) parts_->env.log.error("the store could not be synced error=\"{}\"", synced.error().message);
   replication::MetadataGuard& guard = parts_->service->replica.node().metadata_guard();
-  if (guard.is_saved()) co_return;
-  const Result<void> saved = co_await guard.save();
-  if (!saved.ok()) parts_->env.log.error("the superblock could not be saved error=\"{}\"", saved.error().message);
+  if (!guard.is_saved()) {
+    const Result<void> saved = co_await guard.save();
+    if (!saved.ok()) parts_->env.log.error("the superblock could not be saved error=\"{}\"", saved.error().message);
+  }
+  // This comes last: the program may end before it does, and then the next start only takes longer.
+  const Result<void> flushed = co_await parts_->service->store->shorten_tail();
+  if (!flushed.ok()) parts_->env.log.warn("the index could not be flushed error=\"{}\"", flushed.error().message);
 }
 
 }  // namespace mendfs::dataserver

@@ -57,7 +57,7 @@ class DataServer {
   Address address() const;
   /// Waits until it cannot go on (the disk failed, the store is damaged): why.
   Task<Error> failed();
-  /// Takes no more calls and syncs the store.
+  /// Takes no more calls, syncs the store, and leaves little for the next start to replay.
   Task<void> stop();
 
   /// What it works with; null until the store is open.

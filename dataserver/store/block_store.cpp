@@ -345,6 +345,7 @@ DiskTimes BlockStore::disk_times() const { return impl_->parts.log.timer().times
 
 void BlockStore::set_flush_blob(std::function<std::string()> make) { impl_->parts.make_blob = std::move(make); }
 Task<Result<void>> BlockStore::flush_index() { return impl_->flusher.flush(); }
+Task<Result<void>> BlockStore::shorten_tail() { return impl_->housekeeper.shorten_tail(); }
 Task<void> BlockStore::make_way_for_flush() { return impl_->flusher.make_way(); }
 Task<Result<void>> BlockStore::compact() { return impl_->housekeeper.compact(); }
 bool BlockStore::is_compaction_behind() const { return impl_->housekeeper.is_behind(); }

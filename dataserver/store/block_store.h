@@ -305,6 +305,8 @@ class BlockStore {
   void set_flush_blob(std::function<std::string()> make);
   /// Makes the next start's replay begin here.
   Task<Result<void>> flush_index();
+  /// Makes the next start cheap, here and for the other replicas. Does nothing if it is cheap, or if the disk is full.
+  Task<Result<void>> shorten_tail();
   /// A flush cannot end while appends come faster than the disk syncs them. This then waits, for a second at most.
   Task<void> make_way_for_flush();
   /// Empties and removes what mostly dead segments there are now.

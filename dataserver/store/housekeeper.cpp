@@ -17,8 +17,8 @@ constexpr auto kRestPerSegment = std::chrono::microseconds(100);
 constexpr auto kWriterWaitMax = std::chrono::milliseconds(800);
 /// A log that has not grown for so long is idle.
 constexpr auto kIdleAfter = std::chrono::seconds(10);
-/// An idle store leaves less than this for a start to replay, and for a listing to walk in the open segment.
-constexpr std::uint64_t kIdleTailMax = 8U << 20;
+/// An idle store leaves less than this fraction of a segment for a start to replay, and for a listing to walk.
+constexpr std::uint64_t kTailsPerSegment = 8;
 
 std::uint64_t bytes_to_replay(const StoreParts& parts) {
   const SegmentNumber first = segment_of(parts.flushed);
@@ -98,11 +98,11 @@ bool Housekeeper::has_become_idle() {
   return true;
 }
 
-/// Makes the next start cheap, here and for the other replicas. Each handshake lists the last write of its range, and
-/// only a closed segment has a table of contents for that.
+/// Each handshake lists the last write of its range, and only a closed segment has a table of contents for that.
 Task<Result<void>> Housekeeper::shorten_tail() {
-  const bool is_open_large = level_in_use() >= 18 && offset_of(parts_.log.end()) >= kIdleTailMax;
-  if (!is_open_large && bytes_to_replay(parts_) < kIdleTailMax) co_return Result<void>{};
+  const std::uint64_t tail_max = parts_.options.segment_size / kTailsPerSegment;
+  const bool is_open_large = level_in_use() >= 18 && offset_of(parts_.log.end()) >= tail_max;
+  if (!is_open_large && bytes_to_replay(parts_) < tail_max) co_return Result<void>{};
   // The last of a disk is needed to free some of it.
   if (!parts_.check_not_lent() || !parts_.has_room(0, SpaceUse::Normal)) co_return Result<void>{};
   MENDFS_CO_TRY_VOID(parts_.usable());

@@ -31,6 +31,7 @@ class Housekeeper {
   }
 
   // BlockStore explains the methods below.
+  Task<Result<void>> shorten_tail();
   Task<Result<void>> compact();
   bool is_behind() const { return dead_.must_writers_wait() && compacting_.is_locked(); }
   Task<void> until_caught_up();
@@ -40,7 +41,6 @@ class Housekeeper {
   Task<void> run();
   Task<void> trim_beside();
   bool has_become_idle();
-  Task<Result<void>> shorten_tail();
   bool is_time_to_compact(bool is_early);
   Task<void> reclaim();
   Task<void> defragment();

@@ -47,6 +47,8 @@ class StripeFixture : public StoreFixture {
       append({.inode = 9, .first = 96 * writes_, .count = 32, .version = {1, writes_}});
     }
     sync();
+    // Otherwise the idle store does this later, and the log grows without a rewrite.
+    REQUIRE(sim::run(world, store->shorten_tail()));
   }
 
   BlockRun blocks(std::uint32_t first = 0, std::uint32_t count = kBlocks) const {
