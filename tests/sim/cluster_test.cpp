@@ -128,6 +128,10 @@ TEST_CASE("a file may count as deleted if all its dataservers were wiped") {
   check_seed_needs(770000507, "a restored file counts as deleted after its whole ring was wiped");
 }
 
+TEST_CASE("an fsync may fail if the only holder has lost its index and left") {
+  check_seed_needs(157829967000243, "fsync says EIO after the last holder lost its index and left");
+}
+
 // They fill disks with layers, fail disks, drain without space, and restore slowly.
 TEST_CASE("seeds with hard shapes pass") {
   const auto seed = GENERATE(as<std::uint64_t>{}, 598357617002370, 844894535001847, 844894535002919, 161684175001416);

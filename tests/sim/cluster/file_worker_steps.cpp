@@ -137,6 +137,9 @@ Task<bool> FileWorker::sync(Mine& mine) {
     mine.file->loss_untold = false;
     co_return true;
   }
+  if (journal_.excuse_lost_index(synced.code(), ranges_of(mine.file->layouts), last_fsync) &&
+      !journal_.was_good_copy_away(mine.unsettled_ranges(), mine.settled_at))
+    co_return true;
   if (!synced.ok()) co_return failed(mine, "fsync", synced.error(), is_repeated);
   for (const Slot slot : reset_before) mine.file->reset.erase(slot);
   if (!data_only) mine.mode_set.reset();

@@ -209,7 +209,8 @@ void LockProgram::judge(const Error& error, const Process& process) {
     return;
   // fault-model.md: "The next fsync returns EIO for them".
   if (!journal_.excuse(error.code == ErrorCode::Io && file.all_reset_at >= process.synced_at,
-                       "fsync says EIO after all holders of a block lost power"))
+                       "fsync says EIO after all holders of a block lost power") &&
+      !journal_.excuse_lost_index(error.code, ranges, process.synced_at))
     journal_.fail(fmt::format("the locked file fails with {} ({})", to_string(error.code), error.message));
 }
 

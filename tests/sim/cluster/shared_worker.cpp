@@ -284,7 +284,8 @@ bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error
       journal_.excuse(is_io && journal_.has_shared_lost_all_copies(descriptor->synced_at),
                       "fsync says EIO after all holders of a block lost power") ||
       journal_.excuse(is_io && was_fenced, "EIO after a session lapsed while another one met a full disk") ||
-      journal_.excuse_away_copy(error.code, ranges, since)) {
+      journal_.excuse_away_copy(error.code, ranges, since) ||
+      (is_io && journal_.excuse_lost_index(error.code, ranges, descriptor->synced_at))) {
     descriptor->unsettled.clear();
     descriptor->undurable.clear();
     ++losses_told_;

@@ -79,6 +79,11 @@ void Journal::reset(Slot slot) {
   shared.reset_at[slot] = now();
 }
 
+void Journal::lose_index(Slot slot) {
+  for (const Range range : ranges_within({slot}))
+    if (is_listed(slot, range)) last_index_lost[range] = {now(), slot};
+}
+
 void Journal::forget_resets() {
   for (const auto& file : files)
     if (!has_lost_all_copies(*file)) file->reset.clear();
@@ -121,6 +126,17 @@ bool Journal::has_shared_lost_all_copies(Time since) const {
   for (const auto& [slot, time] : shared.reset_at)
     if (time >= since) slots.insert(slot);
   return have_common_range(shared.ranges(), ranges_within(slots));
+}
+
+bool Journal::excuse_lost_index(ErrorCode code, const Ranges& ranges, Time synced_at) {
+  const auto has_moved_since_loss = [&](Range range) {
+    const auto loss = last_index_lost.find(range);
+    if (loss == last_index_lost.end()) return false;
+    const auto [lost_at, slot] = loss->second;
+    return lost_at >= synced_at && !is_listed(slot, range);
+  };
+  return excuse(code == ErrorCode::Io && std::ranges::any_of(ranges, has_moved_since_loss),
+                "fsync says EIO after the last holder lost its index and left");
 }
 
 bool Journal::is_leader_new(Time since) const {

@@ -130,6 +130,8 @@ struct Journal {
   std::function<Time()> now = [] { return Time(); };
   /// Which servers hold a block together now.
   std::function<std::map<Range, std::vector<Slot>>()> holders;
+  /// Whether the server is in the range's list now, complete or not.
+  std::function<bool(Slot, Range)> is_listed;
   /// The copies, block sizes and stripe sizes that the operator has asked for.
   std::set<std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>> settings;
   /// The data numbers that the leader has read or written since a setting was asked for, or since this was cleared.
@@ -159,6 +161,8 @@ struct Journal {
   std::set<Slot> needed_holders;
   /// When each range was last on a dataserver that was no holder of it any more.
   std::map<Range, Time> former_holder_at;
+  /// When the last complete holder of each range lost its index, and who that was.
+  std::map<Range, std::pair<Time, Slot>> last_index_lost;
   /// These dataservers have an old copy of their store, and no heartbeat has told them yet.
   std::set<Slot> old_copies;
   /// When the present leader began to serve, if it is not the first one.
@@ -191,6 +195,7 @@ struct Journal {
   bool may_migrate(const Layout& layout) const;
   /// A dataserver loses its un-synced bytes, or everything.
   void reset(Slot slot);
+  void lose_index(Slot slot);
   /// All of them have caught up, and synced that. What they did not lose together is safe.
   void forget_resets();
   void restore_metadata() {
@@ -227,6 +232,8 @@ struct Journal {
     return excuse(code == ErrorCode::Io && was_good_copy_away(ranges, since),
                   "EIO while a former holder has the only good copy");
   }
+  /// fault-model.md: "The last replica that is up to date loses its index". The bytes must still be there.
+  bool excuse_lost_index(ErrorCode code, const Ranges& ranges, Time synced_at);
   /// fault-model.md, "A write meets a full disk": the next call hears of it, and writes fail "until there is space".
   bool excuse_no_space(ErrorCode code, const Ranges& ranges, Time since) {
     return excuse(code == ErrorCode::NoSpace && was_holder_full(ranges, since), "ENOSPC");

@@ -64,6 +64,7 @@ void FaultPlan::damage_index() {
   SimProcess& process = cluster_.data(slot);
   count(Ingredient::DamageIndex);
   log_.debug("damage the index of {}", process.name());
+  journal_.lose_index(slot);
   process.kill();
   process.kv().corrupt(store::kIndexName);
   // disk-format.md: it "may be deleted". A store of level 17 has none.

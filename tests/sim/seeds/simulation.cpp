@@ -97,6 +97,9 @@ class Run {
     if (shape_.has(Ingredient::ShortTrash)) cluster_.census_options().keep = 4s;
     journal_.now = [this] { return world_.now(); };
     journal_.holders = [this] { return cluster_.complete_holders(); };
+    journal_.is_listed = [this](Slot slot, Range range) {
+      return std::ranges::count(cluster_.lists().ranges_of(slot), range) > 0;
+    };
     journal_.count_fenced = [this](const std::string& client) { return cluster_.count_fenced(client); };
     journal_.is_recovered = [this](const std::string& client, Time died) {
       return cluster_.is_recovered(client, died);
