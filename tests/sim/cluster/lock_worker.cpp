@@ -173,6 +173,13 @@ Task<void> LockProgram::use(Process* process, std::shared_ptr<Journal::Locked::H
     done = co_await write(handle, number);
     if (done.ok()) process->synced_at = begun;
     if (done.ok()) file.synced = std::max(file.synced, number);
+    // Only the sentence tells the EIO of its fsync from others.
+    if (!done.ok() && done.error().message.starts_with("every server that held") &&
+        file.all_reset_at < process->synced_at &&
+        journal_.excuse_lost_index(done.code(), ranges_of(file.layouts), process->synced_at)) {
+      process->synced_at = env_.loop.now();
+      done = {};
+    }
   }
   // Long enough for a recall to find the lock held.
   if (random_.one_in(3)) co_await sleep_for(env_.loop, std::chrono::milliseconds(random_.below(300)));
@@ -209,8 +216,7 @@ void LockProgram::judge(const Error& error, const Process& process) {
     return;
   // fault-model.md: "The next fsync returns EIO for them".
   if (!journal_.excuse(error.code == ErrorCode::Io && file.all_reset_at >= process.synced_at,
-                       "fsync says EIO after all holders of a block lost power") &&
-      !journal_.excuse_lost_index(error.code, ranges, process.synced_at))
+                       "fsync says EIO after all holders of a block lost power"))
     journal_.fail(fmt::format("the locked file fails with {} ({})", to_string(error.code), error.message));
 }
 

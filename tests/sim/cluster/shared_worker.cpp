@@ -209,6 +209,11 @@ Task<bool> SharedProgram::settle(Descriptor* descriptor, bool durable) {
     done = co_await filesystem_->flush(descriptor->handle);
   const bool is_repeated = durable && std::exchange(descriptor->close_errors, {}).contains(done.code());
   if (!done.ok() && !durable) descriptor->close_errors.insert(done.code());
+  if (durable && !journal_.has_shared_lost_all_copies(descriptor->synced_at) &&
+      journal_.excuse_lost_index(done.code(), journal_.shared.ranges(), descriptor->synced_at)) {
+    descriptor->synced_at = env_.loop.now();
+    co_return true;
+  }
   if (!done.ok()) co_return failed(descriptor, durable ? "fsync" : "flush", done.error(), is_repeated);
   for (const SharedModel::Write write : durable ? undurable : before)
     durable ? model.make_durable(write) : model.settle(write);
@@ -284,8 +289,7 @@ bool SharedProgram::failed(Descriptor* descriptor, const char* what, const Error
       journal_.excuse(is_io && journal_.has_shared_lost_all_copies(descriptor->synced_at),
                       "fsync says EIO after all holders of a block lost power") ||
       journal_.excuse(is_io && was_fenced, "EIO after a session lapsed while another one met a full disk") ||
-      journal_.excuse_away_copy(error.code, ranges, since) ||
-      (is_io && journal_.excuse_lost_index(error.code, ranges, descriptor->synced_at))) {
+      journal_.excuse_away_copy(error.code, ranges, since)) {
     descriptor->unsettled.clear();
     descriptor->undurable.clear();
     ++losses_told_;

@@ -80,8 +80,8 @@ void Journal::reset(Slot slot) {
 }
 
 void Journal::lose_index(Slot slot) {
-  for (const Range range : ranges_within({slot}))
-    if (is_listed(slot, range)) last_index_lost[range] = {now(), slot};
+  for (const auto& [range, complete] : holders())
+    if (complete == std::vector{slot}) last_index_lost[range] = {now(), slot};
 }
 
 void Journal::forget_resets() {

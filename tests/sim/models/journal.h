@@ -233,6 +233,7 @@ struct Journal {
                   "EIO while a former holder has the only good copy");
   }
   /// fault-model.md: "The last replica that is up to date loses its index". The bytes must still be there.
+  /// `code` is of an fsync, and `synced_at` is the time of the one before, also if that was excused.
   bool excuse_lost_index(ErrorCode code, const Ranges& ranges, Time synced_at);
   /// fault-model.md, "A write meets a full disk": the next call hears of it, and writes fail "until there is space".
   bool excuse_no_space(ErrorCode code, const Ranges& ranges, Time since) {

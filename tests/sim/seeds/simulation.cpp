@@ -467,7 +467,10 @@ class Run {
       for (const auto& [range, old] : before.lists()) {
         const HolderList* const list = after.find(range);
         const std::size_t copies = std::min<std::size_t>(old.holders.size(), old.copy_count);
-        if (list == nullptr || list->holders.size() >= copies) continue;
+        if (list == nullptr || list->holders.size() >= copies) {
+          surprised.erase(range);
+          continue;
+        }
         // disks.md: "In the first 5 s of sudden load", a set that has just changed may lose one replica.
         if (old.number > settled_list && env.loop.now() <= sudden_until) surprised.insert(range);
         if (!surprised.contains(range) || list->holders.size() + 1 < copies) note("slow disks cost a copy");

@@ -76,7 +76,8 @@ TEST_CASE_METHOD(WellCluster, "a dataserver that is away is named by its number,
 }
 
 TEST_CASE_METHOD(WellCluster, "nobody is told to restart or replace a dataserver that is starting", "[verdict]") {
-  const auto says_to_wait_first = Catch::Matches("If .*`the store is being opened`.* wait: .* Otherwise start .*");
+  const auto says_to_wait_first =
+      Catch::Matchers::Matches("If .*`the store is being opened`.* wait: .* Otherwise start .*");
   lose(3);
   CHECK_THAT(worst().advice, says_to_wait_first);
   lose(2);
