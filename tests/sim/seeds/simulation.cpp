@@ -320,14 +320,18 @@ class Run {
         has_grown_ = journal_.excuse(true, "the disks had to grow");
         cluster_.grow_disks();
         begin_settling();
-      } else if (const auto slot = world_.now() >= room_due ? slot_with_outgrown_spare(cluster_) : std::nullopt;
-                 slot && relieved_slots_.insert(*slot).second) {
-        relieve_outgrown_spare(cluster_, journal_, *slot);
-      } else {
+      } else if (world_.now() < room_due || !relieve_a_spare()) {
         world_.run_for(50ms);
       }
     }
     return journal_.failure.empty();
+  }
+
+  bool relieve_a_spare() {
+    const std::optional<Slot> slot = slot_with_outgrown_spare(cluster_);
+    if (!slot || !relieved_slots_.insert(*slot).second) return false;
+    relieve_outgrown_spare(cluster_, journal_, *slot);
+    return true;
   }
 
   /// Runs a job to its end, with a mount that knows nothing.
@@ -338,8 +342,10 @@ class Run {
     bool done = false;
     scope.spawn(detail::keep_end(with_mount(cluster_.new_client(), job), &done));
     // The job may give commands, which move the deadline.
-    while (!world_.run_until([&] { return done || !journal_.failure.empty(); }, patience() + kAuditSpeaksWithin))
+    while (!world_.run_until([&] { return done || !journal_.failure.empty(); }, patience() + kAuditSpeaksWithin)) {
+      if (relieve_a_spare()) begin_settling();
       if (patience() <= -kAuditSpeaksWithin) journal_.fail(fmt::format("{} is stuck: {}", what, describe()));
+    }
   }
 
   Task<void> with_mount(SimProcess& machine, Job job) {
@@ -460,21 +466,26 @@ class Run {
     for (Slot slot = 0; slot < cluster_.slot_count(); ++slot) cluster_.data(slot).disk().set_latency(700ms, 1s);
     const HolderTable before = cluster_.lists();
     const Time sudden_until = env.loop.now() + 5s;
-    std::set<Range> surprised;
+    std::set<Slot> blockers;
     for (const Time end = env.loop.now() + 2 * timing::kSessionLease; env.loop.now() < end;) {
       co_await sleep_for(env.loop, 1s);
       const HolderTable after = cluster_.lists();
+      std::set<Slot> absent;
       for (const auto& [range, old] : before.lists()) {
         const HolderList* const list = after.find(range);
-        const std::size_t copies = std::min<std::size_t>(old.holders.size(), old.copy_count);
-        if (list == nullptr || list->holders.size() >= copies) {
-          surprised.erase(range);
+        if (list == nullptr || list->holders.size() >= std::min<std::size_t>(old.holders.size(), old.copy_count))
           continue;
+        // disks.md: "In the first 5 s of sudden load", a set that has just changed may lose a replica.
+        const bool is_sudden = old.number > settled_list && env.loop.now() <= sudden_until;
+        for (const Slot slot : old.slots()) {
+          if (list->has(slot)) continue;
+          absent.insert(slot);
+          if (is_sudden) blockers.insert(slot);
         }
-        // disks.md: "In the first 5 s of sudden load", a set that has just changed may lose one replica.
-        if (old.number > settled_list && env.loop.now() <= sudden_until) surprised.insert(range);
-        if (!surprised.contains(range) || list->holders.size() + 1 < copies) note("slow disks cost a copy");
       }
+      // "Its dataserver may leave its other replica sets too", but only until it is back.
+      if (!std::ranges::includes(blockers, absent)) note("slow disks cost a copy");
+      blockers = std::move(absent);
     }
   }
 
