@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "block/checksum.h"
+#include "dataserver/store/format/store_folder.h"
 #include "protocol/common/fields.h"
 
 namespace mendfs::store {
@@ -130,11 +131,15 @@ std::uint64_t Superblock::above_terms_of(const RangeState& state) const {
 }
 
 Result<Superblock> load_superblock(Disk& disk) {
+  return read_superblock([&](const char* name, std::size_t size) { return read_small_file(disk, name, size); });
+}
+
+Result<Superblock> read_superblock(const std::function<Result<std::string>(const char*, std::size_t)>& read) {
   std::optional<Superblock> newest;
   bool found = false;
   std::optional<Error> unreadable;
   for (const char* name : kFileNames) {
-    Result<std::string> content = read_small_file(disk, name, kSizeMax);
+    Result<std::string> content = read(name, kSizeMax);
     if (!content && content.code() == ErrorCode::NotFound) continue;
     if (!content && content.code() != ErrorCode::Corruption && content.code() != ErrorCode::Io) return content.error();
     if (!content && content.code() == ErrorCode::Io) unreadable = content.error();
