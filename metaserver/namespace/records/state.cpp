@@ -1,5 +1,7 @@
 #include "metaserver/namespace/records/state.h"
 
+#include <algorithm>
+
 #include "metaserver/namespace/records/state_keys.h"
 
 namespace mendfs::metaserver {
@@ -17,6 +19,14 @@ bool is_kept_in_memory(std::string_view key) {
 /// Records with a number in their key are not, since there is no end to the numbers that may be asked for.
 bool is_kept_if_absent(std::string_view key) {
   return key.front() == keys::kSingleTag && key.find('\0') == std::string_view::npos;
+}
+
+/// By how many bytes a change brings the next commit nearer. A command changes the sums of all folders above its names.
+/// If those counted as other records do, each command in a deep tree would write them all to the store.
+std::size_t weight_of(std::string_view key, const std::optional<std::string>& value, bool is_first_of_key) {
+  const std::size_t size = key.size() + (value ? value->size() : 0);
+  if (key.front() == keys::kFolderTag) return is_first_of_key ? size : 0;
+  return is_first_of_key ? std::max(size, kGroupBytesMax / kGroupCountMax) : size;
 }
 
 }  // namespace
@@ -106,7 +116,6 @@ Result<std::set<InodeNumber>> State::marked_files() {
 void State::accept() {
   while (!command_.empty()) {
     auto change = command_.extract(command_.begin());
-    group_bytes_ += change.key().size() + (change.mapped() ? change.mapped()->size() : 0);
     if (marks_ && change.key().front() == keys::kWriteMarkTag) {
       if (change.mapped())
         marks_->insert(change.key());
@@ -115,10 +124,11 @@ void State::accept() {
     }
     auto placed = group_.insert(std::move(change));
     if (!placed.inserted) placed.position->second = std::move(placed.node.mapped());
+    group_bytes_ += weight_of(placed.position->first, placed.position->second, placed.inserted);
   }
 }
 
-bool State::is_commit_due() const { return group_.size() >= kGroupCountMax || group_bytes_ >= kGroupBytesMax; }
+bool State::is_commit_due() const { return group_bytes_ >= kGroupBytesMax; }
 
 Result<void> State::commit() {
   MENDFS_ASSERT(command_.empty());

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "metaserver/namespace/records/state_keys.h"
 #include "tests/sim/world/random.h"
 #include "tests/unit/metaserver/namespace/namespace_fixture.h"
 
@@ -94,6 +95,17 @@ TEST_CASE_METHOD(StateFixture, "a commit is due after many changes, or large one
   state.put("c", std::string(2u << 20, 'x'));
   CHECK_FALSE(state.is_commit_due());
   state.accept();
+  CHECK(state.is_commit_due());
+}
+
+TEST_CASE_METHOD(StateFixture, "the sums of a deep tree are not committed for each command", "[namespace]") {
+  const auto change_sums = [&](InodeNumber depth) {
+    for (InodeNumber folder = 1; folder <= depth; ++folder) state.put(keys::folder(folder), std::string(80, 's'));
+    state.accept();
+  };
+  for (int command = 0; command < 20; ++command) change_sums(2000);
+  CHECK_FALSE(state.is_commit_due());
+  change_sums(20'000);
   CHECK(state.is_commit_due());
 }
 
