@@ -91,7 +91,9 @@ std::string file_name_of_key(const std::string& key) {
   std::string name = encode_percent(key);
   const std::string digest = "+" + id_of_name(key);
   if (name.size() > kKeyFileNameSizeMax) return name.substr(0, kKeyFileNameSizeMax - digest.size()) + digest;
-  if (!check_name(name) || is_draft_name(name)) name.replace(0, 1, "%2E");
+  // This takes in more names than drafts have, but stored keys depend on it.
+  const bool is_like_draft = name.starts_with(".upload-") && name.size() == 24;
+  if (!check_name(name) || is_like_draft) name.replace(0, 1, "%2E");
   return name;
 }
 

@@ -99,6 +99,37 @@ Task<Result<bool>> Call::holds(const IfList* list) {
   co_return true;
 }
 
+Task<bool> Call::is_closed_to(const Account* other, Path folder) {
+  folder.insert(folder.begin(), tree.home().begin(), tree.home().end());
+  const auto rest = std::ranges::mismatch(other->home, folder);
+  if (rest.in1 != other->home.end()) co_return false;
+  folder.erase(folder.begin(), rest.in2);
+  Tree theirs(tree, other->user, other->home);
+  const Result<protocol::Attributes> found = co_await theirs.find(std::move(folder));
+  if (!found) co_return found.code() == ErrorCode::AccessDenied;
+  const Result<void> entered = co_await theirs.check(*found, kMaySearch);
+  co_return entered.code() == ErrorCode::AccessDenied;
+}
+
+Task<Result<void>> Call::review_locks(Path changed) {
+  std::vector<Lock> met;
+  for (const Lock* lock : locks.within(lock_path(changed), Locks::Reach::WithAllBelow)) met.push_back(*lock);
+  if (!changed.empty()) changed.pop_back();
+  const std::string folder = lock_path(changed);
+  for (const Lock* lock : locks.on(folder)) met.push_back(*lock);
+  std::set<std::string> asked;
+  for (const Lock& lock : met) {
+    if (!lock.holder) continue;
+    MENDFS_CO_TRY(const bool is_current, co_await tree.is_current(lock.holder.get()));
+    if (!is_current) locks.remove(lock);
+    if (!is_current || !lock.covers(folder) || !asked.insert(lock.account).second) continue;
+    const bool is_closed = co_await is_closed_to(lock.holder.get(), changed);
+    if (is_closed) tokens_.closed.emplace(lock.account, folder);
+    co_await turn_for_long(tree.loop());
+  }
+  co_return Result<void>{};
+}
+
 Task<Result<void>> Call::check_if() {
   if (home.caller.account) tokens_.account = home.caller.account->name;
   const std::optional<std::string> text = field("If");

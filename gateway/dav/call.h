@@ -53,6 +53,9 @@ class Call {
   /// Returns the root element of the body, which must be `root` in kSpace. Returns nothing if there is no body.
   Task<Result<std::optional<XmlElement>>> read_body(std::string root);
 
+  /// Looks at the locks that a change of this path would meet. Ends those whose key has ended, and notes those whose
+  /// user cannot get there.
+  Task<Result<void>> review_locks(Path changed);
   /// Fails with Stale if the field If does not hold now. Call it before the methods below.
   Task<Result<void>> check_if();
   const Tokens& tokens() const { return tokens_; }
@@ -74,6 +77,7 @@ class Call {
 
  private:
   Task<Result<bool>> holds(const IfList* list);
+  Task<bool> is_closed_to(const Account* other, Path folder);
 
   Tokens tokens_;
   std::optional<std::string> tag_;

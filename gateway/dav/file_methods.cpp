@@ -1,10 +1,10 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "gateway/dav/methods.h"
+#include "gateway/dav/times.h"
 #include "gateway/dav/whole_trees.h"
 #include "gateway/site/overwrite.h"
 #include "gateway/site/send_file.h"
@@ -17,21 +17,6 @@ constexpr const char* kMethodsOfAll = "OPTIONS, GET, HEAD, DELETE, COPY, MOVE, P
 Reply no_parent() { return refusal(409, "The folder that this is to be in does not exist."); }
 
 Reply new_name_is_taken() { return refusal(412, "The new name is taken."); }
-
-/// Returns the time of change that the client wants the file to have, as ownCloud has introduced it. rclone compares by
-/// it.
-Result<std::optional<WallTime>> wished_time(const Call& call) {
-  constexpr std::int64_t kSecondsMax = 9'000'000'000;
-  const std::optional<std::string> text = call.field("X-OC-Mtime");
-  if (!text) return std::optional<WallTime>();
-  std::int64_t seconds = 0;
-  const char* const end = text->data() + text->size();
-  const std::from_chars_result read = std::from_chars(text->data(), end, seconds);
-  if (read.ec != std::errc() || (read.ptr != end && *read.ptr != '.') || seconds < -kSecondsMax ||
-      seconds > kSecondsMax)
-    return Error{ErrorCode::InvalidArgument, "the field X-OC-Mtime has seconds since 1970"};
-  return std::optional<WallTime>(seconds * 1'000'000'000);
-}
 
 /// This is what a COPY or a MOVE asks for.
 struct Transfer {
@@ -46,6 +31,7 @@ Result<Transfer> transfer_of(const Call& call) {
   if (to.code() == ErrorCode::NotFound)
     return Error{ErrorCode::InvalidArgument, "the field Destination names the new path, such as /dav/docs/new.txt"};
   MENDFS_TRY(transfer.to, std::move(to));
+  MENDFS_TRY_VOID(check_is_shown(transfer.to));
   const auto [from_end, to_end] =
       std::mismatch(call.path.begin(), call.path.end(), transfer.to.begin(), transfer.to.end());
   if (from_end == call.path.end() || to_end == transfer.to.end())
@@ -59,6 +45,7 @@ Result<Transfer> transfer_of(const Call& call) {
 
 /// A lock on the new name stays: editors save by moving a new file over the one that they have locked.
 Answer move_into_place(Call* call, Path from, Transfer transfer, Condition condition) {
+  MENDFS_CO_TRY_VOID(co_await call->review_locks(transfer.to));
   if (std::optional<Reply> locked = call->begin_change(transfer.to, Call::Part::Name)) co_return std::move(*locked);
   const Result<bool> replaced =
       co_await move_whole(call->tree, std::move(from), transfer.to, transfer.replace, std::move(condition));
@@ -82,9 +69,14 @@ Task<Result<void>> keep_rights(Tree* tree, Path copy, Path to) {
 }
 
 Answer copy_through(Call* call, Path copy, Transfer transfer) {
+  MENDFS_CO_TRY(const std::optional<WallTime> time, parse_wished_time(call->field("X-OC-Mtime")));
   MENDFS_CO_TRY_VOID(co_await copy_whole(call->home, call->path, copy, transfer.with_members));
   if (transfer.replace == Tree::Replace::Yes) MENDFS_CO_TRY_VOID(co_await keep_rights(&call->tree, copy, transfer.to));
-  co_return co_await move_into_place(call, std::move(copy), std::move(transfer), Condition());
+  MENDFS_CO_TRY(const protocol::Attributes made, co_await call->tree.find(copy));
+  MENDFS_CO_TRY_VOID(co_await set_wished_time(call->tree, made.inode, time));
+  MENDFS_CO_TRY(Reply reply, co_await move_into_place(call, std::move(copy), std::move(transfer), Condition()));
+  if (time && reply.status < 300) reply.fields.push_back({"X-OC-Mtime", "accepted"});
+  co_return reply;
 }
 
 Result<void> check_takes_all(const Call& call, const protocol::Attributes& found) {
@@ -112,7 +104,7 @@ Answer answer_get(Call& call) {
 
 Answer answer_put(Call& call) {
   if (call.field("Content-Range")) co_return refusal(400, "A file is replaced as a whole: PUT takes no Content-Range.");
-  MENDFS_CO_TRY(const std::optional<WallTime> time, wished_time(call));
+  MENDFS_CO_TRY(const std::optional<WallTime> time, parse_wished_time(call.field("X-OC-Mtime")));
   const Result<Tree::Place> place = co_await call.tree.place_for_file(call.path);
   if (call.path.empty() || call.exchange.request().path.ends_with('/') || place.code() == ErrorCode::IsDirectory)
     co_return refusal(405, "PUT stores files, and MKCOL makes folders.").with("Allow", kMethodsOfAll);
@@ -121,15 +113,11 @@ Answer answer_put(Call& call) {
   const Call::Part part = place->now ? Call::Part::Content : Call::Part::Name;
   if (std::optional<Reply> locked = call.refuse_change(call.path, part)) co_return std::move(*locked);
   MENDFS_CO_TRY(Draft draft, co_await call.home.uploads.receive_for(call.path, call.exchange, call.condition()));
-  if (time) {
-    protocol::SetAttributesRequest request;
-    request.inode = draft.inode();
-    request.mtime.emplace().time = *time;
-    MENDFS_CO_TRY_VOID(co_await call.tree.in_time(call.tree.filesystem().set_attributes(request)));
-  }
+  MENDFS_CO_TRY_VOID(co_await set_wished_time(call.tree, draft.inode(), time));
   // The file must be durable, because a client that moves it here deletes its own copy next.
   MENDFS_CO_TRY_VOID(co_await call.home.uploads.sync(&draft));
   // The conditions are checked again, because the body may have taken long.
+  MENDFS_CO_TRY_VOID(co_await call.review_locks(call.path));
   MENDFS_CO_TRY_VOID(co_await call.check_if());
   if (std::optional<Reply> locked = call.begin_change(call.path, part)) co_return std::move(*locked);
   MENDFS_CO_TRY(const Stored stored, co_await call.home.uploads.put(std::move(draft), call.path, call.condition()));
@@ -172,10 +160,12 @@ Answer answer_copy(Call& call) {
   if (place.code() == ErrorCode::NotFound) co_return no_parent();
   if (!place) co_return place.error();
   if (place->now && transfer.replace == Tree::Replace::No) co_return new_name_is_taken();
+  MENDFS_CO_TRY_VOID(co_await call.review_locks(transfer.to));
   if (std::optional<Reply> locked = call.refuse_change(transfer.to, Call::Part::Name)) co_return std::move(*locked);
   MENDFS_CO_TRY(const Workshop workshop, co_await open_workshop(call.tree, transfer.to));
   Result<Reply> reply = co_await copy_through(&call, workshop.copy, std::move(transfer));
-  (void)co_await remove_whole(call.tree, workshop.folder, Condition(), Tree::Removal::Final);
+  Tree tree = call.tree.without_account();
+  (void)co_await remove_whole(tree, workshop.folder, Condition(), Tree::Removal::Final);
   co_return reply;
 }
 

@@ -53,6 +53,7 @@ Result<Lock> wished_lock(Call& call, const XmlElement& info) {
     return Error{ErrorCode::TooBig, "the owner of a lock has at most 1024 bytes, and its path 4096"};
   lock.token = new_lock_token(call.tree.random());
   lock.account = call.tokens().account;
+  lock.holder = call.tree.account();
   lock.end = end_of_lock(call);
   return lock;
 }
@@ -103,7 +104,7 @@ Answer answer_lock(Call& call) {
     MENDFS_CO_TRY_VOID(co_await call.tree.check_condition(call.condition(), place->now));
     if (std::optional<Reply> locked = call.refuse_change(call.path, Call::Part::Name)) co_return std::move(*locked);
   }
-  if (const Lock* rival = call.locks.rival_of(lock)) {
+  if (const Lock* rival = call.locks.rival_of(lock, call.tokens())) {
     co_return refusal(
         423, "Somebody has locked this.",
         fmt::format("<D:no-conflicting-lock><D:href>{}</D:href></D:no-conflicting-lock>", call.root_href(*rival)));

@@ -6,6 +6,12 @@
 
 namespace mendfs::gateway::dav {
 
+bool Tokens::is_beyond(const Lock& lock, std::string_view path) const {
+  for (auto one = closed.lower_bound({lock.account, ""}); one != closed.end() && one->first == lock.account; ++one)
+    if (path.starts_with(one->second)) return true;
+  return false;
+}
+
 std::vector<const Lock*> Locks::on(std::string_view path) const {
   std::vector<const Lock*> found;
   const Time now = loop_.now();
@@ -33,15 +39,16 @@ const Lock* Locks::in_the_way(std::string_view path, Reach reach, const Tokens& 
   std::vector<const Lock*> own;
   std::copy_if(locks.begin(), locks.end(), std::back_inserter(own), [&](const Lock* one) { return shown.open(*one); });
   for (const Lock* lock : locks) {
+    if (shown.is_beyond(*lock, path)) continue;
     const std::string_view place = lock->root.size() > path.size() ? std::string_view(lock->root) : path;
     if (std::none_of(own.begin(), own.end(), [&](const Lock* one) { return one->covers(place); })) return lock;
   }
   return nullptr;
 }
 
-const Lock* Locks::rival_of(const Lock& wanted) const {
+const Lock* Locks::rival_of(const Lock& wanted, const Tokens& shown) const {
   for (const Lock* lock : within(wanted.root, wanted.is_deep ? Reach::WithAllBelow : Reach::Itself))
-    if (lock->is_exclusive || wanted.is_exclusive) return lock;
+    if ((lock->is_exclusive || wanted.is_exclusive) && !shown.is_beyond(*lock, wanted.root)) return lock;
   return nullptr;
 }
 

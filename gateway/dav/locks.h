@@ -4,13 +4,19 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/error.h"
 #include "env/future.h"
+
+namespace mendfs::gateway {
+struct Account;
+}
 
 namespace mendfs::gateway::dav {
 
@@ -24,6 +30,7 @@ struct Lock {
   std::string account;  // for which alone the token works; empty: for callers without one
   std::string owner;    // XML of the client's choice
   Time end{0};
+  std::shared_ptr<const Account> holder = nullptr;  // `account`, as it was when the lock was taken
 
   bool covers(std::string_view path) const { return is_deep ? path.starts_with(root) : path == root; }
 };
@@ -32,6 +39,10 @@ struct Lock {
 struct Tokens {
   std::string account;
   std::set<std::string> tokens;
+  /// Each pair is another account, and a folder that it cannot enter. Its locks do not reach in there.
+  std::set<std::pair<std::string, std::string>> closed = {};
+
+  bool is_beyond(const Lock& lock, std::string_view path) const;
   bool open(const Lock& lock) const { return lock.account == account && tokens.contains(lock.token); }
 };
 
@@ -46,10 +57,11 @@ class Locks {
   /// Returns the locks that cover the path, the nearest first.
   std::vector<const Lock*> on(std::string_view path) const;
   enum class Reach { Itself, WithAllBelow };
+  std::vector<const Lock*> within(std::string_view path, Reach reach) const;
   /// Returns a lock that forbids a change of the path with these tokens, or nullptr.
   const Lock* in_the_way(std::string_view path, Reach reach, const Tokens& shown) const;
   /// Returns a lock that conflicts with `wanted`, or nullptr.
-  const Lock* rival_of(const Lock& wanted) const;
+  const Lock* rival_of(const Lock& wanted, const Tokens& shown = {}) const;
 
   /// Fails with NoSpace if there are too many locks. Requires: the lock has no rival.
   Result<void> add(Lock lock);
@@ -75,7 +87,6 @@ class Locks {
 
  private:
   using Table = std::multimap<std::string, Lock, std::less<>>;
-  std::vector<const Lock*> within(std::string_view path, Reach reach) const;
   Table::iterator place_of(const Lock& lock);
 
   Loop& loop_;

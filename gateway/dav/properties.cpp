@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "gateway/dav/call.h"
 
 namespace mendfs::gateway::dav {
@@ -32,6 +33,8 @@ auto find_property(Many& properties, const XmlElement& wanted) {
   return std::find_if(properties.begin(), properties.end(),
                       [&](const XmlElement& one) { return one.name == wanted.name && one.space == wanted.space; });
 }
+
+bool is_time(const XmlElement& property) { return property.space == kSpace && property.name == "lastmodified"; }
 
 Error too_many_properties() {
   return {ErrorCode::TooBig, "a request names at most 256 properties, whose names have at most 32 KiB together"};
@@ -67,6 +70,14 @@ std::string write_properties(const Properties& properties) {
   std::string text = "<properties>";
   for (const XmlElement& property : properties) text += write_xml(property);
   return text + "</properties>";
+}
+
+void add_display_name(Properties& properties, const std::string& name) {
+  XmlElement property;
+  property.space = kSpace;
+  property.name = "displayname";
+  property.text = name;
+  if (find_property(properties, property) == properties.end()) properties.push_back(std::move(property));
 }
 
 bool Question::names(std::string_view live_name) const {
@@ -136,10 +147,17 @@ Result<std::vector<Patch>> parse_patches(const XmlElement& body) {
   return patches;
 }
 
+std::optional<std::string> time_in(const std::vector<Patch>& patches) {
+  std::optional<std::string> time;
+  for (const Patch& patch : patches)
+    if (!patch.removes && is_time(patch.property)) time = trimmed(patch.property.text);
+  return time;
+}
+
 void apply_patches(const std::vector<Patch>& patches, Properties& properties) {
   for (const Patch& patch : patches) {
     if (const auto old = find_property(properties, patch.property); old != properties.end()) properties.erase(old);
-    if (!patch.removes) properties.push_back(patch.property);
+    if (!patch.removes && !is_time(patch.property)) properties.push_back(patch.property);
   }
 }
 

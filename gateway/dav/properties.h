@@ -19,6 +19,8 @@ bool is_live(const XmlElement& property);
 /// Anybody with a mount can store any text, so text that cannot be parsed counts as no properties.
 Properties parse_properties(std::string_view stored);
 std::string write_properties(const Properties& properties);
+/// Adds displayname, unless a client has set one.
+void add_display_name(Properties& properties, const std::string& name);
 
 /// This is what a PROPFIND asks for.
 struct Question {
@@ -45,6 +47,8 @@ struct Patch {
   XmlElement property;
 };
 Result<std::vector<Patch>> parse_patches(const XmlElement& body);
+/// Returns the last value that they give to lastmodified. That sets the file's time, and apply_patches() leaves it out.
+std::optional<std::string> time_in(const std::vector<Patch>& patches);
 void apply_patches(const std::vector<Patch>& patches, Properties& properties);
 enum class Patched {
   Yes,

@@ -6,8 +6,10 @@
 
 #include "gateway/dav/methods.h"
 #include "gateway/dav/properties.h"
+#include "gateway/dav/times.h"
 #include "gateway/dav/whole_trees.h"
 #include "gateway/http/date.h"
+#include "gateway/http/media_type.h"
 #include "gateway/http/paged_text.h"
 
 namespace mendfs::gateway::dav {
@@ -89,6 +91,7 @@ class Multistatus final : public PagedText {
     }
     if (dead.code() == ErrorCode::AccessDenied || dead.code() == ErrorCode::StaleHandle) dead = Properties();
     if (!dead) co_return dead.error();
+    if (!path.empty()) add_display_name(*dead, path.back());
     co_return response_about(path, file, answer_question(question_, live_properties(path, file), *dead));
   }
 
@@ -103,7 +106,7 @@ class Multistatus final : public PagedText {
                                       {"lockdiscovery", std::move(active)}};
     if (!S_ISDIR(file.mode)) {
       live.push_back({"getcontentlength", std::to_string(file.size)});
-      live.push_back({"getcontenttype", "application/octet-stream"});
+      live.push_back({"getcontenttype", media_type_of(path.back())});
     } else if (space_) {
       live.push_back({"quota-available-bytes", std::to_string(space_->free_bytes)});
       live.push_back({"quota-used-bytes", std::to_string(space_->used_bytes())});
@@ -162,6 +165,7 @@ Answer answer_propfind(Call& call) {
 Answer answer_proppatch(Call& call) {
   MENDFS_CO_TRY(const std::optional<XmlElement> body, co_await call.read_body("propertyupdate"));
   MENDFS_CO_TRY(const std::vector<Patch> patches, parse_patches(body.value_or(XmlElement())));
+  MENDFS_CO_TRY(const std::optional<WallTime> time, parse_wished_time(time_in(patches)));
   MENDFS_CO_TRY(const protocol::Attributes found, co_await find_shown(&call));
   // The rights are the same as for extended attributes in a mount (xattr(7)).
   MENDFS_CO_TRY_VOID(co_await call.tree.check(found, kMayWrite));
@@ -170,6 +174,7 @@ Answer answer_proppatch(Call& call) {
   MENDFS_CO_TRY_VOID(co_await call.tree.check_condition(call.condition(), found));
   if (std::optional<Reply> locked = call.begin_change(call.path, Call::Part::Content)) co_return std::move(*locked);
   MENDFS_CO_TRY(const Patched outcome, co_await store_patches(&call.tree, found.inode, &patches));
+  if (outcome == Patched::Yes) MENDFS_CO_TRY_VOID(co_await set_wished_time(call.tree, found.inode, time));
   co_return xml_reply(207, "multistatus", response_about(call.path, found, answer_patches(patches, outcome)));
 }
 

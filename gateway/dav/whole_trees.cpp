@@ -3,9 +3,12 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "gateway/files/file_source.h"
+#include "gateway/files/room.h"
+#include "gateway/s3/wire/keys.h"
 
 namespace mendfs::gateway::dav {
 namespace {
@@ -93,10 +96,60 @@ Task<Result<void>> copy_members(Home* home, Path from, Path to, std::size_t dept
   }
 }
 
+/// Checks that the user may delete the names in a folder, and notes its folders.
+Task<Result<void>> check_members_removable(Tree* tree, Path path, std::size_t depth, std::vector<Member>* folders) {
+  MENDFS_CO_TRY(const protocol::Attributes folder, co_await tree->find(path));
+  for (std::uint64_t cookie = 0;;) {
+    // An empty folder can be deleted without any right to it.
+    MENDFS_CO_TRY(const protocol::ReadDirectoryReply page,
+                  co_await tree->in_time(tree->filesystem().read_directory(folder.inode, cookie, kMembersPerPage)));
+    if (!page.entries.empty()) MENDFS_CO_TRY_VOID(co_await tree->check(folder, kMayRead | kMayWrite | kMaySearch));
+    for (const protocol::Dentry& entry : page.entries) {
+      cookie = entry.cookie;
+      if (!may_take_name(tree->user(), folder, entry.attributes))
+        co_return Error{ErrorCode::AccessDenied, "this sticky folder has files of other users"};
+      if (S_ISDIR(entry.attributes.mode)) folders->push_back({depth, entry.name});
+    }
+    co_await turn_for_long(tree->loop());
+    if (page.end || page.entries.empty()) co_return Result<void>{};
+  }
+}
+
+Task<Result<void>> check_has_no_snapshots(Tree* tree, Path path) {
+  Tree all = tree->as_root();
+  protocol::FolderRequest request;
+  request.operation = protocol::folder_op::ListSnapshots();
+  do {
+    MENDFS_CO_TRY(protocol::FolderReply page, co_await all.ask(path, request));
+    if (!std::ranges::all_of(page.snapshots, &protocol::SnapshotInfo::is_inherited))
+      co_return error_at(path, Error(ErrorCode::NotEmpty, "the folder has snapshots, or one in it has"));
+    request.after = std::move(page.next);
+  } while (!request.after.empty());
+  co_return Result<void>{};
+}
+
+/// Fails if remove_whole() would stop half way, as things are now.
+Task<Result<void>> check_removable(Tree* tree, Path path) {
+  MENDFS_CO_TRY_VOID(co_await check_has_no_snapshots(tree, path));
+  const std::size_t top_size = path.size();
+  for (std::vector<Member> left;; left.pop_back()) {
+    const Result<void> checked = co_await check_members_removable(tree, path, path.size() - top_size, &left);
+    if (!checked) co_return error_at(path, checked.error());
+    if (left.empty()) co_return Result<void>{};
+    left.back().go_there(path, top_size);
+  }
+}
+
 }  // namespace
 
 bool is_shown(const protocol::Dentry& entry) {
-  return (S_ISDIR(entry.attributes.mode) || S_ISREG(entry.attributes.mode)) && !is_draft_name(entry.name);
+  return (S_ISDIR(entry.attributes.mode) || S_ISREG(entry.attributes.mode)) && !is_draft_name(entry.name) &&
+         entry.name != s3::kUploadsFolder;
+}
+
+Result<void> check_is_shown(const Path& path) {
+  if (std::ranges::count(path, s3::kUploadsFolder) == 0) return {};
+  return Error{ErrorCode::AccessDenied, fmt::format("the name {} is for unfinished uploads", s3::kUploadsFolder)};
 }
 
 Task<Result<void>> remove_whole(Tree& tree, Path path, Condition condition, Tree::Removal removal) {
@@ -132,6 +185,10 @@ Task<Result<bool>> move_whole(Tree& tree, Path from, Path to, Tree::Replace repl
   if (!is_in_the_way || replace == Tree::Replace::No) co_return at_once;
   // NotDirectory may also be about the source's path, and then nothing must be deleted.
   MENDFS_CO_TRY_VOID(co_await tree.find(from));
+  const Result<protocol::Attributes> old = co_await tree.find(to);
+  if (!old) co_return at_once;
+  if (S_ISDIR(old->mode)) MENDFS_CO_TRY_VOID(co_await check_removable(&tree, to));
+  MENDFS_CO_TRY_VOID(co_await check_room_to_replace(tree, from, to));
   const Result<void> removed = co_await remove_whole(tree, to, Condition());
   if (removed.code() == ErrorCode::NotFound) co_return at_once;
   if (!removed) co_return removed.error();

@@ -11,13 +11,15 @@ constexpr const char* kPropertiesName = "user.mendfs.dav";
 
 /// WebDAV shows only files and folders, and no unfinished uploads.
 bool is_shown(const protocol::Dentry& entry);
+/// Fails with AccessDenied for a path into the unfinished uploads of S3.
+Result<void> check_is_shown(const Path& path);
 
 /// What was deleted before an error stays deleted. NotEmpty: a folder has snapshots, or has got new names meanwhile.
 Task<Result<void>> remove_whole(Tree& tree, Path path, Condition condition,
                                 Tree::Removal removal = Tree::Removal::Undoable);
 
 /// Works like Tree::move(), but it replaces anything. Unless a rename can do that, what is there is deleted first, once
-/// all else is known to be right. Requires: neither path lies in the other.
+/// rights, snapshots and quotas are known to allow all of that. Requires: neither path lies in the other.
 Task<Result<bool>> move_whole(Tree& tree, Path from, Path to, Tree::Replace replace, Condition condition);
 
 /// A workshop is a folder in which a copy is made out of sight. The caller moves the copy to its place, and then

@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <limits>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "block/placement.h"
+#include "gateway/files/account.h"
 #include "gateway/files/upload.h"
 #include "protocol/meta/mode.h"
 
@@ -19,7 +21,7 @@ constexpr std::uint32_t kUmask = 022;
 /// A name can lead elsewhere between the look at it and the open; then the look is repeated.
 constexpr int kOpenAttemptsMax = 3;
 
-Error denied() { return {ErrorCode::AccessDenied, "the user of the gateway may not do that here"}; }
+Error denied() { return {ErrorCode::AccessDenied, "the mode or ACL of a file or folder does not allow you that"}; }
 
 protocol::RemoveRequest final_removal_of_folder(InodeNumber parent, const std::string& name) {
   protocol::RemoveRequest request;
@@ -37,6 +39,20 @@ Result<void> check_new_name(const Path& path) {
   return Error{ErrorCode::InvalidArgument, "names such as " + path.back() + " are for unfinished uploads"};
 }
 
+/// Each change costs the metaserver a step for each folder above it, and one request can make all these folders.
+Result<void> check_new_depth(std::size_t name_count) {
+  if (name_count <= kNewDepthMax + 1) return {};
+  return Error{ErrorCode::NameTooLong, fmt::format("a new path leads through at most {} folders", kNewDepthMax)};
+}
+
+bool is_same_account(const Account& one, const Account& other) {
+  const auto members = [](const Account& account) {
+    return std::tie(account.name, account.secret_key, account.user.uid, account.user.groups, account.home,
+                    account.is_admin);
+  };
+  return members(one) == members(other);
+}
+
 Result<void> check_is_file(const protocol::Attributes& inode) {
   if (S_ISREG(inode.mode)) return {};
   if (S_ISDIR(inode.mode)) return Error{ErrorCode::IsDirectory, "this is a folder"};
@@ -52,7 +68,27 @@ std::string to_string(const Path& path) {
   return text.empty() ? "/" : text;
 }
 
+Tree::Tree(Tree& other, const Account& account) : Tree(other, account.user, account.home) {
+  account_ = std::make_shared<Account>(account);
+}
+
+Task<Result<bool>> Tree::is_current(const Account* account) {
+  MENDFS_ASSERT(shared_->accounts != nullptr);
+  const Result<Account> now = co_await shared_->accounts->find(account->access_key);
+  if (now) co_return is_same_account(*now, *account);
+  if (now.code() != ErrorCode::NotFound) co_return now.error();
+  co_return false;
+}
+
+Task<Result<void>> Tree::check_account() {
+  if (!account_) co_return Result<void>{};
+  MENDFS_CO_TRY(const bool is_unchanged, co_await is_current(account_.get()));
+  if (!is_unchanged) co_return Error{ErrorCode::AccessDenied, "your key has ended while the request was under way"};
+  co_return Result<void>{};
+}
+
 Task<Result<void>> Tree::check(protocol::Attributes inode, unsigned wanted) {
+  if ((wanted & kMayWrite) != 0) MENDFS_CO_TRY_VOID(co_await check_account());
   std::string acl;
   if (!user_.is_root() && (inode.mode & protocol::kHasAccessAcl) != 0) {
     Result<std::string> value =
@@ -122,7 +158,10 @@ Task<Result<Tree::Place>> Tree::find_changeable(Path path) {
 
 Task<Result<Tree::Place>> Tree::place_for_file(Path path) {
   MENDFS_CO_TRY_VOID(check_new_name(path));
-  MENDFS_CO_TRY(Place place, co_await find_changeable(std::move(path)));
+  const std::size_t name_count = path.size();
+  Result<Place> found = co_await find_changeable(std::move(path));
+  if (found ? !found->now : found.code() == ErrorCode::NotFound) MENDFS_CO_TRY_VOID(check_new_depth(name_count));
+  MENDFS_CO_TRY(Place place, std::move(found));
   if (place.now) {
     MENDFS_CO_TRY_VOID(check_is_file(*place.now));
     MENDFS_CO_TRY_VOID(co_await check(*place.now, kMayWrite));
@@ -131,6 +170,7 @@ Task<Result<Tree::Place>> Tree::place_for_file(Path path) {
 }
 
 Task<Result<protocol::Attributes>> Tree::make_directory(Path path, Condition condition) {
+  MENDFS_CO_TRY_VOID(check_new_depth(path.size()));
   MENDFS_CO_TRY_VOID(check_new_name(path));
   MENDFS_CO_TRY(const Place place, co_await find_changeable(std::move(path)));
   if (place.now) co_return Error{ErrorCode::Exists, "the name is taken"};
@@ -141,6 +181,7 @@ Task<Result<protocol::Attributes>> Tree::make_directory(Path path, Condition con
 Task<Result<void>> Tree::make_directories(Path path, std::string mark) {
   MENDFS_CO_TRY(Reached reached, co_await walk(&path));
   for (std::size_t i = reached.count; i < path.size(); ++i) MENDFS_CO_TRY_VOID(check_new_name({path[i]}));
+  if (reached.count < path.size()) MENDFS_CO_TRY_VOID(check_new_depth(path.size()));
   std::vector<protocol::RemoveRequest> undoing;
   for (std::size_t i = reached.count; i < path.size(); ++i) {
     if (!S_ISDIR(reached.last.mode)) co_return no_folder();
@@ -230,6 +271,7 @@ Task<Result<void>> Tree::check_movable(const Place* from, const Place* to) {
 
 Task<Result<bool>> Tree::move(Path from, Path to, Replace replace, Condition condition) {
   MENDFS_CO_TRY_VOID(check_new_name(to));
+  if (to.size() > from.size()) MENDFS_CO_TRY_VOID(check_new_depth(to.size()));
   MENDFS_CO_TRY(Place old_place, co_await find_changeable(from));
   MENDFS_CO_TRY(Place new_place, co_await find_destination(to));
   MENDFS_CO_TRY_VOID(co_await check_movable(&old_place, &new_place));
@@ -298,9 +340,10 @@ Task<Result<protocol::FolderReply>> Tree::ask(Path path, protocol::FolderRequest
   request.top = top.inode;
   request.path = to_string(path);
   request.user = user_;
+  if (request.only_reads()) co_return co_await in_time(filesystem_.ask_folder(std::move(request)));
+  MENDFS_CO_TRY_VOID(co_await check_account());
   // A restore takes as long as it has files.
-  if (!request.only_reads()) co_return co_await filesystem_.ask_folder(std::move(request));
-  co_return co_await in_time(filesystem_.ask_folder(std::move(request)));
+  co_return co_await filesystem_.ask_folder(std::move(request));
 }
 
 Task<Result<std::vector<protocol::TrashEntry>>> Tree::versions(Path path, bool is_admin) {

@@ -30,8 +30,13 @@ using Path = std::vector<std::string>;
 std::string to_string(const Path& path);
 
 constexpr Duration kServerWaitMax = std::chrono::seconds(5);
+/// A new name lies in at most so many folders below the home. The deepest key of S3 does.
+constexpr std::size_t kNewDepthMax = 512;
 /// Of what was read.
 constexpr std::size_t kKeptMax = 256u << 20;
+
+struct Account;
+class Accounts;
 
 /// Open until destroyed, whatever happens to its name.
 class OpenFile {
@@ -81,6 +86,20 @@ class Tree {
         user_(std::move(user)),
         home_(std::move(home)),
         shared_(other.shared_) {}
+  /// The same for an account. Each change fails with AccessDenied once the account is removed, or has other keys or
+  /// rights.
+  Tree(Tree& other, const Account& account);
+  /// Says where accounts are looked up again, for all trees that are made from this one. `accounts` outlives them.
+  void follow(Accounts& accounts) { shared_->accounts = &accounts; }
+  /// Returns whether an account is still as it was when it was found.
+  Task<Result<bool>> is_current(const Account* account);
+  /// Fails with AccessDenied if the tree's account is not. check() includes this for kMayWrite.
+  Task<Result<void>> check_account();
+  const std::shared_ptr<const Account>& account() const { return account_; }
+  /// The same user and home, for tidying up after a request whose account may be gone.
+  Tree without_account() { return {*this, user_, home_}; }
+  /// The same home with all rights.
+  Tree as_root() { return {*this, User(), home_}; }
 
   Task<Result<protocol::Attributes>> find(Path path);
   /// A page of a directory after `cookie`, as Filesystem::read_directory().
@@ -172,6 +191,7 @@ class Tree {
     NameLocks locks;
     KeptPieces kept{kKeptMax};
     Fetches<Piece> fetches;
+    Accounts* accounts = nullptr;
   };
   Task<Result<OpenFile>> open_inode(InodeNumber inode);
   OpenFile take_opened(client::Opened opened);
@@ -184,6 +204,7 @@ class Tree {
   const User user_;
   const Path home_;
   std::shared_ptr<Shared> shared_;
+  std::shared_ptr<const Account> account_;  // may be null
 };
 
 }  // namespace mendfs::gateway

@@ -8,7 +8,9 @@
 
 #include "block/checksum.h"
 #include "gateway/files/beside_loop.h"
+#include "gateway/files/implied_folders.h"
 #include "gateway/files/patience.h"
+#include "gateway/files/room.h"
 #include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"
 
@@ -60,7 +62,8 @@ Task<Result<T>> stored_in_time(Tree* tree, const protocol::Attributes* file, Tas
 }  // namespace
 
 bool is_draft_name(std::string_view name) {
-  return name.starts_with(kDraftPrefix) && name.size() == kDraftPrefix.size() + 16;
+  return name.starts_with(kDraftPrefix) && name.size() == kDraftPrefix.size() + 16 &&
+         name.find_first_not_of("0123456789abcdef", kDraftPrefix.size()) == std::string_view::npos;
 }
 
 std::string mark_in(std::string_view draft_name) { return std::string(draft_name.substr(kDraftPrefix.size(), 8)); }
@@ -119,6 +122,23 @@ Task<void> Uploads::discard(Draft::File file) {
     (void)co_await filesystem.set_attributes(std::move(cut));
   }
   filesystem.release(*file.handle);
+  if (file.tree) co_await remove_implied(*file.tree, std::move(file.folder));
+}
+
+Uploads::Overdraft::Overdraft(Uploads& uploads)
+    : uploads_(uploads), home_(uploads.first_.overdrawn_homes_.insert(uploads.tree_.home())) {
+  uploads_.write_flags_.ignores_quotas = true;
+}
+
+Uploads::Overdraft::~Overdraft() {
+  uploads_.write_flags_.ignores_quotas = false;
+  uploads_.first_.overdrawn_homes_.erase(home_);
+}
+
+Error Uploads::explained(Error error) const {
+  const bool will_pass = !write_flags_.ignores_quotas && first_.overdrawn_homes_.contains(tree_.home());
+  if (error.code != ErrorCode::OverQuota || !will_pass) return error;
+  return {ErrorCode::Unavailable, "the quota is full while the parts of another upload are joined; try again"};
 }
 
 std::string Uploads::draft_name() {
@@ -153,7 +173,7 @@ Task<Result<std::uint32_t>> Uploads::write_alone(client::HandleId handle, client
   const Mutex::Lock turn = co_await first_.doubtful_.lock();
   if (tree_.loop().now() - begun > kServerWaitMax / 2)
     co_return Error{ErrorCode::Unavailable, "too few servers of the filesystem are there to store this; try again"};
-  co_return co_await tree_.filesystem().write(handle, std::move(bytes));
+  co_return co_await tree_.filesystem().write(handle, std::move(bytes), write_flags_);
 }
 
 Task<Result<void>> Uploads::fill(const client::Opened* file, ByteSource* source) {
@@ -163,10 +183,11 @@ Task<Result<void>> Uploads::fill(const client::Opened* file, ByteSource* source)
     const Buffer piece = Buffer::allocate(kPieceSize);
     MENDFS_CO_TRY(const std::size_t size, co_await source->read(piece));
     if (size == 0) break;
+    MENDFS_CO_TRY_VOID(co_await tree_.check_account());
     client::PreparedWrite write = co_await prepare(offset, piece.slice(0, size), client::block_size_of(handle));
     const bool is_doubtful = !tree_.is_writable(file->attributes.layout, {offset, size});
-    Task<Result<std::uint32_t>> work =
-        is_doubtful ? write_alone(handle, std::move(write)) : tree_.filesystem().write(handle, std::move(write));
+    Task<Result<std::uint32_t>> work = is_doubtful ? write_alone(handle, std::move(write))
+                                                   : tree_.filesystem().write(handle, std::move(write), write_flags_);
     MENDFS_CO_TRY_VOID(co_await stored_in_time(&tree_, &file->attributes, std::move(work)));
     offset += size;
     if (size < kPieceSize) break;
@@ -209,6 +230,7 @@ Task<Result<void>> Uploads::copy_attributes(protocol::Attributes from, InodeNumb
 
 Task<Result<void>> Uploads::put_in_place(Draft* draft, const Tree::Place* place, bool is_new,
                                          std::optional<protocol::Expected> expected) {
+  MENDFS_CO_TRY_VOID(co_await tree_.check_account());
   protocol::RenameRequest request;
   request.parent = draft->file_.directory;
   request.name = draft->file_.name;
@@ -238,7 +260,7 @@ Task<Result<Tree::Place>> Uploads::place_for_draft(Path path) {
   co_return place;
 }
 
-Task<Result<Draft>> Uploads::receive_for(Path path, ByteSource& source, Condition condition) {
+Task<Result<Draft>> Uploads::receive_for(Path path, ByteSource& source, Condition condition, Folders folders) {
   for (int attempt = 1;; ++attempt) {
     const Result<Tree::Place> place = co_await place_for_draft(path);
     const bool may_repeat = attempt < kFolderAttemptsMax;
@@ -249,27 +271,43 @@ Task<Result<Draft>> Uploads::receive_for(Path path, ByteSource& source, Conditio
     Result<client::Opened> opened = co_await begin(&*place, name);
     if (may_repeat && has_lost_folder(opened.code())) continue;
     if (!opened) co_return opened.error();
-    co_return co_await receive_into(std::move(*opened), &*place, std::move(name), &source);
+    Draft draft = draft_of(*opened, *place, std::move(name));
+    if (folders == Folders::Implied) {
+      draft.file_.tree = std::make_shared<Tree>(tree_.without_account());
+      draft.file_.folder.assign(path.begin(), path.end() - 1);
+    }
+    MENDFS_CO_TRY_VOID(co_await receive_into(&*opened, &*place, &source));
+    co_return std::move(draft);
   }
 }
 
 Task<Result<Draft>> Uploads::receive(Tree::Place place, ByteSource& source) {
   std::string name = draft_name();
   MENDFS_CO_TRY(client::Opened opened, co_await begin(&place, name));
-  co_return co_await receive_into(std::move(opened), &place, std::move(name), &source);
+  Draft draft = draft_of(opened, place, std::move(name));
+  MENDFS_CO_TRY_VOID(co_await receive_into(&opened, &place, &source));
+  co_return std::move(draft);
 }
 
-Task<Result<Draft>> Uploads::receive_into(client::Opened opened, const Tree::Place* place, std::string name,
-                                          ByteSource* source) {
-  Draft draft(first_, {opened.handle, opened.attributes.inode, place->directory.inode, std::move(name)});
-  if (place->now) draft.file_.mode = place->now->mode & 0777;
-  const Result<void> filled = co_await fill(&opened, source);
+Draft Uploads::draft_of(const client::Opened& opened, const Tree::Place& place, std::string name) {
+  Draft draft(first_, {opened.handle, opened.attributes.inode, place.directory.inode, std::move(name)});
+  if (place.now) draft.file_.mode = place.now->mode & 0777;
+  return draft;
+}
+
+Task<Result<void>> Uploads::receive_into(const client::Opened* file, const Tree::Place* place, ByteSource* source) {
+  // A small file is not worth the question: its first write is refused about as soon.
+  if (source->size_min() > kPieceSize && !write_flags_.ignores_quotas) {
+    const Result<void> fits = co_await check_room_for_file(tree_, place->directory, source->size_min());
+    if (!fits) co_return explained(fits.error());
+  }
+  const Result<void> filled = co_await fill(file, source);
   if (filled.code() == ErrorCode::NoSpace)
     co_return Error{ErrorCode::NoSpace, "a disk that is to hold this file is full; delete files, or add a dataserver"};
   const bool may_be_full = filled.code() == ErrorCode::Unavailable;
   if (may_be_full) MENDFS_CO_TRY_VOID(co_await check_space());
-  if (!filled) co_return filled.error();
-  co_return std::move(draft);
+  if (!filled) co_return explained(filled.error());
+  co_return Result<void>{};
 }
 
 /// `now` has the attributes of the old file.
@@ -294,20 +332,20 @@ Task<Result<void>> Uploads::sync(const Draft* draft) {
 }
 
 /// Those that the file at `path` is to be in. Not for a draft that somebody has deleted, perhaps with its folder.
-Task<Result<void>> Uploads::make_folders(const Draft* draft, Path path, std::string folder_mark) {
+Task<Result<void>> Uploads::make_folders(const Draft* draft, Path path) {
   MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().lookup(draft->file_.directory, draft->file_.name)));
   path.pop_back();
-  co_return co_await tree_.make_directories(std::move(path), std::move(folder_mark));
+  const char* const mark = draft->file_.tree ? kImpliedName : "";
+  co_return co_await tree_.make_directories(std::move(path), mark);
 }
 
-Task<Result<Stored>> Uploads::put(Draft draft, Path path, Condition condition, Versions versions,
-                                  std::string folder_mark) {
+Task<Result<Stored>> Uploads::put(Draft draft, Path path, Condition condition, Versions versions) {
   for (int attempt = 1;; ++attempt) {
     Result<Stored> stored = co_await replace(&draft, path, condition, versions);
     if (draft.is_in_place_ || !has_lost_folder(stored.code()) || attempt == kFolderAttemptsMax) co_return stored;
     if (condition.if_match && stored.code() == ErrorCode::NotFound) co_return condition.check(std::nullopt).error();
-    const Result<void> made = co_await make_folders(&draft, path, folder_mark);
-    if (!made && !has_lost_folder(made.code())) co_return made.error();
+    const Result<void> made = co_await make_folders(&draft, path);
+    if (!made && !has_lost_folder(made.code())) co_return explained(made.error());
   }
 }
 

@@ -11,7 +11,9 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,6 +44,8 @@ struct Stored {
 };
 /// Whether the file is to say how many uploads there were under its name.
 enum class Versions { Ignored, Counted };
+/// What the folders on a file's path are, if they have to be made (implied_folders.h).
+enum class Folders { Plain, Implied };
 
 class Uploads;
 
@@ -65,6 +69,9 @@ class Draft {
     std::string name;
     /// Of the file that it was begun to replace. Until it gets its rights, only its own user can read it.
     std::optional<std::uint32_t> mode = std::nullopt;
+    /// Set for Folders::Implied. The draft may be the last thing in `folder` of this tree.
+    std::shared_ptr<Tree> tree = nullptr;
+    Path folder = {};
   };
   Draft(Uploads& uploads, File file) : uploads_(&uploads), file_(std::move(file)) {}
 
@@ -90,13 +97,29 @@ class Uploads {
   /// do. `place.now`: what it will replace, if that is known.
   Task<Result<Draft>> receive(Tree::Place place, ByteSource& source);
   /// The same for a file that is to be at `path`. What cannot be put there is refused before its bytes come.
-  Task<Result<Draft>> receive_for(Path path, ByteSource& source, Condition condition);
+  Task<Result<Draft>> receive_for(Path path, ByteSource& source, Condition condition, Folders folders = Folders::Plain);
+  /// Where that draft would begin. Fails if the user cannot put a file at `path`.
+  Task<Result<Tree::Place>> place_for_draft(Path path);
   /// Its bytes and attributes survive a power cut afterwards.
   Task<Result<void>> sync(const Draft* draft);
-  /// The second half. The metaserver decides the condition, so of two that race for it, one wins. `folder_mark`: as for
-  /// Tree::make_directories().
-  Task<Result<Stored>> put(Draft draft, Path path, Condition condition, Versions versions = Versions::Ignored,
-                           std::string folder_mark = "");
+  /// The second half. The metaserver decides the condition, so of two that race for it, one wins.
+  Task<Result<Stored>> put(Draft draft, Path path, Condition condition, Versions versions = Versions::Ignored);
+
+  /// While this lives, no quota refuses the bytes of these uploads. It is for bytes that count there already, in files
+  /// that are deleted before it ends. Requires: the Uploads are those of one request.
+  class Overdraft {
+   public:
+    explicit Overdraft(Uploads& uploads);
+    Overdraft(const Overdraft&) = delete;
+    ~Overdraft();
+
+   private:
+    Uploads& uploads_;
+    std::multiset<Path>::iterator home_;
+  };
+  /// Turns OverQuota into Unavailable while another request has an Overdraft in this home, so that clients try again.
+  Error explained(Error error) const;
+
   /// How the files of a folder are kept.
   struct Keeping {
     std::uint32_t copies = 0;
@@ -115,26 +138,27 @@ class Uploads {
 
   std::string draft_name();
   Task<Result<client::Opened>> begin(const Tree::Place* place, std::string name);
-  Task<Result<Draft>> receive_into(client::Opened opened, const Tree::Place* place, std::string name,
-                                   ByteSource* source);
+  Draft draft_of(const client::Opened& opened, const Tree::Place& place, std::string name);
+  Task<Result<void>> receive_into(const client::Opened* file, const Tree::Place* place, ByteSource* source);
   Task<Result<std::uint32_t>> write_alone(client::HandleId handle, client::PreparedWrite bytes);
   Task<Result<void>> fill(const client::Opened* file, ByteSource* source);
   Task<client::PreparedWrite> prepare(std::uint64_t offset, Buffer bytes, std::uint32_t block_size);
   Task<Result<void>> check_space();
   Task<Result<void>> copy_attributes(protocol::Attributes from, InodeNumber to);
   Task<Result<std::uint32_t>> count_version(InodeNumber old, InodeNumber now);
-  Task<Result<Tree::Place>> place_for_draft(Path path);
-  Task<Result<void>> make_folders(const Draft* draft, Path path, std::string folder_mark);
+  Task<Result<void>> make_folders(const Draft* draft, Path path);
   Task<Result<Stored>> replace(Draft* draft, Path path, Condition condition, Versions versions);
   Task<Result<void>> put_in_place(Draft* draft, const Tree::Place* place, bool is_new,
                                   std::optional<protocol::Expected> expected);
   Task<void> discard(Draft::File file);
 
-  Uploads& first_;  // its doubtful_ and background_ serve all users
+  Uploads& first_;  // its doubtful_, overdrawn_homes_ and background_ serve all users
   Tree& tree_;
   Threads& threads_;
   const std::string mark_;
   Mutex doubtful_;
+  client::WriteFlags write_flags_;
+  std::multiset<Path> overdrawn_homes_;
   Scope background_;
 };
 

@@ -79,6 +79,8 @@ Task<Result<std::optional<Refusal>>> Exchange::receive() {
   take_head();
   refusal = reason_to_refuse();
   if (refusal) keeps_alive_ = false;
+  // HTTP needs no "100 Continue" for an empty body, but without it botocore misreads the answer to its next request.
+  if (!refusal && is_body_read()) MENDFS_CO_TRY_VOID(co_await ask_for_body());
   co_return refusal;
 }
 
@@ -134,7 +136,7 @@ void Exchange::take_head() {
   is_http_1_0_ = head.version() == 10;
   keeps_alive_ = syntax_->parser.keep_alive() && !(is_http_1_0_ && syntax_->parser.chunked());
   const std::string expect = request_.find("Expect").value_or("");
-  must_ask_for_body_ = equals_in_any_case(expect, "100-continue") && !is_body_read() && !is_http_1_0_;
+  must_ask_for_body_ = equals_in_any_case(expect, "100-continue") && !is_http_1_0_;
   syntax_->parser.eager(true);
 }
 
@@ -169,6 +171,7 @@ Task<Result<std::size_t>> Exchange::read(Buffer room) {
     is_broken_ = size.code() != ErrorCode::Interrupted;
   }
   if (size && watcher_ != nullptr) watcher_->on_received(*size);
+  if (size && check_sender_) MENDFS_CO_TRY_VOID(co_await check_sender_());
   co_return size;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -62,6 +63,9 @@ class Exchange final : public ByteSource {
 
   /// Null: nobody.
   void watch(Watcher* watcher) { watcher_ = watcher; }
+  /// A body may take any time to come. read() calls `check` after each piece, and fails if that does.
+  using Check = std::function<Task<Result<void>>()>;
+  void check_sender(Check check) { check_sender_ = std::move(check); }
 
   /// Of the request's body.
   Task<Result<std::size_t>> read(Buffer room) override;
@@ -110,6 +114,7 @@ class Exchange final : public ByteSource {
   std::unique_ptr<Syntax> syntax_;  // Beast's headers take seconds to compile
   Request request_;
   Watcher* watcher_ = nullptr;
+  Check check_sender_;
   std::uint64_t body_left_ = 0;  // if its size is known
   bool is_http_1_0_ = false;
   bool must_ask_for_body_ = false;  // Expect: 100-continue

@@ -71,6 +71,7 @@ Gateway::Gateway(Env env, ByteNetwork& byte_network, Threads& threads, GatewayOp
       backend_{tree_, uploads_, files_, cluster_, threads, options_.node_ports},
       guard_(env.loop, threads, env.random, accounts_, options_.guard),
       chunks_(backend_, env.log) {
+  tree_.follow(accounts_);
   add_main_site();
   for (std::uint32_t slot = 0; slot < options_.node_ports.size(); ++slot)
     add_site(options_.node_ports[slot], [&](Routes& routes) { add_node_routes(routes, backend_, slot); });

@@ -8,7 +8,7 @@ namespace {
 Answer answer_in_home(Exchange& exchange, Home whole, const HomeAction* action, Path path) {
   const std::optional<Account>& account = whole.caller.account;
   if (!account) co_return co_await (*action)(exchange, whole, std::move(path));
-  Tree tree(whole.tree, account->user, account->home);
+  Tree tree(whole.tree, *account);
   Uploads uploads(whole.uploads, tree);
   Home home{whole.caller, tree, uploads};
   co_return co_await (*action)(exchange, home, std::move(path));

@@ -7,6 +7,7 @@
 
 #include "gateway/files/send_bytes.h"
 #include "gateway/http/date.h"
+#include "gateway/http/media_type.h"
 #include "gateway/site/replies.h"
 
 namespace mendfs::gateway {
@@ -14,7 +15,7 @@ namespace {
 
 std::vector<Field> fields_of(const OpenFile& file, const std::string& file_name, WallTime now) {
   std::vector<Field> fields = validator_fields(file.validators, now);
-  fields.push_back({"Content-Type", "application/octet-stream"});
+  add_type_fields(fields, file_name);
   fields.push_back({"Content-Disposition", attachment(file_name)});
   fields.push_back({"Accept-Ranges", "bytes"});
   return fields;

@@ -7,6 +7,15 @@
 #include "gateway/site/replies.h"
 
 namespace mendfs::gateway {
+namespace {
+
+Task<Result<void>> check_still_admin(Guard* guard, Exchange* exchange) {
+  const Admission now = co_await guard->admit(exchange);
+  if (!now.refusal && now.caller.is_admin()) co_return Result<void>{};
+  co_return Error{ErrorCode::AccessDenied, "your key has ended while the request was under way"};
+}
+
+}  // namespace
 
 Task<void> Site::serve(Exchange& exchange) {
   Admission admission = co_await guard_.admit(&exchange);
@@ -17,6 +26,9 @@ Task<void> Site::serve(Exchange& exchange) {
     (void)co_await exchange.answer(std::move(*admission.refusal));
     co_return;
   }
+  // The routes for administrators work without a Tree of the account, which would notice its end.
+  if (admission.caller.account && admission.caller.is_admin())
+    exchange.check_sender([this, &exchange] { return check_still_admin(&guard_, &exchange); });
   protocol::LoadUser user;
   if (admission.caller.account)
     user.account = admission.caller.account->name;

@@ -2,11 +2,14 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <chrono>
 #include <deque>
+#include <optional>
 #include <utility>
 
 #include "env/future.h"
+#include "gateway/files/implied_folders.h"
 #include "gateway/files/upload.h"
 
 namespace mendfs::gateway {
@@ -16,11 +19,6 @@ constexpr std::uint32_t kNamesPerPage = 256;
 constexpr auto kPagePause = std::chrono::milliseconds(2);
 /// The session of a killed gateway ends within some seconds.
 constexpr auto kLookAgainAfter = std::chrono::seconds(3);
-
-/// A mount can give a file any name that is refused here. Only what a gateway would call a draft is taken away.
-bool is_made_by_gateway(const std::string& name) {
-  return is_draft_name(name) && name.find_first_not_of("0123456789abcdef", name.find('-') + 1) == std::string::npos;
-}
 
 }  // namespace
 
@@ -38,7 +36,7 @@ Task<std::vector<Path>> Sweeper::find_drafts() {
     if (page) {
       for (const protocol::Dentry& entry : page->entries) {
         cookie = entry.cookie;
-        const bool is_draft = S_ISREG(entry.attributes.mode) && is_made_by_gateway(entry.name);
+        const bool is_draft = S_ISREG(entry.attributes.mode) && is_draft_name(entry.name);
         if (!S_ISDIR(entry.attributes.mode) && !is_draft) continue;
         Path path = folder;
         path.push_back(entry.name);
@@ -57,28 +55,45 @@ Task<std::vector<Path>> Sweeper::find_drafts() {
   co_return drafts;
 }
 
-Task<Result<std::set<std::string>>> Sweeper::living() {
+Task<Result<std::set<std::string>>> Sweeper::living(std::string word) {
   MENDFS_CO_TRY(const auto status,
                 rpc::from_answer<answers::ClusterStatus>(co_await cluster_.ask_metaserver("ring.status")));
   std::set<std::string> marks;
-  for (const answers::Session& session : status.sessions) marks.insert(draft_mark(session.client));
+  for (const answers::Session& session : status.sessions)
+    if (session.client.find(word) != std::string::npos) marks.insert(draft_mark(session.client));
   co_return marks;
 }
 
-Task<void> Sweeper::run() {
-  std::vector<Path> drafts = co_await find_drafts();
-  while (!drafts.empty()) {
-    const Result<std::set<std::string>> marks = co_await living();
-    std::vector<Path> left;
-    for (std::size_t i = 0; i < drafts.size(); ++i) {
-      bool is_gone = false;
-      if (marks && !marks->contains(mark_in(drafts[i].back()))) {
-        const Result<void> removed = co_await tree_.remove(drafts[i], Condition());
-        is_gone = removed.ok() || removed.code() != ErrorCode::Unavailable;
-      }
-      if (!is_gone) left.push_back(drafts[i]);
+Task<std::vector<Path>> Sweeper::remove_abandoned(std::vector<Path> drafts) {
+  const Result<std::set<std::string>> marks = co_await living("");
+  if (!marks) co_return drafts;
+  std::vector<Path> left;
+  for (Path& draft : drafts) {
+    const Result<protocol::Attributes> found = co_await tree_.find(draft);
+    if (found.code() == ErrorCode::NotFound) continue;
+    if (marks->contains(mark_in(draft.back()))) {
+      left.push_back(draft);
+      continue;
     }
-    drafts = std::move(left);
+    const Result<void> removed = co_await tree_.remove(draft, Condition());
+    if (removed.code() == ErrorCode::Unavailable) left.push_back(draft);
+    draft.pop_back();
+    if (removed) co_await remove_implied(tree_, std::move(draft));
+  }
+  co_return left;
+}
+
+Task<void> Sweeper::run() {
+  std::optional<std::set<std::string>> known;
+  std::vector<Path> drafts;
+  while (true) {
+    Result<std::set<std::string>> gateways = co_await living(":gateway on ");
+    if (gateways) {
+      const bool must_search = !known || !std::ranges::includes(*gateways, *known);
+      known = std::move(*gateways);
+      if (must_search) drafts = co_await find_drafts();
+    }
+    if (!drafts.empty()) drafts = co_await remove_abandoned(std::move(drafts));
     co_await sleep_for(tree_.loop(), kLookAgainAfter);
   }
 }

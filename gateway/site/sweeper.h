@@ -1,5 +1,5 @@
-// Takes away the unfinished uploads of gateways that were killed: once after the start, in the whole tree, slowly. Loop
-// thread only.
+// Takes away the unfinished uploads of gateways that were killed. It searches the whole tree, slowly: after the start,
+// and whenever another gateway has gone. Loop thread only.
 #pragma once
 
 #include <set>
@@ -23,8 +23,10 @@ class Sweeper {
  private:
   Task<void> run();
   Task<std::vector<Path>> find_drafts();
-  /// Marks of all gateways that are there; an error: the metaserver does not answer.
-  Task<Result<std::set<std::string>>> living();
+  /// Returns the drafts that are still there.
+  Task<std::vector<Path>> remove_abandoned(std::vector<Path> drafts);
+  /// Marks of the clients whose name has this word; an error: the metaserver does not answer.
+  Task<Result<std::set<std::string>>> living(std::string word);
 
   Tree tree_;
   Cluster& cluster_;

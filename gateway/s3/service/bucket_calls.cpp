@@ -15,6 +15,18 @@ Task<Result<std::string>> location_of(Call* call) {
   co_return std::move(record.location);
 }
 
+Task<Result<std::vector<protocol::Dentry>>> buckets_in_region(Call* call) {
+  MENDFS_CO_TRY(std::vector<protocol::Dentry> all, co_await list_buckets(call->tree));
+  const std::optional<std::string> region = call->head.parameter("bucket-region");
+  if (!region) co_return all;
+  std::vector<protocol::Dentry> there;
+  for (protocol::Dentry& bucket : all) {
+    MENDFS_CO_TRY(const Record record, co_await call->records.of(bucket.attributes));
+    if (region == (record.location.empty() ? "us-east-1" : record.location)) there.push_back(std::move(bucket));
+  }
+  co_return there;
+}
+
 }  // namespace
 
 Outcome answer_list_buckets(Call& call) {
@@ -23,7 +35,7 @@ Outcome answer_list_buckets(Call& call) {
   if (count_max == 0) co_return fault(kInvalidArgument, "max-buckets is at least 1");
   const std::string prefix = call.head.parameter("prefix").value_or("");
   const std::string after = call.head.parameter("continuation-token").value_or("");
-  MENDFS_CO_TRY(std::vector<protocol::Dentry> buckets, co_await list_buckets(call.tree));
+  MENDFS_CO_TRY(std::vector<protocol::Dentry> buckets, co_await buckets_in_region(&call));
   std::erase_if(buckets,
                 [&](const protocol::Dentry& each) { return each.name <= after || !each.name.starts_with(prefix); });
   Document document("ListAllMyBucketsResult");

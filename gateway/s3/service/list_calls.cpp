@@ -42,7 +42,7 @@ Result<ListForm> list_form_of(const Head& head, const char* count_name, const ch
 enum class Shown { Plain, WithOwners };
 
 void add_listed(const Call& call, const Listed& entry, Document& document, Shown shown) {
-  document.add("LastModified", write_time(entry.mtime)).add("ETag", entry.etag).add_number("Size", entry.size);
+  document.add("ETag", entry.etag).add_number("Size", entry.size);
   if (shown == Shown::WithOwners) call.add_user(document);
   document.add("StorageClass", "STANDARD");
 }
@@ -52,7 +52,8 @@ Reply page_reply(const Call& call, const ListForm& form, const ListPage& page, D
   form.add_head(document, page.is_truncated);
   for (const Listed& entry : page.entries) {
     if (entry.is_prefix) continue;
-    add_listed(call, entry, document.open("Contents").add("Key", form.shown(entry.key)), shown);
+    document.open("Contents").add("Key", form.shown(entry.key)).add("LastModified", write_time(entry.mtime));
+    add_listed(call, entry, document, shown);
     document.close();
   }
   form.add_prefixes(document, page);
@@ -63,8 +64,9 @@ void add_version(const Call& call, const ListForm& form, const Version& version,
   const Listed& entry = version.listed;
   document.open(version.is_delete_marker ? "DeleteMarker" : "Version").add("Key", form.shown(entry.key));
   document.add("VersionId", entry.version_id).add_flag("IsLatest", version.is_latest);
+  document.add("LastModified", write_fine_time(entry.mtime));
   if (version.is_delete_marker)
-    call.add_user(document.add("LastModified", write_time(entry.mtime)));
+    call.add_user(document);
   else
     add_listed(call, entry, document, Shown::WithOwners);
   document.close();

@@ -5,6 +5,7 @@
 
 #include "gateway/files/send_bytes.h"
 #include "gateway/http/date.h"
+#include "gateway/http/media_type.h"
 #include "gateway/s3/service/call.h"
 
 namespace mendfs::gateway::s3 {
@@ -18,13 +19,16 @@ bool is_being_written(const Object& object) { return object.file && object.file-
 
 std::vector<Field> fields_of_object(const Call& call, const Object& object) {
   Fields metadata = object.record.metadata;
-  metadata.emplace("content-type", "application/octet-stream");
+  if (!object.file) metadata.emplace("content-type", "application/x-directory");
   for (const auto& [name, value] : call.head.query)
     if (name.starts_with(kOverridePrefix)) metadata[name.substr(kOverridePrefix.size())] = value;
   std::vector<Field> fields{{"ETag", object.record.quoted_etag()},
                             {"Last-Modified", write_date(object.validators().modified)},
-                            {"Accept-Ranges", "bytes"},
-                            {"X-Content-Type-Options", "nosniff"}};
+                            {"Accept-Ranges", "bytes"}};
+  if (metadata.contains("content-type"))
+    fields.push_back({"X-Content-Type-Options", "nosniff"});
+  else
+    add_type_fields(fields, call.head.key);
   for (const auto& [name, value] : metadata) fields.push_back({name, value});
   if (const std::optional<std::string> id = call.head.parameter("versionId"))
     fields.push_back({"x-amz-version-id", *id});
@@ -45,8 +49,6 @@ Task<Result<Portion>> portion_of(Call* call, const Object* object) {
   const std::optional<std::string> range =
       call->head.field("if-range").value_or(tag) == tag ? call->head.field("range") : std::nullopt;
   portion.wanted = wanted_range(range, object->size());
-  if (portion.wanted.kind == RangeKind::Unsatisfiable)
-    co_return fault(kInvalidRange, "the object is shorter than that");
   if (portion.wanted.kind == RangeKind::Whole) portion.checksum = object->record.checksum;
   const std::optional<std::string> part_number = call->head.parameter("partNumber");
   if (!part_number) co_return portion;
@@ -91,6 +93,10 @@ Outcome answer_get_object(Call& call) {
   MENDFS_CO_TRY(const bool is_known, call.condition().is_known(object.validators()));
   if (is_known && !is_being_written(object)) co_return Reply{304, std::move(fields), ""};
   MENDFS_CO_TRY(const Portion portion, co_await portion_of(&call, &object));
+  if (portion.wanted.kind == RangeKind::Unsatisfiable) {
+    co_return error_reply(failure_of(fault(kInvalidRange, "the object is shorter than that")), call.request_id)
+        .with("Content-Range", fmt::format("bytes */{}", object.size()));
+  }
   const ByteRange bytes = portion.wanted.bytes;
   const unsigned status = portion.wanted.kind == RangeKind::Part ? 206 : 200;
   if (status == 206)

@@ -28,7 +28,7 @@ constexpr std::string_view kOfReads =
     "response-content-language response-content-type response-expires";
 
 constexpr Operation kOperations[] = {
-    {"GET", About::All, "", "continuation-token max-buckets prefix", &answer_list_buckets},
+    {"GET", About::All, "", "bucket-region continuation-token max-buckets prefix", &answer_list_buckets},
     {"PUT", About::Bucket, "", "", &answer_create_bucket},
     {"HEAD", About::Bucket, "", "", &answer_head_bucket},
     {"DELETE", About::Bucket, "", "", &answer_delete_bucket},
@@ -38,8 +38,9 @@ constexpr Operation kOperations[] = {
     {"PUT", About::Bucket, "acl", "", &answer_put_acl},
     {"GET", About::Bucket, "", "delimiter encoding-type marker max-keys prefix", &answer_list_objects},
     {"GET", About::Bucket, "list-type",
-     "continuation-token delimiter encoding-type fetch-owner max-keys prefix start-after", &answer_list_objects_v2},
-    {"GET", About::Bucket, "versions", "delimiter encoding-type key-marker max-keys prefix version-id-marker",
+     "continuation-token delimiter encoding-type fetch-owner max-keys metadata prefix start-after",
+     &answer_list_objects_v2},
+    {"GET", About::Bucket, "versions", "delimiter encoding-type key-marker max-keys metadata prefix version-id-marker",
      &answer_list_versions},
     {"GET", About::Bucket, "uploads", "delimiter encoding-type key-marker max-uploads prefix upload-id-marker",
      &answer_list_uploads},
@@ -123,12 +124,13 @@ Task<Result<Reply>> Service::answer(Exchange* exchange, std::string request_id) 
   take_fields_from_query(head);
   MENDFS_CO_TRY(const Operation* operation, operation_of(head));
   MENDFS_CO_TRY_VOID(check_fields(head));
+  MENDFS_CO_TRY_VOID(check_expected_owner(head, account->name));
 
-  Tree tree(tree_, account->user, account->home);
+  Tree tree(tree_, *account);
   Uploads uploads(uploads_, tree);
   Objects objects(tree, uploads, parts_->records);
   KeyVersions versions(tree, objects, parts_->records, account->is_admin);
-  Multipart multipart(tree, objects, parts_->records, threads_);
+  Multipart multipart(tree, uploads, objects, parts_->records, threads_);
   Call call{*exchange,       request_id,      head,    signer,   *account, threads_, tree, parts_->records,
             parts_->folders, parts_->trashed, objects, versions, multipart};
   if (operation->about != About::All && operation->answer != &answer_create_bucket)

@@ -23,6 +23,8 @@ bool replaces(const Head& head, const char* directive) {
 }
 
 Outcome store_body(Call* call, Key key, Payload payload, NewObject wish) {
+  if (!key.is_folder && !call->head.field("content-length") && !call->head.field("transfer-encoding"))
+    co_return fault(kMissingContentLength, "an upload has a Content-Length, or comes in chunks");
   Body body(call->tree.loop(), call->threads, call->exchange, std::move(payload), call->signer);
   MENDFS_CO_TRY(const Object object, co_await call->objects.put(std::move(key), body, std::move(wish)));
   Reply reply = Reply().with("ETag", object.record.quoted_etag());
@@ -195,8 +197,9 @@ Outcome answer_delete_objects(Call& call) {
   const std::vector<Result<void>> results = co_await side_by_side(call.tree.loop(), std::move(work));
   Document document("DeleteResult");
   for (std::size_t i = 0; i < results.size(); ++i) {
-    if (results[i] && deletions.is_quiet) continue;
     const Deletions::Object& object = deletions.objects[i];
+    // A key that XML cannot hold would make the client take the whole answer for a failure.
+    if (results[i] && (deletions.is_quiet || !fits_xml(object.key))) continue;
     document.open(results[i] ? "Deleted" : "Error").add("Key", object.key);
     if (object.version_id) document.add("VersionId", *object.version_id);
     if (!results[i]) {
@@ -210,11 +213,11 @@ Outcome answer_delete_objects(Call& call) {
 
 Outcome answer_create_upload(Call& call) {
   const Head& head = call.head;
-  MENDFS_CO_TRY_VOID(new_key_of(head.bucket, head.key));
+  MENDFS_CO_TRY(Key key, new_key_of(head.bucket, head.key));
   MENDFS_CO_TRY(Record record, record_in(head));
   MENDFS_CO_TRY(record.checksum, checksum_for_upload(head));
   record.key = head.key;
-  MENDFS_CO_TRY(const std::string id, co_await call.multipart.begin(head.bucket, record));
+  MENDFS_CO_TRY(const std::string id, co_await call.multipart.begin(std::move(key), record));
   Reply reply = Document("InitiateMultipartUploadResult")
                     .add("Bucket", head.bucket)
                     .add("Key", head.key)

@@ -1,5 +1,6 @@
 #include "gateway/s3/store/body.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "gateway/files/beside_loop.h"
@@ -21,6 +22,10 @@ Body::Body(Loop& loop, Threads& threads, ByteSource& source, Payload payload, Si
   if (payload_.needs_md5 || payload_.md5) take(Algorithm::Md5);
   if (payload_.sha256) take(Algorithm::Sha256);
   if (payload_.checksum.algorithm) take(*payload_.checksum.algorithm);
+}
+
+std::uint64_t Body::size_min() const {
+  return decoder_ ? std::max(payload_.size.value_or(0), size_) - size_ : source_.size_min();
 }
 
 Task<Result<std::size_t>> Body::decode(Buffer bytes) {

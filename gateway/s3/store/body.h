@@ -21,7 +21,7 @@ class Body final : public ByteSource {
 
   /// Other threads may still hash `room` after this returns, so nobody may write to it again.
   Task<Result<std::size_t>> read(Buffer room) override;
-  std::uint64_t size_min() const override { return decoder_ ? 0 : source_.size_min(); }
+  std::uint64_t size_min() const override;
 
   struct Sums {
     std::string md5;  // as bytes

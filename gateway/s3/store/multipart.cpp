@@ -7,8 +7,11 @@
 #include <utility>
 
 #include "gateway/files/file_source.h"
+#include "gateway/files/implied_folders.h"
+#include "gateway/files/room.h"
 #include "gateway/s3/store/buckets.h"
 #include "gateway/s3/store/side_by_side.h"
+#include "protocol/meta/mode.h"
 
 namespace mendfs::gateway::s3 {
 namespace {
@@ -136,6 +139,9 @@ Task<Result<std::vector<protocol::Dentry>>> upload_folders(Tree& tree, std::stri
 }
 
 Task<Result<void>> remove_upload_folder(Tree& tree, Path folder) {
+  const Result<protocol::Attributes> own = co_await tree.find_open_directory(folder);
+  if (!own && own.code() != ErrorCode::NotFound) co_return own.error();
+  Tree all = tree.as_root();
   const std::function<bool(const protocol::Dentry&)> any = [](const protocol::Dentry&) { return true; };
   Result<void> removed = Error{ErrorCode::NotEmpty, "parts keep coming"};
   for (int tries = 0; tries < kUploadTriesMax && removed.code() == ErrorCode::NotEmpty; ++tries) {
@@ -150,31 +156,71 @@ Task<Result<void>> remove_upload_folder(Tree& tree, Path folder) {
     }
     // A part that could not be removed makes the removal of the folder fail.
     (void)co_await side_by_side(tree.loop(), std::move(removals));
-    removed = co_await tree.remove(folder, Condition(), Tree::Removal::Final);
+    removed = co_await all.remove(folder, Condition(), Tree::Removal::Final);
   }
   if (!removed && removed.code() != ErrorCode::NotFound) co_return removed;
   folder.pop_back();
-  (void)co_await tree.remove(std::move(folder), Condition(), Tree::Removal::Final);
+  (void)co_await all.remove(std::move(folder), Condition(), Tree::Removal::Final);
   co_return Result<void>{};
 }
 
-Task<Result<std::string>> Multipart::begin(std::string bucket, Record record) {
+/// All who reach the bucket can enter this folder, and nobody can write to it who cannot write to the bucket. One that
+/// exists stays as it is, since a user can give this name to the private folder of another.
+Task<Result<void>> Multipart::make_uploads_folder(protocol::Attributes bucket) {
+  client::Filesystem& filesystem = tree_.filesystem();
+  const bool has_acl = (bucket.mode & protocol::kHasAccessAcl) != 0;
+  const std::uint32_t mode = 0755 | (has_acl ? 0 : bucket.mode & (S_ISVTX | 022));
+  protocol::MakeRequest request;
+  request.parent = bucket.inode;
+  request.name = kUploadsFolder;
+  request.mode = protocol::with_umask(S_IFDIR | mode, 0);
+  request.uid = bucket.uid;
+  request.gid = bucket.gid;
+  MENDFS_CO_TRY(const protocol::Attributes made, co_await tree_.in_time(filesystem.make(std::move(request))));
+  // A default ACL of the bucket may have changed those rights.
+  if ((made.mode & protocol::kHasAccessAcl) != 0) {
+    const std::string acl_name(protocol::kAccessAclName);
+    MENDFS_CO_TRY_VOID(co_await tree_.in_time(filesystem.remove_xattr(made.inode, acl_name)));
+  }
+  protocol::SetAttributesRequest open;
+  open.inode = made.inode;
+  open.mode = mode;
+  if ((made.mode & mode) != mode) MENDFS_CO_TRY_VOID(co_await tree_.in_time(filesystem.set_attributes(open)));
+  co_return Result<void>{};
+}
+
+/// Only its user may enter the folder of an upload, because the object may be meant for one that others cannot read.
+Task<Result<protocol::Attributes>> Multipart::make_folder(std::string bucket, std::string id) {
+  client::Filesystem& filesystem = tree_.filesystem();
+  MENDFS_CO_TRY(const protocol::Attributes top, co_await find_bucket(tree_, std::move(bucket)));
+  const NameLocks::Name name(top.inode, kUploadsFolder);
+  const NameLocks::Lock turn = co_await tree_.locks().lock(name);
+  Result<protocol::Attributes> above = co_await tree_.in_time(filesystem.lookup(top.inode, kUploadsFolder));
+  if (above.code() == ErrorCode::NotFound) {
+    const Result<void> made = co_await make_uploads_folder(top);
+    if (!made && made.code() != ErrorCode::Exists) co_return made.error();
+    above = co_await tree_.in_time(filesystem.lookup(top.inode, kUploadsFolder));
+  }
+  if (!above) co_return above;
+  MENDFS_CO_TRY_VOID(co_await tree_.check(*above, kMaySearch));
+  protocol::MakeRequest request;
+  request.parent = above->inode;
+  request.name = std::move(id);
+  request.mode = protocol::with_umask(S_IFDIR | 0700, 0);
+  request.uid = tree_.user().uid;
+  request.gid = tree_.user().gid;
+  co_return co_await tree_.in_time(filesystem.make(std::move(request)));
+}
+
+Task<Result<std::string>> Multipart::begin(Key key, Record record) {
+  MENDFS_CO_TRY_VOID(co_await objects_.check_put(key));
   std::string id = fmt::format("{:016x}{:016x}", tree_.loop().wall_now(), tree_.random().next());
-  const Path path = folder_of_upload(bucket, id);
-  const Path above(path.begin(), path.end() - 1);
-  Result<protocol::Attributes> folder = co_await tree_.make_directory(path);
+  Result<protocol::Attributes> folder = co_await make_folder(key.path.front(), id);
   for (int tries = 0; tries < kUploadTriesMax; ++tries) {
     if (folder.code() != ErrorCode::NotFound && folder.code() != ErrorCode::StaleHandle) break;
-    const Result<protocol::Attributes> made = co_await tree_.make_directory(above);
-    if (!made && made.code() != ErrorCode::Exists) co_return made.error();
-    folder = co_await tree_.make_directory(path);
+    folder = co_await make_folder(key.path.front(), id);
   }
-  if (!folder) co_return folder.error();
-  // Only the owner may enter the upload's folder, because the object may be meant for a folder that others cannot read.
-  protocol::SetAttributesRequest hide;
-  hide.inode = folder->inode;
-  hide.mode = 0700;
-  MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().set_attributes(hide)));
+  if (!folder) co_return uploads_.explained(folder.error());
   record.content = content_of(*folder);
   MENDFS_CO_TRY_VOID(co_await records_.write(folder->inode, std::move(record)));
   MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().sync_directory(folder->inode)));
@@ -235,6 +281,9 @@ Task<Result<std::vector<Part>>> Multipart::parts_of(const Upload* upload) {
 }
 
 Task<Result<Object>> Multipart::complete(Upload upload, Key key, Completion completion) {
+  // A client that asks again must not have the parts copied a second time. No directory has the number 0.
+  const NameLocks::Name name(0, upload.id);
+  const NameLocks::Lock turn = co_await tree_.locks().lock(name);
   MENDFS_CO_TRY(const std::vector<Part> stored, co_await parts_of(&upload));
   MENDFS_CO_TRY(const std::vector<Part> parts, choose_parts(stored, completion.parts));
   MENDFS_CO_TRY(NewObject wish, object_of(upload, parts, completion));
@@ -244,7 +293,20 @@ Task<Result<Object>> Multipart::complete(Upload upload, Key key, Completion comp
     payload.checksum = completion.checksum.algorithm ? completion.checksum : upload.record.checksum;
   PartsSource source(tree_, upload, parts);
   Body body(tree_.loop(), threads_, source, std::move(payload));
-  MENDFS_CO_TRY(Object object, co_await objects_.put(std::move(key), body, std::move(wish)));
+  const Path folder(key.path.begin(), key.path.end() - 1);
+  MENDFS_CO_TRY(const InnermostQuota quota, co_await innermost_quota(tree_, folder));
+  std::optional<Uploads::Overdraft> overdraft;
+  if (quota == InnermostQuota::AtOrAbove) {
+    // A quota that is exceeded takes no folder, so they are made first. put() meets other errors again.
+    const Result<void> made = co_await tree_.make_directories(folder, kImpliedName);
+    if (made.code() == ErrorCode::OverQuota) co_return uploads_.explained(made.error());
+    overdraft.emplace(uploads_);
+  }
+  Result<Object> object = co_await objects_.put(std::move(key), body, std::move(wish));
+  if (!object) {
+    co_await remove_implied(tree_, folder);
+    co_return object;
+  }
   // The object exists even if this fails. What is left of the upload then expires.
   (void)co_await abort(std::move(upload));
   co_return object;

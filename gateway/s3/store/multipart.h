@@ -1,5 +1,6 @@
 // Uploads in parts. Each is a folder in its bucket's kUploadsFolder, with a file for each part, so any gateway can go
-// on with it. For one user; loop thread only.
+// on with it. The gateway makes and removes these folders for all who may put the object, whatever they may do in the
+// bucket itself. For one user; loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -37,25 +38,29 @@ struct Completion {
 
 class Multipart {
  public:
-  Multipart(Tree& tree, Objects& objects, Records& records, Threads& threads)
-      : tree_(tree), objects_(objects), records_(records), threads_(threads) {}
+  Multipart(Tree& tree, Uploads& uploads, Objects& objects, Records& records, Threads& threads)
+      : tree_(tree), uploads_(uploads), objects_(objects), records_(records), threads_(threads) {}
 
   /// Returns the ID of the new upload.
-  Task<Result<std::string>> begin(std::string bucket, Record record);
+  Task<Result<std::string>> begin(Key key, Record record);
   /// Fails with NoSuchUpload if there is none.
   Task<Result<Upload>> find(ObjectName name, std::string id);
   /// The result is sorted by key and ID.
   Task<Result<std::vector<Upload>>> list(std::string bucket);
   /// The result is sorted by number.
   Task<Result<std::vector<Part>>> parts_of(const Upload* upload);
-  /// Copies the parts into the object, and then removes the upload.
+  /// Copies the parts into the object, and then removes the upload. Quotas that have counted the parts do not refuse
+  /// the copy.
   Task<Result<Object>> complete(Upload upload, Key key, Completion completion);
   Task<Result<void>> abort(Upload upload);
 
  private:
   Task<Result<Part>> describe_part(protocol::Dentry entry);
+  Task<Result<void>> make_uploads_folder(protocol::Attributes bucket);
+  Task<Result<protocol::Attributes>> make_folder(std::string bucket, std::string id);
 
   Tree& tree_;
+  Uploads& uploads_;
   Objects& objects_;
   Records& records_;
   Threads& threads_;

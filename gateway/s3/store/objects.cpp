@@ -4,20 +4,22 @@
 
 #include <utility>
 
+#include "gateway/files/implied_folders.h"
 #include "gateway/http/date.h"
 #include "gateway/s3/wire/fault.h"
+#include "protocol/meta/snapshot_numbers.h"
 
 namespace mendfs::gateway::s3 {
 namespace {
 
-/// This extended attribute marks a folder that was made only because a key leads through it.
-constexpr const char* kImpliedName = "user.mendfs.s3.implied";
 /// An empty folder may be removed while it becomes an object.
 constexpr int kFolderTriesMax = 8;
 
 Error no_such_key() { return fault(kNoSuchKey, "there is no object with this key"); }
 
-Error in_the_way(const Error& error) {
+Error in_the_way(const Key& key, const Error& error) {
+  if (error.code == ErrorCode::IsDirectory && key.path.back() == protocol::kSnapshotsName)
+    return fault(kInvalidRequest, "the name .snap is taken here: it is the folder of the snapshots");
   if (error.code != ErrorCode::IsDirectory && error.code != ErrorCode::NotDirectory) return error;
   return fault(kInvalidRequest, "objects are files: the keys \"a\" and \"a/b\" cannot both exist");
 }
@@ -34,9 +36,10 @@ Task<Result<Object>> Objects::open(Key key) {
   Object object;
   MENDFS_CO_TRY(object.attributes, co_await tree_.find(key.path));
   const std::uint32_t mode = object.attributes.mode;
-  const bool is_object = key.is_folder ? S_ISDIR(mode) && has_record(object.attributes) : S_ISREG(mode);
-  if (!is_object) co_return no_such_key();
+  if (key.is_folder ? !S_ISDIR(mode) : !S_ISREG(mode)) co_return no_such_key();
   if (key.is_folder) {
+    MENDFS_CO_TRY(const bool is_only_prefix, co_await is_implied(tree_, object.attributes));
+    if (is_only_prefix) co_return no_such_key();
     MENDFS_CO_TRY_VOID(co_await tree_.check(object.attributes, kMayRead));
   } else {
     MENDFS_CO_TRY(OpenFile file, co_await tree_.open(std::move(key.path)));
@@ -71,11 +74,21 @@ Task<Error> Objects::why_stale(Key key, Condition condition) {
   co_return fault(kConditionalRequestConflict, "somebody else is changing the object, or has it open for writing");
 }
 
+Task<Result<void>> Objects::check_put(Key key) {
+  // A folder needs the same rights as a new name in it.
+  if (key.is_folder) key.path.push_back(std::to_string(tree_.random().next()));
+  for (int tries = 1;; ++tries) {
+    const Result<Tree::Place> place = co_await uploads_.place_for_draft(key.path);
+    if (place) co_return Result<void>{};
+    if (!is_folder_gone(place.code()) || tries == kFolderTriesMax) co_return in_the_way(key, place.error());
+  }
+}
+
 Task<Result<Object>> Objects::put(Key key, Body& body, NewObject wish) {
   if (key.is_folder) co_return co_await put_folder(std::move(key), body, std::move(wish));
   MENDFS_CO_TRY_VOID(co_await pin(key, wish.condition));
-  Result<Draft> draft = co_await uploads_.receive_for(key.path, body, Condition());
-  if (!draft) co_return in_the_way(draft.error());
+  Result<Draft> draft = co_await uploads_.receive_for(key.path, body, Condition(), Folders::Implied);
+  if (!draft) co_return in_the_way(key, draft.error());
   MENDFS_CO_TRY(Body::Sums sums, co_await body.finish());
   Object object;
   MENDFS_CO_TRY(object.attributes, co_await tree_.in_time(tree_.filesystem().get_attributes(draft->inode())));
@@ -88,10 +101,9 @@ Task<Result<Object>> Objects::put(Key key, Body& body, NewObject wish) {
   // The bytes are durable before they get the name, so a power cut leaves the old object or the new one.
   MENDFS_CO_TRY_VOID(co_await uploads_.sync(&*draft));
   MENDFS_CO_TRY(Condition pinned, co_await pin(key, wish.condition));
-  const Result<Stored> stored =
-      co_await uploads_.put(std::move(*draft), key.path, std::move(pinned), Versions::Ignored, kImpliedName);
+  const Result<Stored> stored = co_await uploads_.put(std::move(*draft), key.path, std::move(pinned));
   if (stored.code() == ErrorCode::Stale) co_return co_await why_stale(std::move(key), std::move(wish.condition));
-  if (!stored) co_return in_the_way(stored.error());
+  if (!stored) co_return in_the_way(key, stored.error());
   MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().sync_directory(stored->directory)));
   co_return object;
 }
@@ -110,10 +122,10 @@ Task<Result<Object>> Objects::put_folder(Key key, Body& body, NewObject wish) {
   const Records::Replace replace = must_be_new ? Records::Replace::No : Records::Replace::Yes;
   for (int tries = 0; tries < kFolderTriesMax; ++tries) {
     const Result<void> made = co_await tree_.make_directories(key.path, kImpliedName);
-    if (!made && !is_folder_gone(made.code())) co_return in_the_way(made.error());
+    if (!made && !is_folder_gone(made.code())) co_return in_the_way(key, made.error());
     Result<protocol::Attributes> folder = co_await tree_.find_open_directory(key.path);
     if (is_folder_gone(folder.code())) continue;
-    if (!folder) co_return in_the_way(folder.error());
+    if (!folder) co_return in_the_way(key, folder.error());
     object.record.content = content_of(*folder);
     const Result<void> written = co_await records_.write(folder->inode, object.record, replace);
     if (written.code() == ErrorCode::Exists) co_return fault(kPreconditionFailed, "there is such an object already");
@@ -152,7 +164,7 @@ Task<Result<void>> Objects::remove(Key key, Condition condition) {
   }
   if (removed.code() == ErrorCode::Stale) co_return co_await why_stale(std::move(key), std::move(condition));
   if (!removed && !is_folder_gone(removed.code())) co_return removed;
-  co_await remove_implied(std::move(above));
+  co_await remove_implied(tree_, std::move(above));
   co_return co_await tree_.in_time(tree_.filesystem().sync_directory(folder->inode));
 }
 
@@ -168,24 +180,8 @@ Task<Result<void>> Objects::remove_folder(Path path, protocol::Attributes folder
   MENDFS_CO_TRY_VOID(co_await tree_.in_time(tree_.filesystem().set_xattr(std::move(mark))));
   MENDFS_CO_TRY_VOID(co_await records_.remove(folder.inode));
   // The last thing in it may have gone meanwhile.
-  co_await remove_implied(std::move(path));
+  co_await remove_implied(tree_, std::move(path));
   co_return Result<void>{};
-}
-
-/// Removes this folder and those above it, as far as they are marked and empty. A failure leaves only an empty folder.
-Task<void> Objects::remove_implied(Path path) {
-  for (; path.size() > 1; path.pop_back()) {
-    const Result<protocol::ReadDirectoryReply> first = co_await tree_.list(path, 0, 1);
-    if (!first || !first->entries.empty()) co_return;
-    const Result<protocol::Attributes> folder = co_await tree_.find(path);
-    if (!folder || has_record(*folder)) co_return;
-    const Result<std::string> mark = co_await tree_.in_time(tree_.filesystem().get_xattr(folder->inode, kImpliedName));
-    if (!mark) co_return;
-    Condition unchanged;  // it may become an object meanwhile
-    unchanged.if_match = tag_of(*folder);
-    const Result<void> removed = co_await tree_.remove(path, std::move(unchanged));
-    if (!removed) co_return;
-  }
 }
 
 }  // namespace mendfs::gateway::s3

@@ -36,8 +36,11 @@ class Objects {
  public:
   Objects(Tree& tree, Uploads& uploads, Records& records) : tree_(tree), uploads_(uploads), records_(records) {}
 
-  /// Opens the object for reading, or fails with NoSuchKey.
+  /// Opens the object for reading, or fails with NoSuchKey. A folder opens unless it is implied: s3fs moves and deletes
+  /// only those that it finds so.
   Task<Result<Object>> open(Key key);
+  /// Fails if put() would, for the user's rights or for what is in the way.
+  Task<Result<void>> check_put(Key key);
   /// All of the body becomes the object, or nothing changes.
   Task<Result<Object>> put(Key key, Body& body, NewObject wish);
   /// Gives an object another record. Its bytes stay. Fails with AccessDenied for an old version.
@@ -50,7 +53,6 @@ class Objects {
   Task<Error> why_stale(Key key, Condition condition);
   Task<Result<Object>> put_folder(Key key, Body& body, NewObject wish);
   Task<Result<void>> remove_folder(Path path, protocol::Attributes folder);
-  Task<void> remove_implied(Path path);
 
   Tree& tree_;
   Uploads& uploads_;

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "gateway/http/xml.h"
 #include "gateway/s3/wire/record.h"
@@ -25,11 +27,49 @@ std::optional<std::string> text_in(const XmlElement& element, std::string_view n
   return child->text;
 }
 
+/// Returns the size of the first character if XML cannot hold that, and 0 otherwise.
+std::size_t forbidden_size(std::string_view text) {
+  if (text.starts_with("\xEF\xBF\xBE") || text.starts_with("\xEF\xBF\xBF")) return 3;
+  const auto byte = static_cast<unsigned char>(text.front());
+  return byte < ' ' && byte != '\t' && byte != '\n' && byte != '\r' ? 1 : 0;
+}
+
+/// Percent-encodes what XML cannot hold, and "%" itself, whether they stand there as characters or as references.
+/// Requires: there is no CDATA.
+std::string with_forbidden_encoded(std::string_view xml) {
+  std::string text;
+  while (!xml.empty()) {
+    std::size_t size = std::max<std::size_t>(forbidden_size(xml), 1);
+    std::string character(xml.substr(0, size));
+    if (xml.starts_with("&#")) {
+      std::string_view rest = xml.substr(2);
+      const std::string_view digits = take_until(rest, ';');
+      size = xml.size() - rest.size();
+      const std::uint64_t code =
+          (digits.starts_with('x') ? number_of(digits.substr(1), 16) : number_of(digits)).value_or('&');
+      if (code < 0x80) character = std::string(1, static_cast<char>(code));
+      if (code == 0xFFFE || code == 0xFFFF) character = code == 0xFFFE ? "\xEF\xBF\xBE" : "\xEF\xBF\xBF";
+    }
+    if (character == "%" || !fits_xml(character))
+      text += encode_percent(character);
+    else
+      text += xml.substr(0, size);
+    xml.remove_prefix(size);
+  }
+  return text;
+}
+
 Reply xml_reply(unsigned status, std::string text) {
   return {status, {{"Content-Type", "application/xml"}}, std::move(text)};
 }
 
 }  // namespace
+
+bool fits_xml(std::string_view text) {
+  for (; !text.empty(); text.remove_prefix(1))
+    if (forbidden_size(text) > 0) return false;
+  return true;
+}
 
 Document::Document(const char* root) : text_(kXmlDeclaration) {
   open(root, " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"");
@@ -110,12 +150,17 @@ Result<std::vector<ListedPart>> parse_part_list(std::string_view xml) {
 }
 
 Result<Deletions> parse_deletions(std::string_view xml) {
-  MENDFS_TRY(const XmlElement root, root_of(xml, "Delete"));
+  Result<XmlElement> parsed = root_of(xml, "Delete");
+  // Clients write any key into the XML, also one that XML cannot hold.
+  const bool is_encoded = !parsed && xml.find("<![CDATA[") == std::string_view::npos;
+  if (is_encoded) parsed = root_of(with_forbidden_encoded(xml), "Delete");
+  MENDFS_TRY(const XmlElement root, std::move(parsed));
   Deletions deletions;
   deletions.is_quiet = lower_case(text_in(root, "Quiet").value_or("")) == "true";
   for (const XmlElement& element : root.children) {
     if (element.name == "Quiet") continue;
     std::optional<std::string> key = text_in(element, "Key");
+    if (key && is_encoded) key = decode_percent(*key);
     if (element.name != "Object" || !key) return fault(kMalformedXml, "each Object has a Key");
     for (const XmlElement& child : element.children)
       if (child.name != "Key" && child.name != "VersionId" && child.name != "ETag")

@@ -16,6 +16,9 @@ namespace mendfs::gateway::s3 {
 
 constexpr std::string_view kXmlDeclaration = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
 
+/// Returns whether XML can hold all characters of a text in UTF-8.
+bool fits_xml(std::string_view text);
+
 /// Writes an answer. Names are literals.
 class Document {
  public:

@@ -40,6 +40,7 @@ std::pair<unsigned, const char*> status_and_code(Fault kind) {
     case kBucketNotEmpty: return {409, "BucketNotEmpty"};
     case kConditionalRequestConflict: return {409, "ConditionalRequestConflict"};
     case kOperationAborted: return {409, "OperationAborted"};
+    case kMissingContentLength: return {411, "MissingContentLength"};
     case kPreconditionFailed: return {412, "PreconditionFailed"};
     case kInvalidRange: return {416, "InvalidRange"};
     case kNotImplemented: return {501, "NotImplemented"};

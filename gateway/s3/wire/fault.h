@@ -40,6 +40,7 @@ enum Fault : std::uint8_t {
   kBucketAlreadyExists,
   kBucketNotEmpty,
   kConditionalRequestConflict,
+  kMissingContentLength,
   kPreconditionFailed,
   kInvalidRange,
   kNotImplemented,

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "gateway/s3/wire/fault.h"
+#include "gateway/s3/wire/hasher.h"
 #include "gateway/s3/wire/keys.h"
 
 namespace mendfs::gateway::s3 {
@@ -20,10 +21,18 @@ constexpr std::string_view kKnownFields =
     " copy-source-range credential date decoded-content-length expires max-parts metadata-directive=copy"
     " metadata-directive=replace mp-object-size object-attributes object-ownership=bucketownerenforced"
     " optional-object-attributes part-number-marker request-payer sdk-checksum-algorithm signature signedheaders"
+    " expected-bucket-owner source-expected-bucket-owner storage-class=glacier_ir storage-class=intelligent_tiering"
+    " storage-class=onezone_ia storage-class=reduced_redundancy storage-class=standard_ia"
     " storage-class=standard tagging tagging-directive=copy tagging-directive=replace te trailer user-agent ";
 
 bool is_known_field(const std::string& word) {
   return word.find(' ') == std::string::npos && kKnownFields.find(" " + word + " ") != std::string_view::npos;
+}
+
+bool is_checksum_of_nothing(const std::string& name, const std::string& value) {
+  return std::ranges::any_of(kChecksumAlgorithms, [&](Algorithm algorithm) {
+    return name == field_of(algorithm) && value == to_base64(hash_of(algorithm, ""));
+  });
 }
 
 /// Brings a host name into the form in which DNS compares names.
@@ -74,7 +83,8 @@ void take_fields_from_query(Head& head) {
   std::erase_if(head.query, [&](const auto& parameter) {
     const std::string name = lower_case(parameter.first);
     if (!name.starts_with(kAmazonPrefix)) return false;
-    head.fields.emplace(name, parameter.second);
+    // Amazon's SDK for JavaScript signs that into a URL whose body it does not know.
+    if (!is_checksum_of_nothing(name, parameter.second)) head.fields.emplace(name, parameter.second);
     return true;
   });
 }
@@ -86,6 +96,15 @@ Result<void> check_fields(const Head& head) {
     const std::string word = name.substr(kAmazonPrefix.size());
     if (!value.empty() && !is_known_field(word) && !is_known_field(word + "=" + lower_case(value)))
       return fault(kNotImplemented, "what the field " + name + " asks for is not implemented");
+  }
+  return {};
+}
+
+Result<void> check_expected_owner(const Head& head, const std::string& owner) {
+  for (const char* name : {"x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner"}) {
+    const std::string expected = head.field(name).value_or("");
+    if (!expected.empty() && expected != owner)
+      return fault(kAccessDenied, std::string(name) + " names another owner: an owner's ID is the name of the user");
   }
   return {};
 }

@@ -33,6 +33,8 @@ void take_fields_from_query(Head& head);
 /// Fails with NotImplemented if a field asks for something that is not there: encryption, locks, public access and the
 /// like.
 Result<void> check_fields(const Head& head);
+/// Fails with AccessDenied if the request expects its buckets to belong to somebody else.
+Result<void> check_expected_owner(const Head& head, const std::string& owner);
 /// Parses a count such as max-keys. A missing count, or one above `max`, gives `max`.
 Result<std::uint32_t> count_of(const std::optional<std::string>& text, std::uint32_t max);
 

@@ -78,6 +78,8 @@ bool is_bucket_name(std::string_view name) {
 }
 
 Result<void> check_new_bucket_name(std::string_view name) {
+  if (has_only(name, "0123456789.") && std::ranges::count(name, '.') == 3)
+    return fault(kInvalidBucketName, "a bucket's name does not have the form of an IP address");
   const bool has_size = name.size() >= 3 && name.size() <= 63;
   const auto is_mark = [](char c) { return c == '.' || c == '-'; };
   if (has_size && has_only(name, "abcdefghijklmnopqrstuvwxyz0123456789.-") && !is_mark(name.front()) &&

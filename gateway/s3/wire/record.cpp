@@ -68,6 +68,9 @@ Record read_record(std::string_view text, const std::string& content) {
   record.content = record.etag = content;
   if (fields["content"] != content) {
     for (const char* name : kAboutTheBytes) record.metadata.erase(name);
+    // A copy, or the file in a snapshot, has another number before the dash, and its bytes are still encoded.
+    const bool is_rewritten = fields["content"].starts_with(content.substr(0, content.find('-') + 1));
+    if (is_rewritten) record.metadata.erase("content-encoding");
     return record;
   }
   if (!fields["etag"].empty()) record.etag = fields["etag"];

@@ -42,7 +42,9 @@ Result<Claim> claim_in_field(const Head& head, std::string_view text, std::int64
   if (!time) return fault(kAccessDenied, "a signature needs the time in x-amz-date or Date");
   if (std::abs(now - *time) > kSkewMax)
     return fault(kRequestTimeTooSkewed, "the time of the request differs from the gateway's by more than 15 minutes");
-  if (!head.field("x-amz-content-sha256")) return fault(kInvalidRequest, "the field x-amz-content-sha256 is missing");
+  const bool has_body = head.field("content-length").value_or("0") != "0" || head.field("transfer-encoding");
+  if (has_body && !head.field("x-amz-content-sha256"))
+    return fault(kInvalidRequest, "a body needs the field x-amz-content-sha256, with its SHA-256 or UNSIGNED-PAYLOAD");
   claim.stamp = write_stamp(*time);
   return claim;
 }
@@ -94,8 +96,9 @@ std::string canonical_rest(const Head& head, const Claim& claim) {
       if (c != ' ' || text.back() != ' ') text.push_back(c);
     text.push_back('\n');
   }
-  const std::string payload = head.field("x-amz-content-sha256").value_or("UNSIGNED-PAYLOAD");
-  return fmt::format("{}\n{}\n{}", text, claim.signed_names, payload);
+  std::optional<std::string> payload = head.field("x-amz-content-sha256");
+  if (!payload) payload = claim.is_presigned ? "UNSIGNED-PAYLOAD" : to_hex(hash_of(Algorithm::Sha256, ""));
+  return fmt::format("{}\n{}\n{}", text, claim.signed_names, *payload);
 }
 
 }  // namespace

@@ -98,7 +98,9 @@ std::string encode_path(std::string_view path) {
   return text.append(encode_percent(path));
 }
 
-std::string write_time(std::int64_t time) {
+std::string write_time(std::int64_t time) { return write_second(second_of(time), "%Y-%m-%dT%H:%M:%S.000Z"); }
+
+std::string write_fine_time(std::int64_t time) {
   constexpr std::int64_t kPerSecond = 1'000'000'000;
   const std::int64_t rest = (time % kPerSecond + kPerSecond) % kPerSecond;
   return fmt::format("{}.{:03}Z", write_second(second_of(time), "%Y-%m-%dT%H:%M:%S"), rest / 1'000'000);

@@ -23,8 +23,11 @@ std::optional<std::string> from_base64(std::string_view text);
 /// Works like encode_percent(), but "/" stays.
 std::string encode_path(std::string_view path);
 
-/// Writes a time such as "2013-05-24T00:00:00.000Z", from nanoseconds since 1970.
+/// Writes a time such as "2013-05-24T00:00:00.000Z", from nanoseconds since 1970. It has whole seconds, since
+/// clients compare it with Last-Modified.
 std::string write_time(std::int64_t time);
+/// The same with milliseconds, by which clients tell the versions of a key apart.
+std::string write_fine_time(std::int64_t time);
 /// Parses a stamp such as "20130524T000000Z" into seconds since 1970.
 std::optional<std::int64_t> parse_stamp(const std::string& text);
 std::string write_stamp(std::int64_t second);

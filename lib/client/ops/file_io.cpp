@@ -188,7 +188,8 @@ Task<Result<std::uint32_t>> FileIo::write(HandleId id, PreparedWrite bytes, Writ
   co_await writer_.until_room(file);
   const bool is_append = flags.append && !flags.from_page_cache;
   const std::uint64_t end = (is_append ? file->size() : bytes.offset) + bytes.data.size();
-  if (end > file->size() && !flags.from_page_cache) MENDFS_CO_TRY_VOID(co_await check_quotas(file, end - file->size()));
+  if (end > file->size() && !flags.from_page_cache && !flags.ignores_quotas)
+    MENDFS_CO_TRY_VOID(co_await check_quotas(file, end - file->size()));
   MENDFS_CO_TRY_VOID(co_await reporter_.ensure_mark(file));
   std::shared_ptr<const Appends::Turn> turn;
   if (is_append) {

@@ -73,6 +73,9 @@ class WebDav(WithGateway):
         self.assertEqual(re.findall(r"(\S+): (Copied|Deleted)", said), [("docs/7", "Copied"), ("gone", "Deleted")])
         self.assertEqual((self.home / "backup" / AWKWARD).stat().st_mtime, 1e9)
         rclone("check", "--download", local, ":webdav:backup")
+        for copies in (41, 0):
+            self.assertEqual(rclone("sync", "-v", ":webdav:backup", ":webdav:second").count("Copied"), copies)
+        rclone("purge", ":webdav:second")
         rclone("purge", ":webdav:backup")
         self.assertEqual(self.names("ann"), [])
 
@@ -115,6 +118,61 @@ class WebDav(WithGateway):
         self.assertEqual((self.home / "to/a/b/deep").read_text(), "from/a/b/deep")
         self.assertEqual((self.home / "to/c/closed").stat().st_mode & 0o777, 0o600)
         self.assertIn(b">red<", self.ask("PROPFIND", "to/a", Depth="0")[2])
+
+    def test_a_folder_stays_whole_if_it_cannot_be_replaced(self):
+        for folder in ("from", "small", "small/to", "small/to/closed"):
+            self.assertEqual(self.status("MKCOL", folder), 201)
+        for file, size in (("from/new", 3000), ("small/to/closed/a", 1), *((f"small/to/{name}", 300) for name in "abcde")):
+            self.assertEqual(self.status("PUT", file, bytes(size)), 201)
+        before = sorted(self.home.rglob("*"))
+
+        def refused(method):
+            status = self.status(method, "from", Destination="/dav/small/to")
+            self.assertEqual(sorted(self.home.rglob("*")), before)
+            return status
+        (self.home / "small/to/closed").chmod(0o555)
+        self.assertEqual((refused("COPY"), refused("MOVE")), (403, 403))
+        (self.home / "small/to/closed").chmod(0o755)
+        self.snapshot("/ann/small/to/closed", "monday")
+        self.assertEqual(refused("MOVE"), 409)
+        self.assertEqual(self.mend("snapshot", "delete", "/ann/small/to/closed", "monday").returncode, 0)
+        self.assertEqual(self.mend("set", "--quota", "2999", "/ann/small").returncode, 0)
+        self.assertEqual(refused("MOVE"), 507)
+        self.assertEqual(self.mend("set", "--quota", "3000", "/ann/small").returncode, 0)
+        self.snapshot("/ann", "above")
+        self.assertEqual(self.status("MOVE", "from", Destination="/dav/small/to"), 204)
+
+    def test_what_file_managers_ask(self):
+        def told(name):
+            return ElementTree.fromstring(self.ask("PROPFIND", "a%26b.PNG")[2]).findtext(".//{DAV:}" + name)
+        self.assertEqual(self.gateway.ask("OPTIONS", "/", None, login(self.ann))[1]["dav"], "1, 2")
+        self.assertEqual(self.status("PUT", "a%26b.PNG", "x"), 201)
+        self.assertEqual((told("displayname"), told("getcontenttype")), ("a&b.PNG", "image/png"))
+        self.status("PROPPATCH", "a%26b.PNG", patch("<displayname>own</displayname><lastmodified>1000</lastmodified>"))
+        self.status("PROPPATCH", "a%26b.PNG", patch("<getetag/><lastmodified>2000</lastmodified>"))
+        self.assertEqual(self.status("PROPPATCH", "a%26b.PNG", patch("<lastmodified>soon</lastmodified>")), 400)
+        self.assertEqual([self.status(method, "a%26b.PNG/") for method in ("GET", "PROPFIND", "DELETE")], [404] * 3)
+        self.assertEqual((told("displayname"), (self.home / "a&b.PNG").stat().st_mtime), ("own", 1000))
+
+    def test_unfinished_uploads_of_s3_do_not_show(self):
+        (self.home / "box/.s3-uploads/1").mkdir(parents=True)
+        self.assertEqual(self.listed("box"), ["/dav/box/"])
+        self.assertEqual((self.status("COPY", "box", Destination="/dav/copy"), self.names("ann/copy")), (201, []))
+        self.assertEqual(self.status("PROPFIND", "box/.s3-uploads", Depth="1"), 403)
+        self.assertEqual(self.status("MOVE", "copy", Destination="/dav/.s3-uploads"), 403)
+
+    def test_a_lock_reaches_only_as_far_and_as_long_as_its_user(self):
+        bob = self.add_user("bob", "--home", "/ann", "--uid", 2345)
+        for folder in ("open", "closed"):
+            self.assertEqual(self.status("MKCOL", folder), 201)
+        (self.home / "closed").chmod(0o700)
+        self.assertEqual(self.status("LOCK", "", LOCK, user=bob), 200)
+        self.assertEqual([self.status("PUT", path, "x") for path in ("open/a", "closed/a")], [423, 201])
+        self.assertEqual([self.status("MOVE", "closed/a", Destination=f"/dav/{to}/b") for to in ("open", "closed")], [423, 201])
+        self.assertEqual(self.status("LOCK", "closed/b", LOCK), 200)
+        self.assertEqual(self.mend("user", "remove", "bob").returncode, 0)
+        self.assertEqual(self.status("MOVE", "open", Destination="/dav/moved"), 201)
+        self.assertEqual(self.status("PUT", "closed/b", "x"), 423)
 
     def test_a_folder_with_a_snapshot_is_emptied_once_and_stays(self):
         self.assertEqual(self.mend("set", "--trash", "1h", "/").returncode, 0)

@@ -53,11 +53,23 @@ class Sizes(WithGateway):
                          (200, {"file_id": pages[1][-1], "total_chunks": 0, "chunks": []}))
 
     def test_a_deep_path(self):
-        path = "/fs" + "/d" * 1000
+        path = "/fs" + "/d" * 513
+        self.assertEqual(self.gateway.ask("PUT", path + "/d", b"")[0], 400)
+        self.assertEqual(self.names(), [])
         self.put(path, b"deep")
         self.assertEqual(self.gateway.ask("GET", path)[2], b"deep")
         self.assertEqual(self.gateway.ask("PUT", "/fs/a/.upload-0123456789abcdef/b", b"x")[0], 400)
         self.assertNotIn("a", self.names())
+        self.assertEqual(self.gateway.ask("MKCOL", path + "2")[0], 201)
+        self.assertEqual(self.gateway.ask("MKCOL", path + "2/new")[0], 400)
+        self.assertEqual(self.gateway.ask("MOVE", path, None, {"Destination": path + "2/new"})[0], 400)
+        # What a mount has made deeper can be read, replaced, renamed and deleted.
+        deeper = path + "2/file"
+        (self.mnt / deeper.removeprefix("/fs/")).write_bytes(b"deeper")
+        self.assertEqual(self.gateway.ask("GET", deeper)[2], b"deeper")
+        self.put(deeper, b"new")
+        self.assertEqual(self.gateway.ask("MOVE", deeper, None, {"Destination": deeper + "2"})[0], 201)
+        self.assertEqual((self.gateway.ask("DELETE", "/dav/d")[0], self.names()), (204, []))
 
 
 if __name__ == "__main__":

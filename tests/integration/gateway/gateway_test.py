@@ -228,7 +228,7 @@ class FullDisk(Scenario):
         gateway = Gateway(system)
         self.addCleanup(gateway.kill)
         self.assertEqual(gateway.ask("PUT", "/fs/file", b"old")[0], 201)
-        status, answer = gateway.json("PUT", "/fs/file", bytes(range(256)) * 600_000)
+        status, answer = gateway.json("PUT", "/fs/file", iter([bytes(range(256)) * 600_000]))  # of unknown size
         self.assertEqual((status, "full" in answer["error"]), (507, True), answer)
         eventually(lambda: os.listdir(system.mnt) == ["file"], "the upload was taken back")
         self.assertEqual((system.mnt / "file").read_bytes(), b"old")
@@ -317,7 +317,7 @@ class Rules(WithGateway):
                 (b"Transfer-Encoding: chunked", b"zz\r\nabc\r\n0\r\n\r\n", b"400"),
                 (b"Transfer-Encoding: chunked", b"ffffffffffffffffff\r\nabc", b"400"),
                 (b"Transfer-Encoding: chunked", b"5\r\nab", b"400"), (b"Content-Length: 100", b"ab", b"400"),
-                (b"Content-Length: -1", b"ab", b"400"), (b"Content-Length: 18446744073709551615", b"ab", b"400")):
+                (b"Content-Length: -1", b"ab", b"400"), (b"Content-Length: 18446744073709551615", b"ab", b"507")):
             with self.subTest(fields=fields, body=body):
                 head = b"PUT /fs/x HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n" + fields + b"\r\n\r\n"
                 self.assertEqual(self.status_of(head + body), [status])

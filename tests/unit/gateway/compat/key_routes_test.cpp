@@ -8,6 +8,7 @@ namespace mendfs::gateway {
 TEST_CASE("Each key has a file of its own", "[gateway]") {
   CHECK(file_name_of_key("user:1") == "user%3A1");
   CHECK(file_name_of_key(".profile") == ".profile");
+  CHECK(file_name_of_key(".upload-settings-backup1") == "%2Eupload-settings-backup1");
   const std::string draft = ".upload-0123456789abcdef";
   const std::string long_key(256, 'x');
   const std::vector<std::string> keys = {"a/b",

@@ -1,0 +1,16 @@
+// An implied folder was made only because a key of S3 leads through it. It goes with the last thing in it. Loop thread
+// only.
+#pragma once
+
+#include "gateway/files/tree.h"
+
+namespace mendfs::gateway {
+
+/// This extended attribute marks such a folder, unless that has become an object itself.
+constexpr const char* kImpliedName = "user.mendfs.s3.implied";
+
+Task<Result<bool>> is_implied(Tree& tree, protocol::Attributes folder);
+/// Removes the last folders of the path, as far as they are implied and empty. A failure leaves only an empty folder.
+Task<void> remove_implied(Tree& tree, Path path);
+
+}  // namespace mendfs::gateway

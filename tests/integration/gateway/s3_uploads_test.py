@@ -1,0 +1,191 @@
+"""Uploads that meet other users, quotas, the end of a key or of a gateway; and what particular clients send."""
+
+import os
+import socket
+import subprocess
+
+import alone
+import acls
+from cluster import eventually
+from gateway import login
+from processes import DEADLINE, LONG_DEADLINE
+from s3 import WithS3
+
+MIB = 1 << 20
+UNSIGNED = {"x-amz-content-sha256": "UNSIGNED-PAYLOAD"}
+
+
+class Upload:
+    """A PUT that has sent its head, and has got a first answer with this `status`."""
+
+    def __init__(self, port, target, fields):
+        self.connection = socket.create_connection(("127.0.0.1", port), timeout=60)
+        lines = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
+        head = f"PUT {target} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\nExpect: 100-continue\r\n{lines}\r\n"
+        self.status = self.send(head.encode())
+
+    def send(self, content):
+        """The status of the next answer."""
+        self.connection.sendall(content)
+        with self.connection.makefile("rb", 0) as answer:
+            status = int(answer.readline().split()[1])
+            while answer.readline().strip():
+                pass
+        return status
+
+
+class WithUploads(WithS3):
+    def begin(self, target, size):
+        is_s3 = target.startswith("/box/")
+        fields = self.signed("PUT", target, headers=UNSIGNED) if is_s3 else login(self.ann)
+        length = {} if size is None else {"Content-Length": size}
+        upload = Upload(self.port if is_s3 else self.gateway.port, target, {**fields, **length})
+        self.addCleanup(upload.connection.close)
+        return upload
+
+    def in_parts(self, client, key, *contents):
+        """Uploads them, and returns the arguments of the completion."""
+        upload = {"Bucket": "box", "Key": key}
+        upload["UploadId"] = client.create_multipart_upload(**upload)["UploadId"]
+        parts = [{"PartNumber": number, "ETag": client.upload_part(**upload, PartNumber=number, Body=content)["ETag"]}
+                 for number, content in enumerate(contents, 1)]
+        return {**upload, "MultipartUpload": {"Parts": parts}}
+
+    def command(self, *arguments):
+        done = self.mend(*arguments)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+
+class Uploads(WithUploads):
+    def test_a_key_that_has_ended_finishes_no_upload(self):
+        self.store("file", b"old")
+        body = b'{"value": 1}'
+        targets = ["/box/file", "/fs/box/file", "/dav/box/file"]
+        unharmed = self.begin("/box/other", len(body))
+        for change, options, more in (("remove", [], []), ("rotate", ["--admin"], ["/api/kv/key"])):
+            self.ann = self.add_user("bob", "--home", "/ann", "--uid", 1234, *options)
+            uploads = [self.begin(target, len(body)) for target in targets + more]
+            self.command("user", change, "bob")
+            self.assertEqual([(one.status, one.send(body)) for one in uploads], [(100, 403)] * len(uploads))
+        self.assertEqual((unharmed.send(body), self.read("file")), (200, b"old"))
+        eventually(lambda: self.tree() == ["file", "other"], "nothing is left")
+
+    def test_who_may_put_a_small_object_may_put_a_large_one(self):
+        bob = self.client(self.port, self.add_user("bob", "--home", "/ann", "--uid", 2345, "--groups", 77))
+        self.box.parent.chmod(0o755)
+        (self.box / "his").mkdir()
+        os.chown(self.box / "his", 2345, 77)
+        self.assertEqual(self.refused(self.in_parts, bob, "not his"), "AccessDenied")
+        os.setxattr(self.box, acls.DEFAULT, acls.acl((acls.OWNER, 7), (acls.USER, 0, 2345), (acls.OWNING_GROUP, 0),
+                                                     (acls.MASK, 7), (acls.OTHERS, 0)))
+        bob.complete_multipart_upload(**self.in_parts(bob, "his/a", b"1"))
+        self.assertEqual(self.tree(), ["his", "his/a"])
+        os.removexattr(self.box, acls.DEFAULT)
+
+        # The folder of the uploads is now Ann's, with mode 0755, as version 1.0.0 leaves it.
+        hers = self.in_parts(self.s3, "hers", b"2")
+        os.chown(self.box, 1234, 77)
+        self.box.chmod(0o2775)
+        his = self.in_parts(bob, "shared", b"3")
+        self.assertEqual([one["Key"] for one in bob.list_multipart_uploads(Bucket="box")["Uploads"]], ["shared"])
+        self.assertEqual(self.refused(bob.abort_multipart_upload, Bucket="box", Key="hers", UploadId=hers["UploadId"]),
+                         "AccessDenied")
+        self.s3.complete_multipart_upload(**hers)
+        bob.complete_multipart_upload(**his)
+        self.assertEqual(self.tree(), ["hers", "his", "his/a", "shared"])
+
+    def test_an_upload_in_parts_needs_its_quota_once(self):
+        self.store("inner/")
+        self.command("set", "/ann", "--quota", "8M")
+        self.command("set", "/ann/box/inner", "--quota", "100")
+        too_large = self.in_parts(self.s3, "inner/a", bytes(101))
+        self.assertEqual(self.refused(self.s3.complete_multipart_upload, **too_large), "QuotaExceeded")
+        parts = os.urandom(5 * MIB), os.urandom(2 * MIB)
+        self.s3.complete_multipart_upload(**self.in_parts(self.s3, "new/folder/a", *parts))
+        self.assertEqual(self.read("new/folder/a"), b"".join(parts))
+        self.assertEqual(self.refused(self.in_parts, self.s3, "more", parts[1]), "QuotaExceeded")
+
+    def test_an_upload_that_cannot_fit_is_refused_at_once(self):
+        targets = ["/box/a", "/fs/box/a", "/dav/box/a"]
+        eventually(lambda: os.statvfs(self.mnt).f_blocks, "the disks are known")
+        self.assertEqual([self.begin(target, 1 << 55).status for target in targets], [507] * 3)
+        self.command("set", "/ann", "--quota", "2M")
+        self.assertEqual([self.begin(target, 2 * MIB + 1).status for target in targets], [403, 507, 507])
+        eventually(lambda: self.tree() == [], "nothing is left")
+        self.assertEqual([self.begin(target, 2 * MIB).status for target in targets], [100] * 3)
+
+    def test_a_broken_upload_leaves_nothing(self):
+        self.start_s3("survivor")
+        for end in (lambda upload: upload.connection.close(), lambda _: self.gateway.kill()):
+            self.store("a/b/last")
+            upload = self.begin("/box/a/b/c/broken", 9)
+            self.s3.delete_object(Bucket="box", Key="a/b/last")
+            end(upload)
+            eventually(lambda: self.names("ann/box") == [], "the upload is gone, with its folders", LONG_DEADLINE)
+
+
+class Clients(WithUploads):
+    def test_bodies(self):
+        with self.subTest("botocore needs 100 Continue for an empty one too"):
+            upload = self.begin("/box/a", 0)
+            self.assertEqual((upload.status, upload.send(b"")), (100, 200))
+        with self.subTest("in a query, only the checksum of no bytes is ignored"):
+            for checksum, status in (("AAAAAA%3D%3D", 200), ("AAAAAQ%3D%3D", 400)):
+                self.assertEqual(self.ask("PUT", f"/box/a?x-amz-checksum-crc32={checksum}", b"bytes")[0], status)
+            self.assertEqual(self.ask("PUT", "/box/a", b"other", {"x-amz-checksum-crc32": "AAAAAA=="}), (400, "BadDigest"))
+        with self.subTest("a missing one empties nothing"):
+            self.assertEqual((self.begin("/box/a", None).send(b""), self.read("a")), (411, b"bytes"))
+        with self.subTest("without one, curl needs no x-amz-content-sha256"):
+            curl = ["curl", "-s", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3",
+                    "-u", "{access_key}:{secret_key}".format(**self.ann), f"http://127.0.0.1:{self.port}/box/a"]
+            self.assertEqual(subprocess.check_output(curl, timeout=DEADLINE), b"bytes")
+            fields = self.signed("PUT", "/box/a")
+            del fields["X-Amz-Content-SHA256"]
+            self.assertEqual(self.gateway.ask("PUT", "/box/a", b"other", fields, self.port)[0], 400)
+
+    def test_parameters_and_names(self):
+        self.store("a", b"bytes", StorageClass="STANDARD_IA", ExpectedBucketOwner="ann")
+        self.assertEqual(self.refused(self.store, "a", ExpectedBucketOwner="bob"), "AccessDenied")
+        self.assertEqual(self.refused(self.store, "a", StorageClass="GLACIER"), "NotImplemented")
+        self.assertEqual(self.ask("GET", "/box?list-type=2&metadata=true")[0], 200)
+        os.utime(self.box / "a", (0, 1000.75))
+        self.assertEqual(self.s3.list_objects_v2(Bucket="box")["Contents"][0]["LastModified"], self.head("a")["LastModified"])
+        self.assertEqual(self.get("/box/a", Range="bytes=9-")[1]["content-range"], "bytes */5")
+        self.assertEqual(self.refused(self.s3.create_bucket, Bucket="192.168.1.1"), "InvalidBucketName")
+        self.assertEqual([b">box<" in self.get(f"/?bucket-region={one}")[2] for one in ("us-east-1", "far")], [True, False])
+
+        doomed = ["\x01", "%41\ufffe", ".upload-settings-backup1"]
+        for key in (*doomed, "%01", "\x02", "%02"):
+            self.store(key)
+        self.s3.delete_objects(Bucket="box", Delete={"Objects": [{"Key": key} for key in doomed]})
+        self.ask("POST", "/box?delete", b"<Delete><Object><Key>&#x2;</Key></Object><Object><Key>&#37;61</Key></Object></Delete>")
+        self.assertEqual(self.tree(), ["%01", "%02", "a"])
+
+        (self.box / "own").mkdir()
+        self.store("implied/a")
+        self.assertEqual((self.head("own/")["ContentType"], self.refused(self.head, "implied/")), ("application/x-directory", "404"))
+
+    def test_types(self):
+        for name, kind, policy in (("a.JPG", "image/jpeg", None), ("a.html", "text/html", "sandbox"),
+                                   ("a.svg", "image/svg+xml", "sandbox"), ("a.xml", "application/xml", "sandbox"),
+                                   ("a.js", "text/plain", None), ("html", "application/octet-stream", None)):
+            (self.box / name).write_text("<script>")
+            beside_dashboard = [self.gateway.ask("GET", f"/{top}/box/{name}", None, login(self.ann))[1] for top in ("fs", "dav")]
+            for fields in (self.get(f"/box/{name}")[1], *beside_dashboard):
+                self.assertEqual((fields["content-type"], fields.get("content-security-policy"), fields["x-content-type-options"]),
+                                 (kind, policy, "nosniff"))
+            self.assertTrue(all(fields["content-disposition"].startswith("attachment") for fields in beside_dashboard))
+
+        self.store("a.txt", b"packed", ContentType="x/y", ContentEncoding="gzip")
+        self.snapshot("/ann/box", "monday")
+        (self.box / "a.txt").write_text("plain")
+        heads = [self.head(key) for key in ("a.txt", ".snap/monday/a.txt")]
+        self.assertEqual([(head["ContentType"], head.get("ContentEncoding")) for head in heads], [("x/y", None), ("x/y", "gzip")])
+        self.assertIn(b"snapshots", self.gateway.ask("PUT", "/box/.snap", b"", self.signed("PUT", "/box/.snap"), self.port)[2])
+
+    def get(self, target, **headers):
+        return self.gateway.ask("GET", target, None, self.signed("GET", target, headers=headers), self.port)
+
+
+if __name__ == "__main__":
+    alone.main()
