@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "gateway/files/upload.h"
+#include "gateway/s3/store/multipart.h"
 #include "gateway/s3/wire/fault.h"
 #include "gateway/s3/wire/keys.h"
 
@@ -114,7 +115,10 @@ Task<Result<void>> remove_bucket(Tree& tree, std::string name) {
   MENDFS_CO_TRY_VOID(co_await tree.find_changeable(Path(1, name)));
   MENDFS_CO_TRY(std::vector<Leftover> leftovers, co_await leftovers_of(&tree, name));
   for (; !leftovers.empty(); leftovers.pop_back()) {
-    Result<void> removed = co_await tree.remove(path_in(leftovers, leftovers.size() - 1), Condition());
+    const Path path = path_in(leftovers, leftovers.size() - 1);
+    const bool is_upload = leftovers.back().is_folder && path == folder_of_upload(name, path.back());
+    Task<Result<void>> removal = is_upload ? remove_upload_folder(tree, path) : tree.remove(path, Condition());
+    Result<void> removed = co_await std::move(removal);
     if (removed.code() == ErrorCode::NotEmpty) co_return bucket_not_empty();
     if (!removed && removed.code() != ErrorCode::NotFound) co_return removed;
   }

@@ -23,7 +23,8 @@ constexpr std::string_view kKnownFields =
     " optional-object-attributes part-number-marker request-payer sdk-checksum-algorithm signature signedheaders"
     " expected-bucket-owner source-expected-bucket-owner storage-class=glacier_ir storage-class=intelligent_tiering"
     " storage-class=onezone_ia storage-class=reduced_redundancy storage-class=standard_ia"
-    " storage-class=standard tagging tagging-directive=copy tagging-directive=replace te trailer user-agent ";
+    " storage-class=standard tagging tagging-directive=access tagging-directive=copy"
+    " tagging-directive=replace te trailer user-agent ";
 
 bool is_known_field(const std::string& word) {
   return word.find(' ') == std::string::npos && kKnownFields.find(" " + word + " ") != std::string_view::npos;

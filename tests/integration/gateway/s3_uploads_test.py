@@ -94,6 +94,13 @@ class Uploads(WithUploads):
         bob.complete_multipart_upload(**his)
         self.assertEqual(self.tree(), ["hers", "his", "his/a", "shared"])
 
+        self.box.parent.chmod(0o777)
+        self.s3.create_bucket(Bucket="ours")
+        os.setxattr(self.box.parent / "ours", acls.ACCESS, acls.acl(
+            (acls.OWNER, 7), (acls.USER, 7, 2345), (acls.OWNING_GROUP, 0), (acls.MASK, 7), (acls.OTHERS, 0)))
+        bob.create_multipart_upload(Bucket="ours", Key="abandoned")
+        bob.delete_bucket(Bucket="ours")
+
     def test_an_upload_in_parts_needs_its_quota_once(self):
         self.store("inner/")
         self.command("set", "/ann", "--quota", "8M")
@@ -148,6 +155,7 @@ class Clients(WithUploads):
         self.assertEqual(self.refused(self.store, "a", ExpectedBucketOwner="bob"), "AccessDenied")
         self.assertEqual(self.refused(self.store, "a", StorageClass="GLACIER"), "NotImplemented")
         self.assertEqual(self.ask("GET", "/box?list-type=2&metadata=true")[0], 200)
+        self.assertEqual(self.ask("GET", "/box/a", headers={"x-amz-tagging-directive": "ACCESS"})[0], 200)
         os.utime(self.box / "a", (0, 1000.75))
         self.assertEqual(self.s3.list_objects_v2(Bucket="box")["Contents"][0]["LastModified"], self.head("a")["LastModified"])
         self.assertEqual(self.get("/box/a", Range="bytes=9-")[1]["content-range"], "bytes */5")
