@@ -167,7 +167,7 @@ mendfs_library(log metaserver/log DEPENDS mendfs_env mendfs_block)
 mendfs_library(raft metaserver/raft DEPENDS mendfs_protocol mendfs_log)
 # Of it, only the .cpp files of migrate may include the client: scripts/lint checks that.
 mendfs_library(metaservice metaserver
-  LAYERS group commit cluster placement recovery sessions undo census migrate snapshots health api service
+  LAYERS group commit cluster placement recovery rescue sessions undo census migrate snapshots health api service
   DEPENDS mendfs_namespace mendfs_raft mendfs_log mendfs_client)
 mendfs_library(store dataserver/store LAYERS format tables DEPENDS mendfs_protocol)
 mendfs_library(replication dataserver/replication LAYERS base repair primary DEPENDS mendfs_store)

@@ -35,8 +35,9 @@ Error kept_for_other(const Reservation& reservation, Time now) {
 Error belongs_to_other(const store::Superblock& superblock) {
   return refused(fmt::format(
       "this dataserver belongs to another filesystem (cluster {}), whose metaserver was at {}. Keep its directory: it "
-      "may have the only copy of the files. Start that metaserver with its old directory, or restore an export: see "
-      "\"Restore on a new disk\" in backup.md",
+      "may have the only copy of the files. Start that metaserver with its old directory, or, if that is lost, use "
+      "\"mend checkpoint restore --from-dataservers\": see "
+      "\"Restore from the dataservers\" in backup.md",
       to_string(superblock.cluster), superblock.leader.address));
 }
 

@@ -12,6 +12,7 @@
 #include "protocol/common/timing.h"
 #include "protocol/control/check_blocks.h"
 #include "protocol/control/control_call.h"
+#include "protocol/control/rescue.h"
 #include "protocol/meta/metaservers.h"
 #include "rpc/client.h"
 
@@ -42,7 +43,9 @@ bool may_be_passed_on(const std::string& method) {
          method == protocol::ExtentsRequest::kMethod || method == protocol::KnownCutsRequest::kMethod ||
          method == protocol::KnownRingRequest::kMethod || method == protocol::SettleRingRequest::kMethod ||
          method == protocol::SurveyRequest::kMethod || method == protocol::DeadRequest::kMethod ||
-         method == protocol::CheckRequest::kMethod || method == protocol::MergePieceRequest::kMethod;
+         method == protocol::CheckRequest::kMethod || method == protocol::MergePieceRequest::kMethod ||
+         method == protocol::ListRescueRequest::kMethod || method == protocol::AppendRescueRequest::kMethod ||
+         method == protocol::FillRescueRequest::kMethod || method == protocol::DropRescueRequest::kMethod;
 }
 
 /// A dataserver that is being rebuilt may lack all blocks of a file, so its survey would miss that file.

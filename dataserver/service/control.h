@@ -49,6 +49,7 @@ class Control {
   void add_methods(rpc::MethodTable& table);
 
   const OwnLine& line() const { return settings_.line; }
+  const StorePlace& place() const { return settings_.place; }
   /// When the metaserver called last, if it has.
   std::optional<Time> heard() const { return heard_; }
 

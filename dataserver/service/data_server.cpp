@@ -14,6 +14,7 @@
 #include "dataserver/service/event_methods.h"
 #include "dataserver/service/metrics.h"
 #include "dataserver/service/node_methods.h"
+#include "dataserver/service/rescue_methods.h"
 #include "dataserver/service/scrubber.h"
 #include "env/future.h"
 #include "protocol/block/serve.h"
@@ -39,13 +40,16 @@ struct Service {
         block_methods(env, *store, replica),
         check_methods(env.loop, *store, replica),
         event_methods(env, replica, calls),
+        rescue_methods(env, *store),
         scrubber(env, *store, replica, scrub) {
     control.add_methods(table);
     node_methods.add_methods(table);
     block_methods.add_methods(table);
     check_methods.add_methods(table);
     event_methods.add_methods(table);
+    rescue_methods.add_methods(table);
     scrubber.add_methods(table);
+    scrubber.after_pass([this, rate = scrub.bytes_per_second] { rescue_methods.scrub(rate); });
     scope.spawn(stop_with_store(std::move(fail)));
   }
 
@@ -66,9 +70,12 @@ struct Service {
   BlockMethods block_methods;
   CheckMethods check_methods;
   EventMethods event_methods;
+  RescueMethods rescue_methods;
   Scrubber scrubber;
   Scope scope;
 };
+
+HttpReply starting_reply() { return {503, "text/plain", "the store is being opened\n"}; }
 
 HttpReply stopped_reply() {
   return {503, "text/plain", "taken out by node.stop: node.start takes it in again\n", Reason::TakenOut};
@@ -111,7 +118,7 @@ class DataServer::Parts final : public ConnectionHandler, public GuestHandler {
 
 Task<HttpReply> DataServer::Parts::on_guest(HttpRequest request, Rights rights) {
   if (is_stopped) co_return co_await answer_stopped(std::move(request), rights);
-  if (!service) co_return text_reply(503, "the store is being opened\n");
+  if (!service) co_return starting_reply();
   if (request.target == "/health" || request.target == "/ready") {
     // One that waits for a metaserver is ready: the first mount can adopt it.
     const bool is_good = request.target == "/health" || !has_left(service->store->superblock());
@@ -201,7 +208,7 @@ Task<Result<void>> DataServer::Parts::open() {
                    static_cast<std::uint32_t>(options.addresses.size())};
   settings.self = options.addresses.at(options.index);
   settings.metaservers = options.metaservers;
-  settings.place = {options.location, options.full_directory, options.allows_unmounted};
+  settings.place = {options.location, options.full_directory, options.allows_unmounted, options.unit};
   MENDFS_CO_TRY_VOID(check_store(store->superblock(), settings.line, options.directory));
 
   std::function<void(Error)> fail = [promise = failure.first](Error error) { promise.set(std::move(error)); };
@@ -216,6 +223,7 @@ Task<Result<void>> DataServer::Parts::open() {
   service->store->forget_recovery();
   service->control.start();
   service->event_methods.start();
+  service->rescue_methods.start();
   service->scrubber.start();
   co_return Result<void>();
 }

@@ -39,6 +39,7 @@ struct DataServerOptions {
   Location location;
   std::string full_directory;     // absolute, without links
   bool allows_unmounted = false;  // missing_disk.h
+  std::string unit;               // of systemd, that it runs as; empty: none
   store::StoreOptions store;
   ScrubOptions scrub;
 };

@@ -14,6 +14,7 @@ struct StorePlace {
   Location location;
   std::string directory;  // absolute, without links
   bool allows_unmounted = false;
+  std::string unit = {};  // of systemd; empty: none
 };
 
 /// Fails with Refused, and says how to go on, if the store of `generation` would take the place of one on a disk that

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "rpc/answer.h"
 
 namespace mendfs::dataserver {
@@ -66,6 +67,9 @@ answers::DataserverIdentity NodeMethods::identity_struct() const {
   members.slot_count = control_.line().slot_count;
   members.generation = to_string(superblock.generation);
   members.adopted = superblock.adopted;
+  const StorePlace& place = control_.place();
+  if (!place.directory.empty()) members.directory = as_one_line(place.directory);
+  if (!place.unit.empty()) members.unit = place.unit;
   if (!superblock.adopted) return members;
   answers::Membership& membership = members.membership.emplace();
   membership.cluster = to_string(superblock.cluster);

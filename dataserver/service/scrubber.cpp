@@ -84,6 +84,7 @@ Task<void> Scrubber::run() {
     is_reading_ = true;
     const Result<void> done = co_await scrub();
     pass_.is_running = is_reading_ = false;
+    after_pass_();
     ended_ = env_.loop.now();
     next = ended_ + (done.ok() ? options_.every : std::min(options_.first, options_.every));
     unchecked_ = done.ok() ? what_is_lacking() : done.error().message;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <vector>
@@ -26,6 +27,8 @@ class Scrubber {
 
   /// Passes begin by themselves from now on.
   void start();
+  /// `rest` is called after each pass, for what else lies on the disk.
+  void after_pass(std::function<void()> rest) { after_pass_ = std::move(rest); }
   void add_methods(rpc::MethodTable& table);
   /// Since all was read, or since the first start.
   Duration age() const;
@@ -47,6 +50,7 @@ class Scrubber {
   store::BlockStore& store_;
   replication::Replica& replica_;
   ScrubOptions options_;
+  std::function<void()> after_pass_ = [] {};
   ScrubRecord pass_;
   // Since this process has started:
   bool is_reading_ = false;  // a pass that was interrupted runs too, but waits at first

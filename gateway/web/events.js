@@ -17,7 +17,8 @@ function finder(event, status) {
 
 const SUBJECTS = { emptied: "all files", "expired early": "the trash", orphans: "/lost+found" };
 function fileOf(event, paths) {
-  const name = SUBJECTS[event.what] ?? (event.kept_in ? event.path : paths[event.inode]) ?? `file ${event.inode}`;
+  const name = SUBJECTS[event.what] ?? (event.kept_in ? event.path : paths[event.inode])
+    ?? `a file that was deleted or not found (inode ${event.inode})`;
   return { trash: `${name} in the trash`, past: `an earlier state of ${name}` }[event.kept_in] ?? name;
 }
 

@@ -44,7 +44,8 @@ function disk(slot, isKnown) {
     el("span", {}, serverName(slot)),
     el("span", { class: "number" }, slot.total_bytes > 0 && `${Math.floor(usedPart(slot) * 100)} %`),
     bar(usedPart(slot), `Space that is used on ${serverName(slot)}`),
-    el("span", { class: "more" }, !isKnown || level === "good" ? room : isAway(slot) ? text || word : `${text || word}; ${room}`));
+    el("span", { class: "more" }, !isKnown || level === "good" ? room : isAway(slot) ? text || word : `${text || word}; ${room}`),
+    slot.directory && el("span", { class: "more place" }, [slot.directory, slot.unit].filter(Boolean).join(", ")));
 }
 
 function hostCard({ rack, host, slots }, isKnown) {

@@ -92,8 +92,10 @@ function metaservers(status, checkpoints, refresh) {
       return el("li", { class: isWrong ? "bad" : one.votes ? "good" : "busy" },
         el("span", { class: "dot" }), el("span", { class: "name" }, one.address), el("span", { class: "role" }, role));
     })),
+    status.rescue && el("p", { class: "more" }, status.rescue.dataservers.length === 0 ? "No disk has a current rescue copy"
+      : `Rescue copy on ${plural(status.rescue.dataservers.length, "disk")}`),
     checkpoints && el("div", { class: "foot" },
-      el("span", { class: "more" }, newest ? `Last checkpoint: ${time(timeOfCheckpoint(newest))}` : "The leader has none yet"),
+      el("span", { class: "more" }, newest ? `Last checkpoint: ${time(timeOfCheckpoint(newest))}` : "The leader has no checkpoint yet"),
       checkpointButton(refresh)));
 }
 

@@ -51,6 +51,8 @@ function server(slot, refresh) {
       `${bytes(slot.free_bytes ?? 0)} free of ${bytes(slot.total_bytes ?? 0)}`),
     pairs([
       ["Address", slot.address],
+      slot.directory && ["Folder", slot.directory],
+      slot.unit && ["Unit", slot.unit],
       slot.stored_bytes !== undefined && ["Stored", bytes(slot.stored_bytes)],
       slot.volatile && ["Store", "volatile: a restart empties it"],
       ["Blocks", count(slot.blocks)],

@@ -71,6 +71,8 @@ struct Dataserver {
   std::string address;
   std::string host;
   std::string rack;
+  std::optional<std::string> directory;  // of its store; or where its disk was mounted, if no more is known
+  std::optional<std::string> unit;       // of systemd
   std::string generation;
   std::string state;  // up, rebuilding or down
   std::int64_t since_ms = 0;
@@ -104,6 +106,8 @@ struct Dataserver {
     v("address", address);
     v("host", host);
     v("rack", rack);
+    v("directory", directory);
+    v("unit", unit);
     v("generation", generation);
     v("state", state);
     v("since_ms", since_ms);
@@ -223,6 +227,20 @@ struct SnapshotsStatus {
   }
 };
 
+/// The copies of the metadata on dataservers.
+struct RescueStatus {
+  std::vector<std::uint32_t> dataservers;  // that answer, and have a current one
+  std::uint64_t behind_seconds = 0;        // the best one lacks the changes of so long, as far as this leader knows
+  std::optional<std::string> trouble;      // why some dataserver takes none
+
+  template <class V>
+  void fields(V& v) {
+    v("dataservers", dataservers);
+    v("behind_seconds", behind_seconds);
+    v("trouble", trouble);
+  }
+};
+
 struct JobStatus {
   std::string name;
   std::string waits_for;             // empty while it works, has nothing to do, or rests in read-only mode
@@ -283,6 +301,7 @@ struct ClusterStatus {
   TrashStatus trash;
   std::optional<SnapshotsStatus> snapshots;    // 1.0.0 does not tell
   std::optional<std::vector<JobStatus>> jobs;  // nor this
+  std::optional<RescueStatus> rescue;          // from level 18 on
   std::uint64_t sizes_pending = 0;
   std::uint64_t cuts_pending = 0;
   std::uint64_t epoch = 0;
@@ -310,6 +329,7 @@ struct ClusterStatus {
     v("trash", trash);
     v("snapshots", snapshots);
     v("jobs", jobs);
+    v("rescue", rescue);
     v("sizes_pending", sizes_pending);
     v("cuts_pending", cuts_pending);
     v("epoch", epoch);

@@ -55,6 +55,10 @@ void refresh(Dataserver& server, const DataserverStatus& now) {
   store.free_bytes = now.free_bytes;
   store.total_bytes = now.total_bytes;
   server.store = store;
+  if (now.identity.directory) {
+    server.directory = now.identity.directory;
+    server.unit = now.identity.unit;
+  }
   server.own = {now.blocks_found_damaged, now.blocks_not_mended, now.uptime_seconds, now.ranges};
   server.blocked.reset();
   if (now.writes_blocked == 0) return;

@@ -3,14 +3,17 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <ctime>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "answers/group.h"
+#include "answers/rescue.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
 #include "mend/cluster/new_start.h"
+#include "mend/cluster/rescue.h"
 
 namespace mendfs::mend {
 namespace {
@@ -82,6 +85,40 @@ Task<Outcome> restore(Servers* servers, std::string name) {
   co_return Outcome{};
 }
 
+struct RestoreOptions {
+  std::string name;
+  std::vector<Address> dataservers;
+  std::string until;
+};
+
+/// Reads a local time as mend prints it. Returns the last nanosecond of that second.
+std::optional<std::int64_t> end_of_second(const std::string& text) {
+  std::tm parts{};
+  parts.tm_isdst = -1;
+  const char* rest = ::strptime(text.c_str(), "%Y-%m-%d %H:%M:%S", &parts);
+  const std::time_t seconds = rest != nullptr && *rest == 0 ? std::mktime(&parts) : -1;
+  if (seconds < 0 || seconds >= INT64_MAX / 1'000'000'000) return std::nullopt;
+  return seconds * 1'000'000'000 + 999'999'999;
+}
+
+Task<Result<void>> rescue(Servers* servers, RestoreOptions options) {
+  // Of those that this host knows, only one may run.
+  MENDFS_CO_TRY(const auto found,
+                rpc::from_answer<answers::RescueProgress>(co_await servers->ask("checkpoint.rescue_status")));
+  MENDFS_CO_TRY(const Address metaserver, parse_address(found.metaserver));
+  MENDFS_CO_TRY_VOID(
+      co_await begin_restore_from_dataservers(servers, metaserver, options.dataservers, end_of_second(options.until)));
+  MENDFS_CO_TRY_VOID(co_await await_restore_from_dataservers(servers, metaserver));
+  co_return co_await print_gone(servers);
+}
+
+Task<Outcome> restore_as_asked(Servers* servers, RestoreOptions options) {
+  if (options.dataservers.empty()) co_return co_await restore(servers, options.name);
+  const Result<void> done = co_await rescue(servers, std::move(options));
+  if (!done.ok()) co_return complain(done.error());
+  co_return Outcome{};
+}
+
 }  // namespace
 
 void add_checkpoint(CLI::App& app, Choice& choice) {
@@ -94,18 +131,29 @@ void add_checkpoint(CLI::App& app, Choice& choice) {
               "one metaserver, which is named.",
               choice)
       .callback([&choice] { choice.run = [](Servers& servers) { return list(&servers); }; });
-  auto name = std::make_shared<std::string>();
+  auto options = std::make_shared<RestoreOptions>();
   CLI::App& back =
       add_command(group, "restore",
                   "Restarts the metaserver from a checkpoint. All later changes of names are lost, but a "
                   "checkpoint of them is made first: its name is printed, and restoring it is the way back. Prints "
                   "the paths of files whose data is gone, since they were deleted later.",
                   choice);
-  back.add_option(
-          "name", *name,
-          "As \"mend checkpoint list\" shows it, or that of an export in the metaserver's folder \"checkpoints\"")
-      ->required();
-  back.callback([name, &choice] { choice.run = [name](Servers& servers) { return restore(&servers, *name); }; });
+  CLI::App& source = *back.add_option_group("What to restore")->require_option(1);
+  source.add_option(
+      "name", options->name,
+      "As \"mend checkpoint list\" shows it, or that of an export in the metaserver's folder \"checkpoints\"");
+  CLI::Option* from =
+      cli::add_address_list(source, "--from-dataservers", options->dataservers,
+                            "In place of a name, if all metaservers have lost their disks: a blank one takes the "
+                            "newest rescue copy. Name one dataserver, which knows the others");
+  back.add_option("--until", options->until,
+                  "Leave out the changes after this local time, as in \"2026-01-31 12:00:00\"")
+      ->type_name("TIME")
+      ->needs(from)
+      ->check([](const std::string& text) { return end_of_second(text) ? "" : "write it as \"2026-01-31 12:00:00\""; });
+  back.callback([options, &choice] {
+    choice.run = [options](Servers& servers) { return restore_as_asked(&servers, *options); };
+  });
   add_checkpoint_accept(group, choice);
   add_checkpoint_file(group, choice);
 }

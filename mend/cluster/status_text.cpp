@@ -57,6 +57,8 @@ std::string describe_slot(const answers::Dataserver& slot, bool is_detailed) {
                                      grouped(slot.figures().blocks_mended))
                        : "; ";
   lines += describe_disks({slot}) + (slot.is_volatile ? ", volatile\n" : "\n");
+  if (slot.directory && (is_detailed || slot.is_down()))
+    lines += fmt::format("             in {}{}\n", *slot.directory, slot.unit ? ", unit " + *slot.unit : "");
   if (const std::optional<answers::BlockedWrites>& blocked = slot.blocked) {
     lines += fmt::format("             {} blocked on dataserver {} for {}\n",
                          count_of(blocked->writes_blocked, "write", "writes"), blocked->blocked_on,
@@ -120,6 +122,15 @@ std::string describe_held_space(const answers::SnapshotsStatus& snapshots) {
     lines +=
         fmt::format("             deleting {} of {} frees about {}\n", one.name, one.path, bytes_text(one.frees_bytes));
   return lines;
+}
+
+std::string describe_rescue(const answers::RescueStatus& rescue) {
+  const std::string behind = duration(static_cast<double>(rescue.behind_seconds));
+  if (rescue.dataservers.empty())
+    return fmt::format("metadata     no current rescue copy for {}{}\n", behind,
+                       rescue.trouble ? " (" + *rescue.trouble + ")" : "");
+  return fmt::format("metadata     rescue copy on {} ({}), {} behind\n",
+                     count_of(rescue.dataservers.size(), "disk", "disks"), fmt::join(rescue.dataservers, ", "), behind);
 }
 
 /// Ranges of which there are not as many complete copies as there should be.
@@ -190,6 +201,7 @@ std::string describe(const std::string& metaserver, const answers::StatusReport&
     lines += fmt::format("copies: {} of {} placement groups have fewer than they should\n", count, lists.size());
   if (!status.lost_ranges.empty())
     lines += fmt::format("once given up as lost: the placement groups {}\n", fmt::join(status.lost_ranges, ", "));
+  if (status.rescue) lines += describe_rescue(*status.rescue);
   lines += describe_trash_reach(status.trash, status.time_ns);
   if (status.snapshots) lines += describe_held_space(*status.snapshots);
   if (status.upgrade) lines += describe_upgrade_briefly(*status.upgrade);

@@ -89,6 +89,9 @@ answers::Dataserver AdminMethods::describe_slot(Slot slot, const RingState& ring
   if (left > 0 && rate > 0) out.eta_s = left / rate;
   out.no_source = no_source;
   out.rack = record.location.rack;
+  DiskNames::Names names = health_.disk_names().of(slot, ring);
+  out.directory = std::move(names.directory);
+  out.unit = std::move(names.unit);
   out.is_volatile = record.location.is_volatile;
   out.leaving = ring.leaving.contains(slot);
   out.term = record.confirmed_term;
@@ -156,6 +159,7 @@ Result<answers::ClusterStatus> AdminMethods::describe_ring() {
   MENDFS_TRY(const TrashReach reach, trash_reach(leading_.names, leading_.map, leading_.loop.wall_now()));
   MENDFS_TRY(out.trash, describe_trash(leading_.names, reach));
   MENDFS_TRY(out.snapshots, health_.describe_snapshots());
+  out.rescue = health_.describe_rescue();
   out.jobs = leading_.jobs.states();
   out.sizes_pending = sizes.size();
   out.cuts_pending = cuts_.pending_count();

@@ -12,8 +12,6 @@
 namespace mendfs::metaserver {
 namespace {
 
-/// A piece of this size holds the loop for some milliseconds.
-constexpr std::size_t kExportPieceSize = 128u << 10;
 /// As long as there is a view, the store keeps what is overwritten.
 constexpr auto kExportIdleMax = std::chrono::minutes(1);
 constexpr std::size_t kExportsMax = 8;
@@ -36,21 +34,9 @@ void ExportMethods::add_to(rpc::MethodTable& methods) {
 }
 
 Task<Result<rpc::Value>> ExportMethods::begin() {
-  // Outdated names would bear the time of now, and take the place of the export that is needed.
-  MENDFS_CO_TRY_VOID(leading_.read_only.check());
-  MENDFS_CO_TRY(const std::optional<ClusterRecord> cluster, leading_.names.cluster());
-  if (!cluster)
-    co_return Error{ErrorCode::NotFound, "this metaserver has no names yet: its first mount makes the filesystem"};
-  protocol::ExportHead head;
-  head.cluster = cluster->cluster;
-  head.time = leading_.loop.wall_now();
-  head.index = leading_.member.applied();
-  MENDFS_CO_TRY(head.inode_count, leading_.names.inode_count());
   Export begun;
-  MENDFS_CO_TRY(begun.view, leading_.member.view_state());
-  begun.bytes = begun.writer.begin(head);
-  // The export must have no change that a power cut could take back.
-  MENDFS_CO_TRY_VOID(co_await leading_.member.sync(head.index));
+  MENDFS_CO_TRY(begun.source, co_await StateExport::begin(leading_));
+  leading_.env.log.info("the metadata is exported index={}", begun.source->head().index);
   // Exports whose callers were killed must not keep a new one out.
   const auto last_asked = [](const auto& entry) { return entry.second->asked; };
   if (exports_.size() >= kExportsMax) exports_.erase(std::ranges::min_element(exports_, std::less<>(), last_asked));
@@ -58,7 +44,6 @@ Task<Result<rpc::Value>> ExportMethods::begin() {
   begun.asked = leading_.loop.now();
   exports_.emplace(id, std::make_shared<Export>(std::move(begun)));
   scope_.spawn(forget_when_idle(id));
-  leading_.env.log.info("the metadata is exported index={}", head.index);
   co_return rpc::Value(id);
 }
 
@@ -78,21 +63,17 @@ Task<Result<rpc::Value>> ExportMethods::read(std::vector<rpc::Value> parameters)
     co_return Error{ErrorCode::InvalidArgument, "an export is read in order: go on behind the bytes that you have"};
   out.asked = leading_.loop.now();
   out.bytes.erase(0, offset - std::exchange(out.offset, offset));
-  if (out.view && out.bytes.size() < kExportPieceSize) {
-    const Result<protocol::StatePiece> piece = co_await out.view->read_piece(out.next_key, kExportPieceSize);
+  if (!out.source->is_done() && out.bytes.size() < StateExport::kPieceSize) {
+    const Result<std::string> piece = co_await out.source->next();
     if (!piece.ok()) {
       exports_.erase(id);
       co_return piece.error();
     }
-    out.bytes += out.writer.add(*piece);
-    if (out.next_key.empty()) {
-      out.bytes += out.writer.end();
-      out.view.reset();
-    }
+    out.bytes += *piece;
   }
-  rpc::Bytes bytes{out.bytes.substr(0, 2 * kExportPieceSize)};
+  rpc::Bytes bytes{out.bytes.substr(0, 2 * StateExport::kPieceSize)};
   answers::ExportPiece answer;
-  answer.is_last = !out.view && bytes.bytes.size() == out.bytes.size();
+  answer.is_last = out.source->is_done() && bytes.bytes.size() == out.bytes.size();
   answer.bytes = std::move(bytes);
   co_return rpc::to_value(answer);
 }

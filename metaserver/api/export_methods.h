@@ -11,7 +11,7 @@
 #include "env/mutex.h"
 #include "env/task.h"
 #include "metaserver/cluster/leading.h"
-#include "protocol/control/export_file.h"
+#include "metaserver/rescue/state_export.h"
 #include "rpc/method_table.h"
 
 namespace mendfs::metaserver {
@@ -26,9 +26,7 @@ class ExportMethods {
  private:
   struct Export {
     Time asked{};
-    std::unique_ptr<ColdView> view;  // null: all of it has been read
-    std::string next_key;
-    protocol::ExportWriter writer;
+    std::unique_ptr<StateExport> source;
     std::uint64_t offset = 0;  // of `bytes` in the file
     std::string bytes;         // that the caller may not have yet
   };

@@ -42,6 +42,8 @@ Health::Dataserver health_of(Slot slot, const RingState& ring, const SlotView& v
   server.host = std::move(host);
   server.is_volatile = record.location.is_volatile;
   if (view.waits_for_disk) server.disk_trouble = view.trouble;
+  server.is_starting = !view.reachable && view.is_starting;
+  if (!view.reachable && view.is_another) server.refusal = view.trouble;
   if (!view.reachable) return server;
   if (view.last->boot != Uuid{}) server.boot = to_string(view.last->boot);
   for (const protocol::RangeProgress& progress : view.last->ranges) {
@@ -163,6 +165,8 @@ Result<Health> HealthMethods::gather() {
   if (const std::optional<SnapshotBytes>& held = snapshots_.held()) found.held_by_snapshots = held->total;
   found.space_missing = drain_space_missing(*ring);
   MENDFS_TRY(const TrashReach trash, trash_reach(leading_.names, leading_.map, leading_.loop.wall_now()));
+  found.rescue = rescue_.status();
+  found.is_set_up_by_join = disk_names_.are_set_up_by_join();
   found.jobs = leading_.jobs.states();
   found.is_trash_short = trash.is_short();
   found.crowded = trash.crowded;
@@ -171,6 +175,9 @@ Result<Health> HealthMethods::gather() {
   for (Slot slot = 0; slot < ring->slots.size(); ++slot) {
     if (ring->cluster.addresses[slot].empty()) continue;
     found.dataservers.push_back(health_of(slot, *ring, watch.view(slot), hosts[slot]));
+    const DiskNames::Names names = disk_names_.of(slot, *ring);
+    found.dataservers.back().directory = names.directory.value_or("");
+    found.dataservers.back().unit = names.unit.value_or("");
     if (const std::optional<Duration> rest = holders_.rest_left(slot); rest && !ring->leaving.contains(slot))
       found.dataservers.back().rest_seconds = static_cast<std::uint64_t>(*rest / std::chrono::seconds(1)) + 1;
   }

@@ -11,10 +11,12 @@
 #include "metaserver/commit/restore_gate.h"
 #include "metaserver/health/block_paths.h"
 #include "metaserver/health/damage_survey.h"
+#include "metaserver/health/disk_names.h"
 #include "metaserver/health/verdict.h"
 #include "metaserver/namespace/tree_walk.h"
 #include "metaserver/placement/holder_keeper.h"
 #include "metaserver/placement/plan_options.h"
+#include "metaserver/rescue/rescue_copier.h"
 #include "metaserver/snapshots/snapshot_space.h"
 #include "rpc/method_table.h"
 
@@ -23,12 +25,14 @@ namespace mendfs::metaserver {
 class HealthMethods {
  public:
   HealthMethods(Leading& leading, const RestoreGate& gate, const PlanOptions& plan, const HolderKeeper& holders,
-                SnapshotSpace& snapshots)
+                SnapshotSpace& snapshots, const RescueCopier& rescue)
       : leading_(leading),
         gate_(gate),
         plan_(plan),
         holders_(holders),
         snapshots_(snapshots),
+        rescue_(rescue),
+        disk_names_(leading),
         survey_(leading),
         block_paths_(leading) {}
 
@@ -38,6 +42,8 @@ class HealthMethods {
   /// Returns the bytes that the other dataservers lack for what those hold that are being emptied, rounded up to a MiB.
   std::uint64_t drain_space_missing(const RingState& ring) const;
   Result<answers::SnapshotsStatus> describe_snapshots() { return snapshots_.describe(); }
+  std::optional<answers::RescueStatus> describe_rescue() const { return rescue_.status(); }
+  const DiskNames& disk_names() const { return disk_names_; }
 
  private:
   using Parameters = std::vector<rpc::Value>;
@@ -55,6 +61,8 @@ class HealthMethods {
   const PlanOptions plan_;
   const HolderKeeper& holders_;
   SnapshotSpace& snapshots_;
+  const RescueCopier& rescue_;
+  DiskNames disk_names_;
   DamageSurvey survey_;
   BlockPaths block_paths_;
   std::map<std::uint64_t, TreeWalk> walks_;  // of ns.damaged, between two pages

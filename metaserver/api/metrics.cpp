@@ -54,6 +54,14 @@ std::uint64_t under_replicated(const std::vector<answers::Dataserver>& slots) {
   return count;
 }
 
+void tell_of_rescue(MetricsText& text, const std::string& prefix, const answers::RescueStatus& rescue) {
+  text.tell(prefix + "rescue_copies", "gauge", "Dataservers that have a current copy of the metadata.",
+            static_cast<double>(rescue.dataservers.size()));
+  text.tell(prefix + "rescue_behind_seconds", "gauge",
+            "For how long no dataserver has had all changes of the metadata.",
+            static_cast<double>(rescue.behind_seconds));
+}
+
 void tell_of_snapshots(MetricsText& text, const std::string& prefix, const answers::SnapshotsStatus& snapshots) {
   text.tell(prefix + "snapshots", "gauge", "Snapshots of all folders.", static_cast<double>(snapshots.count));
   if (!snapshots.bytes) return;
@@ -87,6 +95,7 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
             static_cast<double>(status.trash.bytes));
   text.tell(prefix + "trash_is_short", "gauge", "Whether the trash reaches back less far than was set.",
             status.trash.is_short);
+  if (status.rescue) tell_of_rescue(text, prefix, *status.rescue);
   if (status.snapshots) tell_of_snapshots(text, prefix, *status.snapshots);
   text.begin(prefix + "job_waiting_seconds", "gauge", "For how long a job has waited: mend status says why.");
   for (const answers::JobStatus& job : status.jobs.value_or(std::vector<answers::JobStatus>()))

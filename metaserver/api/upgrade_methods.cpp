@@ -164,7 +164,7 @@ Task<Result<rpc::Value>> UpgradeMethods::status() {
   MENDFS_CO_TRY(const UpgradeState state, co_await survey());
   MENDFS_CO_TRY(const answers::Verdict verdict, co_await health_.verdict(kVerdictWaitSeconds));
   std::string why_wait = state.why_to_wait();
-  if (why_wait.empty() && !verdict.is_well) why_wait = verdict.headline;
+  if (why_wait.empty()) why_wait = why_not_to_restart(verdict);
   const bool has_next = state.next_level() > state.level;
   const Result<void> may_finish = has_next ? state.check_finish(false) : Result<void>();
   answers::UpgradeStatus out;

@@ -77,9 +77,9 @@ Result<void> check_candidates(const std::vector<Candidate>& candidates) {
   for (const Candidate& candidate : candidates) {
     if (candidate.identity && !candidate.identity->blank)
       return refused_ring(
-          fmt::format("dataserver {} belongs to another filesystem (cluster {}), and this metaserver is new. Keep "
-                      "the dataserver's directory. Start the metaserver with its old directory, or restore an export: "
-                      "see \"Restore on a new disk\" in backup.md",
+          fmt::format("dataserver {0} belongs to another filesystem (cluster {1}), and this metaserver is new. Keep "
+                      "the dataserver's directory. Start the metaserver with its old directory, or, if that is lost, "
+                      "type: mend checkpoint restore --from-dataservers {0}",
                       candidate.address, to_string(candidate.identity->cluster)));
   }
   if (!missing.empty())

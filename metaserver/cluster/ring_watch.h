@@ -53,6 +53,8 @@ struct SlotView {
   Time since{};                 // of that
   bool refuses = false;         // its machine says that nobody listens at its port
   bool is_taken_out = false;    // by node.stop
+  bool is_starting = false;     // it is opening its store
+  bool is_another = false;      // a dataserver runs at its address, and refuses to be this one
   bool waits_for_disk = false;  // it says so in place of an answer
   Time answered{};              // the last answer came then, or to a metaserver before this one, at the latest
   std::optional<protocol::HeartbeatReply> last;

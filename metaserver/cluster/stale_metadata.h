@@ -12,7 +12,8 @@ namespace mendfs::metaserver {
 
 /// This is the end of a message that says that the metadata is older than the data.
 constexpr const char* kOldMetadataAdvice =
-    "Start it with a newer directory if there is one. Else restore this one: remove other metaservers (mend meta "
+    "Start it with a newer directory if there is one, or with none: see \"Restore from the dataservers\" in backup.md. "
+    "Else restore this one: remove other metaservers (mend meta "
     "remove), stop this one, write - into the "
     "file restore in its directory, and start it. Only if not all dataservers can answer: ring.accept_old_metadata";
 

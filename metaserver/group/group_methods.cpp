@@ -69,6 +69,7 @@ void GroupMethods::add_to(rpc::MethodTable& methods) {
 }
 
 std::string GroupMethods::who_leads() const {
+  if (member_.group().is_zero() && !member_.rescue_news().empty()) return member_.rescue_news();
   const raft::Replica* replica = member_.replica();
   const bool is_lost = member_.standing().leader.is_zero() && raft::find_survivor(met_) != nullptr;
   if (is_lost) return "no metaserver leads: " + why_no_leader();
@@ -84,6 +85,7 @@ std::string GroupMethods::who_leads() const {
 
 /// Requires: there is a replica, or a survivor.
 std::string GroupMethods::why_no_leader() const {
+  if (member_.group().is_zero() && !member_.rescue_news().empty()) return member_.rescue_news();
   if (const raft::Introduction* survivor = raft::find_survivor(met_))
     return fmt::format(
         "most directories of the group are empty, or in another place than before (host name, machine or path). Unless "
@@ -93,7 +95,8 @@ std::string GroupMethods::why_no_leader() const {
     return fmt::format(
         "the directory of the metaserver at {0} is blank, and its host belongs to the filesystem {1}. It waits until "
         "a leader adds it (mend meta add {0}). Start the metaservers that have the metadata, and mount their disks. If "
-        "all have lost it, restore an export: see \"Restore on a new disk\" in backup.md. Keep the directories of "
+        "all have lost it, use \"mend checkpoint restore --from-dataservers\": see \"Restore from the dataservers\" in "
+        "backup.md. Keep the directories of "
         "the dataservers: they have the only copy of the files",
         member_.introduce().address, filesystem);
   if (const std::string place = member_.former_place(); !place.empty())

@@ -31,6 +31,11 @@ Task<void> GroupNews::look() {
 Task<std::string> GroupNews::news() {
   // Whoever leads, or waits for the founders, says so itself.
   if (member_.replica() == nullptr || member_.standing().leads) co_return std::string();
+  // Most such are spares. If no metaserver leads, `mend status` and the mounts name the restore.
+  if (!member_.lacked_filesystem().empty())
+    co_return std::string(
+        "this metaserver is a spare: it has no metadata, and waits until a leader adds it. "
+        "\"mend status\" says if anything is to be done");
   const bool has_leader = member_.replica()->configuration().find(member_.standing().leader) != nullptr;
   lonely_looks_ = has_leader ? 0 : lonely_looks_ + 1;
   if (has_leader) other_leader_.clear();

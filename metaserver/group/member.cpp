@@ -6,12 +6,15 @@
 #include <utility>
 
 #include "metaserver/group/restore.h"
+#include "protocol/control/rescue.h"
 
 namespace mendfs::metaserver {
 namespace {
 
 /// Whoever is further behind gets the state: a member whose disk is full must not fill those of the others.
 constexpr std::size_t kSegmentsKeptMax = 16;
+/// One that is alone keeps so many at most, from which its next start continues the rescue copies.
+constexpr std::size_t kSegmentsKeptAlone = 2;
 /// A state of which more is in memory is left to the next start, which replays the log.
 constexpr std::size_t kQuickSaveSize = 16u << 20;
 /// Whether what is applied has reached the log on this device is looked at so often.
@@ -19,6 +22,12 @@ constexpr auto kLogLookEvery = std::chrono::milliseconds(1);
 /// Each try of a command begins anew. One that misses more records than this reads the rest on the loop, so that it
 /// ends.
 constexpr std::size_t kColdTriesMax = 2048;
+
+/// The others are also logged while nobody writes, and nobody misses them after a restore.
+bool is_worth_rescuing(const Command::Body& body) {
+  return !is_one_of<LogRunningTime, OpenSession, CloseSession, protocol::RecordReadsRequest, protocol::LockRequest,
+                    protocol::UnlockRequest>(body);
+}
 
 /// Nothing for an entry that is no command.
 Result<std::optional<std::pair<Command, Outcome>>> apply_entry(Namespace& names, LogIndex index,
@@ -124,12 +133,25 @@ Result<void> Member::apply_one(LogIndex index, const raft::Entry& entry) {
   ColdReads* const cold = waiting_->tries < kColdTriesMax ? &waiting_->reads : nullptr;
   MENDFS_TRY(auto applied, apply_entry(names(), index, entry, cold));
   bytes_since_save_ += entry.bytes.size();
+  tail_.add(index, entry, applied && is_worth_rescuing(applied->first.body));
+  if (names().level() < protocol::kRescueSince) tail_.forget_through(index);
   use_level(names().level());
   // So the state shrinks too, and a restart does not replay the deletions. And it finds the new level at once.
   if (applied && is_one_of<EndCensus, RaiseLevel>(applied->first.body)) bytes_since_save_ += options_.checkpoint_bytes;
   if (applied && listener_ != nullptr)
     listener_->on_applied({entry.term, index}, applied->first, std::move(applied->second));
   return names().commit_if_due();
+}
+
+/// The entries behind the state follow as they are applied.
+Result<void> Member::load_tail() {
+  if (names().level() < protocol::kRescueSince) return {};
+  for (LogIndex next = std::max(store_->base() + 1, log_->first_of_last(kSegmentsKeptAlone)); next <= applied();) {
+    MENDFS_TRY(std::vector<raft::Entry> entries, store_->read(next, applied()));
+    if (entries.empty()) break;
+    for (raft::Entry& entry : entries) tail_.add(next++, std::move(entry), true);
+  }
+  return {};
 }
 
 /// They are never committed, so the store sees nothing of them.
@@ -213,7 +235,7 @@ Task<Result<void>> Member::until_logged() {
 }
 
 LogIndex Member::trimmed_through(LogIndex saved) const {
-  if (is_alone()) return saved;
+  if (is_alone()) return std::min(saved, std::max(tail_.base(), log_->first_of_last(kSegmentsKeptAlone) - 1));
   const LogIndex wanted = std::min(saved - std::min(saved, options_.entries_kept), replica_->needed_from() - 1);
   return std::max(wanted, std::min(saved, log_->first_of_last(kSegmentsKeptMax) - 1));
 }

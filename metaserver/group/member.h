@@ -16,6 +16,7 @@
 #include "env/env.h"
 #include "env/future.h"
 #include "env/kv.h"
+#include "metaserver/group/log_tail.h"
 #include "metaserver/group/peers.h"
 #include "metaserver/group/state_keeper.h"
 #include "metaserver/log/segmented_log.h"
@@ -70,6 +71,9 @@ class Member final : private raft::StateMachine {
   const std::string& waits_for() const { return waits_for_; }
   /// Its directory is blank, though its host belongs to this filesystem. Empty: that is not so.
   std::string lacked_filesystem() const { return group().is_zero() ? options_.filesystem : ""; }
+  /// What has become of a restore from the dataservers, for people. Empty: none was asked for.
+  const std::string& rescue_news() const { return rescue_news_; }
+  void set_rescue_news(std::string news) { rescue_news_ = std::move(news); }
   /// Zero: none.
   const Uuid& group() const { return store_->group(); }
   raft::Introduction introduce() const;
@@ -102,6 +106,8 @@ class Member final : private raft::StateMachine {
   /// Changes up to this one survive a power cut.
   LogIndex durable();
   Task<Result<void>> sync(LogIndex index);
+  /// It ends with applied(). Below level 18 it has no entries.
+  LogTail& tail() { return tail_; }
 
   /// The state as of applied(). It must end while somebody listens.
   Result<std::unique_ptr<ColdView>> view_state() { return state_.view(); }
@@ -124,6 +130,7 @@ class Member final : private raft::StateMachine {
     std::string command;  // as it is logged, from the first try until load()
   };
 
+  Result<void> load_tail();
   Task<Result<void>> enter_group();
   Task<void> found_group();
   Task<std::optional<raft::Introduction>> ask(std::string address);
@@ -152,10 +159,12 @@ class Member final : private raft::StateMachine {
   std::unique_ptr<raft::MemberStore> store_;
   StateKeeper state_;
   std::optional<Waiting> waiting_;
+  LogTail tail_;
   Peers peers_;
   std::size_t member_count_ = 0;  // as of the last entry applied
   raft::Standing standing_;
   std::string waits_for_;
+  std::string rescue_news_;
   bool is_called_ = false;  // by a member of a group
   Listener* listener_ = nullptr;
   std::size_t bytes_since_save_ = 0;

@@ -47,6 +47,7 @@ Task<Result<void>> Member::open() {
             "the metadata store has change {}, but the command log ends at {}: the log was exchanged or truncated; "
             "restore the whole directory from a backup",
             applied(), log_->accepted())};
+  MENDFS_CO_TRY_VOID(load_tail());
   if (restored.leaves_group) {
     MENDFS_CO_TRY_VOID(co_await store_->go_on_alone(options_.self));
     MENDFS_CO_TRY_VOID(co_await note_restored(env_.disk, restored));

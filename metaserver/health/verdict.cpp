@@ -21,6 +21,9 @@ constexpr std::uint64_t kBlockedMsMax = 10'000;
 constexpr std::uint64_t kBusyDiskMsMax = 400;
 /// `mend snapshot create` waits longer before it sends people to the status.
 constexpr std::uint64_t kJobWaitShownSeconds = 3;
+/// The first export of a large filesystem takes minutes.
+constexpr std::uint64_t kRescueBehindSecondsMax = 600;
+constexpr const char* kAboutRescue = "rescue";
 
 std::string counted(std::uint64_t count, const char* one, const char* several) {
   return fmt::format("{} {}", count, count == 1 ? one : several);
@@ -52,6 +55,8 @@ class Judge {
     judge_restore();
     judge_drains();
     judge_copies();
+    judge_rescue();
+    judge_group_size();
     judge_trash();
     for (Finding& finding : judge_hosts(health_)) found_.push_back(std::move(finding));
     if (!health_.unchecked.empty())
@@ -114,6 +119,31 @@ class Judge {
     }
   }
 
+  /// The operator may have chosen this.
+  void judge_group_size() {
+    const std::size_t count = health_.metaservers.size();
+    if (count != 2 && (count != 1 || slots_on_.size() < 3)) return;
+    const char* how = "Start one with --join on another host, and add it with `mend meta add HOST:PORT`.";
+    if (health_.is_set_up_by_join)
+      how = "Type `mend join TOKEN DISKS` on hosts that have none, also if they have joined before.";
+    if (count == 1)
+      add(Note, "metaservers", fmt::format("{} hosts have only one metaserver", slots_on_.size()),
+          fmt::format("Everything stops while {} is away. Of three metaservers, any one may fail. {}",
+                      health_.metaservers.front().address, how));
+    else
+      add(Note, "metaservers", "There are only two metaservers",
+          fmt::format("Everything stops while either is away. Of three metaservers, any one may fail. {}", how));
+  }
+
+  void judge_rescue() {
+    const std::optional<answers::RescueStatus>& rescue = health_.rescue;
+    if (!rescue || rescue->behind_seconds < kRescueBehindSecondsMax || !health_.read_only.empty()) return;
+    add(Warn, kAboutRescue, "No dataserver has a current copy of the metadata",
+        fmt::format("That has been so for {}{}. If all metaservers lose their disks now, names are lost. It is tried "
+                    "again by itself. Until then, keep a copy elsewhere: `mend checkpoint export FILE`.",
+                    rough_time(rescue->behind_seconds), rescue->trouble ? " (" + *rescue->trouble + ")" : ""));
+  }
+
   bool answers(Slot slot) const { return answering_.contains(slot); }
 
   /// The write minimum counts hosts where there are that many.
@@ -136,9 +166,27 @@ class Judge {
     const auto host = slots_on_.find(server.host);
     if (host == slots_on_.end() || slots_on_.size() == 1) return {server.slot};
     const bool is_alive = std::ranges::any_of(health_.dataservers, [&](const Health::Dataserver& other) {
-      return (other.answers || other.is_taken_out || !other.disk_trouble.empty()) && other.host == server.host;
+      const bool runs =
+          other.is_taken_out || other.is_starting || !other.disk_trouble.empty() || !other.refusal.empty();
+      return (other.answers || runs) && other.host == server.host;
     });
     return is_alive ? std::vector<Slot>{server.slot} : host->second;
+  }
+
+  static std::string where_is(const Health::Dataserver& server) {
+    std::string names = server.directory;
+    if (!server.unit.empty()) names += (names.empty() ? "unit " : ", unit ") + server.unit;
+    return names.empty() ? server.address : fmt::format("{} ({})", server.address, names);
+  }
+
+  std::string how_to_give_up(const std::string& host) const {
+    return fmt::format("or give it up with `mend {} {}`", health_.is_set_up_by_join ? "host remove" : "server drain",
+                       host);
+  }
+
+  /// Of the absence of all dataservers of a host.
+  const char* if_reinstalled() const {
+    return health_.is_set_up_by_join ? " If the host was installed anew, type `mend join TOKEN DISKS` there." : "";
   }
 
   void judge_absence(const Health::Dataserver& server) {
@@ -157,14 +205,20 @@ class Judge {
     if (reads_wait)
       meanwhile = "Until then, some files cannot be read: no other server that is there has their blocks.";
     const Finding::Level level = reads_wait || writes_wait ? Bad : Warn;
+    const bool is_whole_host = slots_on_.size() > 1 && !server.host.empty() && slots_on_.at(server.host) == absent;
     if (absent.size() > 1)
       add(level, "dataservers", fmt::format("Host {} does not answer", server.host),
-          fmt::format(
-              "If `mend status` shows `the store is being opened` for one of its dataservers, wait: that one is "
-              "starting. Otherwise start its dataservers {} again, {}. {}",
-              fmt::join(absent, ", "),
-              reads_wait ? "with their disks" : fmt::format("or give it up with `mend server drain {}`", server.host),
-              meanwhile));
+          fmt::format("Start its dataservers {} again, {}.{} {}", fmt::join(absent, ", "),
+                      reads_wait ? "with their disks" : how_to_give_up(server.host), if_reinstalled(), meanwhile));
+    else if (server.is_starting)
+      add(level, "dataservers", fmt::format("Dataserver {} is starting", server.slot),
+          fmt::format("Wait while it opens its store at {}: its log says how far it is. {}", where_is(server),
+                      meanwhile));
+    else if (!server.refusal.empty())
+      add(level, "dataservers", fmt::format("Dataserver {} runs with the wrong disk or version", server.slot),
+          fmt::format("At {} it says: {}. If disks were mixed up, mount each in its own place, and restart their "
+                      "dataservers. Empty none of them. {}",
+                      where_is(server), server.refusal, meanwhile));
     else if (server.is_taken_out)
       add(level, "dataservers", fmt::format("Dataserver {} was taken out", server.slot),
           fmt::format("Take it in again, on the dashboard or with node.start. {}", meanwhile));
@@ -174,10 +228,11 @@ class Judge {
                       server.address, meanwhile));
     else
       add(level, "dataservers", fmt::format("Dataserver {} does not answer", server.slot),
-          fmt::format("If `mend status` shows `the store is being opened` for it, wait: it is starting. Otherwise "
-                      "start it again at {}, {}. {} If it runs, look at its disk and its network.",
-                      server.address,
-                      reads_wait ? "with its disk" : "or give its place to a new one with `mend server replace`",
+          fmt::format("Start it again at {}, {}. {} If it runs, look at its disk and its network.", where_is(server),
+                      reads_wait ? "with its disk"
+                      : is_whole_host && health_.is_set_up_by_join
+                          ? how_to_give_up(server.host)
+                          : "or give its place to a new one with `mend server replace`",
                       meanwhile));
   }
 
@@ -310,6 +365,12 @@ const char* name_of(Finding::Level level) {
   if (level == Finding::Level::Bad) return "bad";
   if (level == Finding::Level::Warn) return "warn";
   return level == Finding::Level::Busy ? "busy" : "note";
+}
+
+std::string why_not_to_restart(const answers::Verdict& verdict) {
+  for (const answers::Finding& finding : verdict.findings)
+    if (finding.level != name_of(Finding::Level::Note) && finding.about != kAboutRescue) return finding.title;
+  return {};
 }
 
 Verdict judge(const Health& health) { return {Judge(health).findings()}; }

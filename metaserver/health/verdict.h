@@ -36,6 +36,11 @@ struct Health {
     std::optional<std::uint64_t> rest_seconds = {};
     /// If it runs, but its disk keeps it from answering: its own words for that, which name its folder.
     std::string disk_trouble = {};
+    bool is_starting = false;
+    /// If what runs at its address refuses to be this dataserver: its own words for that.
+    std::string refusal = {};
+    std::string directory = {};  // these two are empty if they are not known
+    std::string unit = {};
   };
   /// Who holds a range.
   struct Copies {
@@ -56,6 +61,8 @@ struct Health {
   std::vector<Copies> ranges;
   std::vector<Metaserver> metaservers;
   std::vector<answers::JobStatus> jobs;
+  std::optional<answers::RescueStatus> rescue;
+  bool is_set_up_by_join = false;           // the hosts, by `mend init` and `mend join`
   std::string read_only;                    // why; empty: it is not
   std::optional<std::uint64_t> free_bytes;  // of the leader's disk
   std::uint64_t space_missing = 0;          // for what the dataservers that are being emptied hold
@@ -77,7 +84,7 @@ struct Finding {
     Note,  // all is well all the same
   };
   Level level = Level::Note;
-  std::string about;   // "files", "dataservers", "copies" or "metaservers"
+  std::string about;   // "files", "dataservers", "copies", "metaservers" or "rescue"
   std::string title;   // a sentence without its full stop
   std::string advice;  // whole sentences
 };
@@ -90,5 +97,8 @@ struct Verdict {
   std::string headline() const { return is_well() ? "All is well" : findings.front().title; }
 };
 Verdict judge(const Health& health);
+
+/// Returns the title of the worst finding that the restart of a server could make worse, or nothing.
+std::string why_not_to_restart(const answers::Verdict& verdict);
 
 }  // namespace mendfs::metaserver

@@ -11,14 +11,12 @@
 
 namespace mendfs::metaserver {
 
-Task<Result<void>> until_no_leader_is_heard(Env& env, ClusterMap& map, std::string place,
+Task<Result<void>> until_no_leader_is_heard(Env& env, RingState ring, std::string place,
                                             std::vector<std::string> named) {
   // Each dataserver is timed by itself: for a moment after its start it cannot know, and says that it hears a leader.
   std::map<std::string, Time> hears_since;
   for (;;) {
-    MENDFS_CO_TRY(const SharedRing ring, map.state());
-    if (!ring) co_return Result<void>();
-    const RingSurvey survey = co_await survey_ring(env, *ring, Answers::Half, named);
+    const RingSurvey survey = co_await survey_ring(env, ring, Answers::Half, named);
     const std::map<std::string, Time> before = std::exchange(hears_since, {});
     for (const RingAnswer& answer : survey.answers) {
       const protocol::Leader& leader = answer.ring.leader;

@@ -24,8 +24,9 @@ Task<Result<void>> Restorer::restore(std::string place, Waiting waiting) {
   while (leading_.read_only.is_on()) {
     std::vector<std::string> named = slot_mover_.announced_addresses();
     named.insert(named.end(), dataservers.begin(), dataservers.end());
-    if (!is_recovery) {
-      const Result<void> alone = co_await until_no_leader_is_heard(leading_.env, leading_.map, place, named);
+    MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
+    if (!is_recovery && ring) {
+      const Result<void> alone = co_await until_no_leader_is_heard(leading_.env, *ring, place, named);
       if (alone.code() == ErrorCode::Refused) MENDFS_CO_TRY_VOID(co_await refuse_restore(leading_.env.disk));
       if (!alone.ok()) co_return alone.error();
     }

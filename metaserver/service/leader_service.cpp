@@ -28,6 +28,7 @@
 #include "metaserver/placement/holder_keeper.h"
 #include "metaserver/recovery/leadership.h"
 #include "metaserver/recovery/restorer.h"
+#include "metaserver/rescue/rescue_copier.h"
 #include "metaserver/sessions/lock_keeper.h"
 #include "metaserver/sessions/session_keeper.h"
 #include "metaserver/snapshots/snapshot_answers.h"
@@ -60,6 +61,7 @@ struct LeaderService::Parts {
         leadership(leading, calls, stale, heartbeats),
         restorer(leading, calls, slot_mover, leadership, pools, copies_mutex),
         held(leading, gate, calls),
+        rescue(leading, calls, gate, clock, options.plan.hold_after_restore),
         delegations(leading),
         locks(leading, delegations),
         sessions(leading, gate, calls, heartbeats, space, cuts, locks, clock, options.keep_left_open),
@@ -78,7 +80,7 @@ struct LeaderService::Parts {
         snapshot_answers(leading, snapshots, scheduler, snapshot_space),
         mounts(leading, gate, heartbeats, lists, creator, space, locks, sessions),
         paths(leading),
-        health(leading, gate, options.plan, holders, snapshot_space),
+        health(leading, gate, options.plan, holders, snapshot_space, rescue),
         fs_methods(leading, held, lists, cuts, locks, sessions, delegations, truncates, redundancy, clones, mounts),
         folder_methods(leading, delegations, snapshot_answers),
         name_methods(leading, delegations),
@@ -129,6 +131,7 @@ struct LeaderService::Parts {
   Leadership leadership;
   Restorer restorer;
   HeldBytes held;
+  RescueCopier rescue;
   Delegations delegations;
   LockKeeper locks;
   SessionKeeper sessions;
@@ -289,6 +292,8 @@ Task<void> LeaderService::run(const rpc::MethodTable* methods, rpc::Call call, P
   std::string reply = co_await methods->answer(std::move(call));
   answer.set(std::move(reply));
 }
+
+bool LeaderService::hurry_rescue_copies() { return parts_->rescue.hurry(); }
 
 std::string LeaderService::health() const { return parts_->admin_methods.health(); }
 

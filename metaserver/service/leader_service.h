@@ -54,6 +54,8 @@ class LeaderService {
   std::string health() const;
   /// The answer to ring.status.
   Result<answers::ClusterStatus> status();
+  /// See RescueCopier::hurry().
+  bool hurry_rescue_copies();
   /// How long the methods took.
   const CallTable& calls() const;
   bool fence_enforced(std::uint64_t number) const;

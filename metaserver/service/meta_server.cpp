@@ -8,6 +8,7 @@
 #include "metaserver/group/group_news.h"
 #include "metaserver/group/member.h"
 #include "metaserver/recovery/group_recovery.h"
+#include "metaserver/rescue/rescuer.h"
 #include "metaserver/service/leader_service.h"
 #include "metaserver/service/surfstore_methods.h"
 #include "protocol/common/timing.h"
@@ -17,6 +18,8 @@ namespace mendfs::metaserver {
 namespace {
 
 constexpr auto kStartLookEvery = std::chrono::milliseconds(100);
+constexpr auto kLastChangesWait = std::chrono::milliseconds(500);
+constexpr auto kLastChangesLookEvery = std::chrono::milliseconds(10);
 
 HttpReply plain(unsigned status, std::string text) {
   return {.status = status, .content_type = "text/plain; charset=utf-8", .body = std::move(text)};
@@ -49,6 +52,7 @@ struct MetaServer::Parts : ConnectionHandler, GuestHandler {
   std::unique_ptr<GroupMethods> group_methods;
   std::unique_ptr<GroupRecovery> recovery;
   std::unique_ptr<Checkpoints> checkpoints;
+  std::unique_ptr<Rescuer> rescuer;
   std::unique_ptr<SurfstoreMethods> surfstore_methods;
   rpc::MethodTable methods_of_all;
   std::unique_ptr<LeaderService> service;
@@ -97,6 +101,8 @@ Task<Result<void>> MetaServer::Parts::open() {
   recovery->add_to(methods_of_all);
   checkpoints = std::make_unique<Checkpoints>(env, *member, options.checkpoints_kept, options.on_restore);
   checkpoints->add_to(methods_of_all);
+  rescuer = std::make_unique<Rescuer>(env, *member, options.on_restore);
+  rescuer->add_to(methods_of_all);
   SurfstoreMethods::Hooks hooks{.is_serving = [this] { return is_serving(); },
                                 .who_leads = [this] { return group_methods->who_leads(); },
                                 .ask_here = [this](rpc::Call call) { return answer_as_leader(std::move(call)); }};
@@ -104,6 +110,7 @@ Task<Result<void>> MetaServer::Parts::open() {
   surfstore_methods->add_to(methods_of_all);
   MENDFS_CO_TRY_VOID(co_await member->open());
   is_open = true;
+  rescuer->resume();
   scope.spawn(lead_when_elected());
   scope.spawn(keep_group());
   if (options.checkpoint_every > Duration(0)) scope.spawn(checkpoints->keep_making(options.checkpoint_every));
@@ -199,6 +206,7 @@ Task<HttpReply> MetaServer::Parts::on_guest(HttpRequest request, Rights rights) 
     co_return reply;
   }
   call->rights = rights;
+  if (call->method == "ring.announce" && rights == Rights::All) rescuer->hear_announcement(call->parameters);
   // A leader tells of all its methods.
   const bool is_of_all = methods_of_all.has(call->method) && !(is_serving() && call->method.starts_with("system."));
   // Those for which a leader waits may have other addresses by now.
@@ -265,6 +273,10 @@ Task<void> MetaServer::stop() {
   const Result<void> saved = co_await parts.member->save_at_end();
   if (!saved.ok())
     parts.env.log.error("the metadata could not be saved at the end error=\"{}\"", saved.error().message);
+  // This host may be installed anew before the next start.
+  const Time deadline = parts.env.loop.now() + kLastChangesWait;
+  while (parts.service && parts.env.loop.now() < deadline && parts.service->hurry_rescue_copies())
+    co_await sleep_for(parts.env.loop, kLastChangesLookEvery);
 }
 
 }  // namespace mendfs::metaserver

@@ -48,11 +48,12 @@ struct IdleDisks : FrozenFiles {
   }
 };
 
-TEST_CASE_METHOD(IdleDisks, "changes of metadata make no request of a data disk", "[idle_disks]") {
+TEST_CASE_METHOD(IdleDisks, "changes of metadata make no request of a data disk, but for its rescue copy",
+                 "[idle_disks]") {
   const auto requests = std::make_shared<std::vector<std::string>>();
   for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
     cluster.data(slot).disk().set_fault([requests](DiskOperation, const std::string& name) {
-      requests->push_back(name);
+      if (!name.starts_with("metadata/")) requests->push_back(name);
       return std::optional<Error>();
     });
   }

@@ -1,5 +1,6 @@
 """docs/operating/backup.md: its commands, taken from the page, and what it says of exports."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -8,6 +9,7 @@ import resource
 import shutil
 import signal
 import subprocess
+import threading
 import unittest
 
 import cluster
@@ -17,7 +19,7 @@ from processes import DEADLINE, LONG_DEADLINE, Server
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs" / "operating" / "backup.md"
 # The tests below unpack as many blocks as this says.
 BLOCKS_RUN = {"With restic": 3, "With rsync": 2, "Back up the metadata": 1, "Restore on a new disk": 1, "Checkpoints": 1,
-              "The way back": 1, "If the metaserver does not start": 1, "Several metaservers": 2}
+              "Restore from the dataservers": 1, "The way back": 1, "If the metaserver does not start": 1, "Several metaservers": 2}
 EXAMPLE_NAME = "20260131-120000"
 
 
@@ -82,6 +84,60 @@ class WithPage(Scenario):
                         self.system.directory, port, store)
         self.addCleanup(server.kill)
         return server
+
+
+class FromDataservers(WithPage):
+    def write_until(self, is_over, synced):
+        with contextlib.suppress(OSError):  # the restore may not know the file that is open
+            while not is_over.wait(0.002):
+                name = f"file {len(synced)}"
+                with open(self.mnt / name, "wb", buffering=0) as file:
+                    file.write(name.encode())
+                    os.fsync(file.fileno())
+                synced.append(name)
+
+    def test_all_metaservers_lose_their_directories_under_load(self):
+        self.begin(metaservers=3)
+        lab = tree_of(self.mnt / "lab")
+        [restore] = blocks_by_heading()["Restore from the dataservers"]
+        self.places["h1:2222"] = f"127.0.0.1:{self.system.dataserver(0).port}"
+        eventually(lambda: "rescue copy on 2 disks (0, 1)" in self.mend("status").stdout, "status names the copies")
+        eventually(lambda: f"in {self.system.dataserver(1).store.resolve()}" in self.mend("status").stdout, "and folders")
+        self.assertIn("has a filesystem", self.attempt(restore).stderr)
+        is_over, synced = threading.Event(), []
+        writer = threading.Thread(target=self.write_until, args=(is_over, synced), daemon=True)
+        writer.start()
+        self.addCleanup(is_over.set)
+        eventually(lambda: len(synced) > 50, "files are written")
+        # The simulation checks the 3 s. Here it is enough that a later name has reached a disk.
+        promised, copies = list(synced), self.system.dataserver(1).store / "metadata"
+        later = f"file {len(promised)}".encode()
+        eventually(lambda: any(later in log.read_bytes() for log in copies.glob("*.log")), "the copy follows")
+        self.assertEqual({file.stat().st_mode & 0o777 for file in copies.iterdir()}, {0o600})
+        for server in self.system.metaservers:
+            server.kill()
+        is_over.set()
+        for server in self.system.metaservers:
+            server.wipe()
+        new = self.new_metaserver()
+        new.start()
+        self.system.metaservers[:] = [new]
+        self.assertIn("whose last change was at", self.type(restore))
+        writer.join(LONG_DEADLINE)
+        for mount in (self.system.mount().path, self.mnt):
+            self.assertEqual(tree_of(mount / "lab"), lab)
+            self.assertEqual([(mount / name).read_text() for name in promised], promised)
+
+    def test_wrong_words_are_refused(self):
+        self.begin()
+        source = ["--from-dataservers", self.system.dataserver(0).port]
+        for words in ([], ["name", *source], ["name", "--until", "2026-01-31 12:00:00"], [*source, "--until", "noon"]):
+            self.assertEqual(self.mend("checkpoint", "restore", *words).returncode, 2, words)
+        self.system.metaserver.kill()
+        self.system.metaserver.wipe()
+        self.system.metaserver.start()
+        self.assertIn("is no dataserver", self.mend("checkpoint", "restore", source[0], self.system.metaserver.port).stderr)
+        self.assertIn("reaches back", self.mend("checkpoint", "restore", *source, "--until", "2001-01-31 12:00:00").stderr)
 
 
 class Page(unittest.TestCase):

@@ -76,15 +76,61 @@ TEST_CASE_METHOD(WellCluster, "a dataserver that is away is named by its number,
 }
 
 TEST_CASE_METHOD(WellCluster, "nobody is told to restart or replace a dataserver that is starting", "[verdict]") {
-  const auto says_to_wait_first =
-      Catch::Matchers::Matches("If .*`the store is being opened`.* wait: .* Otherwise start .*");
-  lose(3);
-  CHECK_THAT(worst().advice, says_to_wait_first);
   lose(2);
+  lose(3);
   server(1).host = "a";
   server(2).host = server(3).host = "b";
   CHECK(worst().title == "Host b does not answer");
-  CHECK_THAT(worst().advice, says_to_wait_first);
+  server(2).is_starting = true;
+  CHECK(worst().title == "Dataserver 2 is starting");
+  CHECK_THAT(worst().advice, Contains("Wait") && !Contains("replace"));
+}
+
+TEST_CASE_METHOD(WellCluster, "two disks in each other's place are no dead host", "[verdict]") {
+  lose(2);
+  lose(3);
+  server(1).host = "a";
+  server(2).host = server(3).host = "b";
+  server(2).refusal = "this is dataserver 3, not 2";
+  server(2).directory = "/disk/a";
+  server(2).unit = "mendfs-dataserver@2222";
+  CHECK_THAT(worst().title, Contains("Dataserver 2 runs with the wrong disk"));
+  CHECK_THAT(worst().advice, Contains("(/disk/a, unit mendfs-dataserver@2222)") && Contains("3, not 2"));
+}
+
+TEST_CASE_METHOD(WellCluster, "a dead host is given up in the way in which it was set up", "[verdict]") {
+  server(1).host = server(2).host = "a";
+  server(3).host = "b";
+  lose(3);
+  CHECK_THAT(worst().advice, Contains("mend server replace"));
+  health.is_set_up_by_join = true;
+  CHECK_THAT(worst().advice, Contains("`mend host remove b`"));
+  health.dataservers.push_back({.slot = 4, .answers = false, .host = "b"});
+  CHECK_THAT(worst().advice, Contains("`mend host remove b`") && Contains("installed anew"));
+  health.is_set_up_by_join = false;
+  CHECK_THAT(worst().advice, Contains("`mend server drain b`"));
+}
+
+TEST_CASE_METHOD(WellCluster, "too few metaservers for three hosts are a note", "[verdict]") {
+  for (Slot slot = 1; slot <= 3; ++slot) server(slot).host = std::to_string(slot);
+  CHECK(judge(health).findings.empty());
+  health.metaservers.pop_back();
+  CHECK(judge(health).findings.at(0).title == "There are only two metaservers");
+  health.metaservers.pop_back();
+  CHECK(judge(health).findings.at(0).title == "3 hosts have only one metaserver");
+  CHECK(judge(health).is_well());
+}
+
+TEST_CASE_METHOD(WellCluster, "an old rescue copy is a warning that holds up no upgrade", "[verdict]") {
+  health.rescue.emplace().behind_seconds = 599;
+  CHECK(judge(health).findings.empty());
+  health.rescue->behind_seconds = 600;
+  CHECK(worst().title == "No dataserver has a current copy of the metadata");
+  answers::Verdict told;
+  told.findings.push_back({"warn", worst().about, worst().title, ""});
+  CHECK(why_not_to_restart(told).empty());
+  told.findings.push_back({"busy", "dataservers", "Dataserver 1 is being filled", ""});
+  CHECK(why_not_to_restart(told) == "Dataserver 1 is being filled");
 }
 
 TEST_CASE_METHOD(WellCluster, "files that cannot be read come before all else", "[verdict]") {

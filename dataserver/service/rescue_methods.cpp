@@ -1,0 +1,93 @@
+#include "dataserver/service/rescue_methods.h"
+
+#include <utility>
+
+#include "dataserver/service/adoption.h"
+#include "dataserver/service/obedience.h"
+#include "protocol/common/timing.h"
+#include "protocol/control/control_call.h"
+
+namespace mendfs::dataserver {
+
+template <class Request>
+void RescueMethods::add_method(rpc::MethodTable& table, const char* help) {
+  table.add_packed(Request::kMethod, help, [this](std::string packed) { return answer<Request>(std::move(packed)); });
+}
+
+void RescueMethods::add_methods(rpc::MethodTable& table) {
+  add_method<protocol::ListRescueRequest>(table, "For metaservers: the rescue copies of the metadata on this disk.");
+  add_method<protocol::AppendRescueRequest>(table, "For metaservers: the next changes for a rescue copy.");
+  add_method<protocol::FillRescueRequest>(table, "For metaservers: the next bytes of a rescue copy's export.");
+  add_method<protocol::DropRescueRequest>(table, "For metaservers: deletes a rescue copy.");
+  add_method<protocol::ReadRescueRequest>(table, "For metaservers: bytes of a rescue copy.");
+}
+
+template <class Request>
+Task<std::string> RescueMethods::answer(std::string packed) {
+  Result<Request> request = unpack<Request>(packed);
+  if (!request.ok()) co_return protocol::pack_control_reply(Result<typename Request::Reply>(request.error()));
+  const Mutex::Lock turn = co_await turn_.lock();
+  const Result<typename Request::Reply> reply = co_await handle(std::move(*request));
+  co_return protocol::pack_control_reply(reply);
+}
+
+Result<void> RescueMethods::check_caller(const Uuid& start) const {
+  const store::Superblock& superblock = store_.superblock();
+  if (superblock.leader.start.is_zero() || has_left(superblock) || level_in_use() < protocol::kRescueSince)
+    return Error{ErrorCode::Unavailable, "it takes no rescue copy now"};
+  return check_leader(superblock, start);
+}
+
+protocol::RescueCopies RescueMethods::listed() const { return {store_.superblock().cluster, copies_.list()}; }
+
+Task<Result<protocol::RescueCopies>> RescueMethods::handle(protocol::ListRescueRequest /*request*/) {
+  co_return listed();
+}
+
+Task<Result<protocol::RescueCopies>> RescueMethods::handle(protocol::AppendRescueRequest request) {
+  MENDFS_CO_TRY_VOID(check_caller(request.start));
+  MENDFS_CO_TRY(const store::StoreSpace space, store_.space());
+  MENDFS_CO_TRY_VOID(co_await copies_.append(std::move(request.batch), space.free_bytes));
+  co_return listed();
+}
+
+Task<Result<protocol::RescueCopies>> RescueMethods::handle(protocol::FillRescueRequest request) {
+  MENDFS_CO_TRY_VOID(check_caller(request.start));
+  MENDFS_CO_TRY(const store::StoreSpace space, store_.space());
+  MENDFS_CO_TRY_VOID(co_await copies_.fill(std::move(request), space.free_bytes));
+  co_return listed();
+}
+
+Task<Result<protocol::RescueCopies>> RescueMethods::handle(protocol::DropRescueRequest request) {
+  MENDFS_CO_TRY_VOID(check_caller(request.start));
+  copies_.drop(request.copy);
+  co_return listed();
+}
+
+Task<Result<protocol::ReadRescueReply>> RescueMethods::handle(protocol::ReadRescueRequest request) {
+  protocol::ReadRescueReply reply;
+  MENDFS_CO_TRY(reply.bytes, co_await copies_.read(request.copy, request.of_log, request.offset));
+  co_return reply;
+}
+
+Task<void> RescueMethods::run() {
+  {
+    const Mutex::Lock turn = co_await turn_.lock();
+    const Result<void> loaded = co_await copies_.load();
+    if (!loaded.ok()) env_.log.warn("the rescue copies cannot be read error=\"{}\"", loaded.error().message);
+  }
+  while (!has_left(store_.superblock())) co_await sleep_for(env_.loop, timing::kHeartbeatEvery);
+  const Mutex::Lock turn = co_await turn_.lock();
+  for (const protocol::RescueCopy& copy : copies_.list()) copies_.drop(copy.id);
+}
+
+void RescueMethods::scrub(std::uint64_t bytes_per_second) {
+  if (!scrubbing_.is_locked()) scope_.spawn(scrub_copies(bytes_per_second));
+}
+
+Task<void> RescueMethods::scrub_copies(std::uint64_t bytes_per_second) {
+  const Mutex::Lock lock = co_await scrubbing_.lock();
+  co_await copies_.scrub(bytes_per_second);
+}
+
+}  // namespace mendfs::dataserver

@@ -1,0 +1,46 @@
+// Has up to three dataservers keep a rescue copy of the metadata (docs/decisions/0039-rescue-copies.md). No client
+// waits for it. It rests while the leader is read-only, and below level 18. Loop thread only.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+
+#include "answers/cluster_status.h"
+#include "metaserver/commit/restore_gate.h"
+#include "metaserver/commit/running_clock.h"
+#include "metaserver/rescue/rescue_sender.h"
+
+namespace mendfs::metaserver {
+
+class RescueCopier {
+ public:
+  /// A copy with changes that this metadata lacks stays for `held_for`, unless a restore that undid them is accepted.
+  RescueCopier(Leading& leading, SlotCalls& calls, const RestoreGate& gate, const RunningClock& clock,
+               Duration held_for);
+
+  /// Nothing below level 18, or without a filesystem.
+  std::optional<answers::RescueStatus> status() const;
+  /// Sends the last changes without the usual pause. Returns whether some are still on their way.
+  bool hurry();
+
+ private:
+  Task<Result<Progress>> step();
+  bool answers(Slot slot) const { return leading_.map.watch()->view(slot).reachable; }
+  bool is_current(Slot slot) const;
+  bool knows_copies() const;
+  std::set<Slot> choose(const RingState& ring) const;
+  std::uint64_t given_up_below(const RescueSender& sender) const;
+
+  Leading& leading_;
+  SlotCalls& calls_;
+  const RestoreGate& gate_;
+  const RunningClock& clock_;
+  Duration held_for_;
+  std::map<Slot, RescueSender> senders_;  // of all that have not left
+  std::optional<Time> begun_;
+  Time current_at_{};  // a dataserver that answered had all changes from before then
+  Job job_;
+};
+
+}  // namespace mendfs::metaserver
