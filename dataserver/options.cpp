@@ -1,6 +1,6 @@
 #include "dataserver/options.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
@@ -13,6 +13,8 @@
 #include "base/text.h"
 #include "block/types.h"
 #include "cli/command_line.h"
+#include "cli/host_disks.h"
+#include "cli/known_metaservers.h"
 #include "env/addresses.h"
 #include "env/posix/system/place.h"
 
@@ -20,6 +22,8 @@ namespace mendfs::dataserver {
 namespace {
 
 constexpr int kScrubDaysMax = 365;
+/// A service may not listen on a lower port.
+constexpr std::uint16_t kServicePortMin = 1024;
 
 Error wrong(std::string sentence) { return {ErrorCode::InvalidArgument, std::move(sentence)}; }
 
@@ -173,6 +177,37 @@ void find_location(DataServerOptions& server) {
   location.mount = mount_point_of(server.directory);
 }
 
+/// The services of a host's disks have the port in their names. Who takes the ID for it would start one without a disk.
+Result<void> check_service(const DataServerOptions& server, const std::vector<Address>& of_host) {
+  const Address& self = server.addresses[server.index];
+  if (!server.joins || of_host.empty() || self.port >= kServicePortMin || std::ranges::count(of_host, self) > 0)
+    return {};
+  std::vector<std::string> units;
+  for (const Address& address : of_host) units.push_back(cli::dataserver_unit(address.port));
+  return wrong(
+      fmt::format("no disk of this host has the port {}: its services are {}", self.port, fmt::join(units, ", ")));
+}
+
+/// Counts the dataservers of a host from 0. A disk keeps its number when others come and go.
+int number_on_host(const DataServerOptions& server, const std::vector<Address>& of_host) {
+  const auto self = server.addresses.begin() + server.index;
+  if (std::ranges::count(of_host, *self) > 0) return std::max(self->port - cli::kFirstDataserverPort, 0);
+  return static_cast<int>(std::ranges::count(server.addresses.begin(), self, self->host, &Address::host));
+}
+
+/// All dataservers of a host read the package's file of settings, and cannot share the port that it names.
+Result<void> share_settings(Options& options, const CLI::App& app) {
+  if (app.get_config_ptr()->as<std::string>() != cli::kDataserverSettings) return {};
+  const std::vector<Address> of_host = cli::dataservers_of_host();
+  MENDFS_TRY_VOID(check_service(options.process.server, of_host));
+  const bool is_typed = std::ranges::count(app.parse_order(), app.get_option("--plain")) > 0;
+  if (!options.plain || is_typed) return {};
+  const int port = options.plain->port + number_on_host(options.process.server, of_host);
+  if (port > UINT16_MAX) return wrong("plain needs a port for each dataserver of this host: name a lower one");
+  options.plain->port = static_cast<std::uint16_t>(port);
+  return {};
+}
+
 }  // namespace
 
 std::optional<int> parse_options(int argc, const char* const* argv, Options& options) {
@@ -208,6 +243,10 @@ std::optional<int> parse_options(int argc, const char* const* argv, Options& opt
   if (const Result<void> placed = take_place(server, first); !placed.ok())
     return cli::report("dataserver", placed.error());
   if (const Result<void> checked = check(server); !checked.ok()) return cli::report("dataserver", checked.error());
+  if (const Result<void> shared = share_settings(options, line.app()); !shared.ok())
+    return cli::report("dataserver", shared.error());
+  server.metaservers = cli::KnownMetaservers::read().around(server.metaservers);
+  options.process.on_metaservers = cli::note_metaservers;
   if (!listen.empty() || !server.listen) {
     const Result<Address> address = cli::listening_address(listen, server.addresses[server.index]);
     if (!address.ok()) return cli::report("dataserver", address.error());

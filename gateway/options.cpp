@@ -1,6 +1,7 @@
 #include "gateway/options.h"
 
 #include <grp.h>
+#include <netdb.h>
 #include <pwd.h>
 #include <unistd.h>
 
@@ -11,7 +12,10 @@
 #include <vector>
 
 #include "cli/command_line.h"
+#include "cli/host_disks.h"
+#include "cli/known_metaservers.h"
 #include "env/addresses.h"
+#include "env/posix/system/place.h"
 #include "env/sntp.h"
 
 namespace mendfs::gateway {
@@ -67,8 +71,24 @@ Result<std::vector<Address>> time_servers(const std::vector<std::string>& names)
   return servers;
 }
 
+/// These are the names of hostname(1) with -s and -f, and the one by which the other hosts call this one.
+std::vector<std::string> names_of_machine() {
+  const std::string name = host_name();
+  std::vector<std::string> names{name, name.substr(0, name.find('.'))};
+  addrinfo wanted{};
+  wanted.ai_flags = AI_CANONNAME;
+  if (addrinfo* found = nullptr; ::getaddrinfo(name.c_str(), nullptr, &wanted, &found) == 0) {
+    if (found->ai_canonname != nullptr) names.emplace_back(found->ai_canonname);
+    ::freeaddrinfo(found);
+  }
+  for (const Address& address : cli::dataservers_of_host()) names.push_back(address.host);
+  return names;
+}
+
 Result<void> take(const Words& words, GatewayOptions& options) {
   options.address = {words.listen, words.port};
+  if (!is_loopback(words.listen)) options.guard.machine_names = names_of_machine();
+  options.client.metaservers = cli::KnownMetaservers::read().around(options.client.metaservers);
   MENDFS_TRY(options.user, find_user(words.user));
   options.client.root_uid = options.user.uid;
   options.client.root_gid = options.user.gid;

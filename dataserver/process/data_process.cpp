@@ -5,8 +5,11 @@
 #include <utility>
 
 #include "base/byte_size.h"
+#include "dataserver/service/renewal.h"
 #include "dataserver/store/store_parts.h"
 #include "dataserver/store/tables/spare_file.h"
+#include "env/addresses.h"
+#include "protocol/common/timing.h"
 
 namespace mendfs::dataserver {
 namespace {
@@ -20,6 +23,12 @@ DataProcess::DataProcess(Env& env, ProcessOptions options)
     : env_(env), options_(std::move(options)), failure_(make_promise<Error>(env.loop)) {}
 
 Task<Result<void>> DataProcess::start() {
+  MENDFS_CO_TRY_VOID(co_await open());
+  scope_.spawn(follow_store());
+  co_return Result<void>();
+}
+
+Task<Result<void>> DataProcess::open() {
   const DataServerOptions& server = options_.server;
   Disk* disk = &env_.disk;
   if (const std::optional<RedisOptions>& wanted = options_.redis; wanted) {
@@ -36,8 +45,33 @@ Task<Result<void>> DataProcess::start() {
   }
   server_env_ = std::make_unique<Env>(Env{env_.loop, env_.network, *disk, env_.kv, env_.random, env_.log});
   server_ = std::make_unique<DataServer>(*server_env_, server);
-  scope_.spawn(watch(server_->failed()));
+  server_scope_.emplace().spawn(watch(server_->failed()));
   co_return co_await server_->start();
+}
+
+Task<void> DataProcess::follow_store() {
+  std::string told;
+  for (;;) {
+    co_await sleep_for(env_.loop, timing::kHeartbeatEvery);
+    if (is_stopping_ || server_->store() == nullptr) continue;
+    const store::Superblock& superblock = server_->store()->superblock();
+    if (options_.on_metaservers && std::exchange(told, superblock.metaserver) != superblock.metaserver)
+      if (const Result<std::vector<Address>> metaservers = parse_addresses(told); metaservers.ok())
+        options_.on_metaservers(to_string(superblock.cluster), *metaservers);
+    if (redis_ || !is_to_be_renewed(env_.disk, superblock)) continue;
+    const Result<void> renewed = co_await renew(superblock.generation);
+    if (renewed.ok()) continue;
+    failure_.first.set(renewed.error());
+    co_return;
+  }
+}
+
+Task<Result<void>> DataProcess::renew(Generation generation) {
+  env_.log.info("this dataserver has handed over all its blocks, and begins with an empty store to join again");
+  server_scope_.reset();
+  server_.reset();
+  MENDFS_CO_TRY_VOID(co_await empty_store(env_, generation));
+  co_return co_await open();
 }
 
 Result<void> DataProcess::limit(Disk& disk) {
@@ -65,6 +99,7 @@ std::optional<DiskWait> DataProcess::disk_wait() {
 }
 
 Task<void> DataProcess::stop() {
+  is_stopping_ = true;
   if (server_) co_await server_->stop();
 }
 

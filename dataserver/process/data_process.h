@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "dataserver/process/redis_store.h"
 #include "dataserver/service/data_server.h"
@@ -18,6 +20,8 @@ struct ProcessOptions {
   DataServerOptions server;
   std::uint64_t max_size = 0;  // 0: no limit
   std::optional<RedisOptions> redis;
+  /// Is told the filesystem's ID and its metaservers, at the start and when they change.
+  std::function<void(const std::string&, const std::vector<Address>&)> on_metaservers = {};
 };
 
 class DataProcess {
@@ -34,6 +38,9 @@ class DataProcess {
   std::optional<DiskWait> disk_wait();
 
  private:
+  Task<Result<void>> open();
+  Task<void> follow_store();
+  Task<Result<void>> renew(Generation generation);
   Result<void> limit(Disk& disk);
   Task<void> watch(Task<Error> failure);
 
@@ -44,7 +51,9 @@ class DataProcess {
   std::unique_ptr<Env> server_env_;
   std::unique_ptr<DataServer> server_;
   std::pair<Promise<Error>, Future<Error>> failure_;
-  Scope scope_;  // last: its coroutines use all of the above
+  bool is_stopping_ = false;
+  std::optional<Scope> server_scope_;  // ends before `server_`
+  Scope scope_;                        // last: its coroutines use all of the above
 };
 
 }  // namespace mendfs::dataserver

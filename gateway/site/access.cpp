@@ -67,6 +67,11 @@ std::optional<std::string> decode_base64(const std::string& text) {
   return bytes;
 }
 
+GuardOptions with_all_names(GuardOptions options) {
+  options.own_names.insert(options.own_names.end(), options.machine_names.begin(), options.machine_names.end());
+  return options;
+}
+
 Admission turned_down(Reply reply) { return {std::move(reply), {}}; }
 
 Admission ask_to_log_in(const std::string& sentence) {
@@ -165,7 +170,7 @@ Task<bool> Password::is_right(std::string secret) {
 }
 
 Guard::Guard(Loop& loop, Threads& threads, Random& random, KnownAccounts& accounts, GuardOptions options)
-    : accounts_(accounts), options_(std::move(options)) {
+    : accounts_(accounts), options_(with_all_names(std::move(options))) {
   if (!options_.password_hash.empty()) password_.emplace(loop, threads, random, options_.password_hash);
 }
 

@@ -63,6 +63,8 @@ struct GuardOptions {
   /// Who is let in without an account, if there is no password.
   enum class Anonymous { UntilUsersExist, Always, Never };
   Anonymous anonymous = Anonymous::UntilUsersExist;
+  /// They count as `own_names`, but S3 takes no name below them for a bucket.
+  std::vector<std::string> machine_names = {};
 };
 
 struct Admission {

@@ -17,6 +17,20 @@ std::string content_of_file(const std::string& file) {
   return content.str();
 }
 
+std::string notes_of(const std::string& filesystem) { return "/var/lib/mendfs/metaservers-" + filesystem; }
+
+/// Several processes may do this at once.
+void append_unknown(const std::string& file, const KnownMetaservers& known, const std::vector<Address>& members) {
+  std::string more;
+  for (const Address& member : members)
+    if (!known.has_one_of({member})) more += to_string(member) + "\n";
+  if (more.empty()) return;
+  const std::string content = content_of_file(file);
+  // Lines cannot simply be added to UTF-16.
+  if (content.find('\0') != std::string::npos) return;
+  std::ofstream(file, std::ios::app) << (content.empty() || content.ends_with('\n') ? "" : "\n") + more;
+}
+
 }  // namespace
 
 KnownMetaservers KnownMetaservers::parse(std::string_view text) {
@@ -30,7 +44,11 @@ KnownMetaservers KnownMetaservers::parse(std::string_view text) {
   return known;
 }
 
-KnownMetaservers KnownMetaservers::read(const std::string& file) { return parse(content_of_file(file)); }
+KnownMetaservers KnownMetaservers::read(const std::string& file) {
+  KnownMetaservers known = parse(content_of_file(file));
+  if (!known.filesystem.empty()) known.add(parse(content_of_file(notes_of(known.filesystem))).addresses);
+  return known;
+}
 
 std::string KnownMetaservers::text() const {
   std::string lines =
@@ -56,14 +74,13 @@ std::vector<Address> KnownMetaservers::around(const std::vector<Address>& named)
 }
 
 void remember_metaservers(const std::vector<Address>& members, const std::string& file) {
-  const std::string content = content_of_file(file);
-  const KnownMetaservers known = KnownMetaservers::parse(content);
-  // Lines cannot simply be added to UTF-16.
-  if (!known.has_one_of(members) || content.find('\0') != std::string::npos) return;
-  std::string more;
-  for (const Address& member : members)
-    if (!known.has_one_of({member})) more += to_string(member) + "\n";
-  if (!more.empty()) std::ofstream(file, std::ios::app) << (content.ends_with('\n') ? "" : "\n") + more;
+  if (KnownMetaservers::read(file).has_one_of(members))
+    append_unknown(file, KnownMetaservers::parse(content_of_file(file)), members);
+}
+
+void note_metaservers(const std::string& filesystem, const std::vector<Address>& members) {
+  const KnownMetaservers known = KnownMetaservers::read();
+  if (known.filesystem == filesystem) append_unknown(notes_of(filesystem), known, members);
 }
 
 }  // namespace mendfs::cli

@@ -18,7 +18,7 @@ struct KnownMetaservers {
 
   /// Lines with neither the ID nor an address are skipped.
   static KnownMetaservers parse(std::string_view text);
-  /// Nothing is known if the file cannot be read.
+  /// Nothing is known if the file cannot be read. What note_metaservers() has kept is known too.
   static KnownMetaservers read(const std::string& file = kMetaserversFile);
   std::string text() const;
 
@@ -30,5 +30,7 @@ struct KnownMetaservers {
 
 /// Adds a group's members to the file, if it has one of them and this process may write it.
 void remember_metaservers(const std::vector<Address>& members, const std::string& file = kMetaserversFile);
+/// The same for a service, which may not write that file. It does nothing unless the host belongs to `filesystem`.
+void note_metaservers(const std::string& filesystem, const std::vector<Address>& members);
 
 }  // namespace mendfs::cli

@@ -8,11 +8,11 @@
 #include <utility>
 
 #include "answers/cluster_status.h"
+#include "answers/dataserver_status.h"
 #include "answers/files.h"
-#include "cli/known_metaservers.h"
+#include "env/addresses.h"
 #include "env/future.h"
 #include "env/posix/sockets/key_lines.h"
-#include "env/posix/system/whole_file.h"
 #include "mend/base/answer.h"
 #include "mend/base/folder_calls.h"
 #include "mend/cluster/meta_text.h"
@@ -24,12 +24,9 @@
 namespace mendfs::mend {
 namespace {
 
-constexpr Duration kLookAgainAfter = std::chrono::milliseconds(500);
-/// A server's start or an election may take this long.
-constexpr Duration kAbsenceMax = std::chrono::seconds(30);
 /// Another host may be taking the same step. That shows soon.
 constexpr Duration kRefusalMax = std::chrono::seconds(2);
-/// A member that is slow, or that a new leader has not heard yet, looks like one that is down.
+/// A metaserver that is slow, or that a new leader has not heard yet, looks like one that is down.
 constexpr Duration kSilenceMax = std::chrono::seconds(10);
 
 Result<void> read_group(ClusterView& view, const answers::GroupStatus& status) {
@@ -57,7 +54,7 @@ Task<void> ask_members_for_hosts(Servers* servers, ClusterView* view) {
       if (told.address == member.address && told.report) member.host = told.report->server.host();
 }
 
-Task<std::vector<Address>> find_spares(Servers* servers, const ClusterView* view) {
+Task<void> find_spares(Servers* servers, ClusterView* view) {
   std::vector<Address> candidates;
   std::vector<Task<Result<rpc::Value>>> questions;
   for (const std::string& host : view->hosts()) {
@@ -66,15 +63,17 @@ Task<std::vector<Address>> find_spares(Servers* servers, const ClusterView* view
     questions.push_back(servers->glance_at(candidates.back(), "meta.members"));
   }
   const std::vector<Result<rpc::Value>> answers = co_await all_of(servers->loop(), std::move(questions));
-  std::vector<Address> spares;
   for (std::size_t i = 0; i < candidates.size(); ++i) {
     const auto told = rpc::printable_answer<answers::GroupMembers>(answers[i]);
+    const auto runs_beside = [&](const ClusterView::Dataserver& server) {
+      return server.answers && server.address.host == candidates[i].host;
+    };
+    if (!told.ok() && std::ranges::any_of(view->dataservers, runs_beside)) view->silent_spares.push_back(candidates[i]);
     if (!told.ok() || told->leads) continue;
     // A spare has a blank directory, or was a member before.
     const std::string& filesystem = told->cluster;
-    if (filesystem.empty() || filesystem == view->filesystem) spares.push_back(candidates[i]);
+    if (filesystem.empty() || filesystem == view->filesystem) view->spares.push_back(candidates[i]);
   }
-  co_return spares;
 }
 
 template <class Request>
@@ -120,6 +119,8 @@ rpc::Call call_of(const Step& step) {
   switch (step.kind) {
     case Step::Kind::AddDataserver:
       return {"ring.add_server", {address}};
+    case Step::Kind::MoveDataserver:
+      return {"ring.move_server", {step.slots.at(0), address}};
     case Step::Kind::SetStripes:
       return {"ns.set_redundancy", {"/", 0, 0, kFirstBlockSize, kFirstStripeSize, false}};
     case Step::Kind::SetCopies:
@@ -134,6 +135,7 @@ rpc::Call call_of(const Step& step) {
       return {"meta.remove", {address}};
     case Step::Kind::Create:
     case Step::Kind::SetTrash:
+    case Step::Kind::Expect:
     case Step::Kind::Wait:
       break;
   }
@@ -147,6 +149,11 @@ Task<Result<void>> take_step(Servers* servers, Step step) {
     set.settings.trash = Duration(std::chrono::hours(kProtectedTrashHours)).count();
     MENDFS_CO_TRY_VOID(co_await ask_about_root(servers, set));
   }
+  if (step.kind == Step::Kind::Expect)
+    co_return Error(
+        ErrorCode::Unavailable,
+        fmt::format("the leader does not take the server at {}: mend status says why. Then type: mend host add",
+                    to_string(step.addresses)));
   rpc::Call call = call_of(step);
   if (call.method.empty()) co_return Result<void>();
   MENDFS_CO_TRY_VOID(co_await servers->change(std::move(call.method), std::move(call.parameters)));
@@ -155,6 +162,8 @@ Task<Result<void>> take_step(Servers* servers, Step step) {
 
 /// The leader also refuses to change the group while a metaserver is merely slow.
 Duration patience_with(const Step& step, ErrorCode last_answer) {
+  // A dataserver may be opening its store, or be called at its old address.
+  if (step.kind == Step::Kind::AddDataserver || step.kind == Step::Kind::MoveDataserver) return kAbsenceMax;
   const bool changes_group = step.kind == Step::Kind::AddMetaserver || step.kind == Step::Kind::Transfer ||
                              step.kind == Step::Kind::RemoveMetaserver;
   return last_answer == ErrorCode::Refused && !changes_group ? kRefusalMax : kAbsenceMax;
@@ -169,17 +178,19 @@ Task<Result<ClusterView>> look_patiently(Servers* servers) {
   }
 }
 
-Task<Result<void>> until_it_answers(Servers* servers, Address server, std::string method) {
-  const Time deadline = servers->loop().now() + kAbsenceMax;
-  for (;;) {
-    const Result<rpc::Value> answer = co_await servers->glance_at(server, method);
-    if (answer.ok()) co_return Result<void>();
-    if (servers->loop().now() >= deadline)
-      co_return Error(
-          ErrorCode::Unavailable,
-          answer.error().message + ". Start it, or see in its log why it has ended. Then type: mend host add");
-    co_await sleep_for(servers->loop(), kLookAgainAfter);
-  }
+std::optional<StoreFacts> store_in(const Result<rpc::Value>& answer) {
+  const auto told = rpc::printable_answer<answers::DataserverIdentity>(answer);
+  if (!told.ok() || !told->membership) return std::nullopt;
+  const answers::Membership& store = *told->membership;
+  const Result<std::vector<Address>> metaservers = parse_addresses(store.metaservers);
+  if (!metaservers.ok()) return std::nullopt;
+  return StoreFacts{store.cluster, store.slot, store.addresses, *metaservers};
+}
+
+Task<std::vector<Result<rpc::Value>>> ask_who_they_are(Servers* servers, const std::vector<Address>& dataservers) {
+  std::vector<Task<Result<rpc::Value>>> questions;
+  for (const Address& address : dataservers) questions.push_back(servers->glance_at(address, "node.identity"));
+  return all_of(servers->loop(), std::move(questions));
 }
 
 }  // namespace
@@ -190,14 +201,16 @@ Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
   view.filesystem = status.cluster;
   for (const answers::Dataserver& slot : status.slots) {
     MENDFS_CO_TRY(Address address, parse_address(slot.address));
-    view.dataservers.push_back({slot.slot, std::move(address), slot.host, slot.leaving});
+    view.dataservers.push_back({slot.slot, std::move(address), slot.host, slot.leaving, !slot.is_down()});
   }
+  for (const answers::PlacementGroup& placed : status.placement_groups())
+    view.lacks_copies |= placed.complete.size() < placed.copies;
   MENDFS_CO_TRY(const auto group, rpc::printable_answer<answers::GroupStatus>(co_await servers->ask("meta.status")));
   if (group.role != "leader") co_return Error(ErrorCode::Unavailable, "no metaserver leads just now");
   MENDFS_CO_TRY_VOID(read_group(view, group));
   if (view.filesystem.empty()) co_return view;
   co_await ask_members_for_hosts(servers, &view);
-  view.spares = co_await find_spares(servers, &view);
+  co_await find_spares(servers, &view);
   std::vector<rpc::Value> question{"/", 0, 0, 0};
   MENDFS_CO_TRY(const auto root, rpc::printable_answer<answers::Redundancy>(
                                      co_await servers->ask("ns.set_redundancy", std::move(question))));
@@ -212,6 +225,28 @@ Task<Result<ClusterView>> look_at_cluster(Servers* servers) {
   co_return view;
 }
 
+Task<Result<ClusterView>> look_at_cluster_or_ask(Servers* servers, std::vector<Address> witnesses) {
+  Result<ClusterView> served = co_await look_at_cluster(servers);
+  if (served.ok()) co_return served;
+  std::vector<Result<rpc::Value>> answers = co_await ask_who_they_are(servers, witnesses);
+  const auto knowing = std::ranges::find_if(answers, [](const auto& answer) { return store_in(answer).has_value(); });
+  if (knowing == answers.end()) co_return served;
+  ClusterView view = ClusterView::as_known_to(*store_in(*knowing));
+  view.why_not_served = served.error().message;
+  std::vector<Address> asked = std::move(witnesses);
+  for (const ClusterView::Dataserver& server : view.dataservers) asked.push_back(server.address);
+  answers = co_await ask_who_they_are(servers, asked);
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    const std::optional<StoreFacts> store = store_in(answers[i]);
+    for (ClusterView::Dataserver& server : view.dataservers) {
+      const bool is_it = store ? store->filesystem == view.filesystem && store->slot == server.slot
+                               : answers[i].ok() && asked[i] == server.address;
+      if (is_it && !std::exchange(server.answers, true)) server.address = asked[i];
+    }
+  }
+  co_return view;
+}
+
 Task<Result<ClusterView>> carry_out(Servers* servers, StepPlanner plan) {
   std::string said;
   Time since = servers->loop().now();
@@ -220,14 +255,15 @@ Task<Result<ClusterView>> carry_out(Servers* servers, StepPlanner plan) {
   for (;;) {
     MENDFS_CO_TRY(ClusterView view, co_await look_patiently(servers));
     const Result<std::vector<Step>> steps = plan(view);
-    if (!steps.ok()) {
-      silence_deadline = std::min<Time>(silence_deadline, servers->loop().now() + kSilenceMax);
-      const bool all_answer = std::ranges::all_of(view.members, &ClusterView::Metaserver::answers);
-      if (all_answer || servers->loop().now() >= silence_deadline) co_return steps.error();
+    const bool all_answer = std::ranges::all_of(view.members, &ClusterView::Metaserver::answers);
+    const bool is_in_doubt = (!steps.ok() && !all_answer) || hangs_on_silent_spare(plan, view);
+    silence_deadline =
+        is_in_doubt ? std::min<Time>(silence_deadline, servers->loop().now() + kSilenceMax) : Time::max();
+    if (is_in_doubt && servers->loop().now() < silence_deadline) {
       co_await sleep_for(servers->loop(), kLookAgainAfter);
       continue;
     }
-    silence_deadline = Time::max();
+    if (!steps.ok()) co_return steps.error();
     if (steps->empty()) co_return view;
     const Step& step = steps->front();
     if (std::exchange(said, step.words) != step.words) {
@@ -249,22 +285,12 @@ std::string describe_steps(const std::vector<Step>& steps) {
   return lines;
 }
 
-Task<Result<ClusterView>> add_this_host(Servers* servers, std::vector<HostDisk> disks) {
-  Address metaserver{disks.at(0).address.host, kMetaserverPort};
-  MENDFS_CO_TRY_VOID(co_await until_it_answers(servers, std::move(metaserver), "meta.members"));
-  for (const HostDisk& disk : disks)
-    MENDFS_CO_TRY_VOID(co_await until_it_answers(servers, disk.address, "node.identity"));
-  // The first host notes the filesystem last of all, so a command that was interrupted goes on as it began.
-  const bool is_new = cli::KnownMetaservers::read().filesystem.empty();
-  StepPlanner plan = [&disks, is_new](const ClusterView& now) {
-    return Result<std::vector<Step>>(steps_to_add(now, disks, is_new));
-  };
-  MENDFS_CO_TRY(ClusterView view, co_await carry_out(servers, std::move(plan)));
-  cli::KnownMetaservers known = cli::KnownMetaservers::read();
-  if (known.filesystem.empty()) {
-    known.filesystem = view.filesystem;
-    known.add(view.metaservers());
-    MENDFS_CO_TRY_VOID(write_whole(cli::kMetaserversFile, known.text(), FileRights()));
+Task<ClusterView> confirm_silence(Servers* servers, ClusterView view) {
+  const Time deadline = servers->loop().now() + kNoticeMax;
+  while (!view.silent_servers().empty() && servers->loop().now() < deadline) {
+    co_await sleep_for(servers->loop(), kLookAgainAfter);
+    Result<ClusterView> later = co_await look_at_cluster(servers);
+    if (later.ok()) view = std::move(*later);
   }
   co_return view;
 }

@@ -1,7 +1,7 @@
 // Looks at the cluster, and carries out the steps that follow from that (mend/setup/cluster_steps.h).
 #pragma once
 
-#include <functional>
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -10,14 +10,21 @@
 
 namespace mendfs::mend {
 
-Task<Result<ClusterView>> look_at_cluster(Servers* servers);
+constexpr Duration kLookAgainAfter = std::chrono::milliseconds(500);
+/// A server's start or an election may take this long.
+constexpr Duration kAbsenceMax = std::chrono::seconds(30);
+/// The leader knows within this time that a server has come or gone.
+constexpr Duration kNoticeMax = std::chrono::seconds(5);
 
-using StepPlanner = std::function<Result<std::vector<Step>>(const ClusterView&)>;
+Task<Result<ClusterView>> look_at_cluster(Servers* servers);
+/// If no metaserver serves, this returns what the first of the dataservers `witnesses` knows that answers.
+Task<Result<ClusterView>> look_at_cluster_or_ask(Servers* servers, std::vector<Address> witnesses);
+
 /// Says and does one step after the other, until `plan` has none. Returns how the cluster is then.
 Task<Result<ClusterView>> carry_out(Servers* servers, StepPlanner plan);
 std::string describe_steps(const std::vector<Step>& steps);
 
-/// Waits until this host's servers answer, and has the filesystem take them.
-Task<Result<ClusterView>> add_this_host(Servers* servers, std::vector<HostDisk> disks);
+/// Looks again for a moment if a server in `view` is silent: a new leader may not have heard it yet.
+Task<ClusterView> confirm_silence(Servers* servers, ClusterView view);
 
 }  // namespace mendfs::mend

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "mend/base/commands.h"
+#include "mend/host/arrival.h"
 #include "mend/host/cluster_work.h"
 #include "mend/host/this_host.h"
 
@@ -21,8 +22,9 @@ Task<Outcome> add_host(Servers* servers) {
   if (!disks.ok()) co_return complain(disks.error());
   if (disks->empty())
     co_return Outcome{kExitNotWell, "", "this host has no disks yet: name them to mend init, or to mend join TOKEN"};
-  const Result<ClusterView> view = co_await add_this_host(servers, std::move(*disks));
+  const Result<ClusterView> view = co_await add_this_host(servers, *disks);
   if (!view.ok()) co_return complain(view.error());
+  if (!view->is_served()) co_return Outcome{kExitNoAnswer, describe_wait(*view, *disks), view->why_not_served};
   co_return Outcome{kExitDone, describe_protection(*view), ""};
 }
 
@@ -36,7 +38,8 @@ Task<Result<std::string>> take_host_out(Servers* servers, HostRemoval removal) {
     co_return describe_steps(steps) + "Nothing was changed.\n";
   }
   StepPlanner plan = [&host](const ClusterView& now) { return steps_to_remove(now, host); };
-  MENDFS_CO_TRY(const ClusterView after, co_await carry_out(servers, std::move(plan)));
+  MENDFS_CO_TRY(ClusterView after, co_await carry_out(servers, std::move(plan)));
+  after = co_await confirm_silence(servers, std::move(after));
   cli::remember_metaservers(after.metaservers());
   std::string units = "mendfs-gateway mendfs-metaserver";
   for (const ClusterView::Dataserver& server : before.dataservers)

@@ -7,15 +7,18 @@
 #include <memory>
 #include <utility>
 
+#include "answers/group.h"
 #include "answers/upgrade.h"
 #include "env/future.h"
 #include "env/posix/posix_world.h"
 #include "env/posix/system/place.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
+#include "mend/host/arrival.h"
 #include "mend/host/cluster_work.h"
 #include "mend/host/this_host.h"
 #include "mend/host/tokens.h"
+#include "mend/setup/disk_plan.h"
 #include "protocol/common/level.h"
 
 namespace mendfs::mend {
@@ -28,6 +31,7 @@ struct SetupOptions {
   std::vector<std::string> disks;
   std::string address;
   bool is_dry_run = false;
+  bool restores = false;
 };
 
 /// `mend init` and `mend join` both work with this.
@@ -59,6 +63,10 @@ Task<Result<void>> check_reached(Servers* servers, Network* network, Address add
   MENDFS_CO_TRY(const std::unique_ptr<Listener> listener, network->listen(everywhere, bell));
   std::vector<rpc::Value> parameters{to_string(address)};
   const Result<rpc::Value> answer = co_await servers->change("ring.announce", std::move(parameters));
+  // An address that the leader knows is called with its next heartbeat.
+  const Time deadline = servers->loop().now() + kFetchMax;
+  while (answer.ok() && !bell.has_rung && servers->loop().now() < deadline)
+    co_await sleep_for(servers->loop(), kLookAgainAfter);
   if (bell.has_rung) co_return Result<void>();
   if (!answer.ok() && answer.code() != ErrorCode::Refused) co_return answer.error();
   co_return Error(ErrorCode::Refused,
@@ -78,29 +86,31 @@ Task<Result<void>> check_own_name(Setup* setup) {
                               setup->host.name));
 }
 
-/// Returns the lines to print at the end. A dry run uses `expected`, the cluster as it will be once this host's servers
-/// run.
-Task<Result<std::string>> set_host_up(Setup* setup, const HostPlan* plan, Servers* servers, ClusterView expected) {
-  const HostWorker worker(setup->options.is_dry_run);
-  MENDFS_CO_TRY_VOID(worker.prepare(*plan));
-  std::string lines;
-  for (const std::string& note : plan->notes) lines += note + "\n";
-  if (plan->disks.empty()) co_return lines;
-  std::vector<Service> gateways;
-  if (plan->gateway) gateways.push_back(*plan->gateway);
-  if (!setup->host.has_systemd && !(plan->servers.empty() && gateways.empty()))
-    co_return fmt::format(
-        "{}There is no systemd with the services of mendfs here. Type these commands, now and after each boot:\n\n"
+/// Prepares the host. Returns the commands that somebody has to type, or nothing if its servers are started.
+Result<std::string> start_servers(const Setup& setup, const HostPlan& plan) {
+  const HostWorker worker(setup.options.is_dry_run);
+  MENDFS_TRY_VOID(worker.prepare(plan));
+  for (const std::string& note : plan.notes) say_now(note + "\n");
+  if (!setup.host.has_systemd && (!plan.servers.empty() || plan.gateway))
+    return fmt::format(
+        "There is no systemd with the services of mendfs here. Type these commands, now and after each boot:\n\n"
         "    {}\n\n",
-        lines, fmt::join(commands_by_hand(setup->host, *plan), "\n    "));
-  MENDFS_CO_TRY_VOID(worker.start(plan->servers));
-  if (setup->options.is_dry_run) {
-    say_now(describe_steps(steps_to_add(expected, plan->disks)));
-  } else {
-    MENDFS_CO_TRY(const ClusterView view, co_await add_this_host(servers, plan->disks));
-    lines += describe_protection(view);
+        fmt::join(commands_by_hand(setup.host, plan), "\n    "));
+  MENDFS_TRY_VOID(worker.start(plan.servers));
+  return std::string();
+}
+
+/// Returns the lines to print at the end. A dry run uses `view`, which any other run brings up to date.
+Task<Result<std::string>> finish_setup(Setup* setup, const HostPlan* plan, Servers* servers, ClusterView* view) {
+  std::string lines;
+  if (!setup->options.is_dry_run) {
+    MENDFS_CO_TRY(*view, co_await add_this_host(servers, plan->disks));
+    lines = view->is_served() ? describe_protection(*view) : describe_wait(*view, plan->disks);
+  } else if (view->is_served()) {
+    say_now(describe_steps(steps_to_add(*view, look_at_coming_host(plan->disks))));
   }
-  MENDFS_CO_TRY_VOID(worker.start(gateways));
+  if (plan->gateway)
+    MENDFS_CO_TRY_VOID(HostWorker(setup->options.is_dry_run).start({*plan->gateway}, view->is_served()));
   co_return lines;
 }
 
@@ -111,7 +121,11 @@ Result<std::string> invite(const HostPlan& plan, const std::vector<Address>& met
   std::erase_if(records, [&](const TokenRecord& record) { return !record.is_valid(now, key); });
   if (records.empty() && plan.changes_nothing()) return std::string("To let hosts join, make a token: mend token\n");
   if (records.empty()) {
-    MENDFS_TRY(records.emplace_back(), make_token(kKeyFile, plan.disks.front().address, metaservers, now));
+    // Without a leader, only a dataserver that has its store can tell of the filesystem.
+    const std::vector<ComingHost::Disk> disks = look_at_coming_host(plan.disks).disks;
+    const Address& server =
+        std::ranges::max_element(disks, {}, [](const auto& disk) { return disk.store.has_value(); })->address;
+    MENDFS_TRY(records.emplace_back(), make_token(kKeyFile, server, metaservers, now));
   }
   return fmt::format(
       "Until {}, type on each other host, with its disks behind it, or with none if it only mounts:\n\n"
@@ -119,25 +133,44 @@ Result<std::string> invite(const HostPlan& plan, const std::vector<Address>& met
       end_of_token(records.back()), records.back().token.text());
 }
 
+/// Returns the filesystem that this host or its disks belong to. If it is not served, a member on another host counts
+/// as one that answers if it may have the metadata: that cannot be asked without its key.
+Task<ClusterView> look_for_filesystem(Servers* servers, const HostFacts* host) {
+  if (!host->known.addresses.empty()) {
+    const Result<ClusterView> served = co_await look_at_cluster(servers);
+    if (served.ok() && !served->filesystem.empty()) co_return *served;
+  }
+  ClusterView view = cluster_of_stores(*host);
+  for (ClusterView::Metaserver& member : view.members) {
+    if (member.address.host == host->name) continue;
+    const Result<rpc::Value> answer = co_await servers->glance_at(member.address, "meta.members");
+    const auto told = rpc::from_answer<answers::GroupMembers>(answer);
+    member.answers = told.ok() ? told->cluster == view.filesystem : answer.reason() == Reason::WrongKey;
+  }
+  co_return view;
+}
+
 Task<Result<std::string>> run_init(Setup* setup) {
   const HostFacts& host = setup->host;
   KeyLines fresh;
   MENDFS_CO_TRY(fresh.secrets.emplace_back(), random_secret(kKeySize));
-  MENDFS_CO_TRY(const HostPlan plan, plan_init(host, fresh));
-  MENDFS_CO_TRY_VOID(co_await check_own_name(setup));
-  cli::KnownMetaservers known = host.known;
+  cli::KnownMetaservers known = cli::KnownMetaservers::read();
   known.add({{host.name, kMetaserverPort}});
   const std::unique_ptr<Network> network = setup->world.network_with(host.key.value_or(fresh));
   Servers servers(setup->world.loop(), *network, {known.addresses, "of this host"});
-  ClusterView expected;
-  expected.filesystem = known.filesystem;
-  if (!known.filesystem.empty())
-    for (const HostDisk& disk : host.disks)
-      expected.dataservers.push_back({.address = disk.address, .host = host.name});
+  ClusterView view = co_await look_for_filesystem(&servers, &host);
+  MENDFS_CO_TRY(const HostPlan plan, plan_init(host, fresh, view, setup->options.restores));
+  MENDFS_CO_TRY_VOID(co_await check_own_name(setup));
   if (plan.changes_nothing()) say_now("This host is set up already.\n");
-  MENDFS_CO_TRY(const std::string lines, co_await set_host_up(setup, &plan, &servers, std::move(expected)));
-  if (setup->options.is_dry_run) co_return lines;
-  MENDFS_CO_TRY(const std::string invitation, invite(plan, known.addresses, setup->world.loop().wall_now()));
+  MENDFS_CO_TRY(std::string lines, start_servers(*setup, plan));
+  std::string invitation;
+  if (!setup->options.is_dry_run) {
+    MENDFS_CO_TRY(invitation, invite(plan, known.addresses, setup->world.loop().wall_now()));
+  }
+  if (!lines.empty()) co_return lines + invitation;
+  // A restore waits for the other hosts, and these need the token.
+  if (setup->options.restores && !invitation.empty()) say_now(std::exchange(invitation, "") + "\n");
+  MENDFS_CO_TRY(lines, co_await finish_setup(setup, &plan, &servers, &view));
   co_return lines + invitation;
 }
 
@@ -159,34 +192,58 @@ Task<Result<Grant>> fetch_key(PosixWorld* world, Token token) {
                               answer.error().message));
 }
 
+/// Puts the cluster into `invitation`. An election is waited for, and so is the leader's notice that this host was off.
+Task<Result<HostPlan>> look_and_plan(Servers* servers, const HostFacts* host, Address witness, Invitation* invitation,
+                                     std::vector<Address> metaservers) {
+  const std::vector<Address> witnesses(1, std::move(witness));
+  const Time deadline = servers->loop().now() + kNoticeMax;
+  ClusterView& view = invitation->cluster;
+  for (;;) {
+    MENDFS_CO_TRY(view, co_await look_at_cluster_or_ask(servers, witnesses));
+    if (view.filesystem.empty())
+      co_return Error(ErrorCode::Refused, "the filesystem is not made yet: on its first host, type mend host add");
+    // No store knows the metaserver that is to restore.
+    if (!view.is_served()) view.spares = metaservers;
+    Result<HostPlan> plan = plan_join(*host, *invitation);
+    const bool is_sure = host->named.empty() || (view.is_served() && plan.code() != ErrorCode::Busy);
+    if (is_sure || servers->loop().now() >= deadline) co_return plan;
+    co_await sleep_for(servers->loop(), kLookAgainAfter);
+  }
+}
+
 Task<Result<std::string>> run_join(Setup* setup) {
   const HostFacts& host = setup->host;
-  MENDFS_CO_TRY(Token token, read_token(setup->options.token));
-  MENDFS_CO_TRY(const Grant grant, co_await fetch_key(&setup->world, std::move(token)));
+  MENDFS_CO_TRY(const Token token, read_token(setup->options.token));
+  MENDFS_CO_TRY(const Grant grant, co_await fetch_key(&setup->world, token));
   const std::unique_ptr<Network> network = setup->world.network_with(grant.key);
   Servers servers(setup->world.loop(), *network, {grant.metaservers, "named by the token"});
   const auto upgrade = rpc::from_answer<answers::UpgradeStatus>(co_await servers.ask("upgrade.status"));
   if (upgrade.ok()) {
     MENDFS_CO_TRY_VOID(check_release("this host", own_release(), static_cast<Level>(upgrade->level)));
   }
-  MENDFS_CO_TRY(ClusterView view, co_await look_at_cluster(&servers));
-  if (view.filesystem.empty())
-    co_return Error(ErrorCode::Refused, "the filesystem is not made yet: on its first host, type mend host add");
-  Invitation invitation{grant.key, view.filesystem, view.metaservers(), {}};
-  for (const ClusterView::Dataserver& server : view.dataservers) invitation.hosts.insert(server.address.host);
-  MENDFS_CO_TRY(const HostPlan plan, plan_join(host, invitation));
+  Invitation invitation{grant.key, {}};
+  MENDFS_CO_TRY(const HostPlan plan,
+                co_await look_and_plan(&servers, &host, token.server, &invitation, grant.metaservers));
+  ClusterView& view = invitation.cluster;
   if (host.disks.empty() && !plan.disks.empty()) {
     MENDFS_CO_TRY_VOID(co_await check_own_name(setup));
-    MENDFS_CO_TRY_VOID(co_await check_reached(&servers, network.get(), plan.disks.front().address));
-    view.spares.push_back({host.name, kMetaserverPort});
+    if (view.is_served()) {
+      MENDFS_CO_TRY_VOID(co_await check_reached(&servers, network.get(), plan.disks.front().address));
+    }
+    if (!view.has_member_on(host.name)) view.spares.push_back({host.name, kMetaserverPort});
   }
   if (plan.changes_nothing()) say_now("This host is a member already, and has the key.\n");
-  MENDFS_CO_TRY(const std::string lines, co_await set_host_up(setup, &plan, &servers, view));
+  MENDFS_CO_TRY(std::string lines, start_servers(*setup, plan));
+  if (lines.empty() && !plan.disks.empty()) {
+    MENDFS_CO_TRY(lines, co_await finish_setup(setup, &plan, &servers, &view));
+  }
   if (setup->options.is_dry_run || plan.changes_nothing()) co_return lines;
   const bool takes_key = std::ranges::any_of(plan.files, &FileChange::is_secret);
   if (takes_key && !host.known.addresses.empty() && plan.disks.empty())
     co_return std::string("This host has the new key. Its servers and mounts take it without a restart.\n");
-  co_return fmt::format("{}To mount: mount -t mendfs {}:/ /mnt\n", lines, view.members.at(0).address.host);
+  const auto member = std::ranges::find_if(view.members, &ClusterView::Metaserver::answers);
+  if (member == view.members.end()) co_return lines;
+  co_return fmt::format("{}To mount: mount -t mendfs {}:/ /mnt -o allow_other\n", lines, member->address.host);
 }
 
 Task<void> run_to_outcome(SetupWork work, Setup* setup, Outcome* outcome) {
@@ -213,7 +270,8 @@ Outcome run_setup(SetupWork work, const SetupOptions& options, const std::string
 }
 
 void add_setup_options(CLI::App& app, Choice& choice, const std::shared_ptr<SetupOptions>& options, SetupWork work) {
-  app.add_option("disks", options->disks, "Where the disks are mounted: empty folders")->type_name("DISK...");
+  app.add_option("disks", options->disks, "Where the disks are mounted: empty folders, or those that this host had")
+      ->type_name("DISK...");
   app.add_option("--address", options->address, "The name or IP address by which others call this host (its host name)")
       ->type_name("HOST");
   app.add_flag("--dry-run", options->is_dry_run, "Only print what would be done");

@@ -14,6 +14,8 @@
 #include <fstream>
 #include <utility>
 
+#include "dataserver/store/format/store_folder.h"
+#include "env/addresses.h"
 #include "env/posix/system/place.h"
 #include "env/posix/system/whole_file.h"
 
@@ -67,21 +69,50 @@ Result<DiskFacts> look_at_disk(const std::string& named) {
     disk.state = is_store ? DiskFacts::State::HasStore : DiskFacts::State::HasFiles;
     disk.example = names->front();
   }
+  if (disk.state == DiskFacts::State::HasStore) {
+    const Result<std::optional<StoreFacts>> store = look_at_store(disk.folder);
+    if (store.ok()) disk.store = *store;
+    if (!store.ok()) disk.damage = store.error().message;
+  }
   disk.closed_by = closed_folder_above(disk.folder);
   disk.device = device_under(disk.folder);
   return disk;
 }
 
+Result<std::string> read_up_to(const Path& file, std::size_t size_max) {
+  std::ifstream input(file, std::ios::binary | std::ios::ate);
+  if (!input) return error_from_errno(errno, "cannot read " + file.string());
+  std::string content(std::min(static_cast<std::size_t>(input.tellg()), size_max), '\0');
+  if (!input.seekg(0).read(content.data(), static_cast<std::streamsize>(content.size())))
+    return Error{ErrorCode::Io, "cannot read " + file.string()};
+  return content;
+}
+
+bool is_there(const std::string& path) { return ::access(path.c_str(), F_OK) == 0; }
+
+bool has_files(const std::string& folder) {
+  const Result<std::vector<std::string>> names = names_in_folder(folder);
+  return names.ok() && !names->empty();
+}
+
+void look_at_metastore(HostFacts& host) {
+  host.metastore =
+      full_path_of(Path(kStateFolder) / setting_in(host.file(kMetaserverSettings), "dir").value_or("metastore"));
+  // A spare has a directory too, but no log.
+  host.has_metadata = has_files(host.metastore + "/log") || is_there(host.metastore + "/restore");
+  if (mount_point_of(host.metastore) == host.metastore) return;
+  for (int number = 1; host.metastore_aside.empty() || is_there(host.metastore_aside); ++number)
+    host.metastore_aside = fmt::format("{}.before-{}", host.metastore, number);
+}
+
 /// Returns a directory in which the package's services keep something, or an empty text.
 std::string find_store(const HostFacts& host) {
-  std::vector<std::string> places{
-      setting_in(host.file(kMetaserverSettings), "dir").value_or(std::string(kStateFolder) + "/metastore")};
+  std::vector<std::string> places{host.metastore};
   if (const Result<std::vector<std::string>> names = names_in_folder(kStateFolder); names.ok())
     for (const std::string& name : *names)
       if (name.starts_with("datastore")) places.push_back(fmt::format("{}/{}", kStateFolder, name));
   for (const std::string& place : places)
-    if (const Result<std::vector<std::string>> names = names_in_folder(place); names.ok() && !names->empty())
-      return place;
+    if (has_files(place)) return place;
   return "";
 }
 
@@ -123,7 +154,6 @@ std::set<std::uint16_t> listening_ports() {
 
 /// Detects systemd in the way of sd_booted(3).
 bool has_systemd_with_services() {
-  const auto is_there = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
   const std::vector<std::string> places{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"};
   return is_there("/run/systemd/system") && std::ranges::any_of(places, [&](const std::string& place) {
            return is_there(place + "/systemd/system/mendfs-dataserver@.service");
@@ -170,10 +200,28 @@ Result<std::vector<HostDisk>> read_disks() {
   return parse_disks(content.ok() ? *content : "");
 }
 
+Result<std::optional<StoreFacts>> look_at_store(const std::string& folder) {
+  // The names come first, as a store that is renewed loses its superblock first.
+  MENDFS_TRY(const std::vector<std::string> names, names_in_folder(folder));
+  const Result<store::Superblock> found =
+      store::read_superblock([&](const char* name, std::size_t size) { return read_up_to(Path(folder) / name, size); });
+  if (!found.ok() && found.code() != ErrorCode::NotFound) return found.error();
+  if (!found.ok() || !found->adopted) return std::optional<StoreFacts>();
+  const Result<std::vector<Address>> metaservers = parse_addresses(found->metaserver);
+  const std::string renewal = store::renewal_name(found->generation);
+  return std::optional(StoreFacts{.filesystem = to_string(found->cluster),
+                                  .slot = found->slot,
+                                  .dataservers = found->addresses,
+                                  .metaservers = metaservers.ok() ? *metaservers : std::vector<Address>(),
+                                  .epoch = found->metadata_epoch,
+                                  .renewal_file = folder + "/" + renewal,
+                                  .is_renewing = std::ranges::count(names, renewal) > 0});
+}
+
 Result<HostFacts> look_at_host(const std::string& address, const std::vector<std::string>& disks) {
   HostFacts host;
-  for (const char* path :
-       {kKeyFile, kMetaserverSettings, kDataserverSettings, kGatewaySettings, kDisksFile, cli::kMetaserversFile})
+  for (const char* path : {kKeyFile, kMetaserverSettings, kDataserverSettings, kGatewaySettings, kDisksFile,
+                           kUnfinishedFile, cli::kMetaserversFile})
     MENDFS_TRY_VOID(read_into(host, path));
   if (host.files.contains(kKeyFile)) {
     MENDFS_TRY(host.key, KeyLines::parse(host.file(kKeyFile), kKeyFile));
@@ -189,6 +237,10 @@ Result<HostFacts> look_at_host(const std::string& address, const std::vector<std
     MENDFS_TRY(host.named.emplace_back(), look_at_disk(named));
   }
   host.system_device = device_under("/");
+  for (const HostDisk& disk : host.disks)
+    if (const Result<std::optional<StoreFacts>> store = look_at_store(disk.folder); store.ok() && *store)
+      host.with_store.insert(disk.folder);
+  look_at_metastore(host);
   host.store = find_store(host);
   host.has_mounts = has_line_with("/proc/self/mountinfo", " - fuse.mendfs ");
   host.has_servers = has_line_with("/proc/net/unix", " @mendfs ");
@@ -201,6 +253,13 @@ Result<HostFacts> look_at_host(const std::string& address, const std::vector<std
 }
 
 Result<void> HostWorker::prepare(const HostPlan& plan) const {
+  for (const std::string& unit : plan.stopped)
+    MENDFS_TRY_VOID(run({"systemctl", "disable", "--quiet", "--now", unit}, "a service has not stopped"));
+  for (const std::string& file : plan.removed) MENDFS_TRY_VOID(run({"rm", "-f", file}, "a file was not removed"));
+  for (const auto& [from, to] : plan.moved) MENDFS_TRY_VOID(run({"mv", "-T", from, to}, "a directory was not moved"));
+  if (::getpwnam(kServiceUser) != nullptr)
+    for (const std::string& store : plan.stores)
+      MENDFS_TRY_VOID(run({"chown", "-R", std::string(kServiceUser) + ":", store}, "the servers have not got a store"));
   for (const std::string& folder : plan.folders) {
     say_now(fmt::format("give {} to the servers\n", folder));
     if (!is_dry_run_) MENDFS_TRY_VOID(give_to_service(folder));
@@ -214,15 +273,16 @@ Result<void> HostWorker::prepare(const HostPlan& plan) const {
   return {};
 }
 
-Result<void> HostWorker::start(const std::vector<Service>& services) const {
+Result<void> HostWorker::start(const std::vector<Service>& services, bool waits) const {
   if (services.empty()) return {};
   std::vector<std::string> command{"systemctl", "enable", "--quiet", "--now"};
+  if (!waits) command.emplace_back("--no-block");
   for (const Service& service : services) command.push_back(service.unit);
   // "enable" has systemd read the files anew.
-  return run(std::move(command));
+  return run(std::move(command), "a service has not started: journalctl -u 'mendfs-*' says why");
 }
 
-Result<void> HostWorker::run(std::vector<std::string> command) const {
+Result<void> HostWorker::run(std::vector<std::string> command, const char* failure) const {
   const std::string line = fmt::format("{}", fmt::join(command, " "));
   say_now(line + "\n");
   if (is_dry_run_) return {};
@@ -235,8 +295,7 @@ Result<void> HostWorker::run(std::vector<std::string> command) const {
     return error_from_errno(error, "cannot run " + command[0]);
   int status = 0;
   if (::waitpid(child, &status, 0) == child && status == 0) return {};
-  return Error{ErrorCode::Refused,
-               "a service has not started: journalctl -u 'mendfs-*' says why. Mend that, and type this command again"};
+  return Error{ErrorCode::Refused, fmt::format("{}. Mend that, and type this command again", failure)};
 }
 
 void say_now(const std::string& text) {

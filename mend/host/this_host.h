@@ -14,6 +14,8 @@ namespace mendfs::mend {
 Result<HostFacts> look_at_host(const std::string& address, const std::vector<std::string>& disks);
 /// Returns the disks that were set up on this host.
 Result<std::vector<HostDisk>> read_disks();
+/// Returns nothing if the folder has no store that belongs to a filesystem. Its dataserver may run.
+Result<std::optional<StoreFacts>> look_at_store(const std::string& folder);
 
 /// Says each thing that is done, and with `is_dry_run` only says it.
 class HostWorker {
@@ -22,11 +24,11 @@ class HostWorker {
 
   /// Makes the plan's folders and files.
   Result<void> prepare(const HostPlan& plan) const;
-  /// Has systemd start them, now and at each boot.
-  Result<void> start(const std::vector<Service>& services) const;
+  /// Has systemd start them, now and at each boot. Without `waits`, it tries until they can start.
+  Result<void> start(const std::vector<Service>& services, bool waits = true) const;
 
  private:
-  Result<void> run(std::vector<std::string> command) const;
+  Result<void> run(std::vector<std::string> command, const char* failure) const;
 
   bool is_dry_run_;
 };

@@ -38,9 +38,12 @@ rpc::Struct token_members(const TokenRecord& record) {
 
 Task<Result<TokenRecord>> make_for_cluster(Servers* servers, std::string key_file) {
   MENDFS_CO_TRY_VOID(read_key_lines(key_file));
-  MENDFS_CO_TRY(const ClusterView view, co_await look_at_cluster(servers));
+  // Hosts that come back need a token before a metaserver can serve.
+  MENDFS_CO_TRY(const ClusterView view, co_await look_at_cluster_or_ask(servers, cli::dataservers_of_host()));
   MENDFS_CO_TRY(const Address server, co_await find_token_server(servers, &view));
-  co_return make_token(key_file, server, view.metaservers(), servers->loop().wall_now());
+  cli::KnownMetaservers known{view.filesystem, view.metaservers()};
+  if (!view.is_served()) known.add({{server.host, kMetaserverPort}});
+  co_return make_token(key_file, server, known.addresses, servers->loop().wall_now());
 }
 
 Task<Outcome> show_new_token(Servers* servers, std::string key_file, bool as_json) {

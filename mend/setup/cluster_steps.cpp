@@ -59,6 +59,52 @@ void protect_root(std::vector<Step>& steps, const ClusterView& view) {
                                kProtectedCopies, kProtectedWriteMin)});
 }
 
+/// Returns the steps that may take long, which come last.
+std::vector<Step> add_dataservers(std::vector<Step>& steps, const ClusterView& view, const ComingHost& host) {
+  std::vector<Step> later;
+  for (const auto& [address, store] : host.disks) {
+    const ClusterView::Dataserver* server = store ? view.find(store->slot) : view.find(address);
+    if (server == nullptr && !store)
+      steps.push_back(step_for(StepKind::AddDataserver, "add the dataserver {}", address));
+    if (server == nullptr && store && store->is_renewing)
+      later.push_back(step_for(
+          StepKind::Wait,
+          "wait until {}, which had left, has handed over its old blocks: its log says what it waits for", address));
+    if (server == nullptr || server->answers) continue;
+    if (server->address == address)
+      steps.push_back(step_for(StepKind::Expect, "wait until the leader reaches the dataserver {}", address));
+    else
+      steps.push_back({StepKind::MoveDataserver,
+                       fmt::format("move dataserver {} to {}", server->slot, to_string(address)),
+                       {address},
+                       {server->slot}});
+  }
+  return later;
+}
+
+/// A directory that was lost comes back as a new member, which the leader adds by itself if the address is the same.
+void take_metaserver_back(std::vector<Step>& steps, const ClusterView& view, const ComingHost& host) {
+  const Address own{host.disks.at(0).address.host, kMetaserverPort};
+  const auto self = std::ranges::find(view.members, own, &ClusterView::Metaserver::address);
+  if (self != view.members.end() && !self->answers)
+    steps.push_back(step_for(StepKind::Expect, "wait until the leader reaches the metaserver {}", own));
+  wait_for_votes(steps, view.members);
+  const auto former = std::ranges::find_if(view.members, [&](const ClusterView::Metaserver& member) {
+    return !member.answers && host.former_names.contains(member.address.host);
+  });
+  if (former == view.members.end()) return;
+  if (self == view.members.end()) add_member(steps, own);
+  steps.push_back(step_for(StepKind::RemoveMetaserver, "remove the metaserver {}", former->address));
+}
+
+void grow_group(std::vector<Step>& steps, const ClusterView& view, const ComingHost& host) {
+  if (view.members.size() >= kGroupSize || view.members.size() + view.spares.size() < kGroupSize) return;
+  ClusterView after = view;
+  after.dataservers.push_back({.address = host.disks.at(0).address, .host = ""});
+  if (after.hosts().size() >= kProtectedCopies) protect_root(steps, view);
+  for (std::size_t i = 0; view.members.size() + i < kGroupSize; ++i) add_member(steps, view.spares[i]);
+}
+
 Result<void> move_metaserver(std::vector<Step>& steps, const ClusterView& view, const LeavingHost& host) {
   std::vector<ClusterView::Metaserver> staying = view.members;
   std::erase_if(staying, [&](const auto& member) { return host.has(member.address); });
@@ -98,7 +144,47 @@ std::multimap<std::string, std::string> names_by_address(const ClusterView& view
   return names;
 }
 
+/// Returns the host that has more than half of the dataservers, or nothing.
+std::string host_with_most(const ClusterView& view) {
+  std::multiset<std::string> hosts;
+  for (const ClusterView::Dataserver& server : view.dataservers)
+    if (!server.is_leaving) hosts.insert(server.address.host);
+  for (const std::string& host : hosts)
+    if (2 * hosts.count(host) > hosts.size()) return host;
+  return "";
+}
+
 }  // namespace
+
+ClusterView ClusterView::as_known_to(const StoreFacts& store) {
+  ClusterView view;
+  view.filesystem = store.filesystem;
+  view.why_not_served = "no metaserver leads";
+  for (std::size_t slot = 0; slot < store.dataservers.size(); ++slot)
+    if (const Result<Address> address = parse_address(store.dataservers[slot]); address.ok())
+      view.dataservers.push_back({.slot = slot, .address = *address, .host = address->host, .answers = false});
+  for (const Address& address : store.metaservers) view.members.push_back({.address = address, .answers = false});
+  return view;
+}
+
+const ClusterView::Dataserver* ClusterView::find(std::uint64_t slot) const {
+  const auto found = std::ranges::find(dataservers, slot, &Dataserver::slot);
+  return found == dataservers.end() ? nullptr : &*found;
+}
+
+const ClusterView::Dataserver* ClusterView::find(const Address& address) const {
+  const auto found = std::ranges::find(dataservers, address, &Dataserver::address);
+  return found == dataservers.end() ? nullptr : &*found;
+}
+
+std::vector<Address> ClusterView::silent_servers() const {
+  std::vector<Address> silent;
+  for (const Metaserver& member : members)
+    if (!member.answers) silent.push_back(member.address);
+  for (const Dataserver& server : dataservers)
+    if (!server.answers && !server.is_leaving) silent.push_back(server.address);
+  return silent;
+}
 
 std::vector<std::string> ClusterView::hosts() const {
   std::set<std::string> names;
@@ -125,28 +211,31 @@ bool ClusterView::has_member_on(const std::string& host) const {
   });
 }
 
-std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks, bool is_new) {
-  std::vector<Address> missing;
-  for (const HostDisk& disk : disks)
-    if (std::ranges::count(view.dataservers, disk.address, &ClusterView::Dataserver::address) == 0)
-      missing.push_back(disk.address);
+bool hangs_on_silent_spare(const StepPlanner& plan, const ClusterView& view) {
+  const auto next_step = [&](const ClusterView& cluster) {
+    const Result<std::vector<Step>> steps = plan(cluster);
+    return steps.ok() && !steps->empty() ? steps->front().words : "";
+  };
+  ClusterView hoped = view;
+  hoped.spares.insert(hoped.spares.end(), view.silent_spares.begin(), view.silent_spares.end());
+  return !view.silent_spares.empty() && next_step(hoped) != next_step(view);
+}
+
+std::vector<Step> steps_to_add(const ClusterView& view, const ComingHost& host, bool is_new) {
   std::vector<Step> steps;
   if (view.filesystem.empty()) {
-    steps.push_back({StepKind::Create, "make the filesystem of the dataservers " + to_string(missing), missing});
+    std::vector<Address> all;
+    for (const ComingHost::Disk& disk : host.disks) all.push_back(disk.address);
+    steps.push_back({StepKind::Create, "make the filesystem of the dataservers " + to_string(all), all});
     set_up_root(steps, view);
     return steps;
   }
   if (is_new) set_up_root(steps, view);
-  ClusterView after = view;
-  for (const Address& address : missing) {
-    steps.push_back(step_for(StepKind::AddDataserver, "add the dataserver {}", address));
-    after.dataservers.push_back({.address = address, .host = address.host});
-  }
-  wait_for_votes(steps, view.members);
+  const std::vector<Step> later = add_dataservers(steps, view, host);
+  take_metaserver_back(steps, view, host);
   if (view.are_members_changing) steps.push_back({StepKind::Wait, "wait until the metaservers know who votes"});
-  if (view.members.size() >= kGroupSize || view.members.size() + view.spares.size() < kGroupSize) return steps;
-  if (after.hosts().size() >= kProtectedCopies) protect_root(steps, view);
-  for (std::size_t i = 0; view.members.size() + i < kGroupSize; ++i) add_member(steps, view.spares[i]);
+  grow_group(steps, view, host);
+  steps.insert(steps.end(), later.begin(), later.end());
   return steps;
 }
 
@@ -194,6 +283,8 @@ Result<std::vector<Step>> steps_to_remove(const ClusterView& view, const Leaving
 std::string describe_protection(const ClusterView& view) {
   const std::size_t host_count = view.hosts().size();
   std::vector<std::string> gaps;
+  const std::vector<Address> silent = view.silent_servers();
+  if (!silent.empty()) gaps.push_back(fmt::format("No answer from {}. Switch no other host off.", to_string(silent)));
   if (host_count == 1)
     gaps.emplace_back("All copies are on one host. They survive the loss of a disk, but not of the host.");
   if (view.members.size() == 1)
@@ -205,8 +296,15 @@ std::string describe_protection(const ClusterView& view) {
     gaps.push_back(fmt::format("The metaserver {} does not vote yet.", to_string(learner->address)));
   if (view.write_min >= view.copies || view.write_min >= host_count)
     gaps.emplace_back(host_count == 1 ? "Writes wait while a disk is down." : "Writes wait while a host is off.");
+  if (const std::string host = host_with_most(view); gaps.empty() && !host.empty())
+    return fmt::format(
+        "Not protected yet:\n  {} has more than half of the dataservers, and no metaserver can take over while it is "
+        "off.\nAdd disks to the other hosts.\n",
+        host);
   if (gaps.empty() && view.is_migrating)
     return "Any one host may be switched off, once the older files are migrated: mend set / says how far that is.\n";
+  if (gaps.empty() && view.lacks_copies)
+    return "Any one host may be switched off, once all copies are made: mend status says how far that is.\n";
   if (gaps.empty()) return "Any one host may be switched off.\n";
   if (!view.has_trash) gaps.emplace_back("Deleted files are gone at once.");
   std::string advice = fmt::format("Type: mend set --copies {} --write-min {} /", kProtectedCopies, kProtectedWriteMin);
@@ -215,6 +313,13 @@ std::string describe_protection(const ClusterView& view) {
     advice = "Start mendfs-metaserver on three hosts, and type there: mend host add";
   if (host_count < kGroupSize)
     advice = fmt::format("That ends when {} joined.", host_count == 1 ? "two more hosts have" : "a third host has");
+  if (!silent.empty()) {
+    const std::string& host = silent[0].host;
+    const auto runs_there = [&](const auto& server) { return server.answers && server.address.host == host; };
+    advice = std::ranges::any_of(view.dataservers, runs_there) || std::ranges::any_of(view.members, runs_there)
+                 ? "See: mend status"
+                 : fmt::format("Start {0}. If it is gone for good, type: mend host remove {0}", host);
+  }
   return fmt::format("Not protected yet:\n  {}\n{}\n", fmt::join(gaps, "\n  "), advice);
 }
 

@@ -6,13 +6,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "base/error.h"
 #include "env/network.h"
-#include "mend/setup/host_files.h"
+#include "mend/setup/host_facts.h"
 
 namespace mendfs::mend {
 
@@ -31,6 +32,7 @@ struct ClusterView {
     Address address;
     std::string host;  // as `mend status` calls it
     bool is_leaving = false;
+    bool answers = true;
   };
   struct Metaserver {
     Address address;
@@ -42,8 +44,12 @@ struct ClusterView {
   std::string filesystem;  // its ID; empty: it is not made yet
   std::vector<Dataserver> dataservers;
   std::vector<Metaserver> members;
-  bool are_members_changing = false;  // no majority has `members` as they are here
-  std::vector<Address> spares;        // that answer
+  bool are_members_changing = false;   // no majority has `members` as they are here
+  std::vector<Address> spares;         // that answer
+  std::vector<Address> silent_spares;  // do not, although a dataserver of their host does
+  bool lacks_copies = false;           // of some blocks
+  /// Empty if a leader has told all this. Otherwise only the servers are known, as a store has last heard of them.
+  std::string why_not_served;
   // These describe the root folder.
   std::uint64_t copies = 0;
   std::uint64_t write_min = 0;
@@ -51,6 +57,15 @@ struct ClusterView {
   bool has_trash = false;
   bool is_migrating = false;
 
+  /// In this view no server answers.
+  static ClusterView as_known_to(const StoreFacts& store);
+
+  bool is_served() const { return why_not_served.empty(); }
+  /// Both return null if the filesystem has no such dataserver.
+  const Dataserver* find(std::uint64_t slot) const;
+  const Dataserver* find(const Address& address) const;
+  /// Returns the members, and the dataservers that stay, which do not answer.
+  std::vector<Address> silent_servers() const;
   /// Returns the hosts of the dataservers that stay, as their addresses name them.
   std::vector<std::string> hosts() const;
   /// Returns the members first, and then the spares.
@@ -63,6 +78,7 @@ struct Step {
   enum class Kind {
     Create,
     AddDataserver,
+    MoveDataserver,
     SetStripes,
     SetTrash,
     SetCopies,
@@ -70,6 +86,7 @@ struct Step {
     Drain,
     Transfer,
     RemoveMetaserver,
+    Expect,  // the leader does it within moments
     Wait
   };
   Kind kind = Kind::Wait;
@@ -78,8 +95,21 @@ struct Step {
   std::vector<std::uint64_t> slots = {};
 };
 
+using StepPlanner = std::function<Result<std::vector<Step>>(const ClusterView&)>;
+/// Returns whether the next step would be another one if the silent spares answered.
+bool hangs_on_silent_spare(const StepPlanner& plan, const ClusterView& view);
+
+/// A host whose servers run.
+struct ComingHost {
+  struct Disk {
+    Address address;
+    std::optional<StoreFacts> store = {};
+  };
+  std::vector<Disk> disks;  // one at least
+  std::set<std::string> former_names = {};
+};
 /// `is_new` says that this host makes the filesystem, and has not finished that.
-std::vector<Step> steps_to_add(const ClusterView& view, const std::vector<HostDisk>& disks, bool is_new = false);
+std::vector<Step> steps_to_add(const ClusterView& view, const ComingHost& host, bool is_new = false);
 
 /// A machine, which the addresses of its servers may name in several ways.
 struct LeavingHost {

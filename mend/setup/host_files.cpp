@@ -105,6 +105,19 @@ std::string disks_text(const std::vector<HostDisk>& disks) {
   return text;
 }
 
+Unfinished Unfinished::parse(std::string_view file) {
+  Unfinished work{.restores = setting_in(file, "restore") == "true"};
+  for (const TextLine& line : content_lines(file))
+    if (const std::optional<std::string> name = setting_in(line.text, "former-name")) work.former_names.insert(*name);
+  return work;
+}
+
+std::string Unfinished::text() const {
+  std::string lines = restores ? "restore = true\n" : "";
+  for (const std::string& name : former_names) lines += fmt::format("former-name = \"{}\"\n", name);
+  return lines;
+}
+
 bool is_plain_path(std::string_view path) {
   return as_one_line(path) == path && path.find_first_of("\"'\\$\t") == std::string_view::npos;
 }
@@ -119,8 +132,6 @@ std::string shell_word(std::string_view text) {
   for (const char letter : text) word += letter == '\'' ? std::string("'\\''") : std::string(1, letter);
   return word + "'";
 }
-
-std::string dataserver_unit(std::uint16_t port) { return fmt::format("mendfs-dataserver@{}", port); }
 
 std::string drop_in_path(const HostDisk& disk) {
   return fmt::format("/etc/systemd/system/{}.service.d/disk.conf", dataserver_unit(disk.address.port));

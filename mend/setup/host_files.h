@@ -3,20 +3,25 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/error.h"
+#include "cli/host_disks.h"
 #include "env/network.h"
 
 namespace mendfs::mend {
 
+using cli::dataserver_unit;
+using cli::kDataserverSettings;
+using cli::kDisksFile;
+
 constexpr const char* kSettingsFolder = "/etc/mendfs";
 constexpr const char* kMetaserverSettings = "/etc/mendfs/metaserver.conf";
-constexpr const char* kDataserverSettings = "/etc/mendfs/dataserver.conf";
 constexpr const char* kGatewaySettings = "/etc/mendfs/gateway.conf";
-constexpr const char* kDisksFile = "/etc/mendfs/disks";
+constexpr const char* kUnfinishedFile = "/etc/mendfs/unfinished";
 constexpr const char* kStateFolder = "/var/lib/mendfs";
 constexpr const char* kLogFolder = "/var/log/mendfs";
 /// The services run as this user.
@@ -39,12 +44,21 @@ struct HostDisk {
 Result<std::vector<HostDisk>> parse_disks(std::string_view file);
 std::string disks_text(const std::vector<HostDisk>& disks);
 
+/// What is left to do once the host's servers run, and what cannot be seen any more by then. kUnfinishedFile has it.
+struct Unfinished {
+  bool restores = false;                    // the metadata, from the dataservers
+  std::set<std::string> former_names = {};  // of this host
+
+  static Unfinished parse(std::string_view file);
+  /// Empty if nothing is left to do.
+  std::string text() const;
+};
+
 /// Returns whether it can stand between quotes in all of these files.
 bool is_plain_path(std::string_view path);
 /// Quotes the text as one word for a shell.
 std::string shell_word(std::string_view text);
 
-std::string dataserver_unit(std::uint16_t port);
 std::string drop_in_path(const HostDisk& disk);
 /// The service needs the disk's mount, and may write there. `programs` is the folder of the programs. Requires: plain
 /// paths.

@@ -9,66 +9,14 @@
 #include "base/text.h"
 #include "cli/command_line.h"
 #include "env/addresses.h"
+#include "mend/setup/disk_plan.h"
 
 namespace mendfs::mend {
 namespace {
 
-constexpr std::uint16_t kFirstDataserverPort = 2222;
 constexpr std::uint16_t kGatewayPort = 5000;
 
-template <class... Parts>
-Error refusal(fmt::format_string<Parts...> sentence, Parts&&... parts) {
-  return {ErrorCode::Refused, fmt::format(sentence, std::forward<Parts>(parts)...)};
-}
-
 std::string in_quotes(const std::string& text) { return "\"" + text + "\""; }
-
-bool is_set_up(const HostFacts& host, const std::string& folder) {
-  return std::ranges::any_of(host.disks, [&](const HostDisk& disk) { return disk.folder == folder; });
-}
-
-Result<void> check_disk(const HostFacts& host, const DiskFacts& disk) {
-  const std::string shown = as_one_line(disk.folder);
-  if (!is_plain_path(disk.folder))
-    return refusal("a service cannot be told of {}: mount the disk at a path without quotes, \\ and $", shown);
-  if (disk.state == DiskFacts::State::Missing)
-    return refusal("there is no folder {}: make it, and mount the disk there", shown);
-  if (is_set_up(host, disk.folder)) return {};
-  if (disk.state == DiskFacts::State::HasStore)
-    return refusal(
-        "{} has the store of another dataserver: name another disk. Keep that store: it may be the only "
-        "copy of some files. If this host was installed anew, see \"A host has lost its system disk\" in "
-        "runbook.md",
-        shown);
-  if (disk.state == DiskFacts::State::HasFiles)
-    return refusal("{0} has other files, such as {1}: name an empty disk, or an empty folder on it such as {0}/mendfs",
-                   shown, as_one_line(disk.example));
-  if (!disk.closed_by.empty())
-    return refusal("the user {0} cannot reach {1}: mount the disk elsewhere, or type: chmod o+x {2}", kServiceUser,
-                   shown, shell_word(disk.closed_by));
-  if ((std::string(kStateFolder) + "/").starts_with(disk.folder + "/"))
-    return refusal("the metadata is kept in {0}: name a folder within it, such as {0}/disk", kStateFolder);
-  return {};
-}
-
-Result<void> check_disks(const HostFacts& host) {
-  for (const DiskFacts& disk : host.named) {
-    for (const DiskFacts& other : host.named)
-      if (&other != &disk && (disk.folder + "/").starts_with(other.folder + "/"))
-        return refusal("{} is named twice: name each disk once", as_one_line(other.folder));
-    MENDFS_TRY_VOID(check_disk(host, disk));
-  }
-  std::vector<std::string> before;
-  bool is_one_missing = false;
-  for (const HostDisk& disk : host.disks) {
-    before.push_back(shell_word(disk.folder));
-    is_one_missing |= std::ranges::count(host.named, disk.folder, &DiskFacts::folder) == 0;
-  }
-  if (is_one_missing)
-    return refusal("this host is a member already, with {}: to add a disk, name it behind these",
-                   fmt::join(before, " "));
-  return {};
-}
 
 std::uint16_t gateway_port(const HostFacts& host) {
   const Result<Address> address = parse_address(setting_in(host.file(kGatewaySettings), "port").value_or(""));
@@ -86,16 +34,17 @@ Result<void> check_listen(const HostFacts& host, const char* file) {
 }
 
 /// A host must pass this check before it gets its first disks.
-Result<void> check_blank(const HostFacts& host) {
+Result<void> check_blank(const HostFacts& host, bool is_back) {
   const auto is_allowed = [](unsigned char letter) {
     return std::isalnum(letter) != 0 || letter == '-' || letter == '_' || letter == '.' || letter == ':';
   };
   if (host.name.empty() || host.name.starts_with('-') || !std::ranges::all_of(host.name, is_allowed))
     return refusal("others cannot call this host \"{}\": give its name or IP address with --address",
                    as_one_line(host.name));
-  if (!host.store.empty())
+  if (!host.store.empty() && !is_back)
     return refusal(
-        "this host has servers already, which keep their data in {}: add a dataserver to them with mend server add. To "
+        "this host has servers already, which keep their data in {}: name the disks that they had, and mount these "
+        "first. To "
         "begin anew, move that directory away and keep it: it may be the only copy",
         host.store);
   if (host.has_servers || host.has_gateway)
@@ -112,9 +61,11 @@ Result<void> check_blank(const HostFacts& host) {
   return {};
 }
 
+enum class Purpose { Init, Restore, Join };
+
 class Planner {
  public:
-  explicit Planner(const HostFacts& host) : host_(host) {}
+  Planner(const HostFacts& host, const ClusterView& cluster) : host_(host), cluster_(cluster) {}
 
   HostPlan plan;
 
@@ -123,19 +74,44 @@ class Planner {
   }
 
   /// `metaservers` are those of the filesystem, and this host's own.
-  Result<void> add_servers(const std::vector<Address>& metaservers, bool joins) {
-    MENDFS_TRY_VOID(check_disks(host_));
+  Result<void> add_servers(const std::vector<Address>& metaservers, Purpose purpose) {
+    const BlankDisk blank = cluster_.is_served() || purpose == Purpose::Init ? BlankDisk::IsNew : BlankDisk::TakesPlace;
+    MENDFS_TRY(DiskPlan disks, plan_disks(host_, cluster_, blank, gateway_port(host_)));
+    plan.notes = disks.notes;
     if (host_.disks.empty()) {
-      MENDFS_TRY_VOID(check_blank(host_));
+      MENDFS_TRY_VOID(check_blank(host_, has_served(host_, cluster_)));
+      MENDFS_TRY_VOID(take_metastore(disks.former_names));
       plan.folders.emplace_back(kStateFolder);
-      write_settings(in_quotes(to_string(metaservers)), joins);
+      write_settings(in_quotes(to_string(metaservers)), purpose == Purpose::Join);
     }
-    add_disks();
+    Unfinished work = Unfinished::parse(host_.file(kUnfinishedFile));
+    work.restores = purpose == Purpose::Restore && !cluster_.is_served();
+    work.former_names.merge(disks.former_names);
+    write(kUnfinishedFile, work.text());
+    add_disks(disks);
     add_services();
     return {};
   }
 
  private:
+  /// Beside a leader, a directory from before is not needed. It may be of a former group, or a backup that has
+  /// forgotten its votes. A blank one votes only when it has all names. Without a leader it may be the only one.
+  Result<void> take_metastore(const std::set<std::string>& former_names) {
+    if (host_.store != host_.metastore || host_.store.empty()) return {};
+    if (cluster_.is_served() && host_.has_metadata && !host_.metastore_aside.empty()) {
+      plan.moved.emplace_back(host_.metastore, host_.metastore_aside);
+      plan.folders.push_back(host_.metastore);
+      plan.notes.push_back(fmt::format("Keep {} until mend status says that all is well.", host_.metastore_aside));
+      return {};
+    }
+    for (const ClusterView::Metaserver& member : cluster_.members)
+      if (host_.has_metadata && cluster_.members.size() > 1 && former_names.contains(member.address.host))
+        return refusal("the other metaservers know the one in {0} as {1}: add --address {1}", host_.metastore,
+                       as_one_line(member.address.host));
+    plan.stores.push_back(host_.metastore);
+    return {};
+  }
+
   void write_settings(const std::string& metaservers, bool joins) {
     const std::string everywhere = in_quotes(host_.name.find(':') == std::string::npos ? "0.0.0.0" : "::");
     const auto listening = [&](const std::string& settings) {
@@ -158,28 +134,27 @@ class Planner {
     write(kGatewaySettings, with_setting(text, "metaserver", metaservers));
   }
 
-  void add_disks() {
-    plan.disks = host_.disks;
-    std::uint16_t port = kFirstDataserverPort;
-    for (const HostDisk& disk : host_.disks) port = std::max(port, static_cast<std::uint16_t>(disk.address.port + 1));
-    std::map<std::uint64_t, std::string> on_device;
-    for (const DiskFacts& disk : host_.named) {
-      const auto [first, is_alone] = on_device.emplace(disk.device, disk.folder);
-      if (is_set_up(host_, disk.folder)) continue;
-      while (host_.busy_ports.contains(port) || port == gateway_port(host_)) ++port;
-      plan.disks.push_back({{host_.name, port++}, disk.folder});
-      plan.folders.push_back(disk.folder);
-      if (disk.device == host_.system_device)
-        plan.notes.push_back(fmt::format("{} is on the system disk: no other disk is mounted there.", disk.folder));
-      else if (!is_alone)
-        plan.notes.push_back(fmt::format("{} and {} are on one disk, and fail together.", first->second, disk.folder));
+  void add_disks(const DiskPlan& disks) {
+    plan.disks = disks.disks;
+    const auto is_new = [&](const HostDisk& disk) { return std::ranges::count(host_.disks, disk) == 0; };
+    for (std::size_t i = 0; i < plan.disks.size(); ++i) {
+      const DiskFacts& disk = host_.named[i];
+      const bool is_exchanged = disk.state == DiskFacts::State::Empty && disk.device != host_.system_device;
+      if (is_new(plan.disks[i]) || (is_exchanged && !is_running(plan.disks[i])))
+        (disk.state == DiskFacts::State::HasStore ? plan.stores : plan.folders).push_back(disk.folder);
     }
-    if (plan.disks != host_.disks) write(kDisksFile, disks_text(plan.disks));
+    for (const std::string& path : disks.renewals) plan.files.push_back({path, ""});
+    std::ranges::sort(plan.disks, {}, [](const HostDisk& disk) { return disk.address.port; });
+    if (!std::ranges::is_permutation(plan.disks, host_.disks)) write(kDisksFile, disks_text(plan.disks));
     if (!host_.has_systemd) return;
+    for (const HostDisk& disk : disks.retired) {
+      plan.stopped.push_back(dataserver_unit(disk.address.port));
+      plan.removed.push_back(drop_in_path(disk));
+    }
     // An existing drop-in stays, since it may have been edited.
     for (const HostDisk& disk : plan.disks)
-      if (!is_set_up(host_, disk.folder) || !host_.files.contains(drop_in_path(disk)))
-        write(drop_in_path(disk), drop_in_text(disk, host_.programs));
+      if (is_new(disk) || !host_.files.contains(drop_in_path(disk)))
+        plan.files.push_back({drop_in_path(disk), drop_in_text(disk, host_.programs)});
   }
 
   void add_services() {
@@ -187,7 +162,7 @@ class Planner {
     if (!host_.busy_ports.contains(kMetaserverPort))
       plan.servers.push_back({"mendfs-metaserver", {programs + "/metaserver", "--config", kMetaserverSettings}});
     for (const HostDisk& disk : plan.disks)
-      if (!host_.busy_ports.contains(disk.address.port))
+      if (!is_running(disk))
         plan.servers.push_back({dataserver_unit(disk.address.port),
                                 {programs + "/dataserver", "--config", kDataserverSettings, "--dir", disk.folder,
                                  to_string(disk.address)}});
@@ -195,7 +170,13 @@ class Planner {
       plan.gateway = Service{"mendfs-gateway", {programs + "/gateway", "--config", kGatewaySettings}};
   }
 
+  /// A service that the plan stops does not count.
+  bool is_running(const HostDisk& disk) const {
+    return host_.busy_ports.contains(disk.address.port) && std::ranges::count(host_.disks, disk) > 0;
+  }
+
   const HostFacts& host_;
+  const ClusterView& cluster_;
 };
 
 /// Returns what uses the host's key, or nothing if no use is known.
@@ -214,7 +195,9 @@ Result<void> add_key(Planner& planner, const HostFacts& host, const Invitation& 
   const bool is_foreign =
       host.key && host.known.filesystem.empty() && std::ranges::none_of(host.key->secrets, is_given);
   if (is_foreign) {
-    if (const std::string use = use_of_key(host); !use.empty())
+    // A purge leaves stores and mounts, but not their key.
+    const bool is_back = host.disks.empty() && has_served(host, invitation.cluster);
+    if (const std::string use = use_of_key(host); !use.empty() && !is_back)
       return refusal(
           "{} is another key, and in use: {}. If it is an earlier key of the same filesystem, move it away and type "
           "this again; nothing needs to stop. Otherwise end that use first",
@@ -225,58 +208,83 @@ Result<void> add_key(Planner& planner, const HostFacts& host, const Invitation& 
   return {};
 }
 
-}  // namespace
-
-std::string HostFacts::file(const std::string& path) const {
-  const auto found = files.find(path);
-  return found == files.end() ? "" : found->second;
+/// Stores never get a new filesystem, and metadata that is there is never replaced.
+Result<void> check_metadata(const HostFacts& host, const ClusterView& cluster, bool restores) {
+  std::vector<std::string> folders;
+  for (const DiskFacts& disk : host.named) folders.push_back(shell_word(disk.folder));
+  if (restores && cluster.filesystem.empty())
+    return refusal(
+        "none of these disks has a store to restore from: mount the disks that this host had, and name them");
+  if (cluster.is_served()) return {};
+  for (const ClusterView::Metaserver& member : cluster.members)
+    if (member.answers && (restores || host.disks.empty()))
+      return refusal(
+          "these disks belong to a filesystem whose metaserver on {0} runs: type mend token there, and here: mend join "
+          "TOKEN {1}",
+          as_one_line(member.address.host), fmt::join(folders, " "));
+  if (restores && host.has_metadata && !Unfinished::parse(host.file(kUnfinishedFile)).restores)
+    return refusal(
+        "{} still has the metadata: leave --restore out. If it is damaged, stop the metaserver, move that "
+        "directory away, and keep it",
+        host.metastore);
+  if (!restores && !host.has_metadata && (host.disks.empty() || cluster.members.size() == 1))
+    return refusal(
+        "these disks have the files of a filesystem, and this host lacks their names. Its metaservers were at {0}. If "
+        "one "
+        "still has its directory, begin on that host, and type here: mend join TOKEN {1}. If none has: mend init "
+        "--restore {1}",
+        as_one_line(to_string(cluster.metaservers())), fmt::join(folders, " "));
+  return {};
 }
 
-Result<HostPlan> plan_init(const HostFacts& host, const KeyLines& fresh) {
+}  // namespace
+
+Result<HostPlan> plan_init(const HostFacts& host, const KeyLines& fresh, const ClusterView& cluster, bool restores) {
   const bool has_joined =
       host.disks.empty() ? !host.known.addresses.empty() : setting_in(host.file(kMetaserverSettings), "join") == "true";
-  if (has_joined)
+  if (has_joined && !restores)
     return refusal(
         "this host is a member of a filesystem already, which {} names. To add disks to it: mend join TOKEN DISK...",
         cli::kMetaserversFile);
-  if (host.named.size() < 2 && host.disks.empty())
+  MENDFS_TRY_VOID(check_metadata(host, cluster, restores));
+  const bool is_first = host.disks.empty() && cluster.filesystem.empty();
+  if (host.named.size() < 2 && is_first)
     return refusal("name two disks at least, as each block is kept twice: mend init /disk/a /disk/b");
+  if (host.named.empty()) return refusal("name all disks of this host, as {} lists them", kDisksFile);
   // A new key would not be the one that this host's servers use.
   if (!host.key && !host.disks.empty())
     return refusal("{} is missing: fetch it from another host, with mend join TOKEN", kKeyFile);
-  Planner planner(host);
+  Planner planner(host, cluster);
   if (!host.key) planner.write(kKeyFile, fresh.text(), true);
-  const cli::KnownMetaservers known{"", {{host.name, kMetaserverPort}}};
-  MENDFS_TRY_VOID(planner.add_servers(known.addresses, false));
+  cli::KnownMetaservers known{cluster.filesystem, {{host.name, kMetaserverPort}}};
+  known.add(cluster.metaservers());
+  known.add(host.known.addresses);
+  MENDFS_TRY_VOID(planner.add_servers(known.addresses, restores ? Purpose::Restore : Purpose::Init));
   // Another filesystem's key must not be taken over: tokens would hand it out, and the first rotation would delete it.
-  if (const std::string use = use_of_key(host); host.key && host.disks.empty() && !use.empty())
+  if (const std::string use = use_of_key(host); host.key && is_first && !use.empty())
     return refusal("{} may be the key of another filesystem: {}. End that first, and move the key away", kKeyFile, use);
-  if (host.known.addresses.empty()) planner.write(cli::kMetaserversFile, known.text());
+  if (host.known.addresses.empty() || host.disks.empty()) planner.write(cli::kMetaserversFile, known.text());
   return std::move(planner.plan);
 }
 
 Result<HostPlan> plan_join(const HostFacts& host, const Invitation& invitation) {
-  if (!host.known.filesystem.empty() && host.known.filesystem != invitation.filesystem)
+  const ClusterView& cluster = invitation.cluster;
+  if (!host.known.filesystem.empty() && host.known.filesystem != cluster.filesystem)
     return refusal(
         "this host is a member of another filesystem already. To leave that one, take the host out with mend host "
         "remove if it has disks, and move {} away",
         kSettingsFolder);
-  // The planner refuses such a disk, and says how it comes back.
-  const bool has_store = std::ranges::count(host.named, DiskFacts::State::HasStore, &DiskFacts::state) > 0;
-  if (!host.named.empty() && host.disks.empty() && !has_store && invitation.hosts.contains(host.name))
-    return refusal(
-        "a host called {0} is a member already. If this machine takes its place, type on another host first: mend host "
-        "remove {0}. If it is another one, give its name with --address",
-        as_one_line(host.name));
-  Planner planner(host);
+  if (!cluster.is_served() && !host.named.empty() && !has_served(host, cluster))
+    return Error{ErrorCode::Unavailable, cluster.why_not_served};
+  Planner planner(host, cluster);
   MENDFS_TRY_VOID(add_key(planner, host, invitation));
-  cli::KnownMetaservers known{invitation.filesystem, host.known.addresses};
-  known.add(invitation.metaservers);
+  cli::KnownMetaservers known{cluster.filesystem, host.known.addresses};
+  known.add(cluster.metaservers());
   if (!host.named.empty()) {
     known.add({{host.name, kMetaserverPort}});
-    MENDFS_TRY_VOID(planner.add_servers(known.addresses, true));
+    MENDFS_TRY_VOID(planner.add_servers(known.addresses, Purpose::Join));
   }
-  // A host with disks can ask its own metaserver for the others, so new ones alone are no reason to change it.
+  // A host with disks hears of the others from its dataservers, so new ones alone are no reason to change it.
   const bool needs_addresses = host.disks.empty() && known.addresses != host.known.addresses;
   if (host.known.filesystem.empty() || needs_addresses || !planner.plan.files.empty())
     planner.write(cli::kMetaserversFile, known.text());

@@ -10,17 +10,21 @@ and /media/mnt is for a mount. Its processes have a namespace of their own, so t
 """
 
 import hashlib
+import json
 import os
 import pathlib
 import re
 import subprocess
 import sys
+import uuid
 
 import hosts  # first: it knows where the modules of the integration tests are
 from cluster import BIN, Scenario
 from processes import LONG_DEADLINE, die_with_parent, eventually
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
+DISKS = "/media/a /media/b"
+MNT = "/media/mnt"
 INSTALL = r"""
 set -e
 exec 3< "$0" 4< "$1" 5< /etc/hosts
@@ -71,6 +75,7 @@ class Installed:
         self.host.enter = [*self._enter_without_processes[:-1],
                            f"--pid=/proc/{self._first_process.pid}/ns/pid_for_children", "--"]
         self.host.plug_in()
+        self.type("ip neighbour flush all")  # a search that began while it was off would fail the first call
         for command in [first, *self._at_boot]:
             self.type(command)
 
@@ -79,6 +84,23 @@ class Installed:
         self.host.unplug()
         self.end()
         eventually(lambda: not self.processes(), f"the processes of {self.name} have ended")
+
+    def purge(self):
+        """Switches it off, and leaves it as `apt purge` and `apt install` do."""
+        self.switch_off()
+        self._at_boot = []
+        self._run_while_off("rm -r /etc/mendfs/* && /media/bin/mend key new /etc/mendfs/key")
+        for file in PACKAGING.glob("conf/*.conf"):
+            self.path(f"/etc/mendfs/{file.name}").write_bytes(file.read_bytes())
+
+    def reinstall(self):
+        """The same with a new system, on which the files of the disks belong to some other user."""
+        self.purge()
+        self._run_while_off("rm -r /var/lib/mendfs && chown -R 64002:64002 /media/[abc]")
+        self._run_while_off(f"rm -f /etc/machine-id && echo {uuid.uuid4().hex} > /etc/machine-id")
+
+    def _run_while_off(self, command):
+        hosts.run([*self._enter_without_processes, "sh", "-c", command])
 
     def end(self):
         self._first_process.kill()
@@ -106,12 +128,12 @@ class Installed:
         assert done.returncode == 0, f"{self.name}# {command}\n{done.stdout}{done.stderr}"
         return done.stdout
 
-    def set_up(self, command, given=""):
-        """What all of the commands have printed."""
+    def set_up(self, command, given="", adds=True):
+        """What all of the commands have printed. Without `adds`, `mend host add` is left to the caller."""
         output = self.type(command, given)
         printed = [line for line in re.findall(r"^    (.+)", output, re.M) if not line.startswith("mend join")]
         self._at_boot += [line for line in printed if not line.endswith(" host add")]
-        return output + "".join(self.type(line) for line in printed)
+        return output + "".join(self.type(line) for line in printed if adds or line in self._at_boot)
 
     def path(self, path):
         return self.host.path(path)
@@ -142,6 +164,18 @@ class InstalledScenario(Scenario):
             self.addCleanup(made[-1].end)
         self.addCleanup(lambda: [machine.show_logs() for machine in made if self._has_failed()])
         return made
+
+    def until_well(self, machine):
+        eventually(lambda: machine.attempt("mend status").returncode == 0, "all is well", LONG_DEADLINE)
+
+    def metaservers(self, machine):
+        """Those that vote, by the first answer of a leader."""
+        def status_of_leader():
+            status = json.loads(machine.attempt("mend meta status --json").stdout or "{}")
+            return status.get("role") == "leader" and status
+        members = eventually(status_of_leader, "a metaserver leads")["members"]
+        eventually(lambda: machine.attempt("mend meta status").returncode == 0, "all metaservers follow")
+        return sorted(member["address"] for member in members if member["votes"])
 
     def refused(self, machine, command, sentence):
         """With one sentence, and nothing has changed."""

@@ -5,11 +5,9 @@ import re
 
 import host_cluster
 from checked_load import CheckedLoad
-from installed import InstalledScenario, token_in
-from processes import LONG_DEADLINE, eventually
+from installed import DISKS, MNT, InstalledScenario, token_in
+from processes import eventually
 
-DISKS = "/media/a /media/b"
-MNT = "/media/mnt"
 # Of an operation while a host goes off, on a busy machine. One that waits for the host never ends.
 PATIENCE = 30
 
@@ -27,18 +25,6 @@ class Setup(InstalledScenario):
         print(f"{report.operations} operations; the longest took {report.longest:.1f} s")
         self.assertEqual((report.errors, report.wrong), ([], []))
         self.assertLess(report.longest, PATIENCE)
-
-    def until_well(self, machine):
-        eventually(lambda: machine.attempt("mend status").returncode == 0, "all is well", LONG_DEADLINE)
-
-    def metaservers(self, machine):
-        """Those that vote, by the first answer of a leader."""
-        def status_of_leader():
-            status = json.loads(machine.attempt("mend meta status --json").stdout or "{}")
-            return status.get("role") == "leader" and status
-        members = eventually(status_of_leader, "a metaserver leads")["members"]
-        eventually(lambda: machine.attempt("mend meta status").returncode == 0, "all metaservers follow")
-        return sorted(member["address"] for member in members if member["votes"])
 
     def test_six_commands_and_each_host_off(self):
         h1, h2, h3, cl, early = self.machines("h1", "h2", "h3", "cl", "early")
@@ -116,7 +102,7 @@ class Setup(InstalledScenario):
         self.refused(h2, f"mend join {revoked}", "was revoked")
 
         h2.type("touch /media/c/superblock.1; echo 10.77.0.2 private >> /etc/hosts")
-        self.refused(h2, f"mend join {token} /media/c", "has the store of another dataserver.*Keep that store")
+        self.refused(h2, f"mend join {token} /media/c", "cannot be read.*Keep that store")
         self.refused(h2, f"mend join {token} {DISKS} --address private", "cannot call this host at private:2222")
         self.refused(h2, f"mend join {token} {DISKS} --address h1", "a host called h1 is a member already")
         before = h2.settings()
@@ -129,6 +115,9 @@ class Setup(InstalledScenario):
 
         foreign = token_in(other.set_up(f"mend init {DISKS}"))
         self.refused(h2, f"mend join {foreign}", "a member of another filesystem")
+        stranger = other.path("/media/a/superblock.1").read_bytes()
+        h2.path("/media/c/superblock.1").write_bytes(stranger)
+        self.refused(h2, f"mend join {token} {DISKS} /media/c", "a store of another filesystem.*Keep that store")
         other.type("rm /etc/mendfs/metaservers /etc/mendfs/disks")  # as if it was set up by hand
         self.refused(other, f"mend join {token}", "is another key, and in use")
         cl.type(f"mend join {foreign} && rm /etc/mendfs/metaservers")

@@ -29,6 +29,12 @@ ClusterView cluster_of(std::size_t host_count, std::size_t member_count) {
   return view;
 }
 
+ComingHost host_with(const Address& address, const std::optional<StoreFacts>& store = {}) {
+  ComingHost host;
+  host.disks.push_back({address, store});
+  return host;
+}
+
 Kinds kinds_of(const std::vector<Step>& steps) {
   Kinds kinds;
   for (const Step& step : steps)
@@ -37,12 +43,11 @@ Kinds kinds_of(const std::vector<Step>& steps) {
 }
 
 TEST_CASE("the third host makes three metaservers and three copies", "[mend]") {
-  CHECK(kinds_of(steps_to_add({}, {{{"h1", 2222}, "/a"}, {{"h1", 2223}, "/b"}})) ==
-        Kinds{Create, SetStripes, SetTrash});
-  CHECK(kinds_of(steps_to_add(cluster_of(2, 1), {{{"h2", 2223}, "/b"}})) == Kinds{AddDataserver});
+  CHECK(kinds_of(steps_to_add({}, host_with({"h1", 2222}))) == Kinds{Create, SetStripes, SetTrash});
+  CHECK(kinds_of(steps_to_add(cluster_of(2, 1), host_with({"h2", 2223}))) == Kinds{AddDataserver});
   ClusterView view = cluster_of(3, 1);
   view.dataservers.pop_back();
-  const std::vector<HostDisk> disks{{{"h3", 2222}, "/a"}};
+  const ComingHost disks = host_with({"h3", 2222});
   CHECK(kinds_of(steps_to_add(view, disks)) == Kinds{AddDataserver, SetTrash, SetCopies, AddMetaserver, AddMetaserver});
   SECTION("not against somebody's choice") {
     view.write_min = 1;
@@ -57,7 +62,7 @@ TEST_CASE("the third host makes three metaservers and three copies", "[mend]") {
 
 TEST_CASE("a host has joined only when a majority knows that its metaserver votes", "[mend]") {
   ClusterView view = cluster_of(3, 3);
-  const std::vector<HostDisk> disks{{{"h3", 2222}, "/a"}};
+  const ComingHost disks = host_with({"h3", 2222});
   view.members[2].votes = false;
   CHECK(steps_to_add(view, disks).at(0).kind == Wait);
   view.members[2].votes = view.are_members_changing = true;
@@ -68,7 +73,7 @@ TEST_CASE("a host has joined only when a majority knows that its metaserver vote
 
 TEST_CASE("only a new filesystem gets stripes and a trash on one host", "[mend]") {
   ClusterView view = cluster_of(1, 1);
-  const std::vector<HostDisk> disks{{{"h1", 2222}, "/a"}};
+  const ComingHost disks = host_with({"h1", 2222});
   CHECK(kinds_of(steps_to_add(view, disks, true)) == Kinds{SetStripes, SetTrash});
   CHECK(steps_to_add(view, disks, false).empty());
   view.has_stripes = true;
@@ -126,6 +131,63 @@ TEST_CASE("what is not protected is said", "[mend]") {
   CHECK_THAT(describe_protection(view), Contains("h3:1111 does not vote yet") && !Contains("Any one host"));
   view.members.resize(2);
   CHECK_THAT(describe_protection(view), Contains("two metaservers") && Contains("mend host add"));
+}
+
+TEST_CASE("nothing is promised while a server is away", "[mend]") {
+  ClusterView view = cluster_of(4, 3);
+  view.copies = 3;
+  view.lacks_copies = true;
+  CHECK_THAT(describe_protection(view), Contains("once all copies are made"));
+  view.members[0].answers = false;
+  CHECK_THAT(describe_protection(view), Contains("h1:1111") && !Contains("Any one host") && !Contains("host remove"));
+  view.dataservers[0].answers = false;
+  CHECK_THAT(describe_protection(view), Contains("mend host remove h1"));
+  view.members[0].answers = true;
+  CHECK_THAT(describe_protection(view), Contains("h1:2222") && !Contains("Any one host"));
+}
+
+TEST_CASE("a host with most of the dataservers may not be switched off", "[mend]") {
+  ClusterView view = cluster_of(3, 3);
+  view.copies = 3;
+  view.dataservers.push_back({3, {"h1", 2223}, "h1"});
+  CHECK_THAT(describe_protection(view), Contains("Any one host"));
+  view.dataservers.push_back({4, {"h1", 2224}, "h1"});
+  CHECK_THAT(describe_protection(view), Contains("h1 has more than half") && !Contains("Any one host"));
+}
+
+TEST_CASE("a host that comes back takes its places again", "[mend]") {
+  ClusterView view = cluster_of(3, 3);
+  view.dataservers[2].answers = view.members[2].answers = false;
+  CHECK(kinds_of(steps_to_add(view, host_with({"h3", 2222}, StoreFacts{"id", 2}))) == Kinds{Expect, Expect});
+  ComingHost renamed = host_with({"new", 2222}, StoreFacts{"id", 2});
+  CHECK(kinds_of(steps_to_add(view, renamed)) == Kinds{MoveDataserver});
+  renamed.former_names = {"h3"};
+  CHECK(kinds_of(steps_to_add(view, renamed)) == Kinds{MoveDataserver, AddMetaserver, RemoveMetaserver});
+  view.members[2].answers = true;
+  CHECK(kinds_of(steps_to_add(view, renamed)) == Kinds{MoveDataserver});
+}
+
+TEST_CASE("a disk that has left joins again only if it was named", "[mend]") {
+  StoreFacts store{"id", 7};
+  CHECK(steps_to_add(cluster_of(3, 3), host_with({"h3", 2223}, store)).empty());
+  store.is_renewing = true;
+  CHECK(steps_to_add(cluster_of(3, 3), host_with({"h3", 2223}, store)).at(0).kind == Wait);
+}
+
+TEST_CASE("a spare that has not answered is waited for if it matters", "[mend]") {
+  const auto silenced = [](ClusterView view) {
+    view.silent_spares.push_back(view.spares.back());
+    view.spares.pop_back();
+    view.dataservers[0].is_leaving = true;
+    return view;
+  };
+  const StepPlanner add = [](const ClusterView& view) { return steps_to_add(view, host_with({"h2", 2222})); };
+  const StepPlanner remove = [](const ClusterView& view) { return steps_to_remove(view, {"h1", {"h1"}}); };
+  CHECK(hangs_on_silent_spare(add, silenced(cluster_of(3, 1))));
+  CHECK_FALSE(hangs_on_silent_spare(add, silenced(cluster_of(4, 3))));
+  CHECK(hangs_on_silent_spare(remove, silenced(cluster_of(4, 3))));
+  CHECK(hangs_on_silent_spare(remove, silenced(cluster_of(2, 1))));
+  CHECK_FALSE(hangs_on_silent_spare(remove, silenced(cluster_of(5, 3))));
 }
 
 TEST_CASE("who may lack a new key is named", "[mend]") {

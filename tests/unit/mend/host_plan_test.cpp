@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "mend/host/tokens.h"
+#include "mend/setup/disk_plan.h"
 
 namespace mendfs::mend::host_plan_test {
 
@@ -35,7 +36,15 @@ HostFacts after(HostFacts host, const HostPlan& plan) {
   return host;
 }
 
-const Invitation kInvitation{key_of('k'), "id", {{"h1", 1111}}, {"h1"}};
+ClusterView first_host() {
+  ClusterView view;
+  view.filesystem = "id";
+  view.dataservers.push_back({0, {"h1", 2222}, "h1"});
+  view.members.push_back({.address = {"h1", 1111}});
+  return view;
+}
+
+const Invitation kInvitation{key_of('k'), first_host()};
 
 TEST_CASE("init writes the settings and a service for each disk, once", "[mend]") {
   HostFacts host = installed("h1", {"/disk/a", "/home/5% of #b"});
@@ -74,17 +83,127 @@ TEST_CASE("a disk that does not fit is refused", "[mend]") {
   };
   CHECK_THAT(refusal_for({.folder = "/disk/a/b"}), Contains("named twice"));
   CHECK_THAT(refusal_for({.folder = "/b\nExecStart=x"}), Contains("cannot be told"));
-  CHECK_THAT(refusal_for({.folder = "/b", .state = DiskFacts::State::HasStore}), Contains("another dataserver"));
+  CHECK_THAT(refusal_for({.folder = "/b", .state = DiskFacts::State::HasStore, .damage = "rot"}),
+             Contains("Keep that store"));
   CHECK_THAT(refusal_for({.folder = "/root/b", .closed_by = "/root"}), Contains("chmod o+x /root"));
   CHECK_THAT(refusal_for({.folder = kStateFolder}), Contains("metadata"));
 }
 
-TEST_CASE("a host that comes back with its stores is not told to have them removed", "[mend]") {
-  HostFacts host = installed("h1", {});
-  host.named = {{.folder = "/b", .state = DiskFacts::State::HasStore}};
-  Invitation invitation = kInvitation;
-  invitation.hosts = {"h1"};
-  CHECK_THAT(plan_join(host, invitation).error().message, Contains("lost its system disk") && !Contains("host remove"));
+/// h2 was installed anew. Its dataservers 1 and 2 are on /b and /a.
+struct Reinstalled {
+  Reinstalled() {
+    cluster.dataservers.push_back({1, {"h2", 2222}, "h2", false, false});
+    cluster.dataservers.push_back({2, {"h2", 2223}, "h2", false, false});
+    for (std::size_t i = 0; i < 2; ++i) {
+      host.named[i].state = DiskFacts::State::HasStore;
+      host.named[i].store = StoreFacts{"id", 2 - i, {"h1:2222", "h2:2222", "h2:2223"}, {{"h1", 1111}}, 1, "/renew"};
+    }
+  }
+  Result<HostPlan> join() const { return plan_join(host, {key_of('k'), cluster}); }
+  Result<HostPlan> init(bool restores) const { return plan_init(host, key_of('f'), cluster_of_stores(host), restores); }
+  Texts places() const {
+    Texts texts;
+    const HostPlan plan = join().value();
+    for (const HostDisk& disk : plan.disks) texts.push_back(to_string(disk.address) + disk.folder);
+    return texts;
+  }
+  void keep_metadata() {
+    host.store = host.metastore = "/meta";
+    host.metastore_aside = "/meta.before-1";
+    host.has_metadata = true;
+  }
+
+  HostFacts host = installed("h2", {"/a", "/b"});
+  ClusterView cluster = first_host();
+};
+
+TEST_CASE_METHOD(Reinstalled, "each store gets its address back", "[mend]") {
+  CHECK(places() == Texts{"h2:2222/b", "h2:2223/a"});
+  CHECK(join().value().stores == Texts{"/a", "/b"});
+  host = after(host, join().value());
+  CHECK(join().value().changes_nothing());
+  std::swap(host.named[0].store, host.named[1].store);
+  CHECK(places() == Texts{"h2:2222/a", "h2:2223/b"});
+  CHECK((join().value().stopped.size() == 2 && join().value().servers.size() == 2));
+}
+
+TEST_CASE_METHOD(Reinstalled, "a blank disk takes the place of a store only if no metaserver serves", "[mend]") {
+  host.named[1] = {.folder = "/b", .device = 2};
+  CHECK(places() == Texts{"h2:2223/a", "h2:2224/b"});
+  CHECK_THAT(join().value().notes.back(), Contains("mend server drain 1"));
+  cluster.why_not_served = "no leader";
+  CHECK(places() == Texts{"h2:2222/b", "h2:2223/a"});
+  host.named[1].device = host.system_device;
+  CHECK(places() == Texts{"h2:2223/a", "h2:2224/b"});
+  host = installed("new", {"/a"});
+  CHECK(join().error().message == "no leader");
+}
+
+TEST_CASE_METHOD(Reinstalled, "no store gets a twin or another filesystem", "[mend]") {
+  std::string sentence;
+  SECTION("a living host") {
+    cluster.dataservers[1].answers = true;
+    sentence = "h2 is a member already, and runs";
+  }
+  SECTION("a copy of a living store") {
+    host.named[0].store->slot = 0;
+    sentence = "which runs at h1:2222";
+  }
+  SECTION("two of one dataserver") {
+    host.named[0].store->slot = 1;
+    sentence = "both have a store";
+  }
+  SECTION("a stranger") {
+    host.named[0].store->filesystem = "other";
+    sentence = "another filesystem";
+  }
+  SECTION("its port is in use") {
+    host.busy_ports = {2223};
+    sentence = "listens on port 2223";
+  }
+  CHECK_THAT(join().error().message, Contains(sentence) && !Contains("empty") && !Contains("host remove"));
+}
+
+TEST_CASE_METHOD(Reinstalled, "old metadata is put aside only beside a leader", "[mend]") {
+  keep_metadata();
+  CHECK(join().value().moved.size() == 1);
+  cluster.why_not_served = "no leader";
+  CHECK(join().value().moved.empty());
+  host.name = "new";
+  CHECK(Unfinished::parse(after(host, join().value()).file(kUnfinishedFile)).former_names.contains("h2"));
+  cluster.members.push_back({.address = {"h2", 1111}});
+  CHECK_THAT(join().error().message, Contains("--address h2"));
+}
+
+TEST_CASE_METHOD(Reinstalled, "init makes no new filesystem of stores", "[mend]") {
+  CHECK_THAT(init(false).error().message, Contains("mend init --restore /a /b"));
+  CHECK(Unfinished::parse(after(host, init(true).value()).file(kUnfinishedFile)).restores);
+  CHECK_THAT(plan_init(installed("h1", {"/a"}), key_of('f'), {}, true).error().message, Contains("none of these"));
+  ClusterView living = cluster_of_stores(host);
+  living.members[0].answers = true;
+  CHECK_THAT(plan_init(host, key_of('f'), living, true).error().message, Contains("on h1 runs"));
+  keep_metadata();
+  CHECK_THAT(init(true).error().message, Contains("still has the metadata"));
+  CHECK(after(host, init(false).value()).known.filesystem == "id");
+}
+
+TEST_CASE_METHOD(Reinstalled, "a disk is retired once it has left, or is gone", "[mend]") {
+  host = after(host, join().value());
+  host.with_store = {"/a", "/b"};
+  host.named[1] = {.folder = "/c", .device = 3};
+  CHECK_THAT(join().error().message, Contains("mend server drain h2:2222"));
+  host.busy_ports.erase(2222);
+  CHECK_FALSE(join().ok());
+  SECTION("drained") { cluster.dataservers.erase(cluster.dataservers.begin() + 1); }
+  SECTION("taken out") { host.with_store.erase("/b"); }
+  CHECK(places() == Texts{"h2:2223/a", "h2:2224/c"});
+  CHECK(join().value().stopped == Texts{"mendfs-dataserver@2222"});
+}
+
+TEST_CASE_METHOD(Reinstalled, "only a store that has left is renewed", "[mend]") {
+  CHECK_FALSE(after(host, join().value()).files.contains("/renew"));
+  cluster.dataservers.pop_back();
+  CHECK(after(host, join().value()).files.contains("/renew"));
 }
 
 TEST_CASE("join replaces a key that is not in use, and keeps it", "[mend]") {
@@ -94,7 +213,7 @@ TEST_CASE("join replaces a key that is not in use, and keeps it", "[mend]") {
   const HostFacts joined = after(host, plan);
   CHECK(joined.key == kInvitation.key);
   CHECK(joined.file(kUnusedKeyFile) == key_of('p').text());
-  CHECK(joined.known.around({{"h1", 1111}}) == kInvitation.metaservers);
+  CHECK(joined.known.around({{"h1", 1111}}) == kInvitation.cluster.metaservers());
   CHECK(plan_join(joined, kInvitation).value().changes_nothing());
 
   SECTION("a mount") { host.has_mounts = true; }
@@ -136,10 +255,10 @@ TEST_CASE("servers listen where somebody has chosen", "[mend]") {
 
 TEST_CASE("a host without disks learns of later metaservers when it joins again", "[mend]") {
   Invitation later = kInvitation;
-  later.metaservers.push_back({"h3", 1111});
+  later.cluster.spares.push_back({"h3", 1111});
   HostFacts host = installed("cl", {});
   host = after(host, plan_join(host, kInvitation).value());
-  CHECK(after(host, plan_join(host, later).value()).known.addresses == later.metaservers);
+  CHECK(after(host, plan_join(host, later).value()).known.addresses == later.cluster.metaservers());
   host = installed("h2", {"/disk/a"});
   CHECK(plan_join(after(host, plan_join(host, kInvitation).value()), later).value().changes_nothing());
 }
@@ -163,7 +282,7 @@ TEST_CASE("a member takes a later key of its filesystem, and no earlier one", "[
   CHECK(host.key == later.key);
   later.key = key_of('l');
   CHECK(plan_join(host, later).value().changes_nothing());
-  later.filesystem = "other";
+  later.cluster.filesystem = "other";
   CHECK_FALSE(plan_join(host, later).ok());
 }
 

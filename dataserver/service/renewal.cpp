@@ -1,0 +1,38 @@
+#include "dataserver/service/renewal.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "dataserver/service/adoption.h"
+#include "dataserver/store/format/store_folder.h"
+#include "dataserver/store/store_parts.h"
+
+namespace mendfs::dataserver {
+
+bool is_to_be_renewed(Disk& disk, const store::Superblock& superblock) {
+  if (!has_left(superblock) || !superblock.ranges.empty()) return false;
+  const Result<std::vector<DirectoryEntry>> entries = disk.list("");
+  const std::string wish = store::renewal_name(superblock.generation);
+  return entries.ok() && std::ranges::count(*entries, wish, &DirectoryEntry::name) > 0;
+}
+
+Task<Result<void>> empty_store(Env& env, Generation generation) {
+  MENDFS_CO_TRY_VOID(env.kv.destroy(store::kIndexName));
+  MENDFS_CO_TRY(const std::vector<DirectoryEntry> segments, env.disk.list("segments"));
+  for (const DirectoryEntry& segment : segments) {
+    const std::string name = "segments/" + segment.name;
+    MENDFS_CO_TRY_VOID(co_await env.disk.remove(name));
+  }
+  MENDFS_CO_TRY_VOID(co_await env.disk.sync_directory("segments"));
+  std::vector<std::string> names{"inventory", "scrub", "events", "superblock.2", "superblock.1"};
+  names.push_back(store::renewal_name(generation));
+  for (const std::string& name : names) {
+    Result<void> removed = env.disk.remove_now(name);
+    if (!removed.ok() && removed.code() != ErrorCode::NotFound) co_return removed;
+    MENDFS_CO_TRY_VOID(co_await env.disk.sync_directory(""));
+  }
+  co_return Result<void>();
+}
+
+}  // namespace mendfs::dataserver

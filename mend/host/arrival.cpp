@@ -1,0 +1,114 @@
+#include "mend/host/arrival.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+#include <utility>
+
+#include "cli/known_metaservers.h"
+#include "env/future.h"
+#include "env/posix/system/whole_file.h"
+#include "mend/host/cluster_work.h"
+#include "mend/host/this_host.h"
+
+namespace mendfs::mend {
+namespace {
+
+Task<Result<void>> until_it_answers(Servers* servers, Address server, std::string method) {
+  const Time deadline = servers->loop().now() + kAbsenceMax;
+  for (;;) {
+    const Result<rpc::Value> answer = co_await servers->glance_at(server, method);
+    if (answer.ok()) co_return Result<void>();
+    if (servers->loop().now() >= deadline)
+      co_return Error(
+          ErrorCode::Unavailable,
+          answer.error().message + ". Start it, or see in its log why it has ended. Then type: mend host add");
+    co_await sleep_for(servers->loop(), kLookAgainAfter);
+  }
+}
+
+Unfinished read_unfinished() {
+  const Result<std::string> content = read_whole(kUnfinishedFile);
+  return Unfinished::parse(content.ok() ? *content : "");
+}
+
+/// It gives up early while dataservers are missing: somebody has to bring these back first.
+Task<Result<ClusterView>> until_served(Servers* servers, std::vector<Address> own) {
+  const Time begun = servers->loop().now();
+  for (;;) {
+    Result<ClusterView> view = co_await look_at_cluster_or_ask(servers, own);
+    const bool lacks_some = view.ok() && !std::ranges::all_of(view->dataservers, &ClusterView::Dataserver::answers);
+    const Time deadline = begun + (lacks_some ? 2 * kNoticeMax : kAbsenceMax);
+    if ((view.ok() && view->is_served()) || servers->loop().now() >= deadline) co_return view;
+    co_await sleep_for(servers->loop(), kLookAgainAfter);
+  }
+}
+
+/// The first host notes the filesystem last of all, so a command that was interrupted goes on as it began.
+Result<void> note_arrival(cli::KnownMetaservers known, const ClusterView& view) {
+  std::error_code error;
+  std::filesystem::remove(kUnfinishedFile, error);
+  if (error) return error_from_errno(error.value(), fmt::format("cannot remove {}", kUnfinishedFile));
+  if (!known.filesystem.empty()) return {};
+  known.filesystem = view.filesystem;
+  known.add(view.metaservers());
+  return write_whole(cli::kMetaserversFile, known.text(), FileRights());
+}
+
+}  // namespace
+
+ComingHost look_at_coming_host(const std::vector<HostDisk>& disks) {
+  ComingHost host{{}, read_unfinished().former_names};
+  for (const HostDisk& disk : disks) {
+    const Result<std::optional<StoreFacts>> store = look_at_store(disk.folder);
+    host.disks.push_back({disk.address, store.ok() ? *store : std::nullopt});
+  }
+  return host;
+}
+
+Task<Result<ClusterView>> add_this_host(Servers* servers, std::vector<HostDisk> disks) {
+  const Address metaserver{disks.at(0).address.host, kMetaserverPort};
+  MENDFS_CO_TRY_VOID(co_await until_it_answers(servers, metaserver, "meta.members"));
+  std::vector<Address> own;
+  for (const HostDisk& disk : disks) {
+    MENDFS_CO_TRY_VOID(co_await until_it_answers(servers, disk.address, "node.identity"));
+    own.push_back(disk.address);
+  }
+  MENDFS_CO_TRY(ClusterView view, co_await until_served(servers, own));
+  if (!view.is_served()) co_return view;
+  const cli::KnownMetaservers known = cli::KnownMetaservers::read();
+  const bool is_new = known.filesystem.empty();
+  if (!is_new && view.filesystem != known.filesystem)
+    co_return Error(ErrorCode::Refused,
+                    fmt::format("the metaserver {} lacks the filesystem that {} names. Start it with the right "
+                                "directory, and keep the disks as they are",
+                                servers->metaserver(), cli::kMetaserversFile));
+  StepPlanner plan = [&disks, is_new](const ClusterView& now) {
+    return Result<std::vector<Step>>(steps_to_add(now, look_at_coming_host(disks), is_new));
+  };
+  MENDFS_CO_TRY(view, co_await carry_out(servers, std::move(plan)));
+  MENDFS_CO_TRY_VOID(note_arrival(known, view));
+  co_return co_await confirm_silence(servers, std::move(view));
+}
+
+std::string describe_wait(const ClusterView& view, const std::vector<HostDisk>& disks) {
+  std::set<std::string> hosts;
+  for (const ClusterView::Dataserver& server : view.dataservers)
+    if (!server.answers) hosts.insert(server.address.host);
+  std::vector<std::string> folders;
+  for (const HostDisk& disk : disks) folders.push_back(shell_word(disk.folder));
+  const std::string advice =
+      hosts.empty()
+          ? fmt::format(
+                "mend status says why. If none has its directory, and no restore is under way: mend init --restore {}",
+                fmt::join(folders, " "))
+          : fmt::format("Dataservers of {} do not answer. Type there, with the disks: mend join TOKEN",
+                        fmt::join(hosts, ", "));
+  return fmt::format(
+      "The servers of this host run, but no metaserver serves yet.\n{}\nWhen one serves, type here: mend host add\n",
+      advice);
+}
+
+}  // namespace mendfs::mend

@@ -1,0 +1,102 @@
+"""The package's settings, services and manual fit a host that mend init has set up."""
+
+import http.client
+import re
+import shlex
+
+import host_cluster
+from installed import DISKS, PACKAGING, InstalledScenario
+from processes import eventually
+
+ROOT = PACKAGING.parent
+RUNBOOK = ROOT / "docs/operating/runbook.md"
+# How the error for a wrong command line ends.
+USAGE = re.compile(r"--help\)$", re.M)
+
+
+def commands_in(file):
+    """Those of examples, and those within sentences."""
+    text = file.read_text()
+    shown = re.findall(r"^ {4,}(?:\w+# )?(\w.*?)(?: +#.*)?$", text, re.M)
+    return shown, [" ".join(quoted.split()) for quoted in re.findall(r"`([^`]+)`", text)]
+
+
+class Package(InstalledScenario):
+    def status_of(self, machine, port, target, name="localhost"):
+        connection = http.client.HTTPConnection(machine.host.address, port, timeout=30)
+        self.addCleanup(connection.close)
+        try:
+            with machine.host.inside():
+                connection.request("GET", target, headers={"Host": name})
+        except ConnectionRefusedError:
+            return None
+        return connection.getresponse().status
+
+    def test_settings_for_other_machines(self):
+        [h1] = self.machines("h1")
+        h1.type("sed -i 's/^#plain/plain/' /etc/mendfs/dataserver.conf")
+        h1.type(r"printf 'listen = 0.0.0.0\nno-password = true\n' >> /etc/mendfs/gateway.conf")
+        h1.set_up(f"mend init {DISKS}")
+        self.assertEqual([self.status_of(h1, port, "/metrics") for port in (9101, 9102)], [200, 200])
+        self.assertEqual(eventually(lambda: self.status_of(h1, 5000, "/", "h1:5000"), "the gateway listens"), 200)
+        self.assertEqual(self.status_of(h1, 5000, "/", "other:5000"), 403)
+
+        [line] = re.findall(r"ExecStart=/usr/bin/(.*)", (PACKAGING / "units/mendfs-dataserver@.service").read_text())
+        stray = h1.attempt(line.replace("%i", "2"))
+        self.assertEqual(stray.returncode, 2, "systemd must not start it again")
+        self.assertIn("mendfs-dataserver@2222, mendfs-dataserver@2223", stray.stderr)
+
+    def test_the_commands_of_the_runbook_and_the_alerts(self):
+        """No server runs, and the user is not root: so each is read, and none does anything."""
+        [h1] = self.machines("h1")
+        units = set(re.findall(r"(mendfs-[\w@]+)\.log", h1.type(f"mend init --dry-run {DISKS}")))
+        shown, quoted = commands_in(RUNBOOK)
+        quoted += commands_in(PACKAGING / "monitoring/alerts.yml")[1]
+        self.assertRegex(h1.attempt("mend status --wrong").stderr, USAGE)
+        commands = {line for line in shown + quoted if line.startswith(("mend ", "systemctl ", "journalctl "))}
+        self.assertGreater(len(commands), 40)
+        for command in sorted(commands):
+            with self.subTest(command):
+                if command.startswith("mend "):
+                    # A sentence may just name a command.
+                    is_name = command not in shown and re.fullmatch(r"mend( [a-z]+)+", command)
+                    done = h1.attempt(f"setpriv --reuid 65534 --regid 65534 --clear-groups {command}")
+                    if not (is_name and re.match(r"mend: \S+ is required", done.stderr)):
+                        self.assertNotRegex(done.stderr, USAGE)
+                for word in shlex.split(command):
+                    if word.startswith("mendfs-") and "*" not in word:
+                        self.assertIn(word, units)
+
+    def test_the_package_has_the_runbook_and_what_it_links_to(self):
+        shipped = [ROOT / name for name in (ROOT / "debian/mendfs.docs").read_text().split()]
+        linked = [(RUNBOOK.parent / name).resolve() for name in re.findall(r"\]\(([^#):]+)[#)]", RUNBOOK.read_text())]
+        for page in [RUNBOOK, *linked]:
+            self.assertTrue(page.exists() and any(page.is_relative_to(top) for top in shipped), page)
+
+    def test_the_mount_of_a_disk_wants_its_dataserver(self):
+        [h1] = self.machines("h1")
+        h1.type("mkdir -p /run/systemd/system /run/generated /etc/systemd/system/multi-user.target.wants /media/b/store")
+        h1.path("/run/systemd/system/mendfs-dataserver@.service").touch()
+        stand_ins = {"systemctl": "exit 1", "systemd-escape": 'echo "${3#/}.mount" | tr / -'}
+        for name, script in stand_ins.items():
+            h1.type(f"rm -f /usr/sbin/{name}; cat > /usr/sbin/{name}; chmod +x /usr/sbin/{name}", f"#!/bin/sh\n{script}\n")
+        self.assertIn("has not started", h1.attempt("mend init /media/a /media/b/store").stderr)
+        h1.type("ln -s /run/systemd/system/mendfs-dataserver@.service "
+                "/etc/systemd/system/multi-user.target.wants/mendfs-dataserver@2223.service")
+        h1.type("sh -s /run/generated", given=(PACKAGING / "mendfs-generator").read_text())
+        self.assertTrue(h1.path("/run/generated/media-b.mount.wants/mendfs-dataserver@2223.service").is_symlink())
+        self.assertFalse(h1.path("/run/generated/media-a.mount.wants").exists(), "that service is not enabled")
+
+    def test_a_purge_warns(self):
+        [h1] = self.machines("h1")
+        prerm, postrm = ((ROOT / f"debian/mendfs.{name}").read_text() for name in ("prerm", "postrm"))
+        self.assertEqual(h1.attempt("sh -s remove", prerm).stderr, "")
+        h1.set_up(f"mend init {DISKS}")
+        h1.type("mount -t mendfs h1:/ /media/mnt")
+        self.assertEqual(h1.attempt("sh -s upgrade", prerm).stderr, "")
+        self.assertRegex(h1.attempt("sh -s remove", prerm).stderr, "(?s)mounts wait.*/media/mnt")
+        self.assertIn('mend init "/media/a" "/media/b"', h1.attempt("sh -s purge", postrm).stderr)
+
+
+if __name__ == "__main__":
+    host_cluster.main()

@@ -1,0 +1,115 @@
+"""Hosts that were installed anew or purged come back with their disks; a disk is retired."""
+
+import json
+import os
+
+import host_cluster
+from installed import DISKS, MNT, InstalledScenario, token_in
+from processes import eventually
+
+FILES = {f"file{number}": os.urandom(50_000) for number in range(8)}
+
+
+class Return(InstalledScenario):
+    def store_files(self, machine):
+        machine.type(f"mount -t mendfs h1:/ {MNT}")
+        for name, content in FILES.items():
+            machine.path(f"{MNT}/{name}").write_bytes(content)
+        machine.type(f"sync {MNT}/* && umount {MNT}")
+
+    def check_files(self, machine):
+        machine.type(f"mount -t mendfs h1:/ {MNT}")
+        self.assertTrue(FILES == {name: machine.path(f"{MNT}/{name}").read_bytes() for name in FILES})
+        machine.type(f"echo new > {MNT}/new && sync {MNT}/new && umount {MNT}")
+
+    def stores(self, machine):
+        """By their addresses. A store that was emptied has another generation."""
+        slots = eventually(lambda: json.loads(machine.attempt("mend status --json").stdout or "{}").get("slots"),
+                           "a metaserver leads")
+        return {slot["address"]: slot["generation"] for slot in slots}
+
+    def filesystem_on(self, first, *others):
+        """With two disks on the first host, and one on each other."""
+        token = token_in(first.set_up(f"mend init {DISKS}"))
+        for machine in others:
+            machine.set_up(f"mend join {token} /media/a")
+        self.store_files(first)
+
+    def test_a_reinstalled_host_joins_again(self):
+        h1, h2, h3 = self.machines("h1", "h2", "h3")
+        self.filesystem_on(h1, h2, h3)
+        self.until_well(h2)
+        before = self.stores(h2)
+        token = token_in(h2.type("mend token"))
+        h1.reinstall()
+        h1.switch_on(first="mount --bind /media/a /media/c")
+        self.refused(h1, f"mend init {DISKS}", "runs: type mend token there, and here: mend join TOKEN /media/a /media/b")
+        output = h1.set_up(f"mend join {token} /media/b")
+        self.assertIn("Dataserver 0 (h1:2222) is on none of these disks", output)
+        self.assertNotIn("Any one host", output)
+        self.assertIn("/media/c is dataserver 0 again", h1.set_up(f"mend join {token} /media/b /media/c"))
+        self.assertEqual(self.stores(h1), before)
+        self.assertEqual(self.metaservers(h1), ["h1:1111", "h2:1111", "h3:1111"])
+
+        h3.purge()
+        h3.switch_on(first="hostname renamed")
+        name = h3.host.address
+        self.assertIn("metastore.before-1", h3.set_up(f"mend join {token} /media/a --address {name}"))
+        before[f"{name}:2222"] = before.pop("h3:2222")
+        self.assertEqual(self.stores(h3), before)
+        self.assertEqual(self.metaservers(h3), [f"{name}:1111", "h1:1111", "h2:1111"])
+        self.until_well(h3)
+        self.check_files(h3)
+
+    def test_a_removed_host_joins_again_and_retires_a_disk(self):
+        h1, h2 = self.machines("h1", "h2")
+        self.filesystem_on(h1, h2)
+        token = token_in(h1.type("mend token"))
+        self.until_well(h1)
+        h2.reinstall()
+        h1.type("mend host remove h2")
+        h2.switch_on()
+        self.assertIn("add the dataserver h2:2222", h2.set_up(f"mend join {token} /media/a"))
+
+        h2.type("mend server drain h2:2222 --wait")
+        self.assertNotIn("add the dataserver", h2.type("mend host add"))
+        self.assertIn("/media/a is no disk of this host any more", h2.set_up(f"mend join {token} /media/b"))
+        self.assertEqual(sorted(self.stores(h2)), ["h1:2222", "h1:2223", "h2:2223"])
+        self.assertNotIn("/media/a", h2.path("/etc/mendfs/disks").read_text())
+        self.check_files(h2)
+
+    def test_the_only_host_is_purged(self):
+        [h1] = self.machines("h1")
+        self.filesystem_on(h1)
+        h1.purge()
+        h1.switch_on(first="mkdir /media/c/a /media/c/b")
+        self.refused(h1, "mend init /media/c/a /media/c/b", "name the disks that they had")
+        h1.set_up(f"mend init /media/b /media/a --address {h1.host.address}")
+        self.check_files(h1)
+
+    def test_the_host_of_the_only_metaserver_is_purged(self):
+        h1, h2 = self.machines("h1", "h2")
+        self.filesystem_on(h1, h2)
+        h1.purge()
+        h1.switch_on()
+        h1.set_up(f"mend join - {DISKS}", given=h2.type("mend token"))
+        self.check_files(h2)
+
+    def test_the_first_host_does_without_its_metaserver(self):
+        h1, h2, h3 = self.machines("h1", "h2", "h3")
+        token = token_in(h1.set_up(f"mend init {DISKS}"))
+        for machine in (h2, h3):
+            machine.set_up(f"mend join {token} /media/a")
+        eventually(lambda: "h3:1111" in h1.attempt("cat /var/lib/mendfs/metaservers-*").stdout, "h1 has heard of h3")
+        h1.switch_off()
+        h1.switch_on(first="echo broken = true >> /etc/mendfs/metaserver.conf")
+        self.assertNotIn("h2", h1.path("/etc/mendfs/metaservers").read_text())
+        eventually(lambda: "h2:2222" in h2.attempt("mend status").stdout, "another metaserver leads")
+        h1.type("setsid -f gateway --config /etc/mendfs/gateway.conf 5001 > /var/log/gateway.log 2>&1")
+        eventually(lambda: ":1389 " in h1.type("cat /proc/net/tcp"), "the gateway listens on port 5001")
+        h1.type(f"mend token && mount -t mendfs h1:/ {MNT}")
+        eventually(lambda: "h2:2222" in h1.attempt("mend status").stdout, "h1 tells of the filesystem")
+
+
+if __name__ == "__main__":
+    host_cluster.main()
