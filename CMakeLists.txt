@@ -174,7 +174,8 @@ mendfs_library(replication dataserver/replication LAYERS base repair primary DEP
 mendfs_library(rebuild dataserver/rebuild DEPENDS mendfs_replication)
 mendfs_library(dataservice dataserver/service DEPENDS mendfs_rebuild)
 mendfs_library(dataprocess dataserver/process DEPENDS mendfs_dataservice mendfs_posix mendfs_redis)
-mendfs_library(fuse fuseclient LAYERS system requests DEPENDS mendfs_client mendfs_cli PkgConfig::fuse3)
+mendfs_library(fuse fuseclient LAYERS system requests keeper
+  DEPENDS mendfs_client mendfs_cli mendfs_posix PkgConfig::fuse3)
 mendfs_library(corrupt corrupt DEPENDS mendfs_protocol mendfs_cli nlohmann_json::nlohmann_json)
 mendfs_library(mend mend LAYERS base files cluster setup host
   DEPENDS mendfs_protocol mendfs_store mendfs_cli mendfs_posix nlohmann_json::nlohmann_json)

@@ -155,7 +155,7 @@ def cpu_of(system: Any) -> float:
     programs = [system.metaserver, *system.dataservers.values(), *(mount.process for mount in system.mounts)]
     ticks = 0
     for program in programs:
-        fields = pathlib.Path(f"/proc/{program.pid}/stat").read_text().rsplit(")", 1)[1].split()
+        fields = pathlib.Path(f"/proc/{program.working_pid}/stat").read_text().rsplit(")", 1)[1].split()
         ticks += int(fields[11]) + int(fields[12])
     return ticks / os.sysconf("SC_CLK_TCK")
 

@@ -75,11 +75,15 @@ def threads_seconds(process: int) -> float:
 
 
 def process_of(mount: str) -> int:
+    """Its worker. Version 1.0.0 has only one process."""
+    found: dict[bool, int] = {}
     for process in pathlib.Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):  # others come and go
-            if mount.encode() in (process / "cmdline").read_bytes().split(b"\0"):
-                return int(process.name)
-    sys.exit(f"members.py: nothing serves {mount}")
+            if mount.encode() in (words := (process / "cmdline").read_bytes().split(b"\0")):
+                found[words[0] == b"mendfs-worker"] = int(process.name)
+    if not found:
+        sys.exit(f"members.py: nothing serves {mount}")
+    return found[max(found)]
 
 
 def cpu_of(group: Group) -> Rows:

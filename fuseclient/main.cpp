@@ -1,4 +1,5 @@
 #include <fmt/core.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -7,11 +8,14 @@
 #include <variant>
 
 #include "cli/command_line.h"
+#include "env/addresses.h"
 #include "env/posix/posix_world.h"
+#include "fuseclient/keeper/keeper.h"
 #include "fuseclient/mount.h"
 #include "fuseclient/options.h"
 #include "fuseclient/system/background.h"
 #include "fuseclient/system/log_place.h"
+#include "fuseclient/system/own_descriptors.h"
 #include "fuseclient/system/preflight.h"
 
 namespace {
@@ -21,67 +25,85 @@ using namespace mendfs;
 /// A server that is asked runs at once on the core that the mount offers it meanwhile.
 constexpr Duration kLookFor = std::chrono::microseconds(50);
 
+/// With the pid of the keeper, which stays.
 std::string client_name(const std::string& mountpoint) {
   char host[256] = {};
   if (::gethostname(host, sizeof host - 1) != 0) host[0] = '\0';
-  return fmt::format("{}:{}:{}", host, ::getpid(), mountpoint);
+  return fmt::format("{}:{}:{}", host, ::getppid(), mountpoint);
 }
 
-fuse::MountPlan make_plan(const fuse::Options& options, std::string mountpoint, PosixWorld& world) {
+Result<fuse::MountPlan> make_plan(const fuse::WorkerSetup& setup) {
   fuse::MountPlan plan;
-  plan.options = options.mount;
-  plan.client.metaservers = options.metaservers;
-  plan.client.dataservers = options.dataservers;
+  for (const std::string& list : setup.option_lists) MENDFS_TRY_VOID(fuse::add_mount_options(list, plan.options));
+  plan.options.subdir = setup.subdir;
+  MENDFS_TRY(plan.client.metaservers, parse_addresses(setup.metaservers));
+  for (const std::string& dataserver : setup.dataservers) {
+    MENDFS_TRY(plan.client.dataservers.emplace_back(), parse_address(dataserver));
+  }
   plan.client.root_uid = ::getuid();
   plan.client.root_gid = ::getgid();
-  plan.client.client_name = client_name(mountpoint);
-  plan.client.timeout = options.mount.timeout;
-  plan.client.sync = options.mount.sync;
-  plan.client.dirsync = options.mount.dirsync;
+  plan.client.client_name = client_name(setup.mountpoint);
+  plan.client.timeout = plan.options.timeout;
+  plan.client.sync = plan.options.sync;
+  plan.client.dirsync = plan.options.dirsync;
   // The kernel refuses changes itself, until it is told otherwise (mount -o remount,rw).
-  plan.client.noatime = options.mount.noatime || options.mount.read_only;
-  plan.client.keep_pages = options.mount.auto_cache;
-  plan.client.audit = options.mount.audit;
-  plan.client.clones = options.mount.clones;
-  plan.client.verifiers = world.spare_threads();
-  plan.mountpoint = std::move(mountpoint);
+  plan.client.noatime = plan.options.noatime || plan.options.read_only;
+  plan.client.keep_pages = plan.options.auto_cache;
+  plan.client.audit = plan.options.audit;
+  plan.client.clones = plan.options.clones;
+  plan.mountpoint = setup.mountpoint;
+  plan.is_candidate = setup.is_candidate;
   return plan;
 }
 
-int run(const fuse::Options& options, std::string mountpoint, fuse::Background background) {
-  WorldOptions world_options;
-  world_options.log_level = options.log_level;
-  world_options.log_file = options.log_file;
-  world_options.key_file = options.key_file;
-  world_options.look_for = kLookFor;
-  world_options.thread_count = options.mount.thread_count;
-  auto made = PosixWorld::make(world_options);
-  if (!made.ok()) {
-    background.failed(made.error().message);
-    return cli::kExitFailure;
-  }
-  PosixWorld& world = **made;
-  int exit_code = cli::kExitOk;
-  fuse::MountEvents events;
-  events.on_ready = [&] { background.ready(options.pid_file); };
-  events.on_failed = [&](const std::string& sentence) {
-    background.failed(sentence);
-    exit_code = cli::kExitFailure;
-    world.loop().stop();
-  };
-  events.on_ended = [&] { world.loop().stop(); };
-  fuse::Mount mount(world.env(), world.readiness(), world.threads(), make_plan(options, std::move(mountpoint), world),
-                    std::move(events));
-  world.loop().on_terminate([&] { mount.end(); });
+/// Returns only if it cannot begin.
+Result<void> work_for(const fuse::Link& keeper) {
+  MENDFS_TRY(const auto setup, unpack<fuse::WorkerSetup>(keeper.receive().value_or(fuse::LinkMessage()).text));
+  MENDFS_TRY(fuse::MountPlan plan, make_plan(setup));
+  WorldOptions options;
+  options.log_level = setup.log_level;
+  options.log_file = setup.log_file;
+  options.key_file = setup.key_file;
+  options.look_for = kLookFor;
+  options.thread_count = plan.options.thread_count;
+  MENDFS_TRY(const std::unique_ptr<PosixWorld> world, PosixWorld::make(options));
+  world->loop().on_terminate([&keeper] { keeper.send(fuse::Word::WantsEnd); });
+  plan.loop_descriptors = fuse::open_descriptors();
+  plan.client.verifiers = world->spare_threads();
+  fuse::Mount mount(world->env(), world->readiness(), world->threads(), std::move(plan), keeper);
   mount.start();
-  world.loop().run();
-  // Threads may still wait in the kernel and use what destructors would take from them.
-  std::_Exit(exit_code);
+  world->loop().run();
+  std::abort();  // nobody stops the loop
+}
+
+int run_worker() {
+  ::prctl(PR_SET_NAME, fuse::kWorkerName);
+  const fuse::Link keeper{FileDescriptor(STDIN_FILENO)};
+  keeper.send(fuse::Word::Failed, work_for(keeper).error().message);
+  return cli::kExitFailure;
+}
+
+int run_keeper(const fuse::Options& options, const std::string& mountpoint) {
+  fuse::WorkerSetup setup{.mountpoint = mountpoint,
+                          .metaservers = to_string(options.metaservers),
+                          .dataservers = {},
+                          .option_lists = options.option_lists,
+                          .subdir = options.mount.subdir,
+                          .log_level = options.log_level,
+                          .log_file = options.log_file,
+                          .key_file = options.key_file};
+  for (const Address& dataserver : options.dataservers) setup.dataservers.push_back(to_string(dataserver));
+  fuse::Background background = options.foreground ? fuse::Background::none() : fuse::Background::fork();
+  const int exit_code =
+      fuse::Keeper({std::move(setup), options.mount, options.pid_file, options.foreground}, std::move(background))
+          .run();
+  std::_Exit(exit_code);  // libfuse never frees the name of the mountpoint, which a sanitizer would report
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (argc > 0 && std::string_view(argv[0]) == fuse::kWorkerName) return run_worker();
   auto parsed = fuse::parse_options(argc, argv);
   if (const int* exit_code = std::get_if<int>(&parsed)) return *exit_code;
   fuse::Options& options = std::get<fuse::Options>(parsed);
@@ -93,7 +115,5 @@ int main(int argc, char** argv) {
     if (auto made = fuse::make_folder_of(*file); !made.ok()) return cli::report("fuseclient", made.error());
     options.log_file = *file;
   }
-  // Before any thread or loop exists: they would not survive the fork.
-  fuse::Background background = options.foreground ? fuse::Background::none() : fuse::Background::fork();
-  return run(options, std::move(*mountpoint), std::move(background));
+  return run_keeper(options, *mountpoint);
 }

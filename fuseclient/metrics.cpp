@@ -45,7 +45,10 @@ std::string write_metrics(const MountState& mount, const KernelCalls& calls) {
   MetricsText text;
   text.begin(prefix + "info", "gauge", "Always 1; says which mount this is.");
   text.add(1, {{"mountpoint", mount.mountpoint}});
-  for (const Metric& metric : kMetrics)
+  text.begin(prefix + "restarts_total", "counter", "How often a new worker has taken over. All other counters begin anew then.");
+ text.add(static_cast<double>(mount.crashes), {{"after", "crash"}});
+ text.add(static_cast<double>(mount.upgrades), {{"after", "upgrade"}});
+ for (const Metric& metric : kMetrics)
     text.tell(prefix + metric.name, metric.type, metric.help, static_cast<double>(mount.client.*metric.member));
   text.begin(
       prefix + "server_up", "gauge",

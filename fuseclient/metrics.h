@@ -14,6 +14,8 @@ struct MountState {
   client::Counters client;
   std::vector<client::ServerState> servers;
   std::vector<client::Blocked> blocked;
+  std::uint64_t crashes = 0;
+  std::uint64_t upgrades = 0;
 };
 
 std::string write_metrics(const MountState& mount, const KernelCalls& calls);

@@ -1,19 +1,24 @@
-// The life of a mount: find the servers, mount, serve, and after the unmount bring home what is still queued.
+// The life of a worker: find the servers, serve, and then hand over, or after the unmount bring home what is queued.
 //
 // The mount lives for as long as anybody uses it: in another place (a bind mount, a container) or through an open file
 // after `umount -l`. The kernel ends the session when the last user has left. Loop thread only.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
+#include "client/base/ledger.h"
 #include "client/filesystem.h"
 #include "env/env.h"
 #include "env/future.h"
 #include "env/readiness.h"
 #include "env/task.h"
 #include "env/threads.h"
+#include "fuseclient/keeper/link.h"
 #include "fuseclient/metrics_port.h"
 #include "fuseclient/requests/invalidator.h"
 #include "fuseclient/requests/kernel_calls.h"
@@ -27,24 +32,47 @@ struct MountPlan {
   std::string mountpoint;  // absolute
   MountOptions options;
   client::Options client;
+  bool is_candidate = false;  // as in WorkerSetup
+  std::vector<int> loop_descriptors;
 };
 
-struct MountEvents {
-  std::function<void()> on_ready;                              // the mount answers
-  std::function<void(const std::string& sentence)> on_failed;  // before it was ready; nothing is mounted
-  std::function<void()> on_ended;                              // after it was ready, and all is brought home or dropped
+/// What the next worker has to know of the kernel. There is one in the ledger, under the key 0.
+struct KernelNote {
+  static constexpr client::NoteKind kKind = client::NoteKind::FrontEnd;
+  std::string init;                 // its first request
+  InodeNumber root = 0;             // 0: not found yet
+  std::vector<std::string> parked;  // LockWaits, of the last worker that has handed over
+  template <class V>
+  void fields(V& v) {
+    v("init", init);
+    v("root", root);
+    v("parked", parked);
+  }
 };
 
+/// Ends the process when its work is done.
 class Mount {
  public:
-  Mount(Env env, Readiness& readiness, Threads& threads, MountPlan plan, MountEvents events);
+  Mount(Env env, Readiness& readiness, Threads& threads, MountPlan plan, const Link& keeper);
+
   /// Begins. Once.
-  void start() { scope_.spawn(live(this)); }
-  /// Somebody wants the program to end: ends the mount for all its users, also those who have files open.
-  void end();
+  void start();
 
  private:
-  static Task<void> live(Mount* self);
+  void hear_keeper();
+  Task<LinkMessage> until_told(Word word);
+  [[noreturn]] void leave(Word last, const std::string& text = {});
+
+  Task<void> live();
+  Task<void> work();
+  Task<Result<void>> try_servers();
+  Task<Result<void>> take_turn();
+  Task<Result<void>> come_up();
+  Task<Result<void>> find_root();
+  Task<void> let_calls_wait();
+  Task<void> tell_when_steady();
+  void serve();
+  bool has_kernel() const { return session_ && session_->has_root(); }
   client::Options core_options();
   client::Hooks core_hooks();
   Invalidator::Token on_last_use(std::function<void()> work);
@@ -57,14 +85,21 @@ class Mount {
   Readiness& readiness_;
   Threads& threads_;
   MountPlan plan_;
-  MountEvents events_;
+  const Link& keeper_;
+  std::unique_ptr<ReadWatch> keeper_watch_;
+  std::map<Word, LinkMessage> told_;  // and not taken yet
+  std::vector<FileDescriptor> device_;
+  WorkerTurn turn_;
+  std::optional<client::Ledger> ledger_;
+  KernelNote note_;
   KernelCalls calls_;
   std::unique_ptr<Session> session_;
   client::Filesystem filesystem_;
   Requests requests_;
   std::unique_ptr<MetricsPort> metrics_port_;
-  Signal gone_;
+  Signal changed_;
   bool is_gone_ = false;
+  Scope work_;  // ends with the unmount
   Scope scope_;
 };
 

@@ -16,6 +16,8 @@ constexpr const char* kMountOptionsHelp =
     "bytes, and shares none), metrics=PORT (answer "
     "http://127.0.0.1:PORT/metrics for Prometheus), threads=COUNT (so many verify large reads; default: up to 4, on a "
     "machine with 4 cores or more), "
+    "wait (mount at once, and let calls wait until the servers answer), noresend (after a crash, all calls that were "
+    "under way fail), "
     "subdir=PATH (mount this folder), fsname=NAME, dev, nodev, suid, nosuid, exec, noexec";
 
 std::string make_absolute(const std::string& path) {
@@ -26,7 +28,6 @@ std::string make_absolute(const std::string& path) {
 
 std::variant<Options, int> parse_options(int argc, const char* const* argv) {
   Options options;
-  std::vector<std::string> lists;
   cli::CommandLine line("fuseclient",
                         "Mounts a mendfs filesystem. Returns once the mount answers, and goes on in the "
                         "background until it is unmounted (fusermount3 -u).");
@@ -40,12 +41,12 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
   cli::add_addresses(app, "dataservers", options.dataservers,
                      "Port, or host:port, of each dataserver, in the order of their IDs. Needed for the first mount "
                      "only, which creates the filesystem. Later they are optional, and must match");
-  app.add_option("-o", lists, kMountOptionsHelp)->allow_extra_args(false);
+  app.add_option("-o", options.option_lists, kMountOptionsHelp)->allow_extra_args(false);
   app.add_flag("-f,--foreground", options.foreground, "Stay in the foreground and log to standard error");
   app.add_option("--pid-file", options.pid_file, "Write the process id here before returning")->type_name("FILE");
   if (std::optional<int> exit_code = line.parse(argc, argv)) return *exit_code;
 
-  for (const std::string& list : lists) {
+  for (const std::string& list : options.option_lists) {
     if (auto added = add_mount_options(list, options.mount); !added.ok()) {
       return cli::report("fuseclient", added.error());
     }

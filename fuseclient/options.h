@@ -16,6 +16,7 @@ struct Options {
   std::vector<Address> metaservers;
   std::vector<Address> dataservers;
   MountOptions mount;
+  std::vector<std::string> option_lists;  // of which `mount` was made
   bool foreground = false;
   LogLevel log_level = LogLevel::Info;
   std::string log_file;  // absolute; empty: standard error, or in the background log_place.h

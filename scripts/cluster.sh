@@ -73,7 +73,7 @@ mount_state() {
       fuse.mendfs) printf 'mendfs\n' ;;
       *) printf 'other\n' ;;
     esac
-  elif [[ $complaint == *"not connected"* ]]; then
+  elif [[ $complaint == *"not connected"* || $complaint == *"connection abort"* ]]; then
     printf 'stale\n'
   else
     printf 'absent\n'

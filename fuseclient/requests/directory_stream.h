@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <unordered_map>
 
 #include "client/filesystem.h"
 #include "env/task.h"
@@ -35,6 +36,23 @@ class DirectoryStream {
   std::uint32_t page_size_ = 0;   // names to ask for next
   std::uint64_t page_after_ = 0;  // the cookie that page_ begins after
   protocol::ReadDirectoryReply page_;
+};
+
+/// The kernel names the directory and the offset with each request, so the handles of earlier workers work too.
+class OpenDirectories {
+ public:
+  /// No earlier worker has opened a directory each nanosecond.
+  explicit OpenDirectories(Time now) : next_handle_(static_cast<std::uint64_t>(now.count())) {}
+
+  std::uint64_t new_handle() { return next_handle_++; }
+  DirectoryStream& stream(std::uint64_t handle, InodeNumber inode) {
+    return streams_.try_emplace(handle, inode).first->second;
+  }
+  void release(std::uint64_t handle) { streams_.erase(handle); }
+
+ private:
+  std::uint64_t next_handle_;
+  std::unordered_map<std::uint64_t, DirectoryStream> streams_;
 };
 
 }  // namespace mendfs::fuse

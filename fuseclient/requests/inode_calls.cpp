@@ -20,6 +20,7 @@ struct InodeCalls::Shared : std::enable_shared_from_this<Shared> {
   void see_to_turn();
   void run();
 
+  std::function<void()> prepare;
   std::mutex mutex;  // for all that follows
   std::condition_variable has_turn;
   std::condition_variable has_ended;              // a call
@@ -30,7 +31,8 @@ struct InodeCalls::Shared : std::enable_shared_from_this<Shared> {
   bool is_ending = false;
 };
 
-InodeCalls::InodeCalls() : shared_(std::make_shared<Shared>()) {
+InodeCalls::InodeCalls(std::function<void()> prepare) : shared_(std::make_shared<Shared>()) {
+  shared_->prepare = std::move(prepare);
   const std::lock_guard lock(shared_->mutex);
   shared_->begin_thread();
 }
@@ -85,6 +87,7 @@ void InodeCalls::Shared::see_to_turn() {
 }
 
 void InodeCalls::Shared::run() {
+  prepare();
   std::unique_lock lock(mutex);
   while (true) {
     ++idle_count;

@@ -15,7 +15,8 @@ class InodeCalls {
   /// So many inodes' calls can wait at the same time; beyond it, those of others do too.
   static constexpr std::size_t kThreadsMax = 8;
 
-  InodeCalls();
+  /// Each thread calls `prepare` first.
+  explicit InodeCalls(std::function<void()> prepare = [] {});
   /// Does not wait for what is under way; nothing else is begun.
   ~InodeCalls();
   InodeCalls(const InodeCalls&) = delete;

@@ -32,8 +32,11 @@ void store_last_byte_in_vain(int device, InodeNumber inode, std::uint64_t size) 
 
 }  // namespace
 
-Invalidator::Later::Later() {
-  std::thread([this] { run(); }).detach();
+Invalidator::Later::Later(const std::function<void()>& prepare) {
+  std::thread([this, prepare] {
+    prepare();
+    run();
+  }).detach();
 }
 
 void Invalidator::Later::call(InodeNumber inode, std::function<void()> work) {
@@ -109,9 +112,11 @@ void Invalidator::drop_name(InodeNumber parent, std::string name, std::function<
 }
 
 void Invalidator::forget_pages(InodeNumber inode, std::function<void()> when_done) {
+  ++pages_left_;
   pages_.call(inode, [this, inode, when_done = std::move(when_done)] {
     // Offset 0 and length 0: all pages.
     fuse_lowlevel_notify_inval_inode(session_, root_.swapped(inode), 0, 0);
+    --pages_left_;
     when_done();
   });
 }
@@ -120,7 +125,7 @@ void Invalidator::raise_size(InodeNumber inode, std::uint64_t size) {
   pages_.call(inode, [this, inode, size] {
     // First: the page in which the file had ended would show zeros.
     fuse_lowlevel_notify_inval_inode(session_, inode, 0, 0);
-    store_last_byte_in_vain(fuse_session_fd(session_), inode, size);
+    store_last_byte_in_vain(device_, inode, size);
   });
 }
 

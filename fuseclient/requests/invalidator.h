@@ -21,13 +21,15 @@
 #include "block/types.h"
 #include "fuseclient/requests/inode_calls.h"
 #include "fuseclient/requests/root_folder.h"
+#include <atomic>
 
 namespace mendfs::fuse {
 
 class Invalidator {
  public:
   /// Its threads end with the process. Both it and `session` live until then.
-  Invalidator(fuse_session* session, RootFolder root) : session_(session), root_(root) {}
+  /// The threads may use `device`, and whatever else `prepare` leaves them: each calls that first.
+ Invalidator(fuse_session* session, int device, RootFolder root, const std::function<void()>& prepare) : session_(session), device_(device), root_(root), attributes_(prepare), attributes_again_(prepare), names_(prepare), names_again_(prepare), pages_(prepare) {}
   Invalidator(const Invalidator&) = delete;
 
   /// Released when the kernel has forgotten.
@@ -48,12 +50,14 @@ class Invalidator {
       InodeNumber inode, std::function<void()> when_done = [] {});
   /// The kernel drops the pages, and takes the file to be at least so long. In order with forget_pages(); size > 0.
   void raise_size(InodeNumber inode, std::uint64_t size);
+ /// Whether some forget_pages() is still to end.
+ bool is_forgetting_pages() const { return pages_left_ > 0; }
 
  private:
   /// Makes calls in their order, one at a time, each after one or two times timing::kForgetAgainAfter.
   class Later {
    public:
-    Later();
+    explicit Later(const std::function<void()>& prepare);
     void call(InodeNumber inode, std::function<void()> work);
     /// As InodeCalls::take_back().
     bool take_back(InodeNumber inode);
@@ -76,12 +80,14 @@ class Invalidator {
   int tell_to_forget(InodeNumber inode);
 
   fuse_session* session_;
-  const RootFolder root_;
+  const int device_;
+const RootFolder root_;
   InodeCalls attributes_;
   Later attributes_again_;
   InodeCalls names_;  // by the directory that they are in
   Later names_again_;
   InodeCalls pages_;
+ std::atomic<int> pages_left_ = 0;
 };
 
 }  // namespace mendfs::fuse

@@ -90,6 +90,11 @@ void Requests::look_after_old() {
   look_timer_ = loop_.call_at(now + timing::kCallerLookEvery, [this] { look_after_old(); });
 }
 
+void Requests::interrupt_all() {
+  for (auto& [id, waiting] : waiting_)
+    if (waiting.is_interruptible) waiting.interrupt->interrupt();
+}
+
 void Requests::close() {
   closed_ = true;
   loop_.cancel(look_timer_);

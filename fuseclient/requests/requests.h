@@ -72,7 +72,9 @@ class Requests {
   void do_now(Work work) {
     if (!closed_) work(filesystem_);
   }
-  /// The mount is ending: ends every wait, and answers EIO to what still comes.
+  /// Ends the waits of start_interruptible(), as a signal would.
+ void interrupt_all();
+/// The mount is ending: ends every wait, and answers EIO to what still comes.
   void close();
 
   /// Answers with the errno of `error`; what is more than a refusal of POSIX is also logged.

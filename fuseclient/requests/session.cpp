@@ -12,7 +12,7 @@
 
 #include "fuseclient/requests/operations.h"
 #include "fuseclient/system/convert.h"
-#include "fuseclient/system/mountinfo.h"
+#include "fuseclient/system/own_descriptors.h"
 
 namespace mendfs::fuse {
 namespace {
@@ -35,7 +35,6 @@ void init(void* session, fuse_conn_info* connection) {
   // WRITEBACK_CACHE: write(2) would return before anybody has the bytes.
   connection->want = connection->capable & kWanted;
   static_cast<Session*>(session)->agree(connection->proto_minor, connection->capable);
-  static_cast<Session*>(session)->ready();
 }
 
 fuse_lowlevel_ops operations() {
@@ -54,49 +53,71 @@ fuse_lowlevel_ops operations() {
 
 Requests& Requests::of(fuse_req_t request) { return Session::of(request).requests(); }
 
-Result<std::unique_ptr<Session>> Session::mount(const std::string& mountpoint, const MountOptions& options,
-                                                SessionParts parts, SessionEvents events) {
+Result<std::unique_ptr<Session>> Session::open(SessionDevice device, const std::string& init,
+                                               const MountOptions& options, SessionParts parts, SessionEvents events) {
   std::unique_ptr<Session> session(new Session(parts, std::move(events)));
+  session->device_ = std::move(device);
+  session->began_read_only_ = options.read_only;
   std::string program = "fuseclient";
-  std::string flag = "-o";
-  std::string list = libfuse_options(options);
-  std::array<char*, 4> words = {program.data(), flag.data(), list.data(), nullptr};
-  fuse_args arguments = FUSE_ARGS_INIT(3, words.data());
+  std::array<char*, 2> words = {program.data(), nullptr};
+  fuse_args arguments = FUSE_ARGS_INIT(1, words.data());
   const fuse_lowlevel_ops table = operations();
   session->session_ = fuse_session_new(&arguments, &table, sizeof table, session.get());
   fuse_opt_free_args(&arguments);
-  if (session->session_ == nullptr) {
-    return Error{ErrorCode::InvalidArgument, fmt::format("libfuse refuses the mount options \"{}\"", list)};
-  }
-  if (fuse_session_mount(session->session_, mountpoint.c_str()) != 0) {
-    fuse_session_destroy(session->session_);
-    return Error{ErrorCode::Io, fmt::format("cannot mount on {}; libfuse has said why just above", mountpoint)};
-  }
-  if (const auto mounted = mounted_at(parse_mountinfo(read_text_file("/proc/self/mountinfo")), mountpoint))
-    session->device_ = mounted->device;
-  session->began_read_only_ = options.read_only;
-  session->invalidator_ = std::make_unique<Invalidator>(session->session_, parts.root);
-  MENDFS_TRY_VOID(session->take_over_device());
-  MENDFS_TRY_VOID(session->begin(parts.readiness));
+  if (session->session_ == nullptr) return Error{ErrorCode::Io, "libfuse cannot begin a session"};
+  fuse_custom_io io{};
+  io.read = &Session::read_request;
+  io.writev = &Session::answer;
+  if (const int error = fuse_session_custom_io(session->session_, &io, session->device_.requests); error != 0)
+    return error_from_errno(-error, "take over /dev/fuse");
+  if (init.empty()) return session;
+  // libfuse refuses all until it has seen that request. The kernel goes by the first worker's answer.
+  session->is_replaying_init_ = true;
+  session->replayed_.push_back(init);
+  session->receive_one();
+  session->is_replaying_init_ = false;
   return session;
 }
 
-Result<void> Session::begin(Readiness& readiness) {
-  const int device = fuse_session_fd(session_);
-  const int flags = ::fcntl(device, F_GETFL);
-  if (flags < 0 || ::fcntl(device, F_SETFL, flags | O_NONBLOCK) != 0)
-    return error_from_errno(errno, "set /dev/fuse to not waiting");
-  watch_ = readiness.watch(device, [this] { receive_one(); });
-  return {};
+void Session::set_root(RootFolder root) {
+  root_ = root;
+  std::vector<int> kept = device_.of_the_loop;
+  kept.push_back(device_.notifications);
+  std::erase(kept, device_.requests);
+  invalidator_ =
+      std::make_unique<Invalidator>(session_, device_.notifications, root, [kept] { keep_only_descriptors(kept); });
 }
 
-Result<void> Session::take_over_device() {
-  fuse_custom_io io{};
-  io.read = [](int device, void* buffer, std::size_t size, void*) { return ::read(device, buffer, size); };
-  io.writev = &Session::answer;
-  if (const int error = fuse_session_custom_io(session_, &io, fuse_session_fd(session_)); error != 0)
-    return error_from_errno(-error, "take over /dev/fuse");
-  return {};
+void Session::let_wait(Duration timeout) {
+  waiting_room_.emplace(loop_, timeout, !has_root(), std::bind_front(&Session::answer_raw, this));
+  listen();
+}
+
+void Session::serve(const std::vector<std::string>& parked) {
+  if (waiting_room_) replayed_ = waiting_room_->leave();
+  waiting_room_.reset();
+  replayed_.insert(replayed_.begin(), parked.begin(), parked.end());
+  for (std::size_t left = replayed_.size(); left > 0; --left) receive_one();
+  listen();
+}
+
+void Session::listen() {
+  if (!watch_) watch_ = readiness_.watch(device_.requests, [this] { receive_one(); });
+}
+
+ssize_t Session::read_request(int device, void* buffer, std::size_t size, void* session) {
+  std::deque<std::string>& replayed = static_cast<Session*>(session)->replayed_;
+  if (replayed.empty()) return ::read(device, buffer, size);
+  const std::size_t copied = replayed.front().copy(static_cast<char*>(buffer), size);
+  replayed.pop_front();
+  return static_cast<ssize_t>(copied);
+}
+
+void Session::answer_raw(std::uint64_t unique, int error, std::string_view body) {
+  fuse_out_header header{
+      .len = static_cast<std::uint32_t>(sizeof(fuse_out_header) + body.size()), .error = -error, .unique = unique};
+  std::array<iovec, 2> parts{{{&header, sizeof header}, {const_cast<char*>(body.data()), body.size()}}};
+  (void)answer(device_.requests, parts.data(), static_cast<int>(parts.size()), this);
 }
 
 /// libfuse 3.14 knows FUSE_CAP_PARALLEL_DIROPS and never tells the kernel, which then lets one lookup at a time into a
@@ -104,29 +125,37 @@ Result<void> Session::take_over_device() {
 ssize_t Session::answer(int device, iovec* parts, int count, void* session) {
   Session& self = *static_cast<Session*>(session);
   const auto& header = *static_cast<const fuse_out_header*>(parts[0].iov_base);
-  // Other threads send notifications too, and must not touch the session.
-  if (header.unique == 0) return ::writev(device, parts, count);
+  // Other threads send notifications too, and must change nothing of the session.
+  if (header.unique == 0) return ::writev(self.device_.notifications, parts, count);
   self.calls_.answered(header, self.loop_.now());
   bool& is_wanted = self.wants_parallel_lookups_;
   constexpr std::size_t kFlagsEnd = offsetof(fuse_init_out, flags) + sizeof(fuse_init_out::flags);
   if (is_wanted && count > 1 && parts[1].iov_len >= kFlagsEnd)
     static_cast<fuse_init_out*>(parts[1].iov_base)->flags |= FUSE_PARALLEL_DIROPS;
   is_wanted = false;
+  if (self.is_replaying_init_ || self.lock_waits_.parks(header)) return header.len;
   return ::writev(device, parts, count);
 }
 
 void Session::receive_one() {
   fuse_buf& buffer = buffers_.next();
   const int size = fuse_session_receive_buf(session_, &buffer);
-  if (size > 0) {
-    calls_.received(*static_cast<const fuse_in_header*>(buffer.mem), loop_.now());
-    root_.translate(*static_cast<fuse_in_header*>(buffer.mem));
-    fuse_session_process_buf(session_, &buffer);
-  }
+  if (size > 0) carry_out(buffer, {static_cast<const char*>(buffer.mem), static_cast<std::size_t>(size)});
   if (size > 0 || size == -EAGAIN || size == -EINTR) return;
   // Unmounted, or so broken that the kernel will not be heard of again.
   watch_.reset();
   events_.on_ended();
+}
+
+void Session::carry_out(fuse_buf& buffer, std::string_view request) {
+  if (waiting_room_ && waiting_room_->take(request)) return;
+  auto& header = *static_cast<fuse_in_header*>(buffer.mem);
+  calls_.received(header, loop_.now());
+  if (must_not_be_repeated(request)) return answer_raw(header.unique, EIO, {});
+  if (header.opcode == FUSE_INIT && !is_replaying_init_) events_.on_ready(std::string(request));
+  lock_waits_.received(request);
+  root_.translate(header);
+  fuse_session_process_buf(session_, &buffer);
 }
 
 bool Session::is_more_waiting() const {

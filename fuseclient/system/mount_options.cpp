@@ -29,7 +29,10 @@ constexpr std::array kSwitches = {
     Switch{"noauto_cache", &MountOptions::auto_cache, false},
     Switch{"audit", &MountOptions::audit, true},
     Switch{"noaudit", &MountOptions::audit, false},
-    Switch{"clone", &MountOptions::clones, true},
+    Switch{"wait", &MountOptions::wait, true},
+ Switch{"resend", &MountOptions::resend, true},
+ Switch{"noresend", &MountOptions::resend, false},
+Switch{"clone", &MountOptions::clones, true},
     Switch{"noclone", &MountOptions::clones, false},
 };
 constexpr std::array<std::string_view, 6> kKernelFlags = {"dev", "nodev", "suid", "nosuid", "exec", "noexec"};

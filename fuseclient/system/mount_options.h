@@ -20,6 +20,10 @@ struct MountOptions {
   bool auto_cache = true;  // as libfuse's: client::Options::keep_pages
   bool audit = true;
   bool clones = true;
+  /// Mount at once, and let calls wait until the servers answer.
+  bool wait = false;
+  /// Have the kernel send the requests of a dead worker again.
+  bool resend = true;
   /// Zero: wait for ever.
   std::chrono::seconds timeout{0};
   /// Where to tell /metrics, on this machine alone. Zero: nowhere.

@@ -47,7 +47,7 @@ Result<void> check_rights(const MountOptions& options) {
 Result<std::string> check_mountpoint(const std::string& mountpoint, bool nonempty) {
   struct stat status {};
   if (::stat(mountpoint.c_str(), &status) != 0) {
-    if (errno == ENOTCONN) {
+    if (errno == ENOTCONN || errno == ECONNABORTED) {
       return cannot(fmt::format("{0} is left over from a mount whose fuseclient is gone; clear it: fusermount3 -u {0}",
                                 mountpoint));
     }

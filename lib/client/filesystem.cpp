@@ -6,6 +6,7 @@
 
 #include "client/parts.h"
 #include "client/session/look_up.h"
+#include "client/succession.h"
 #include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"
 
@@ -28,12 +29,7 @@ Filesystem::Filesystem(Loop& loop, Network& network, Random& random, Logger& log
 Filesystem::~Filesystem() = default;
 
 Task<Result<void>> Filesystem::mount() {
-  const Options& options = parts_->options;
-  OpenSessionRequest request;
-  for (const Address& address : options.dataservers) request.addresses.push_back(to_string(address));
-  request.root_uid = options.root_uid;
-  request.root_gid = options.root_gid;
-  request.client_name = options.client_name;
+  OpenSessionRequest request = parts_->opening();
   Result<OpenSessionRequest::Answer> answer = co_await parts_->meta.open_session(std::move(request));
   if (!answer) co_return answer.error();
   MENDFS_CO_TRY_VOID(co_await look_up_all(parts_->network, answer->ring, parts_->loop.now() + timing::kMountTimeout));
@@ -42,6 +38,28 @@ Task<Result<void>> Filesystem::mount() {
   parts_->start(*answer);
   co_return Result<void>{};
 }
+
+Task<Result<void>> Filesystem::mount(Ledger& ledger, bool waits) {
+  Succession succession(*parts_);
+  MENDFS_CO_TRY(const bool is_heir, succession.read(ledger));
+  if (is_heir) co_return co_await succession.take_over();
+  if (!waits) co_return co_await mount();
+  co_await succession.begin_patiently();
+  co_return Result<void>{};
+}
+
+std::vector<InodeNumber> Filesystem::written_files() const { return parts_->handles.written_files(); }
+
+Task<void> Filesystem::prepare_hand_over() {
+  Succession succession(*parts_);
+  co_await succession.prepare_hand_over();
+}
+
+bool Filesystem::settle() { return Succession(*parts_).settle(); }
+
+bool Filesystem::hand_over() { return Succession(*parts_).hand_over(); }
+
+void Filesystem::cancel_hand_over() { parts_->watch.set_caching(true); }
 
 Task<void> Filesystem::unmount(Time deadline) {
   if (!parts_->is_started) co_return;

@@ -38,6 +38,8 @@
 
 namespace mendfs::client {
 
+class Ledger;
+
 class Filesystem {
  public:
   Filesystem(Loop& loop, Network& network, Random& random, Logger& log, Options options, Hooks hooks = {});
@@ -51,6 +53,21 @@ class Filesystem {
   /// Tries what is queued until `deadline`, then drops it and logs each file; ends the session. Called once, no
   /// operation after it.
   Task<void> unmount(Time deadline);
+
+  // For a mount that outlives its process (succession.h).
+  /// As mount(), and keeps `ledger`, which outlives the filesystem. If another worker has left something there, this
+  /// one goes on with its handles. Then, or if it `waits`, it tries for as long as it takes.
+  Task<Result<void>> mount(Ledger& ledger, bool waits);
+  /// The inode of each handle that was opened for writing.
+  std::vector<InodeNumber> written_files() const;
+  /// Ends when the front end keeps no name or attribute any more. Operations go on, without a cache.
+  Task<void> prepare_hand_over();
+  /// Hastens what is queued or unreported. Returns whether nothing is left, and no lock is changing.
+  bool settle();
+  /// Requires: settle() has just said yes, and no operation is under way. True: the ledger has all, and the process
+  /// must end before its loop goes on.
+  bool hand_over();
+  void cancel_hand_over();
 
   // Names. Sizes and times in attributes include what this mount has written and not yet told.
   Task<Result<protocol::Attributes>> lookup(InodeNumber parent, std::string name);
@@ -151,6 +168,7 @@ class Filesystem {
  private:
   /// What does all of the above (parts.h).
   struct Parts;
+  class Succession;
 
   std::unique_ptr<Parts> parts_;
 };

@@ -87,6 +87,7 @@ MetaClient::Hooks Filesystem::Parts::meta_hooks() {
   from_meta.on_new_session = [this] {
     cache.reset();
     if (is_started) locks.lose_all();  // first: what was written under them must not be sent
+    if (is_started) save();
     watch.look_again_at_all(true);
   };
   from_meta.newest_list = [this] { return servers.lists()->newest(); };
@@ -109,6 +110,20 @@ MetaClient::Hooks Filesystem::Parts::meta_hooks() {
   return from_meta;
 }
 
+protocol::OpenSessionRequest Filesystem::Parts::opening() const {
+  protocol::OpenSessionRequest request;
+  for (const Address& address : options.dataservers) request.addresses.push_back(to_string(address));
+  request.root_uid = options.root_uid;
+  request.root_gid = options.root_gid;
+  request.client_name = options.client_name;
+  return request;
+}
+
+void Filesystem::Parts::save() {
+  note.session = meta.session();
+  if (inodes.ledger != nullptr) inodes.ledger->put(0, note);
+}
+
 void Filesystem::Parts::start(const protocol::OpenSessionRequest::Answer& session) {
   protocol::HelloRequest hello;
   hello.cluster = session.cluster;
@@ -116,6 +131,8 @@ void Filesystem::Parts::start(const protocol::OpenSessionRequest::Answer& sessio
   hello.session = meta.session();
   servers.set_hello(hello);
   is_started = true;
+  note.cluster = session.cluster;
+  save();
   background.spawn(watch.watch_changes([this](const auto& recalls) { on_recalls(recalls); }));
   background.spawn(finder.run());
   background.spawn(run_housekeeping());
@@ -189,6 +206,7 @@ Task<void> Filesystem::Parts::run_housekeeping() {
     const Time now = loop.now();
     inodes.forget([this, now](const OpenFile& file) {
       if (file.use().handle_count > 0 || file.writes().has_queued() || Reporter::is_busy(file)) return false;
+      if (file.use().has_untold_loss && !file.is_gone()) return false;
       // An fsync through another handle also covers the bytes of closed ones, so the file is kept while these may not
       // be durable.
       if (file.unsynced().empty() || file.is_gone()) return true;
@@ -214,25 +232,31 @@ Task<void> Filesystem::Parts::watch_waits() {
   }
 }
 
-Task<void> Filesystem::Parts::drain(Time deadline) {
-  const auto& files = inodes.open_files();
-  const auto is_dirty = [](const auto& entry) {
+bool Filesystem::Parts::is_drained() const {
+  return std::ranges::none_of(inodes.open_files(), [](const auto& entry) {
     return entry.second->writes().has_queued() || Reporter::is_busy(*entry.second);
-  };
+  });
+}
+
+void Filesystem::Parts::report_delivered() {
+  for (const auto& [inode, file] : inodes.open_files())
+    if (!file->writes().has_queued() && file->is_to_report() && !Reporter::is_told_soon(*file) &&
+        !file->metadata.is_locked())
+      background.spawn(reporter.report_progress(file));
+  background.spawn(reporter.report_closed());
+}
+
+Task<void> Filesystem::Parts::drain(Time deadline) {
   // Times of reads are not worth a long wait.
   background.spawn(read_times.tell());
   const Time reads_deadline = std::min(deadline, loop.now() + timing::kReadTimesReport);
   while (loop.now() < reads_deadline && read_times.has_untold()) co_await sleep_for(loop, timing::kRetryBackoffMin);
-  while (loop.now() < deadline && std::any_of(files.begin(), files.end(), is_dirty)) {
-    for (const auto& [inode, file] : files)
-      if (!file->writes().has_queued() && file->is_to_report() && !Reporter::is_told_soon(*file) &&
-          !file->metadata.is_locked())
-        background.spawn(reporter.report_progress(file));
-    background.spawn(reporter.report_closed());
+  while (loop.now() < deadline && !is_drained()) {
+    report_delivered();
     co_await sleep_for(loop, timing::kRetryBackoffMin);
   }
   co_await auditor.finish(deadline);
-  const auto left = files;
+  const auto left = inodes.open_files();
   for (const auto& [inode, file] : left) {
     if (!file->writes().has_queued()) continue;
     log.error("dropped at unmount: bytes not delivered file={} name=\"{}\" size={}", inode, inodes.name_of(inode),

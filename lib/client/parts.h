@@ -39,10 +39,17 @@ struct Filesystem::Parts {
   Parts& operator=(const Parts&) = delete;
   ~Parts() { background.cancel_all(); }
 
+  protocol::OpenSessionRequest opening() const;
   /// Call it once the session is open.
   void start(const protocol::OpenSessionRequest::Answer& session);
   /// Delivers what is queued and reports what is unreported. What is still queued at the deadline is dropped.
   Task<void> drain(Time deadline);
+  /// Whether nothing is queued or unreported.
+  bool is_drained() const;
+  /// Begins the reports of all files that have nothing queued.
+  void report_delivered();
+  /// Puts `note` into the ledger, with the present session.
+  void save();
   Task<Result<Opened>> open(InodeNumber inode, OpenFlags flags, Handles::Came came);
 
   Loop& loop;
@@ -52,6 +59,7 @@ struct Filesystem::Parts {
   const Hooks hooks;
   bool is_started = false;
   std::uint64_t recall_count = 0;
+  MountNote note;
 
   // Each part uses only those before it.
   Background background;

@@ -26,7 +26,7 @@ std::string finder_of_event(const NamedDamage& event) {
 
 std::string file_of_event(const NamedDamage& event) {
   const std::string path = event.owner.path.value_or("");
-  if (path.empty()) return fmt::format("inode {}", event.place.inode);
+  if (path.empty()) return fmt::format("a file that was deleted or not found (inode {})", event.place.inode);
   const std::string kept_in = event.owner.kept_in.value_or("");
   if (kept_in == "past") return "an earlier state of " + path;
   return kept_in == "trash" ? path + " in the trash" : path;
@@ -45,6 +45,13 @@ std::string describe_event(const answers::TrashEvent& event) {
       event.server ? fmt::format("dataserver {} needed the space", *event.server) : "it had too many names";
   return fmt::format("{} the trash expired {} early ({}): {}\n", time_of(event.found_ns),
                      count_of(event.files, "file", "files"), bytes_text(event.bytes), why);
+}
+
+std::string describe_event(const answers::MountEvent& event) {
+  std::string what = "was " + event.what;
+  if (event.what == answers::MountEvent::kRestarted) what += ", as its worker had died: its log says more";
+  if (event.what == answers::MountEvent::kVanished) what = "ended without an unmount, or its host is asleep or cut off";
+  return fmt::format("{} the mount {} {}\n", time_of(event.found_ns), event.mount, what);
 }
 
 std::string describe_event(const TokenEvent& event) {
@@ -73,6 +80,10 @@ void EventLines::add(const NamedDamage& event) {
 
 void EventLines::add(const answers::TrashEvent& event) {
   lines_.emplace(event.found_ns, as_json_ ? print_line(json_of_answer(event)) : describe_event(event));
+}
+
+void EventLines::add(const answers::MountEvent& event) {
+  lines_.emplace(event.found_ns, as_json_ ? print_line(json_of_answer(event)) : describe_event(for_terminal(event)));
 }
 
 void EventLines::add(const TokenEvent& event) {

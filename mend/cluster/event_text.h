@@ -6,6 +6,7 @@
 #include <string>
 
 #include "answers/events.h"
+#include "answers/mount_events.h"
 
 namespace mendfs::mend {
 
@@ -52,6 +53,7 @@ class EventLines {
   void add(const NamedDamage& event);
   void add(const answers::TrashEvent& event);
   void add(const TokenEvent& event);
+  void add(const answers::MountEvent& event);
   std::string text() const;
 
  private:

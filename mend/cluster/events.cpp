@@ -48,6 +48,7 @@ class EventReader {
   std::map<std::uint64_t, std::uint64_t> seen_;  // the last number of each dataserver
   std::int64_t trash_seen_ = 0;                  // the time of the last event of the trash
   std::set<std::string> seen_uses_;
+  std::set<std::pair<std::int64_t, std::string>> seen_of_mounts_;
   std::set<std::uint64_t> silent_;
 };
 
@@ -144,6 +145,11 @@ Task<Result<std::string>> EventReader::read(bool as_json) {
     trash_seen_ = event.found_ns;
     lines.add(event);
   }
+  // A metaserver of 1.0.0 has none.
+  const auto mounts = rpc::from_answer<answers::MountEvents>(co_await servers_.ask("mount.events"));
+  if (mounts.ok())
+    for (const answers::MountEvent& event : mounts->events)
+      if (seen_of_mounts_.emplace(event.found_ns, event.mount).second) lines.add(event);
   const std::vector<std::vector<TokenEvent>> uses = co_await all_of(servers_.loop(), std::move(token_questions));
   for (const std::vector<TokenEvent>& some : uses)
     for (const TokenEvent& event : some) lines.add(event);
@@ -182,11 +188,12 @@ Task<Outcome> show_events(Servers* servers, EventOptions options) {
 
 void add_events(CLI::App& group, Choice& choice) {
   auto options = std::make_shared<EventOptions>();
-  CLI::App& app = add_command(group, "events",
-                              "Shows what the dataservers have found damaged, the newest 1000 events of each: when, by "
-                              "whom, which blocks, and where the good copy came from. Also when files left the trash "
-                              "early, when a census found orphans, and each use of a token.",
-                              choice);
+  CLI::App& app = add_command(
+      group, "events",
+      "Shows what the dataservers have found damaged, the newest 1000 events of each: when, by "
+      "whom, which blocks, and where the good copy came from. Also when files left the trash "
+      "early, when a census found orphans, each use of a token, and mounts that were restarted or have vanished.",
+      choice);
   app.add_flag("--follow,-f", options->follow, "Go on, and show new events as they come");
   app.add_flag("--json", options->as_json, "Print a line of JSON for each");
   app.callback([options, &choice] {

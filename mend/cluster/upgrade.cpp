@@ -4,12 +4,15 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
+#include "mend/base/keepers.h"
 
 namespace mendfs::mend {
 namespace {
@@ -17,9 +20,11 @@ namespace {
 struct UpgradeOptions {
   bool is_forced = false;
   bool as_json = false;
+  std::vector<std::string> mountpoints;
 };
 
-constexpr const char* kRenewClients = "mount anew, and restart gateways, where they run the old version";
+constexpr const char* kRenewClients =
+    "type `mend upgrade mounts`, and restart gateways, where they run the old version";
 
 bool are_only_clients_old(const answers::UpgradeStatus& upgrade) {
   const std::uint64_t next = upgrade.next_level;
@@ -76,6 +81,41 @@ Task<Outcome> show_upgrade(Servers* servers, UpgradeOptions options) {
   outcome.exit_code = kExitNotWell;
   outcome.complaint = "restart no host now: " + for_terminal(upgrade->why_wait);
   co_return outcome;
+}
+
+Result<std::vector<HostMount>> mounts_named(const std::vector<std::string>& paths) {
+  std::vector<HostMount> all = mounts_of_this_host();
+  if (paths.empty()) return all;
+  std::vector<HostMount> named;
+  for (const std::string& path : paths) {
+    std::error_code missing;
+    const std::string mountpoint = std::filesystem::canonical(path, missing).string();
+    const auto mount = std::ranges::find(all.rbegin(), all.rend(), mountpoint, &HostMount::mountpoint);
+    if (mount == all.rend()) return Error{ErrorCode::InvalidArgument, for_terminal(path) + " is no mount of mendfs"};
+    named.push_back(*mount);
+  }
+  return named;
+}
+
+Outcome upgrade_mounts(const UpgradeOptions& options) {
+  const Result<std::vector<HostMount>> mounts = mounts_named(options.mountpoints);
+  if (!mounts.ok()) return complain(mounts.error());
+  Outcome outcome;
+  if (mounts->empty() && !options.as_json) outcome.output = "This host has no mount.\n";
+  std::set<std::string> devices;
+  for (const HostMount& mount : *mounts) {
+    if (!devices.insert(mount.device).second) continue;
+    const Result<std::string> version = upgrade_mount(mount);
+    const std::string& text = version.ok() ? *version : version.error().message;
+    outcome.output += options.as_json
+                          ? print_line({{"mountpoint", mount.mountpoint}, {version.ok() ? "version" : "error", text}})
+                          : fmt::format("{} {} {}\n", for_terminal(mount.mountpoint),
+                                        version.ok() ? "now runs" : "was not upgraded:", for_terminal(text));
+    if (version.ok()) continue;
+    outcome.exit_code = kExitNotWell;
+    outcome.complaint = "not all mounts were upgraded";
+  }
+  return outcome;
 }
 
 std::string describe_finish(const answers::FinishedUpgrade& done) {
@@ -145,6 +185,14 @@ void add_upgrade(CLI::App& app, Choice& choice) {
   status.footer("Exit code: 0 the next host may be restarted; 1 not yet; 2 no metaserver answers.");
   status.callback(
       [options, &choice] { choice.run = [options](Servers& servers) { return show_upgrade(&servers, *options); }; });
+  CLI::App& mounts = *group.add_subcommand(
+      "mounts",
+      "Has the mounts of this host go on with the installed version. Programs keep their open files and locks.");
+  mounts.add_option("mountpoint", options->mountpoints, "Only these; default: all");
+  mounts.add_flag("--json", options->as_json, "Print a line of JSON for each");
+  mounts.footer("Exit code: 0 all run the installed version; 1 some go on as they were.");
+  mounts.callback([options, &choice] { choice.run_alone = [options] { return upgrade_mounts(*options); }; });
+
   CLI::App& finish = add_command(group, "finish",
                                  "Lets all programs use the formats of the new version. No host can go back "
                                  "afterwards. It refuses, and names them, while servers or mounts run the old one.",

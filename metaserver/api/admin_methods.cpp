@@ -20,6 +20,10 @@ namespace {
 /// More files than that whose writer died are not counted one by one.
 constexpr std::size_t kSizesCounted = 1000;
 
+Task<Result<rpc::Value>> tell_mount_events(const SessionKeeper* sessions) {
+  co_return rpc::to_value(sessions->events());
+}
+
 std::int64_t milliseconds(Duration duration) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
 }
@@ -48,6 +52,13 @@ void AdminMethods::add_to(rpc::MethodTable& methods) {
       "about, title, advice), unreadable_files. It waits so long, or 1 s, for a new count of these. Example: "
       "ring.health()['verdict']['headline'] -> 'All is well'",
       &AdminMethods::status_with_verdict, Rights::Status);
+  methods.add({.name = "mount.events",
+               .signature = "S:",
+               .help =
+                   "mount.events(): mounts that were restarted after a crash, were upgraded, or vanished without an "
+                   "unmount, since this metaserver leads. Example: mount.events()['events'][0]['what'] -> 'restarted'",
+               .handler = [this](const Parameters&) { return tell_mount_events(&sessions_); },
+               .rights = Rights::Status});
 }
 
 answers::Dataserver AdminMethods::describe_slot(Slot slot, const RingState& ring) const {

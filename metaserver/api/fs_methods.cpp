@@ -8,6 +8,7 @@
 
 #include "env/future.h"
 #include "protocol/meta/mode.h"
+#include "protocol/meta/take_over.h"
 
 namespace mendfs::metaserver {
 
@@ -116,6 +117,7 @@ void FsMethods::add_to(rpc::MethodTable& methods) {
                           "A mount begins: makes the filesystem or compares its dataservers, opens a session.");
   add<RenewRequest>(methods, "Renews a session's lease; asks which unlinked files it has open.");
   add<ChangesRequest>(methods, "What other sessions have changed since a log entry; waits until there is something.");
+  add<TakeOverRequest>(methods, "A new worker goes on with a mount; fences the session of one that has died.");
   add<CloseSessionRequest>(methods, "A clean unmount: ends the session.");
   add<LookupRequest>(methods, "A name in a directory: its attributes.");
   add<GetAttributesRequest>(methods, "An inode's attributes.");
@@ -221,6 +223,9 @@ Task<Result<Outcome>> FsMethods::answer(Request request) {
   } else if constexpr (std::is_same_v<Request, CloseSessionRequest>) {
     MENDFS_CO_TRY_VOID(co_await sessions_.close(request.call.session));
     co_return Outcome{};
+  } else if constexpr (std::is_same_v<Request, TakeOverRequest>) {
+    MENDFS_CO_TRY_VOID(co_await sessions_.take_over(request.call.session, request.before));
+    co_return to_outcome(Result<Nothing>(Nothing()));
   } else if constexpr (std::is_same_v<Request, ChangesRequest>) {
     const ChangesRequest::Answer changes = co_await leading_.feed.wait(std::move(request));
     Outcome outcome;

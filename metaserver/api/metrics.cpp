@@ -1,5 +1,6 @@
 #include "metaserver/api/metrics.h"
 
+#include "answers/mount_events.h"
 #include "base/metrics_text.h"
 #include "rpc/answer.h"
 #include "rpc/xml.h"
@@ -139,6 +140,16 @@ HttpReply metrics_reply(const Result<std::string>& status, const CallTable& call
     reply.body = text.take();
   }
   return reply;
+}
+
+std::string mount_metrics(const Result<std::string>& events) {
+  const auto mounts = rpc::from_answer<answers::MountEvents>(events.ok() ? rpc::parse_reply(*events) : events.error());
+  if (!mounts.ok()) return "";
+  MetricsText text;
+  text.begin("mendfs_metaserver_mount_events_total", "counter",
+             "Mounts that were restarted after a crash, were upgraded, or vanished without an unmount.");
+  for (const auto& [what, count] : mounts->counts) text.add(static_cast<double>(count), {{"what", what}});
+  return text.take();
 }
 
 }  // namespace mendfs::metaserver

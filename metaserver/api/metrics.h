@@ -16,4 +16,7 @@ std::string write_metrics(const answers::ClusterStatus& status, const CallTable&
 /// `status`: the XML that answers ring.health; an error: this metaserver does not lead.
 HttpReply metrics_reply(const Result<std::string>& status, const CallTable& calls);
 
+/// `events`: the XML of the answer to mount.events. Empty if there is none.
+std::string mount_metrics(const Result<std::string>& events);
+
 }  // namespace mendfs::metaserver

@@ -49,7 +49,7 @@ std::vector<SessionId> Audience::change(std::uint64_t index, const SessionId& or
   });
   std::vector<SessionId> audience;
   for (const auto& [session, other] : members_) {
-    if (session == origin || other.trusts_until <= now) continue;
+    if (session == origin || other.heir == origin || other.trusts_until <= now) continue;
     const auto may_know = [&known_by = other](InodeNumber inode) { return known_by.may_know(inode); };
     if (std::any_of(inodes.begin(), inodes.end(), may_know)) audience.push_back(session);
   }
@@ -85,6 +85,11 @@ void Audience::hear(const SessionId& session, const protocol::ChangesRequest& qu
     }
     next = change.unheard.empty() ? changes_.erase(next) : std::next(next);
   }
+}
+
+void Audience::inherit(const SessionId& session, const SessionId& heir) {
+  for (auto& [id, dead] : members_)
+    if (id == session || dead.heir == session) dead.heir = heir;
 }
 
 void Audience::forget(InodeNumber inode) {
@@ -148,6 +153,7 @@ std::optional<Time> Audience::waits_until(const SessionId& asking, const std::ve
       const auto unheard = members_.find(session);
       if (unheard == members_.end() || unheard->second.trusts_until <= now) continue;
       if (session == asking && unheard->second.heard >= index) continue;
+      if (unheard->second.heir == asking) continue;
       latest = std::max(latest.value_or(now), unheard->second.trusts_until);
     }
   }

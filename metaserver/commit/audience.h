@@ -45,6 +45,9 @@ class Audience {
   void end(const SessionId& session) { members_.erase(session); }
   /// The session has lapsed: it asks no more, and may trust its cache until its time is over.
   void lapse(const SessionId& session) { lapsed_.push_back(session); }
+  /// The session's process has died, and `heir` serves its kernel. A kernel knows of its own changes, so the heir does
+  /// not wait for what that one has cached.
+  void inherit(const SessionId& session, const SessionId& heir);
 
   /// Until when the answer to this change has to wait, unless something is heard before; nothing: it may go.
   std::optional<Time> waits_until(std::uint64_t index, Time now);
@@ -76,6 +79,7 @@ class Audience {
  private:
   struct Member {
     Time trusts_until{};
+    std::optional<SessionId> heir;
     std::uint64_t heard = 0;  // of all changes up to this log entry
     std::uint64_t view = 0;
     bool may_know_all = false;

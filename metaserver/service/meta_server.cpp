@@ -188,7 +188,12 @@ Task<HttpReply> MetaServer::Parts::tell_metrics() {
   const CallTable calls = service->calls();
   rpc::Call question{"ring.health", {}};
   const Result<std::string> status = co_await answer_as_leader(std::move(question));
-  co_return metrics_reply(status, calls);
+  HttpReply reply = metrics_reply(status, calls);
+  if (!is_serving()) co_return reply;
+  rpc::Call of_mounts{"mount.events", {}};
+  const Result<std::string> events = co_await answer_as_leader(std::move(of_mounts));
+  reply.body += mount_metrics(events);
+  co_return reply;
 }
 
 Task<HttpReply> MetaServer::Parts::on_guest(HttpRequest request, Rights rights) {

@@ -73,7 +73,10 @@ void LockKeeper::record_end(const SessionId& session) {
 
 Task<Result<Outcome>> LockKeeper::change(protocol::ClaimLocksRequest request) {
   Command::Body body = std::move(request);
-  co_return co_await leading_.submitter.submit(std::move(body));
+  Result<Outcome> outcome = co_await leading_.submitter.submit(std::move(body));
+  // The session may claim less than it had.
+  for (auto& [place, sleeper] : sleepers_) sleeper.notify_all();
+  co_return outcome;
 }
 
 Task<Result<Outcome>> LockKeeper::change(protocol::UnlockRequest request) {

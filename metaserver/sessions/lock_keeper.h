@@ -35,6 +35,8 @@ class LockKeeper {
 
   /// The session lapsed: its locks stay until `fence` holds, and the sizes of what it was writing are known.
   void record_lapse(const SessionId& session, std::uint64_t fence) { lapsed_[session] = fence; }
+  /// Ends those locks now, as far as that is so.
+  Task<Result<void>> end_lapsed();
   /// The session has no locks any more.
   void record_end(const SessionId& session);
 
@@ -51,7 +53,6 @@ class LockKeeper {
   struct Question;
 
   Task<void> run();
-  Task<Result<void>> end_lapsed();
   Task<void> pass_on(InodeNumber inode);
   Result<FileLocks> locks_on(InodeNumber inode) { return leading_.names.locks(inode); }
   Result<bool> is_ready(InodeNumber inode, LockQueue::Place place, const FileLock& wanted);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "answers/client_kind.h"
 #include "base/assert.h"
 #include "base/page_size.h"
 #include "base/rare.h"
@@ -18,6 +19,10 @@ constexpr std::size_t kOrphansPerRenewal = 8192;
 /// The changes of users wait behind so many deletions.
 constexpr std::size_t kDeletedAtOnce = 128;
 constexpr std::size_t kRecoveriesAtOnce = 256;
+constexpr std::size_t kMountEventsMax = 1000;
+constexpr auto kTakeOverLookEvery = std::chrono::milliseconds(10);
+/// A whole mount waits meanwhile, and a size is recovered only when all holders answer.
+constexpr auto kTakeOverRecoveryMax = std::chrono::milliseconds(500);
 
 /// Old metadata takes all that was written since for what a dead writer has left. It would end the file at its first
 /// hole, so the restore must find the size first.
@@ -124,24 +129,72 @@ Task<void> SessionKeeper::end_lapsed() {
   notice_standstill();
   const std::vector<SessionId> lapsed = leases_.lapsed(leading_.loop.now());
   for (const SessionId& session : lapsed) {
-    LeftOpenInfo left{.session = session, .since = leading_.loop.wall_now(), .inodes = may_have_open(session)};
-    Command::Body body = FenceSession{.session = session, .left_open = left.inodes};
-    const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
-    if (!outcome.ok()) co_return;
-    if (outcome->code == ErrorCode::Ok) {
-      const Result<FenceReply> fence = unpack<FenceReply>(outcome->body);
-      if (fence.ok()) newest_fence_ = std::max(newest_fence_, fence->number);
-      if (fence.ok()) locks_.record_lapse(session, fence->number);
-      leading_.env.log.warn("a session has lapsed and is fenced session={} fence={} left_open={}", to_string(session),
-                            newest_fence_, left.inodes.size());
-    }
-    keep_left_open(left, newest_fence_);
-    leases_.end(session);
-    poll_.end_session(session);
-    asked_up_to_.erase(session);
-    leading_.feed.audience().lapse(session);
-    heartbeats_.call_all_now();
+    record_event(answers::MountEvent::kVanished, session);
+    const Result<void> fenced = co_await fence(session, may_have_open(session));
+    if (!fenced.ok()) co_return;
   }
+}
+
+Task<Result<void>> SessionKeeper::fence(SessionId session, std::vector<InodeNumber> left_open) {
+  const LeftOpenInfo left{.session = session, .since = leading_.loop.wall_now(), .inodes = std::move(left_open)};
+  Command::Body body = FenceSession{.session = session, .left_open = left.inodes};
+  MENDFS_CO_TRY(const Outcome outcome, co_await leading_.submitter.submit_durable(std::move(body)));
+  if (outcome.code == ErrorCode::Ok) {
+    const Result<FenceReply> fence = unpack<FenceReply>(outcome.body);
+    if (fence.ok()) newest_fence_ = std::max(newest_fence_, fence->number);
+    if (fence.ok()) locks_.record_lapse(session, fence->number);
+    leading_.env.log.warn("a session has lapsed and is fenced session={} fence={} left_open={}", to_string(session),
+                          newest_fence_, left.inodes.size());
+  }
+  keep_left_open(left, newest_fence_);
+  leases_.end(session);
+  poll_.end_session(session);
+  asked_up_to_.erase(session);
+  leading_.feed.audience().lapse(session);
+  heartbeats_.call_all_now();
+  co_return Result<void>();
+}
+
+Task<Result<void>> SessionKeeper::take_over(SessionId heir, SessionId before) {
+  if (heir == before) {
+    record_event(answers::MountEvent::kUpgraded, heir);
+    co_return Result<void>();
+  }
+  leading_.feed.audience().inherit(before, heir);
+  if (is_open(before)) {
+    // Should the heir lapse before it could answer, they are kept for the next one.
+    (void)poll_.ask(heir, may_have_open(before));
+    MENDFS_CO_TRY_VOID(co_await fence(before, std::vector<InodeNumber>()));
+  }
+  const std::uint64_t number = newest_fence_;
+  for (const Time end = leading_.loop.now() + timing::kSessionRenew; !leading_.map.fence_enforced(number);) {
+    if (leading_.loop.now() >= end)
+      co_return Error{ErrorCode::Unavailable, "a dataserver may still take writes of the worker that has died"};
+    co_await sleep_for(leading_.loop, kTakeOverLookEvery);
+    heartbeats_.look_now();  // a heartbeat that was under way has not told the fence
+  }
+  record_event(answers::MountEvent::kRestarted, heir);
+  co_await until_recovered(number, leading_.loop.now() + kTakeOverRecoveryMax);
+  co_return co_await locks_.end_lapsed();
+}
+
+Task<void> SessionKeeper::until_recovered(std::uint64_t fence, Time deadline) {
+  while (leading_.loop.now() < deadline) {
+    const Result<std::vector<PendingRecovery>> pending = leading_.names.recoveries(0, page_size(kRecoveriesAtOnce));
+    if (!pending.ok() || std::ranges::count(*pending, fence, &PendingRecovery::fence) == 0) co_return;
+    recover_sizes();
+    co_await sleep_for(leading_.loop, kTakeOverLookEvery);
+  }
+}
+
+void SessionKeeper::record_event(const char* what, const SessionId& session) {
+  const Result<std::vector<OpenSessionInfo>> sessions = leading_.names.open_sessions();
+  if (!sessions.ok()) return;
+  const auto found = std::ranges::find(*sessions, session, &OpenSessionInfo::session);
+  if (found == sessions->end() || !answers::is_mount(found->client_name)) return;
+  if (events_.events.size() == kMountEventsMax) events_.events.erase(events_.events.begin());
+  events_.events.push_back({leading_.loop.wall_now(), what, found->client_name});
+  ++events_.counts[what];
 }
 
 /// Files without a name. The session may have unlinked them itself, or another one a moment ago.
@@ -254,7 +307,10 @@ Task<void> SessionKeeper::ask_for_sizes(std::vector<PendingRecovery> pending) {
     // Those of an append are cut off, unless others write the file. A power cut may have taken their marks, which they
     // have set again by then.
     const bool is_early = leading_.loop.now() < started_at_ + timing::kSessionLease + timing::kSessionRenew;
-    if (has_strays && files[i].was_appended && is_early) continue;
+    if (has_strays && files[i].was_appended && is_early) {
+      const Result<bool> are_back = leading_.names.are_marks_back();
+      if (!are_back.ok() || !*are_back) continue;
+    }
     Command::Body body = RecoverSize{.inode = ready[i].inode,
                                      .cut = ready[i].file.cuts.number(),
                                      .fence = ready[i].fence,

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "answers/mount_events.h"
 #include "env/future.h"
 #include "metaserver/cluster/cut_teller.h"
 #include "metaserver/cluster/heartbeats.h"
@@ -47,6 +48,9 @@ class SessionKeeper {
   /// `follows`: the session of the same client that lapsed, or zero.
   Task<Result<void>> open(SessionId session, std::string client_name, SessionId follows, Release release);
   Task<Result<void>> close(SessionId session);
+  /// As protocol::TakeOverRequest. Unavailable: the fence does not hold yet.
+  Task<Result<void>> take_over(SessionId heir, SessionId before);
+  const answers::MountEvents& events() const { return events_; }
   /// Another lease; answers what the session is to be asked. Refused: it has ended.
   Result<std::vector<InodeNumber>> renew(const SessionId& session, const std::vector<InodeNumber>& not_open);
   /// A file without a name was deleted: nobody need be asked for it any more.
@@ -65,6 +69,9 @@ class SessionKeeper {
   Task<void> watch_time();
   void notice_standstill();
   Task<void> end_lapsed();
+  Task<Result<void>> fence(SessionId session, std::vector<InodeNumber> left_open);
+  Task<void> until_recovered(std::uint64_t fence, Time deadline);
+  void record_event(const char* what, const SessionId& session);
   std::vector<InodeNumber> may_have_open(const SessionId& session);
   void keep_left_open(const LeftOpenInfo& left, std::uint64_t fence);
   Task<void> give_up_left_open();
@@ -87,6 +94,7 @@ class SessionKeeper {
   Leases leases_;
   OrphanPoll poll_;
   LeftOpen left_open_;
+  answers::MountEvents events_;
   Time started_at_{};
   Time awake_at_{};  // when this process was last seen to run
   std::uint64_t newest_fence_ = 0;

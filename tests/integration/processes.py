@@ -1,8 +1,11 @@
 """The processes of a test: servers, mounts, and users who may block. All of them end with the test, however it ends."""
 
+import contextlib
 import ctypes
 import http.client
 import os
+import pathlib
+import select
 import shutil
 import signal
 import subprocess
@@ -41,6 +44,18 @@ def die_with_parent():
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
+def workers_of(keeper):
+    """The pids of the workers of a mount."""
+    found = []
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):  # others come and go
+            if (process / "comm").read_bytes() == b"mendfs-worker\n":
+                status = (process / "status").read_text()
+                if f"\nPPid:\t{keeper}\n" in status and "\nState:\tZ" not in status:
+                    found.append(int(process.name))
+    return found
+
+
 class Process:
     """A program of ours that is started, killed and started again with the same command line."""
 
@@ -65,14 +80,32 @@ class Process:
     def pid(self):
         return self._process.pid
 
+    @property
+    def working_pid(self):
+        """Of a mount its worker, which has the memory, the threads and the connections."""
+        return next(iter(workers_of(self.pid)), self.pid)
+
     def signal(self, number):
+        if number in (signal.SIGSTOP, signal.SIGCONT) and self.is_mount() and self.alive():
+            for worker in workers_of(self.pid):
+                os.kill(worker, number)
         self._process.send_signal(number)
+
+    def is_mount(self):
+        return "fuseclient" in map(os.path.basename, self.command)
 
     def kill(self):
         """kill -9, and waits until it is gone."""
-        if self._process is not None:
-            self._process.kill()
-            self._process.wait()
+        if not self.alive():
+            return
+        workers = []
+        with contextlib.suppress(OSError):
+            workers = [os.pidfd_open(worker) for worker in workers_of(self.pid)] if self.is_mount() else []
+        self._process.kill()
+        self._process.wait()
+        for worker in workers:
+            select.select([worker], [], [], DEADLINE)
+            os.close(worker)
 
     def terminate(self, deadline=DEADLINE):
         """SIGTERM; its exit code."""
@@ -170,6 +203,12 @@ class Mount(Process):
         code = self.wait(deadline)
         assert code == 0, f"{self.name} ended with {code}:\n{self.last_words()}"
         return time.monotonic() - begin
+
+    def kill_worker(self, number=signal.SIGKILL):
+        """And waits until there is another one."""
+        worker = eventually(lambda: workers_of(self.pid), "there is a worker")[0]
+        os.kill(worker, number)
+        eventually(lambda: set(workers_of(self.pid)) - {worker}, "there is a new worker")
 
     def clear(self):
         self.kill()

@@ -18,4 +18,8 @@ inline Error lost_in_a_power_cut() {
   return {ErrorCode::Io, "changes were lost when the metaserver's machine lost power"};
 }
 
+inline Error lost_with_a_worker() {
+  return {ErrorCode::Io, "written bytes were lost when the worker of the mount died: open the file again"};
+}
+
 }  // namespace mendfs::client

@@ -147,6 +147,10 @@ void Appends::recall(InodeNumber inode) {
   if (!std::exchange(found->second->is_awaited, true)) scope_.spawn(finish(found->second));
 }
 
+void Appends::inherit(InodeNumber inode) {
+  if (locks_.has(inode, kMount)) Turn(*this, right_to(inode)).expect_rest();
+}
+
 void Appends::give_back_unused() {
   const Time now = loop_.now();
   std::erase_if(rights_, [&](const auto& entry) {

@@ -31,6 +31,8 @@ class Appends {
   Task<Result<std::shared_ptr<const Turn>>> take_turn(InodeNumber inode);
   /// Others wait to append: they may at the end of this mount's turn.
   void recall(InodeNumber inode);
+  /// Goes on with the right of another worker, if that had it. It may have stopped within an append.
+  void inherit(InodeNumber inode);
   /// Gives back what has not been used for a while.
   void give_back_unused();
 

@@ -337,6 +337,7 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   if (handle->loss() && handle->loss()->code == synced.code()) (void)handle->take_loss();
   const std::optional<Error> earlier = handle->take_loss_left_to_fsync();
   if (synced && earlier) co_return *earlier;
+  if (Handles::take_untold_loss(handle->file) && synced) co_return lost_with_a_worker();
   co_return synced;
 }
 
@@ -375,6 +376,7 @@ Task<Result<void>> FileIo::deliver_and_sync_bytes(std::shared_ptr<Handle> handle
 Task<Result<void>> FileIo::sync_bytes(File file) {
   const Result<void> synced = co_await syncer_.sync(file);
   if (synced.code() == ErrorCode::Io) handles_.record_unsynced_loss(file, synced.error());
+  if (synced) file->save();
   co_return synced;
 }
 

@@ -51,6 +51,7 @@ Result<std::shared_ptr<Handle>> Handles::find(HandleId id) const {
   if (found == handles_.end()) return Error{ErrorCode::StaleHandle, "not an open handle"};
   if (found->second->file->is_gone()) return Error{ErrorCode::StaleHandle, "the file is gone"};
   if (found->second->has_lost_lock) return lost_lock();
+  if (found->second->is_cut_off) return lost_with_a_worker();
   return found->second;
 }
 
@@ -94,6 +95,8 @@ Task<Result<Opened>> Handles::do_open(InodeNumber inode, OpenFlags flags, Came c
   if (name) {
     request.parent = name->parent;
     request.name = name->name;
+  } else if (came == Came::ByName && loop_.now() < names_doubted_until_) {
+    co_return Error{ErrorCode::StaleHandle, "a worker that has died may have changed the name"};
   }
   // The bytes come while the open is being asked for: they are those of now, or newer.
   std::shared_ptr<AheadPiece> bytes;
@@ -173,8 +176,11 @@ Task<Result<Opened>> Handles::do_create(protocol::MakeRequest request, OpenFlags
 Opened Handles::add(const File& file, const OpenFlags& flags) {
   const auto size_bits = static_cast<HandleId>(std::countr_zero(file->layout().block_size));
   const HandleId id = next_number_++ << 5 | size_bits;
-  handles_.emplace(id, std::make_shared<Handle>(file, flags));
+  const auto handle = std::make_shared<Handle>(file, flags);
+  handles_.emplace(id, handle);
   reporter_.record_handle(file);
+  if (std::exchange(file->ledger_, inodes_.ledger) == nullptr) file->save();
+  save(id, *handle);
   ++file->use_.handle_count;
   if (flags.write) ++file->use_.writer_count;
   return {.handle = id, .attributes = file->view(), .keep_cache = file->reads.has_waiting()};
@@ -185,8 +191,9 @@ void Handles::release(HandleId id) {
   if (found == handles_.end()) return;
   const std::shared_ptr<Handle> handle = found->second;
   handles_.erase(found);
+  if (inodes_.ledger != nullptr) inodes_.ledger->erase(NoteKind::Handle, id);
   --handle->file->use_.handle_count;
-  if (handle->flags.write) --handle->file->use_.writer_count;
+  if (handle->is_writer()) --handle->file->use_.writer_count;
   background_.spawn(close(handle->file));
 }
 
@@ -197,24 +204,68 @@ Task<void> Handles::close(File file) {
 
 void Handles::record_loss(const File& file, const Error& error) {
   file->use_.last_loss = std::make_shared<const Error>(error);
-  for (auto& [id, handle] : handles_)
-    if (handle->file == file) handle->record_loss(error);
+  for (auto& [id, handle] : handles_) {
+    if (handle->file != file) continue;
+    handle->record_loss(error);
+    save(id, *handle);
+  }
 }
 
 void Handles::record_unsynced_loss(const File& file, const Error& error) {
   // Several syncs may have waited for the same bytes. Only the first one brings news.
   const std::uint64_t count = file->unsynced().loss_count();
   if (std::exchange(file->use_.unsynced_losses_told, count) == count) return;
-  for (auto& [id, handle] : handles_)
-    if (handle->file == file && handle->flags.write) handle->record_loss(error);
+  for (auto& [id, handle] : handles_) {
+    if (handle->file != file || !handle->flags.write) continue;
+    handle->record_loss(error);
+    save(id, *handle);
+  }
 }
 
 void Handles::record_lost_lock(HandleId id) {
-  if (const auto found = handles_.find(id); found != handles_.end()) found->second->has_lost_lock = true;
+  const auto found = handles_.find(id);
+  if (found == handles_.end()) return;
+  found->second->has_lost_lock = true;
+  save(id, *found->second);
 }
 
 void Handles::forget_old_read_ahead() {
   for (const auto& [id, handle] : handles_) read_ahead_.forget_old(*handle);
+}
+
+void Handles::save(HandleId id, const Handle& handle) {
+  if (inodes_.ledger != nullptr) inodes_.ledger->put(id, handle.note());
+}
+
+void Handles::save_all() {
+  for (const auto& [id, handle] : handles_) save(id, *handle);
+}
+
+void Handles::inherit(HandleId id, const HandleNote& note) {
+  const auto handle = std::make_shared<Handle>(inodes_.find(note.inode), note);
+  MENDFS_ASSERT(handle->file != nullptr);
+  handles_.emplace(id, handle);
+  number_from((id >> 5) + 1);
+  ++handle->file->use_.handle_count;
+  if (handle->is_writer()) ++handle->file->use_.writer_count;
+}
+
+void Handles::cut_off(const File& file) {
+  if (std::exchange(file->use_.writer_count, 0) == 0) file->use_.has_untold_loss = true;
+  for (auto& [id, handle] : handles_) {
+    if (handle->file != file) continue;
+    handle->is_cut_off = handle->flags.write;
+    handle->record_loss(lost_with_a_worker());
+    save(id, *handle);
+  }
+  file->save();
+}
+
+std::vector<InodeNumber> Handles::written_files() const {
+  std::vector<InodeNumber> inodes;
+  for (const auto& [id, handle] : handles_)
+    if (handle->flags.write) inodes.push_back(handle->file->inode);
+  return inodes;
 }
 
 }  // namespace mendfs::client

@@ -65,6 +65,20 @@ class Handles {
   /// Gives up read-ahead that nobody is going to use.
   void forget_old_read_ahead();
 
+  // For the succession of workers.
+  /// Requires: the inodes have its file.
+  void inherit(HandleId id, const HandleNote& note);
+  void number_from(std::uint64_t first) { next_number_ = std::max(next_number_, first); }
+  /// Bytes of the file died with a worker. Its writers answer Io from now on; without any, the next fsync does.
+  void cut_off(const File& file);
+  static bool take_untold_loss(const File& file) { return std::exchange(file->use_.has_untold_loss, false); }
+  /// Until then the kernel may have names that lead elsewhere, and of which the cache knows nothing.
+  void doubt_names(Time until) { names_doubted_until_ = until; }
+  /// Only this takes a loss out of the ledger: the answer that tells it may die with the worker.
+  void save_all();
+  /// The inode of each handle that was opened for writing.
+  std::vector<InodeNumber> written_files() const;
+
  private:
   /// Keeps an inode from being given up while an open of it is on its way.
   class Opening;
@@ -75,6 +89,7 @@ class Handles {
   Task<Result<Opened>> do_create(protocol::MakeRequest request, OpenFlags flags, std::shared_ptr<Claim> claim);
   Opened add(const File& file, const OpenFlags& flags);
   Task<void> close(File file);
+  void save(HandleId id, const Handle& handle);
 
   Loop& loop_;
   const Options& options_;
@@ -92,6 +107,7 @@ class Handles {
   std::map<HandleId, std::shared_ptr<Handle>> handles_;
   std::map<InodeNumber, std::uint32_t> openings_;
   std::uint64_t next_number_ = 1;
+  Time names_doubted_until_ = Time::min();
 };
 
 }  // namespace mendfs::client

@@ -57,6 +57,7 @@ Task<Result<LockResult>> LockDecider::take(Locked file, LockWish wish, FileLocks
     *before = file->held.of(lock.owner, lock.bytes);
     lock.since = meta_.wall_now();
     file->held.take(lock);
+    table_.save(*file);
   }
   // Unlock before invalidating: the kernel may hold a page that is to be dropped until its append is granted.
   deciding.reset();
@@ -151,6 +152,7 @@ Task<Result<void>> LockDecider::release(Locked file, protocol::LockOwner owner, 
     file->changes_reported = changes;
   }
   file->held.release(owner, bytes);
+  table_.save(*file);
   co_return Result<void>{};
 }
 

@@ -27,6 +27,8 @@ class LockProtocol {
   Task<Result<LockOutcome>> lock(LockWish wish);
   Task<Result<LockOutcome>> unlock(InodeNumber inode, protocol::LockOwner owner, protocol::ByteSpan bytes);
 
+  /// Other processes have used the numbers of waits below this one.
+  void number_from(std::uint64_t first) { last_wait_ = first; }
   /// Returns whether the owner has a lock on the file.
   bool has(InodeNumber inode, const protocol::LockOwner& owner) const;
   /// The metaserver speaks of a lock that the owner does not have here: an answer was lost. It is released.

@@ -68,4 +68,19 @@ void LockTable::forget_unused() {
   });
 }
 
+void LockTable::save(const LockedFile& file) const {
+  if (ledger == nullptr) return;
+  if (file.held.is_empty()) return ledger->erase(NoteKind::Locks, file.inode);
+  LocksNote note{.locks = file.held.all(), .taken = {}};
+  for (const auto& [owner, handles] : file.handles)
+    for (const HandleId handle : handles) note.taken.push_back({owner, handle});
+  ledger->put(file.inode, note);
+}
+
+void LockTable::inherit(InodeNumber inode, const LocksNote& note) {
+  const Locked file = find_or_add(inode);
+  for (const protocol::FileLock& lock : note.locks) file->held.take(lock);
+  for (const LocksNote::Taken& taken : note.taken) add_handle(file, taken.owner, taken.handle);
+}
+
 }  // namespace mendfs::client

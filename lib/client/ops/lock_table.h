@@ -12,6 +12,7 @@
 #include "client/base/types.h"
 #include "client/ops/held_locks.h"
 #include "client/session/meta_client.h"
+#include "client/state/notes.h"
 #include "env/future.h"
 #include "env/loop.h"
 #include "env/mutex.h"
@@ -79,6 +80,13 @@ class LockTable {
   Orphans remove_handle(HandleId handle);
   /// Forgets files on which nobody has a lock.
   void forget_unused();
+
+  /// Call it when the locks on the file have changed.
+  void save(const LockedFile& file) const;
+  /// Goes on with the locks of another worker.
+  void inherit(InodeNumber inode, const LocksNote& note);
+  /// Null: nobody goes on after this process.
+  Ledger* ledger = nullptr;
 
  private:
   Loop& loop_;

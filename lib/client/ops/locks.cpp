@@ -42,6 +42,7 @@ void Locks::lose_all() {
     if (has_type(file->held.all(), protocol::LockType::Exclusive)) flusher_.discard(inode);
     file->held.clear();
     file->delegation.reset();
+    table_.save(*file);
   }
   MENDFS_ASSERT(table_.lock_count() == 0);  // the new session claims none
   calls_.claim_all();

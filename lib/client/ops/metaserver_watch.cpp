@@ -38,7 +38,7 @@ Task<void> MetaserverWatch::watch_changes(std::function<void(const std::vector<p
     // It was answered at once, and the next may be too.
     if (heard->reply.unknown) co_await sleep_for(loop_, timing::kRetryBackoffMin);
     // Nobody waits for a client that trusts nothing: what it keeps from now on must know of all that was done.
-    cache_.begin(std::max(heard->as_of, heard->reply.up_to), trusted_until);
+    if (is_caching_) cache_.begin(std::max(heard->as_of, heard->reply.up_to), trusted_until);
     co_await forgetting_.settle();
   }
 }

@@ -35,6 +35,11 @@ class MetaserverWatch {
   /// Recalls of delegations come the same way.
   Task<void> watch_changes(std::function<void(const std::vector<protocol::Recall>&)> on_recalls);
 
+  /// While this is off the cache holds nothing, and so the kernel is given nothing to keep.
+  void set_caching(bool is_on) {
+    is_caching_ = is_on;
+    if (!is_on) cache_.reset();
+  }
   /// The metaserver has restarted, or the session is a new one: looks at each open file again.
   void look_again_at_all(bool is_new_session);
   /// Looks whether the file is still there and still the same; then its writes go on.
@@ -51,6 +56,7 @@ class MetaserverWatch {
   Inodes& inodes_;
   Writer& writer_;
   Reporter& reporter_;
+  bool is_caching_ = true;
 };
 
 }  // namespace mendfs::client

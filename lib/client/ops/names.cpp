@@ -202,16 +202,14 @@ Task<void> Names::read_whole(InodeNumber directory) {
 /// A name in the directory was made or removed by this mount.
 Task<Result<void>> Names::record_change(InodeNumber directory, Change change) {
   changed_[{directory, change.epoch}] = change.index;
+  save(directory);
   if (!options_.dirsync) co_return Result<void>{};
   co_return co_await sync(directory);
 }
 
 /// Changes by this mount survive a power cut afterwards. Io, once: some were lost in one.
 Task<Result<void>> Names::sync(InodeNumber directory) {
-  std::vector<Change> changes;
-  const auto first = changed_.lower_bound({directory, 0});
-  for (auto entry = first; entry != changed_.end() && entry->first.first == directory; ++entry)
-    changes.push_back({entry->first.second, entry->second});
+  const std::vector<Change> changes = changes_of(directory);
   bool is_lost = false;
   for (const Change& change : changes) {
     const Result<void> durable = co_await meta_.make_durable(change);
@@ -221,6 +219,7 @@ Task<Result<void>> Names::sync(InodeNumber directory) {
     if (entry != changed_.end() && entry->second == change.index) changed_.erase(entry);
   }
   if (is_lost) co_return lost_in_a_power_cut();
+  save(directory);
   co_return Result<void>{};
 }
 
@@ -328,9 +327,30 @@ Task<Result<FolderReply>> Names::ask_folder(FolderRequest request, Time now) {
 }
 
 void Names::forget_durable() {
-  std::erase_if(changed_, [this](const auto& entry) {
-    return meta_.is_durable({.epoch = entry.first.second, .index = entry.second});
-  });
+  for (auto entry = changed_.begin(); entry != changed_.end();) {
+    const auto [directory, epoch] = entry->first;
+    const bool is_durable = meta_.is_durable({.epoch = epoch, .index = entry->second});
+    entry = is_durable ? changed_.erase(entry) : std::next(entry);
+    if (is_durable) save(directory);
+  }
+}
+
+std::vector<Change> Names::changes_of(InodeNumber directory) const {
+  std::vector<Change> changes;
+  const auto first = changed_.lower_bound({directory, 0});
+  for (auto entry = first; entry != changed_.end() && entry->first.first == directory; ++entry)
+    changes.push_back({entry->first.second, entry->second});
+  return changes;
+}
+
+void Names::save(InodeNumber directory) const {
+  if (inodes_.ledger == nullptr) return;
+  const DirectoryNote note{changes_of(directory)};
+  note.changes.empty() ? inodes_.ledger->erase(NoteKind::Directory, directory) : inodes_.ledger->put(directory, note);
+}
+
+void Names::inherit(InodeNumber directory, const DirectoryNote& note) {
+  for (const Change& change : note.changes) changed_[{directory, change.epoch}] = change.index;
 }
 
 }  // namespace mendfs::client

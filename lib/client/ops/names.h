@@ -66,9 +66,13 @@ class Names {
   Task<Result<void>> sync_all();
   /// Forgets directories whose changes are durable.
   void forget_durable();
+  /// Another worker has made these changes.
+  void inherit(InodeNumber directory, const DirectoryNote& note);
 
  private:
   Task<Result<void>> sync(InodeNumber directory);
+  std::vector<Change> changes_of(InodeNumber directory) const;
+  void save(InodeNumber directory) const;
   template <class Request>
   Task<Result<void>> change_xattr(Request request);
   template <class Request>

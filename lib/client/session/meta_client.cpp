@@ -37,7 +37,7 @@ bool MetaClient::is_given_up(InodeNumber inode) const {
 }
 
 Task<Result<protocol::OpenSessionRequest::Answer>> MetaClient::open_session(protocol::OpenSessionRequest request) {
-  session_ = new_session_id();
+  session_ = request.call.session.is_zero() ? new_session_id() : request.call.session;
   opening_ = std::move(request);
   opening_.call = {session_, 0, 0};
   renewed_ = loop_.now();

@@ -35,6 +35,11 @@ struct Change {
   std::uint64_t epoch = 0;
   std::uint64_t index = 0;
   auto operator<=>(const Change&) const = default;
+  template <class V>
+  void fields(V& v) {
+    v("epoch", epoch);
+    v("index", index);
+  }
 };
 
 template <class Request>
@@ -78,8 +83,21 @@ class MetaClient {
              std::vector<Address> metaservers, Duration timeout);
   void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
 
-  /// Opens the session and keeps it; `request` without its call header.
+  /// Opens the session and keeps it: the one that `request` names, or else a new one.
   Task<Result<protocol::OpenSessionRequest::Answer>> open_session(protocol::OpenSessionRequest request);
+  /// Other processes have used the numbers of changes below this one.
+  void number_from(std::uint64_t first) { next_sequence_ = first; }
+  bool has_unanswered() const { return !unanswered_.empty(); }
+  /// One attempt of a change in the session of a worker that has died. Nothing is learnt from the reply.
+  template <class Request>
+  Task<Result<protocol::MetaReply>> try_for_the_dead(SessionId dead, Request request, Time deadline) {
+    request.call = {dead, next_sequence_, next_sequence_};
+    ++next_sequence_;
+    std::string packed = pack(request);
+    MENDFS_CO_TRY(const std::string raw,
+                  co_await leader_.post(Request::kMethod, std::move(packed), deadline, LeaderCalls::Answer::Soon));
+    co_return unpack<protocol::MetaReply>(raw);
+  }
   /// Ends it, if that works by `deadline`.
   Task<void> close_session(Time deadline);
 

@@ -18,6 +18,25 @@ class Handle {
  public:
   Handle(File opened, const OpenFlags& how) : file(std::move(opened)), flags(how) {}
 
+  /// As another worker has left it.
+  Handle(File opened, const HandleNote& note)
+      : file(std::move(opened)),
+        flags(note.flags),
+        secret(note.secret),
+        has_lost_lock(note.has_lost_lock),
+        is_cut_off(note.is_cut_off),
+        loss_(inherited(note.loss)),
+        left_to_fsync_(inherited(note.loss_left_to_fsync)) {}
+  HandleNote note() const {
+    return {file->inode,
+            flags,
+            has_lost_lock,
+            is_cut_off,
+            loss_ ? loss_->code : ErrorCode::Ok,
+            left_to_fsync_ ? left_to_fsync_->code : ErrorCode::Ok,
+            secret};
+  }
+
   const File file;
   const OpenFlags flags;
   AheadPieces ahead;  // of ReadAhead
@@ -43,6 +62,10 @@ class Handle {
   bool has_lost_lock = false;
   Result<void> check_lock() const { return has_lost_lock ? Result<void>(lost_lock()) : Result<void>(); }
 
+  /// Bytes of its file died with a worker, and nobody knows which. It answers only errors.
+  bool is_cut_off = false;
+  bool is_writer() const { return flags.write && !is_cut_off; }
+
   /// Bytes that were taken could not be delivered: the user has to hear of it.
   void record_loss(const Error& error) {
     if (!loss_) loss_ = error;
@@ -67,6 +90,11 @@ class Handle {
   }
 
  private:
+  static std::optional<Error> inherited(ErrorCode code) {
+    if (code == ErrorCode::Ok) return std::nullopt;
+    return Error{code, "bytes were lost under an earlier worker of the mount"};
+  }
+
   std::optional<Error> loss_;
   int failed_writes_ = 0;  // because of it
   std::optional<Error> left_to_fsync_;

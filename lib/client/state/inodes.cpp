@@ -26,6 +26,12 @@ File Inodes::open(const protocol::Attributes& attributes, std::uint64_t epoch) {
   return file;
 }
 
+void Inodes::inherit(const FileNote& note) {
+  const File file = std::make_shared<OpenFile>(loop_, note);
+  file->ledger_ = ledger;
+  files_.emplace(file->inode, file);
+}
+
 protocol::Attributes Inodes::view(const protocol::Attributes& attributes, std::uint64_t epoch) {
   const File file = find(attributes.inode);
   if (file != nullptr) file->learn(attributes, epoch);

@@ -27,11 +27,17 @@ class Inodes {
   File find(InodeNumber inode) const;
   /// The same, made if there is none. `epoch`: the start of the metaserver that gave these attributes, here and below.
   File open(const protocol::Attributes& attributes, std::uint64_t epoch);
+  /// Goes on with an open file of another worker.
+  void inherit(const FileNote& note);
   const std::unordered_map<InodeNumber, File>& open_files() const { return files_; }
   /// Forgets the open files for which `is_unused(const OpenFile&)` holds.
   template <class IsUnused>
   void forget(IsUnused is_unused) {
-    std::erase_if(files_, [&](const auto& entry) { return is_unused(*entry.second); });
+    std::erase_if(files_, [&](const auto& entry) {
+      if (!is_unused(*entry.second)) return false;
+      if (std::exchange(entry.second->ledger_, nullptr) != nullptr) ledger->erase(NoteKind::File, entry.first);
+      return true;
+    });
   }
 
   /// What the metaserver says, and what this mount knows better.
@@ -59,6 +65,8 @@ class Inodes {
   /// Others have changed files.
   void hear_of(const protocol::ChangesRequest::Answer& changes);
 
+  /// Null: nobody goes on after this process.
+  Ledger* ledger = nullptr;
   /// Of ReadTimes.
   UntoldReads untold_reads;
   /// Whoever gets an answer that has some tells them.

@@ -16,6 +16,34 @@ OpenFile::OpenFile(Loop& loop, protocol::Attributes known, std::uint64_t epoch, 
       writes_(attributes_.layout),
       session_(session) {}
 
+OpenFile::OpenFile(Loop& loop, const FileNote& note) : OpenFile(loop, note.attributes, note.epoch, SessionId()) {
+  writes_.commit(note.committed_end);
+  writes_.settle();
+  for (const UnsyncedPart& part : note.unsynced) unsynced_.add(part);
+  unsynced_.doubt();  // nobody has watched the servers meanwhile
+  report_.unreported = note.unreported;
+  report_.last_change = note.last_change;
+  report_.last_set = note.last_set;
+  use_.has_untold_loss = note.has_untold_loss;
+  use_.last_used = loop.now();
+}
+
+void OpenFile::save() {
+  if (ledger_ == nullptr) return;
+  is_saved_as_queued_ = writes_.has_queued() || writes_.has_given_up();
+  ledger_->put(inode, FileNote{.attributes = attributes_,
+                               .epoch = epoch_,
+                               .has_queued = is_saved_as_queued_,
+                               .has_untold_loss = use_.has_untold_loss,
+                               .is_appending = writes_.is_appending(),
+                               .has_holes = writes_.has_holes(),
+                               .committed_end = writes_.committed_end(),
+                               .unsynced = unsynced_.parts(),
+                               .unreported = report_.unreported,
+                               .last_change = report_.last_change,
+                               .last_set = report_.last_set});
+}
+
 void OpenFile::learn(const protocol::Attributes& newer, std::uint64_t epoch) {
   epoch_ = std::max(epoch_, epoch);
   // What a restarted metaserver has found is durable.

@@ -17,6 +17,7 @@
 
 #include "client/state/file_report.h"
 #include "client/state/file_writes.h"
+#include "client/state/notes.h"
 #include "client/state/read_order.h"
 #include "client/state/unsynced.h"
 #include "env/future.h"
@@ -37,13 +38,21 @@ struct FileUse {
   std::shared_ptr<const Error> last_loss;
   /// The handles have been told of the losses up to this Unsynced::loss_count().
   std::uint64_t unsynced_losses_told = 0;
+  /// Bytes died with a worker when no writer had the file open. The next fsync says so.
+  bool has_untold_loss = false;
 };
 
 class OpenFile {
  public:
   OpenFile(Loop& loop, protocol::Attributes known, std::uint64_t epoch, const SessionId& session);
 
+  /// As another worker has left it, without what was queued.
+  OpenFile(Loop& loop, const FileNote& note);
+
   const InodeNumber inode;
+
+  /// Brings its note in the ledger up to date, if it has one.
+  void save();
 
   /// What the metaserver said last, and in which of its starts.
   const protocol::Attributes& attributes() const { return attributes_; }
@@ -110,6 +119,9 @@ class OpenFile {
   Unsynced unsynced_;
   FileReport report_;
   FileUse use_;
+
+  Ledger* ledger_ = nullptr;  // from its first handle on, until it is forgotten
+  bool is_saved_as_queued_ = false;
 };
 
 using File = std::shared_ptr<OpenFile>;

@@ -24,6 +24,13 @@ struct UnsyncedPart {
   std::vector<protocol::HolderPosition> holders;  // up to where it is in the log of each, by slot
   bool is_in_doubt = false;                       // a server has returned since, perhaps from a power cut
 
+  template <class V>
+  void fields(V& v) {
+    v("range", written.range);
+    v("term", written.term);
+    v("holders", holders);
+  }
+
   /// Both are in the same lives of the same logs.
   bool is_beside(const UnsyncedPart& other) const {
     const auto is_same = [](const protocol::HolderPosition& a, const protocol::HolderPosition& b) {

@@ -77,6 +77,7 @@ void Reporter::record_set(InodeNumber inode, const Change& change) {
   if (const File file = inodes_.find(inode)) {
     record_change(file, change);
     remember_set(file->report_, meta_);
+    file->save();
   }
 }
 
@@ -100,17 +101,20 @@ void Reporter::record_change(const File& file, const Change& change) {
 void Reporter::record_clone(const File& file, const Change& change) {
   file->report_.may_owe = false;
   record_change(file, change);
+  file->save();
 }
 
 void Reporter::add_attributes(const File& file, const protocol::SetAttributesRequest& request) {
   MENDFS_ASSERT(file->metadata.is_locked());
   MENDFS_ASSERT(has_write_to_report(*file) && !request.size);
   file->report_.unreported.set(request, time_of_change(*file, meta_.wall_now()));
+  file->save();
 }
 
 void Reporter::remove_attributes(const File& file, const protocol::SetAttributesRequest& request) {
   MENDFS_ASSERT(file->metadata.is_locked());
   file->report_.unreported.remove(request, file->attributes().ctime);
+  file->save();
 }
 
 Task<Result<void>> Reporter::ensure_mark(File file) {
@@ -222,6 +226,7 @@ void Reporter::take_in(const File& file, const Attributes& known, const Change& 
   file->learn(known, change.epoch);
   report.last_change = std::max(report.last_change, change);
   report.unreported.remove(reported);
+  file->save();
 }
 
 Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked, const MetaClient::Condition* condition) {
@@ -237,7 +242,10 @@ Task<Result<void>> Reporter::send_report(File file, bool closes, Asked asked, co
     if (answer) {
       take_in(file, answer->reply, answer->change, reported, asked);
       inodes_.rooms.learn(file, answer->rooms, answer->change.epoch);
-      if (is_set) remember_set(report, meta_);
+      if (is_set) {
+        remember_set(report, meta_);
+        file->save();
+      }
       // What was reported before is lost: once more, with this.
       if (size > file->attributes().size) continue;
       co_return Result<void>{};
@@ -261,6 +269,11 @@ Task<Result<void>> Reporter::report_for_close(File file) {
   if (!file->is_to_report() || may_owe(*file)) co_return Result<void>{};
   Task<Result<void>> work = report(file, file->use().writer_count <= 1);
   co_return co_await background_.run(std::move(work));
+}
+
+void Reporter::record_report(const File& file, const Attributes& known, const Change& change) {
+  const Unreported reported = file->report_.unreported;
+  take_in(file, known, change, reported, Asked::ByNobody);
 }
 
 bool Reporter::is_busy(const OpenFile& file) {

@@ -63,6 +63,8 @@ class Reporter {
   void record_handle(const File& file);
   /// A chown has changed nothing but the ctime. Requires: may_owe().
   void record_same_owner(const File& file);
+  /// Somebody else has reported all that there was, and this is the answer.
+  void record_report(const File& file, const protocol::Attributes& known, const Change& change);
   /// The metaserver may have lost the write mark.
   void forget_mark(const File& file) { file->report_.has_mark = false; }
 

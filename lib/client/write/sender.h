@@ -62,6 +62,8 @@ class Sender {
 
   /// Messages that set out together to different primaries have one id.
   WriteId new_id() { return {meta_.session(), next_sequence_++}; }
+  /// Other processes have used the numbers below this one.
+  void number_from(std::uint64_t first) { next_sequence_ = first; }
   /// A message with this id is about to be sent, and end() will be called for it.
   void begin(const WriteId& id) { unanswered_.insert(id.sequence); }
 

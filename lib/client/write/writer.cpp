@@ -44,6 +44,7 @@ std::uint64_t first_held_place(const WriteStream& stream, Range range, const Lay
 void Writer::count_queued(const File& file) {
   const std::size_t before = std::exchange(file->counted_cost_, file->writes().cost());
   queued_ = queued_ + file->counted_cost_ - before;
+  if (!file->is_saved_as_queued_ && file->writes().has_queued()) file->save();
 }
 
 Task<void> Writer::connect(File file, std::uint64_t offset, std::uint64_t size) {
@@ -190,11 +191,18 @@ Task<void> Writer::until_done(File file, Ticket ticket) {
   }
 }
 
+void Writer::record_close(const File& file) {
+  file->writes_.record_close();
+  // Others write on, so the note is from before the bytes that were closed.
+  if (file->is_saved_as_queued_) file->save();
+}
+
 void Writer::cut(const File& file, std::uint64_t size) {
   file->cut_at_ = loop_.now();
   file->own_cut_ = {file->attributes().cuts.number(), size};
   expect_space();
   file->writes_.cut(size);
+  file->save();
   count_queued(file);
   room_.notify_all();
   file->changed.notify_all();
@@ -208,6 +216,7 @@ void Writer::drop(const File& file, const Error& why) {
   if (!is_lost) return;
   count_queued(file);
   lose(file, why);
+  file->save();
   file->changed.notify_all();
 }
 
@@ -218,6 +227,7 @@ void Writer::lose(const File& file, const Error& why) {
 
 void Writer::end_cutting_off(const File& file) {
   file->writes_.end_cutting_off(file->attributes().size);
+  file->save();
   file->changed.notify_all();
 }
 
@@ -302,6 +312,8 @@ Task<void> Writer::deliver(File file, Outgoing outgoing, std::shared_ptr<DirectW
   file->writes_.settle();
   count_queued(file);
   if (is_lost) lose(file, reply.error());
+  // Not before: the handles have to know of a loss first.
+  if (!file->writes().has_queued()) file->save();
   room_.notify_all();
   file->changed.notify_all();
   send_waiting(file);

@@ -45,7 +45,12 @@ class Writer {
   /// Makes the file as long as if a byte before `end` had been written and left zero. Requires: it is shorter.
   void extend(const File& file, std::uint64_t end);
   /// Takes that back, as far as the metaserver has not confirmed it.
-  void undo_extension(const File& file) { file->writes_.undo_lengthening(file->attributes().size); }
+  void undo_extension(const File& file) {
+    file->writes_.undo_lengthening(file->attributes().size);
+    file->save();
+  }
+  /// The file ends where the metaserver says, whatever was committed beyond that.
+  static void give_up_unreported(const File& file) { file->writes_.cut_by_other(file->attributes().size); }
   /// Whether bytes written here now would have to wait for a server that is away, or be refused for want of space as
   /// the last ones were.
   bool is_blocked(const OpenFile& file, std::uint64_t offset, std::uint64_t size) const;
@@ -59,7 +64,7 @@ class Writer {
   /// The same for all writes so far.
   Task<void> until_all_done(File file) { return until_done(file, file->writes().last_ticket()); }
   /// A close has found all delivered.
-  void record_close(const File& file) { file->writes_.record_close(); }
+  void record_close(const File& file);
   /// An fsync begins. Where each write is followed by one, the next write is made durable at once.
   void record_fsync(const File& file) { file->writes_.record_fsync(); }
   /// Memory of all that is queued, roughly.

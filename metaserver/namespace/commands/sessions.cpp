@@ -41,8 +41,12 @@ Body apply_body(Context& context, const OpenSession& command) {
   if (command.session.is_zero()) return Error{ErrorCode::Malformed, "a session has an id that is not zero"};
   if (command.client_name.size() > kClientNameSizeMax)
     return Error{ErrorCode::Malformed, "a client's name has at most 1024 bytes"};
-  MENDFS_TRY(const std::optional<SessionRecord> known, find_session(context.state, command.session));
+  MENDFS_TRY(std::optional<SessionRecord> known, find_session(context.state, command.session));
   if (known && known->fence != 0) return fenced();
+  if (known && level_in_use() >= 18) {
+    known->release = command.release;  // an upgraded mount goes on in its session
+    context.state.put_record(keys::session(command.session), *known);
+  }
   if (known) return done();
   MENDFS_TRY(Counters counters, load_counters(context.state));
   if (counters.session_count >= kSessionCountMax)

@@ -263,8 +263,9 @@ class Bytes(Twin):
         mount = self.system.mount(options=["threads=3"])
 
         def nanoseconds_beside_the_loop():
-            threads = Path(f"/proc/{mount.pid}/task").iterdir()
-            return sum(int((one / "schedstat").read_text().split()[0]) for one in threads if one.name != str(mount.pid))
+            worker = mount.working_pid
+            threads = Path(f"/proc/{worker}/task").iterdir()
+            return sum(int((one / "schedstat").read_text().split()[0]) for one in threads if one.name != str(worker))
 
         before = nanoseconds_beside_the_loop()
         self.assertTrue((mount.path / "verified").read_bytes() == content)

@@ -176,7 +176,7 @@ class Upgrade(Scenario):
         refusal = self.finish(1).stderr
         self.assertIn(f"{old_mount.path} runs", refusal)
         self.assertIn("the gateway", refusal)
-        self.assertIn("Now mount anew", self.until_safe())
+        self.assertIn("Now type `mend upgrade mounts`", self.until_safe())
         self.assertNotIn(str(new_mount.path), refusal)
         self.assertEqual([server.name for server in system.servers if self.stores_level(server, level + 1)], [])
         gateway.terminate()

@@ -41,12 +41,13 @@ WriterProgram::WriterProgram(Env& env, client::Options mount, Journal& journal, 
 WriterProgram::~WriterProgram() {
   scope_.cancel_all();
   worker_.reset();
-  filesystem_.reset();
+  unkept_.reset();
+  kept_.reset();
 }
 
 std::string WriterProgram::describe() const {
   const std::string doing = worker_ ? worker_->doing() : "mounting";
-  return name_ + " is " + doing + waits_of(filesystem_.get());
+  return name_ + " is " + doing + waits_of(filesystem_);
 }
 
 Inheritance WriterProgram::die(bool may_have_delivered) {
@@ -58,11 +59,18 @@ Inheritance WriterProgram::die(bool may_have_delivered) {
 
 Task<void> WriterProgram::live(WriterProgram* self) {
   client::Options mount = self->mount_;
-  self->filesystem_ = co_await mount_patiently(self->env_, std::move(mount));
+  if (self->options_.changes_workers) {
+    (void)co_await self->kept_.emplace(self->env_, std::move(mount)).start_worker();
+    self->filesystem_ = &self->kept_->filesystem();
+  } else {
+    self->unkept_ = co_await mount_patiently(self->env_, std::move(mount));
+    self->filesystem_ = self->unkept_.get();
+  }
+  KeptMount* const kept = self->kept_ ? &*self->kept_ : nullptr;
   self->worker_ = std::make_unique<FileWorker>(self->env_, *self->filesystem_, self->journal_, self->name_,
                                                self->env_.random.next(), self->options_);
   Inheritance inheritance = self->inheritance_;
-  co_await self->worker_->run(std::move(inheritance));
+  co_await self->worker_->run(std::move(inheritance), kept);
   if (!self->worker_->finished()) co_return;  // the journal says why
   co_await self->filesystem_->unmount(self->env_.loop.now() + 5s);
   self->finished_ = true;

@@ -36,7 +36,9 @@ class WriterProgram {
   std::string name_;
   WorkerOptions options_;
   Inheritance inheritance_;
-  std::unique_ptr<client::Filesystem> filesystem_;
+  std::optional<KeptMount> kept_;
+  std::unique_ptr<client::Filesystem> unkept_;
+  client::Filesystem* filesystem_ = nullptr;  // one of the two
   std::unique_ptr<FileWorker> worker_;
   bool finished_ = false;
   Scope scope_;

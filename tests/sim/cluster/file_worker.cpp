@@ -38,7 +38,7 @@ std::vector<Journal::File*> FileWorker::die(bool all_delivered) {
     // It may have owed a size to the metaserver, which is then to be found in the data, and some of that is gone.
     if (journal_.has_lost_all_copies(file)) file.model.lose_told_size(0);
     // What a full disk refused may not have been told yet.
-    if (all_delivered && !file.changing && !may_have_given_up(mine)) {
+    if (all_delivered && !has_lost_queue_ && !file.changing && !may_have_given_up(mine)) {
       file.model.settle_bytes(file.model.mark());
       file.model.change_writer();
       // A power cut of the metaserver may have taken a truncate that made it longer: no data tells of that.
@@ -93,7 +93,7 @@ bool FileWorker::failed(Mine& mine, const char* what, const Error& error, bool i
   return false;
 }
 
-Task<void> FileWorker::run(Inheritance inheritance) {
+Task<void> FileWorker::run(Inheritance inheritance, KeptMount* kept) {
   inherited_ = std::move(inheritance.files);
   if (!inherited_.empty()) begin("waiting for the fence of " + inheritance.clients.back());
   const auto is_recovered = [&](const std::string& client) { return journal_.is_recovered(client, inheritance.died); };
@@ -111,6 +111,10 @@ Task<void> FileWorker::run(Inheritance inheritance) {
   for (; operations_left_ > 0; --operations_left_) {
     const bool good = co_await step(mine_[random_.below(mine_.size())]);
     if (!good || !journal_.failure.empty()) co_return;
+    if (kept != nullptr && random_.one_in(10)) {
+      const bool goes_on = co_await change_worker(*kept);
+      if (!goes_on) co_return;
+    }
     co_await sleep_for(loop_, Duration(random_.below(static_cast<std::uint64_t>(options_.pause_max.count()) + 1)));
   }
   for (Mine& mine : mine_) {

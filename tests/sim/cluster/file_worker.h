@@ -12,6 +12,7 @@
 
 #include "client/filesystem.h"
 #include "env/env.h"
+#include "tests/sim/cluster/kept_mount.h"
 #include "tests/sim/models/journal.h"
 #include "tests/sim/world/random.h"
 
@@ -26,6 +27,8 @@ struct WorkerOptions {
   bool unlinks = false;
   bool clones = false;
   bool punches = false;
+  /// The worker of its mount is upgraded or killed now and then.
+  bool changes_workers = false;
   Duration pause_max = std::chrono::milliseconds(200);
 };
 
@@ -44,7 +47,8 @@ class FileWorker {
   FileWorker& operator=(const FileWorker&) = delete;
 
   /// Ends after its operations, with all files closed, or at the first failure.
-  Task<void> run(Inheritance inheritance);
+  /// `kept`: the mount, with WorkerOptions::changes_workers.
+  Task<void> run(Inheritance inheritance, KeptMount* kept = nullptr);
   bool finished() const { return finished_; }
   std::uint32_t operations_left() const { return operations_left_; }
   /// What it is doing, for the report of a run that does not end.
@@ -79,6 +83,8 @@ class FileWorker {
   Task<bool> clone(std::size_t source);
   Task<bool> fill_clone(Uuid offer, protocol::Attributes source, Mine& target);
   Task<bool> take_over(Journal::File* file);
+  Task<bool> change_worker(KeptMount& kept);
+  Task<bool> open_after_loss(Mine& mine);
   Task<bool> step(Mine& mine);
   Task<bool> step_of(Mine& mine);
   Task<bool> write(Mine& mine, bool aligned = false);
@@ -118,6 +124,7 @@ class FileWorker {
   std::uint64_t creations_ = 0;
   std::uint64_t renames_ = 0;
   bool finished_ = false;
+  bool has_lost_queue_ = false;  // with a worker, and it is not known yet of which files
   std::string doing_ = "nothing yet";
   Time doing_since_{};
 };

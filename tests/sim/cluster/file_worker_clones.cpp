@@ -60,7 +60,7 @@ Task<bool> FileWorker::fill_clone(Uuid offer, protocol::Attributes source, Mine&
   if (journal_.excuse(is_refused, "a clone is refused")) co_return true;
   if (cloned.code() == ErrorCode::TooManyLinks) {
     // undo.md, of layers: "A file with 32 is not cloned again". Snapshots add some meanwhile, and merges take some.
-    const Result<client::Opened> now = co_await filesystem_.open(source.inode, client::OpenFlags());
+    const Result<client::Opened> now = co_await filesystem_.open_found(source.inode, client::OpenFlags());
     if (now.ok()) filesystem_.release(now->handle);
     const std::size_t layers = std::max(source.below.size(), now.ok() ? now->attributes.below.size() : 0);
     if (journal_.excuse(layers >= protocol::kLayerCountMax, "a file has too many layers for a clone")) co_return true;

@@ -10,6 +10,7 @@
 #include "base/rare.h"
 #include "block/placement.h"
 #include "metaserver/snapshots/schedule.h"
+#include "protocol/common/timing.h"
 #include "protocol/meta/mode.h"
 #include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/census_audit.h"
@@ -177,6 +178,7 @@ class Run {
     options.unlinks = shape_.has(Ingredient::OpenUnlinked);
     options.clones = shape_.has(Ingredient::Clones);
     options.punches = shape_.has(Ingredient::Holes);
+    options.changes_workers = shape_.has(Ingredient::KillClient);
     if (shape_.has(Ingredient::LargeFiles)) options.file_size_max *= shape_.is_full ? 2 : 4;
     if (shape_.has(Ingredient::LongAbsences)) options.pause_max *= kLongRunFactor;
     users_.start(options, shape_.has(Ingredient::Names));

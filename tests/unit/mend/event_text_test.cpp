@@ -29,9 +29,10 @@ std::string line_of_event(const NamedDamage& event) {
 
 TEST_CASE("An event says what was found where, by whom, and what came of it", "[mend]") {
   NamedDamage event = event_of("read", true);
-  CHECK(line_of_event(event).ends_with(
-      ".123 inode 1099511627777: block 3 was damaged on dataserver 1, found by a read, mended from dataserver 2 in 2.1 "
-      "ms\n"));
+  CHECK(
+      line_of_event(event).ends_with(".123 a file that was deleted or not found (inode 1099511627777): block 3 was "
+                                     "damaged on dataserver 1, found by a read, mended from dataserver 2 in 2.1 "
+                                     "ms\n"));
   event.owner.path = "/a\nb";
   event.client = "host:7:/mnt";
   CHECK(line_of_event(event).find(" /a?b: block 3 was damaged on dataserver 1, found by a read of host:7:/mnt, ") !=

@@ -1,0 +1,51 @@
+#include "fuseclient/keeper/shared_files.h"
+
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <fstream>
+
+namespace mendfs::fuse {
+
+namespace {
+
+/// That is room for some 500,000 files that are open, or were written in the last seconds.
+constexpr rlim_t kLedgerSize = 512U << 20;
+constexpr std::size_t kPipedKeySizeMax = 1U << 20;
+
+}  // namespace
+
+Result<FileDescriptor> make_ledger_file() {
+  rlimit limit{RLIM_INFINITY, RLIM_INFINITY};
+  ::getrlimit(RLIMIT_FSIZE, &limit);
+  FileDescriptor file(::memfd_create("mendfs-ledger", MFD_CLOEXEC));
+  if (!file.valid() || ::ftruncate(file.get(), static_cast<off_t>(std::min(kLedgerSize, limit.rlim_cur))) != 0)
+    return error_from_errno(errno, "make the memory that workers share");
+  return file;
+}
+
+Result<std::span<std::uint64_t>> map_ledger_file(int file) {
+  const auto size = static_cast<std::size_t>(::lseek(file, 0, SEEK_END));
+  void* const memory = ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+  if (memory == MAP_FAILED) return error_from_errno(errno, "map the memory that workers share");
+  ::madvise(memory, size, MADV_DONTDUMP);
+  return std::span(static_cast<std::uint64_t*>(memory), size / sizeof(std::uint64_t));
+}
+
+Result<std::string> keep_key_readable(const std::string& key_file) {
+  struct stat status{};
+  // A worker has another standard input.
+  const bool is_stdin = key_file == "/dev/stdin" || key_file.ends_with("/fd/0");
+  if (::stat(key_file.c_str(), &status) != 0 || (!S_ISFIFO(status.st_mode) && !is_stdin)) return key_file;
+  std::string key(kPipedKeySizeMax, '\0');
+  const std::streamsize size = std::ifstream(key_file).read(key.data(), kPipedKeySizeMax).gcount();
+  const int file = ::memfd_create("mendfs-key", 0);
+  if (file < 0 || ::fchmod(file, S_IRUSR) != 0 || ::write(file, key.data(), static_cast<std::size_t>(size)) != size)
+    return error_from_errno(errno, "keep the key from " + key_file);
+  return "/proc/self/fd/" + std::to_string(file);
+}
+
+}  // namespace mendfs::fuse

@@ -1,0 +1,223 @@
+#include "client/succession.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/base/retry.h"
+#include "protocol/common/timing.h"
+#include "protocol/meta/take_over.h"
+
+namespace mendfs::client {
+
+namespace {
+
+/// Each worker numbers its calls and its handles in a range of its own, of so many bits.
+constexpr int kCallNumberBits = 44;
+constexpr int kHandleNumberBits = 39;
+constexpr std::size_t kFilesLookedAtOnce = 32;
+constexpr auto kHandOverLookEvery = std::chrono::milliseconds(5);
+
+protocol::ReportRequest report_of(const FileNote& note) {
+  protocol::ReportRequest report;
+  report.inode = note.attributes.inode;
+  report.cut = note.attributes.cuts.number();
+  if (note.committed_end > note.attributes.size) report.size = note.committed_end;
+  report.has_holes = note.has_holes;
+  note.unreported.write_to(&report);
+  return report;
+}
+
+Task<void> tell_of_upgrade(MetaClient& meta, Time deadline) {
+  protocol::TakeOverRequest request;
+  request.before = meta.session();
+  (void)co_await meta.try_call(request, deadline);
+}
+
+}  // namespace
+
+/// Before a session is open: its first renewal says which deleted files are still in use.
+Result<bool> Filesystem::Succession::read(Ledger& ledger) {
+  parts_.inodes.ledger = parts_.lock_table.ledger = &ledger;
+  MENDFS_TRY(const auto mount, ledger.read<MountNote>());
+  if (mount.empty()) return false;
+  MENDFS_TRY(files_, ledger.read<FileNote>());
+  MENDFS_TRY(const auto handles, ledger.read<HandleNote>());
+  MENDFS_TRY(const auto locks, ledger.read<LocksNote>());
+  MENDFS_TRY(const auto directories, ledger.read<DirectoryNote>());
+
+  parts_.note = mount.begin()->second;
+  const std::uint64_t worker = ++parts_.note.worker;
+  ledger.put(0, parts_.note);
+  parts_.meta.number_from(worker << kCallNumberBits);
+  parts_.sender.number_from(worker << kCallNumberBits);
+  parts_.lock_protocol.number_from(worker << kCallNumberBits);
+  parts_.handles.number_from(worker << kHandleNumberBits);
+
+  for (const auto& [inode, note] : files_) parts_.inodes.inherit(note);
+  for (const auto& [id, note] : handles) parts_.handles.inherit(id, note);
+  for (const auto& [inode, note] : locks) parts_.lock_table.inherit(inode, note);
+  for (const auto& [inode, note] : directories) parts_.names.inherit(inode, note);
+  for (const auto& [inode, note] : files_)
+    if (note.has_queued) lose_bytes(parts_.inodes.find(inode));
+  return true;
+}
+
+void Filesystem::Succession::lose_bytes(const File& file) {
+  parts_.log.error("write lost file={} reason=\"the worker of the mount has died\"", file->inode);
+  parts_.handles.cut_off(file);
+}
+
+Task<protocol::OpenSessionRequest::Answer> Filesystem::Succession::open_session(protocol::OpenSessionRequest request) {
+  for (Retry retry(parts_.loop);;) {
+    Result<protocol::OpenSessionRequest::Answer> answer = co_await parts_.meta.open_session(request);
+    if (answer) co_return std::move(*answer);
+    parts_.log.warn("calls wait, as the filesystem cannot be reached reason=\"{}\"", answer.error().message);
+    // A session that has lapsed is refused. Any other one may be open, though no answer came.
+    request.call.session = answer.code() == ErrorCode::Refused ? SessionId() : parts_.meta.session();
+    co_await retry.pause();
+  }
+}
+
+Task<void> Filesystem::Succession::begin_patiently() {
+  protocol::OpenSessionRequest request = parts_.opening();
+  const protocol::OpenSessionRequest::Answer opened = co_await open_session(std::move(request));
+  parts_.start(opened);
+}
+
+Task<Result<void>> Filesystem::Succession::take_over() {
+  const SessionId before = parts_.note.session;
+  protocol::OpenSessionRequest request = parts_.opening();
+  request.addresses.clear();  // they may have changed, and must not make a new filesystem
+  request.follows = before;
+  if (parts_.note.is_handed_over) request.call.session = before;
+  const protocol::OpenSessionRequest::Answer opened = co_await open_session(std::move(request));
+  if (opened.cluster != parts_.note.cluster)
+    co_return Error{ErrorCode::Refused, "the metaserver has another filesystem than the one that was mounted"};
+
+  if (parts_.meta.session() == before) {
+    for (const auto& [inode, file] : parts_.lock_table.files()) parts_.appends.inherit(inode);
+    parts_.background.spawn(tell_of_upgrade(parts_.meta, parts_.loop.now() + timing::kMetaCallTimeout));
+  } else {
+    co_await bury(before);
+  }
+  for (const auto& [inode, file] : parts_.inodes.open_files()) parts_.writer.go_on_under(file, parts_.meta.session());
+  parts_.start(opened);
+  co_await look_at_files();
+  parts_.note.is_handed_over = false;
+  parts_.save();
+  co_return Result<void>();
+}
+
+/// The ledger names the dead session until this is done, so the next worker would do it again.
+Task<void> Filesystem::Succession::bury(SessionId dead) {
+  parts_.handles.doubt_names(parts_.loop.now() + timing::kCacheTrust);
+  parts_.locks.revoke_all();
+  co_await report_for(dead);
+  co_await fence(dead);
+  parts_.locks.lose_all();
+  // The kernel has the pages of bytes that are lost, and has missed a truncate that was not answered.
+  for (const InodeNumber inode : parts_.handles.written_files()) parts_.kernel.drop_pages(inode);
+}
+
+/// The recovery of a size ends at a hole, or before the last append. The ledger knows better.
+Task<void> Filesystem::Succession::report_for(SessionId dead) {
+  std::vector<File> files;
+  for (const auto& [inode, note] : files_) {
+    const File file = parts_.inodes.find(inode);
+    // Until its size is reported or recovered, nobody is told of a file that the dead worker has made.
+    const bool is_owed = (note.attributes.mode & protocol::kSizeIsOwed) != 0 && file->use().handle_count > 0;
+    if (file->is_to_report() || is_owed) files.push_back(file);
+  }
+  for (std::size_t next = 0; next < files.size();) {
+    protocol::ReportManyRequest request;
+    while (next < files.size() && request.reports.size() < protocol::ReportManyRequest::kCountMax)
+      request.reports.push_back(report_of(files_.at(files[next++]->inode)));
+    const Time deadline = parts_.loop.now() + timing::kMetaCallTimeout;
+    const auto reply = co_await parts_.meta.try_for_the_dead(dead, std::move(request), deadline);
+    if (!reply || reply->code != ErrorCode::Ok) break;
+    for (const protocol::Attributes& known : reply->touched.inodes) {
+      const auto note = files_.find(known.inode);
+      if (note == files_.end()) continue;
+      note->second.attributes = known;
+      parts_.reporter.record_report(parts_.inodes.find(known.inode), known, {reply->epoch, reply->index});
+    }
+  }
+  for (const File& file : files) {
+    const FileNote& note = files_.at(file->inode);
+    if (!note.is_appending || !file->is_longer_than_reported()) continue;
+    // Other mounts may append over what is not reported.
+    Writer::give_up_unreported(file);
+    if (!note.has_queued) lose_bytes(file);
+  }
+}
+
+Task<void> Filesystem::Succession::fence(SessionId dead) {
+  for (Retry retry(parts_.loop);;) {
+    protocol::TakeOverRequest request;
+    request.before = dead;
+    const auto answer = co_await parts_.meta.try_call(request, parts_.loop.now() + timing::kMetaCallTimeout);
+    if (answer) co_return;
+    const bool is_passing = answer.code() == ErrorCode::Unavailable || answer.code() == ErrorCode::OutcomeUnknown;
+    if (!is_passing && level_in_use() < 18) {
+      // A metaserver of 1.0.0 lets the session lapse, and tells the dataservers with its next heartbeat.
+      protocol::StatFsRequest any;
+      const auto reply = co_await parts_.meta.try_for_the_dead(dead, any, parts_.loop.now() + timing::kMetaCallTimeout);
+      if (reply && reply->code == ErrorCode::Refused)
+        co_return co_await sleep_for(parts_.loop, timing::kHeartbeatTimeout);
+    }
+    co_await retry.pause();
+  }
+}
+
+/// Nobody has heard of changes since the notes were made.
+Task<void> Filesystem::Succession::look_at_files() {
+  for (auto next = files_.begin(); next != files_.end();) {
+    std::vector<Task<Unit>> looks;
+    for (; next != files_.end() && looks.size() < kFilesLookedAtOnce; ++next) {
+      const File file = parts_.inodes.find(next->first);
+      if (file != nullptr && file->use().handle_count > 0) looks.push_back(look_at(file));
+    }
+    (void)co_await all_of(parts_.loop, std::move(looks));
+  }
+}
+
+Task<Unit> Filesystem::Succession::look_at(File file) {
+  for (Retry retry(parts_.loop); !file->is_gone();) {
+    const Result<void> refreshed = co_await parts_.inodes.refresh(file);
+    if (refreshed) break;
+    if (refreshed.code() == ErrorCode::StaleHandle) parts_.writer.drop(file, refreshed.error());
+    co_await retry.pause();
+  }
+  // If this fails, the first write asks again.
+  if (file->use().writer_count > 0 && !file->is_gone()) (void)co_await parts_.reporter.ensure_mark(file);
+  co_return Unit();
+}
+
+Task<void> Filesystem::Succession::prepare_hand_over() {
+  parts_.watch.set_caching(false);
+  parts_.background.spawn(parts_.read_times.tell());
+  while (!parts_.forgetting.left().empty()) co_await sleep_for(parts_.loop, kHandOverLookEvery);
+}
+
+bool Filesystem::Succession::settle() {
+  for (const auto& [inode, file] : parts_.inodes.open_files())
+    if (file->writes().has_queued()) parts_.writer.send_now(file);
+  parts_.report_delivered();
+  const auto is_changing = [](const auto& entry) {
+    return entry.second->releases > 0 || entry.second->deciding.is_locked() || entry.second->invalidating.is_locked();
+  };
+  return parts_.is_drained() && !parts_.meta.has_unanswered() && parts_.meta.has_lease() &&
+         parts_.forgetting.left().empty() && std::ranges::none_of(parts_.lock_table.files(), is_changing);
+}
+
+bool Filesystem::Succession::hand_over() {
+  parts_.handles.save_all();
+  for (const auto& [inode, file] : parts_.inodes.open_files()) file->save();
+  for (const auto& [inode, file] : parts_.lock_table.files()) parts_.lock_table.save(*file);
+  if (parts_.inodes.ledger->has_overflowed()) return false;
+  parts_.note.is_handed_over = true;
+  parts_.save();
+  return true;
+}
+
+}  // namespace mendfs::client

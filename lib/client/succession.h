@@ -1,0 +1,46 @@
+// How one worker of a mount follows another, by way of the ledger (docs/decisions/0040-keeper-and-worker.md).
+//
+// A worker that hands over has nothing under way. The next one goes on in the same session, with all locks.
+// After a crash the next one opens a new session, reports what the dead one had committed, and has that one fenced.
+// Handles that had a lock, and the writers of files that had queued bytes, answer Io. All others go on.
+//
+// An object lives for one such step. Loop thread only.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "client/parts.h"
+
+namespace mendfs::client {
+
+class Filesystem::Succession {
+ public:
+  explicit Succession(Parts& parts) : parts_(parts) {}
+
+  /// Gives the ledger to the parts, with all that is in it. Returns whether there was a worker before.
+  Result<bool> read(Ledger& ledger);
+  /// For the first worker.
+  Task<void> begin_patiently();
+  /// For all others.
+  Task<Result<void>> take_over();
+
+  // As in Filesystem.
+  Task<void> prepare_hand_over();
+  bool settle();
+  bool hand_over();
+
+ private:
+  Task<protocol::OpenSessionRequest::Answer> open_session(protocol::OpenSessionRequest request);
+  Task<void> bury(SessionId dead);
+  Task<void> report_for(SessionId dead);
+  Task<void> fence(SessionId dead);
+  Task<void> look_at_files();
+  Task<Unit> look_at(File file);
+  void lose_bytes(const File& file);
+
+  Parts& parts_;
+  std::map<InodeNumber, FileNote> files_;
+};
+
+}  // namespace mendfs::client

@@ -1,0 +1,248 @@
+"""A mount outlives its worker: upgrades, crashes, and servers that come late."""
+
+import errno
+import fcntl
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import urllib.request
+
+import cluster
+from cluster import BIN, Scenario, eventually, is_mounted
+from processes import DEADLINE, Mount
+from worker_loads import Loads
+
+# Each kind of descriptor, with nothing queued: a close delivers all.
+IDLE_USER = """
+import mmap
+os.mkdir("folder")
+names = {f"{number:0200}" for number in range(300)}
+for name in names:
+    os.mknod("folder/" + name)
+listing = os.scandir("folder")
+listed = [next(listing).name]
+flags = {"appended": os.O_WRONLY | os.O_APPEND, "deleted": os.O_RDWR, "mapped": os.O_RDWR}
+files = {name: os.open(name, os.O_CREAT | how) for name, how in flags.items()}
+for file in files.values():
+    os.write(file, b"a" * 4096)
+    os.close(os.dup(file))
+os.unlink("deleted")
+mapping = mmap.mmap(files["mapped"], 4096)
+mapping[:5] = b"dirty"
+say("ready")
+sys.stdin.readline()
+assert sorted(listed + [entry.name for entry in listing]) == sorted(names)
+mapping.flush()
+for file in files.values():
+    os.write(file, b"b")
+    os.fsync(file)
+os.posix_fadvise(files["deleted"], 0, 0, os.POSIX_FADV_DONTNEED)
+assert os.pread(files["deleted"], 5000, 0) == b"a" * 4096 + b"b"
+"""
+
+
+def mend(*words):
+    return subprocess.run([BIN / "mend", *map(str, words)], capture_output=True, text=True, timeout=2 * DEADLINE)
+
+
+def metrics(port):
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=DEADLINE) as answer:
+        return answer.read().decode().splitlines()
+
+
+class WorkerScenario(Scenario):
+    def upgrade(self, mount):
+        before = mount.working_pid
+        done = mend("upgrade", "mounts", mount.path)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertNotEqual(mount.working_pid, before)
+
+    def ready_user(self, system, mount, script):
+        user = self.user(system, f"os.chdir({str(mount.path)!r})\n{script}")
+        eventually(user.said, "the user is ready")
+        return user
+
+    def errors_under_load(self, change, options=()):
+        system = self.cluster(options=options)
+        loads = Loads(system.mnt, system.directory)
+        self.addCleanup(loads.kill)
+        for _ in range(4):
+            loads.go_on()
+            change(system.mounts[0])
+        loads.go_on()
+        return {kind.partition(":")[0] for errors, _ in loads.finish().values() for kind in errors}
+
+    def check_idle_descriptors(self, change):
+        system = self.cluster(options=["subdir=/lab"])
+        user = self.ready_user(system, system.mounts[0], IDLE_USER)
+        other = system.mount().path
+        (other / "lab").rename(other / "renamed")
+        change(system.mounts[0])
+        user.tell("go on")
+        self.assertEqual(user.wait(), 0)
+        self.assertEqual((other / "renamed/appended").read_bytes(), b"a" * 4096 + b"b")
+        self.assertEqual((other / "renamed/mapped").read_bytes(), b"dirty" + b"a" * 4091 + b"b")
+
+    def mount_by(self, system, program, *words):
+        path = system.directory / "own"
+        mount = Mount("own", [program, *system.mount_command(path)[1:], "-f", *words], system.directory / "own.log",
+                      system.directory, path)
+        system.mounts.append(mount)
+        mount.start()
+        return mount
+
+
+class Upgrades(WorkerScenario):
+    def test_no_call_fails(self):
+        # A busy machine may find no pause that is long enough.
+        def upgrade(mount):
+            eventually(lambda: mend("upgrade", "mounts", mount.path).returncode == 0, "it is upgraded")
+        self.assertEqual(self.errors_under_load(upgrade), set())
+
+    def test_descriptors_go_on(self):
+        self.check_idle_descriptors(self.upgrade)
+
+    def test_locks_stay_and_waits_for_them_go_on(self):
+        system = self.cluster()
+        script = "import fcntl\nfile = open('file', 'w')\nsay('open')\nfcntl.lockf(file, fcntl.LOCK_EX)\nsay('has')\ninput()"
+        holder = self.ready_user(system, system.mounts[0], script)
+        eventually(lambda: "has" in holder.said(), "the lock is taken")
+        killed, waiter = (self.ready_user(system, system.mounts[0], script) for _ in range(2))
+        self.upgrade(system.mounts[0])
+        self.upgrade(system.mounts[0])
+        with open(system.mount().path / "file", "w") as file:
+            self.assert_errno(errno.EAGAIN, fcntl.lockf, file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        killed.signal(signal.SIGTERM)
+        self.assertEqual((killed.wait(), waiter.said()), (-signal.SIGTERM, ["open"]))
+        holder.tell("end")
+        eventually(lambda: "has" in waiter.said(), "the waiter has the lock")
+
+    def test_only_an_upgrade_runs_the_installed_program_and_only_one_that_works(self):
+        system = self.cluster(mount=False)
+        program = system.directory / "fuseclient"
+
+        def install(source):
+            os.rename(shutil.copy(source, system.directory / "new"), program)
+        install(BIN / "fuseclient")
+        mount = self.mount_by(system, program)
+        install("/bin/false")
+        refused = mend("upgrade", "mounts", mount.path)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("cannot take over", refused.stdout)
+        mount.kill_worker()
+        (mount.path / "folder").mkdir()
+        install(BIN / "fuseclient")
+        self.upgrade(mount)
+        self.assertTrue(program.samefile(f"/proc/{mount.working_pid}/exe"))
+        self.assertIn("no mount", mend("upgrade", "mounts", system.directory).stderr)
+        mount.unmount()
+
+    def test_the_old_worker_goes_on_while_its_writes_wait(self):
+        system = self.cluster(dataservers=2)
+        system.dataserver(1).kill()
+        user = self.ready_user(system, system.mounts[0], "with open('file', 'w') as file: say('open'); file.write('x')")
+        self.assertTrue(user.stands_still())
+        self.assertIn("it waits for", json.loads(mend("upgrade", "mounts", "--json", system.mnt).stdout)["error"])
+        system.dataserver(1).start()
+        self.assertEqual(user.wait(), 0)
+
+
+class Crashes(WorkerScenario):
+    def test_nothing_is_lost_in_silence_or_done_twice(self):
+        for options in ([], ["noresend"]):
+            self.assertLessEqual(self.errors_under_load(Mount.kill_worker, options), {"EIO", "ECONNABORTED", "SQLite"})
+
+    def test_descriptors_with_nothing_queued_go_on(self):
+        self.check_idle_descriptors(Mount.kill_worker)
+
+    def test_a_change_that_was_under_way_is_not_repeated(self):
+        for options in ([], ["noresend"]):
+            system = self.cluster(options=options)
+            user = self.ready_user(system, system.mounts[0], f"""
+os.mkdir("folder")
+os.chdir("folder")
+os.mknod("kept")
+os.stat("."), os.stat("kept")
+os.kill({system.metaserver.pid}, {signal.SIGSTOP.value})
+say("ready")
+try:
+    os.mkdir("once")
+except OSError as error:
+    sys.exit(error.errno)
+""")
+            self.assertTrue(user.stands_still())
+            if options:  # a thread of the worker is to wait in the kernel: to forget "kept" needs the folder's lock
+                system.metaserver.kill()
+                self.assertTrue(user.stands_still())
+            system.mounts[0].kill_worker()
+            system.metaserver.signal(signal.SIGCONT)
+            system.restart_servers()
+            # On a slow machine it has only come to the lookup, which may be repeated.
+            self.assertIn(user.wait(), (errno.EIO, errno.ECONNABORTED, 0))
+
+    def test_a_mount_is_not_given_up_while_its_workers_serve(self):
+        system = self.cluster()
+        for number in range(12):
+            system.mounts[0].kill_worker(signal.SIGUSR1)
+            (system.mnt / str(number)).mkdir()
+        system.mounts[0].unmount()
+
+    def test_the_worker_has_its_own_name_and_goes_first_when_memory_is_short(self):
+        mount = self.cluster().mounts[0]
+        keeper, worker = (pathlib.Path(f"/proc/{pid}") for pid in (mount.pid, mount.working_pid))
+        self.assertEqual([(one / "comm").read_text() for one in (keeper, worker)], ["fuseclient\n", "mendfs-worker\n"])
+        self.assertGreater(*(int((one / "oom_score").read_text()) for one in (worker, keeper)))
+
+    def test_each_restart_and_an_end_without_unmount_are_events_and_metrics(self):
+        system = self.cluster(mount=False)
+        port = system.ports.take()
+        system.mount().unmount()
+        mount = system.mount(options=[f"metrics={port}"])
+
+        def events():
+            lines = mend("events", "--json", "--metaserver", system.metaserver.port).stdout.splitlines()
+            return [event["what"] for event in map(json.loads, lines) if "mount" in event]
+        self.upgrade(mount)
+        eventually(events, "the upgrade is told")
+        mount.kill_worker()
+        for after in ("crash", "upgrade"):
+            self.assertIn(f'mendfs_mount_restarts_total{{after="{after}"}} 1', eventually(lambda: metrics(port), "metrics"))
+        mount.kill()
+        eventually(lambda: 'mendfs_metaserver_mount_events_total{what="vanished"} 1' in metrics(system.metaserver.port),
+                   "the mount is missed")
+        self.assertEqual(events(), ["upgraded", "restarted", "vanished"])
+
+
+class LateServers(WorkerScenario):
+    def test_calls_wait_for_them(self):
+        system = self.cluster(start=False)
+        mount = system.mount(options=["wait", "subdir=/lab"])
+        os.statvfs(mount.path)
+        mount.kill_worker()
+        patient = self.user(system, f"os.mkdir({str(mount.path / 'patient')!r})")
+        self.assertTrue(patient.stands_still())
+        system.restart_servers()
+        self.assertEqual(patient.wait(), 0)
+        self.assertIn("patient", os.listdir(system.mount().path / "lab"))
+        mount.unmount()
+        self.assertEqual(os.listdir(mount.path), [])
+
+    def test_calls_and_the_mount_can_end_without_them(self):
+        system = self.cluster(start=False)
+        mount = system.mount(options=["wait"])
+        user = self.user(system, f"os.stat({str(mount.path / 'file')!r})")
+        self.assertTrue(user.stands_still())
+        user.signal(signal.SIGTERM)
+        self.assertEqual(user.wait(), -signal.SIGTERM)
+        mount.unmount()
+        mount = system.mount(options=["wait", "timeout=1"])
+        self.assert_errno(errno.EIO, os.listdir, mount.path)
+        self.assertEqual(mount.terminate(), 0)
+        self.assertFalse(is_mounted(mount.path))
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -1,0 +1,185 @@
+// One worker of a mount follows another, after an upgrade or a crash.
+#include <catch2/catch.hpp>
+
+#include "client/state/notes.h"
+#include "protocol/common/timing.h"
+#include "tests/sim/cluster/by_path.h"
+#include "tests/sim/cluster/kept_mount.h"
+#include "tests/sim/cluster/small_files.h"
+
+namespace mendfs::sim {
+
+namespace {
+
+/// The mount of SmallFiles is the other one.
+struct Workers : SmallFiles {
+  Workers() : SmallFiles(1, 3), machine(cluster.new_client()), kept(machine.env(), cluster.mount_options(machine)) {
+    crash();
+    inode = *run(world, make_path(fs(), "/file", S_IFREG | 0644));
+    handle = open();
+  }
+
+  client::Filesystem& fs() { return kept.filesystem(); }
+  void crash() { REQUIRE(run(world, kept.start_worker()).ok()); }
+  void change(bool is_upgrade) {
+    if (is_upgrade) REQUIRE(run(world, kept.hand_over()));
+    crash();
+  }
+  client::HandleId open() { return run(world, fs().open_found(inode, {.write = true}))->handle; }
+  ErrorCode put(std::optional<std::uint64_t> offset, const std::string& bytes) {
+    auto prepared = client::prepare_write(offset.value_or(0), Buffer::copy_of(bytes_of(bytes)), kBlockSizeDefault);
+    return run(world, fs().write(handle, std::move(prepared), {.append = !offset})).code();
+  }
+  void deliver() {
+    REQUIRE(world.run_until([&] { return fs().counters().bytes_queued == 0; }));
+  }
+  ErrorCode sync() { return run(world, fs().fsync(handle, false)).code(); }
+  std::string content() { return *run(world, content_of_inode(*filesystem, inode)); }
+  client::LockOutcome lock(client::Filesystem& by, client::HandleId through) {
+    client::LockWish wish;
+    wish.handle = through;
+    wish.inode = inode;
+    wish.lock.type = protocol::LockType::Exclusive;
+    return *run(world, by.lock(wish));
+  }
+
+  SimProcess& machine;
+  KeptMount kept;
+  InodeNumber inode = 0;
+  client::HandleId handle = 0;
+};
+
+TEST_CASE("a writer with nothing queued goes on, though no recovery would find its size", "[succession]") {
+  const bool is_upgrade = GENERATE(false, true);
+  const bool appends = GENERATE(false, true);
+  Workers mount;
+  const std::string block(4096, 'a');
+  REQUIRE(mount.put(appends ? std::nullopt : std::optional(9000), block) == ErrorCode::Ok);
+  mount.deliver();
+  const Time begun = mount.world.now();
+  mount.change(is_upgrade);
+  mount.change(is_upgrade);
+  CHECK(mount.put(std::nullopt, "b") == ErrorCode::Ok);
+  CHECK(mount.sync() == ErrorCode::Ok);
+  CHECK(run(mount.world, make_path(mount.fs(), "/folder", S_IFDIR | 0755)).ok());
+  CHECK(mount.world.now() - begun < 1s);
+  CHECK(mount.content() == std::string(appends ? 0 : 9000, '\0') + block + "b");
+}
+
+TEST_CASE("bytes that die with a worker are an error", "[succession]") {
+  Workers mount;
+  REQUIRE(mount.put(1, "queued") == ErrorCode::Ok);
+  SECTION("for their writer, under all later workers") {
+    for (const bool is_upgrade : {false, true, false}) {
+      mount.change(is_upgrade);
+      CHECK(mount.put(0, "more") == ErrorCode::Io);
+      CHECK(run(mount.world, mount.fs().flush(mount.handle)).code() == ErrorCode::Io);
+      CHECK(mount.sync() == ErrorCode::Io);
+    }
+    mount.handle = mount.open();
+  }
+  SECTION("for the next fsync, if a mapping has outlived its descriptor") {
+    mount.fs().release(mount.handle);
+    mount.crash();
+    mount.world.run_for(60s);
+    mount.handle = mount.open();
+    CHECK(mount.sync() == ErrorCode::Io);
+  }
+  CHECK(mount.sync() == ErrorCode::Ok);
+}
+
+TEST_CASE("an append is an error if its session lapses before the next worker can report it", "[succession]") {
+  Workers mount;
+  REQUIRE(mount.put(std::nullopt, std::string(4096, 'a')) == ErrorCode::Ok);
+  mount.deliver();
+  mount.kept.kill();
+  mount.world.run_for(kFaultFeltFor);
+  mount.crash();
+  CHECK(mount.sync() == ErrorCode::Io);
+}
+
+TEST_CASE("an fsync covers what an earlier worker has written and closed", "[succession]") {
+  Workers mount;
+  REQUIRE(mount.put(0, std::string(100'000, 'a')) == ErrorCode::Ok);
+  REQUIRE(run(mount.world, mount.fs().flush(mount.handle)).ok());
+  mount.fs().release(mount.handle);
+  if (GENERATE(false, true)) REQUIRE(run(mount.world, mount.kept.hand_over()));
+  mount.kept.kill();
+  for (Slot slot = 0; slot < mount.cluster.slot_count(); ++slot) mount.cluster.data(slot).power_cut();
+  mount.cluster.start_all();
+  mount.crash();
+  mount.handle = mount.open();
+  CHECK(mount.sync() == ErrorCode::Io);
+}
+
+TEST_CASE("a lock outlives an upgrade, and its loss in a crash is an error", "[succession]") {
+  Workers mount;
+  const client::HandleId other = run(mount.world, mount.filesystem->open(mount.inode, {}))->handle;
+  REQUIRE(mount.lock(mount.fs(), mount.handle) == client::LockOutcome::Granted);
+  mount.change(true);
+  CHECK(mount.lock(*mount.filesystem, other) == client::LockOutcome::Taken);
+  CHECK(mount.sync() == ErrorCode::Ok);
+  bool is_held = true;
+  SECTION("held") {}
+  SECTION("held, and the session lapses between two workers") {
+    REQUIRE(run(mount.world, mount.kept.hand_over()));
+    mount.world.run_for(kFaultFeltFor);
+  }
+  SECTION("released") {
+    REQUIRE(run(mount.world, mount.fs().unlock(mount.inode, {}, {})).ok());
+    is_held = false;
+  }
+  mount.crash();
+  CHECK(mount.sync() == (is_held ? ErrorCode::Io : ErrorCode::Ok));
+  CHECK(mount.lock(*mount.filesystem, other) == client::LockOutcome::Granted);
+}
+
+TEST_CASE("a deleted file stays while a handle of an earlier worker is open", "[succession]") {
+  Workers mount;
+  REQUIRE(mount.put(0, "kept") == ErrorCode::Ok);
+  mount.deliver();
+  REQUIRE(run(mount.world, remove_path(mount.fs(), "/file")).ok());
+  mount.change(GENERATE(false, true));
+  mount.world.run_for(60s);
+  CHECK(text_of(run(mount.world, mount.fs().read(mount.handle, 0, 10))->view()) == "kept");
+  mount.fs().release(mount.handle);
+  mount.world.run_for(20s);
+  CHECK_FALSE(run(mount.world, mount.filesystem->get_attributes(mount.inode)).ok());
+}
+
+TEST_CASE("a time that was set on an open file outlives the worker", "[succession]") {
+  Workers mount;
+  REQUIRE(mount.put(0, "copied") == ErrorCode::Ok);
+  mount.deliver();
+  protocol::SetAttributesRequest request;
+  request.inode = mount.inode;
+  request.mtime.emplace().time = 12345;
+  REQUIRE(run(mount.world, mount.fs().set_attributes(request)).ok());
+  mount.crash();
+  CHECK(run(mount.world, mount.filesystem->get_attributes(mount.inode))->mtime == 12345);
+}
+
+TEST_CASE("no worker serves while a dataserver may take a late write of the dead one", "[succession]") {
+  Workers mount;
+  mount.cluster.data(0).power_cut();  // nobody can tell that from a partition
+  const Time begun = mount.world.now();
+  mount.crash();
+  CHECK(mount.world.now() - begun >= timing::kWriteGrant - timing::kHeartbeatEvery);
+}
+
+TEST_CASE("a ledger uses its memory again, and refuses to be read once it has overflowed", "[succession]") {
+  std::vector<std::uint64_t> memory(100);
+  client::DirectoryNote note;
+  for (std::uint64_t round = 0; round < 100; ++round) {
+    note.changes.assign(round % 3, {round, round});
+    client::Ledger(memory).put(7, note);
+    CHECK(client::Ledger(memory).read<client::DirectoryNote>()->at(7).changes == note.changes);
+  }
+  note.changes.resize(100);
+  client::Ledger(memory).put(7, note);
+  CHECK(client::Ledger(memory).read<client::DirectoryNote>().code() == ErrorCode::NoSpace);
+}
+
+}  // namespace
+
+}  // namespace mendfs::sim
