@@ -79,6 +79,9 @@ echo "$@"
         done = self.run_helper("m:1", "/mnt", "-o", wanted)
         self.assertEqual((done.returncode, done.stdout), (0, "/mnt m:1 -o fsname=m:1,rw,allow_other,timeout=9\n"))
 
+    def test_a_host_that_mount_has_taken_for_a_folder_is_a_host(self):
+        self.assertEqual(self.run_helper("/srv", "/mnt", "-o", "wait").stdout, "/mnt srv:1111 -o fsname=srv,wait\n")
+
     def test_a_remount_is_left_to_the_kernel(self):
         done = self.run_helper("m:1", "/mnt", "-o", "remount,ro,_netdev,noatime")
         self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", "mount -i -o remount,ro,noatime /mnt\n"))
