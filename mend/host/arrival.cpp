@@ -10,6 +10,7 @@
 #include "cli/known_metaservers.h"
 #include "env/future.h"
 #include "env/posix/system/whole_file.h"
+#include "mend/cluster/rescue.h"
 #include "mend/host/cluster_work.h"
 #include "mend/host/this_host.h"
 
@@ -34,16 +35,33 @@ Unfinished read_unfinished() {
   return Unfinished::parse(content.ok() ? *content : "");
 }
 
+bool lacks_dataservers(const Result<ClusterView>& view) {
+  return view.ok() && !std::ranges::all_of(view->dataservers, &ClusterView::Dataserver::answers);
+}
+
 /// It gives up early while dataservers are missing: somebody has to bring these back first.
 Task<Result<ClusterView>> until_served(Servers* servers, std::vector<Address> own) {
   const Time begun = servers->loop().now();
   for (;;) {
     Result<ClusterView> view = co_await look_at_cluster_or_ask(servers, own);
-    const bool lacks_some = view.ok() && !std::ranges::all_of(view->dataservers, &ClusterView::Dataserver::answers);
-    const Time deadline = begun + (lacks_some ? 2 * kNoticeMax : kAbsenceMax);
+    const Time deadline = begun + (lacks_dataservers(view) ? 2 * kNoticeMax : kAbsenceMax);
     if ((view.ok() && view->is_served()) || servers->loop().now() >= deadline) co_return view;
     co_await sleep_for(servers->loop(), kLookAgainAfter);
   }
+}
+
+/// Waits for the restore only if no other host has to come back first. The metaserver goes on by itself.
+Task<Result<ClusterView>> restore_metadata(Servers* servers, Address metaserver, std::vector<Address> own) {
+  // It is asked for once. It must not happen some later day, when the leader is just away.
+  Unfinished work = read_unfinished();
+  work.restores = false;
+  MENDFS_CO_TRY_VOID(write_whole(kUnfinishedFile, work.text(), FileRights()));
+  say_now("restore the metadata from the dataservers, as soon as all of them answer\n");
+  Result<ClusterView> view = co_await look_at_cluster_or_ask(servers, own);
+  MENDFS_CO_TRY_VOID(co_await begin_restore_from_dataservers(servers, metaserver, own));
+  if (lacks_dataservers(view)) co_return view;
+  MENDFS_CO_TRY_VOID(co_await await_restore_from_dataservers(servers, metaserver));
+  co_return co_await until_served(servers, std::move(own));
 }
 
 /// The first host notes the filesystem last of all, so a command that was interrupted goes on as it began.
@@ -76,7 +94,9 @@ Task<Result<ClusterView>> add_this_host(Servers* servers, std::vector<HostDisk> 
     MENDFS_CO_TRY_VOID(co_await until_it_answers(servers, disk.address, "node.identity"));
     own.push_back(disk.address);
   }
-  MENDFS_CO_TRY(ClusterView view, co_await until_served(servers, own));
+  Task<Result<ClusterView>> serving =
+      read_unfinished().restores ? restore_metadata(servers, metaserver, own) : until_served(servers, own);
+  MENDFS_CO_TRY(ClusterView view, co_await std::move(serving));
   if (!view.is_served()) co_return view;
   const cli::KnownMetaservers known = cli::KnownMetaservers::read();
   const bool is_new = known.filesystem.empty();
@@ -104,8 +124,10 @@ std::string describe_wait(const ClusterView& view, const std::vector<HostDisk>& 
           ? fmt::format(
                 "mend status says why. If none has its directory, and no restore is under way: mend init --restore {}",
                 fmt::join(folders, " "))
-          : fmt::format("Dataservers of {} do not answer. Type there, with the disks: mend join TOKEN",
-                        fmt::join(hosts, ", "));
+          : fmt::format(
+                "Dataservers of {} do not answer. Type there, with a blank disk for each that is lost: mend join TOKEN "
+                "DISK...",
+                fmt::join(hosts, ", "));
   return fmt::format(
       "The servers of this host run, but no metaserver serves yet.\n{}\nWhen one serves, type here: mend host add\n",
       advice);

@@ -163,14 +163,11 @@ Task<Result<std::string>> run_init(Setup* setup) {
   MENDFS_CO_TRY_VOID(co_await check_own_name(setup));
   if (plan.changes_nothing()) say_now("This host is set up already.\n");
   MENDFS_CO_TRY(std::string lines, start_servers(*setup, plan));
-  std::string invitation;
-  if (!setup->options.is_dry_run) {
-    MENDFS_CO_TRY(invitation, invite(plan, known.addresses, setup->world.loop().wall_now()));
+  if (lines.empty()) {
+    MENDFS_CO_TRY(lines, co_await finish_setup(setup, &plan, &servers, &view));
   }
-  if (!lines.empty()) co_return lines + invitation;
-  // A restore waits for the other hosts, and these need the token.
-  if (setup->options.restores && !invitation.empty()) say_now(std::exchange(invitation, "") + "\n");
-  MENDFS_CO_TRY(lines, co_await finish_setup(setup, &plan, &servers, &view));
+  if (setup->options.is_dry_run) co_return lines;
+  MENDFS_CO_TRY(const std::string invitation, invite(plan, known.addresses, setup->world.loop().wall_now()));
   co_return lines + invitation;
 }
 
@@ -286,7 +283,10 @@ void add_init(CLI::App& group, Choice& choice) {
   CLI::App& app = *group.add_subcommand("init",
                                         "Makes a filesystem on this host: the key, a metaserver, a dataserver for each "
                                         "disk, a gateway, and their services. Prints a token for mend join.");
-  add_setup_options(app, choice, std::make_shared<SetupOptions>(), run_init);
+  auto options = std::make_shared<SetupOptions>();
+  app.add_flag("--restore", options->restores,
+               "Bring back the filesystem of these disks, after all metaservers have lost their directories");
+  add_setup_options(app, choice, options, run_init);
 }
 
 void add_join(CLI::App& group, Choice& choice) {

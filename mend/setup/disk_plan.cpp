@@ -119,9 +119,17 @@ class DiskPlanner {
     return before->address;
   }
 
+  /// A new disk in the place of a dead one is that dataserver.
+  std::optional<Address> address_of_member(const DiskFacts& disk) const {
+    const std::optional<Address> before = address_as_before(disk);
+    return before && cluster_.find(*before) != nullptr ? before : std::nullopt;
+  }
+
   /// An empty folder on the system disk may be a disk that is not mounted.
   std::optional<Address> address_of_missing(const DiskFacts& disk) {
-    if (disk.store || disk.device == host_.system_device) return std::nullopt;
+    const bool allows_unmounted = setting_in(host_.file(kDataserverSettings), "allow-unmounted") == "true";
+    if (disk.store || !disk.damage.empty() || (disk.device == host_.system_device && !allows_unmounted))
+      return std::nullopt;
     for (const ClusterView::Dataserver& server : cluster_.dataservers) {
       const auto before = std::ranges::find(host_.disks, server.address, &HostDisk::address);
       const bool is_here = before != host_.disks.end() && host_.with_store.contains(before->folder);
@@ -176,7 +184,7 @@ class DiskPlanner {
     return {};
   }
 
-  void add_notes() {
+  void add_notes(BlankDisk blank) {
     std::map<std::uint64_t, std::string> on_device;
     for (const DiskFacts& disk : host_.named) {
       const auto [first, is_alone] = on_device.emplace(disk.device, disk.folder);
@@ -190,12 +198,15 @@ class DiskPlanner {
     }
     for (const ClusterView::Dataserver& server : cluster_.dataservers) {
       const bool was_here = server.address.host == host_.name || plan.former_names.contains(server.address.host);
-      if (was_here && is_missing(server) && !server.is_leaving)
-        plan.notes.push_back(
-            fmt::format("Dataserver {0} ({1}) is on none of these disks. If you have its disk, mount it, and type this "
-                        "again with it. "
-                        "If it is lost: mend server drain {0}",
-                        server.slot, to_string(server.address)));
+      if (!was_here || !is_missing(server) || server.is_leaving) continue;
+      const std::string advice =
+          blank == BlankDisk::IsNew
+              ? fmt::format("type: mend server drain {}", server.slot)
+              : fmt::format("name a blank disk for it, on a host called {}.", server.address.host);
+      plan.notes.push_back(fmt::format(
+          "Dataserver {} ({}) is on none of these disks. If you have its disk, mount it, and type this again with it. "
+          "If it is lost, {}",
+          server.slot, to_string(server.address), advice));
     }
   }
 
@@ -222,13 +233,14 @@ Result<DiskPlan> plan_disks(const HostFacts& host, const ClusterView& cluster, B
   MENDFS_TRY_VOID(check_silent(host, cluster));
   DiskPlanner planner(host, cluster);
   planner.place([&](const DiskFacts& disk) { return planner.address_of_store(disk); });
-  planner.place([&](const DiskFacts& disk) { return planner.address_as_before(disk); });
+  planner.place([&](const DiskFacts& disk) { return planner.address_of_member(disk); });
   if (blank == BlankDisk::TakesPlace)
     planner.place([&](const DiskFacts& disk) { return planner.address_of_missing(disk); });
+  planner.place([&](const DiskFacts& disk) { return planner.address_as_before(disk); });
   planner.place([&](const DiskFacts&) { return planner.new_address(kept_port); });
   MENDFS_TRY_VOID(planner.retire());
   MENDFS_TRY_VOID(planner.check_ports());
-  planner.add_notes();
+  planner.add_notes(blank);
   return std::move(planner.plan);
 }
 

@@ -222,7 +222,7 @@ Result<void> check_metadata(const HostFacts& host, const ClusterView& cluster, b
           "these disks belong to a filesystem whose metaserver on {0} runs: type mend token there, and here: mend join "
           "TOKEN {1}",
           as_one_line(member.address.host), fmt::join(folders, " "));
-  if (restores && host.has_metadata && !Unfinished::parse(host.file(kUnfinishedFile)).restores)
+  if (restores && host.has_metadata)
     return refusal(
         "{} still has the metadata: leave --restore out. If it is damaged, stop the metaserver, move that "
         "directory away, and keep it",

@@ -1,11 +1,12 @@
 """Hosts that were installed anew or purged come back with their disks; a disk is retired."""
 
+import contextlib
 import json
 import os
 
 import host_cluster
 from installed import DISKS, MNT, InstalledScenario, token_in
-from processes import eventually
+from processes import LONG_DEADLINE, eventually
 
 FILES = {f"file{number}": os.urandom(50_000) for number in range(8)}
 
@@ -94,6 +95,60 @@ class Return(InstalledScenario):
         h1.switch_on()
         h1.set_up(f"mend join - {DISKS}", given=h2.type("mend token"))
         self.check_files(h2)
+
+    def until_rescued(self, machine):
+        def has_last_name(file):
+            with contextlib.suppress(FileNotFoundError):
+                return b"written-last" in file.read_bytes()
+        machine.type(f"mount -t mendfs h1:/ {MNT} && touch {MNT}/written-last && sync {MNT}/* && umount {MNT}")
+        folder = machine.path("/media/a/metadata")
+        eventually(lambda: any(map(has_last_name, [*folder.glob("*.export"), *folder.glob("*.log")])),
+                   "the rescue copy has all names", LONG_DEADLINE)
+
+    def test_the_only_host_is_restored_with_one_of_its_disks(self):
+        [h1] = self.machines("h1")
+        self.filesystem_on(h1)
+        self.until_rescued(h1)
+        h1.reinstall()
+        h1.switch_on()
+        self.refused(h1, f"mend init {DISKS}", f"mend init --restore {DISKS}")
+        self.refused(h1, "mend init --restore /media/c", "none of these disks has a store")
+        self.assertIn("/media/c takes the place of dataserver 1", h1.set_up("mend init --restore /media/c /media/a"))
+        self.check_files(h1)
+        self.assertNotIn("write /etc", h1.type("mend init --restore /media/c /media/a"))
+
+    def begin_restore(self, machine, disks, awaited):
+        token = token_in(machine.set_up(f"mend init --restore {disks}", adds=False))
+        self.assertIn(f"Dataservers of {awaited} do not answer", machine.attempt("mend host add").stdout)
+        return token
+
+    def test_a_host_and_a_mount_follow_the_restore_of_the_first_host(self):
+        h1, h2, cl = self.machines("h1", "h2", "cl")
+        self.filesystem_on(h1, h2)
+        cl.type(f"mend join - && mount -t mendfs h1:/ {MNT}", given=h1.type("mend token"))
+        self.until_rescued(h2)
+        h1.reinstall()
+        h1.switch_on()
+        token = self.begin_restore(h1, f"{DISKS} --address {h1.host.address}", "h2")
+        for machine in (cl, h2):
+            self.assertIn("has the new key", machine.type(f"mend join {token}"))
+        self.check_files(h2)
+        self.assertEqual(cl.type(f"cat {MNT}/new"), "new\n")
+
+    def test_all_hosts_are_installed_anew(self):
+        h1, h2, h3 = machines = self.machines("h1", "h2", "h3")
+        self.filesystem_on(*machines)
+        self.until_rescued(h2)
+        for machine in machines:
+            machine.reinstall()
+        for machine in machines:
+            machine.switch_on()
+        token = self.begin_restore(h2, "/media/a", "h1, h3")
+        self.refused(h3, "mend init --restore /media/a", "on h2 runs")
+        h3.set_up(f"mend join {token} /media/a", adds=False)
+        h1.set_up(f"mend join {token} {DISKS}")
+        self.assertEqual(self.metaservers(h3), ["h1:1111", "h2:1111", "h3:1111"])
+        self.check_files(h3)
 
     def test_the_first_host_does_without_its_metaserver(self):
         h1, h2, h3 = self.machines("h1", "h2", "h3")

@@ -149,7 +149,7 @@ class Setup(InstalledScenario):
         h1.type(f"mount -t mendfs h1:/ {MNT} && echo kept > {MNT}/file && rm {MNT}/file && umount {MNT}")
         h1.type("mend checkpoint export /media/c/metadata.export")
         self.lose_metadata(h1)
-        eventually(lambda: "Restore on a new disk" in h1.attempt("mend status").stderr, "the restore is named")
+        eventually(lambda: "Restore from the dataservers" in h1.attempt("mend status").stderr, "the restore is named")
         self.assertEqual(h1.attempt("mend status").returncode, 2)
 
         h1.switch_off()

@@ -135,6 +135,9 @@ TEST_CASE_METHOD(Reinstalled, "a blank disk takes the place of a store only if n
   CHECK(places() == Texts{"h2:2222/b", "h2:2223/a"});
   host.named[1].device = host.system_device;
   CHECK(places() == Texts{"h2:2223/a", "h2:2224/b"});
+  host = after(host, join().value());
+  host.files[kDataserverSettings] += "allow-unmounted = true\n";
+  CHECK(places() == Texts{"h2:2222/b", "h2:2223/a"});
   host = installed("new", {"/a"});
   CHECK(join().error().message == "no leader");
 }
