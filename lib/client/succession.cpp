@@ -42,7 +42,7 @@ Result<bool> Filesystem::Succession::read(Ledger& ledger) {
   if (mount.empty()) return false;
   MENDFS_TRY(files_, ledger.read<FileNote>());
   MENDFS_TRY(const auto handles, ledger.read<HandleNote>());
-  MENDFS_TRY(const auto locks, ledger.read<LocksNote>());
+  MENDFS_TRY(auto locks, ledger.read<LocksNote>());
   MENDFS_TRY(const auto directories, ledger.read<DirectoryNote>());
 
   parts_.note = mount.begin()->second;
@@ -55,7 +55,10 @@ Result<bool> Filesystem::Succession::read(Ledger& ledger) {
 
   for (const auto& [inode, note] : files_) parts_.inodes.inherit(note);
   for (const auto& [id, note] : handles) parts_.handles.inherit(id, note);
-  for (const auto& [inode, note] : locks) parts_.lock_table.inherit(inode, note);
+  for (auto& [inode, note] : locks) {
+    std::erase_if(note.taken, [&](const LocksNote::Taken& taken) { return !handles.contains(taken.handle); });
+    parts_.lock_table.inherit(inode, note);
+  }
   for (const auto& [inode, note] : directories) parts_.names.inherit(inode, note);
   for (const auto& [inode, note] : files_)
     if (note.has_queued) lose_bytes(parts_.inodes.find(inode));
@@ -111,12 +114,39 @@ Task<Result<void>> Filesystem::Succession::take_over() {
 /// The ledger names the dead session until this is done, so the next worker would do it again.
 Task<void> Filesystem::Succession::bury(SessionId dead) {
   parts_.handles.doubt_names(parts_.loop.now() + timing::kCacheTrust);
-  parts_.locks.revoke_all();
+  const SessionId heir = parts_.meta.session();
   co_await report_for(dead);
+  const bool has_locks = co_await claim_locks_of(dead);
   co_await fence(dead);
-  parts_.locks.lose_all();
+  if (!has_locks || parts_.meta.session() != heir) parts_.locks.lose_all();
   // The kernel has the pages of bytes that are lost, and has missed a truncate that was not answered.
   for (const InodeNumber inode : parts_.handles.written_files()) parts_.kernel.drop_pages(inode);
+}
+
+/// Programs also guard other files with a lock, as SQLite does its journal, and no error would tell them of its loss.
+/// If the dead session is still open after the claim, nobody else can have had these locks in between.
+Task<bool> Filesystem::Succession::claim_locks_of(SessionId dead) {
+  for (const auto& [inode, file] : parts_.lock_table.files()) {
+    // The right to append ends when the size is recovered.
+    file->held.release({.session = {}, .number = 0, .kind = protocol::LockKind::Append}, {});
+    parts_.lock_table.save(*file);
+  }
+  protocol::ClaimLocksRequest request;
+  request.files = parts_.lock_table.all_locks();
+  if (request.files.empty()) co_return true;
+  const auto claimed = co_await parts_.meta.call(std::move(request));
+  if (!claimed) co_return false;
+  co_return co_await is_open(dead);
+}
+
+Task<bool> Filesystem::Succession::is_open(SessionId dead) {
+  for (Retry retry(parts_.loop);;) {
+    protocol::StatFsRequest any;
+    const auto reply = co_await parts_.meta.try_for_the_dead(dead, any, parts_.loop.now() + timing::kMetaCallTimeout);
+    if (reply && reply->code == ErrorCode::Ok) co_return true;
+    if (reply && reply->code == ErrorCode::Refused) co_return false;
+    co_await retry.pause();
+  }
 }
 
 /// The recovery of a size ends at a hole, or before the last append. The ledger knows better.
@@ -160,10 +190,8 @@ Task<void> Filesystem::Succession::fence(SessionId dead) {
     const bool is_passing = answer.code() == ErrorCode::Unavailable || answer.code() == ErrorCode::OutcomeUnknown;
     if (!is_passing && level_in_use() < 18) {
       // A metaserver of 1.0.0 lets the session lapse, and tells the dataservers with its next heartbeat.
-      protocol::StatFsRequest any;
-      const auto reply = co_await parts_.meta.try_for_the_dead(dead, any, parts_.loop.now() + timing::kMetaCallTimeout);
-      if (reply && reply->code == ErrorCode::Refused)
-        co_return co_await sleep_for(parts_.loop, timing::kHeartbeatTimeout);
+      const bool may_write = co_await is_open(dead);
+      if (!may_write) co_return co_await sleep_for(parts_.loop, timing::kHeartbeatTimeout);
     }
     co_await retry.pause();
   }

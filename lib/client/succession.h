@@ -1,8 +1,8 @@
 // How one worker of a mount follows another, by way of the ledger (docs/decisions/0040-keeper-and-worker.md).
 //
 // A worker that hands over has nothing under way. The next one goes on in the same session, with all locks.
-// After a crash the next one opens a new session, reports what the dead one had committed, and has that one fenced.
-// Handles that had a lock, and the writers of files that had queued bytes, answer Io. All others go on.
+// After a crash the next one opens a new session, claims the locks of the dead one, reports what that had committed,
+// and has it fenced. The writers of files that had queued bytes answer Io. All other handles go on.
 //
 // An object lives for one such step. Loop thread only.
 #pragma once
@@ -33,6 +33,8 @@ class Filesystem::Succession {
  private:
   Task<protocol::OpenSessionRequest::Answer> open_session(protocol::OpenSessionRequest request);
   Task<void> bury(SessionId dead);
+  Task<bool> claim_locks_of(SessionId dead);
+  Task<bool> is_open(SessionId dead);
   Task<void> report_for(SessionId dead);
   Task<void> fence(SessionId dead);
   Task<void> look_at_files();

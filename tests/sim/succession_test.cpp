@@ -112,25 +112,35 @@ TEST_CASE("an fsync covers what an earlier worker has written and closed", "[suc
   CHECK(mount.sync() == ErrorCode::Io);
 }
 
-TEST_CASE("a lock outlives an upgrade, and its loss in a crash is an error", "[succession]") {
+TEST_CASE("a lock outlives its worker, or its loss is an error", "[succession]") {
   Workers mount;
   const client::HandleId other = run(mount.world, mount.filesystem->open(mount.inode, {}))->handle;
   REQUIRE(mount.lock(mount.fs(), mount.handle) == client::LockOutcome::Granted);
-  mount.change(true);
-  CHECK(mount.lock(*mount.filesystem, other) == client::LockOutcome::Taken);
-  CHECK(mount.sync() == ErrorCode::Ok);
-  bool is_held = true;
-  SECTION("held") {}
-  SECTION("held, and the session lapses between two workers") {
-    REQUIRE(run(mount.world, mount.kept.hand_over()));
+  const bool is_upgrade = GENERATE(false, true);
+  for (const Duration rest : {0s, 30s}) {
+    mount.change(is_upgrade);
+    mount.world.run_for(rest);
+    CHECK(mount.lock(*mount.filesystem, other) == client::LockOutcome::Taken);
+    CHECK(mount.sync() == ErrorCode::Ok);
+  }
+  SECTION("the session lapses between two workers") {
+    if (is_upgrade) REQUIRE(run(mount.world, mount.kept.hand_over()));
+    mount.kept.kill();
     mount.world.run_for(kFaultFeltFor);
+    mount.crash();
+    CHECK(mount.sync() == ErrorCode::Io);
   }
-  SECTION("released") {
-    REQUIRE(run(mount.world, mount.fs().unlock(mount.inode, {}, {})).ok());
-    is_held = false;
+  SECTION("it is released") { REQUIRE(run(mount.world, mount.fs().unlock(mount.inode, {}, {})).ok()); }
+  SECTION("its handle is closed just before a crash") {
+    mount.fs().release(mount.handle);
+    mount.crash();
   }
-  mount.crash();
-  CHECK(mount.sync() == (is_held ? ErrorCode::Io : ErrorCode::Ok));
+  SECTION("the worker dies before it hears that it is released") {
+    std::optional<Result<client::LockOutcome>> unheard;
+    Scope().spawn(detail::keep_result(mount.fs().unlock(mount.inode, {}, {}), &unheard));
+    mount.crash();
+  }
+  mount.world.run_for(1s);
   CHECK(mount.lock(*mount.filesystem, other) == client::LockOutcome::Granted);
 }
 

@@ -32,6 +32,16 @@ Task<void> report_for_hand_over(LockFlusher& flusher, InodeNumber inode, Promise
   done.set(co_await flusher.report(inode));
 }
 
+/// What is left for sure while the owner asks to share these bytes.
+HeldLocks while_sharing(HeldLocks held, const FileLock& wanted) {
+  for (FileLock had : held.of(wanted.owner, wanted.bytes)) {
+    had.type = LockType::Shared;
+    had.bytes = {std::max(had.bytes.first, wanted.bytes.first), std::min(had.bytes.last, wanted.bytes.last)};
+    held.take(had);
+  }
+  return held;
+}
+
 bool are_too_many(FileLocks locks, const FileLock& wanted) {
   const std::size_t count = locks.size();
   take(locks, wanted);
@@ -50,6 +60,7 @@ Task<Result<LockResult>> LockDecider::take(Locked file, LockWish wish, FileLocks
   std::optional<Mutex::Lock> deciding;
   deciding.emplace(co_await file->deciding.lock());
   if (!shares) changes = file->changes_reported;
+  if (shares) table_.save(*file, while_sharing(file->held, lock));
   std::optional<Grant> grant;
   const Result<LockResult> result = co_await decide(file, wish, changes, &grant);
   if (result && *result == LockResult::Granted) {
@@ -57,8 +68,8 @@ Task<Result<LockResult>> LockDecider::take(Locked file, LockWish wish, FileLocks
     *before = file->held.of(lock.owner, lock.bytes);
     lock.since = meta_.wall_now();
     file->held.take(lock);
-    table_.save(*file);
   }
+  table_.save(*file);
   // Unlock before invalidating: the kernel may hold a page that is to be dropped until its append is granted.
   deciding.reset();
   if (!grant) co_return result;
@@ -142,6 +153,9 @@ Task<Result<void>> LockDecider::release(Locked file, protocol::LockOwner owner, 
   if (is_delegated()) {
     file->last_used = loop_.now();
   } else {
+    HeldLocks left = file->held;
+    left.release(owner, bytes);
+    table_.save(*file, left);
     protocol::UnlockRequest request;
     request.inode = file->inode;
     request.owner = owner;

@@ -68,10 +68,10 @@ void LockTable::forget_unused() {
   });
 }
 
-void LockTable::save(const LockedFile& file) const {
+void LockTable::save(const LockedFile& file, const HeldLocks& held) const {
   if (ledger == nullptr) return;
-  if (file.held.is_empty()) return ledger->erase(NoteKind::Locks, file.inode);
-  LocksNote note{.locks = file.held.all(), .taken = {}};
+  if (held.is_empty()) return ledger->erase(NoteKind::Locks, file.inode);
+  LocksNote note{.locks = held.all(), .taken = {}};
   for (const auto& [owner, handles] : file.handles)
     for (const HandleId handle : handles) note.taken.push_back({owner, handle});
   ledger->put(file.inode, note);
@@ -79,8 +79,12 @@ void LockTable::save(const LockedFile& file) const {
 
 void LockTable::inherit(InodeNumber inode, const LocksNote& note) {
   const Locked file = find_or_add(inode);
-  for (const protocol::FileLock& lock : note.locks) file->held.take(lock);
+
   for (const LocksNote::Taken& taken : note.taken) add_handle(file, taken.owner, taken.handle);
+  // The locks of an owner that has no handle were about to be released.
+  for (const protocol::FileLock& lock : note.locks)
+    if (!is_of_process(lock.owner.kind) || file->handles.contains(lock.owner)) file->held.take(lock);
+  save(*file);
 }
 
 }  // namespace mendfs::client

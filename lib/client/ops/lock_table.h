@@ -82,7 +82,9 @@ class LockTable {
   void forget_unused();
 
   /// Call it when the locks on the file have changed.
-  void save(const LockedFile& file) const;
+  void save(const LockedFile& file) const { save(file, file.held); }
+  /// Call it before the metaserver is told that only `held` is left. The next worker claims what the ledger has.
+  void save(const LockedFile& file, const HeldLocks& held) const;
   /// Goes on with the locks of another worker.
   void inherit(InodeNumber inode, const LocksNote& note);
   /// Null: nobody goes on after this process.

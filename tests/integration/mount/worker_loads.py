@@ -71,12 +71,14 @@ class Program:
 
     def sqlite(self):
         with contextlib.closing(sqlite3.connect(self.mnt / "sqlite", timeout=DEADLINE)) as database:
-            database.execute("create table if not exists rows (number integer primary key, data)")
-            for number in self.steps():
-                assert database.execute("select count(*) from rows").fetchone()[0] >= self.committed
+            database.execute("create table if not exists rows (pid, data)")
+            mine = (os.getpid(),)
+            for _ in self.steps():
+                assert database.execute("select count(*) from rows where pid = ?", mine).fetchone()[0] >= self.committed
                 with database:
-                    database.execute("insert into rows values (?, randomblob(300))", (number,))
+                    database.execute("insert into rows values (?, randomblob(300))", mine)
                 self.committed += 1
+                time.sleep(0.05)  # SQLite polls for its locks, so the other one would starve
 
     def locks(self):
         with open(self.mnt / "locked", "r+b", buffering=0) as file:
@@ -122,7 +124,7 @@ def perform_in_a_child(fd, path, operation):
 
 
 class Loads:
-    NAMES = ("fsx", "sqlite", "locks.1", "locks.2", "appends", "names")
+    NAMES = ("fsx", "sqlite.1", "sqlite.2", "locks.1", "locks.2", "appends", "names")
 
     def __init__(self, mnt, local):
         self.mnt = mnt

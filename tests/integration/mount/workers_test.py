@@ -56,8 +56,8 @@ def metrics(port):
 class WorkerScenario(Scenario):
     def upgrade(self, mount):
         before = mount.working_pid
-        done = mend("upgrade", "mounts", mount.path)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        # A busy machine may find no pause that is long enough.
+        eventually(lambda: mend("upgrade", "mounts", mount.path).returncode == 0, "it is upgraded")
         self.assertNotEqual(mount.working_pid, before)
 
     def ready_user(self, system, mount, script):
@@ -86,9 +86,9 @@ class WorkerScenario(Scenario):
         self.assertEqual((other / "renamed/appended").read_bytes(), b"a" * 4096 + b"b")
         self.assertEqual((other / "renamed/mapped").read_bytes(), b"dirty" + b"a" * 4091 + b"b")
 
-    def mount_by(self, system, program, *words):
+    def mount_by(self, system, program):
         path = system.directory / "own"
-        mount = Mount("own", [program, *system.mount_command(path)[1:], "-f", *words], system.directory / "own.log",
+        mount = Mount("own", [program, *system.mount_command(path)[1:], "-f"], system.directory / "own.log",
                       system.directory, path)
         system.mounts.append(mount)
         mount.start()
@@ -97,10 +97,7 @@ class WorkerScenario(Scenario):
 
 class Upgrades(WorkerScenario):
     def test_no_call_fails(self):
-        # A busy machine may find no pause that is long enough.
-        def upgrade(mount):
-            eventually(lambda: mend("upgrade", "mounts", mount.path).returncode == 0, "it is upgraded")
-        self.assertEqual(self.errors_under_load(upgrade), set())
+        self.assertEqual(self.errors_under_load(self.upgrade), set())
 
     def test_descriptors_go_on(self):
         self.check_idle_descriptors(self.upgrade)
@@ -140,6 +137,27 @@ class Upgrades(WorkerScenario):
         self.assertIn("no mount", mend("upgrade", "mounts", system.directory).stderr)
         mount.unmount()
 
+    def test_a_mount_of_the_last_release_does_not_hold_up_the_finish_once_it_is_upgraded(self):
+        system = self.cluster(mount=False)
+        program = shutil.copy(BIN / "fuseclient", system.directory)
+        mount = self.mount_by(system, program)
+        user = self.ready_user(system, mount, IDLE_USER)
+        for server in system.servers:
+            server.command[0] = str(BIN / "next" / os.path.basename(server.command[0]))
+            server.restart()
+
+        def finish():
+            command = [BIN / "next/mend", "upgrade", "finish", "--metaserver", str(system.metaserver.port)]
+            return subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE)
+        eventually(lambda: f"{mount.path} runs" in finish().stderr, "the mount is too old")
+        os.rename(shutil.copy(BIN / "next/fuseclient", system.directory / "new"), program)
+        self.upgrade(mount)
+        eventually(lambda: finish().returncode == 0, "the upgrade is finished")
+        (mount.path / "noted at the new level").mkdir()
+        mount.kill_worker()
+        user.tell("go on")
+        self.assertEqual(user.wait(), 0)
+
     def test_the_old_worker_goes_on_while_its_writes_wait(self):
         system = self.cluster(dataservers=2)
         system.dataserver(1).kill()
@@ -157,6 +175,15 @@ class Crashes(WorkerScenario):
 
     def test_descriptors_with_nothing_queued_go_on(self):
         self.check_idle_descriptors(Mount.kill_worker)
+
+    def test_a_file_in_a_snapshot_stays_open(self):
+        system = self.cluster()
+        (system.mnt / "file").write_bytes(b"old")
+        eventually(lambda: mend("snapshot", "create", system.mnt, "then").returncode == 0, "there is a snapshot")
+        (system.mnt / "file").write_bytes(b"new")
+        with open(system.mnt / ".snap/then/file", "rb") as file:
+            system.mounts[0].kill_worker()
+            self.assertEqual(file.read(), b"old")
 
     def test_a_change_that_was_under_way_is_not_repeated(self):
         for options in ([], ["noresend"]):
