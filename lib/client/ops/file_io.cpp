@@ -328,6 +328,7 @@ Task<Result<void>> FileIo::flush(HandleId id) {
   if (delivered || file->is_to_report()) reported = co_await reporter_.report_for_close(file);
   if (delivered) co_return reported;
   handle->leave_loss_to_fsync();
+  handles_.save_when_told(id);
   co_return delivered;
 }
 
@@ -336,8 +337,10 @@ Task<Result<void>> FileIo::fsync(HandleId id, bool data_only) {
   const Result<void> synced = co_await sync_handle(handle, data_only);
   if (handle->loss() && handle->loss()->code == synced.code()) (void)handle->take_loss();
   const std::optional<Error> earlier = handle->take_loss_left_to_fsync();
+  const bool was_untold = Handles::take_untold_loss(handle->file);
+  if (!synced || earlier || was_untold) handles_.save_when_told(id);
   if (synced && earlier) co_return *earlier;
-  if (Handles::take_untold_loss(handle->file) && synced) co_return lost_with_a_worker();
+  if (synced && was_untold) co_return lost_with_a_worker();
   co_return synced;
 }
 

@@ -237,6 +237,15 @@ void Handles::save(HandleId id, const Handle& handle) {
   if (inodes_.ledger != nullptr) inodes_.ledger->put(id, handle.note());
 }
 
+Task<void> Handles::save_later(HandleId id) {
+  if (inodes_.ledger == nullptr) co_return;
+  co_await turn_for_long(loop_);  // behind what the caller posts
+  const auto found = handles_.find(id);
+  if (found == handles_.end()) co_return;
+  save(id, *found->second);
+  found->second->file->save();
+}
+
 void Handles::save_all() {
   for (const auto& [id, handle] : handles_) save(id, *handle);
 }

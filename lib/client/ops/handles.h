@@ -74,7 +74,8 @@ class Handles {
   static bool take_untold_loss(const File& file) { return std::exchange(file->use_.has_untold_loss, false); }
   /// Until then the kernel may have names that lead elsewhere, and of which the cache knows nothing.
   void doubt_names(Time until) { names_doubted_until_ = until; }
-  /// Only this takes a loss out of the ledger: the answer that tells it may die with the worker.
+  /// The caller is about to return a loss. It leaves the ledger afterwards: the answer may die with the worker.
+  void save_when_told(HandleId id) { background_.spawn(save_later(id)); }
   void save_all();
   /// The inode of each handle that was opened for writing.
   std::vector<InodeNumber> written_files() const;
@@ -90,6 +91,7 @@ class Handles {
   Opened add(const File& file, const OpenFlags& flags);
   Task<void> close(File file);
   void save(HandleId id, const Handle& handle);
+  Task<void> save_later(HandleId id);
 
   Loop& loop_;
   const Options& options_;
