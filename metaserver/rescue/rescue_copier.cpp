@@ -17,6 +17,14 @@ constexpr auto kCurrentWithin = std::chrono::seconds(3);
 /// So long a new leader waits to hear who has copies, before it makes others.
 constexpr auto kListsAwaited = std::chrono::seconds(1);
 
+/// A restore undoes changes on purpose. Without one, a copy that knows more shows that an old directory was put back.
+Result<bool> is_newer_unasked(Namespace& names, const protocol::RescueCopy& copy) {
+  MENDFS_TRY(const AcceptedLoss accepted, names.accepted_loss());
+  if (!copy.is_whole || copy.is_damaged || copy.end.epoch < accepted.epoch) return false;
+  MENDFS_TRY(const bool is_kept, names.has_kept(copy.end.index, copy.end.epoch));
+  return !is_kept;
+}
+
 }  // namespace
 
 RescueCopier::RescueCopier(Leading& leading, SlotCalls& calls, const RestoreGate& gate, const RunningClock& clock,
@@ -46,6 +54,7 @@ Task<Result<Progress>> RescueCopier::step() {
       static_cast<std::size_t>(std::ranges::count_if(chosen, [this](Slot slot) { return is_current(slot); }));
   const bool are_all_current = current_count > 0 && current_count == chosen.size();
   bool is_one_exporting = std::ranges::any_of(senders_, [](const auto& one) { return one.second.is_exporting(); });
+  Progress progress;
   LogIndex sent = leading_.member.applied();
   for (auto& [slot, sender] : senders_) {
     sent = std::min(sent, sender.needs_after());
@@ -63,10 +72,18 @@ Task<Result<Progress>> RescueCopier::step() {
       orders.is_surplus = !chosen.contains(slot) && (sender.is_usable() || ring->leaving.contains(slot));
       orders.given_up_below = given_up_below(sender);
     }
+    for (const protocol::RescueCopy& copy : sender.copies()) {
+      MENDFS_CO_TRY(const bool is_newer, is_newer_unasked(leading_.names, copy));
+      if (is_newer)
+        progress.waits_for = fmt::format(
+            "dataserver {} has a rescue copy with changes that this metadata lacks, as if an old directory was put "
+            "back. It stays for 7 days: see --until under \"Restore from the dataservers\" in backup.md",
+            slot);
+    }
     sender.work(orders, heard.start_id);
   }
   leading_.member.tail().forget_through(sent);
-  co_return Progress();
+  co_return progress;
 }
 
 bool RescueCopier::hurry() {
@@ -90,11 +107,19 @@ bool RescueCopier::knows_copies() const {
 std::set<Slot> RescueCopier::choose(const RingState& ring) const {
   if (!knows_copies() && leading_.loop.now() < *begun_ + kListsAwaited) return {};
   using enum RescueCandidate::Has;
+  // Also while those are full or away: a copy that the next restart takes would hide that there is none.
+  const bool has_durable = std::ranges::any_of(senders_, [&](const auto& one) {
+    return !ring.slots[one.first].location.is_volatile && !ring.leaving.contains(one.first);
+  });
   std::vector<RescueCandidate> candidates;
   for (const auto& [slot, sender] : senders_) {
     if (!answers(slot) || ring.leaving.contains(slot) || !sender.is_usable()) continue;
     const protocol::HeartbeatReply& heard = *leading_.map.watch()->view(slot).last;
-    const RescueCandidate::Has has = sender.live() ? Copy : sender.is_exporting() ? Part : Nothing;
+    if (has_durable && heard.location.is_volatile) continue;
+    // A copy that cannot be renewed gives way, or its log would grow for ever.
+    const RescueCandidate::Has has = sender.live() && sender.trouble().empty() ? Copy
+                                     : sender.is_exporting()                   ? Part
+                                                                               : Nothing;
     const std::uint64_t disk_id = heard.whole_disk_id != 0 ? heard.whole_disk_id : heard.disk_id;
     candidates.push_back({slot, &heard.location, has, disk_id, heard.free_bytes});
   }

@@ -15,16 +15,18 @@
 namespace mendfs::metaserver {
 namespace {
 
-constexpr int kReadAttempts = 3;
+/// A restart of the dataserver must not undo a long import.
+constexpr auto kReadPatience = std::chrono::minutes(1);
 
 Task<Result<std::string>> read_offer(Env* env, const OfferedCopy* offer, bool of_log, std::uint64_t offset) {
   const protocol::ReadRescueRequest request{.copy = offer->copy.id, .of_log = of_log, .offset = offset};
-  for (int attempt = 1;; ++attempt) {
+  for (const Time end = env->loop.now() + kReadPatience;;) {
     Result<protocol::ReadRescueReply> reply = co_await protocol::call_control<protocol::ReadRescueRequest>(
         env->network, offer->dataserver, request, env->loop.now() + timing::kControlTimeout);
     if (reply.ok()) co_return std::move(reply->bytes);
     if (reply.code() == ErrorCode::Corruption) co_return reply.error();
-    if (attempt == kReadAttempts) co_return Error{ErrorCode::Unavailable, reply.error().message};
+    if (env->loop.now() >= end) co_return Error{ErrorCode::Unavailable, reply.error().message};
+    co_await sleep_for(env->loop, timing::kRetryBackoffMax);
   }
 }
 
@@ -55,6 +57,7 @@ Task<Result<protocol::ChangeMark>> fetch_rescue_copy(Env& env, OfferedCopy offer
   ExportSource source = [&](std::uint64_t offset) { return read_offer(&env, &offer, false, offset); };
   MENDFS_CO_TRY(const Imported imported, co_await import_from(env, std::move(source), std::move(store)));
   if (imported.head.cluster != cluster) co_return Error{ErrorCode::Corruption, "it is of another filesystem"};
+  if (imported.head.time > until) co_return Error{ErrorCode::Corruption, "it begins after that time"};
   Kv& kv = *imported.kv;
   Namespace names(kv);
   MENDFS_CO_TRY_VOID(names.load());

@@ -18,6 +18,7 @@ constexpr LogIndex kUnsentEntriesMax = 10'000;
 constexpr auto kListCopiesEvery = std::chrono::seconds(10);
 /// An export that can wait goes at about 6 MiB/s.
 constexpr auto kPauseAfterPiece = std::chrono::milliseconds(20);
+constexpr std::uint64_t kExportBytesPerInode = 300;
 constexpr Duration kExportBackoffMax = std::chrono::minutes(2);
 
 }  // namespace
@@ -174,6 +175,9 @@ Task<Result<void>> RescueSender::drop_needless() {
   const std::vector<protocol::RescueCopy> all = copies_;
   for (const protocol::RescueCopy& copy : all) {
     if (!is_needless(copy)) continue;
+    if (copy.is_whole && !is_ours(copy))
+      leading_.env.log.warn("a rescue copy with undone changes is deleted dataserver={} epoch={} index={}", slot_,
+                            copy.end.epoch, copy.end.index);
     protocol::DropRescueRequest request{.copy = copy.id};
     MENDFS_CO_TRY_VOID(co_await call(request));
   }
@@ -181,6 +185,11 @@ Task<Result<void>> RescueSender::drop_needless() {
 }
 
 Task<Result<void>> RescueSender::make_copy() {
+  // The dataserver would find this out only after it has taken most of it.
+  MENDFS_CO_TRY(const std::uint64_t inodes, leading_.names.inode_count());
+  const std::optional<protocol::HeartbeatReply>& heard = leading_.map.watch()->view(slot_).last;
+  if (heard && heard->free_bytes < 2 * inodes * kExportBytesPerInode)
+    co_return Error{ErrorCode::NoSpace, "its disk has too little space"};
   MENDFS_CO_TRY(const DiskSpace space, leading_.env.disk.space());
   export_ = Export();
   export_->copy = leading_.env.random.next();
@@ -195,6 +204,8 @@ Task<Result<void>> RescueSender::make_copy() {
   for (;;) {
     MENDFS_CO_TRY_VOID(co_await send_piece());
     if (export_->source->is_done()) break;
+    // The dataserver whose place this one was to take is back.
+    if (orders_.is_surplus) co_return Result<void>();
     if (!orders_.is_urgent) co_await sleep_for(leading_.loop, kPauseAfterPiece);
     if (is_due_) MENDFS_CO_TRY_VOID(co_await tend());
   }

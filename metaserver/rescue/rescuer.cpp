@@ -22,6 +22,7 @@ constexpr std::size_t kRescueWishSizeMax = 1u << 20;
 constexpr std::size_t kRescueAddressesMax = 2048;
 constexpr const char* kFetchedName = "fetched.unfinished";
 constexpr const char* kRescuedName = "from-dataservers";
+constexpr std::int64_t kMinutesShortMax = 10;
 /// So long callers can see which copy was taken.
 constexpr auto kTakenShownFor = std::chrono::seconds(1);
 
@@ -36,6 +37,18 @@ Task<Result<protocol::RescueCopies>> list_copies(Env& env, std::string dataserve
                     fmt::format("the server at {} is no dataserver, or too old to have a rescue copy", dataserver)};
   co_return Error{ErrorCode::Unavailable,
                   fmt::format("the dataserver at {} must answer first: {}", dataserver, listed.error().message)};
+}
+
+/// `wanted`: up to when changes are asked for, and known to exist. A copy that was left behind is taken only on
+/// request.
+Result<void> check_recent(const OfferedCopy& taken, WallTime wanted) {
+  const std::int64_t seconds = taken.copy.end.time / 1'000'000'000;
+  const std::int64_t minutes_short = (wanted / 1'000'000'000 - seconds) / 60;
+  if (minutes_short < kMinutesShortMax) return {};
+  return Error{ErrorCode::Refused,
+               fmt::format("the last change in the best copy that can be used, that of {}, is {} min older than was "
+                           "asked for. To take it all the same, type: --until \"$(date -d @{} '+%F %T')\"",
+                           to_string(taken.dataserver), minutes_short, seconds + 60)};
 }
 
 }  // namespace
@@ -175,14 +188,19 @@ Task<Result<void>> Rescuer::attempt() {
   Restored present;
   MENDFS_CO_TRY(present.dataservers, co_await find_dataservers());
   std::vector<OfferedCopy> offers;
+  protocol::ChangeMark newest;
   for (const std::string& dataserver : present.dataservers) {
     MENDFS_CO_TRY(const protocol::RescueCopies listed, co_await list_copies(env_, dataserver));
     MENDFS_CO_TRY(const Address address, parse_address(dataserver));
-    for (const protocol::RescueCopy& copy : listed.copies)
+    for (const protocol::RescueCopy& copy : listed.copies) {
+      if (copy.end.rank() > newest.rank()) newest = copy.end;
       if (copy.is_whole && copy.export_time <= wish_.until) offers.push_back({address, copy});
+    }
   }
   MENDFS_CO_TRY_VOID(env_.disk.make_directory(kCheckpointsName));
   MENDFS_CO_TRY(const OfferedCopy taken, co_await fetch_best(std::move(offers)));
+  if (taken.copy.end.rank() < newest.rank())
+    MENDFS_CO_TRY_VOID(check_recent(taken, std::min(wish_.until, newest.time)));
   MENDFS_CO_TRY_VOID(env_.kv.replace(checkpoint_path(kFetchedName), checkpoint_path(kRescuedName)));
   // A checkpoint is found by its folder, wherever the store keeps its files.
   MENDFS_CO_TRY_VOID(env_.disk.make_directory(checkpoint_path(kRescuedName)));
@@ -205,7 +223,10 @@ Task<Result<std::vector<std::string>>> Rescuer::find_dataservers() {
   const std::vector<std::string> named(addresses_.begin(), addresses_.end());
   MENDFS_CO_TRY_VOID(co_await until_no_leader_is_heard(env_, unknown, std::string(), named));
   const RingSurvey survey = co_await survey_ring(env_, unknown, Answers::All, named);
-  MENDFS_CO_TRY_VOID(survey.has_enough);
+  if (!survey.has_enough.ok())
+    co_return Error{ErrorCode::Unavailable, survey.has_enough.error().message +
+                                                ". If it has a new address, name that too. Only if its disk is lost "
+                                                "for good, start a dataserver with a new directory at its address"};
   if (survey.newer.present.empty()) co_return Error{ErrorCode::Unavailable, "no dataserver answers"};
   std::vector<std::string> found;
   for (const RingAnswer& answer : survey.answers) found.push_back(answer.address);
