@@ -75,7 +75,7 @@ struct Service {
   Scope scope;
 };
 
-HttpReply starting_reply() { return {503, "text/plain", "the store is being opened\n"}; }
+HttpReply starting_reply() { return {503, "text/plain", "the store is being opened\n", Reason::Starting}; }
 
 HttpReply stopped_reply() {
   return {503, "text/plain", "taken out by node.stop: node.start takes it in again\n", Reason::TakenOut};

@@ -10,6 +10,7 @@ Reason reason_of_old_sentence(std::string_view sentence) {
   if (has("those who have the filesystem's key")) return Reason::NoRights;
   if (has("it wants the filesystem's key")) return Reason::NoKey;
   if (has("node.start")) return Reason::TakenOut;
+  if (has("the store is being opened")) return Reason::Starting;
   return Reason::None;
 }
 
@@ -31,6 +32,8 @@ std::string_view name_of(Reason reason) {
       return "NoSuchMethod";
     case Reason::TakenOut:
       return "TakenOut";
+    case Reason::Starting:
+      return "Starting";
     case Reason::None:
     case Reason::FirstOfS3:
       break;

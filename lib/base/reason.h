@@ -18,6 +18,7 @@ enum class Reason : std::uint8_t {
   NoRights,       // this method is only for those who have the filesystem's key
   NoSuchMethod,   // the server does not have this XML-RPC method
   TakenOut,       // node.stop has taken the dataserver out
+  Starting,       // the dataserver is opening its store
   FirstOfS3,      // this and all higher numbers are faults of S3 (gateway/s3/wire/fault.h), and do not travel
 };
 

@@ -86,6 +86,7 @@ void RingWatch::missed(Slot slot, const Error& error, Time now) {
   view.reachable = false;
   view.refuses = error.reason == Reason::NobodyListens;
   view.is_taken_out = error.reason == Reason::TakenOut;
+  view.is_starting = error.reason == Reason::Starting;
   view.is_another = error.code == ErrorCode::Refused && error.reason == Reason::None;
   const bool is_busy = error.code == ErrorCode::Busy;
   if (is_busy) heard_of_disk_wait(slot, error.message, now);

@@ -45,7 +45,7 @@ Task<Result<void>> Member::open() {
         ErrorCode::Corruption,
         fmt::format(
             "the metadata store has change {}, but the command log ends at {}: the log was exchanged or truncated; "
-            "restore the whole directory from a backup",
+            "restore the whole directory from a backup, or see \"Restore from the dataservers\" in backup.md",
             applied(), log_->accepted())};
   MENDFS_CO_TRY_VOID(load_tail());
   if (restored.leaves_group) {

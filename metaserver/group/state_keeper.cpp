@@ -26,7 +26,8 @@ Result<void> StateKeeper::open(LogIndex base) {
   if (installed.code() != ErrorCode::NotFound) return installed;
   return Error{ErrorCode::Corruption,
                fmt::format("the metadata store ends at change {}, but the command log begins at {}: the store is older "
-                           "than the log; restore the whole directory from a backup",
+                           "than the log; restore the whole directory from a backup, or see \"Restore from the "
+                           "dataservers\" in backup.md",
                            applied, base + 1)};
 }
 

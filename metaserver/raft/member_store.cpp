@@ -62,7 +62,8 @@ Task<Result<void>> MemberStore::finish_install() {
   if (is_old && is_only_member(file_.base.configuration))
     co_return Error{ErrorCode::Corruption,
                     fmt::format("the metadata store has change {}, but the command log ends at {}: the log was "
-                                "exchanged or truncated; restore the whole directory from a backup",
+                                "exchanged or truncated; restore the whole directory from a backup, or see \"Restore "
+                                "from the dataservers\" in backup.md",
                                 base.index, world_.log.accepted())};
   if (is_old) co_return co_await world_.log.restart_at(base.index + 1);
   co_return Result<void>();
@@ -107,7 +108,8 @@ Result<EntryLog> MemberStore::read_log(Index applied) {
     return Error{
         ErrorCode::Corruption,
         fmt::format("the metadata store has all changes up to {}, and the command log those from {} to {}: one of "
-                    "them was exchanged; restore the whole directory from a backup",
+                    "them was exchanged; restore the whole directory from a backup, or see \"Restore from the "
+                    "dataservers\" in backup.md",
                     applied, std::max(world_.log.first(), base() + 1), last)};
   EntryLog log(file_.base);
   while (log.last().index < last) {
