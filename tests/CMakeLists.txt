@@ -71,7 +71,7 @@ mendfs_test(unit_log unit/metaserver/log mendfs_log mendfs_simworld)
 mendfs_test(unit_raft unit/metaserver/raft mendfs_raftgroup)
 set_source_files_properties(unit/metaserver/raft/trace_test.cpp PROPERTIES
   COMPILE_DEFINITIONS "MENDFS_TRACES=\"${CMAKE_CURRENT_SOURCE_DIR}/unit/metaserver/raft/traces\"")
-set(features group commit cluster recovery sessions health undo snapshots)
+set(features group commit cluster recovery rescue sessions health undo snapshots)
 list(TRANSFORM features PREPEND unit/metaserver/)
 mendfs_test(unit_decisions "${features}" mendfs_metaservice mendfs_simworld)
 # Its model of the holders runs many seeds.

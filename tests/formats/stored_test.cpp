@@ -19,6 +19,7 @@
 #include "metaserver/namespace/records/session_record.h"
 #include "metaserver/namespace/records/snapshot_records.h"
 #include "metaserver/raft/member_file.h"
+#include "protocol/control/rescue.h"
 #include "tests/formats/sample.h"
 
 namespace mendfs {
@@ -152,6 +153,7 @@ void check_dataserver(KeptBytes& kept) {
   kept.check<SyncMeta>("SyncMeta");
   kept.check<dataserver::ScrubRecord>("ScrubRecord");
   kept.check<protocol::Leader>("Leader");
+  kept.check<protocol::RescueBatch>("RescueBatch");
   kept.check<replication::DamageEvent>("DamageEvent");
   // Within the saved window of writes.
   kept.check<WriteId>("WriteId");

@@ -157,7 +157,7 @@ TEST_CASE_METHOD(SmallLab, "a small shortage takes one sparse file out of the tr
 TEST_CASE_METHOD(SmallLab, "many sparse files that free nothing let no write fail", "[undo]") {
   delete_sparse(40, 0);
   for (const char* path : {"/lab/a", "/lab/b"}) {
-    file(path, std::string(600 << 10, 'x'));
+    file(path, std::string(530 << 10, 'x'));
     remove(path);
   }
 }

@@ -44,7 +44,8 @@ class FailureDomains(Machines):
         self.write(1, SIZE)
         self.wait_until_well()
         self.assertRegex(self.mend("status"), r"\nhost h2: 2 dataservers, \d+ MiB free of 750 MiB, 0 MiB stored\n"
-                         r"dataserver 2 .* up\n .* free of 150 MiB.*\ndataserver 3 .* up\n .* free of 600 MiB.*\n\nhost h3")
+                         r"dataserver 2 .* up\n .* free of 150 MiB.*\n +in /.*\n"
+                         r"dataserver 3 .* up\n .* free of 600 MiB.*\n +in /.*\n\nhost h3")
         self.assertEqual([slot["host"] for slot in json.loads(self.mend("server", "list", "--json"))],
                          [host for host, _ in PAIRS])
         self.assertIn(f"\n2 127.0.0.1:{self.system.dataserver(2).port} up (host h2)\n", self.mend("server", "list"))

@@ -52,6 +52,15 @@ std::uint64_t bytes_of_records(Cluster& cluster) {
   return sum;
 }
 
+/// backup.md: a rescue copy "takes 300 to 800 bytes for each file". That is no room for blocks.
+std::uint64_t capacity_for_blocks(Cluster& cluster, std::uint32_t copy_count) {
+  Placement placement = cluster.placement();
+  for (auto& [slot, disk] : placement.disks)
+    for (const std::string& name : cluster.data(slot).disk().file_names())
+      if (name.starts_with("metadata/")) disk.room -= std::min(disk.room, cluster.data(slot).disk().written_size(name));
+  return placement.capacity(copy_count);
+}
+
 }  // namespace
 
 Task<Result<protocol::Attributes>> Ballast::add(client::Filesystem& filesystem, std::uint32_t size) {
@@ -85,9 +94,11 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
       ++added;
       worked = loop.now();
     } else if (made.code() != ErrorCode::NoSpace || loop.now() > worked + kWritesWorkWithin) {
+      const std::uint64_t wanted = capacity_for_blocks(cluster_, copy_count) * percent;
+      if (made.code() == ErrorCode::NoSpace && cluster_.placement().used() * 100 >= wanted) break;
       // limits.md: "Each dataserver keeps a record of each truncated or deleted file, and of each layer".
       const bool is_full = made.code() == ErrorCode::NoSpace &&
-                           (cluster_.placement().used() + bytes_of_records(cluster_)) * 100 >= capacity * percent;
+                           (cluster_.placement().used() + bytes_of_records(cluster_)) * 100 >= wanted;
       if (excuses != nullptr && excuses->excuse(is_full, "records of files and layers have filled the disks")) break;
       co_return fmt::format("writes fail although only {} of {} bytes are used: {}; {}", cluster_.placement().used(),
                             capacity, made.error().message, cluster_.describe());

@@ -95,6 +95,7 @@ enum class Ingredient {
   OldCheckpoint,
   Export,
   RecoverMeta,
+  Rescue,
   AcceptOldMetadata,
   kCount,
 };
@@ -180,6 +181,7 @@ constexpr auto kIngredientNames = std::to_array<std::string_view>({"shared write
                                                                    "old checkpoint",
                                                                    "export",
                                                                    "recover meta",
+                                                                   "lose all metadata",
                                                                    "accept old metadata"});
 static_assert(kIngredientNames.size() == kIngredientCount);
 

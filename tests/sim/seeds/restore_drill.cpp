@@ -7,17 +7,25 @@
 #include <set>
 #include <utility>
 
+#include "answers/rescue.h"
 #include "client/base/prepared_write.h"
 #include "env/future.h"
 #include "metaserver/group/restore.h"
 #include "metaserver/namespace/records/inode_record.h"
 #include "metaserver/namespace/records/state_keys.h"
+#include "rpc/answer.h"
 #include "rpc/client.h"
 #include "tests/members.h"
+#include "tests/sim/cluster/by_path.h"
 #include "tests/sim/cluster/client_program.h"
 #include "tests/sim/seeds/outgrown_spare.h"
 
 namespace mendfs::sim {
+namespace {
+
+constexpr const char* kLastFile = "/written before the loss";
+
+}  // namespace
 
 RestoreDrill::RestoreDrill(const Shape& shape, Cluster& cluster, Journal& journal, std::uint64_t seed)
     : shape_(shape),
@@ -53,13 +61,14 @@ void RestoreDrill::perform() {
   const bool goes_back = shape_.has(Ingredient::WayBack) && has_old();
   const bool exports = shape_.has(Ingredient::Export);
   const bool accepts = shape_.has(Ingredient::AcceptOldMetadata);
-  if (!recovers && !restores && !goes_back && !exports && !accepts) return;
+  const bool rescues = shape_.has(Ingredient::Rescue) && has_rescue_copy();
+  if (!rescues && !recovers && !restores && !goes_back && !exports && !accepts) return;
   // So that a power cut takes nothing of what the users wrote.
   if (shape_.has(Ingredient::PowerCutData)) world_.run_for(6s);
   cluster_.hold_after_restore(metaserver::PlanOptions().hold_after_restore);
-  const bool is_restored = (recovers ? recover() : leave_alone()) && (!restores || restore_in_place()) &&
-                           (!goes_back || go_back_and_forth()) && (!accepts || accept_old_metadata()) &&
-                           (!exports || restore_export());
+  const bool is_restored = (!recovers || recover()) && (rescues ? rescue() : recovers || leave_alone()) &&
+                           (!restores || restore_in_place()) && (!goes_back || go_back_and_forth()) &&
+                           (!accepts || accept_old_metadata()) && (!exports || restore_export());
   has_accepted_ = is_restored && ask("checkpoint.accept");
   if (has_accepted_) (void)regroup();
   journal_.troubled_until = world_.now() + kFaultFeltFor;
@@ -316,6 +325,84 @@ std::optional<std::string> RestoreDrill::restore(const std::string& checkpoint) 
   return start_anew() ? std::optional(*saved->get<std::string>()) : std::nullopt;
 }
 
+/// backup.md: "A copy of a folder from `metastore/checkpoints` is restored in the same way." The operator has one.
+void RestoreDrill::wipe_all_but_old_checkpoint() {
+  SimKvFactory::Copy kept = cluster_.meta().kv().copy();
+  std::erase_if(kept, [this](const auto& store) { return store.first != metaserver::checkpoint_path(old_); });
+  for (std::size_t member = 0; member < cluster_.member_count(); ++member) wipe(member);
+  cluster_.meta().kv().put_back(kept);
+}
+
+/// After all the faults of this seed, there must be one again.
+bool RestoreDrill::has_rescue_copy() {
+  std::string trouble;
+  for (const Time deadline = world_.now() + kSettlesWithin; world_.now() < deadline; world_.run_for(1s)) {
+    for (const Address& member : cluster_.meta_addresses()) {
+      const auto status = rpc::from_answer<answers::ClusterStatus>(
+          run(world_, rpc::call(env_.network, member, "ring.status", {}, world_.now() + 5s)));
+      if (!status.ok()) continue;
+      if (!status->rescue || !status->rescue->dataservers.empty()) return status->rescue.has_value();
+      trouble = status->rescue->trouble.value_or("");
+    }
+  }
+  // backup.md: "It does not hold while all disks are full".
+  if (!journal_.excuse(shape_.is_full, "no disk has room for a rescue copy"))
+    journal_.fail("no dataserver gets a rescue copy: " + trouble);
+  return false;
+}
+
+bool RestoreDrill::rescue() {
+  met_.set(Ingredient::Rescue);
+  std::optional<std::string> promised;
+  if (!finish(write_until_loss(cluster_.new_client(), &promised), "nothing can be written before the loss"))
+    return false;
+  wipe_all_but_old_checkpoint();
+  return fetch_rescue_copy() && start_anew() &&
+         finish(check_rescued(cluster_.new_client(), promised), "the rescued metadata cannot be used");
+}
+
+/// backup.md: "A file that was fsync'd 3 s before the last leader died has its name and its bytes."
+Task<void> RestoreDrill::write_until_loss(SimProcess& machine, std::optional<std::string>* promised) {
+  const auto filesystem = co_await mount_patiently(machine.env(), cluster_.mount_options(machine));
+  // The leader may be a new one.
+  SimProcess& member = cluster_.meta(random_.below(cluster_.member_count()));
+  if (shape_.has(Ingredient::KillMeta) && member.alive()) cluster_.start(member);
+  const std::string bytes(shape_.is_full ? 0 : random_.below(3'000), 'R');
+  const Result<InodeNumber> made = co_await make_path(*filesystem, kLastFile, S_IFREG | 0644, bytes);
+  if (made.ok()) *promised = bytes;
+  const Time loss = world_.now() + 3s;
+  co_await filesystem->unmount(loss);
+  co_await sleep_until(env_.loop, loss);
+}
+
+bool RestoreDrill::fetch_rescue_copy() {
+  cluster_.start(cluster_.meta());
+  rpc::Array named;
+  for (Slot slot = 0; slot < cluster_.slot_count(); ++slot)
+    if (!cluster_.is_retired(slot)) named.emplace_back(to_string(cluster_.data_address(slot)));
+  if (!ask("checkpoint.rescue", {rpc::Value(named)})) return false;
+  const auto is_fetched = [&] { return cluster_.meta().disk().content(metaserver::kRestoreName).has_value(); };
+  if (world_.run_until(is_fetched, kSettlesWithin)) return true;
+  const std::optional<rpc::Value> progress = ask("checkpoint.rescue_status");
+  if (progress)
+    journal_.fail("no rescue copy is fetched: " + rpc::from_value<answers::RescueProgress>(*progress)->news);
+  return false;
+}
+
+Task<void> RestoreDrill::check_rescued(SimProcess& machine, std::optional<std::string> promised) {
+  const auto filesystem = co_await mount_patiently(machine.env(), cluster_.mount_options(machine));
+  const Result<protocol::Attributes> found = co_await find_path(*filesystem, kLastFile);
+  if (promised && !found.ok()) journal_.fail("a file that was synced 3 s before the loss has no name");
+  if (promised && found.ok()) {
+    const Time begun = world_.now();
+    const Result<std::string> bytes = co_await content_of_inode(*filesystem, found->inode);
+    if (bytes.ok() ? *bytes != *promised : !journal_.excuse_away_copy(bytes.code(), ranges_of(found->layout), begun))
+      journal_.fail("a file that was synced 3 s before the loss lacks its bytes");
+  }
+  (void)co_await remove_path(*filesystem, kLastFile);
+  co_await filesystem->unmount(world_.now() + 5s);
+}
+
 bool RestoreDrill::restore_export() {
   met_.set(Ingredient::Export);
   const std::optional<rpc::Value> id = ask("checkpoint.export");
@@ -327,11 +414,7 @@ bool RestoreDrill::restore_export() {
     is_last = rpc::flag(*piece->get<rpc::Struct>(), "is_last");
   }
   if (!id) return false;
-  // backup.md: "A copy of a folder from `metastore/checkpoints` is restored in the same way." The operator has one.
-  SimKvFactory::Copy kept = cluster_.meta().kv().copy();
-  std::erase_if(kept, [this](const auto& store) { return store.first != metaserver::checkpoint_path(old_); });
-  wipe(0);
-  cluster_.meta().kv().put_back(kept);
+  wipe_all_but_old_checkpoint();
   cluster_.meta().disk().put(metaserver::checkpoint_path("metadata.export"), file);
   cluster_.meta().disk().put(metaserver::kRestoreName, "metadata.export\n");
   return start_anew();

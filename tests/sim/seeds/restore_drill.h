@@ -1,7 +1,7 @@
 // Takes the metadata away, and brings it back in the ways of the manual: `mend meta recover`, an old checkpoint and the
-// way back, an old directory that is accepted, an export on a new disk. None of them may change anything, which the
-// audit after it has to find out. Meanwhile servers are killed, stand still, lose power and are cut off. Files are read
-// and written under the old checkpoint.
+// way back, an old directory that is accepted, an export on a new disk, a rescue copy. None of them may change
+// anything, which the audit after it has to find out. Meanwhile servers are killed, stand still, lose power and are cut
+// off. Files are read and written under the old checkpoint.
 #pragma once
 
 #include <cstdint>
@@ -52,6 +52,9 @@ class RestoreDrill {
   bool restore_in_place();
   bool accept_old_metadata();
   bool restore_export();
+  bool rescue();
+  bool has_rescue_copy();
+  bool fetch_rescue_copy();
   bool regroup();
   /// Answers the checkpoint from before.
   std::optional<std::string> restore(const std::string& checkpoint);
@@ -65,7 +68,10 @@ class RestoreDrill {
   Task<void> use_old_metadata(SimProcess& machine);
   Task<Result<void>> check_newest(client::Filesystem& filesystem, const Journal::File* file, client::HandleId handle);
   static Task<Result<void>> overwrite(client::Filesystem& filesystem, Journal::File* file, client::HandleId handle);
+  Task<void> write_until_loss(SimProcess& machine, std::optional<std::string>* promised);
+  Task<void> check_rescued(SimProcess& machine, std::optional<std::string> promised);
   void wipe(std::size_t member);
+  void wipe_all_but_old_checkpoint();
 
   const Shape& shape_;
   Cluster& cluster_;

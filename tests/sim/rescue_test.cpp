@@ -1,0 +1,410 @@
+// All metaservers lose their disks, and the dataservers have the metadata (docs/decisions/0039-rescue-copies.md).
+#include "answers/rescue.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "answers/cluster_status.h"
+#include "protocol/control/control_call.h"
+#include "protocol/control/rescue.h"
+#include "rpc/answer.h"
+#include "tests/sim/cluster/by_path.h"
+#include "tests/sim/cluster/client_program.h"
+#include "tests/sim/cluster/operator.h"
+
+namespace mendfs::sim::rescue_test {
+
+using Catch::Contains;
+using Names = std::set<std::string>;
+using Seats = std::vector<Cluster::Seat>;
+constexpr Duration kPromised = 3s;
+
+struct Lab {
+  explicit Lab(const Seats& seats = Seats(3), std::size_t members = 1) : world(1), cluster(world, seats, members, {}) {
+    cluster.hold_after_restore(2min);
+    cluster.start_all();
+    mount();
+    put("/first");
+    world.run_for(kPromised);
+  }
+
+  void mount() {
+    SimProcess& machine = cluster.new_client();
+    filesystem = run(world, mount_patiently(machine.env(), cluster.mount_options(machine)));
+  }
+  /// A file has its path as its bytes.
+  void put(const std::string& path) {
+    REQUIRE(run(world, make_path(*filesystem, path, S_IFREG | 0644, path)).ok());
+    synced_at[path] = world.now();
+  }
+  void keep_putting(Duration length) {
+    for (const Time end = world.now() + length; world.now() < end; world.run_for(100ms))
+      put("/" + std::to_string(synced_at.size()));
+  }
+  bool has(const std::string& path) {
+    const Result<protocol::Attributes> found = run(world, find_path(*filesystem, path));
+    if (!found.ok()) return false;
+    const Result<std::string> bytes = run(world, content_of_inode(*filesystem, found->inode));
+    return bytes.ok() && *bytes == path;
+  }
+
+  Network& network() { return world.process("operator").env().network; }
+  Result<rpc::Value> ask(const std::string& method, std::vector<rpc::Value> parameters = {}) {
+    return run(world, rpc::call(network(), cluster.meta_address(), method, std::move(parameters), world.now() + 20s));
+  }
+  answers::ClusterStatus status() { return *rpc::from_answer<answers::ClusterStatus>(ask("ring.health")); }
+  answers::RescueProgress progress() {
+    return *rpc::from_answer<answers::RescueProgress>(ask("checkpoint.rescue_status"));
+  }
+  Names files_on(Slot slot, const std::string& ending) {
+    Names found;
+    for (const std::string& name : cluster.data(slot).disk().file_names())
+      if (name.starts_with("metadata/") && name.ends_with(ending)) found.insert(name);
+    return found;
+  }
+  Names all_files(const std::string& ending) {
+    Names found;
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot) found.merge(files_on(slot, ending));
+    return found;
+  }
+  bool has_all(const Names& exports) { return std::ranges::includes(all_files(".export"), exports); }
+  void rot(Slot slot, const std::string& ending, std::uint64_t offset = 200) {
+    REQUIRE(cluster.data(slot).disk().flip_bit(*files_on(slot, ending).begin(), offset, 1));
+  }
+
+  /// A blank metaserver runs afterwards.
+  void lose_metadata() {
+    filesystem.reset();
+    lost_at = world.now();
+    for (std::size_t member = 0; member < cluster.member_count(); ++member) {
+      cluster.meta(member).kill();
+      cluster.meta(member).wipe();
+    }
+    cluster.start(cluster.meta());
+    world.run_for(1ms);
+  }
+  void cut_power_of_dataservers() {
+    for (Slot slot = 0; slot < cluster.slot_count(); ++slot) {
+      cluster.data(slot).power_cut();
+      cluster.start(cluster.data(slot));
+    }
+  }
+  Result<rpc::Value> begin_rescue(WallTime until = INT64_MAX) {
+    world.run_for(2s);
+    const rpc::Array named{rpc::Value(to_string(cluster.data_address(0)))};
+    return ask("checkpoint.rescue", {rpc::Value(named), rpc::Value(std::to_string(until))});
+  }
+  void start_anew() {
+    REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
+    cluster.start(cluster.meta());
+    REQUIRE(world.run_until([&] { return cluster.meta_host()->server().is_serving(); }, 60s));
+    mount();
+  }
+  /// What was promised and is missing.
+  Names missing() {
+    Names paths;
+    for (const auto& [path, time] : synced_at)
+      if (time + kPromised <= lost_at && !has(path)) paths.insert(path);
+    return paths;
+  }
+  Names missing_after_rescue(WallTime until = INT64_MAX) {
+    lose_metadata();
+    cut_power_of_dataservers();
+    REQUIRE(begin_rescue(until).ok());
+    start_anew();
+    return missing();
+  }
+
+  SimWorld world;
+  Cluster cluster;
+  std::unique_ptr<client::Filesystem> filesystem;
+  std::map<std::string, Time> synced_at;
+  Time lost_at{};
+};
+
+TEST_CASE_METHOD(Lab, "what was synced 3 s before is rescued, also right after a rescue", "[rescue]") {
+  CHECK(missing_after_rescue() == Names());
+  keep_putting(5s);
+  cluster.move_meta();
+  CHECK(missing_after_rescue() == Names());
+}
+
+TEST_CASE_METHOD(Lab, "a metaserver that is stopped leaves nothing out of the rescue copies", "[rescue]") {
+  put("/last");
+  run(world, cluster.meta_host()->server().stop());
+  cluster.meta().kill();
+  world.run_for(kPromised);
+  CHECK(missing_after_rescue() == Names());
+}
+
+TEST_CASE("a new leader continues the rescue copies", "[rescue]") {
+  Lab lab(Seats(3), GENERATE(1, 3));
+  const Names before = lab.all_files(".export");
+  for (std::size_t member = 0; member < lab.cluster.member_count(); ++member) {
+    // So many that the state is saved, and the log could be trimmed.
+    for (int i = 0; i < 60; ++i) lab.put("/" + std::to_string(lab.synced_at.size()));
+    lab.cluster.meta(member).power_cut();
+    lab.cluster.start_all();
+    lab.keep_putting(4s);
+  }
+  CHECK(lab.all_files(".export") == before);
+  CHECK(lab.missing_after_rescue() == Names());
+}
+
+TEST_CASE("the old rescue copy gets all changes until a new one is whole", "[rescue]") {
+  Lab lab(Seats(2, {0, 1u << 30}));
+  // Dataserver 1 stays behind, so only one copy counts.
+  lab.cluster.data(1).disk().set_fault([](DiskOperation operation, const std::string& name) -> std::optional<Error> {
+    if (operation == DiskOperation::Write && name.starts_with("metadata/")) return Error{ErrorCode::NoSpace, "full"};
+    return std::nullopt;
+  });
+  const Names before = lab.files_on(0, ".export");
+  for (int i = 0; i < 300; ++i) {
+    const std::string path = "/link" + std::to_string(i);
+    REQUIRE(run(lab.world, make_path(*lab.filesystem, path, S_IFLNK | 0777, std::string(4000, 'x'))).ok());
+  }
+  REQUIRE(lab.world.run_until([&] { return !lab.files_on(0, ".part").empty(); }, 10s));
+  SECTION("it is cut short") {
+    lab.put("/meanwhile");
+    // Each piece of the export takes long.
+    for (const Time end = lab.world.now() + kPromised; lab.world.now() < end; lab.world.run_for(10ms)) {
+      lab.cluster.data(0).loop().set_paused(true);
+      lab.world.run_for(400ms);
+      lab.cluster.data(0).loop().set_paused(false);
+    }
+    REQUIRE(lab.files_on(0, ".export") == before);
+  }
+  SECTION("it ends") {
+    lab.keep_putting(5s);
+    CHECK(lab.files_on(0, "").size() == 2);
+    CHECK_FALSE(lab.has_all(before));
+  }
+  CHECK(lab.missing_after_rescue() == Names());
+}
+
+TEST_CASE_METHOD(Lab, "the rescue copy from before a wrong restore stays, and is the way back", "[rescue]") {
+  const std::string checkpoint = *ask("checkpoint.create")->get<std::string>();
+  REQUIRE(cluster.meta().disk().make_directory("checkpoints/" + checkpoint).ok());
+  put("/undone");
+  world.run_for(kPromised);
+  const Names good = all_files(".export");
+  const WallTime before = cluster.meta().loop().wall_now();
+  REQUIRE(ask("checkpoint.restore", {rpc::Value(checkpoint)}).ok());
+  start_anew();
+  put("/after");
+  world.run_for(30s);
+  REQUIRE(has_all(good));
+  SECTION("the newest counts") { CHECK(missing_after_rescue() == Names{"/undone"}); }
+  SECTION("a time chooses") { CHECK(missing_after_rescue(before) == Names{"/after"}); }
+  SECTION("until the restore is accepted") {
+    REQUIRE(ask("checkpoint.accept").ok());
+    world.run_for(5s);
+    CHECK(all_files(".export").size() == 3);
+    CHECK_FALSE(has_all(good));
+  }
+}
+
+TEST_CASE_METHOD(Lab, "neither a blank nor an old metaserver replaces a rescue copy", "[rescue]") {
+  world.run_for(30s);
+  const SimProcess::Backup old = cluster.meta().back_up();
+  REQUIRE(run(world, make_path(*filesystem, "/folder", S_IFDIR | 0755)).ok());
+  world.run_for(kPromised);
+  const Names good = all_files(".export");
+  lose_metadata();
+  protocol::DropRescueRequest drop{.start = {1, 2},
+                                   .copy = std::stoull(files_on(0, ".log").begin()->substr(9), {}, 16)};
+  CHECK(run(world, protocol::call_control(network(), cluster.data_address(0), drop, world.now() + 5s)).code() ==
+        ErrorCode::Stale);
+  world.run_for(10s);
+  const bool is_noticed = GENERATE(true, false);
+  if (!is_noticed) cut_power_of_dataservers();
+  cluster.meta().kill();
+  cluster.meta().put_back(old);
+  cluster.start(cluster.meta());
+  world.run_for(1min);
+  REQUIRE(status().read_only.empty() != is_noticed);
+  if (!is_noticed) CHECK_THAT(status().verdict->findings.back().advice, Contains("changes that this metadata lacks"));
+  CHECK(has_all(good));
+  world.run_for(2min);
+  CHECK(has_all(good) == is_noticed);
+}
+
+TEST_CASE_METHOD(Lab, "no rescue copy has a change that a power cut takes back", "[rescue]") {
+  const std::string log = *files_on(0, ".log").begin();
+  const std::optional<std::string> before = cluster.data(0).disk().content(log);
+  cluster.meta().disk().set_latency(10s, 10s);
+  REQUIRE(run(world, make_path(*filesystem, "/folder", S_IFDIR | 0755)).ok());
+  world.run_for(kPromised);
+  CHECK((cluster.data(0).disk().content(log) == before));
+}
+
+TEST_CASE_METHOD(Lab, "a rescue gets around damage", "[rescue]") {
+  put("/second");
+  world.run_for(kPromised);
+  const std::string log = *files_on(2, ".log").begin();
+  const std::string whole = *cluster.data(2).disk().content(log);
+  rot(0, ".export");
+  rot(1, ".log");
+  SECTION("with another copy") { CHECK(missing_after_rescue() == Names()); }
+  SECTION("behind a torn frame") {
+    cluster.data(2).kill();
+    cluster.data(2).disk().put(log, whole + whole.substr(0, 50));
+    cluster.start_all();
+    keep_putting(8s);
+    CHECK(files_on(2, ".log") == Names{log});
+    CHECK(missing_after_rescue() == Names());
+  }
+  SECTION("with the longest log") {
+    put("/third");
+    world.run_for(kPromised);
+    rot(2, ".log", whole.size() + 20);
+    CHECK(missing_after_rescue() == Names{"/third"});
+  }
+  SECTION("that the scrub has found") {
+    rot(2, ".export");
+    Operator human(cluster);
+    const Names damaged = all_files(".export");
+    for (Slot slot = 0; slot < 3; ++slot) human.scrub(slot);
+    world.run_for(20s);
+    for (const std::string& name : damaged) CHECK_FALSE(has_all({name}));
+    CHECK(missing_after_rescue() == Names());
+  }
+  SECTION("but takes a far older state only on request") {
+    const WallTime then = cluster.meta().loop().wall_now();
+    world.run_for(11min);
+    keep_putting(5s);
+    rot(2, ".log", whole.size() + 20);
+    lose_metadata();
+    REQUIRE(begin_rescue().ok());
+    world.run_for(10s);
+    CHECK_THAT(progress().news, Contains("11 min older"));
+    REQUIRE(begin_rescue(then).ok());
+    start_anew();
+    CHECK(has("/second"));
+  }
+  SECTION("or says that nothing is left") {
+    rot(1, ".export");
+    rot(2, ".export");
+    lose_metadata();
+    REQUIRE(begin_rescue().ok());
+    world.run_for(10s);
+    CHECK(progress().state == "failed");
+    CHECK_THAT(progress().news, Contains("damaged") && Contains("Keep the directories"));
+  }
+}
+
+TEST_CASE_METHOD(Lab, "a rescue waits for all dataservers, over a restart, and takes no old disk's copy", "[rescue]") {
+  const SimProcess::Backup old = cluster.data(0).back_up();
+  keep_putting(5s);
+  lose_metadata();
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  cluster.data(0).put_back(old);
+  cluster.start(cluster.data(0));
+  REQUIRE(begin_rescue().ok());
+  cluster.meta().power_cut();
+  cluster.start(cluster.meta());
+  world.run_for(20s);
+  CHECK_THAT(progress().news, Contains("dataserver 1 at") && Contains("must answer first"));
+  cluster.move_data(2);
+  cluster.start_all();
+  start_anew();
+  CHECK(missing() == Names());
+}
+
+TEST_CASE("no rescue takes the place of a filesystem that has a leader", "[rescue]") {
+  Lab lab(Seats(3), 3);
+  CHECK_THAT(lab.begin_rescue().error().message, Contains("has a filesystem"));
+  lab.cluster.meta().kill();
+  lab.cluster.meta().wipe();
+  lab.cluster.move_meta();
+  lab.cluster.start(lab.cluster.meta());
+  REQUIRE(lab.begin_rescue().ok());
+  lab.world.run_for(15s);
+  CHECK(lab.progress().state == "failed");
+  CHECK_THAT(lab.progress().news, Contains("leads this filesystem"));
+  CHECK_FALSE(lab.cluster.meta().disk().content("rescue"));
+}
+
+TEST_CASE("both of two hosts have a rescue copy, and a drained dataserver keeps none", "[rescue]") {
+  Lab lab(Seats{{0}, {0}, {0}, {0}, {1}});
+  const std::vector<Slot> chosen = lab.status().rescue->dataservers;
+  REQUIRE(chosen.size() == 3);
+  CHECK(chosen.back() == 4);
+  CHECK(lab.all_files(".export").size() == 3);
+  Operator human(lab.cluster);
+  human.drain(chosen.front());
+  REQUIRE(lab.world.run_until([&] { return !human.is_busy(); }, kSettlesWithin));
+  lab.world.run_for(5s);
+  CHECK(lab.files_on(chosen.front(), "") == Names());
+  CHECK(lab.status().rescue->dataservers.size() == 3);
+}
+
+TEST_CASE("a full disk passes its rescue copy on, and the verdict says when none is left", "[rescue]") {
+  const Cluster::Seat seat{0, 64u << 20};
+  Lab lab(Seats(4, seat));
+  const auto fill = [&](Slot slot) {
+    lab.cluster.data(slot).disk().set_capacity(seat.reserve_size());
+    REQUIRE(
+        run(lab.world, make_path(*lab.filesystem, "/" + std::to_string(lab.world.now().count()), S_IFDIR | 0755)).ok());
+    lab.world.run_for(6s);
+  };
+  const auto warning = [&] {
+    const answers::ClusterStatus status = lab.status();
+    for (const answers::Finding& finding : status.verdict->findings)
+      if (finding.about == "rescue") return finding.advice;
+    return std::string();
+  };
+  const Slot first = lab.status().rescue->dataservers.at(0);
+  fill(first);
+  const std::vector<Slot> chosen = lab.status().rescue->dataservers;
+  CHECK(chosen.size() == 3);
+  CHECK(std::ranges::count(chosen, first) == 0);
+  for (const Slot slot : chosen) fill(slot);
+  lab.world.run_for(10min);
+  CHECK_THAT(warning(), Contains("too little space"));
+  for (Slot slot = 0; slot < 4; ++slot) lab.cluster.data(slot).disk().set_capacity(seat.disk_size);
+  lab.world.run_for(10s);
+  CHECK(warning().empty());
+  CHECK(lab.all_files(".export").size() == 3);
+}
+
+TEST_CASE_METHOD(Lab, "the rescue copies of an idle filesystem wake no disk", "[rescue]") {
+  world.run_for(2min);
+  const std::uint64_t index = status().index;
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).disk().record_operations(true);
+  world.run_for(20min);
+  REQUIRE(status().index > index);
+  CHECK(status().rescue->behind_seconds == 0);
+  for (Slot slot = 0; slot < 3; ++slot)
+    CHECK(cluster.data(slot).disk().take_operations() == std::vector<std::string>());
+}
+
+TEST_CASE_METHOD(Lab, "the verdict tells a dataserver that starts, or has another's disk, from a dead one",
+                 "[rescue]") {
+  SECTION("it starts") {
+    cluster.data(1).disk().set_latency(20s, 20s);
+    cluster.data(1).power_cut();
+    cluster.start_all();
+    world.run_for(5s);
+    CHECK(status().verdict->headline == "Dataserver 1 is starting");
+  }
+  SECTION("it has another's disk") {
+    Operator human(cluster);
+    human.add();
+    REQUIRE(world.run_until([&] { return !human.is_busy() && cluster.healthy(); }, kSettlesWithin));
+    cluster.data(3).kill();
+    cluster.data(3).put_back(cluster.data(2).back_up());
+    cluster.start_all();
+    world.run_for(5s);
+    CHECK_THAT(status().verdict->headline, Contains("Dataserver 3 runs with the wrong disk"));
+  }
+}
+
+}  // namespace mendfs::sim::rescue_test
