@@ -82,6 +82,13 @@ groups:
           summary: The trash reaches back less far than was set
           description: Deleted files leave it early while a disk has less than 20 % free. Make space, or add a dataserver.
 
+      - alert: MendfsNoRescueCopy
+        expr: mendfs_metaserver_rescue_behind_seconds >= 600
+        labels: { severity: warning }
+        annotations:
+          summary: No dataserver has a current copy of the metadata
+          description: "`mend status` says why."
+
       - alert: MendfsJobWaits
         expr: mendfs_metaserver_job_waiting_seconds > 3600
         labels: { severity: warning }

@@ -135,6 +135,21 @@ tests:
               summary: The job snapshots has waited for over an hour
               description: "`mend status` says why."
 
+  - interval: 1m
+    input_series:
+      - series: mendfs_metaserver_rescue_behind_seconds
+        values: "0+60x12"
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: MendfsNoRescueCopy
+      - eval_time: 11m
+        alertname: MendfsNoRescueCopy
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: No dataserver has a current copy of the metadata
+              description: "`mend status` says why."
+
   # The leader changes after two minutes, and one scrape finds none.
   - interval: 1m
     input_series:
