@@ -7,6 +7,7 @@
 
 #include "cli/command_line.h"
 #include "env/posix/network/byte_server.h"
+#include "env/posix/network/proxied_network.h"
 #include "env/posix/network/tls_network.h"
 #include "env/posix/posix_world.h"
 #include "env/posix/sockets/time_client.h"
@@ -85,6 +86,9 @@ int main(int argc, char** argv) {
     tls = std::move(*made);
     options.gateway.tls = tls.get();
   }
+  auto proxied = make_proxied_network(byte_network, options.trusted_proxies);
+  if (!proxied.ok()) return cli::report("gateway", proxied.error());
+  options.gateway.proxied = proxied->get();
   gateway::Gateway gateway((*world)->env(), byte_network, (*world)->threads(), std::move(options.gateway));
   Scope scope;
   bool stopping = false;

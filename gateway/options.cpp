@@ -5,7 +5,6 @@
 #include <pwd.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <fstream>
 #include <optional>
 #include <utility>
@@ -94,11 +93,7 @@ Result<void> take(const Words& words, GatewayOptions& options) {
   options.client.root_gid = options.user.gid;
   options.client.keep_pages = true;
   MENDFS_TRY(options.clock.time_servers, time_servers(words.time_servers));
-  for (std::size_t begin = 0; begin < words.folder.size();) {
-    const std::size_t end = std::min(words.folder.find('/', begin), words.folder.size());
-    if (end > begin) options.folder.push_back(words.folder.substr(begin, end - begin));
-    begin = end + 1;
-  }
+  options.folder = protocol::split_path(words.folder);
   for (const std::string& name : options.folder) MENDFS_TRY_VOID(check_name(name));
   if (options.text_ports.size() == 1)
     return Error{ErrorCode::InvalidArgument, "--text-ports names the master's port, and then one for each dataserver"};
@@ -112,6 +107,30 @@ Result<void> take(const Words& words, GatewayOptions& options) {
   if (!options.text_ports.empty())
     return Error{ErrorCode::InvalidArgument,
                  "the text protocol knows no password: leave --text-ports away, or say --no-password"};
+  return {};
+}
+
+/// The URL that was given, or else the most likely one.
+Result<std::string> url_of_port(std::string given, std::uint16_t port, const Options& options) {
+  if (!given.empty()) {
+    while (given.ends_with('/')) given.pop_back();
+    if (!split_target(given).authority.value_or("").empty() && protocol::is_made_of(given, ":/.-_~%[]")) return given;
+    return Error{ErrorCode::InvalidArgument, "--url and --s3-url take a URL such as https://files.example.org"};
+  }
+  if (port == 0) return given;
+  Address address{options.gateway.address.host, port};
+  if (const std::vector<std::string>& names = options.gateway.guard.own_names; !names.empty()) {
+    address.host = names.front();
+  } else if (address.host == "0.0.0.0" || address.host == "::") {
+    address.host = host_name();
+  }
+  return (options.tls_certificate_file.empty() ? "http://" : "https://") + to_string(address);
+}
+
+Result<void> take_urls(Options& options) {
+  GatewayOptions& gateway = options.gateway;
+  MENDFS_TRY(gateway.url, url_of_port(gateway.url, gateway.address.port, options));
+  MENDFS_TRY(gateway.s3_url, url_of_port(gateway.s3_url, gateway.s3_port, options));
   return {};
 }
 
@@ -135,6 +154,17 @@ void add_access_options(CLI::App& app, Words& words, Options& options) {
       app.add_option("--tls-key", options.tls_key_file, "The private key of that certificate (PEM)")->type_name("FILE");
   certificate->needs(key);
   key->needs(certificate);
+  app.add_option("--trusted-proxy", options.trusted_proxies,
+                 "A proxy that does the TLS, so keys are taken from it over plain HTTP; can be repeated")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->type_name("ADDRESS[/BITS]")
+      ->excludes(certificate);
+  app.add_option(
+         "--url", options.gateway.url,
+         "Under which people reach the gateway, for the links of mend share (default: by --host-name or --listen)")
+      ->type_name("URL");
+  app.add_option("--s3-url", options.gateway.s3_url, "The same for its port of S3")->type_name("URL");
   app.add_option("--host-name", options.gateway.guard.own_names,
                  "A name by which clients may call the gateway. For S3, BUCKET.NAME is then that bucket")
       ->allow_extra_args(false);
@@ -173,6 +203,7 @@ std::variant<Options, int> parse_options(int argc, const char* const* argv) {
       ->type_name("PORT,...");
   if (const std::optional<int> exit_code = line.parse(argc, argv)) return *exit_code;
   if (const Result<void> taken = take(words, options.gateway); !taken) return cli::report("gateway", taken.error());
+  if (const Result<void> taken = take_urls(options); !taken) return cli::report("gateway", taken.error());
   options.log_level = line.log_level();
   options.log_file = line.log_file();
   options.key_file = line.key_file();

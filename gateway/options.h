@@ -2,6 +2,7 @@
 
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "base/logger.h"
 #include "gateway/service/gateway.h"
@@ -15,6 +16,7 @@ struct Options {
   std::string key_file;
   std::string tls_certificate_file;  // empty: no TLS
   std::string tls_key_file;
+  std::vector<std::string> trusted_proxies;
   bool is_for_everybody = false;  // --no-password: also for those who may not read the key
 };
 

@@ -50,12 +50,7 @@ double number_in_query(const Request& request, std::string_view name) {
 /// What the user of the gateway may not see stays unnamed.
 Task<std::string> visible(Tree* tree, std::string path) {
   if (path.empty()) co_return path;
-  Path names;
-  for (std::size_t begin = 1; begin < path.size();) {
-    const std::size_t end = std::min(path.find('/', begin), path.size());
-    names.push_back(path.substr(begin, end - begin));
-    begin = end + 1;
-  }
+  Path names = protocol::split_path(path);
   const Result<protocol::Attributes> found = co_await tree->find(std::move(names));
   co_return found.ok() ? path : std::string();
 }
@@ -308,7 +303,9 @@ Answer damage(Exchange& exchange, Backend* backend, Home& home) {
 }
 
 Answer tell_caller(const Caller* caller) {
-  const Json answer = {{"name", caller->account ? Json(caller->account->name) : Json()}, {"admin", caller->is_admin()}};
+  const Json answer = {{"name", caller->account ? Json(caller->account->name) : Json()},
+                       {"admin", caller->is_admin()},
+                       {"read_only", caller->account && caller->account->grant.is_read_only}};
   co_return json_reply(answer);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/error.h"
 #include "env/task.h"
+#include "gateway/files/grant.h"
 #include "gateway/files/rights.h"
 #include "gateway/files/tree.h"
 
@@ -18,6 +19,13 @@ struct Account {
   User user;
   Path home;
   bool is_admin = false;
+  Grant grant;
+};
+
+/// A bucket, or a folder or a file in one, that everybody may read.
+struct PublicPart {
+  Account visitor;  // it has no keys, and is granted just that path
+  bool is_folder = false;
 };
 
 class Accounts {
@@ -26,6 +34,7 @@ class Accounts {
   /// Fails with NotFound if nobody has this key.
   virtual Task<Result<Account>> find(std::string access_key) = 0;
   virtual Task<Result<std::vector<Account>>> all() = 0;
+  virtual Task<std::vector<PublicPart>> public_parts(std::string bucket) = 0;
 };
 
 }  // namespace mendfs::gateway

@@ -48,7 +48,7 @@ Result<void> check_new_depth(std::size_t name_count) {
 bool is_same_account(const Account& one, const Account& other) {
   const auto members = [](const Account& account) {
     return std::tie(account.name, account.secret_key, account.user.uid, account.user.groups, account.home,
-                    account.is_admin);
+                    account.is_admin, account.grant);
   };
   return members(one) == members(other);
 }
@@ -72,6 +72,11 @@ Tree::Tree(Tree& other, const Account& account) : Tree(other, account.user, acco
   account_ = std::make_shared<Account>(account);
 }
 
+const Grant& Tree::grant() const {
+  static const Grant kEverything;
+  return account_ ? account_->grant : kEverything;
+}
+
 Task<Result<bool>> Tree::is_current(const Account* account) {
   MENDFS_ASSERT(shared_->accounts != nullptr);
   const Result<Account> now = co_await shared_->accounts->find(account->access_key);
@@ -82,6 +87,7 @@ Task<Result<bool>> Tree::is_current(const Account* account) {
 
 Task<Result<void>> Tree::check_account() {
   if (!account_) co_return Result<void>{};
+  MENDFS_CO_TRY_VOID(grant().check_changes());
   MENDFS_CO_TRY(const bool is_unchanged, co_await is_current(account_.get()));
   if (!is_unchanged) co_return Error{ErrorCode::AccessDenied, "your key has ended while the request was under way"};
   co_return Result<void>{};
@@ -102,22 +108,29 @@ Task<Result<void>> Tree::check(protocol::Attributes inode, unsigned wanted) {
 }
 
 Task<Result<Tree::Reached>> Tree::walk(const Path* path) {
+  if (!grant().shows(*path)) co_return grant().check_covers(*path).error();
   Reached reached;
+  std::size_t depth = 0;
   MENDFS_CO_TRY(reached.last, co_await in_time(filesystem_.get_attributes(kRootInode)));
   for (const std::string& name : home_) {
     Result<protocol::Attributes> next = co_await in_time(filesystem_.lookup(reached.last.inode, name));
     if (next.code() == ErrorCode::NotFound || (next && !S_ISDIR(next->mode)))
       co_return Error{ErrorCode::NotFound, "the home folder is missing"};
     MENDFS_CO_TRY(reached.last, std::move(next));
+    MENDFS_CO_TRY_VOID(grant().check_anchor(++depth, reached.last.inode));
   }
   for (; reached.count < path->size(); ++reached.count) {
     if (S_ISLNK(reached.last.mode)) co_return check_is_file(reached.last).error();
     if (!S_ISDIR(reached.last.mode)) break;
-    MENDFS_CO_TRY_VOID(co_await check(reached.last, kMaySearch));
+    // As with a home, the modes of the folders above a share do not count.
+    const bool is_above_share =
+        grant().is_visitor && !grant().within.empty() && reached.count < grant().within.front().size();
+    if (!is_above_share) MENDFS_CO_TRY_VOID(co_await check(reached.last, kMaySearch));
     Result<protocol::Attributes> next =
         co_await in_time(filesystem_.lookup(reached.last.inode, (*path)[reached.count]));
     if (next.code() == ErrorCode::NotFound) break;
     MENDFS_CO_TRY(reached.last, std::move(next));
+    MENDFS_CO_TRY_VOID(grant().check_anchor(++depth, reached.last.inode));
   }
   co_return reached;
 }
@@ -130,10 +143,23 @@ Task<Result<protocol::Attributes>> Tree::find(Path path) {
 }
 
 Task<Result<protocol::ReadDirectoryReply>> Tree::list(Path path, std::uint64_t cookie, std::uint32_t count_max) {
-  MENDFS_CO_TRY(const protocol::Attributes directory, co_await find(std::move(path)));
+  MENDFS_CO_TRY(const protocol::Attributes directory, co_await find(path));
   if (!S_ISDIR(directory.mode)) co_return Error{ErrorCode::NotDirectory, "this is no folder"};
   MENDFS_CO_TRY_VOID(co_await check(directory, kMayRead | kMaySearch));
-  co_return co_await in_time(filesystem_.read_directory(directory.inode, cookie, count_max));
+  path.emplace_back();
+  // Callers take an empty page for the end.
+  while (true) {
+    MENDFS_CO_TRY(protocol::ReadDirectoryReply page,
+                  co_await in_time(filesystem_.read_directory(directory.inode, cookie, count_max)));
+    if (grant().shows_all() || page.entries.empty()) co_return page;
+    cookie = page.entries.back().cookie;
+    std::erase_if(page.entries, [&](const protocol::Dentry& entry) {
+      path.back() = entry.name;
+      return !grant().shows(path);
+    });
+    if (page.end || !page.entries.empty()) co_return page;
+    co_await turn_for_long(loop_);
+  }
 }
 
 Task<Result<protocol::Attributes>> Tree::find_open_directory(Path path) {
@@ -145,6 +171,7 @@ Task<Result<protocol::Attributes>> Tree::find_open_directory(Path path) {
 
 Task<Result<Tree::Place>> Tree::find_changeable(Path path) {
   if (path.empty()) co_return Error{ErrorCode::NotPermitted, "the root folder stays as it is"};
+  MENDFS_CO_TRY_VOID(grant().check_covers(path));
   Place place;
   place.name = std::move(path.back());
   path.pop_back();
@@ -326,6 +353,7 @@ OpenFile Tree::take_opened(client::Opened opened) {
 }
 
 Task<Result<OpenFile>> Tree::open(Path path) {
+  MENDFS_CO_TRY_VOID(grant().check_covers(path));
   for (int attempt = 1;; ++attempt) {
     MENDFS_CO_TRY(const protocol::Attributes found, co_await find(path));
     MENDFS_CO_TRY_VOID(check_is_file(found));
@@ -336,6 +364,8 @@ Task<Result<OpenFile>> Tree::open(Path path) {
 }
 
 Task<Result<protocol::FolderReply>> Tree::ask(Path path, protocol::FolderRequest request) {
+  MENDFS_CO_TRY_VOID(grant().check_covers(path));
+  if (grant().is_visitor) co_return Error{ErrorCode::AccessDenied, "only the present files are shared"};
   MENDFS_CO_TRY(const protocol::Attributes top, co_await find(Path()));
   request.top = top.inode;
   request.path = to_string(path);

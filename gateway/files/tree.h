@@ -18,6 +18,7 @@
 #include "env/task.h"
 #include "gateway/files/condition.h"
 #include "gateway/files/fetches.h"
+#include "gateway/files/grant.h"
 #include "gateway/files/kept_pieces.h"
 #include "gateway/files/name_locks.h"
 #include "gateway/files/patience.h"
@@ -86,14 +87,14 @@ class Tree {
         user_(std::move(user)),
         home_(std::move(home)),
         shared_(other.shared_) {}
-  /// The same for an account. Each change fails with AccessDenied once the account is removed, or has other keys or
-  /// rights.
+  /// The same for an account, within its Grant. Each change fails with AccessDenied once the account is removed, or has
+  /// other keys or rights.
   Tree(Tree& other, const Account& account);
   /// Says where accounts are looked up again, for all trees that are made from this one. `accounts` outlives them.
   void follow(Accounts& accounts) { shared_->accounts = &accounts; }
   /// Returns whether an account is still as it was when it was found.
   Task<Result<bool>> is_current(const Account* account);
-  /// Fails with AccessDenied if the tree's account is not. check() includes this for kMayWrite.
+  /// Fails with AccessDenied if the tree's account is not, or is read-only. check() includes this for kMayWrite.
   Task<Result<void>> check_account();
   const std::shared_ptr<const Account>& account() const { return account_; }
   /// The same user and home, for tidying up after a request whose account may be gone.
@@ -176,6 +177,7 @@ class Tree {
     std::size_t count = 0;  // of its names
     protocol::Attributes last;
   };
+  const Grant& grant() const;
   Task<Result<Reached>> walk(const Path* path);
 
   struct Piece {

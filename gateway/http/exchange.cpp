@@ -214,6 +214,7 @@ Task<Result<std::size_t>> Exchange::read_chunked(Buffer room) {
 void Exchange::make_head(unsigned status, std::vector<Field> fields) {
   MENDFS_ASSERT(!has_begun());
   keeps_alive_ = keeps_alive_ && !is_broken_ && can_skip_body();
+  fields.insert(fields.end(), added_.begin(), added_.end());
   fields.push_back({"Date", write_date(second_of(loop_.wall_now()))});
   if (!keeps_alive_ || is_http_1_0_) fields.push_back({"Connection", keeps_alive_ ? "keep-alive" : "close"});
   head_ = write_head(status, fields);

@@ -71,6 +71,8 @@ class Exchange final : public ByteSource {
   Task<Result<std::size_t>> read(Buffer room) override;
   std::uint64_t size_min() const override { return body_left_; }
 
+  /// Whichever answer is given has this field too.
+  void add_to_answer(Field field) { added_.push_back(std::move(field)); }
   /// The whole answer.
   Task<Result<void>> answer(Reply reply);
   /// The same with all that `body` has; nobody needs to know how much that is. If it fails before the answer has begun,
@@ -113,6 +115,7 @@ class Exchange final : public ByteSource {
   Received& received_;
   std::unique_ptr<Syntax> syntax_;  // Beast's headers take seconds to compile
   Request request_;
+  std::vector<Field> added_;
   Watcher* watcher_ = nullptr;
   Check check_sender_;
   std::uint64_t body_left_ = 0;  // if its size is known

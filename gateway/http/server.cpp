@@ -1,5 +1,6 @@
 #include "gateway/http/server.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -9,6 +10,19 @@ namespace mendfs::gateway {
 namespace {
 
 constexpr Duration kRefusalWaitMax = std::chrono::seconds(5);
+
+/// Of a link's token only the ID is logged, even if the link is mistyped or has come to the wrong port.
+std::string path_for_log(const Request& request) {
+  constexpr std::string_view kBeforeToken = "/share/";
+  constexpr std::size_t kShownSize = 8;
+  std::string path = request.path;
+  for (std::size_t at = path.find(kBeforeToken); at != std::string::npos; at = path.find(kBeforeToken, at + 1)) {
+    const std::size_t begin = std::min(path.find_first_not_of('/', at + kBeforeToken.size()), path.size());
+    const std::size_t size = std::min(path.find('/', begin), path.size()) - begin;
+    if (size > kShownSize) path.replace(begin + kShownSize, size - kShownSize, "...");
+  }
+  return path;
+}
 
 class Counted {
  public:
@@ -63,7 +77,7 @@ Task<bool> HttpServer::serve_one(ByteStream* stream, Received* received) {
   if (refusal) (void)co_await exchange.answer(handler_.reply_to(*refusal));
   ++answer_counts_[exchange.status()];
   // The path is as it came: encoded, so it cannot look like a line of the log.
-  log_.debug("answered method={} path={} status={}", exchange.request().method, exchange.request().path,
+  log_.debug("answered method={} path={} status={}", exchange.request().method, path_for_log(exchange.request()),
              exchange.status());
   co_return co_await exchange.finish();
 }
@@ -73,8 +87,8 @@ Task<std::optional<Refusal>> HttpServer::hand_over(Exchange* exchange) {
   try {
     co_await handler_.serve(*exchange);
   } catch (const std::exception& exception) {
-    log_.error("a request failed method={} path={} reason=\"{}\"", exchange->request().method, exchange->request().path,
-               error_from_exception(exception).message);
+    log_.error("a request failed method={} path={} reason=\"{}\"", exchange->request().method,
+               path_for_log(exchange->request()), error_from_exception(exception).message);
   }
   if (exchange->has_begun()) co_return std::nullopt;
   co_return Refusal{500, "This request met a bug of mendfs. Please report it, with the gateway's log."};

@@ -13,6 +13,7 @@
 #include "gateway/dashboard/dashboard_routes.h"
 #include "gateway/dav/routes.h"
 #include "gateway/service/folder_routes.h"
+#include "gateway/service/link_routes.h"
 #include "gateway/service/tree_routes.h"
 #include "gateway/site/metrics.h"
 #include "gateway/site/replies.h"
@@ -65,7 +66,9 @@ Gateway::Gateway(Env env, ByteNetwork& byte_network, Threads& threads, GatewayOp
       uploads_(tree_, threads, draft_mark(options_.client.client_name)),
       files_(tree_, uploads_, threads, options_.folder),
       cluster_(env.loop, env.network, options_.client.metaservers),
-      accounts_(env.loop, [this](std::string edition) { return cluster_.users(std::move(edition)); }),
+      accounts_(
+          env.loop,
+          [this](std::string edition) { return cluster_.users(std::move(edition), options_.url, options_.s3_url); }),
       history_(env.loop, cluster_),
       clock_(env.loop, env.log, options_.clock),
       backend_{tree_, uploads_, files_, cluster_, threads, options_.node_ports},
@@ -95,6 +98,11 @@ client::Hooks Gateway::core_hooks() {
   return hooks;
 }
 
+ByteNetwork& Gateway::http_network() {
+  if (options_.tls != nullptr) return *options_.tls;
+  return options_.proxied != nullptr ? *options_.proxied : byte_network_;
+}
+
 void Gateway::add_site(std::uint16_t port, const std::function<void(Routes&)>& fill) {
   sites_.push_back({port, std::make_unique<Site>(env_.loop, env_.log, guard_, load_, options_.user.uid)});
   fill(sites_.back().site->routes());
@@ -115,6 +123,7 @@ void Gateway::add_main_site() {
     add_tree_routes(routes, tree_, uploads_);
     add_folder_routes(routes, tree_, uploads_);
     dav::add_routes(routes, tree_, uploads_);
+    add_link_routes(routes, tree_, uploads_);
     add_coordinator_routes(routes, backend_);
     add_key_routes(routes, backend_);
     add_chunk_routes(routes, backend_);
@@ -152,8 +161,8 @@ Result<void> Gateway::listen_for_text() {
 
 Task<Result<void>> Gateway::load_accounts() {
   MENDFS_CO_TRY_VOID(co_await accounts_.load());
-  const bool users_exist = co_await accounts_.exist();
-  if (users_exist || options_.guard.anonymous != GuardOptions::Anonymous::Never) co_return Result<void>{};
+  if (accounts_.has_ever_had_any() || options_.guard.anonymous != GuardOptions::Anonymous::Never)
+    co_return Result<void>{};
   co_return Error{ErrorCode::InvalidArgument, "--listen " + options_.address.host +
                                                   " lets other machines in: add a user (mend user add), set "
                                                   "--password-file, or say --no-password to give them all files"};

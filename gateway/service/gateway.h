@@ -34,10 +34,13 @@ struct GatewayOptions {
   User user;  // with whose rights is done what comes without an account
   GuardOptions guard;
   ByteNetwork* tls = nullptr;             // for all ports of HTTP, instead of the plain network; outlives the gateway
+  ByteNetwork* proxied = nullptr;         // the same without TLS
   Path folder;                            // of the files that have IDs
   std::vector<std::uint16_t> node_ports;  // the k-th stands for the k-th dataserver
   std::vector<std::uint16_t> text_ports;  // of the master, then one for each dataserver; empty: none
   std::uint16_t s3_port = 0;              // 0: none
+  std::string url;                        // under which people reach the main port
+  std::string s3_url;
   ClockOptions clock;
   bool has_lab = false;  // the dashboard may damage blocks
 };
@@ -55,7 +58,7 @@ class Gateway {
  private:
   void add_site(std::uint16_t port, const std::function<void(Routes&)>& fill);
   void add_main_site();
-  ByteNetwork& http_network() { return options_.tls != nullptr ? *options_.tls : byte_network_; }
+  ByteNetwork& http_network();
   Task<Result<void>> load_accounts();
   Result<void> listen_for_text();
   client::Options core_options();

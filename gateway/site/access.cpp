@@ -82,7 +82,8 @@ Admission ask_to_log_in(const std::string& sentence) {
 Admission ask_for_account(const Request& request) {
   if (request.is_private())
     return ask_to_log_in("This needs an account: its access key as the name, and its right secret as the password.");
-  return turned_down(error_reply(403, "From other machines, accounts need TLS: see --tls-cert of the gateway."));
+  return turned_down(
+      error_reply(403, "From other machines, accounts need TLS: see --tls-cert and --trusted-proxy of the gateway."));
 }
 
 }  // namespace
@@ -211,8 +212,24 @@ Task<Admission> Guard::identify(Exchange* exchange) {
                                     "them accounts (mend user add), or start the gateway with --password-file."));
 }
 
+/// The token alone decides. No foreign site can make a browser send it without knowing it, so any Host will do.
+Task<Admission> Guard::admit_visitor(Exchange* exchange) {
+  exchange->add_to_answer({"Referrer-Policy", "no-referrer"});
+  exchange->add_to_answer({"X-Robots-Tag", "noindex"});
+  const std::string rest = exchange->request().path.substr(protocol::kLinkPrefix.size());
+  std::optional<KnownAccounts::Link> link = co_await accounts_.find_link(rest.substr(0, rest.find('/')));
+  if (!link) co_return turned_down(error_reply(404, "There is no such link. It may have expired, or been revoked."));
+  if (link->state == protocol::ShareState::Expired) co_return turned_down(error_reply(410, "This link has expired."));
+  if (link->state == protocol::ShareState::Paused)
+    co_return turned_down(error_reply(403, "This link is paused. Whoever has made it can resume it."));
+  Admission admission;
+  admission.caller.account = std::move(link->visitor);
+  co_return admission;
+}
+
 Task<Admission> Guard::admit(Exchange* exchange) {
   const Request& request = exchange->request();
+  if (request.path.starts_with(protocol::kLinkPrefix)) co_return co_await admit_visitor(exchange);
   if (const std::optional<std::string> sentence = foreign_site(request, options_.own_names))
     co_return turned_down(error_reply(403, *sentence));
   if (request.path == "/health" && is_for_guests(request)) co_return Admission();

@@ -83,6 +83,7 @@ class Guard {
 
  private:
   Task<Admission> identify(Exchange* exchange);
+  Task<Admission> admit_visitor(Exchange* exchange);
   bool needs_account(bool users_exist) const;
 
   KnownAccounts& accounts_;

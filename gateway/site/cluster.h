@@ -35,8 +35,8 @@ class Cluster {
 
   /// The one that leads.
   const Address& metaserver() const { return metaservers_.leader(); }
-  /// For KnownAccounts.
-  Task<Result<protocol::UserTable>> users(std::string known_edition);
+  /// For KnownAccounts. The URLs are this gateway's, for `mend share`.
+  Task<Result<protocol::UserTable>> users(std::string known_edition, std::string url, std::string s3_url);
   Task<Result<answers::StatusReport>> status();
 
   /// The addresses of the dataservers, by slot. One that has left may leave a gap with port 0.

@@ -1,6 +1,5 @@
 #include "gateway/site/known_accounts.h"
 
-#include <algorithm>
 #include <chrono>
 
 namespace mendfs::gateway {
@@ -10,25 +9,36 @@ constexpr Duration kUsersAskAgainAfter = std::chrono::milliseconds(200);
 constexpr Duration kUsersLoadMax = std::chrono::seconds(10);
 /// A request waits this long for a metaserver that hangs.
 constexpr Duration kUsersWaitMax = std::chrono::seconds(2);
-/// An idle gateway asks too, so that its table is recent if the metaserver goes away.
-constexpr Duration kUsersAskIdleEvery = std::chrono::seconds(5);
-/// The table has this edition until an entry of the log changes the users.
-constexpr std::string_view kEditionBeforeUsers = "0-0";
+
+User user_with(std::uint32_t uid, const std::vector<std::uint32_t>& groups) {
+  return {uid, groups.empty() ? protocol::kNobody : groups.front(), groups};
+}
 
 Account account_of(const protocol::UserRecord& record) {
   Account account;
   account.name = record.name;
   account.access_key = record.access_key;
   account.secret_key = record.secret_key;
-  account.user.uid = record.uid;
-  account.user.gid = record.groups.empty() ? protocol::kNobody : record.groups.front();
-  account.user.groups = record.groups;
+  account.user = user_with(record.uid, record.groups);
   account.is_admin = record.is_admin;
-  for (std::size_t begin = 1; begin < record.home.size();) {
-    const std::size_t end = std::min(record.home.find('/', begin), record.home.size());
-    account.home.push_back(record.home.substr(begin, end - begin));
-    begin = end + 1;
-  }
+  account.home = protocol::split_path(record.home);
+  account.grant.is_read_only = record.is_read_only;
+  for (const std::string& bucket : record.buckets) account.grant.within.emplace_back(1, bucket);
+  return account;
+}
+
+Account visitor_of(const protocol::ShareRecord& share) {
+  Account account;
+  account.name = "share:" + share.id;
+  account.user = user_with(share.uid, share.groups);
+  account.home = share.anchor_names();
+  if (!share.bucket().empty()) account.home.pop_back();
+  const Path path = protocol::split_path(share.path);
+  Grant& grant = account.grant;
+  if (path != account.home) grant.within.emplace_back(path.begin() + std::ssize(account.home), path.end());
+  grant.is_read_only = grant.is_visitor = true;
+  grant.anchor_depth = share.anchor_depth;
+  grant.anchor = share.anchor;
   return account;
 }
 
@@ -40,7 +50,14 @@ Task<Result<void>> KnownAccounts::fetch() {
   if (table.users) {
     by_key_.clear();
     for (const protocol::UserRecord& record : *table.users) by_key_.emplace(record.access_key, account_of(record));
+    links_.clear();
+    public_.clear();
+    for (const protocol::ShareRecord& share : table.shares) {
+      if (!share.is_public()) links_.emplace(share.token_hash, share);
+      if (!share.bucket().empty()) public_.emplace(share.bucket(), share);
+    }
   }
+  clock_ = table.clock;
   edition_ = table.edition;
   asked_at_ = asked_at;
   co_return Result<void>{};
@@ -72,7 +89,7 @@ Task<void> KnownAccounts::fetch_until_told() {
 
 Task<void> KnownAccounts::keep_recent() {
   while (true) {
-    co_await sleep_for(loop_, kUsersAskIdleEvery);
+    co_await sleep_for(loop_, protocol::kUserTableAskEvery);
     co_await catch_up();
   }
 }
@@ -108,7 +125,31 @@ Task<Result<std::vector<Account>>> KnownAccounts::all() {
 
 Task<bool> KnownAccounts::exist() {
   co_await catch_up();
-  co_return edition_ != kEditionBeforeUsers;
+  co_return !edition_.starts_with(protocol::UserTable::kFirstEdition);
+}
+
+/// This machine's wall clock has no say, so all gateways agree.
+protocol::ShareState KnownAccounts::state_of(const protocol::ShareRecord& share) const {
+  protocol::ShareClock now = clock_;
+  now.wall += Duration(loop_.now() - asked_at_).count();
+  return share.state(now);
+}
+
+Task<std::vector<PublicPart>> KnownAccounts::public_parts(std::string bucket) {
+  co_await catch_up();
+  std::vector<PublicPart> parts;
+  for (auto one = public_.lower_bound(bucket); one != public_.end() && one->first == bucket; ++one)
+    if (state_of(one->second) == protocol::ShareState::Active)
+      parts.push_back({visitor_of(one->second), one->second.is_folder});
+  co_return parts;
+}
+
+Task<std::optional<KnownAccounts::Link>> KnownAccounts::find_link(std::string token) {
+  co_await catch_up();
+  std::optional<Link> link;
+  if (const auto found = links_.find(protocol::hash_of_token(token)); found != links_.end())
+    link = Link{visitor_of(found->second), state_of(found->second)};
+  co_return link;
 }
 
 }  // namespace mendfs::gateway

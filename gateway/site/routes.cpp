@@ -56,11 +56,19 @@ void Routes::add_for_users(std::string method, std::string_view pattern, UserAct
   routes_.push_back({std::move(method), *names_in(pattern), std::move(action)});
 }
 
+void Routes::add_for_visitors(std::string method, std::string_view pattern, UserAction action) {
+  routes_.push_back({std::move(method), *names_in(pattern), std::move(action), true});
+}
+
 Answer Routes::begin(Exchange& exchange, const Caller& caller) const {
   const Request& request = exchange.request();
   const std::string method = request.method == "HEAD" ? "GET" : request.method;
+  if (caller.account && !only_reads(method))
+    if (const Result<void> may_change = caller.account->grant.check_changes(); !may_change)
+      return answer_with(error_reply(may_change.error()));
   std::string allowed;
   for (const Route& route : routes_) {
+    if (route.is_for_visitors != caller.is_visitor()) continue;
     Result<std::optional<Arguments>> arguments = match(route.pattern, request.path);
     if (!arguments) return answer_with(error_reply(arguments.error()));
     if (!*arguments) continue;

@@ -24,6 +24,7 @@ using Action = std::function<Answer(Exchange&, Arguments)>;
 struct Caller {
   std::optional<Account> account;  // none: it acts as the gateway's own user
   bool is_admin() const { return !account || account->is_admin; }
+  bool is_visitor() const { return account && account->grant.is_visitor; }
 };
 /// The caller lives until the answer is given.
 using UserAction = std::function<Answer(Exchange&, const Caller&, Arguments)>;
@@ -32,10 +33,13 @@ class Routes {
  public:
   /// `pattern`: "/files/*", "/fs/**". A GET also answers HEAD. For administrators: others get 403.
   void add(std::string method, std::string_view pattern, Action action);
-  /// The same for all who are let in.
+  /// The same for all who are let in, but those who come by a link.
   void add_for_users(std::string method, std::string_view pattern, UserAction action);
+  /// The same for just those.
+  void add_for_visitors(std::string method, std::string_view pattern, UserAction action);
 
   /// Answers the request: also 404 where nothing is, and 405 where other methods would do.
+  /// A read-only caller reaches only the routes of methods that read.
   Task<void> serve(Exchange& exchange, Caller caller) const;
 
  private:
@@ -43,6 +47,7 @@ class Routes {
     std::string method;
     std::vector<std::string> pattern;
     UserAction action;
+    bool is_for_visitors = false;
   };
   Answer begin(Exchange& exchange, const Caller& caller) const;
 

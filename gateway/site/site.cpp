@@ -11,7 +11,9 @@ namespace {
 
 Task<Result<void>> check_still_admin(Guard* guard, Exchange* exchange) {
   const Admission now = co_await guard->admit(exchange);
-  if (!now.refusal && now.caller.is_admin()) co_return Result<void>{};
+  const bool is_read_only = now.caller.account && now.caller.account->grant.is_read_only;
+  if (!now.refusal && now.caller.is_admin() && (!is_read_only || only_reads(exchange->request().method)))
+    co_return Result<void>{};
   co_return Error{ErrorCode::AccessDenied, "your key has ended while the request was under way"};
 }
 

@@ -36,6 +36,7 @@ void add_checkpoint_file(CLI::App& group, Choice& choice);  // export, verify
 void add_checkpoint_accept(CLI::App& group, Choice& choice);
 void add_upgrade(CLI::App& app, Choice& choice);
 void add_user(CLI::App& app, Choice& choice);
+void add_share(CLI::App& app, Choice& choice);
 
 inline void add_commands(CLI::App& app, Choice& choice) {
   app.require_subcommand(1);
@@ -75,6 +76,7 @@ inline void add_commands(CLI::App& app, Choice& choice) {
   add_checkpoint(app, choice);
   add_upgrade(app, choice);
   add_user(app, choice);
+  add_share(app, choice);
   CLI::App& key = *app.add_subcommand("key", "The key that all hosts of a filesystem share");
   key.require_subcommand(1);
   add_key_new(key, choice);

@@ -1,16 +1,17 @@
 // `mend user`: the people who use the gateways.
-#include <fmt/core.h>
-#include <sys/random.h>
+#include <fmt/format.h>
 
-#include <array>
-#include <cerrno>
+#include <iostream>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "answers/files.h"
 #include "answers/users.h"
+#include "base/text.h"
 #include "mend/base/answer.h"
 #include "mend/base/commands.h"
+#include "mend/cluster/random_signs.h"
 #include "protocol/meta/users.h"
 
 namespace mendfs::mend {
@@ -21,25 +22,33 @@ struct UserOptions {
   std::string home;
   std::uint32_t uid = 0;
   std::vector<std::uint32_t> groups;
+  std::vector<std::string> buckets;
+  std::optional<std::string> access_key;
+  std::optional<std::string> secret_key;
   bool is_admin = false;
+  bool is_read_only = false;
   bool as_json = false;
 };
 
-/// The keys are as long as those of Amazon, which some clients expect. The secret has 200 bits.
 struct UserKeys {
   std::string access_key;
   std::string secret_key;
 };
 
-Result<UserKeys> new_user_keys() {
-  constexpr std::string_view kSigns = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-  constexpr std::size_t kAccessKeySize = 20;
-  std::array<unsigned char, kAccessKeySize + 40> bytes{};
-  if (::getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size()))
-    return error_from_errno(errno, "no random numbers");
-  std::string both;
-  for (const unsigned char byte : bytes) both.push_back(kSigns[byte % kSigns.size()]);
-  return UserKeys{both.substr(0, kAccessKeySize), both.substr(kAccessKeySize)};
+std::string secret_from_input() {
+  constexpr std::string_view kBom = "\xEF\xBB\xBF";
+  std::string line;
+  std::getline(std::cin, line);
+  if (line.starts_with(kBom)) line.erase(0, kBom.size());
+  return std::string(trimmed(std::string_view(line).substr(0, line.find('\r'))));
+}
+
+/// Those that are not chosen are as long as Amazon's, which some clients expect.
+Result<UserKeys> new_user_keys(const UserOptions& options) {
+  MENDFS_TRY(const std::string access_key, random_signs(20));
+  MENDFS_TRY(const std::string secret_key, random_signs(40));
+  return UserKeys{options.access_key.value_or(access_key),
+                  options.secret_key == "-" ? secret_from_input() : options.secret_key.value_or(secret_key)};
 }
 
 nlohmann::ordered_json json_of_user(const answers::User& user) { return rpc::to_json(rpc::to_value(user)); }
@@ -47,13 +56,16 @@ nlohmann::ordered_json json_of_user(const answers::User& user) { return rpc::to_
 std::string line_of_user(const answers::User& user) {
   std::string groups;
   for (const std::uint64_t group : user.groups) groups += fmt::format("{}{}", groups.empty() ? "" : ",", group);
-  return fmt::format("{} {} uid {} groups {}{} home {}\n", user.name, user.access_key, user.uid, groups,
-                     user.admin ? " admin" : "", user.home);
+  std::string rights = user.admin ? " admin" : "";
+  if (user.read_only) rights += " read-only";
+  if (!user.buckets.empty()) rights += fmt::format(" buckets {}", fmt::join(user.buckets, ","));
+  return fmt::format("{} {} uid {} groups {}{} home {}\n", user.name, user.access_key, user.uid, groups, rights,
+                     user.home);
 }
 
 /// Returns a warning if root owns the home of a user who has no uid of their own, and otherwise nothing.
 Task<std::string> warn_of_home(Servers* servers, answers::User user) {
-  if (user.uid != protocol::kNobody) co_return "";
+  if (user.uid != protocol::kNobody || user.read_only) co_return "";
   std::vector<rpc::Value> parameters{user.home};
   const auto home = rpc::printable_answer<answers::FileStat>(co_await servers->ask("ns.stat", std::move(parameters)));
   if (!home.ok() || home->uid != 0) co_return "";
@@ -62,7 +74,7 @@ Task<std::string> warn_of_home(Servers* servers, answers::User user) {
 }
 
 Task<Outcome> give_keys(Servers* servers, UserOptions options, bool is_new) {
-  const Result<UserKeys> keys = new_user_keys();
+  const Result<UserKeys> keys = new_user_keys(options);
   if (!keys.ok()) co_return complain(keys.error());
   std::vector<rpc::Value> parameters{options.name, keys->access_key, keys->secret_key};
   if (is_new) {
@@ -72,18 +84,27 @@ Task<Outcome> give_keys(Servers* servers, UserOptions options, bool is_new) {
     parameters.emplace_back(options.is_admin);
   }
   std::string method = is_new ? "user.add" : "user.rotate";
+  if (options.is_read_only || !options.buckets.empty()) {
+    method = "user.add_limited";
+    parameters.emplace_back(options.is_read_only);
+    parameters.emplace_back(rpc::Array(options.buckets.begin(), options.buckets.end()));
+  }
   const auto user = rpc::from_answer<answers::User>(co_await servers->change(std::move(method), std::move(parameters)));
-  if (!user.ok()) co_return complain(user.error());
+  if (!user.ok()) {
+    Outcome refusal = complain(user.error());
+    if (user.code() == ErrorCode::Refused && (options.access_key || options.secret_key) && level_in_use() < 18)
+      refusal.complaint += ". More kinds of keys can be chosen after `mend upgrade finish`";
+    co_return refusal;
+  }
   Outcome outcome;
   if (is_new) outcome.complaint = co_await warn_of_home(servers, *user);
   nlohmann::ordered_json json = json_of_user(for_terminal(*user));
   json["secret_key"] = keys->secret_key;
-  outcome.output = options.as_json
-                       ? print(json)
-                       : fmt::format(
-                             "user {} has uid {} and the home {}\naccess key: {}\nsecret key: {}\n"
-                             "The secret is shown only now.\n",
-                             options.name, user->uid, for_terminal(user->home), keys->access_key, keys->secret_key);
+  outcome.output = fmt::format("user {} has uid {} and the home {}\naccess key: {}\n", options.name, user->uid,
+                               for_terminal(user->home), keys->access_key);
+  if (!options.secret_key)
+    outcome.output += fmt::format("secret key: {}\nThe secret is shown only now.\n", keys->secret_key);
+  if (options.as_json) outcome.output = print(json);
   co_return outcome;
 }
 
@@ -138,9 +159,22 @@ void add_user(CLI::App& app, Choice& choice) {
       ->allow_extra_args(false)
       ->type_name("GID,...");
   add.add_flag("--admin", options->is_admin, "The user may also see and change the state of the cluster");
-  command("list", "Prints a line for each user: name, access key, uid, groups and home.", &list_users);
-  command("rotate", "Gives a user a new access key and a new secret. The old ones end at once.",
-          [](Servers* servers, UserOptions wish) { return give_keys(servers, std::move(wish), false); });
+  add.add_flag("--read-only", options->is_read_only, "The user can change nothing");
+  add.add_option("--bucket", options->buckets, "The user sees only this folder of the home; can be repeated")
+      ->allow_extra_args(false)
+      ->type_name("NAME");
+  command("list", "Prints a line for each user: name, access key, uid, groups, rights and home.", &list_users);
+  CLI::App& rotate =
+      command("rotate", "Gives a user a new access key and a new secret. The old ones end at once.",
+              [](Servers* servers, UserOptions wish) { return give_keys(servers, std::move(wish), false); });
+  for (CLI::App* one : {&add, &rotate}) {
+    one->add_option_function<std::string>(
+        "--access-key", [options](const std::string& key) { options->access_key = key; },
+        "An access key of your choice (default: a random one)");
+    one->add_option_function<std::string>(
+        "--secret-key", [options](const std::string& key) { options->secret_key = key; },
+        "A secret of your choice; - reads it from standard input, where others cannot see it");
+  }
   command("remove", "Ends a user's keys at once. The files stay.", &remove_user);
 }
 

@@ -19,7 +19,9 @@ rpc::Value describe_user(const protocol::UserRecord& user) {
                                      .uid = user.uid,
                                      .groups = user.groups,
                                      .home = user.home,
-                                     .admin = user.is_admin});
+                                     .admin = user.is_admin,
+                                     .read_only = user.is_read_only,
+                                     .buckets = user.buckets});
 }
 
 Result<std::uint32_t> owner_id_in(const rpc::Value& value) {
@@ -45,6 +47,13 @@ Result<ChangeUser> user_change_in(UserChange what, const std::vector<rpc::Value>
   for (const rpc::Value& group : *groups) {
     MENDFS_TRY(user.groups.emplace_back(), owner_id_in(group));
   }
+  if (parameters.size() <= 7) return command;
+  MENDFS_TRY(user.is_read_only, rpc::as_bool(parameters, 7, "read_only"));
+  const rpc::Array* buckets = parameters.back().get<rpc::Array>();
+  if (buckets == nullptr) return Error{ErrorCode::InvalidArgument, "parameter 9 (buckets) must be a list of names"};
+  for (std::size_t i = 0; i < buckets->size(); ++i) {
+    MENDFS_TRY(user.buckets.emplace_back(), rpc::as_text(*buckets, i, "bucket"));
+  }
   return command;
 }
 
@@ -60,6 +69,12 @@ void UserMethods::add_to(rpc::MethodTable& methods) {
                "stand for those of the home. Example: user.add('ann', secrets.token_hex(10), secrets.token_hex(20), "
                "'/students/ann', 0, [], False) -> as in user.list()",
                changes(UserChange::Add)});
+  methods.add(
+      {"user.add_limited", "S:ssssiAbbA,S:sss6iAbbA",
+       "user.add_limited(name, access_key, secret_key, home, uid, groups, admin, read_only, buckets): as user.add, "
+       "with fewer rights. No buckets stand for all. Example: user.add_limited('web', secrets.token_hex(10), "
+       "secrets.token_hex(20), '/students/ann', 0, [], False, True, ['photos']) -> as in user.list()",
+       changes(UserChange::Add)});
   methods.add({"user.rotate", "S:sss",
                "user.rotate(name, access_key, secret_key): the old keys end. Example: user.rotate('ann', "
                "secrets.token_hex(10), secrets.token_hex(20)) -> as in user.list()",
@@ -71,20 +86,19 @@ void UserMethods::add_to(rpc::MethodTable& methods) {
                "user.list(): all users by name, without their secrets. Example: user.list() -> [{'name': 'ann', "
                "'access_key': '...', 'uid': 1000, 'groups': [1000], 'home': '/students/ann', 'admin': False}]",
                [this](const Parameters&) { return list(); }});
-  methods.add({protocol::UserTable::kMethod, "6:s", "For gateways: all users, unless the caller has this edition.",
-               [this](Parameters parameters) { return tell_table(std::move(parameters)); }});
 }
 
 Task<Result<rpc::Value>> UserMethods::change(UserChange what, Parameters parameters) {
-  MENDFS_CO_TRY(Command::Body body, user_change_in(what, parameters));
-  MENDFS_CO_TRY_VOID(leading_.read_only.check());
-  const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
-  MENDFS_CO_TRY_VOID(refusal_of(outcome));
-  co_await sleep_until(leading_.loop, told_at_ + protocol::kUserTableLease);
+  MENDFS_CO_TRY(ChangeUser command, user_change_in(what, parameters));
+  // Below that level, the command would be logged without its limits.
+  if ((command.user.is_read_only || !command.user.buckets.empty()) && leading_.names.level() < 18)
+    co_return Error{ErrorCode::NotSupported, "keys with fewer rights work only after `mend upgrade finish`"};
+  Command::Body body = std::move(command);
+  MENDFS_CO_TRY(const Outcome outcome, co_await table_.change(std::move(body)));
   // A home may have been made.
   std::vector<InodeNumber> changed;
-  co_await leading_.feed.until_seen(outcome->index, SessionId{}, std::move(changed));
-  MENDFS_CO_TRY(const protocol::UserRecord user, unpack<protocol::UserRecord>(outcome->body));
+  co_await leading_.feed.until_seen(outcome.index, SessionId{}, std::move(changed));
+  MENDFS_CO_TRY(const protocol::UserRecord user, unpack<protocol::UserRecord>(outcome.body));
   co_return describe_user(user);
 }
 
@@ -94,13 +108,6 @@ Task<Result<rpc::Value>> UserMethods::list() {
   if (table.users)
     for (const protocol::UserRecord& user : *table.users) users.push_back(describe_user(user));
   co_return rpc::Value(std::move(users));
-}
-
-Task<Result<rpc::Value>> UserMethods::tell_table(Parameters parameters) {
-  MENDFS_CO_TRY(const std::string edition, rpc::as_text(parameters, 0, "edition"));
-  MENDFS_CO_TRY(const protocol::UserTable table, leading_.names.users(edition));
-  told_at_ = leading_.loop.now();
-  co_return rpc::Value(rpc::Bytes{pack(table)});
 }
 
 }  // namespace mendfs::metaserver

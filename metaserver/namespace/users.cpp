@@ -1,4 +1,4 @@
-// The users of the gateways (protocol/meta/users.h).
+// The users and the shares of the gateways (protocol/meta/users.h, shares.h).
 #include <fmt/core.h>
 #include <sys/stat.h>
 
@@ -15,36 +15,70 @@
 namespace mendfs::metaserver {
 namespace {
 
+using protocol::is_made_of;
+using protocol::ShareRecord;
 using protocol::UserRecord;
 
-/// Whether the text has only ASCII letters, digits and `signs`.
-bool is_made_of(std::string_view text, std::string_view signs) {
-  return std::all_of(text.begin(), text.end(), [&](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           signs.find(c) != std::string_view::npos;
-  });
+template <class Record>
+Result<std::vector<Record>> load_for_gateways(State& state, const std::string& prefix) {
+  std::vector<Record> records;
+  Result<void> readable;
+  MENDFS_TRY_VOID(state.scan(prefix, keys::after_prefix(prefix), [&](std::string_view, std::string_view value) {
+    Result<Record> record = unpack<Record>(value);
+    if (!record.ok()) readable = state.damaged("the metadata store holds a user or a share that cannot be read");
+    if (record.ok()) records.push_back(std::move(*record));
+    return record.ok();
+  }));
+  if (!readable.ok()) return readable.error();
+  return records;
 }
 
 Result<std::vector<UserRecord>> load_users(State& state) {
-  std::vector<UserRecord> users;
-  Result<void> readable;
-  const std::string prefix = keys::user("");
-  MENDFS_TRY_VOID(state.scan(prefix, keys::after_prefix(prefix), [&](std::string_view, std::string_view value) {
-    Result<UserRecord> user = unpack<UserRecord>(value);
-    if (!user.ok()) readable = state.damaged("the metadata store holds a user that cannot be read");
-    if (user.ok()) users.push_back(std::move(*user));
-    return user.ok();
-  }));
-  if (!readable.ok()) return readable.error();
-  return users;
+  return load_for_gateways<UserRecord>(state, keys::user(""));
+}
+
+Result<std::vector<ShareRecord>> load_shares(State& state) {
+  return load_for_gateways<ShareRecord>(state, keys::share(""));
+}
+
+/// An access key has none of the signs that end it in the field Authorization.
+Result<void> check_key_signs(const UserRecord& user) {
+  const bool have_sizes = user.access_key.size() >= access_key_size_min() &&
+                          user.secret_key.size() >= secret_key_size_min() &&
+                          std::max(user.access_key.size(), user.secret_key.size()) <= kUserKeySizeMax;
+  if (level_in_use() < 18) {
+    if (have_sizes && is_made_of(user.access_key + user.secret_key, "")) return {};
+    return Error{ErrorCode::InvalidArgument, "an access key and a secret have 16 to 128 letters and digits"};
+  }
+  const bool is_printable =
+      std::all_of(user.secret_key.begin(), user.secret_key.end(), [](char c) { return c >= ' ' && c <= '~'; });
+  if (have_sizes && is_made_of(user.access_key, "._-@+") && is_printable) return {};
+  return Error{
+      ErrorCode::InvalidArgument,
+      "an access key has 3 to 128 of the signs A-Z a-z 0-9 . _ - @ +, and a secret 8 to 128 printable signs of ASCII"};
+}
+
+Result<void> check_user_buckets(const UserRecord& user) {
+  if (user.is_admin && !user.buckets.empty())
+    return Error{ErrorCode::InvalidArgument, "an administrator cannot be limited to buckets"};
+  std::size_t size = 0;
+  for (const std::string& name : user.buckets) {
+    if (!protocol::names_a_bucket(name))
+      return Error{ErrorCode::InvalidArgument,
+                   "a bucket's name has only the signs A-Z a-z 0-9 . _ -, and begins with no dot"};
+    size += name.size();
+  }
+  if (user.buckets.size() <= kUserBucketCountMax && size <= kUserBucketsSizeMax) return {};
+  return Error{ErrorCode::InvalidArgument, "a user can be limited to 32 buckets, whose names have 512 bytes together"};
 }
 
 Result<void> check_user_keys(const UserRecord& user, const std::vector<UserRecord>& all) {
-  for (const std::string* key : {&user.access_key, &user.secret_key})
-    if (key->size() < kUserKeySizeMin || key->size() > kUserKeySizeMax || !is_made_of(*key, ""))
-      return Error{ErrorCode::InvalidArgument, "an access key and a secret have 16 to 128 letters and digits"};
-  if (std::any_of(all.begin(), all.end(), [&](const UserRecord& one) { return one.access_key == user.access_key; }))
-    return Error{ErrorCode::Exists, "this access key is in use"};
+  MENDFS_TRY_VOID(check_key_signs(user));
+  // Who has chosen an access key may keep it with a new secret.
+  const auto takes_it = [&](const UserRecord& one) {
+    return one.access_key == user.access_key && (one.name != user.name || level_in_use() < 18);
+  };
+  if (std::any_of(all.begin(), all.end(), takes_it)) return Error{ErrorCode::Exists, "this access key is in use"};
   return {};
 }
 
@@ -106,8 +140,31 @@ Result<UserRecord> new_user(Context& context, UserRecord user, const std::vector
   if (all.size() >= kUserCountMax) return Error{ErrorCode::NoSpace, "a filesystem has at most 2000 users"};
   if (user.groups.size() > kUserGroupCountMax) return Error{ErrorCode::InvalidArgument, "a user has at most 32 groups"};
   MENDFS_TRY_VOID(check_user_keys(user, all));
+  MENDFS_TRY_VOID(check_user_buckets(user));
   MENDFS_TRY_VOID(move_in(context, user));
   return user;
+}
+
+Result<void> make_room_for_share(Context& context, const ChangeShare& command) {
+  if (command.share.path.size() > kSharedPathSizeMax)
+    return Error{ErrorCode::InvalidArgument, "a shared path has at most 1024 bytes"};
+  MENDFS_TRY(const std::vector<ShareRecord> all, load_shares(context.state));
+  const std::string bucket = command.share.bucket();
+  std::size_t count = 0;
+  for (const ShareRecord& other : all) {
+    if (other.ends != 0 && other.ends_ran <= command.ran) {
+      context.state.remove(keys::share(other.id));
+      continue;
+    }
+    ++count;
+    // A request without a key names no home.
+    if (!bucket.empty() && other.bucket() == bucket &&
+        (other.anchor != command.share.anchor || other.anchor_names() != command.share.anchor_names()))
+      return Error{ErrorCode::Exists,
+                   fmt::format("another bucket {} is public, by the share {}: see mend share list", bucket, other.id)};
+  }
+  if (count < kShareCountMax) return {};
+  return Error{ErrorCode::NoSpace, "a filesystem has at most 1000 shares: see mend share list"};
 }
 
 }  // namespace
@@ -137,12 +194,34 @@ Body apply_body(Context& context, const ChangeUser& command) {
   return pack(*user);
 }
 
+Body apply_body(Context& context, const ChangeShare& command) {
+  const std::string key = keys::share(command.share.id);
+  MENDFS_TRY(std::optional<ShareRecord> share, context.state.get_record<ShareRecord>(key));
+  if (command.change == ChangeShare::Change::Add) {
+    if (share) return Error{ErrorCode::Exists, "there is a share with this ID already"};
+    MENDFS_TRY_VOID(make_room_for_share(context, command));
+    share = command.share;
+  }
+  if (!share) return Error{ErrorCode::NotFound, "there is no such share: see mend share list"};
+  context.state.put(keys::shares_edition(), fmt::format("{}-{}", context.epoch, context.index));
+  if (command.change == ChangeShare::Change::Revoke) {
+    context.state.remove(key);
+  } else {
+    share->epoch = context.epoch;
+    context.state.put_record(key, *share);
+  }
+  return pack(*share);
+}
+
 Result<protocol::UserTable> Namespace::users(const std::string& known_edition) {
   protocol::UserTable table;
   MENDFS_TRY(const std::optional<std::string> edition, state_.get(keys::users_edition()));
-  table.edition = edition.value_or("0-0");
+  MENDFS_TRY(const std::optional<std::string> of_shares, state_.get(keys::shares_edition()));
+  table.edition = edition.value_or(std::string(protocol::UserTable::kFirstEdition));
+  if (of_shares) table.edition += "/" + *of_shares;
   if (table.edition != known_edition) {
     MENDFS_TRY(table.users, load_users(state_));
+    MENDFS_TRY(table.shares, load_shares(state_));
   }
   return table;
 }

@@ -14,6 +14,7 @@
 #include "metaserver/api/path_finder.h"
 #include "metaserver/api/ring_methods.h"
 #include "metaserver/api/server_methods.h"
+#include "metaserver/api/share_methods.h"
 #include "metaserver/api/upgrade_methods.h"
 #include "metaserver/api/user_methods.h"
 #include "metaserver/census/census_keeper.h"
@@ -91,7 +92,9 @@ struct LeaderService::Parts {
         export_methods(leading),
         load_methods(leading, sessions),
         upgrade_methods(leading, heartbeats, health),
-        user_methods(leading),
+        gateway_table(leading),
+        user_methods(leading, gateway_table),
+        share_methods(leading, gateway_table),
         lock_methods(leading, locks, delegations, paths) {
     methods.measure(env.loop);
     fs_methods.add_to(methods);
@@ -105,7 +108,9 @@ struct LeaderService::Parts {
     export_methods.add_to(methods);
     load_methods.add_to(methods);
     upgrade_methods.add_to(methods);
+    gateway_table.add_to(methods);
     user_methods.add_to(methods);
+    share_methods.add_to(methods);
     lock_methods.add_to(methods);
     paths.add_to(methods);
     census.add_to(methods);
@@ -161,7 +166,9 @@ struct LeaderService::Parts {
   ExportMethods export_methods;
   LoadMethods load_methods;
   UpgradeMethods upgrade_methods;
+  GatewayTable gateway_table;
   UserMethods user_methods;
+  ShareMethods share_methods;
   LockMethods lock_methods;
   rpc::MethodTable methods;
 };

@@ -87,8 +87,13 @@ TEST_CASE_METHOD(KeptLimits, "each limit of the namespace has the value that it 
   CHECK_LIMIT(kUserNameSizeMax, {17, 64});
   CHECK_LIMIT(kUserGroupCountMax, {17, 32});
   CHECK_LIMIT(kHomeSizeMax, {17, 1024});
-  CHECK_LIMIT(kUserKeySizeMin, {17, 16});
+  CHECK_LIMIT(access_key_size_min(), {17, 16}, {18, 3});
+  CHECK_LIMIT(secret_key_size_min(), {17, 16}, {18, 8});
   CHECK_LIMIT(kUserKeySizeMax, {17, 128});
+  CHECK_LIMIT(kUserBucketCountMax, {18, 32});
+  CHECK_LIMIT(kUserBucketsSizeMax, {18, 512});
+  CHECK_LIMIT(kShareCountMax, {18, 1000});
+  CHECK_LIMIT(kSharedPathSizeMax, {18, 1024});
 
   INFO("A new limit needs a line in this test, with the level from which commands apply it.");
   CHECK(unchecked_in(std::ifstream(MENDFS_FORMATS "/../../metaserver/namespace/records/limits.h")) ==

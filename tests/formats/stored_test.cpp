@@ -126,6 +126,7 @@ void check_metaserver(KeptBytes& kept) {
   kept.check<TrashRecord>("TrashRecord");
   kept.check<TrashTotals>("TrashTotals");
   kept.check<protocol::UserRecord>("UserRecord");
+  kept.check<protocol::ShareRecord>("ShareRecord");
   kept.check<VersionRecord>("VersionRecord");
   // Within kept replies.
   kept.check<protocol::Attributes>("Attributes");

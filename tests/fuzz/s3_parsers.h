@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "gateway/s3/wire/chunk_decoder.h"
+#include "gateway/s3/wire/cors.h"
 #include "gateway/s3/wire/documents.h"
 #include "gateway/s3/wire/keys.h"
 #include "gateway/s3/wire/record.h"
@@ -42,6 +43,7 @@ inline void parse_as_bodies(std::string_view text) {
   (void)parse_deletions(text);
   (void)parse_location(text);
   (void)parse_tags(text);
+  (void)parse_cors(text);
   (void)read_parts(text, text.size());
   const std::string record = write_record(read_record(text, "1-1"));
   MENDFS_ASSERT(write_record(read_record(record, "1-1")) == record);

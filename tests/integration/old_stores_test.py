@@ -80,6 +80,24 @@ class OldStores(Scenario):
         self.assert_as_kept(kept, system)
         self.use_histories(kept, system)
 
+    def test_limited_keys_and_shares_wait_for_level_18(self):
+        system = self.unpack(KEPT / "a4535cc5.tar.xz", "stopped")[1]
+        self.start(system)
+
+        def mend(words):
+            command = [BIN / "mend", *words.split(), "--metaserver", str(system.metaserver.port)]
+            return subprocess.run(command, capture_output=True, text=True)
+
+        before = mend("user list").stdout
+        self.assertRegex(before, r"\Aann \w+ uid 61001 groups 7,8 home ")
+        new = ["user add b --home / --read-only", "user add c --home / --bucket box", "user add d --home / --access-key own",
+               "share /"]
+        for words in new:
+            self.assertIn("mend upgrade finish", mend(words).stderr, words)
+        eventually(lambda: mend("upgrade finish --force").returncode == 0, "the upgrade is finished")
+        self.assertEqual(mend("user list").stdout, before)
+        self.assertEqual([mend(words).returncode for words in new], [0] * len(new))
+
     def unpack(self, archive, ending):
         kept = json.loads(archive.with_name(archive.name.removesuffix(".tar.xz") + ".json").read_text())
         system = self.cluster_at(kept["dataservers"])

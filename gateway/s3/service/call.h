@@ -1,4 +1,4 @@
-// One request whose signature is verified, with all that its answer needs; and the operations of S3. Loop thread only.
+// One request whose sender is known, with all that its answer needs; and the operations of S3. Loop thread only.
 #pragma once
 
 #include <string>

@@ -7,6 +7,8 @@
 #include "gateway/files/metered_request.h"
 #include "gateway/http/date.h"
 #include "gateway/s3/service/call.h"
+#include "gateway/s3/service/cors_calls.h"
+#include "gateway/s3/service/sender.h"
 #include "gateway/s3/store/buckets.h"
 #include "gateway/s3/store/expiry.h"
 
@@ -21,6 +23,7 @@ struct Operation {
   std::string_view selector;    // a parameter that the request has
   std::string_view parameters;  // the others that it may have
   Outcome (*answer)(Call&);
+  Public if_public = Public::Never;
 };
 
 constexpr std::string_view kOfReads =
@@ -30,23 +33,26 @@ constexpr std::string_view kOfReads =
 constexpr Operation kOperations[] = {
     {"GET", About::All, "", "bucket-region continuation-token max-buckets prefix", &answer_list_buckets},
     {"PUT", About::Bucket, "", "", &answer_create_bucket},
-    {"HEAD", About::Bucket, "", "", &answer_head_bucket},
+    {"HEAD", About::Bucket, "", "", &answer_head_bucket, Public::AnyPart},
     {"DELETE", About::Bucket, "", "", &answer_delete_bucket},
-    {"GET", About::Bucket, "location", "", &answer_get_location},
+    {"GET", About::Bucket, "location", "", &answer_get_location, Public::AnyPart},
     {"GET", About::Bucket, "versioning", "", &answer_get_versioning},
     {"GET", About::Bucket, "acl", "", &answer_get_acl},
     {"PUT", About::Bucket, "acl", "", &answer_put_acl},
-    {"GET", About::Bucket, "", "delimiter encoding-type marker max-keys prefix", &answer_list_objects},
+    {"GET", About::Bucket, "", "delimiter encoding-type marker max-keys prefix", &answer_list_objects, Public::Prefix},
     {"GET", About::Bucket, "list-type",
      "continuation-token delimiter encoding-type fetch-owner max-keys metadata prefix start-after",
-     &answer_list_objects_v2},
+     &answer_list_objects_v2, Public::Prefix},
     {"GET", About::Bucket, "versions", "delimiter encoding-type key-marker max-keys metadata prefix version-id-marker",
      &answer_list_versions},
     {"GET", About::Bucket, "uploads", "delimiter encoding-type key-marker max-uploads prefix upload-id-marker",
      &answer_list_uploads},
+    {"GET", About::Bucket, "cors", "", &answer_get_cors},
+    {"PUT", About::Bucket, "cors", "", &answer_put_cors},
+    {"DELETE", About::Bucket, "cors", "", &answer_delete_cors},
     {"POST", About::Bucket, "delete", "", &answer_delete_objects},
-    {"GET", About::Object, "", kOfReads, &answer_get_object},
-    {"HEAD", About::Object, "", kOfReads, &answer_get_object},
+    {"GET", About::Object, "", kOfReads, &answer_get_object, Public::Key},
+    {"HEAD", About::Object, "", kOfReads, &answer_get_object, Public::Key},
     {"PUT", About::Object, "", "", &answer_put_object},
     {"DELETE", About::Object, "", "versionId", &answer_delete_object},
     {"GET", About::Object, "attributes", "versionId", &answer_get_attributes},
@@ -81,6 +87,11 @@ Result<const Operation*> operation_of(const Head& head) {
   return fault(kNotImplemented, "this operation is not implemented");
 }
 
+Public public_need_of(const Head& head) {
+  const Result<const Operation*> operation = operation_of(head);
+  return operation ? (*operation)->if_public : Public::Never;
+}
+
 }  // namespace
 
 struct Service::Parts {
@@ -110,15 +121,12 @@ Result<void> Service::start(ByteNetwork& network, const Address& address) {
 }
 
 Task<Result<Reply>> Service::answer(Exchange* exchange, std::string request_id) {
-  // No secret travels, but whoever sees a request can send it again.
-  if (!exchange->request().is_private())
-    co_return fault(kAccessDenied, "other machines need TLS: start the gateway with --tls-cert");
   MENDFS_CO_TRY(Head head, head_of(exchange->request(), own_names_));
-  MENDFS_CO_TRY(const Claim claim, claim_of(head, second_of(tree_.loop().wall_now())));
-  const Result<Account> account = co_await accounts_.find(claim.access_key);
-  if (account.code() == ErrorCode::NotFound) co_return fault(kInvalidAccessKeyId, "no user has this access key");
-  if (!account) co_return account.error();
-  MENDFS_CO_TRY(const Signer signer, verify(head, claim, account->secret_key));
+  MENDFS_CO_TRY(const bool has_cors_rule, co_await apply_cors(*exchange, &head, tree_, accounts_));
+  if (head.method == "OPTIONS") co_return preflight_reply(head, has_cors_rule);
+  const std::int64_t now = second_of(tree_.loop().wall_now());
+  MENDFS_CO_TRY(const Sender sender, co_await sender_of(*exchange, &head, public_need_of(head), accounts_, now));
+  const Account* const account = &sender.account;
   const protocol::LoadUser user{.account = account->name};
   MeteredRequest metered(tree_.loop(), load_, *exchange, user);
   take_fields_from_query(head);
@@ -131,8 +139,8 @@ Task<Result<Reply>> Service::answer(Exchange* exchange, std::string request_id) 
   Objects objects(tree, uploads, parts_->records);
   KeyVersions versions(tree, objects, parts_->records, account->is_admin);
   Multipart multipart(tree, uploads, objects, parts_->records, threads_);
-  Call call{*exchange,       request_id,      head,    signer,   *account, threads_, tree, parts_->records,
-            parts_->folders, parts_->trashed, objects, versions, multipart};
+  Call call{*exchange,       request_id,      head,    sender.signer, *account, threads_, tree, parts_->records,
+            parts_->folders, parts_->trashed, objects, versions,      multipart};
   if (operation->about != About::All && operation->answer != &answer_create_bucket)
     MENDFS_CO_TRY_VOID(co_await find_bucket(tree, head.bucket));
   co_return co_await operation->answer(call);

@@ -32,6 +32,7 @@ std::pair<unsigned, const char*> status_and_code(Fault kind) {
     case kRequestTimeTooSkewed: return {403, "RequestTimeTooSkewed"};
     case kSignatureDoesNotMatch: return {403, "SignatureDoesNotMatch"};
     case kNoSuchBucket: return {404, "NoSuchBucket"};
+    case kNoSuchCorsConfiguration: return {404, "NoSuchCORSConfiguration"};
     case kNoSuchKey: return {404, "NoSuchKey"};
     case kNoSuchUpload: return {404, "NoSuchUpload"};
     case kNoSuchVersion: return {404, "NoSuchVersion"};

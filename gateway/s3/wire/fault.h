@@ -33,6 +33,7 @@ enum Fault : std::uint8_t {
   kRequestTimeTooSkewed,
   kSignatureDoesNotMatch,
   kNoSuchBucket,
+  kNoSuchCorsConfiguration,
   kNoSuchKey,
   kNoSuchUpload,
   kNoSuchVersion,

@@ -10,6 +10,7 @@
 #include "gateway/http/message.h"
 #include "gateway/s3/wire/fault.h"
 #include "gateway/s3/wire/text.h"
+#include "protocol/meta/users.h"
 
 namespace mendfs::gateway::s3 {
 namespace {
@@ -72,10 +73,7 @@ std::string as_names(std::string_view key) {
   return names;
 }
 
-bool is_bucket_name(std::string_view name) {
-  return check_name(name).ok() && name.front() != '.' &&
-         has_only(lower_case(name), "abcdefghijklmnopqrstuvwxyz0123456789.-_");
-}
+bool is_bucket_name(std::string_view name) { return protocol::names_a_bucket(name); }
 
 Result<void> check_new_bucket_name(std::string_view name) {
   if (has_only(name, "0123456789.") && std::ranges::count(name, '.') == 3)

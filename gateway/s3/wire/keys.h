@@ -6,11 +6,9 @@
 #include <vector>
 
 #include "base/error.h"
+#include "gateway/files/uploads_folder.h"
 
 namespace mendfs::gateway::s3 {
-
-/// This folder of a bucket has a folder for each unfinished multipart upload. No key has this name in it.
-constexpr const char* kUploadsFolder = ".s3-uploads";
 
 /// Mounts can make longer keys than S3 allows. They are served up to this size.
 constexpr std::size_t kServedKeySizeMax = 4096;

@@ -309,7 +309,7 @@ struct Command {
       SetRedundancy, MakeCopy, MoveData, TakePlace, EndFollowing, TakeRing, LimitCopies, SetLocation, SetManyLeaving,
       SetPool, EndRings, CountInodes, ChangeUser, CountNames, SetFolder, DropTrash, RestoreTrash, RestoreVersion,
       ThawFile, SettleCopy, TidyLayer, EndMerge, protocol::CloneRequest, TakeSnapshot, AdvanceSnapshot, SetSchedule,
-      TrashOrphans, EndCensus, RaiseLevel, LogRunningTime, AcceptRestore, EndRestore, SetAudit>;
+      TrashOrphans, EndCensus, RaiseLevel, LogRunningTime, AcceptRestore, EndRestore, SetAudit, ChangeShare>;
   /// One of the kinds. Its constructors and special members are compiled once: each of them goes through all kinds.
   struct Body : Kinds {
     Body();

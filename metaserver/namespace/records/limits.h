@@ -54,12 +54,17 @@ constexpr std::size_t kEarlyExpiriesKept = 20;
 constexpr Duration kOrphanEventLasts = std::chrono::minutes(1);
 constexpr std::size_t kOrphanEventsKept = 20;
 
-// With these, all users fit into one answer.
+// With these, all users and shares fit into one answer.
 constexpr std::size_t kUserCountMax = 2000;
 constexpr std::size_t kUserNameSizeMax = 64;
 constexpr std::size_t kUserGroupCountMax = 32;
 constexpr std::size_t kHomeSizeMax = 1024;
-constexpr std::size_t kUserKeySizeMin = 16;
+inline std::size_t access_key_size_min() { return level_in_use() >= 18 ? 3 : 16; }
+inline std::size_t secret_key_size_min() { return level_in_use() >= 18 ? 8 : 16; }
 constexpr std::size_t kUserKeySizeMax = 128;
+constexpr std::size_t kUserBucketCountMax = 32;
+constexpr std::size_t kUserBucketsSizeMax = 512;  // of all names together
+constexpr std::size_t kShareCountMax = 1000;
+constexpr std::size_t kSharedPathSizeMax = 1024;
 
 }  // namespace mendfs::metaserver

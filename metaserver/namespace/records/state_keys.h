@@ -13,6 +13,7 @@
 //   m use <index>                                 RingUse
 //   m counted                                     the last inode that is counted in these
 //   m people                                      the edition of the users: where in the log they changed last
+//   m shared                                      the same of the shares
 //   m summed                                      CountedNames
 //   m trash                                       TrashTotals
 //   m ran                                         RunningTime
@@ -23,6 +24,7 @@
 //   m census                                      CensusRecord
 //   G <number>                                    nothing: the last one that its epoch has given out
 //   a <name>                                      UserRecord
+//   A <id>                                        ShareRecord
 //   e <epoch>                                     the log index at which it began
 //   b <epoch>                                     Uuid of the start that began it
 //   s <session>                                   SessionRecord, of open and fenced sessions
@@ -123,6 +125,7 @@ constexpr char kLeftOpenTag = 'u';
 constexpr char kHoldersTag = 'p';
 constexpr char kFollowingTag = 'y';
 constexpr char kUserTag = 'a';
+constexpr char kShareTag = 'A';
 constexpr char kFolderTag = 't';
 constexpr char kOtherNameTag = 'n';
 constexpr char kTrashTag = 'T';
@@ -286,6 +289,8 @@ inline std::string running_time() { return "mran"; }
 
 inline std::string users_edition() { return "mpeople"; }
 inline std::string user(std::string_view name) { return std::string(1, kUserTag).append(name); }
+inline std::string shares_edition() { return "mshared"; }
+inline std::string share(std::string_view id) { return std::string(1, kShareTag).append(id); }
 
 inline std::string version_of(std::string_view name) { return std::string(1, kVersionTag).append(name); }
 inline std::string kept_bytes(std::string_view hash) { return std::string(1, kKeptBytesTag).append(hash); }

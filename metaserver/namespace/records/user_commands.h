@@ -1,8 +1,9 @@
-// The command that changes the users of the gateways (command.h).
+// The commands that change the users and the shares of the gateways (command.h).
 #pragma once
 
 #include <cstdint>
 
+#include "base/release.h"
 #include "protocol/meta/users.h"
 
 namespace mendfs::metaserver {
@@ -21,6 +22,22 @@ struct ChangeUser {
   void fields(V& v) {
     v("change", change);
     v("user", user);
+  }
+};
+
+/// The reply is the share's record as it is now, or was last.
+struct ChangeShare {
+  static constexpr Level kSince = 18;
+  /// Of the last two, only the ID counts.
+  enum class Change : std::uint8_t { Add, Resume, Revoke, kMax = Revoke };
+  Change change = Change::Add;
+  protocol::ShareRecord share;
+  std::int64_t ran = 0;  // Add forgets the shares that have expired by this running time
+  template <class V>
+  void fields(V& v) {
+    v("change", change);
+    v("share", share);
+    v("ran", ran);
   }
 };
 

@@ -118,6 +118,7 @@ Body apply_body(Context& context, const EndCensus& command);
 Body apply_body(Context& context, const LogRunningTime& command);
 // users.cpp
 Body apply_body(Context& context, const ChangeUser& command);
+Body apply_body(Context& context, const ChangeShare& command);
 // version_map.cpp
 Body apply_body(Context& context, const UpdateVersion& command);
 Body apply_body(Context& context, const KeepBytes& command);

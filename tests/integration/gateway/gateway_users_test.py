@@ -133,6 +133,25 @@ class Users(WithGateway):
                         "-out", files[0], "-keyout", files[1]], check=True, capture_output=True)
         return files
 
+    def test_keys_are_taken_from_trusted_proxies_only(self):
+        ann = self.add_user("ann", "--home", "/ann")
+        for proxies, expected in ((alone.FAR_ADDRESS, [401, 200]), ("::1,192.0.2.0/31", [401, 200]),
+                                  ("192.0.2.2/31,192.0.2.10", [403, 403])):
+            gateway = self.start_gateway("--listen", "0.0.0.0", "--trusted-proxy", proxies, "--url", "https://a.example/",
+                                         name="behind")
+            for user, status in zip((None, ann), expected):
+                connection = http.client.HTTPConnection(alone.FAR_ADDRESS, gateway.port, timeout=60)
+                self.addCleanup(connection.close)
+                connection.request("GET", "/fs/", headers={"X-Forwarded-Proto": "https", **login(user)})
+                self.assertEqual(connection.getresponse().status, status, proxies)
+        self.assertRegex(self.mend("share", "/ann").stdout, r"\Ahttps://a.example/share/\w+/\n\Z")
+        for wrong in ("proxy.example", "192.0.2.0/33", "192.0.2.0/", "cafe"):
+            self.assertIn("no IP address", self.refusal([*gateway.command, "--trusted-proxy", wrong])[1])
+
+    def test_a_share_is_no_user(self):
+        self.assertEqual(self.mend("share", "/").returncode, 0)
+        self.assertEqual(self.status(None, "GET", "/fs/"), 200)
+
     def test_other_machines_need_tls(self):
         ann = self.add_user("ann", "--home", "/ann")
         plain = self.start_gateway("--listen", "0.0.0.0", name="plain")
@@ -160,6 +179,16 @@ class Users(WithGateway):
             connection.getresponse().read()
             connection.request("GET", "/fs/a", headers={**login(ann), "Connection": "close"})
             self.assertTrue(connection.getresponse().read() == content)
+
+        def served():
+            return ssl.get_server_certificate((alone.FAR_ADDRESS, sealed.port))
+
+        old = served()
+        renewed = self.make_certificate("renewed")
+        renewed[0].rename(certificate)
+        cluster.eventually(lambda: served() == old and "old certificate stays" in sealed.log.read_text(), "half is seen")
+        key.write_bytes(renewed[1].read_bytes())
+        cluster.eventually(lambda: served() == certificate.read_text(), "the renewed certificate is served")
 
         for files, words in (((key, key), "gives no certificate"), ((certificate, "/missing"), "No such file"),
                              ((certificate, self.make_certificate("other")[1]), "does not give the key")):

@@ -66,12 +66,13 @@ class WithS3(WithGateway):
             operation(*arguments, **options)
         return caught.exception.response["Error"]["Code"]
 
-    def signed(self, method, target, body=b"", headers=None, port=None):
+    def signed(self, method, target, body=b"", headers=None, port=None, user=None):
         """The fields of a signed request."""
+        user = user or self.ann
         headers = {"x-amz-content-sha256": hashlib.sha256(body).hexdigest(), **(headers or {})}
         request = botocore.awsrequest.AWSRequest(method, f"http://127.0.0.1:{port or self.port}{target}", headers)
         signer = botocore.auth.S3SigV4Auth(
-            botocore.credentials.Credentials(self.ann["access_key"], self.ann["secret_key"]), "s3", "us-east-1")
+            botocore.credentials.Credentials(user["access_key"], user["secret_key"]), "s3", "us-east-1")
         signer.payload = lambda _: headers["x-amz-content-sha256"]
         signer.add_auth(request)
         return dict(request.headers)

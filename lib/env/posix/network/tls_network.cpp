@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <chrono>
@@ -17,6 +18,7 @@ namespace {
 constexpr std::size_t kSealedReadSize = 64u << 10;
 constexpr std::size_t kSealedWriteSize = 256u << 10;
 constexpr Duration kLastWordMax = std::chrono::seconds(5);
+constexpr Duration kLookForRenewalEvery = std::chrono::seconds(1);
 constexpr std::string_view kAnswerToPlainHttp =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: 49\r\nConnection: close\r\n\r\n"
     "{\"error\":\"This port speaks TLS: use https://.\"}\r\n";
@@ -30,6 +32,71 @@ std::string reason_of_openssl() {
   const char* reason = ERR_reason_error_string(error);
   return reason != nullptr ? reason : "an unknown error of TLS";
 }
+
+Result<CertifiedContext> read_certificate(const std::string& certificate_file, const std::string& key_file) {
+  CertifiedContext context(SSL_CTX_new(TLS_server_method()), &SSL_CTX_free);
+  MENDFS_ASSERT(context != nullptr);
+  (void)SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
+  SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION);
+  // Without this callback, OpenSSL would ask the terminal for a passphrase.
+  SSL_CTX_set_default_passwd_cb(context.get(), [](char*, int, int, void*) { return -1; });
+  ERR_clear_error();
+  if (SSL_CTX_use_certificate_chain_file(context.get(), certificate_file.c_str()) != 1)
+    return Error{ErrorCode::InvalidArgument,
+                 fmt::format("{} gives no certificate in PEM: {}", certificate_file, reason_of_openssl())};
+  if (SSL_CTX_use_PrivateKey_file(context.get(), key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
+      SSL_CTX_check_private_key(context.get()) != 1)
+    return Error{ErrorCode::InvalidArgument,
+                 fmt::format("{} does not give the key of {}, in PEM and without a passphrase: {}", key_file,
+                             certificate_file, reason_of_openssl())};
+  return context;
+}
+
+/// Changes when the file is written or replaced, or gets other rights, and when a link to it leads elsewhere.
+std::string stamp_of_file(const std::string& file) {
+  struct stat status{};
+  if (::stat(file.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return "none;";
+  return fmt::format("{} {} {} {};", status.st_ino, status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec);
+}
+
+/// The last pair of files that could be used. A renewal writes them one after the other.
+class Certificate {
+ public:
+  Certificate(Logger& log, std::string file, std::string key_file)
+      : log_(log), file_(std::move(file)), key_file_(std::move(key_file)) {}
+
+  Result<void> load() {
+    stamp_ = stamp();
+    MENDFS_TRY(context_, read_certificate(file_, key_file_));
+    return {};
+  }
+
+  /// A session keeps its context alive.
+  SSL_CTX* newest(Time now) {
+    if (now < next_look_) return context_.get();
+    next_look_ = now + kLookForRenewalEvery;
+    const bool has_changed = stamp() != stamp_;
+    if (!has_changed && !has_failed_) return context_.get();
+    const Result<void> loaded = load();
+    has_failed_ = !loaded;
+    if (loaded)
+      log_.info("the renewed certificate is in use file={}", file_);
+    else if (has_changed)
+      log_.warn("the old certificate stays in use reason=\"{}\"", loaded.error().message);
+    return context_.get();
+  }
+
+ private:
+  std::string stamp() const { return stamp_of_file(file_) + stamp_of_file(key_file_); }
+
+  Logger& log_;
+  std::string file_;
+  std::string key_file_;
+  std::string stamp_;  // of the files that were read last
+  bool has_failed_ = false;
+  Time next_look_{0};
+  CertifiedContext context_{nullptr, &SSL_CTX_free};
+};
 
 /// OpenSSL works on memory only, and the plain stream does all the waiting. The handshake comes with the first read or
 /// write, within its time.
@@ -137,8 +204,8 @@ class CertifiedStream final : public ByteStream {
 
 class CertifiedListener final : public Listener, public ByteHandler {
  public:
-  CertifiedListener(Loop& loop, Logger& log, SSL_CTX* context, ByteHandler& handler)
-      : loop_(loop), log_(log), context_(context), handler_(handler) {}
+  CertifiedListener(Loop& loop, Logger& log, Certificate& certificate, ByteHandler& handler)
+      : loop_(loop), log_(log), certificate_(certificate), handler_(handler) {}
 
   Result<void> listen(ByteNetwork& network, const Address& address, std::size_t count_max) {
     MENDFS_TRY(plain_, network.listen(address, count_max, *this));
@@ -146,25 +213,27 @@ class CertifiedListener final : public Listener, public ByteHandler {
   }
   Address address() const override { return plain_->address(); }
   Task<void> on_stream(std::unique_ptr<ByteStream> stream) override {
-    return handler_.on_stream(std::make_unique<CertifiedStream>(loop_, log_, context_, std::move(stream)));
+    return handler_.on_stream(
+        std::make_unique<CertifiedStream>(loop_, log_, certificate_.newest(loop_.now()), std::move(stream)));
   }
 
  private:
   Loop& loop_;
   Logger& log_;
-  SSL_CTX* context_;
+  Certificate& certificate_;
   ByteHandler& handler_;
   std::unique_ptr<Listener> plain_;
 };
 
 class CertifiedNetwork final : public ByteNetwork {
  public:
-  CertifiedNetwork(Loop& loop, Logger& log, ByteNetwork& plain, CertifiedContext context)
-      : loop_(loop), log_(log), plain_(plain), context_(std::move(context)) {}
+  CertifiedNetwork(Loop& loop, Logger& log, ByteNetwork& plain, Certificate certificate)
+      : loop_(loop), log_(log), plain_(plain), certificate_(std::move(certificate)) {}
 
+  Result<void> load() { return certificate_.load(); }
   Result<std::unique_ptr<Listener>> listen(const Address& address, std::size_t count_max,
                                            ByteHandler& handler) override {
-    auto listener = std::make_unique<CertifiedListener>(loop_, log_, context_.get(), handler);
+    auto listener = std::make_unique<CertifiedListener>(loop_, log_, certificate_, handler);
     MENDFS_TRY_VOID(listener->listen(plain_, address, count_max));
     return std::unique_ptr<Listener>(std::move(listener));
   }
@@ -173,7 +242,7 @@ class CertifiedNetwork final : public ByteNetwork {
   Loop& loop_;
   Logger& log_;
   ByteNetwork& plain_;
-  const CertifiedContext context_;
+  Certificate certificate_;
 };
 
 }  // namespace
@@ -181,22 +250,9 @@ class CertifiedNetwork final : public ByteNetwork {
 Result<std::unique_ptr<ByteNetwork>> make_tls_network(Loop& loop, Logger& log, ByteNetwork& plain,
                                                       const std::string& certificate_file,
                                                       const std::string& key_file) {
-  CertifiedContext context(SSL_CTX_new(TLS_server_method()), &SSL_CTX_free);
-  MENDFS_ASSERT(context != nullptr);
-  (void)SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
-  SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION);
-  // Without this callback, OpenSSL would ask the terminal for a passphrase.
-  SSL_CTX_set_default_passwd_cb(context.get(), [](char*, int, int, void*) { return -1; });
-  ERR_clear_error();
-  if (SSL_CTX_use_certificate_chain_file(context.get(), certificate_file.c_str()) != 1)
-    return Error{ErrorCode::InvalidArgument,
-                 fmt::format("{} gives no certificate in PEM: {}", certificate_file, reason_of_openssl())};
-  if (SSL_CTX_use_PrivateKey_file(context.get(), key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      SSL_CTX_check_private_key(context.get()) != 1)
-    return Error{ErrorCode::InvalidArgument,
-                 fmt::format("{} does not give the key of {}, in PEM and without a passphrase: {}", key_file,
-                             certificate_file, reason_of_openssl())};
-  return std::unique_ptr<ByteNetwork>(std::make_unique<CertifiedNetwork>(loop, log, plain, std::move(context)));
+  auto network = std::make_unique<CertifiedNetwork>(loop, log, plain, Certificate(log, certificate_file, key_file));
+  MENDFS_TRY_VOID(network->load());
+  return std::unique_ptr<ByteNetwork>(std::move(network));
 }
 
 }  // namespace mendfs

@@ -11,6 +11,7 @@ namespace mendfs {
 
 /// All that listens on the result speaks TLS. Its streams take one read or one write at a time. `plain` outlives it.
 /// The files are PEM, the first with its whole chain. Fails with InvalidArgument if they cannot be used.
+/// When they change, new connections get the new certificate within a second.
 Result<std::unique_ptr<ByteNetwork>> make_tls_network(Loop& loop, Logger& log, ByteNetwork& plain,
                                                       const std::string& certificate_file, const std::string& key_file);
 

@@ -19,6 +19,10 @@ struct AccountsBeforeMetaserver {
     user.access_key = key;
     user.home = "/students/ann";
     if (edition != key) table.users = std::vector{user};
+    table.clock = clock;
+    protocol::ShareRecord& share = table.shares.emplace_back();
+    share.token_hash = protocol::hash_of_token("token");
+    share.ends = share.ends_ran = Duration(std::chrono::minutes(1)).count();
     co_await sleep_for(loop, std::chrono::milliseconds(was_away ? 4000 : 10));
     if (was_away) co_return Error{ErrorCode::Unavailable, "no answer"};
     co_return table;
@@ -28,6 +32,7 @@ struct AccountsBeforeMetaserver {
   sim::SimWorld world;
   Loop& loop = world.process("gateway").loop();
   std::string key = "old";
+  protocol::ShareClock clock;
   bool is_away = false;
   int question_count = 0;
   KnownAccounts accounts{loop, [this](std::string edition) { return answer(std::move(edition)); }};
@@ -73,6 +78,23 @@ TEST_CASE_METHOD(AccountsBeforeMetaserver, "An idle gateway hears of a change be
   is_away = true;
   world.run_for(std::chrono::seconds(2));
   CHECK_FALSE(knows("old"));
+}
+
+TEST_CASE_METHOD(AccountsBeforeMetaserver, "A link ends by either clock of the leader, and while that is away",
+                 "[gateway]") {
+  const auto state_after = [&](std::chrono::seconds time) {
+    world.run_for(time);
+    return sim::run(world, accounts.find_link("token")).value().state;
+  };
+  CHECK_FALSE(sim::run(world, accounts.find_link("other")).has_value());
+  for (std::int64_t* time : {&clock.wall, &clock.ran}) {
+    *time = Duration(std::chrono::hours(1)).count();
+    CHECK(state_after(std::chrono::seconds(2)) == protocol::ShareState::Expired);
+    *time = 0;
+    CHECK(state_after(std::chrono::seconds(2)) == protocol::ShareState::Active);
+  }
+  is_away = true;
+  CHECK(state_after(std::chrono::seconds(61)) == protocol::ShareState::Expired);
 }
 
 }  // namespace mendfs::gateway
