@@ -89,6 +89,7 @@ struct RestoreOptions {
   std::string name;
   std::vector<Address> dataservers;
   std::string until;
+  std::string copy;
 };
 
 /// Reads a local time as mend prints it. Returns the last nanosecond of that second.
@@ -106,8 +107,8 @@ Task<Result<void>> rescue(Servers* servers, RestoreOptions options) {
   MENDFS_CO_TRY(const auto found,
                 rpc::from_answer<answers::RescueProgress>(co_await servers->ask("checkpoint.rescue_status")));
   MENDFS_CO_TRY(const Address metaserver, parse_address(found.metaserver));
-  MENDFS_CO_TRY_VOID(
-      co_await begin_restore_from_dataservers(servers, metaserver, options.dataservers, end_of_second(options.until)));
+  MENDFS_CO_TRY_VOID(co_await begin_restore_from_dataservers(servers, metaserver, options.dataservers,
+                                                             end_of_second(options.until), options.copy));
   MENDFS_CO_TRY_VOID(co_await await_restore_from_dataservers(servers, metaserver));
   co_return co_await print_gone(servers);
 }
@@ -151,6 +152,10 @@ void add_checkpoint(CLI::App& app, Choice& choice) {
       ->type_name("TIME")
       ->needs(from)
       ->check([](const std::string& text) { return end_of_second(text) ? "" : "write it as \"2026-01-31 12:00:00\""; });
+  back.add_option("--copy", options->copy,
+                  "Take this rescue copy, not the newest. A name that none has, such as \"list\", shows all")
+      ->type_name("NAME")
+      ->needs(from);
   back.callback([options, &choice] {
     choice.run = [options](Servers& servers) { return restore_as_asked(&servers, *options); };
   });

@@ -47,7 +47,7 @@ std::string loss_of_saved(const answers::SavedCheckpoint& saved) {
 std::string loss_of_accepting(const answers::HeldRestore& held) {
   std::string lines =
       "After this, the metadata from before the restore can no longer come back, nor what was deleted or overwritten "
-      "since.\n";
+      "since. Rescue copies from before it are deleted.\n";
   for (const answers::SavedCheckpoint& saved : held.saved) lines += loss_of_saved(saved);
   if (held.saved.empty())
     lines +=

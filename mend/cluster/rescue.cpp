@@ -21,12 +21,14 @@ constexpr auto kRescueSayEvery = std::chrono::seconds(5);
 }  // namespace
 
 Task<Result<void>> begin_restore_from_dataservers(Servers* servers, Address metaserver,
-                                                  std::vector<Address> dataservers, std::optional<std::int64_t> until) {
+                                                  std::vector<Address> dataservers, std::optional<std::int64_t> until,
+                                                  std::string copy) {
   rpc::Array named;
   for (const Address& address : dataservers) named.emplace_back(to_string(address));
   std::vector<rpc::Value> parameters;
   parameters.emplace_back(std::move(named));
-  if (until) parameters.emplace_back(std::to_string(*until));
+  parameters.emplace_back(std::to_string(until.value_or(INT64_MAX)));
+  parameters.emplace_back(std::move(copy));
   MENDFS_CO_TRY_VOID(co_await servers->ask_server(std::move(metaserver), "checkpoint.rescue", std::move(parameters)));
   co_return Result<void>();
 }

@@ -166,6 +166,11 @@ Result<Health> HealthMethods::gather() {
   found.space_missing = drain_space_missing(*ring);
   MENDFS_TRY(const TrashReach trash, trash_reach(leading_.names, leading_.map, leading_.loop.wall_now()));
   found.rescue = rescue_.status();
+  if (const std::optional<protocol::RescueCopy> undone = rescue_.newest_undone()) {
+    MENDFS_TRY(const AcceptedLoss accepted, leading_.names.accepted_loss());
+    found.undone_copy = undone->id;
+    found.is_undone_by_restore = undone->end.epoch < accepted.epoch;
+  }
   found.is_set_up_by_join = disk_names_.are_set_up_by_join();
   found.jobs = leading_.jobs.states();
   found.is_trash_short = trash.is_short();

@@ -56,6 +56,7 @@ class Judge {
     judge_drains();
     judge_copies();
     judge_rescue();
+    judge_undone_copy();
     judge_group_size();
     judge_trash();
     for (Finding& finding : judge_hosts(health_)) found_.push_back(std::move(finding));
@@ -133,6 +134,16 @@ class Judge {
     else
       add(Note, "metaservers", "There are only two metaservers",
           fmt::format("Everything stops while either is away. Of three metaservers, any one may fail. {}", how));
+  }
+
+  void judge_undone_copy() {
+    if (!health_.undone_copy) return;
+    add(health_.is_undone_by_restore ? Note : Warn, kAboutRescue, "A rescue copy has changes that this metadata lacks",
+        fmt::format(
+            "{} If you miss names, see \"Restore from the dataservers\" in backup.md, and add `--copy {:016x}`.",
+            health_.is_undone_by_restore ? "A restore has undone them. The copy goes with the way back."
+                                         : "An old directory was put back, and the copy stays for 7 days from then.",
+            *health_.undone_copy));
   }
 
   void judge_rescue() {

@@ -62,6 +62,9 @@ struct Health {
   std::vector<Metaserver> metaservers;
   std::vector<answers::JobStatus> jobs;
   std::optional<answers::RescueStatus> rescue;
+  /// A rescue copy with changes that this metadata lacks, and whether a restore has undone them on purpose.
+  std::optional<std::uint64_t> undone_copy;
+  bool is_undone_by_restore = false;
   bool is_set_up_by_join = false;           // the hosts, by `mend init` and `mend join`
   std::string read_only;                    // why; empty: it is not
   std::optional<std::uint64_t> free_bytes;  // of the leader's disk

@@ -110,7 +110,7 @@ Task<bool> HolderKeeper::change_lists(const RingState* ring) {
 Task<void> HolderKeeper::let_go(const RingState* ring) {
   for (const auto& [slot, leaving] : ring->leaving) {
     if (!ring->lists->ranges_of(slot).empty() || !are_all_whole(*ring, *leading_.map.watch())) continue;
-    if (is_handing_over(leading_.map.watch()->view(slot), *ring)) continue;
+    if (is_handing_over(leading_.map.watch()->view(slot), *ring) || is_needed_(slot)) continue;
     Command::Body body = RemoveServer{.slot = slot};
     const Result<Outcome> outcome = co_await leading_.submitter.submit_durable(std::move(body));
     if (!refusal_of(outcome).ok()) continue;

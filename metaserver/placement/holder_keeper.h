@@ -1,7 +1,9 @@
 // Changes who holds what, as HolderPlan decides, and lets dataservers go that were emptied.
 #pragma once
 
+#include <functional>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "env/future.h"
@@ -19,6 +21,8 @@ class HolderKeeper {
   void start(const PlanOptions& options);
   /// How long the dataserver still stays out of the lists that it has left for its slow disk. Nothing: it does not.
   std::optional<Duration> rest_left(Slot slot) const;
+  /// An emptied dataserver does not leave while this says so.
+  void keep_while(std::function<bool(Slot)> is_needed) { is_needed_ = std::move(is_needed); }
 
  private:
   Task<void> run();
@@ -28,6 +32,7 @@ class HolderKeeper {
   Leading& leading_;
   Heartbeats& heartbeats_;
   std::optional<HolderPlan> plan_;
+  std::function<bool(Slot)> is_needed_ = [](Slot) { return false; };
   PrimaryPlan primary_plan_;
   Scope scope_;  // last: its coroutines use all of the above
 };

@@ -17,12 +17,8 @@ constexpr auto kCurrentWithin = std::chrono::seconds(3);
 /// So long a new leader waits to hear who has copies, before it makes others.
 constexpr auto kListsAwaited = std::chrono::seconds(1);
 
-/// A restore undoes changes on purpose. Without one, a copy that knows more shows that an old directory was put back.
-Result<bool> is_newer_unasked(Namespace& names, const protocol::RescueCopy& copy) {
-  MENDFS_TRY(const AcceptedLoss accepted, names.accepted_loss());
-  if (!copy.is_whole || copy.is_damaged || copy.end.epoch < accepted.epoch) return false;
-  MENDFS_TRY(const bool is_kept, names.has_kept(copy.end.index, copy.end.epoch));
-  return !is_kept;
+std::uint64_t disk_of(const protocol::HeartbeatReply& heard) {
+  return heard.whole_disk_id != 0 ? heard.whole_disk_id : heard.disk_id;
 }
 
 }  // namespace
@@ -40,6 +36,7 @@ Task<Result<Progress>> RescueCopier::step() {
   MENDFS_CO_TRY(const SharedRing ring, leading_.map.state());
   if (!ring || leading_.names.level() < protocol::kRescueSince) co_return Progress();
   if (!begun_) begun_ = current_at_ = leading_.loop.now();
+  if (const Result<DiskSpace> own = leading_.env.disk.space(); own.ok()) own_disk_id_ = own->id;
   const auto on_listed = [this] {
     if (knows_copies()) job_.wake();
   };
@@ -59,7 +56,7 @@ Task<Result<Progress>> RescueCopier::step() {
   for (auto& [slot, sender] : senders_) {
     sent = std::min(sent, sender.needs_after());
     if (!answers(slot)) continue;
-    current_at_ = std::max(current_at_, sender.current_at());
+    if (counts_as_safe(slot)) current_at_ = std::max(current_at_, sender.current_at());
     const protocol::HeartbeatReply& heard = *leading_.map.watch()->view(slot).last;
     RescueSender::Orders orders{.is_urgent = current_count == 0};
     if (chosen.contains(slot) && sender.may_export()) {
@@ -70,16 +67,11 @@ Task<Result<Progress>> RescueCopier::step() {
     if (are_all_current) {
       // The old copy of one that is in trouble may be the only one on its host.
       orders.is_surplus = !chosen.contains(slot) && (sender.is_usable() || ring->leaving.contains(slot));
-      orders.given_up_below = given_up_below(sender);
     }
-    for (const protocol::RescueCopy& copy : sender.copies()) {
-      MENDFS_CO_TRY(const bool is_newer, is_newer_unasked(leading_.names, copy));
-      if (is_newer)
-        progress.waits_for = fmt::format(
-            "dataserver {} has a rescue copy with changes that this metadata lacks, as if an old directory was put "
-            "back. It stays for 7 days: see --until under \"Restore from the dataservers\" in backup.md",
-            slot);
-    }
+    // A copy that is given up may take the room that a new one needs.
+    if (are_all_current || !sender.trouble().empty()) orders.given_up_below = given_up_below(sender);
+    if (const std::string why = ring->leaving.contains(slot) ? why_to_stay(slot) : ""; !why.empty())
+      progress.waits_for = fmt::format("dataserver {} cannot leave yet: {}", slot, why);
     sender.work(orders, heard.start_id);
   }
   leading_.member.tail().forget_through(sent);
@@ -100,6 +92,54 @@ bool RescueCopier::is_current(Slot slot) const {
   return answers(slot) && senders_.at(slot).current_at() >= leading_.loop.now() - kCurrentWithin;
 }
 
+bool RescueCopier::is_on_own_disk(Slot slot) const {
+  const std::optional<protocol::HeartbeatReply>& heard = leading_.map.watch()->view(slot).last;
+  return heard && own_disk_id_ != 0 && disk_of(*heard) == own_disk_id_;
+}
+
+/// A copy that is lost with the metaserver counts only where the operator has given it no better place.
+bool RescueCopier::counts_as_safe(Slot slot) const {
+  const auto is_frail = [this](Slot one) {
+    const std::optional<protocol::HeartbeatReply>& heard = leading_.map.watch()->view(one).last;
+    return is_on_own_disk(one) || (heard && heard->location.is_volatile);
+  };
+  return !is_frail(slot) || std::ranges::all_of(senders_, [&](const auto& one) { return is_frail(one.first); });
+}
+
+std::optional<protocol::RescueCopy> RescueCopier::newest_undone() const {
+  std::optional<protocol::RescueCopy> best;
+  for (const auto& [slot, sender] : senders_)
+    for (const protocol::RescueCopy& copy : sender.undone())
+      if (copy.end.epoch >= given_up_below(sender) && (!best || is_better_copy(copy, *best))) best = copy;
+  return best;
+}
+
+std::string RescueCopier::why_to_stay(Slot slot) const {
+  const Result<SharedRing> ring = leading_.map.state();
+  if (!ring.ok() || leading_.names.level() < protocol::kRescueSince || !answers(slot)) return {};
+  const auto found = senders_.find(slot);
+  if (found == senders_.end() || !found->second.was_listed()) return "it has not said which rescue copies it has";
+  const auto one_that_stays = [&](const auto& fits) {
+    return std::ranges::any_of(senders_, [&](const auto& one) {
+      return !(*ring)->leaving.contains(one.first) && answers(one.first) && fits(one.first, one.second);
+    });
+  };
+  for (const protocol::RescueCopy& copy : found->second.undone()) {
+    const auto has_as_much = [&](Slot, const RescueSender& other) {
+      return std::ranges::any_of(other.undone(), [&](const protocol::RescueCopy& its) {
+        return its.end.start == copy.end.start && its.end.index >= copy.end.index;
+      });
+    };
+    if (copy.end.epoch >= given_up_below(found->second) && !one_that_stays(has_as_much))
+      return "it has the last rescue copy from before a restore, which stays for 7 days or until `mend checkpoint "
+             "accept`";
+  }
+  const auto has_one = [this](Slot other, const RescueSender&) { return is_current(other); };
+  if (is_current(slot) && !one_that_stays(has_one))
+    return "it has the only current rescue copy, and no other disk has taken one";
+  return {};
+}
+
 bool RescueCopier::knows_copies() const {
   return std::ranges::all_of(senders_, [](const auto& one) { return one.second.was_listed(); });
 }
@@ -111,6 +151,7 @@ std::set<Slot> RescueCopier::choose(const RingState& ring) const {
   const bool has_durable = std::ranges::any_of(senders_, [&](const auto& one) {
     return !ring.slots[one.first].location.is_volatile && !ring.leaving.contains(one.first);
   });
+  const std::set<Slot> holders = ring.holders();
   std::vector<RescueCandidate> candidates;
   for (const auto& [slot, sender] : senders_) {
     if (!answers(slot) || ring.leaving.contains(slot) || !sender.is_usable()) continue;
@@ -120,11 +161,11 @@ std::set<Slot> RescueCopier::choose(const RingState& ring) const {
     const RescueCandidate::Has has = sender.live() && sender.trouble().empty() ? Copy
                                      : sender.is_exporting()                   ? Part
                                                                                : Nothing;
-    const std::uint64_t disk_id = heard.whole_disk_id != 0 ? heard.whole_disk_id : heard.disk_id;
-    candidates.push_back({slot, &heard.location, has, disk_id, heard.free_bytes});
+    // A restore waits only for those that have blocks.
+    if (has == Nothing && !sender.live() && !holders.contains(slot)) continue;
+    candidates.push_back({slot, &heard.location, has, disk_of(heard), heard.free_bytes});
   }
-  const Result<DiskSpace> own = leading_.env.disk.space();
-  return choose_rescue_disks(std::move(candidates), own.ok() ? own->id : 0);
+  return choose_rescue_disks(std::move(candidates), own_disk_id_);
 }
 
 /// Changes are undone by a restore. Or by an old directory that was put back, which the dataservers may not notice.
@@ -143,15 +184,19 @@ std::uint64_t RescueCopier::given_up_below(const RescueSender& sender) const {
 std::optional<answers::RescueStatus> RescueCopier::status() const {
   if (leading_.map.watch() == nullptr || leading_.names.level() < protocol::kRescueSince) return std::nullopt;
   answers::RescueStatus status;
+  bool is_safe = false;
   Time newest = begun_ ? current_at_ : leading_.loop.now();
   for (const auto& [slot, sender] : senders_) {
     if (!answers(slot)) continue;
-    newest = std::max(newest, sender.current_at());
+    is_safe |= is_current(slot) && counts_as_safe(slot);
+    if (counts_as_safe(slot)) newest = std::max(newest, sender.current_at());
     if (is_current(slot))
       status.dataservers.push_back(slot);
     else if (!sender.trouble().empty())
       status.trouble = fmt::format("dataserver {}: {}", slot, sender.trouble());
   }
+  if (!is_safe && !std::exchange(status.dataservers, {}).empty() && !status.trouble)
+    status.trouble = "only the metaserver's own disk or a volatile store has one";
   status.behind_seconds = static_cast<std::uint64_t>((leading_.loop.now() - newest) / std::chrono::seconds(1));
   return status;
 }

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 
 #include "answers/cluster_status.h"
 #include "metaserver/commit/restore_gate.h"
@@ -21,6 +22,10 @@ class RescueCopier {
 
   /// Nothing below level 18, or without a filesystem.
   std::optional<answers::RescueStatus> status() const;
+  /// The newest copy that is kept for changes which this metadata lacks.
+  std::optional<protocol::RescueCopy> newest_undone() const;
+  /// A dataserver that leaves deletes its copies. Says why this one must not do so yet, or is empty.
+  std::string why_to_stay(Slot slot) const;
   /// Sends the last changes without the usual pause. Returns whether some are still on their way.
   bool hurry();
 
@@ -28,6 +33,8 @@ class RescueCopier {
   Task<Result<Progress>> step();
   bool answers(Slot slot) const { return leading_.map.watch()->view(slot).reachable; }
   bool is_current(Slot slot) const;
+  bool is_on_own_disk(Slot slot) const;
+  bool counts_as_safe(Slot slot) const;
   bool knows_copies() const;
   std::set<Slot> choose(const RingState& ring) const;
   std::uint64_t given_up_below(const RescueSender& sender) const;
@@ -38,6 +45,7 @@ class RescueCopier {
   const RunningClock& clock_;
   Duration held_for_;
   std::map<Slot, RescueSender> senders_;  // of all that have not left
+  std::uint64_t own_disk_id_ = 0;
   std::optional<Time> begun_;
   Time current_at_{};  // a dataserver that answered had all changes from before then
   Job job_;

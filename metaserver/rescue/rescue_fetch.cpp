@@ -30,9 +30,9 @@ Task<Result<std::string>> read_offer(Env* env, const OfferedCopy* offer, bool of
   }
 }
 
-/// Moves `end` along. Returns whether later entries count too.
-Result<bool> apply_batch(Namespace& names, const protocol::RescueBatch& batch, WallTime until,
-                         protocol::ChangeMark& end) {
+/// Moves `fetched` along. Returns whether later entries count too.
+Result<bool> apply_batch(Namespace& names, const protocol::RescueBatch& batch, WallTime until, Fetched& fetched) {
+  protocol::ChangeMark& end = fetched.end;
   if (batch.follows() != names.applied_index()) return false;
   for (const std::string& packed : batch.entries) {
     MENDFS_TRY(const raft::Entry entry, unpack<raft::Entry>(packed));
@@ -42,7 +42,8 @@ Result<bool> apply_batch(Namespace& names, const protocol::RescueBatch& batch, W
       continue;
     }
     MENDFS_TRY(const Command command, decode_command(entry.bytes));
-    if (command.time > until) return false;
+    fetched.is_at_limit = command.time > until;
+    if (fetched.is_at_limit) return false;
     MENDFS_TRY_VOID(names.apply(index, command));
     MENDFS_TRY_VOID(names.commit_if_due());
     end = {.epoch = std::max(end.epoch, command.epoch), .index = index, .time = command.time};
@@ -52,8 +53,8 @@ Result<bool> apply_batch(Namespace& names, const protocol::RescueBatch& batch, W
 
 }  // namespace
 
-Task<Result<protocol::ChangeMark>> fetch_rescue_copy(Env& env, OfferedCopy offer, ClusterId cluster, WallTime until,
-                                                     std::string store) {
+Task<Result<Fetched>> fetch_rescue_copy(Env& env, OfferedCopy offer, ClusterId cluster, WallTime until,
+                                        std::string store) {
   ExportSource source = [&](std::uint64_t offset) { return read_offer(&env, &offer, false, offset); };
   MENDFS_CO_TRY(const Imported imported, co_await import_from(env, std::move(source), std::move(store)));
   if (imported.head.cluster != cluster) co_return Error{ErrorCode::Corruption, "it is of another filesystem"};
@@ -61,8 +62,9 @@ Task<Result<protocol::ChangeMark>> fetch_rescue_copy(Env& env, OfferedCopy offer
   Kv& kv = *imported.kv;
   Namespace names(kv);
   MENDFS_CO_TRY_VOID(names.load());
-  protocol::ChangeMark end{.index = names.applied_index(), .time = imported.head.time};
-  MENDFS_CO_TRY(end.epoch, names.epoch());
+  Fetched fetched;
+  fetched.end = {.index = names.applied_index(), .time = imported.head.time};
+  MENDFS_CO_TRY(fetched.end.epoch, names.epoch());
   protocol::RescueLogReader reader(offer.copy.id);
   bool goes_on = true;
   for (std::uint64_t offset = 0; goes_on && !reader.is_broken();) {
@@ -72,13 +74,13 @@ Task<Result<protocol::ChangeMark>> fetch_rescue_copy(Env& env, OfferedCopy offer
     offset += bytes->size();
     const std::vector<protocol::RescueBatch> batches = reader.feed(*bytes);
     for (std::size_t i = 0; goes_on && i < batches.size(); ++i) {
-      MENDFS_CO_TRY(goes_on, apply_batch(names, batches[i], until, end));
+      MENDFS_CO_TRY(goes_on, apply_batch(names, batches[i], until, fetched));
     }
     if (kv.unflushed_size() >= kImportUnflushedMax) MENDFS_CO_TRY_VOID(co_await kv.checkpoint());
   }
   MENDFS_CO_TRY_VOID(names.commit());
   MENDFS_CO_TRY_VOID(co_await kv.checkpoint());
-  co_return end;
+  co_return fetched;
 }
 
 }  // namespace mendfs::metaserver

@@ -15,9 +15,14 @@ struct OfferedCopy {
   protocol::RescueCopy copy;
 };
 
+struct Fetched {
+  protocol::ChangeMark end;  // without its `start`
+  bool is_at_limit = false;  // the next change came after `until`
+};
+
 /// The new store `store` has the copy's changes, on the device, up to damage in its log or the first one after `until`.
-/// Returns the last one, without its `start`. Corruption: nothing of this copy can be used.
-Task<Result<protocol::ChangeMark>> fetch_rescue_copy(Env& env, OfferedCopy offer, ClusterId cluster, WallTime until,
-                                                     std::string store);
+/// Corruption: nothing of this copy can be used.
+Task<Result<Fetched>> fetch_rescue_copy(Env& env, OfferedCopy offer, ClusterId cluster, WallTime until,
+                                        std::string store);
 
 }  // namespace mendfs::metaserver

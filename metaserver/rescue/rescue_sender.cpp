@@ -100,6 +100,12 @@ std::optional<protocol::RescueCopy> RescueSender::live() const {
   return best;
 }
 
+std::vector<protocol::RescueCopy> RescueSender::undone() const {
+  std::vector<protocol::RescueCopy> found = copies_;
+  std::erase_if(found, [this](const auto& copy) { return !copy.is_whole || copy.is_damaged || is_ours(copy); });
+  return found;
+}
+
 Time RescueSender::current_at() const {
   const std::optional<protocol::RescueCopy> copy = live();
   if (!copy) return Time::min();

@@ -36,6 +36,8 @@ class RescueSender {
 
   bool was_listed() const { return was_listed_; }
   const std::vector<protocol::RescueCopy>& copies() const { return copies_; }
+  /// Those of them that are sound, and have changes that this metadata lacks.
+  std::vector<protocol::RescueCopy> undone() const;
   /// The whole copy that it continues, if any.
   std::optional<protocol::RescueCopy> live() const;
   /// That copy has all changes from before this moment. Time::min(): there is none, or it has yet to catch up.

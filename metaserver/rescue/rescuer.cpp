@@ -1,5 +1,6 @@
 #include "metaserver/rescue/rescuer.h"
 
+#include <fmt/chrono.h>
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -22,7 +23,7 @@ constexpr std::size_t kRescueWishSizeMax = 1u << 20;
 constexpr std::size_t kRescueAddressesMax = 2048;
 constexpr const char* kFetchedName = "fetched.unfinished";
 constexpr const char* kRescuedName = "from-dataservers";
-constexpr std::int64_t kMinutesShortMax = 10;
+constexpr std::int64_t kSecondsShortMax = 600;
 /// So long callers can see which copy was taken.
 constexpr auto kTakenShownFor = std::chrono::seconds(1);
 
@@ -39,26 +40,39 @@ Task<Result<protocol::RescueCopies>> list_copies(Env& env, std::string dataserve
                   fmt::format("the dataserver at {} must answer first: {}", dataserver, listed.error().message)};
 }
 
-/// `wanted`: up to when changes are asked for, and known to exist. A copy that was left behind is taken only on
-/// request.
-Result<void> check_recent(const OfferedCopy& taken, WallTime wanted) {
-  const std::int64_t seconds = taken.copy.end.time / 1'000'000'000;
-  const std::int64_t minutes_short = (wanted / 1'000'000'000 - seconds) / 60;
-  if (minutes_short < kMinutesShortMax) return {};
-  return Error{ErrorCode::Refused,
-               fmt::format("the last change in the best copy that can be used, that of {}, is {} min older than was "
-                           "asked for. To take it all the same, type: --until \"$(date -d @{} '+%F %T')\"",
-                           to_string(taken.dataserver), minutes_short, seconds + 60)};
+std::string name_of_copy(const protocol::RescueCopy& copy) { return fmt::format("{:016x}", copy.id); }
+
+/// The best come first.
+std::string describe_offers(std::vector<OfferedCopy> offers) {
+  std::ranges::stable_sort(offers, is_better_copy, &OfferedCopy::copy);
+  std::string text;
+  for (const OfferedCopy& offer : offers)
+    text += fmt::format("{}{} on {}, up to {:%Y-%m-%d %H:%M:%S} UTC", text.empty() ? "" : "; ",
+                        name_of_copy(offer.copy), to_string(offer.dataserver),
+                        fmt::gmtime(static_cast<std::time_t>(offer.copy.end.time / 1'000'000'000)));
+  return text;
+}
+
+/// A copy that was left behind, or is of another history than the newest one, is taken only by its name.
+Result<void> check_recent(const OfferedCopy& taken, const std::vector<OfferedCopy>& all, WallTime until) {
+  const protocol::ChangeMark newest = std::ranges::min(all, is_better_copy, &OfferedCopy::copy).copy.end;
+  const protocol::ChangeMark& end = taken.copy.end;
+  const bool is_far = std::min(until, newest.time) / 1'000'000'000 - end.time / 1'000'000'000 >= kSecondsShortMax;
+  if (end.rank() >= newest.rank() || (end.start == newest.start && !is_far)) return {};
+  return Error{ErrorCode::Refused, fmt::format("the best copy that can be used ends well before the newest one. To "
+                                               "take it all the same, add --copy {}. There are: {}",
+                                               name_of_copy(taken.copy), describe_offers(all))};
 }
 
 }  // namespace
 
 void Rescuer::add_to(rpc::MethodTable& methods) {
   methods.add({.name = "checkpoint.rescue",
-               .signature = "S:A,S:As",
-               .help = "checkpoint.rescue(dataservers [, until_ns]): a metaserver without a filesystem begins to "
-                       "restore the newest rescue copy. Name one dataserver at least. It answers as "
-                       "checkpoint.rescue_status. Example: checkpoint.rescue(['h1:2222'])",
+               .signature = "S:A,S:As,S:Ass",
+               .help =
+                   "checkpoint.rescue(dataservers [, until_ns [, copy]]): a metaserver without a filesystem begins to "
+                   "restore the newest rescue copy. Name one dataserver at least. It answers as "
+                   "checkpoint.rescue_status. Example: checkpoint.rescue(['h1:2222'])",
                .handler = [this](std::vector<rpc::Value> parameters) { return ask(std::move(parameters)); }});
   methods.add({.name = "checkpoint.rescue_status",
                .signature = "S:",
@@ -88,12 +102,17 @@ Task<Result<rpc::Value>> Rescuer::ask(std::vector<rpc::Value> parameters) {
     MENDFS_CO_TRY(const std::uint64_t until, rpc::as_integer(parameters, 1, "until_ns"));
     wish.until = static_cast<WallTime>(std::min<std::uint64_t>(until, INT64_MAX));
   }
+  if (parameters.size() > 2) {
+    MENDFS_CO_TRY(wish.copy, rpc::as_text(parameters, 2, "copy"));
+    if (wish.copy.size() > name_of_copy({}).size())
+      co_return Error{ErrorCode::InvalidArgument, "the name of a rescue copy has 16 signs"};
+  }
   const Mutex::Lock turn = co_await asking_.lock();
   const bool is_rescued = member_.restored_over() > 0 && env_.disk.list(checkpoint_path(kRescuedName)).ok();
   if (is_rescued || progress_.dataserver) co_return co_await status();
   MENDFS_CO_TRY_VOID(check_blank());
   MENDFS_CO_TRY(wish.cluster, co_await find_filesystem(wish.dataservers));
-  if (is_fetching() && (wish.cluster != wish_.cluster || wish.until != wish_.until))
+  if (is_fetching() && (wish.cluster != wish_.cluster || wish.until != wish_.until || wish.copy != wish_.copy))
     co_return Error{ErrorCode::Busy, fmt::format("another restore is under way. To end it, delete the file {} in the "
                                                  "metaserver's directory, and restart the metaserver",
                                                  kRescueWishName)};
@@ -187,20 +206,22 @@ Task<Result<void>> Rescuer::attempt() {
   MENDFS_CO_TRY_VOID(check_blank());
   Restored present;
   MENDFS_CO_TRY(present.dataservers, co_await find_dataservers());
-  std::vector<OfferedCopy> offers;
-  protocol::ChangeMark newest;
+  std::vector<OfferedCopy> all;
   for (const std::string& dataserver : present.dataservers) {
     MENDFS_CO_TRY(const protocol::RescueCopies listed, co_await list_copies(env_, dataserver));
     MENDFS_CO_TRY(const Address address, parse_address(dataserver));
-    for (const protocol::RescueCopy& copy : listed.copies) {
-      if (copy.end.rank() > newest.rank()) newest = copy.end;
-      if (copy.is_whole && copy.export_time <= wish_.until) offers.push_back({address, copy});
-    }
+    for (const protocol::RescueCopy& copy : listed.copies)
+      if (copy.is_whole) all.push_back({address, copy});
   }
+  std::vector<OfferedCopy> offers = all;
+  if (!wish_.copy.empty())
+    std::erase_if(offers, [this](const auto& one) { return name_of_copy(one.copy) != wish_.copy; });
+  if (offers.empty() && !all.empty())
+    co_return Error{ErrorCode::NotFound, "no rescue copy has that name. There are: " + describe_offers(all)};
+  std::erase_if(offers, [this](const auto& one) { return one.copy.export_time > wish_.until; });
   MENDFS_CO_TRY_VOID(env_.disk.make_directory(kCheckpointsName));
   MENDFS_CO_TRY(const OfferedCopy taken, co_await fetch_best(std::move(offers)));
-  if (taken.copy.end.rank() < newest.rank())
-    MENDFS_CO_TRY_VOID(check_recent(taken, std::min(wish_.until, newest.time)));
+  if (wish_.copy.empty()) MENDFS_CO_TRY_VOID(check_recent(taken, all, wish_.until));
   MENDFS_CO_TRY_VOID(env_.kv.replace(checkpoint_path(kFetchedName), checkpoint_path(kRescuedName)));
   // A checkpoint is found by its folder, wherever the store keeps its files.
   MENDFS_CO_TRY_VOID(env_.disk.make_directory(checkpoint_path(kRescuedName)));
@@ -215,7 +236,7 @@ Task<Result<void>> Rescuer::attempt() {
   co_return Result<void>();
 }
 
-/// All must answer, since one that is away may have a newer copy.
+/// All that have blocks must answer, since one that is away may have a newer copy.
 Task<Result<std::vector<std::string>>> Rescuer::find_dataservers() {
   RingState unknown;
   unknown.cluster.cluster = wish_.cluster;
@@ -229,7 +250,11 @@ Task<Result<std::vector<std::string>>> Rescuer::find_dataservers() {
                                                 "for good, start a dataserver with a new directory at its address"};
   if (survey.newer.present.empty()) co_return Error{ErrorCode::Unavailable, "no dataserver answers"};
   std::vector<std::string> found;
-  for (const RingAnswer& answer : survey.answers) found.push_back(answer.address);
+  for (const RingAnswer& answer : survey.answers) {
+    found.push_back(answer.address);
+    if (answer.ring.addresses.empty())
+      env_.log.warn("a dataserver is empty, and counts as a lost disk address={}", answer.address);
+  }
   co_return found;
 }
 
@@ -237,22 +262,31 @@ Task<Result<std::vector<std::string>>> Rescuer::find_dataservers() {
 Task<Result<OfferedCopy>> Rescuer::fetch_best(std::vector<OfferedCopy> offers) {
   std::string why_none = wish_.until == INT64_MAX ? "no dataserver has a rescue copy of the metadata"
                                                   : "no rescue copy reaches back to that time";
+  // Without its log, only the export itself tells how new it is.
+  for (OfferedCopy& offer : offers)
+    if (offer.copy.log_size == 0) offer.copy.end.epoch = UINT64_MAX;
   while (!offers.empty()) {
     const auto best = std::ranges::min_element(offers, is_better_copy, &OfferedCopy::copy);
     const std::string name = "the rescue copy of " + to_string(best->dataserver);
     tell("fetching",
          fmt::format("{} is being read, {} KiB", name, (best->copy.export_size + best->copy.log_size) >> 10));
-    const Result<protocol::ChangeMark> end =
+    const Result<Fetched> fetched =
         co_await fetch_rescue_copy(env_, *best, wish_.cluster, wish_.until, checkpoint_path(kFetchedName));
-    if (!end.ok()) {
-      why_none = fmt::format("{} cannot be used: {}", name, end.error().message);
-      if (end.code() != ErrorCode::Corruption) co_return Error{end.code(), why_none};
+    if (!fetched.ok()) {
+      why_none = fmt::format("{} cannot be used: {}", name, fetched.error().message);
+      if (fetched.code() != ErrorCode::Corruption) co_return Error{fetched.code(), why_none};
       tell("fetching", why_none);
       offers.erase(best);
       continue;
     }
-    best->copy.end = *end;
-    const auto has_more = [&](const OfferedCopy& other) { return other.copy.end.rank() > end->rank(); };
+    protocol::ChangeMark end = fetched->end;
+    end.start = best->copy.end.start;
+    // All copies of one leader have the same changes, and reach the limit at the same one.
+    for (OfferedCopy& other : offers)
+      if (fetched->is_at_limit && other.copy.end.start == end.start && other.copy.end.rank() > end.rank())
+        other.copy.end = end;
+    best->copy.end = end;
+    const auto has_more = [&](const OfferedCopy& other) { return other.copy.end.rank() > end.rank(); };
     if (std::ranges::none_of(offers, has_more)) co_return *best;
   }
   co_return Error{ErrorCode::NotFound, why_none +

@@ -33,10 +33,12 @@ class Rescuer {
     ClusterId cluster;
     WallTime until = INT64_MAX;
     std::vector<std::string> dataservers;
+    std::string copy;  // the name of the only one to take; empty: the best
     template <class V>
     void fields(V& v) {
       v("cluster", cluster);
       v("until", until);
+      v("copy", copy);
       v("dataservers", dataservers);
     }
   };

@@ -125,7 +125,7 @@ TEST_CASE_METHOD(CompactedStores, "the others serve while a dataserver builds it
   CHECK(content("base") == base);
   REQUIRE(cluster.data_host(0)->server().store() == nullptr);
   const answers::ClusterStatus status = *rpc::from_value<answers::ClusterStatus>(ask("ring.health", {}));
-  CHECK_THAT(status.verdict->headline, Catch::Contains("does not answer"));
+  CHECK_THAT(status.verdict->headline, Catch::Contains("is starting"));
   CHECK(cluster.meta().log().contains("the store is being opened"));
   cluster.data(0).disk().set_latency(1ms, 1ms);
   CHECK(world.run_until([&] { return cluster.healthy(); }, 60s));

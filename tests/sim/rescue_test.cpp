@@ -60,6 +60,25 @@ struct Lab {
     return run(world, rpc::call(network(), cluster.meta_address(), method, std::move(parameters), world.now() + 20s));
   }
   answers::ClusterStatus status() { return *rpc::from_answer<answers::ClusterStatus>(ask("ring.health")); }
+  std::string all_advice() {
+    std::string text;
+    const answers::ClusterStatus told = status();
+    for (const answers::Finding& finding : told.verdict->findings) text += finding.advice;
+    return text;
+  }
+  static std::string copy_named_in(const std::string& text) { return text.substr(text.find("--copy ") + 7, 16); }
+  void refuse_copies(Slot slot) {
+    cluster.data(slot).disk().set_fault([](DiskOperation operation, const std::string& name) -> std::optional<Error> {
+      if (operation == DiskOperation::Write && name.starts_with("metadata/")) return Error{ErrorCode::NoSpace, "full"};
+      return std::nullopt;
+    });
+  }
+  /// The metadata grows by more than 1 MiB.
+  void grow() {
+    for (int i = 0; i < 300; ++i)
+      REQUIRE(
+          run(world, make_path(*filesystem, "/link" + std::to_string(i), S_IFLNK | 0777, std::string(4000, 'x'))).ok());
+  }
   answers::RescueProgress progress() {
     return *rpc::from_answer<answers::RescueProgress>(ask("checkpoint.rescue_status"));
   }
@@ -96,10 +115,10 @@ struct Lab {
       cluster.start(cluster.data(slot));
     }
   }
-  Result<rpc::Value> begin_rescue(WallTime until = INT64_MAX) {
+  Result<rpc::Value> begin_rescue(WallTime until = INT64_MAX, const std::string& copy = "") {
     world.run_for(2s);
     const rpc::Array named{rpc::Value(to_string(cluster.data_address(0)))};
-    return ask("checkpoint.rescue", {rpc::Value(named), rpc::Value(std::to_string(until))});
+    return ask("checkpoint.rescue", {rpc::Value(named), rpc::Value(std::to_string(until)), rpc::Value(copy)});
   }
   void start_anew() {
     REQUIRE(world.run_until([&] { return !cluster.meta_host()->ended().empty(); }, 60s));
@@ -114,10 +133,10 @@ struct Lab {
       if (time + kPromised <= lost_at && !has(path)) paths.insert(path);
     return paths;
   }
-  Names missing_after_rescue(WallTime until = INT64_MAX) {
+  Names missing_after_rescue(WallTime until = INT64_MAX, const std::string& copy = "") {
     lose_metadata();
     cut_power_of_dataservers();
-    REQUIRE(begin_rescue(until).ok());
+    REQUIRE(begin_rescue(until, copy).ok());
     start_anew();
     return missing();
   }
@@ -161,15 +180,9 @@ TEST_CASE("a new leader continues the rescue copies", "[rescue]") {
 TEST_CASE("the old rescue copy gets all changes until a new one is whole", "[rescue]") {
   Lab lab(Seats(2, {0, 1u << 30}));
   // Dataserver 1 stays behind, so only one copy counts.
-  lab.cluster.data(1).disk().set_fault([](DiskOperation operation, const std::string& name) -> std::optional<Error> {
-    if (operation == DiskOperation::Write && name.starts_with("metadata/")) return Error{ErrorCode::NoSpace, "full"};
-    return std::nullopt;
-  });
+  lab.refuse_copies(1);
   const Names before = lab.files_on(0, ".export");
-  for (int i = 0; i < 300; ++i) {
-    const std::string path = "/link" + std::to_string(i);
-    REQUIRE(run(lab.world, make_path(*lab.filesystem, path, S_IFLNK | 0777, std::string(4000, 'x'))).ok());
-  }
+  lab.grow();
   REQUIRE(lab.world.run_until([&] { return !lab.files_on(0, ".part").empty(); }, 10s));
   SECTION("it is cut short") {
     lab.put("/meanwhile");
@@ -202,7 +215,25 @@ TEST_CASE_METHOD(Lab, "the rescue copy from before a wrong restore stays, and is
   world.run_for(30s);
   REQUIRE(has_all(good));
   SECTION("the newest counts") { CHECK(missing_after_rescue() == Names{"/undone"}); }
-  SECTION("a time chooses") { CHECK(missing_after_rescue(before) == Names{"/after"}); }
+  SECTION("status names it") { CHECK(missing_after_rescue(INT64_MAX, copy_named_in(all_advice())) == Names{"/after"}); }
+  SECTION("no clock chooses between two histories") {
+    lose_metadata();
+    REQUIRE(begin_rescue(before).ok());
+    world.run_for(10s);
+    CHECK(progress().state == "failed");
+    CHECK(good.contains("metadata/" + copy_named_in(progress().news) + ".export"));
+  }
+  SECTION("a drain waits for it") {
+    Operator human(cluster);
+    human.add(Seats(2));
+    REQUIRE(world.run_until([&] { return !human.is_busy(); }, 20s));
+    human.drain({0, 1, 2});
+    world.run_for(50s);
+    CHECK(has_all(good));
+    CHECK_THAT(all_advice(), Contains("the last rescue copy from before a restore"));
+    REQUIRE(ask("checkpoint.accept").ok());
+    CHECK(world.run_until([&] { return !human.is_busy(); }, kSettlesWithin));
+  }
   SECTION("until the restore is accepted") {
     REQUIRE(ask("checkpoint.accept").ok());
     world.run_for(5s);
@@ -230,7 +261,7 @@ TEST_CASE_METHOD(Lab, "neither a blank nor an old metaserver replaces a rescue c
   cluster.start(cluster.meta());
   world.run_for(1min);
   REQUIRE(status().read_only.empty() != is_noticed);
-  if (!is_noticed) CHECK_THAT(status().verdict->findings.back().advice, Contains("changes that this metadata lacks"));
+  if (!is_noticed) CHECK_THAT(status().verdict->headline, Contains("changes that this metadata lacks"));
   CHECK(has_all(good));
   world.run_for(2min);
   CHECK(has_all(good) == is_noticed);
@@ -277,15 +308,14 @@ TEST_CASE_METHOD(Lab, "a rescue gets around damage", "[rescue]") {
     CHECK(missing_after_rescue() == Names());
   }
   SECTION("but takes a far older state only on request") {
-    const WallTime then = cluster.meta().loop().wall_now();
     world.run_for(11min);
     keep_putting(5s);
     rot(2, ".log", whole.size() + 20);
     lose_metadata();
     REQUIRE(begin_rescue().ok());
     world.run_for(10s);
-    CHECK_THAT(progress().news, Contains("11 min older"));
-    REQUIRE(begin_rescue(then).ok());
+    CHECK_THAT(progress().news, Contains("well before the newest"));
+    REQUIRE(begin_rescue(INT64_MAX, copy_named_in(progress().news)).ok());
     start_anew();
     CHECK(has("/second"));
   }
@@ -344,6 +374,78 @@ TEST_CASE("both of two hosts have a rescue copy, and a drained dataserver keeps 
   lab.world.run_for(5s);
   CHECK(lab.files_on(chosen.front(), "") == Names());
   CHECK(lab.status().rescue->dataservers.size() == 3);
+}
+
+TEST_CASE_METHOD(Lab, "a drain waits while it would take the only current rescue copy", "[rescue]") {
+  refuse_copies(1);
+  refuse_copies(2);
+  keep_putting(5s);
+  Operator human(cluster);
+  human.drain(0);
+  world.run_for(1min);
+  CHECK_THAT(all_advice(), Contains("the only current rescue copy"));
+  cluster.data(1).disk().set_fault({});
+  CHECK(world.run_until([&] { return !human.is_busy(); }, kSettlesWithin));
+}
+
+TEST_CASE_METHOD(Lab, "a rescue up to a time reads one copy, also if its dataserver restarts", "[rescue]") {
+  grow();
+  world.run_for(kPromised);
+  const WallTime until = cluster.meta().loop().wall_now();
+  world.run_for(1s);
+  put("/later");
+  world.run_for(kPromised);
+  lose_metadata();
+  REQUIRE(begin_rescue(until).ok());
+  REQUIRE(world.run_until([&] { return cluster.meta().log().contains("is being read,"); }, 10s));
+  const std::string reading = progress().news;
+  for (Slot slot = 0; slot < 3; ++slot) cluster.data(slot).kill();
+  world.run_for(20s);
+  cluster.start_all();
+  std::size_t others = 0;
+  for (answers::RescueProgress now = progress(); now.state == "fetching"; now = progress())
+    others += now.news != reading;
+  CHECK(others == 0);
+  start_anew();
+  CHECK(missing() == Names{"/later"});
+}
+
+TEST_CASE("a new export without its log is better than an old rescue copy", "[rescue]") {
+  Lab lab(Seats(2, {0, 1u << 30}));
+  lab.refuse_copies(1);
+  lab.put("/second");
+  lab.grow();
+  lab.world.run_for(10s);
+  lab.cluster.data(0).disk().put(*lab.files_on(0, ".log").begin(), "");
+  CHECK(lab.missing_after_rescue() == Names());
+}
+
+TEST_CASE("no export for a rescue copy goes on in vain", "[rescue]") {
+  const Cluster::Seat seat{0, 64u << 20};
+  Lab lab(Seats(4, seat));
+  lab.grow();
+  lab.world.run_for(10s);
+  const std::vector<Slot> chosen = lab.status().rescue->dataservers;
+  Slot other = 0;
+  while (std::ranges::count(chosen, other) > 0) ++other;
+  SimDisk& disk = lab.cluster.data(other).disk();
+  lab.cluster.data(chosen.at(0)).kill();
+  SECTION("if it cannot fit") {
+    disk.set_capacity(disk.capacity() - lab.cluster.store(other)->space()->free_bytes + (100 << 10));
+    lab.world.run_for(3s);
+    CHECK_FALSE(lab.world.run_until([&] { return !lab.files_on(other, "").empty(); }, 20s));
+  }
+  SECTION("if the absent dataserver is back") {
+    REQUIRE(lab.world.run_until([&] { return !lab.files_on(other, ".part").empty(); }, 10s));
+    lab.cluster.start_all();
+    for (int piece = 0; piece < 20; ++piece) {
+      lab.cluster.data(other).loop().set_paused(true);
+      lab.world.run_for(900ms);
+      lab.cluster.data(other).loop().set_paused(false);
+      CHECK_FALSE(lab.world.run_until([&] { return !lab.files_on(other, ".export").empty(); }, 15ms));
+    }
+    CHECK(lab.files_on(other, "") == Names());
+  }
 }
 
 TEST_CASE("a full disk passes its rescue copy on, and the verdict says when none is left", "[rescue]") {

@@ -130,6 +130,7 @@ class FromDataservers(WithPage):
 
     def test_wrong_words_are_refused(self):
         self.begin()
+        eventually(lambda: "rescue copy on" in self.mend("status").stdout, "there is a copy")
         source = ["--from-dataservers", self.system.dataserver(0).port]
         for words in ([], ["name", *source], ["name", "--until", "2026-01-31 12:00:00"], [*source, "--until", "noon"]):
             self.assertEqual(self.mend("checkpoint", "restore", *words).returncode, 2, words)
@@ -137,6 +138,7 @@ class FromDataservers(WithPage):
         self.system.metaserver.wipe()
         self.system.metaserver.start()
         self.assertIn("is no dataserver", self.mend("checkpoint", "restore", source[0], self.system.metaserver.port).stderr)
+        self.assertRegex(self.mend("checkpoint", "restore", *source, "--copy", "list").stderr, r"There are: \w{16} on ")
         self.assertIn("reaches back", self.mend("checkpoint", "restore", *source, "--until", "2001-01-31 12:00:00").stderr)
 
 

@@ -88,14 +88,14 @@ Task<std::string> Ballast::fill(Loop& loop, client::Filesystem& filesystem, std:
   const std::uint64_t capacity = cluster_.placement().capacity(copy_count);
   const std::uint64_t size = std::min(kBallastSizeMax, capacity / copy_count / kFilesInFullCluster);
   Time worked = loop.now();
-  for (std::size_t added = 0; added < count_max && cluster_.placement().used() * 100 < capacity * percent;) {
+  for (std::size_t added = 0; added < count_max;) {
+    const std::uint64_t wanted = capacity_for_blocks(cluster_, copy_count) * percent;
+    if (cluster_.placement().used() * 100 >= wanted) break;
     const Result<protocol::Attributes> made = co_await add(filesystem, static_cast<std::uint32_t>(size));
     if (made.ok()) {
       ++added;
       worked = loop.now();
     } else if (made.code() != ErrorCode::NoSpace || loop.now() > worked + kWritesWorkWithin) {
-      const std::uint64_t wanted = capacity_for_blocks(cluster_, copy_count) * percent;
-      if (made.code() == ErrorCode::NoSpace && cluster_.placement().used() * 100 >= wanted) break;
       // limits.md: "Each dataserver keeps a record of each truncated or deleted file, and of each layer".
       const bool is_full = made.code() == ErrorCode::NoSpace &&
                            (cluster_.placement().used() + bytes_of_records(cluster_)) * 100 >= wanted;
